@@ -48,6 +48,12 @@ target_link_libraries(holdfast_test_headers PRIVATE holdfast_flags)
 target_compile_options(holdfast_test_headers PRIVATE -fPIE ${HOLDFAST_LIGHT_OPTIONS})
 set_target_properties(holdfast_test_headers PROPERTIES POSITION_INDEPENDENT_CODE OFF)
 
+# A small change of the core links some fifty programs anew. Those that no package has take the quickest linker.
+find_program(MOLD mold)
+if(MOLD AND NOT HOLDFAST_SANITIZE)
+  set(HOLDFAST_QUICK_LINK -fuse-ld=mold)
+endif()
+
 # Upgrade tests run programs that speak the versions of the next release and of the one after it. They are the same
 # objects, with this one source compiled anew: HOLDFAST_VERSION_OFFSET is the distance.
 foreach(offset 1 2)
@@ -94,6 +100,7 @@ function(holdfast_program name)
     # The linker takes the version from the object and leaves the library's alone.
     add_executable(${name}-next-${offset} $<TARGET_OBJECTS:holdfast_version_${offset}>)
     target_link_libraries(${name}-next-${offset} PRIVATE ${name}_objects)
+    target_link_options(${name}-next-${offset} PRIVATE ${HOLDFAST_QUICK_LINK})
     set_target_properties(${name}-next-${offset} PROPERTIES OUTPUT_NAME ${name}
       RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/next-${offset}/bin)
     add_dependencies(end_to_end ${name}-next-${offset})
@@ -117,6 +124,7 @@ function(holdfast_test name)
   target_link_libraries(${name} PRIVATE holdfast_flags ${ARG_LINK} gtest gtest_main gmock Threads::Threads)
   target_precompile_headers(${name} REUSE_FROM holdfast_test_headers)
   target_compile_options(${name} PRIVATE ${HOLDFAST_LIGHT_OPTIONS})
+  target_link_options(${name} PRIVATE ${HOLDFAST_QUICK_LINK})
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
   add_test(NAME ${name} COMMAND ${name})
   set_tests_properties(${name} PROPERTIES TIMEOUT ${ARG_TIMEOUT} LABELS unit)

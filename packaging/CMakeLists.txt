@@ -26,6 +26,7 @@ set(manual ${CMAKE_CURRENT_BINARY_DIR}/holdfast.8)
 add_custom_command(OUTPUT ${manual} DEPENDS holdfast-manual holdfast.8.in VERBATIM
   COMMAND holdfast-manual ${CMAKE_CURRENT_SOURCE_DIR}/holdfast.8.in > ${manual})
 add_custom_target(manual ALL DEPENDS ${manual})
+add_dependencies(end_to_end manual)  # the lab installs it with the rest
 install(FILES ${manual} DESTINATION share/man/man8)
 install(FILES holdfast.bash-completion DESTINATION share/bash-completion/completions RENAME holdfast)
 # Absolute: systemd looks nowhere else, whatever the prefix.
