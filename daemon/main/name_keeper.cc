@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "core/commands/objects.h"
+#include "core/failover/facts.h"
 #include "core/properties/fields.h"
 #include "main/journal.h"
 #include "netaddr/names/hosts.h"
@@ -68,9 +69,8 @@ struct NameKeeper::Names {
 
 NameKeeper::Names NameKeeper::read(const core::Tree& tree) {
   Names out;
-  for (const auto& resource : tree.children("resources")) {
+  for (const auto& resource : core::failover::resources_of_type(tree, name_type)) {
     const std::string key = core::resource_path(resource);
-    if (tree.get(key, core::resource::Type) != name_type) continue;
     out.resources.insert(resource);
     auto what = names::Registration::from_published(tree.get(key, core::resource::Published));
     const std::string wanted = tree.get(core::parameters_path(resource), core::network_name::Name);

@@ -133,4 +133,5 @@ def test_a_thousand_groups_come_back_at_once(tmp_path):
         waits = [int(ms) for n in c.nodes for ms in re.findall(r"heartbeats waited (\d+) ms", n.log.read_text())]
         print(f"{groups} groups with 4 resources each, in seconds: {took}; heartbeats waited up to {max(waits, default=0)} ms")
         assert max(waits, default=0) < 1000, "less than the heartbeat timeout"
+        assert max(took["saved"], took["restored"]) < 10 * PATIENCE
         assert took["asked for the status"] < 0.2 * PATIENCE

@@ -64,6 +64,7 @@ void* allocate(size_t size) {
   Class& list = lists[kind];
   if (Free* first = list.free) {
     list.free = first->next;
+    __builtin_prefetch(list.free);
     return first;
   }
   if (list.fresh == list.end) return from_new_slab(kind);

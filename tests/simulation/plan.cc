@@ -24,6 +24,7 @@ class Author {
     if (n_ > 2 && random_.chance(20)) plan_.world.spares = 1;
     damages_ = random_.chance(8);
     plan_.world.gates = random_.chance(60);
+    if (seed % 4 == 1) plan_.world.bulk_items = static_cast<int>(seed / 4 % 8);
     plan_.world.kernel_quorum = random_.chance(40);
     plan_.world.quorum_paths = random_.chance(40) ? 2 : 1;
   }

@@ -318,16 +318,15 @@ class Scenes {
     add("resources 0 0 0 0", dies + 3000 + within(5000));
   }
 
-  // A service dies, and its monitor stands still when the lease is about to end: the address that it served
-  // only expires, and the next owner comes just then.
+  // A service stands still, and its monitor too before the lease ends: the address that it served only
+  // expires, and the next owner comes just then. (The monitor of one that dies takes it away at once.)
   void late_expiry(int who, int other) {
     add("command " + node(other) + " CLUSTER_SET - - HeartbeatTimeoutMs=300");
     add("command " + node(other) + " CLUSTER_SET - - LeaseMarginMs=100", 50);
     add("command " + node(other) + " GROUP_MOVE g1 n" + node(who), 100);
-    const int64_t dies = 4000 + within(1000);
-    add("kill " + node(who), dies);
-    add("stop-monitor " + node(who) + " 8000", dies + within(400));
-    add("start " + node(who), dies + 10'000);
+    const int64_t stops = 4000 + within(1000);
+    add("stop " + node(who) + " 8000", stops);
+    add("stop-monitor " + node(who) + " 8000", stops + within(400));
   }
 
   // Writes of the last owner of the quorum are still to land, and the target is moody when it is taken over.

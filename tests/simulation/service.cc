@@ -96,6 +96,7 @@ void Service::start_life(LeftByFolder left) {
   c.self = NodeId{static_cast<uint64_t>(machine_.id)};
   c.incarnation = Incarnation{incarnation_};
   c.quorum_device = quorum_device_;
+  c.bulk_items = bulk_items_;
   c.has_watchdog = machine_.id % 2 == 0;
   for (int id : known_nodes())
     if (id != machine_.id) c.peers[NodeId{static_cast<uint64_t>(id)}] = "n" + std::to_string(id);

@@ -70,6 +70,7 @@ class Service final : public Endpoint, private OutputPorts {
   void machine_resumed();
   // Its kernel has write gates.
   void use_gates(bool yes) { gates_ = yes; }
+  void set_bulk_items(int items) { bulk_items_ = items; }
   void use_kernel_quorum(bool yes) { kernel_quorum_ = yes; }
   void use_quorum_paths(uint32_t count) { quorum_paths_ = count; }
 
@@ -155,6 +156,7 @@ class Service final : public Endpoint, private OutputPorts {
   std::unique_ptr<core::Core> core_;
   std::unique_ptr<Process> program_;  // of this life: what of it blocks
   Disk disk_, successor_disk_;
+  int bulk_items_ = core::bulk_items_default;
   bool gates_ = false, kernel_quorum_ = false;
   uint32_t quorum_paths_ = 1;
   std::shared_ptr<GrantDescriptor> grant_;  // of this life; the monitors inherit it

@@ -77,6 +77,7 @@ World::World(const WorldConfig& config)
         static_cast<Surroundings&>(*this), static_cast<ServiceObserver&>(*this), resource_faults_,
         config.known.count(id) ? config.known.at(id) : known));
     services_.back()->use_gates(config.gates);
+    services_.back()->set_bulk_items(config.bulk_items);
     services_.back()->use_kernel_quorum(config.kernel_quorum);
     services_.back()->use_quorum_paths(static_cast<uint32_t>(config.quorum_paths));
     machines_.back()->on_resume = [this, id] { services_[static_cast<size_t>(id)]->machine_resumed(); };

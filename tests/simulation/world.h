@@ -27,9 +27,10 @@ struct WorldConfig {
   int networks = 2;
   int disks = 1;  // data LUNs
   TargetKind kind;
-  bool full_log = false;       // on the quorum LUN, in the beginning
-  bool gates = false;          // the kernels have write gates
-  bool kernel_quorum = false;  // the quorum LUN is a disk of the kernels, not one of libiscsi
+  bool full_log = false;                      // on the quorum LUN, in the beginning
+  int bulk_items = core::bulk_items_default;  // of a transaction that takes a step for each stage
+  bool gates = false;                         // the kernels have write gates
+  bool kernel_quorum = false;                 // the quorum LUN is a disk of the kernels, not one of libiscsi
   int quorum_paths = 1;
   bool keep_log = false;
   bool live = false;                   // and print it as it grows, for a history that does not end

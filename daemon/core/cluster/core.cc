@@ -41,6 +41,7 @@ Core::Core(CoreConfig config)
       authority_(membership_),
       desk_({*this, updates_, checkpoints_, [this](NodeId id) { return load_of(id); }, &out_}),
       configured_(read_configured()) {
+  updates_.set_bulk_items(config_.bulk_items);
   updates_.set_archive(std::move(config_.archive));
 }
 

@@ -43,6 +43,7 @@ struct CoreConfig {
   std::string protection;     // for people: what stops this node's writes; the others are told
   bool has_watchdog = false;  // it resets this machine when something is left and no monitor pets it
   Duration stop_timeout = orderly_stop_max;
+  int bulk_items = bulk_items_default;  // the simulation has small transactions only
 };
 
 class Core : private QuorumEvents,

@@ -114,7 +114,9 @@ void Core::on_committed_update(wire::Update update, std::vector<ChangeNotice> no
       serving->takes_back_stop = false;
     nodes = nodes || n.key.starts_with("nodes") || n.key.starts_with("revoked");
     cluster = cluster || n.key == "cluster";
-    if (n.name == resource::CheckpointFiles || n.key.find("/Checkpoints/") != std::string::npos)
+    if (n.name == resource::CheckpointFiles ||
+        (n.kind == ChangeNotice::Kind::key_created && n.key.starts_with("resources/")) ||
+        n.key.find("/Checkpoints/") != std::string::npos)
       checkpoints_.look_again();
   }
   if (cluster) obey_timing();
@@ -123,6 +125,7 @@ void Core::on_committed_update(wire::Update update, std::vector<ChangeNotice> no
     configured_ = read_configured();
   }
   if (!leaving()) failover_.on_committed(notices, now_);
+  if (updates_.busy()) failover_.defer(now_);
   out_.replica.push_back({std::move(update), false, std::move(notices), knows_database_, now_, wall_ms_});
 }
 

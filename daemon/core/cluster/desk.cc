@@ -17,6 +17,7 @@ namespace holdfast::core {
 namespace {
 
 constexpr int attempts_max = 10;
+constexpr int supposed_commands_max = 256;  // each looks at the whole cluster
 constexpr uint32_t wait_ms_max = 3'600'000;
 
 // A key that may be read shows the names of those above it, and nothing else of them.
@@ -37,17 +38,28 @@ tree::Tree readable(const Tree& tree, const api::ReadTree& asked, const Asker& w
   return out;
 }
 
-void hide_secrets(api::Status* status) {
-  for (auto& resource : *status->mutable_resources())
-    for (auto& p : *resource.mutable_properties()) {
-      const bool own = find_property(Scope::resource, {}, p.name()) != nullptr;
-      if (own) continue;
-      Value value = p.is_list() ? list_value({p.list().begin(), p.list().end()}) : text_value(p.value());
-      value = for_everybody(resource.type(), p.name(), value);
-      p.set_is_list(value.has_list());
-      *p.mutable_list() = value.list().items();
-      p.set_value(value.text());
-    }
+// Thousands of commands are kept as bytes, which are quickly made and freed, and read where they are planned.
+auto planner_of(const api::Apply& apply) {
+  return [bytes = std::make_shared<const std::string>(apply.SerializeAsString())](
+             const Tree& tree, const CommandContext& context) -> Result<CommandPlan> {
+    api::Apply read;
+    if (!read.ParseFromString(*bytes))
+      return fail(ErrorCode::invalid_argument, "the change holds text that is no UTF-8");
+    return plan_apply(tree, read, context);
+  };
+}
+
+// What changes the cluster's own keys is judged on a copy of the whole database.
+auto planner_of(Transaction transaction, std::string cause) {
+  return [asked = std::make_shared<const Transaction>(std::move(transaction)), cause = std::move(cause)](
+             const Tree& tree, const CommandContext&) -> Result<CommandPlan> {
+    CommandPlan plan;
+    plan.transaction = *asked;
+    plan.cause = cause;
+    HOLDFAST_CHECK(keep_timing_legal(tree, &plan.transaction));
+    HOLDFAST_CHECK(hold_to_schema(tree, &plan.transaction));
+    return plan;
+  };
 }
 
 }  // namespace
@@ -188,6 +200,12 @@ std::function<Load(NodeId)> Desk::loads_now() const {
 }
 
 void Desk::explain_or_forecast(const ApiRequested& e) {
+  if (!e.asker.administrator && e.request.what_if().commands_size() > supposed_commands_max)
+    return answer_error(
+        e.client, e.request.id(),
+        {ErrorCode::full, 0,
+         "a what-if of this user may have " + std::to_string(supposed_commands_max) + " commands",
+         "suppose less at once, or ask as root"});
   answer_elsewhere(e,
                    [request = e.request, who = e.who, members = around_.core.membership().view().set(),
                     wall_ms = wall_ms_, loads = loads_now()](
@@ -211,14 +229,18 @@ void Desk::transact(const ApiRequested& e) {
   const Tree& tree = around_.core.tree();
   const auto& asked = e.request.transact();
   Transaction transaction = asked.transaction();
-  auto legal = hold_to_access(tree, e.asker, &transaction);
-  if (legal) legal = keep_timing_legal(tree, &transaction);
-  if (legal) legal = hold_to_schema(tree, &transaction);
-  if (!legal) return answer_error(e.client, e.request.id(), legal.error());
+  if (auto legal = hold_to_access(tree, e.asker, &transaction); !legal)
+    return answer_error(e.client, e.request.id(), legal.error());
+  // Who it was is never the caller's to say.
+  std::string cause =
+      "transaction of " + e.who + (asked.cause().empty() ? "" : ": " + in_one_line(asked.cause(), 512));
+  if (changes_cluster_keys(transaction))
+    return start({.client = e.client,
+                  .id = e.request.id(),
+                  .plan = planner_of(std::move(transaction), std::move(cause)),
+                  .who = e.who});
   around_.updates.submit(
-      std::move(transaction),
-      // Who it was is never the caller's to say.
-      "transaction of " + e.who + (asked.cause().empty() ? "" : ": " + in_one_line(asked.cause(), 512)), now_,
+      std::move(transaction), std::move(cause), now_,
       [this, client = e.client, id = e.request.id()](const Status& status, Sequence sequence) {
         answer_done(client, id, status, sequence);
       });
@@ -265,9 +287,9 @@ void Desk::judge_elsewhere(const ApiRequested& e) {
   with.load_of = loads_now();
   answer_elsewhere(
       e,
-      [apply = e.request.apply(), with = std::move(with), sequence = around_.updates.committed().value](
-          const Tree& tree, const auto&) -> Result<api::Response> {
-        HOLDFAST_TRY(const CommandPlan plan, plan_apply(tree, apply, with));
+      [planner = planner_of(e.request.apply()), with = std::move(with),
+       sequence = around_.updates.committed().value](const Tree& tree, const auto&) -> Result<api::Response> {
+        HOLDFAST_TRY(const CommandPlan plan, planner(tree, with));
         api::Response r;
         r.set_sequence(sequence);
         r.set_message(plan.remark);
@@ -282,7 +304,7 @@ void Desk::take_command(const ApiRequested& e) {
   call.client = e.client;
   call.id = q.id();
   call.command = q.command();
-  if (q.has_apply()) call.apply = std::make_shared<const api::Apply>(q.apply());
+  if (q.has_apply()) call.plan = planner_of(q.apply());
   call.who = e.who;
   call.deadline = now_ + Duration::milliseconds(std::min(q.command().wait_ms(), wait_ms_max));
   start(std::move(call));
@@ -291,14 +313,14 @@ void Desk::take_command(const ApiRequested& e) {
 void Desk::start(Call call) {
   ++call.attempts;
   CommandContext with = context(call.who);
-  if (!call.apply) {
+  if (!call.plan) {
     auto plan = plan_command(around_.core.tree(), call.command, with);
     return order(std::move(call), std::move(plan));
   }
   with.load_of = loads_now();
   const uint64_t number = next_planning_++;
-  around_.out->plannings.push_back([number, apply = call.apply, with = std::move(with)](const Tree& tree) {
-    return Planned{number, std::make_shared<Result<CommandPlan>>(plan_apply(tree, *apply, with))};
+  around_.out->plannings.push_back([number, plan = call.plan, with = std::move(with)](const Tree& tree) {
+    return Planned{number, std::make_shared<Result<CommandPlan>>(plan(tree, with))};
   });
   being_planned_.emplace(number, std::move(call));
 }

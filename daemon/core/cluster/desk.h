@@ -52,7 +52,8 @@ class Desk {
     uint64_t client = 0;
     uint64_t id = 0;
     api::Command command;
-    std::shared_ptr<const api::Apply> apply;  // several instead of one
+    // Instead of a command: what takes long to plan in a large cluster. It runs on another thread.
+    std::function<Result<CommandPlan>(const Tree&, const CommandContext&)> plan;
     std::string who;
     Instant deadline;
     int attempts = 0;

@@ -66,7 +66,7 @@ struct Output {
   struct ReplicaWrite {  // either one update, or the whole tree
     std::optional<wire::Update> update;
     bool whole_tree = false;
-    std::vector<ChangeNotice> notices;  // what the update really changed
+    std::vector<ChangeNotice> notices;  // what the update really changed, without new values
     bool news = false;                  // else it is what the log tells of the past
     Instant at;
     uint64_t wall_ms = 0;

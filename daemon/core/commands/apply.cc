@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <set>
 
 #include "core/commands/confirmation.h"
 #include "core/commands/plan.h"
@@ -25,6 +26,10 @@ void add_change(Transaction& to, const Change& change) {
         earlier = change;
         return;
       }
+  // A key comes to be with its first value.
+  if (change.kind() == Change::SET_VALUE && !to.changes().empty() &&
+      to.changes().rbegin()->kind() == Change::CREATE_KEY && to.changes().rbegin()->key() == change.key())
+    to.mutable_changes()->RemoveLast();
   *to.add_changes() = change;
 }
 
@@ -48,6 +53,7 @@ Result<CommandPlan> plan_apply(const Tree& tree, const api::Apply& apply, const 
   // Not a newer one: a precondition that something is unchanged must still see updates that come between.
   const Sequence now{newest_change(tree)};
   int number = 0;
+  std::set<std::string> required;  // most commands rely on the same
   for (const auto& command : apply.commands()) {
     ++number;
     auto plan = plan_command(scratch, command, context);
@@ -60,9 +66,10 @@ Result<CommandPlan> plan_apply(const Tree& tree, const api::Apply& apply, const 
       return fail(error);
     }
     for (const auto& p : plan->transaction.preconditions())
-      if (holds(tree, p)) *out.transaction.add_preconditions() = p;
+      if (holds(tree, p) && required.insert(p.SerializeAsString()).second)
+        *out.transaction.add_preconditions() = p;
     for (const auto& change : plan->transaction.changes()) add_change(out.transaction, change);
-    scratch.apply(plan->transaction, now);
+    scratch.apply(plan->transaction, now, Tree::Tell::nothing);
     if (!plan->remark.empty())
       out.remark += (out.remark.empty() ? "" : "; ") + command.object() + ": " + plan->remark;
   }
@@ -71,6 +78,8 @@ Result<CommandPlan> plan_apply(const Tree& tree, const api::Apply& apply, const 
   if (apply.confirm_s() != 0) HOLDFAST_CHECK(keep_way_back(tree, apply, context, &out.transaction));
   HOLDFAST_CHECK(tree.check(out.transaction));
   if (apply.only_judge()) out.transaction.Clear();
+  // It lies scattered between the keys of the scratch tree; the core goes through a copy in half the time.
+  out.transaction = Transaction(out.transaction);
   return out;
 }
 

@@ -64,8 +64,9 @@ std::optional<NodeRecord> find_node(const Tree& tree, std::string_view name_or_i
 
 std::vector<std::string> resources_of(const Tree& tree, std::string_view group) {
   std::vector<std::string> out;
-  for (auto& name : tree.children("resources"))
-    if (tree.get(resource_path(name), resource::Group) == group) out.push_back(std::move(name));
+  tree.visit_children("resources", [&](std::string_view name, const Tree::Key& key) {
+    if (key.get(resource::Group) == group) out.emplace_back(name);
+  });
   return out;
 }
 
@@ -148,8 +149,16 @@ std::vector<std::string> providers_of(const Tree& tree, const std::string& resou
 
 std::vector<std::string> dependents_of(const Tree& tree, const std::string& resource) {
   std::vector<std::string> out;
-  for (auto& name : tree.children("resources"))
-    if (contains(dependencies_of(tree, name), resource)) out.push_back(std::move(name));
+  const auto names_it = [&](const std::string& dependency) {
+    return dependency.find(resource) != std::string::npos &&
+           contains(failover::alternatives(dependency), resource);
+  };
+  // Without copies: thousands may be deleted at once.
+  tree.visit_children("resources", [&](std::string_view name, const Tree::Key& key) {
+    const Value* all = key.find(resource::Dependencies);
+    if (all != nullptr && std::any_of(all->list().items().begin(), all->list().items().end(), names_it))
+      out.emplace_back(name);
+  });
   return out;
 }
 

@@ -173,13 +173,17 @@ Status check_schema(const Tree& tree) {
   return check_resources(tree);
 }
 
+bool changes_cluster_keys(const Transaction& transaction) {
+  return std::any_of(transaction.changes().begin(), transaction.changes().end(),
+                     [](const auto& change) { return !is_application_key(change.key()); });
+}
+
 Status hold_to_schema(const Tree& tree, Transaction* transaction) {
-  const auto concerns = [](const auto& change) { return !is_application_key(change.key()); };
-  if (std::none_of(transaction->changes().begin(), transaction->changes().end(), concerns)) return {};
+  if (!changes_cluster_keys(*transaction)) return {};
   // Not left to whoever orders it: by then its preconditions may hold, and nobody has judged the rest.
   HOLDFAST_CHECK(tree.check(*transaction));
   Tree changed = tree;
-  changed.apply(*transaction, Sequence{1});
+  changed.apply(*transaction, Sequence{1}, Tree::Tell::nothing);
   if (auto sound = check_schema(changed); !sound && check_schema(tree))
     return fail(ErrorCode::invalid_argument, "the database would break: " + sound.error().message, 0,
                 sound.error().hint.empty() ? "use the command for it, which keeps the rest in step"

@@ -26,5 +26,7 @@ Status check_schema(const Tree& tree);
 // What concerns only keys of applications passes as it is; the rest gets the precondition that nobody changes
 // the structure meanwhile.
 Status hold_to_schema(const Tree& tree, Transaction* transaction);
+// Others than those of applications: only then there is anything to judge.
+bool changes_cluster_keys(const Transaction& transaction);
 
 }  // namespace holdfast::core

@@ -1,5 +1,7 @@
 #include "core/database/tree.h"
 
+#include <google/protobuf/io/coded_stream.h>
+
 #include <algorithm>
 #include <charconv>
 #include <iterator>
@@ -14,6 +16,8 @@ namespace {
 
 using tree::Change;
 using tree::Precondition;
+
+constexpr char in_parts[] = "split it; a backup of any size comes back by 'holdfast quorum rebuild --from'";
 
 size_t value_bytes(const Value& v) {
   switch (v.kind_case()) {
@@ -62,6 +66,21 @@ void digest_value(uint32_t& crc, const Value& v) {
     for (const auto& item : v.list().items()) digest_string(crc, item);
 }
 
+// A field of Protobuf that has a length: text, or a serialized message.
+void append_field(std::string& to, uint32_t number, std::string_view bytes) {
+  using Stream = google::protobuf::io::CodedOutputStream;
+  constexpr uint32_t length_delimited = 2;
+  uint8_t head[16];
+  const uint8_t* end = Stream::WriteVarint64ToArray(
+      bytes.size(), Stream::WriteTagToArray(number << 3 | length_delimited, head));
+  to.append(reinterpret_cast<const char*>(head), static_cast<size_t>(end - head)).append(bytes);
+}
+
+std::string_view parent_of(std::string_view path) {
+  const size_t slash = path.rfind('/');
+  return path.substr(0, slash == std::string_view::npos ? 0 : slash);
+}
+
 // Parameters of a resource are kept as text, since plug-ins get them so.
 bool read_number(const Value& v, uint64_t* out) {
   if (v.has_number()) return *out = v.number(), true;
@@ -103,8 +122,7 @@ bool valid_path(std::string_view path) {
 }
 
 std::string parent_path(std::string_view path) {
-  auto slash = path.rfind('/');
-  return slash == std::string_view::npos ? std::string() : std::string(path.substr(0, slash));
+  return std::string(parent_of(path));
 }
 
 const Tree::Key* Tree::find(std::string_view path) const {
@@ -196,15 +214,18 @@ std::vector<std::string> Tree::subtree(std::string_view path) const {
   return out;
 }
 
+void Tree::visit_children(std::string_view path,
+                          const std::function<void(std::string_view, const Key&)>& each) const {
+  const std::string below = path.empty() ? "" : std::string(path) + "/";
+  for (auto it = keys_.lower_bound(below); it != keys_.end() && it->first.starts_with(below); ++it) {
+    const std::string_view name = std::string_view(it->first).substr(below.size());
+    if (name.find('/') == std::string_view::npos) each(name, it->second);
+  }
+}
+
 std::vector<std::string> Tree::children(std::string_view path) const {
   std::vector<std::string> out;
-  for (auto it = keys_.lower_bound(path); it != keys_.end(); ++it) {
-    const std::string& key = it->first;
-    if (!path.empty() && key.compare(0, path.size(), path) != 0) break;
-    if (key == path || !at_or_below(key, path)) continue;
-    std::string_view rest = std::string_view(key).substr(path.empty() ? 0 : path.size() + 1);
-    if (rest.find('/') == std::string_view::npos) out.emplace_back(rest);
-  }
+  visit_children(path, [&](std::string_view name, const Key&) { out.emplace_back(name); });
   return out;
 }
 
@@ -214,12 +235,12 @@ Status Tree::check(const Transaction& t) const {
     return fail(ErrorCode::full,
                 "a transaction may hold " + std::to_string(most) + " " + what + ", this one has " +
                     std::to_string(count),
-                0, "split it");
+                0, in_parts);
   };
   HOLDFAST_CHECK(hold(t.changes_size(), TreeLimits::changes_max, "changes"));
   HOLDFAST_CHECK(hold(t.preconditions_size(), TreeLimits::preconditions_max, "preconditions"));
   if (t.ByteSizeLong() > TreeLimits::transaction_bytes_max)
-    return fail(ErrorCode::full, "the transaction is larger than 2.75 MiB", 0, "split it");
+    return fail(ErrorCode::full, "the transaction is larger than 2.75 MiB", 0, in_parts);
   for (const auto& precondition : t.preconditions()) HOLDFAST_CHECK(check_precondition(precondition));
   for (const auto& change : t.changes()) HOLDFAST_CHECK(check_change(change));
   return check_growth(t);
@@ -280,6 +301,14 @@ Status Tree::check_change(const Change& c) const {
 
 // What is deleted does not count: a transaction that only replaces never grows.
 Status Tree::check_growth(const Transaction& t) const {
+  // Far from the limits nothing has to be looked up: it fits even if all of it is new.
+  auto at_most = static_cast<size_t>(t.GetCachedSize());  // check() has measured it
+  for (const auto& c : t.changes()) {
+    at_most += value_framing_bytes;
+    for (std::string_view path = c.key(); !path.empty(); path = parent_of(path))
+      at_most += written_bytes(path);
+  }
+  if (bytes() + at_most <= TreeLimits::application_bytes_max) return {};
   size_t growth = 0;
   bool of_applications = false;
   std::set<std::string> fresh;  // keys that it creates, parents included
@@ -311,10 +340,9 @@ size_t& Tree::bytes_of(std::string_view path) {
   return is_application_key(path) ? application_bytes_ : cluster_bytes_;
 }
 
-void Tree::touch(const std::string& path, Sequence sequence) {
-  auto it = keys_.find(path);
-  if (it != keys_.end()) it->second.changed_at = sequence.value;
-  mark_above(path, sequence.value);
+void Tree::touch(Keys::iterator key, Sequence sequence) {
+  key->second.changed_at = sequence.value;
+  if (key->second.newest_below < sequence.value) mark_above(key->first, sequence.value);
 }
 
 // From `path` up to the root, as far as it is not known there.
@@ -323,84 +351,109 @@ void Tree::mark_above(std::string_view path, uint64_t sequence) {
     auto it = keys_.find(path);
     if (it == keys_.end() || it->second.newest_below >= sequence) return;
     it->second.newest_below = sequence;
-    const size_t slash = path.rfind('/');
-    path = path.substr(0, slash == std::string_view::npos ? 0 : slash);
+    path = parent_of(path);
   }
   newest_ = std::max(newest_, sequence);
 }
 
-void Tree::create(const std::string& path, Sequence sequence, std::vector<ChangeNotice>* notices) {
-  if (keys_.count(path)) return;
-  const std::string parent = parent_path(path);
-  if (!parent.empty()) create(parent, sequence, notices);
-  keys_.try_emplace(path);
+Tree::Keys::iterator Tree::create(std::string_view path, Applying& update) {
+  const auto next = keys_.lower_bound(path);
+  if (next != keys_.end() && next->first == path) return next;
+  if (const auto parent = parent_of(path); parent.empty())
+    mark_above(parent, update.sequence.value);
+  else if (next != keys_.begin() && std::prev(next)->first == parent)  // a first child needs no search
+    touch(std::prev(next), update.sequence);
+  else
+    touch(create(parent, update), update.sequence);
   bytes_of(path) += written_bytes(path);
-  touch(path, sequence);
-  touch(parent, sequence);
-  if (notices) notices->push_back({ChangeNotice::Kind::key_created, path, {}, {}, {}, {}});
+  if (update.tell != Tell::nothing)
+    update.notices.push_back({ChangeNotice::Kind::key_created, std::string(path), {}, {}, {}, {}});
+  return keys_.emplace_hint(next, path, Key{{}, update.sequence.value, update.sequence.value});
 }
 
-void Tree::erase(const std::string& path, Sequence sequence, std::vector<ChangeNotice>* notices) {
-  auto doomed = subtree(path);
-  if (doomed.empty()) return;
-  for (auto it = doomed.rbegin(); it != doomed.rend(); ++it) {  // children first
-    auto key = keys_.find(*it);
-    size_t& bytes = bytes_of(*it);
-    bytes -= written_bytes(*it);
-    for (const auto& [name, value] : key->second.values) bytes -= written_bytes(name, value);
-    auto values = std::move(key->second.values);
-    keys_.erase(key);
-    if (notices) notices->push_back({ChangeNotice::Kind::key_deleted, *it, {}, {}, {}, std::move(values)});
-  }
-  touch(parent_path(path), sequence);
+void Tree::erase(const std::string& path, Applying& update) {
+  const auto root = keys_.find(path);
+  if (root == keys_.end()) return;
+  const auto remove = [&, &bytes = bytes_of(path)](Keys::iterator at) {
+    auto key = keys_.extract(at);
+    bytes -= written_bytes(key.key());
+    for (const auto& [name, value] : key.mapped().values) bytes -= written_bytes(name, value);
+    if (update.tell != Tell::nothing)
+      update.notices.push_back({ChangeNotice::Kind::key_deleted,
+                                std::move(key.key()),
+                                {},
+                                {},
+                                {},
+                                std::move(key.mapped().values)});
+  };
+  // Children first. They stand together, before the name that has the next character in place of their '/'.
+  const std::string below = path + '/';
+  const auto end = keys_.lower_bound(path + static_cast<char>('/' + 1));
+  while (std::prev(end)->first.starts_with(below)) remove(std::prev(end));
+  remove(root);
+  if (const auto parent = parent_of(path); parent.empty())
+    mark_above(parent, update.sequence.value);
+  else
+    touch(keys_.find(parent), update.sequence);
 }
 
-std::vector<ChangeNotice> Tree::apply(const Transaction& t, Sequence sequence) {
-  std::vector<ChangeNotice> notices;
-  notices.reserve(static_cast<size_t>(t.changes_size()));
-  apply(t, sequence, &notices);
-  return notices;
-}
-
-void Tree::apply(const Transaction& t, Sequence sequence, std::vector<ChangeNotice>* notices) {
+std::vector<ChangeNotice> Tree::apply(const Transaction& t, Sequence sequence, Tell tell) {
+  Applying update{sequence, tell, {}};
+  if (tell != Tell::nothing) update.notices.reserve(2 * static_cast<size_t>(t.changes_size()));
+  auto key = keys_.end();  // of the change before: those of one key mostly follow each other
+  // That a key is new says that all its values are.
+  Applying of_a_new_key{sequence, Tell::nothing, {}};
+  bool told = false;
+  const auto go_to = [&](const std::string& path) {
+    const size_t before = keys_.size();
+    key = create(path, update);
+    told = tell == Tell::without_new_values && keys_.size() > before;
+  };
   for (const auto& c : t.changes()) {
-    if (!valid_path(c.key())) continue;
+    const bool same_key = key != keys_.end() && key->first == c.key();
+    if (!same_key && !valid_path(c.key())) continue;
     switch (c.kind()) {
       case Change::CREATE_KEY:
-        create(c.key(), sequence, notices);
+        go_to(c.key());
         break;
       case Change::DELETE_KEY:
-        erase(c.key(), sequence, notices);
+        erase(c.key(), update);
+        key = keys_.end();
         break;
       case Change::SET_VALUE:
-        set_value(c, sequence, notices);
+        if (!valid_component(c.name()) || c.value().kind_case() == Value::KIND_NOT_SET) break;
+        if (!same_key) go_to(c.key());
+        set_value(key, c, told ? of_a_new_key : update);
         break;
       case Change::DELETE_VALUE:
-        delete_value(c, sequence, notices);
+        delete_value(c, update);
         break;
       default:
         break;
     }
   }
+  return std::move(update.notices);
 }
 
-void Tree::set_value(const Change& c, Sequence sequence, std::vector<ChangeNotice>* notices) {
-  if (!valid_component(c.name()) || c.value().kind_case() == Value::KIND_NOT_SET) return;
-  create(c.key(), sequence, notices);
-  auto& values = keys_.find(c.key())->second.values;
-  auto [it, fresh] = values.try_emplace(c.name());
+void Tree::set_value(Keys::iterator key, const Change& c, Applying& update) {
+  auto [it, fresh] = key->second.values.try_emplace(c.name());
   if (!fresh && same_value(it->second, c.value())) return;
   size_t& bytes = bytes_of(c.key());
   if (!fresh) bytes -= written_bytes(c.name(), it->second);
-  Value old_value = std::exchange(it->second, c.value());
+  if (update.tell != Tell::nothing) {
+    ChangeNotice& notice = update.notices.emplace_back();
+    notice.kind = ChangeNotice::Kind::value_set;
+    notice.key = c.key();
+    notice.name = c.name();
+    notice.old_value.Swap(&it->second);
+    if (update.tell == Tell::everything) notice.new_value = c.value();
+  }
+  it->second = c.value();
   bytes += written_bytes(c.name(), c.value());
-  touch(c.key(), sequence);
-  if (notices)
-    notices->push_back(
-        {ChangeNotice::Kind::value_set, c.key(), c.name(), std::move(old_value), c.value(), {}});
+  touch(key, update.sequence);
 }
 
-void Tree::delete_value(const Change& c, Sequence sequence, std::vector<ChangeNotice>* notices) {
+void Tree::delete_value(const Change& c, Applying& update) {
   auto k = keys_.find(c.key());
   if (k == keys_.end()) return;
   auto it = k->second.values.find(c.name());
@@ -408,9 +461,10 @@ void Tree::delete_value(const Change& c, Sequence sequence, std::vector<ChangeNo
   bytes_of(c.key()) -= written_bytes(it->first, it->second);
   Value old_value = std::move(it->second);
   k->second.values.erase(it);
-  touch(c.key(), sequence);
-  if (notices)
-    notices->push_back({ChangeNotice::Kind::value_deleted, c.key(), c.name(), std::move(old_value), {}, {}});
+  touch(k, update.sequence);
+  if (update.tell != Tell::nothing)
+    update.notices.push_back(
+        {ChangeNotice::Kind::value_deleted, c.key(), c.name(), std::move(old_value), {}, {}});
 }
 
 tree::Key Tree::to_proto(const std::string& path, const Key& key) {
@@ -430,18 +484,41 @@ tree::Tree Tree::to_proto(std::string_view prefix) const {
   return out;
 }
 
+std::string Tree::serialized_as_field(uint32_t number) const {
+  constexpr uint32_t entry_key = 1, entry_value = 2;  // of every map of Protobuf
+  std::string all, one, entry, bare;
+  all.reserve(bytes());
+  tree::Key head;
+  for (const auto& [path, key] : keys_) {
+    head.set_path(path);
+    head.set_changed_at(key.changed_at);
+    head.SerializeToString(&one);
+    for (const auto& [name, value] : key.values) {
+      value.SerializeToString(&bare);
+      entry.clear();
+      append_field(entry, entry_key, name);
+      append_field(entry, entry_value, bare);
+      append_field(one, tree::Key::kValuesFieldNumber, entry);
+    }
+    append_field(all, tree::Tree::kKeysFieldNumber, one);
+  }
+  std::string out;
+  append_field(out, number, all);
+  return out;
+}
+
 Status Tree::load(const tree::Tree& proto) {
   Tree fresh;
   for (const auto& k : proto.keys()) {
     if (!valid_path(k.path()))
       return fail(ErrorCode::corrupt, "the database holds the malformed key '" + k.path() + "'");
-    fresh.create(k.path(), Sequence{k.changed_at()}, nullptr);
+    Applying update{Sequence{k.changed_at()}, Tell::nothing, {}};
+    Key& key = fresh.create(k.path(), update)->second;
     for (const auto& [name, value] : k.values()) {
       if (!valid_component(name) || value.kind_case() == Value::KIND_NOT_SET)
         return fail(ErrorCode::corrupt, "the database holds a malformed value in '" + k.path() + "'");
       // A key that is there twice counts once.
-      if (fresh.keys_.find(k.path())->second.values.emplace(name, value).second)
-        fresh.bytes_of(k.path()) += written_bytes(name, value);
+      if (key.values.emplace(name, value).second) fresh.bytes_of(k.path()) += written_bytes(name, value);
     }
   }
   // A child that came after its parent has touched the parent: put the stored numbers back.

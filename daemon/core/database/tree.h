@@ -91,6 +91,9 @@ class Tree {
 
   // Names of the direct children of `path`, in byte order. "" = the root.
   std::vector<std::string> children(std::string_view path) const;
+  // The same with their keys, which nobody has to look up then.
+  void visit_children(std::string_view path,
+                      const std::function<void(std::string_view name, const Key&)>& each) const;
   // All keys at or below `path`, in order.
   std::vector<std::string> subtree(std::string_view path) const;
   // The same for a look at each, without copies, until `each` returns false.
@@ -99,15 +102,17 @@ class Tree {
   // Do the preconditions hold, and is every change well formed and within the limits?
   // conflict (precondition), invalid_argument (malformed), full (a limit).
   Status check(const Transaction& transaction) const;
+  // How much apply() tells. Without new values: nor of the values of a key that it has just told as new.
+  enum class Tell : uint8_t { nothing, without_new_values, everything };
   // Applies all changes as update `sequence`; returns what really changed, in order. Setting a value to what
   // it is already changes nothing and gives no notice. Malformed changes (never after check()) are skipped.
-  std::vector<ChangeNotice> apply(const Transaction& transaction, Sequence sequence);
-  // The same for who does not want to know what changed: half the work.
-  void apply_quietly(const Transaction& transaction, Sequence sequence) {
-    apply(transaction, sequence, nullptr);
-  }
+  std::vector<ChangeNotice> apply(const Transaction& transaction, Sequence sequence,
+                                  Tell tell = Tell::everything);
 
   tree::Tree to_proto(std::string_view prefix = {}) const;
+  // A serialized message that has to_proto() as its field `number`, and nothing else: appended to another
+  // one it sets that field. It builds no message, which takes ten times as long.
+  std::string serialized_as_field(uint32_t number) const;
   static tree::Key to_proto(const std::string& path, const Key& key);
   // Replaces everything. corrupt when a path is malformed.
   Status load(const tree::Tree& proto);
@@ -123,12 +128,16 @@ class Tree {
 
  private:
   using Keys = std::map<std::string, Key, std::less<>>;
-  void apply(const Transaction& transaction, Sequence sequence, std::vector<ChangeNotice>* notices);
-  void set_value(const tree::Change& change, Sequence sequence, std::vector<ChangeNotice>* notices);
-  void delete_value(const tree::Change& change, Sequence sequence, std::vector<ChangeNotice>* notices);
-  void create(const std::string& path, Sequence sequence, std::vector<ChangeNotice>* notices);
-  void erase(const std::string& path, Sequence sequence, std::vector<ChangeNotice>* notices);
-  void touch(const std::string& path, Sequence sequence);
+  struct Applying {
+    Sequence sequence;
+    Tell tell;
+    std::vector<ChangeNotice> notices;
+  };
+  void set_value(Keys::iterator key, const tree::Change& change, Applying& update);
+  void delete_value(const tree::Change& change, Applying& update);
+  Keys::iterator create(std::string_view path, Applying& update);  // or finds it
+  void erase(const std::string& path, Applying& update);
+  void touch(Keys::iterator key, Sequence sequence);
   void mark_above(std::string_view path, uint64_t sequence);
   Status check_precondition(const tree::Precondition& precondition) const;
   Status check_unchanged(const std::string& path, uint64_t since) const;

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "proto/disk.pb.h"
+
 namespace holdfast::core {
 namespace {
 
@@ -123,6 +125,32 @@ TEST(Tree, SurvivesProtoRoundTrip) {
   EXPECT_EQ(copy.bytes(), tree.bytes());
   copy.apply(Edit().set("a", "x", "2").done(), Sequence{3});
   EXPECT_NE(copy.digest(), tree.digest());
+}
+
+TEST(Tree, IsSerializedWithoutAMessage) {
+  Tree tree, copy;
+  tree.apply(Edit().set("a", "", "skipped").set("a", "x", std::string(300, 'x')).create("bare").done(),
+             Sequence{1});
+  tree.apply(Edit().set("a/b", "y", uint64_t{0}).set("a/b", "z", std::vector<std::string>{}).done(),
+             Sequence{200});
+  disk::Checkpoint checkpoint;
+  ASSERT_TRUE(checkpoint.ParseFromString(tree.serialized_as_field(disk::Checkpoint::kTreeFieldNumber)));
+  ASSERT_TRUE(copy.load(checkpoint.tree()));
+  EXPECT_EQ(copy.digest(), tree.digest());
+}
+
+// In the order of the keys they stand before, between and behind a key and its children.
+TEST(Tree, DeletesNoKeyWithASimilarName) {
+  Tree tree, others;
+  Edit similar;
+  for (const char* key : {"p/a-b/c", "p/a.b", "p/a0", "p/ab/c", "p/A"}) similar.set(key, "v", "1");
+  others.apply(similar.done(), Sequence{1});
+  tree.apply(similar.set("p/a/b/c", "v", "1").set("p/a/ü", "v", "1").remove("p/a").done(), Sequence{1});
+  EXPECT_EQ(tree.subtree(""), others.subtree(""));
+  EXPECT_EQ(tree.bytes(), others.bytes());
+  tree.apply(Edit().set("p/a", "v", "1").remove("p").set("p/a", "w", "2").done(), Sequence{2});
+  EXPECT_EQ(tree.subtree(""), (std::vector<std::string>{"p", "p/a"}));
+  EXPECT_EQ(tree.key("p/a").values.size(), 1u);
 }
 
 // Members that count differently would judge differently what is too much.

@@ -8,6 +8,7 @@
 #include "core/failover/group_state.h"
 #include "core/failover/history.h"
 #include "core/failover/left.h"
+#include "core/failover/obstacles.h"
 #include "core/failover/placement_text.h"
 #include "core/failover/survey.h"
 #include "core/properties/fields.h"
@@ -30,6 +31,16 @@ tl::unexpected<Error> no_such(const Tree& tree, const char* kind, const std::str
       near.empty() ? "'holdfast cluster status' lists all" : "did you mean '" + std::string(near) + "'?");
 }
 
+// What keeps each member from running it, as far as that is known.
+std::string lacked_by_members(const Surroundings& around, const std::string& group) {
+  std::string out;
+  for (const NodeId node : around.members)
+    for (const auto& [resource, why] : read_obstacles(around.tree, node_path(node)))
+      if (around.tree.get(resource_path(resource), resource::Group) == group)
+        out += "; it waits for '" + node_name(around.tree, node) + "': " + why;
+  return out;
+}
+
 // Why the group as a whole runs nothing now; empty when it may.
 std::string group_obstacle(const Surroundings& around, const std::string& group) {
   const Tree& tree = around.tree;
@@ -39,7 +50,8 @@ std::string group_obstacle(const Surroundings& around, const std::string& group)
   if (key.get(group::Maintenance)) return "group '" + group + "' is in maintenance: nothing is acted on";
   if (key.get(group::Failed))
     return key.text(group::Reason, "group '" + group + "' has failed") +
-           "; it is tried again when a node reaches what it lacked, and after RetryPeriodOnFailure";
+           "; it is tried again when a node reaches what it lacked, and after RetryPeriodOnFailure" +
+           lacked_by_members(around, group);
   if (!around.members.contains(owner)) return key.text(group::Reason, "no node owns group '" + group + "'");
   if (key.get(group::MoveTo) != 0)
     return "group '" + group + "' is being moved to '" + node_name(tree, NodeId{key.get(group::MoveTo)}) +

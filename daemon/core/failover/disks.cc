@@ -82,7 +82,7 @@ std::string disk_called(const Tree& tree, const std::string& resource, const std
 void DiskNames::on_committed(const std::vector<ChangeNotice>& notices) {
   look_ = look_ || std::any_of(notices.begin(), notices.end(), [](const auto& n) {
             return n.name == resource::Published || n.name == physical_disk::Device ||
-                   n.kind == ChangeNotice::Kind::key_deleted;
+                   n.name.empty();  // a whole key
           });
 }
 
@@ -90,7 +90,7 @@ void DiskNames::evaluate() {
   if (!look_ || busy_ || !host_.ready()) return;
   look_ = false;
   const Tree& tree = host_.database();
-  for (const auto& name : tree.children("resources"))
+  for (const auto& name : failover::resources_of_type(tree, "physical-disk"))
     if (is_disk_unclear(tree, name) && !disk_of(tree, name).empty() && disk_question(tree, name).empty())
       return replace(name);
 }

@@ -76,6 +76,7 @@ void Executor::evaluate(Instant now) {
   beside_owner_.clear();
   // A copy: proposals may be committed at once and change the tree.
   const auto index = failover::index_groups(host_.database());
+  groups_ = index.size();
   for (const auto& [name, resources] : index) {
     if (name.empty()) continue;
     GroupFacts group = failover::read_group(host_.database(), name);
@@ -103,14 +104,16 @@ void Executor::evaluate_reported(Instant now) {
 
 // Resources that were deleted from the database, or moved to another group while offline.
 void Executor::drop_deleted(Instant now) {
+  deleted_.clear();
   for (auto it = locals_.begin(); it != locals_.end();) {
     Local& local = it->second;
-    if (host_.database().exists(resource_path(it->first))) {
-      local.group = host_.database().get(resource_path(it->first), resource::Group);
+    if (const Tree::Key* key = host_.database().find(resource_path(it->first))) {
+      local.group = key->get(resource::Group);
       ++it;
       continue;
     }
     if (active(local)) {
+      deleted_.push_back(it->first);
       watch_deadlines(it->first, local, now);
       if (local.phase != Phase::terminating && local.phase != Phase::stuck && ready(local))
         send(it->first, local, monitor::Order::TERMINATE, now);

@@ -33,6 +33,7 @@ class Executor {
   void evaluate(Instant now);
   // Only the groups whose resources the monitor has spoken of: all that has changed since.
   void evaluate_reported(Instant now);
+  size_t groups() const { return groups_; }  // that evaluate() has looked at
   bool has_reports() const { return !reported_.empty(); }
   void on_report(const monitor::Report& report, Instant now);
   void on_committed(const std::vector<ChangeNotice>& notices);
@@ -159,6 +160,8 @@ class Executor {
 
   FailoverHost& host_;
   std::map<std::string, Local> locals_;
+  std::vector<std::string> deleted_;  // of those, what the database has no more and has not ended yet
+  size_t groups_ = 0;
   std::set<std::string> reported_;                     // groups
   std::set<std::string> busy_;                         // groups with a state proposal under way
   std::map<std::string, std::string> failover_asked_;  // group -> why this node gave it up

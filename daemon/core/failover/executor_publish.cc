@@ -127,13 +127,16 @@ void Executor::publish(const GroupFacts& group, const std::vector<std::string>& 
   const bool kept = std::all_of(resources.begin(), resources.end(),
                                 [&](const std::string& name) { return host_.files_kept(name); });
   std::string stuck;
-  for (const auto& [name, local] : locals_) {  // what was deleted may still run
-    if (local.group != group.name) continue;
+  const auto count = [&](const std::string& name) {
+    const Local& local = locals_.at(name);
+    if (local.group != group.name) return;
     settled = settled && !pending(local);
     // Nobody else starts it before the database says that nothing is left of it here (R7).
     ended = ended && !active(local) && local.told.empty() && host_.files_kept(name);
     if (local.phase == Phase::stuck) stuck = "resource '" + name + "': " + local.message;
-  }
+  };
+  std::for_each(resources.begin(), resources.end(), count);
+  std::for_each(deleted_.begin(), deleted_.end(), count);  // they may still run
   Edit edit;
   edit.require_equal(path, group::Owner, group.owner.value)
       .require_equal(path, group::Generation, group.generation);

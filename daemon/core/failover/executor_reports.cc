@@ -215,18 +215,15 @@ void Executor::start_anew(Local& local) {
 
 void Executor::on_committed(const std::vector<ChangeNotice>& notices) {
   using Kind = ChangeNotice::Kind;
+  if (locals_.empty()) return;
+  std::map<std::string_view, bool> anew;  // groups, and whether in another generation
   for (const auto& n : notices) {
     if (n.key.rfind("groups/", 0) == 0) {
       // A new generation, or the end of Failed, starts with a clean record.
-      const bool generation = n.name == group::Generation && n.kind == Kind::value_set;
+      const bool generation =
+          n.kind == Kind::key_created || (n.name == group::Generation && n.kind == Kind::value_set);
       const bool forgiven = n.name == group::Failed && n.kind == Kind::value_deleted;
-      if (!generation && !forgiven) continue;
-      const std::string group = n.key.substr(7);
-      for (auto& [name, local] : locals_) {
-        if (local.group != group) continue;
-        start_anew(local);
-        if (generation && !active(local)) local.message.clear();
-      }
+      if (generation || forgiven) anew[std::string_view(n.key).substr(7)] |= generation;
     }
     if (n.key.rfind("resources/", 0) != 0) continue;
     auto it = locals_.find(n.key.substr(10));
@@ -236,9 +233,17 @@ void Executor::on_committed(const std::vector<ChangeNotice>& notices) {
       start_anew(local);
       if (!active(local)) local.message.clear();
     }
-    if (n.name == resource::Group) local.clear_in = 0;  // whoever ran it there may be another node
+    // Whoever ran it in its last group may be another node.
+    if (n.name == resource::Group || n.kind == Kind::key_created) local.clear_in = 0;
     if (n.name == resource::FailRequest && n.kind == Kind::value_set && local.phase == Phase::online)
       local.play_failure = true;
+  }
+  if (anew.empty()) return;
+  for (auto& [name, local] : locals_) {
+    const auto group = anew.find(local.group);
+    if (group == anew.end()) continue;
+    start_anew(local);
+    if (group->second && !active(local)) local.message.clear();
   }
 }
 

@@ -110,13 +110,22 @@ bool wanted_online(const Tree& tree, const GroupFacts& group, const std::vector<
   return false;
 }
 
+std::vector<std::string> resources_of_type(const Tree& tree, std::string_view type) {
+  std::vector<std::string> out;
+  tree.visit_children("resources", [&](std::string_view name, const Tree::Key& key) {
+    if (key.get(resource::Type) == type) out.emplace_back(name);
+  });
+  return out;
+}
+
 GroupIndex index_groups(const Tree& tree) {
   GroupIndex index;
-  for (auto& group : tree.children("groups")) index[std::move(group)];
-  for (auto& resource : tree.children("resources")) {
-    std::string group = tree.get(resource_path(resource), resource::Group);
-    index[std::move(group)].push_back(std::move(resource));
-  }
+  tree.visit_children("groups", [&](std::string_view name, const Tree::Key&) {
+    index.try_emplace(index.end(), std::string(name));
+  });
+  tree.visit_children("resources", [&](std::string_view name, const Tree::Key& key) {
+    index[key.get(resource::Group)].emplace_back(name);
+  });
   return index;
 }
 

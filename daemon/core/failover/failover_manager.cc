@@ -17,6 +17,8 @@ void FailoverManager::on_ready(Instant) {
 }
 
 void FailoverManager::on_committed(const std::vector<ChangeNotice>& notices, Instant) {
+  const auto of_applications = [](const ChangeNotice& notice) { return is_application_key(notice.key); };
+  if (!notices.empty() && std::all_of(notices.begin(), notices.end(), of_applications)) return;
   executor_.on_committed(notices);
   disks_.on_committed(notices);
   changed_ = true;
@@ -52,15 +54,30 @@ void FailoverManager::on_time(Instant now) {
     if (executor_.has_reports()) executor_.evaluate_reported(now);
     return;
   }
+  if (now < not_before_) return;
   changed_ = false;
   disks_.evaluate();
   director_.evaluate(now);
   executor_.evaluate(now);
+  pace(now);
+}
+
+// When hundreds of groups move there are thousands of reasons to look at all of them, and one look serves
+// many. The few of a single move wait for nothing.
+void FailoverManager::pace(Instant now) {
+  constexpr size_t groups_min = 32, groups_max = 1000;
+  constexpr int64_t in_a_row = 8;
+  if (executor_.groups() < groups_min) return;
+  const Duration pause =
+      Duration::microseconds(150) * static_cast<int64_t>(std::min(executor_.groups(), groups_max));
+  paid_until_ = std::max(paid_until_, now) + pause;
+  not_before_ = paid_until_ - pause * in_a_row;
 }
 
 Instant FailoverManager::next_deadline() const {
-  if (changed_ || executor_.has_reports()) return Instant{1};
-  return std::min(director_.next_deadline(), executor_.next_deadline());
+  const bool due = changed_ || executor_.has_reports() || executor_.got_lease();
+  return std::max(not_before_,
+                  due ? Instant{1} : std::min(director_.next_deadline(), executor_.next_deadline()));
 }
 
 }  // namespace holdfast::core

@@ -2,6 +2,8 @@
 // group; every node's Executor makes it true with its resource monitor. docs/protocols/failover.md. Pure.
 #pragma once
 
+#include <algorithm>
+
 #include "core/failover/director.h"
 #include "core/failover/disks.h"
 #include "core/failover/executor.h"
@@ -27,6 +29,8 @@ class FailoverManager {
   const std::set<std::string>& monitors() const { return executor_.monitors(); }
   // This node leaves: everything local is ordered to end; local_all_offline() tells when it has.
   void on_lost_membership(Instant now);
+  // This step has had work enough: decisions are made in the next.
+  void defer(Instant now) { not_before_ = std::max(not_before_, now + Duration{1}); }
   void look_again() { changed_ = true; }
   void begin_drain(Instant now) { changed_ = true, (void)now; }  // node flag Stopping is in the database
   bool local_all_offline() const { return executor_.all_offline(); }
@@ -38,10 +42,14 @@ class FailoverManager {
   void check_invariants() const { executor_.check_invariants(); }
 
  private:
+  void pace(Instant now);
+
   Director director_;
   Executor executor_;
   DiskNames disks_;
   bool changed_ = false;
+  Instant not_before_;  // the next look at all groups
+  Instant paid_until_;  // the looks so far, had each been followed by its pause
 };
 
 }  // namespace holdfast::core

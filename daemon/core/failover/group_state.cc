@@ -29,8 +29,9 @@ ResourceState resource_state(const Tree& tree, std::string_view resource) {
 
 GroupState derive_group_state(const Tree& tree, std::string_view group, NodeSet members) {
   std::vector<std::string> resources;
-  for (auto& resource : tree.children("resources"))
-    if (tree.get(resource_path(resource), resource::Group) == group) resources.push_back(std::move(resource));
+  tree.visit_children("resources", [&](std::string_view name, const Tree::Key& key) {
+    if (key.get(resource::Group) == group) resources.emplace_back(name);
+  });
   return derive_group_state(tree, group, members, resources);
 }
 

@@ -115,8 +115,9 @@ Result<Beacon> decode_beacon(const void* block) {
                 get_le(p + 24, 8), get_le(p + 32, 8)};
 }
 
-std::string encode_checkpoint(const disk::Checkpoint& checkpoint) {
+std::string encode_checkpoint(const disk::Checkpoint& checkpoint, std::string_view more) {
   std::string payload = checkpoint.SerializeAsString();
+  payload += more;
   std::string header(24, '\0');
   uint8_t* p = as_u8(header);
   put_le(p, checkpoint.generation(), 8);

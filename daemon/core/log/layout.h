@@ -55,7 +55,8 @@ std::string encode_beacon(const Beacon& beacon);
 Result<Beacon> decode_beacon(const void* block);
 
 // Checkpoint slot: one header block, then the payload padded to 4 KiB.
-std::string encode_checkpoint(const disk::Checkpoint& checkpoint);
+// `more`: fields that are serialized already, its tree for one.
+std::string encode_checkpoint(const disk::Checkpoint& checkpoint, std::string_view more = {});
 // `state` (sequence, epoch and tree) as the beginning of a log whose last view was `epoch`.
 disk::Checkpoint first_checkpoint(disk::Checkpoint state, uint64_t epoch);
 struct CheckpointHeader {

@@ -252,7 +252,7 @@ void LogManager::begin_anew(uint64_t epoch, uint64_t sequence) {
   cursor_.previous = RecordId{epoch, sequence, 0};
 }
 
-void LogManager::append(uint64_t epoch, disk::LogBatch batch, std::function<void(const Status&)> done) {
+void LogManager::append(uint64_t epoch, SerializedBatch batch, std::function<void(const Status&)> done) {
   epoch_ = epoch;
   if (!ready_) {
     done(fail(ErrorCode::no_quorum, "the log on the quorum LUN is not available"));
@@ -267,13 +267,12 @@ void LogManager::append(uint64_t epoch, disk::LogBatch batch, std::function<void
 
 Task<void> LogManager::write_job(uint64_t life) {
   while (life == life_ && !waiting_.empty()) {
-    disk::LogBatch batch;
+    SerializedBatch batch;
     std::vector<std::function<void(const Status&)>> callbacks;
-    while (!waiting_.empty() && batch.ByteSizeLong() < batch_bytes_max) {
+    while (!waiting_.empty() && batch.bytes.size() < batch_bytes_max) {
       auto& next = waiting_.front();
-      if (next.batch.epoch_start() && batch.updates_size() > 0) break;
-      batch.set_epoch_start(batch.epoch_start() || next.batch.epoch_start());
-      for (auto& update : *next.batch.mutable_updates()) *batch.add_updates() = std::move(update);
+      if (next.batch.epoch_start && batch.updates) break;
+      batch.append(std::move(next.batch));
       callbacks.push_back(std::move(next.done));
       waiting_.pop_front();
     }
@@ -310,22 +309,24 @@ Task<void> LogManager::write_job(uint64_t life) {
   if (life == life_) writing_ = false;
 }
 
-void LogManager::checkpoint(disk::Checkpoint checkpoint, std::function<void(const Status&)> done) {
+void LogManager::checkpoint(disk::Checkpoint checkpoint, std::function<void(const Status&)> done,
+                            std::string_view more) {
   checkpointing_ = true;
   checkpoint.set_log_position_bytes(cursor_.position_bytes);
   checkpoint.set_log_previous_epoch(cursor_.previous.epoch);
   checkpoint.set_log_previous_sequence(cursor_.previous.sequence);
   checkpoint.set_log_previous_crc(cursor_.previous.crc);
   checkpoint.set_generation(generation_ + 1);
-  lane_.push([this, checkpoint = std::move(checkpoint), life = life_, done = std::move(done)] {
-    return checkpoint_job(checkpoint, life, done);
+  std::string bytes = encode_checkpoint(checkpoint, more);
+  checkpoint.clear_tree();
+  lane_.push([this, checkpoint, bytes = std::move(bytes), life = life_, done = std::move(done)]() mutable {
+    return checkpoint_job(checkpoint, std::move(bytes), life, done);
   });
 }
 
-Task<void> LogManager::checkpoint_job(disk::Checkpoint checkpoint, uint64_t life,
+Task<void> LogManager::checkpoint_job(disk::Checkpoint checkpoint, std::string bytes, uint64_t life,
                                       std::function<void(const Status&)> done) {
   const int slot = 1 - newest_slot_;  // R3
-  std::string bytes = encode_checkpoint(checkpoint);
   Status status;
   if (bytes.size() > checkpoint_slot_)
     status = fail(ErrorCode::full, "the database does not fit into a checkpoint slot");

@@ -52,10 +52,11 @@ class LogManager {
   void recover(const disk::Superblock& superblock, RecoverOptions options,
                std::function<void(RecoveredLog)> done);
   // Appends updates as view `epoch`; durable when `done` gets ok. Failure: R2; the outcome is unknown.
-  void append(uint64_t epoch, disk::LogBatch batch, std::function<void(const Status&)> done);
+  void append(uint64_t epoch, SerializedBatch batch, std::function<void(const Status&)> done);
   // Stores a checkpoint of the tree after everything that was appended and completed so far. Call only when
-  // idle().
-  void checkpoint(disk::Checkpoint checkpoint, std::function<void(const Status&)> done);
+  // idle(). `more`: as for encode_checkpoint().
+  void checkpoint(disk::Checkpoint checkpoint, std::function<void(const Status&)> done,
+                  std::string_view more = {});
   // What follows the cursor, or what is before it, is not the history that this node knows to be true, or
   // there is no room left behind it: the log begins anew behind update `sequence` of epoch `epoch` (a new
   // one). Call only when ready() and idle(), and take a checkpoint of exactly that update before anything is
@@ -88,7 +89,7 @@ class LogManager {
 
  private:
   struct Waiting {
-    disk::LogBatch batch;
+    SerializedBatch batch;
     std::function<void(const Status&)> done;
   };
   using Headers = std::array<std::optional<CheckpointHeader>, 2>;
@@ -102,7 +103,7 @@ class LogManager {
   Task<Status> salvage_all(const Headers& headers, const RecoverOptions& options, RecoveredLog* out);
   Task<LunResult> read_range(uint64_t offset, uint64_t size);
   Task<void> write_job(uint64_t life);
-  Task<void> checkpoint_job(disk::Checkpoint checkpoint, uint64_t life,
+  Task<void> checkpoint_job(disk::Checkpoint checkpoint, std::string bytes, uint64_t life,
                             std::function<void(const Status&)> done);
 
   LunLane& lane_;

@@ -19,9 +19,22 @@ constexpr uint16_t record_version = 1;
 constexpr uint16_t flag_epoch_start = 1;
 }  // namespace
 
+SerializedBatch::SerializedBatch(const disk::LogBatch& batch)
+    : bytes(batch.SerializeAsString()), epoch_start(batch.epoch_start()) {
+  if (!batch.updates().empty())
+    updates = Sequences{batch.updates().begin()->sequence(), batch.updates().rbegin()->sequence()};
+}
+
+// Serialized messages that follow each other are read as one.
+void SerializedBatch::append(SerializedBatch next) {
+  bytes = bytes.empty() ? std::move(next.bytes) : std::move(bytes) + next.bytes;
+  epoch_start = epoch_start || next.epoch_start;
+  if (next.updates) updates = Sequences{updates.value_or(*next.updates).first, next.updates->last};
+}
+
 EncodedRecord encode_record(const LogCursor& at, uint64_t ring_bytes, uint64_t epoch,
-                            const disk::LogBatch& batch) {
-  std::string payload = batch.SerializeAsString();
+                            const SerializedBatch& batch) {
+  const std::string& payload = batch.bytes;
   uint64_t size = round_up_block(record_header_bytes + payload.size());
   HOLDFAST_ASSERT(size <= record_bytes_max && size <= ring_bytes);
   EncodedRecord out;
@@ -31,12 +44,11 @@ EncodedRecord encode_record(const LogCursor& at, uint64_t ring_bytes, uint64_t e
 
   out.bytes.assign(size, '\0');
   uint8_t* p = as_u8(out.bytes);
-  uint64_t first = batch.updates_size() ? batch.updates(0).sequence() : at.previous.sequence;
-  uint64_t last =
-      batch.updates_size() ? batch.updates(batch.updates_size() - 1).sequence() : at.previous.sequence;
+  const auto [first, last] =
+      batch.updates.value_or(SerializedBatch::Sequences{at.previous.sequence, at.previous.sequence});
   put_le(p, magic, 4);
   put_le(p + 4, record_version, 2);
-  put_le(p + 6, batch.epoch_start() ? flag_epoch_start : 0, 2);
+  put_le(p + 6, batch.epoch_start ? flag_epoch_start : 0, 2);
   put_le(p + 8, out.position_bytes, 8);
   put_le(p + 16, epoch, 8);
   put_le(p + 24, first, 8);

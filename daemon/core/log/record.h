@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "base/error.h"
@@ -39,10 +40,25 @@ struct EncodedRecord {
   LogCursor next;
 };
 
+// A disk::LogBatch as it is written, with what the header of its record says of it.
+struct SerializedBatch {
+  SerializedBatch() = default;
+  SerializedBatch(
+      const disk::LogBatch& batch);  // NOLINT(google-explicit-constructor): the same in another form
+  void append(SerializedBatch next);
+
+  struct Sequences {
+    uint64_t first, last;
+  };
+  std::string bytes;
+  std::optional<Sequences> updates;
+  bool epoch_start = false;
+};
+
 // `epoch` is the view that writes; the batch's updates are in order. A batch without updates marks an epoch's
 // start; it carries the sequence of its predecessor.
 EncodedRecord encode_record(const LogCursor& at, uint64_t ring_bytes, uint64_t epoch,
-                            const disk::LogBatch& batch);
+                            const SerializedBatch& batch);
 
 struct DecodedRecord {
   disk::LogBatch batch;

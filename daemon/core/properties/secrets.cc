@@ -8,6 +8,7 @@
 #include "base/disk_identity.h"
 #include "core/properties/fields.h"
 #include "core/properties/property.h"
+#include "proto/api.pb.h"
 
 namespace holdfast::core {
 namespace {
@@ -84,6 +85,33 @@ Value for_everybody(std::string_view type, std::string_view name, const Value& v
 Value for_everybody(const Tree& tree, std::string_view key, std::string_view name, const Value& value) {
   if (!key.starts_with("resources/") || !key.ends_with(parameters)) return value;
   return for_everybody(tree.get(key.substr(0, key.size() - parameters.size()), resource::Type), name, value);
+}
+
+void hide_secrets(api::Status* status) {
+  for (auto& resource : *status->mutable_resources())
+    for (auto& p : *resource.mutable_properties()) {
+      const bool own = find_property(Scope::resource, {}, p.name()) != nullptr;
+      if (own) continue;
+      Value value = p.is_list() ? list_value({p.list().begin(), p.list().end()}) : text_value(p.value());
+      value = for_everybody(resource.type(), p.name(), value);
+      p.set_is_list(value.has_list());
+      *p.mutable_list() = value.list().items();
+      p.set_value(value.text());
+    }
+}
+
+void hide_secrets(tree::PastChange* change) {
+  if (!change->key().starts_with("resources/") || !change->key().ends_with(parameters)) return;
+  // Nobody knows any more of what type it was then: hidden is what any type hides.
+  const auto hide = [](const std::string& name, Value* value) {
+    std::string_view type;
+    for (const Property& known : all_properties())
+      if (known.name == name && (type.empty() || known.secret)) type = known.type;
+    *value = for_everybody(type, name, *value);
+  };
+  if (change->has_old_value()) hide(change->name(), change->mutable_old_value());
+  if (change->has_new_value()) hide(change->name(), change->mutable_new_value());
+  for (auto& [name, value] : *change->mutable_deleted()) hide(name, &value);
 }
 
 bool is_withheld(const Value& value) {

@@ -7,6 +7,10 @@
 
 #include "core/database/tree.h"
 
+namespace holdfast::api {
+class Status;
+}
+
 namespace holdfast::core {
 
 inline constexpr std::string_view secret_shown = "(only administrators see it)";  // instead
@@ -21,6 +25,8 @@ bool names_a_secret(std::string_view name);
 Value for_everybody(std::string_view type, std::string_view name, const Value& value);
 // The same of any value of the database.
 Value for_everybody(const Tree& tree, std::string_view key, std::string_view name, const Value& value);
+void hide_secrets(api::Status* status);
+void hide_secrets(tree::PastChange* change);
 
 // Is something hidden in it?
 bool is_withheld(const Value& value);

@@ -114,7 +114,7 @@ void UpdateManager::merge_if_complete() {
   const uint64_t logged = log_.cursor().previous.sequence;
   for (const auto& [sequence, update] : found) {
     if (sequence != received_ + 1) break;
-    tip_.apply_quietly(update->transaction(), Sequence{sequence});
+    tip_.apply(update->transaction(), Sequence{sequence}, Tree::Tell::nothing);
     remember(*update);
     if (sequence > logged) *batch.add_updates() = *update;
     pending_.push_back(*update);
@@ -126,7 +126,7 @@ void UpdateManager::merge_if_complete() {
     return;
   }
   if (!recovered_log_->renew && log_.fits(batch.ByteSizeLong(), 1))
-    return complete_merge(std::move(batch), base, base_epoch);
+    return complete_merge(batch, base, base_epoch);
   renew_log(base, base_epoch);
 }
 
@@ -148,13 +148,13 @@ void UpdateManager::renew_log(uint64_t base, uint64_t base_epoch) {
     if (!status) return events_.on_log_trouble(status.error().text());
     disk::LogBatch batch;
     batch.set_epoch_start(true);
-    complete_merge(std::move(batch), base, base_epoch);
+    complete_merge(batch, base, base_epoch);
   });
 }
 
 // Everything that is completed is in pending_; `batch` is what of it the log lacks. The members get what they
 // lack behind update `base`.
-void UpdateManager::complete_merge(disk::LogBatch batch, uint64_t base, uint64_t base_epoch) {
+void UpdateManager::complete_merge(const disk::LogBatch& batch, uint64_t base, uint64_t base_epoch) {
   merged_ = true;
   recovery_target_ = sent_ = received_;
   recovery_deadline_ = now_ + limits_.ack_timeout;
@@ -165,7 +165,7 @@ void UpdateManager::complete_merge(disk::LogBatch batch, uint64_t base, uint64_t
     bring_up_to_date(id, reports_[id], base, base_epoch);
   }
   const uint64_t target = received_;
-  log_.append(view_.epoch.value, std::move(batch), [this, target, epoch = view_.epoch](const Status& status) {
+  log_.append(view_.epoch.value, batch, [this, target, epoch = view_.epoch](const Status& status) {
     if (epoch != view_.epoch) return;
     if (!status) {
       events_.on_log_trouble(status.error().text());
@@ -257,7 +257,7 @@ void UpdateManager::finish_recovery() {
   apply_through(recovery_target_);
   maybe_checkpoint();  // before anything new: many views in a row leave little room
   events_.on_recovered(now_);
-  for (auto it = requests_.begin(); it != requests_.end();) dispatch((it++)->first);
+  dispatch_all_again();
   order_held();
 }
 

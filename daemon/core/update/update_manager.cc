@@ -20,20 +20,34 @@ UpdateManager::UpdateManager(NodeId self, Incarnation incarnation, LogManager& l
 void UpdateManager::submit(Transaction transaction, std::string cause, Instant now, Done done) {
   now_ = now;
   uint64_t id = next_request_++;
-  requests_[id] = Request{std::make_shared<const Transaction>(std::move(transaction)), std::move(cause),
-                          std::move(done), now + limits_.request_timeout};
-  if (ready_ && !paused_) dispatch(id);
+  requests_[id] = Request{transaction.SerializeAsString(), std::move(cause), std::move(done),
+                          now + limits_.request_timeout};
+  if (ready_ && !paused_) dispatch(id, std::move(transaction));
 }
 
-// Sends the request to the locker. Repeated after each change of view: the locker knows what it has ordered
-// already.
-void UpdateManager::dispatch(uint64_t id) {
+void UpdateManager::worked_on(const Transaction& transaction) {
+  if (transaction.changes_size() + transaction.preconditions_size() > limits_.bulk_items) busy_at_ = now_;
+}
+
+// After each change of view: the locker knows what it has ordered already.
+void UpdateManager::dispatch_all_again() {
+  for (auto it = requests_.begin(); it != requests_.end();) {
+    const auto& [id, request] = *it++;
+    if (Transaction transaction; transaction.ParseFromString(request.transaction))
+      dispatch(id, std::move(transaction));
+    else
+      finish_request(id, fail(ErrorCode::invalid_argument, "the change holds text that is no UTF-8"), {});
+  }
+}
+
+// Sends the request to the locker.
+void UpdateManager::dispatch(uint64_t id, Transaction transaction) {
   const Request& r = requests_[id];
-  if (is_owner()) return handle_request({self_, incarnation_, id, r.transaction, r.cause});
+  if (is_owner()) return handle_request({self_, incarnation_, id, std::move(transaction), r.cause});
   wire::Peer peer;
   auto* m = peer.mutable_update_request();
   m->set_request(id);
-  *m->mutable_transaction() = *r.transaction;
+  *m->mutable_transaction() = std::move(transaction);
   m->set_cause(r.cause);
   events_.send_peers(NodeSet::of(view_.owner), peer);
 }
@@ -67,8 +81,9 @@ void UpdateManager::reply(NodeId origin, Incarnation incarnation, uint64_t reque
 }
 
 bool UpdateManager::may_order(const Asked& next) const {
+  if (busy()) return false;
   // What is larger is cut, or refused, when its turn comes.
-  const size_t next_bytes = std::min(next.transaction->ByteSizeLong() + next.cause.size(),
+  const size_t next_bytes = std::min(next.transaction.ByteSizeLong() + next.cause.size(),
                                      TreeLimits::transaction_bytes_max + cause_bytes_max);
   return ready_ && !paused_ && log_.ready() && !held_back_ && pending_.size() < limits_.in_flight_max &&
          in_flight_bytes_ < limits_.in_flight_bytes_max &&
@@ -84,24 +99,26 @@ void UpdateManager::handle_request(Asked asked) {
   }
   for (const auto& [held, deadline] : held_)
     if (RequestId{held.origin.value, held.incarnation.value, held.request} == id) return;
+  worked_on(asked.transaction);
   if (!held_.empty() || !may_order(asked)) {
     held_.push_back({std::move(asked), now_ + limits_.hold_timeout});
     order_held();
     return;
   }
-  order(asked);
+  order(std::move(asked));
 }
 
 void UpdateManager::order_held() {
   while (!held_.empty() && may_order(held_.front().asked)) {
-    const Held next = std::move(held_.front());
+    Held next = std::move(held_.front());
     held_.pop_front();
-    order(next.asked);
+    order(std::move(next.asked));
   }
 }
 
-void UpdateManager::order(const Asked& asked) {
-  if (auto ok = tip_.check(*asked.transaction); !ok) {
+void UpdateManager::order(Asked asked) {
+  worked_on(asked.transaction);
+  if (auto ok = tip_.check(asked.transaction); !ok) {
     reply(asked.origin, asked.incarnation, asked.request, ok, {});
     return;
   }
@@ -112,11 +129,11 @@ void UpdateManager::order(const Asked& asked) {
   update.set_origin_incarnation(asked.incarnation.value);
   update.set_request(asked.request);
   // The preconditions have done their work: nobody judges it again.
-  *update.mutable_transaction()->mutable_changes() = asked.transaction->changes();
+  update.mutable_transaction()->mutable_changes()->Swap(asked.transaction.mutable_changes());
   update.set_cause(to_utf8(asked.cause, cause_bytes_max));
   update.set_wall_time_ms(events_.wall_ms());
   ++ordered_total_;
-  tip_.apply_quietly(update.transaction(), Sequence{update.sequence()});
+  tip_.apply(update.transaction(), Sequence{update.sequence()}, Tree::Tell::nothing);
   remember(update);
   in_flight_bytes_ += update.ByteSizeLong();
   pending_.push_back(std::move(update));
@@ -127,18 +144,24 @@ void UpdateManager::order(const Asked& asked) {
 // member acknowledges a round as a whole, and the log holds it as one record: most of what an update costs
 // is shared. It also tells the members that everything up to `committed` is.
 bool UpdateManager::begin_round(uint64_t committed) {
-  if (sent_ != committed || received_ == sent_ || paused_) return false;
+  if (sent_ != committed || received_ == sent_ || paused_ || busy()) return false;
   wire::Peer peer;
   auto* order = peer.mutable_update_order();
   order->set_committed(committed);
-  for (const auto& update : pending_)
-    if (update.sequence() > sent_) *order->add_updates() = update;
+  // Lent to the message and to the batch, and back before anybody is called who could miss them.
+  const auto first = pending_.end() - static_cast<ptrdiff_t>(received_ - sent_);
+  for (auto it = first; it != pending_.end(); ++it) {
+    worked_on(it->transaction());
+    order->add_updates()->Swap(&*it);
+  }
   sent_ = received_;
   for (auto& [id, at] : progress_at_) at = now_;
   send_all(peer);
   disk::LogBatch batch;
   batch.mutable_updates()->Swap(order->mutable_updates());
-  log_.append(view_.epoch.value, std::move(batch),
+  SerializedBatch serialized(batch);
+  std::swap_ranges(first, pending_.end(), batch.mutable_updates()->begin());
+  log_.append(view_.epoch.value, std::move(serialized),
               [this, last = sent_, epoch = view_.epoch](const Status& status) {
                 if (epoch != view_.epoch) return;
                 if (!status) {
@@ -183,7 +206,9 @@ void UpdateManager::apply_through(uint64_t sequence) {
   while (!pending_.empty() && pending_.front().sequence() <= sequence) {
     wire::Update update = std::move(pending_.front());
     pending_.pop_front();
-    auto notices = tree_.apply(update.transaction(), Sequence{update.sequence()});
+    auto notices =
+        tree_.apply(update.transaction(), Sequence{update.sequence()}, Tree::Tell::without_new_values);
+    worked_on(update.transaction());
     committed_ = Sequence{update.sequence()};
     committed_epoch_ = update.epoch();
     remember(update);
@@ -191,7 +216,9 @@ void UpdateManager::apply_through(uint64_t sequence) {
     const Incarnation incarnation{update.origin_incarnation()};
     const uint64_t request = update.request();
     const Sequence sequence_done = committed_;
-    if (in_flight_bytes_ > 0) in_flight_bytes_ -= std::min(in_flight_bytes_, update.ByteSizeLong());
+    if (in_flight_bytes_ > 0)
+      in_flight_bytes_ -=
+          pending_.empty() ? in_flight_bytes_ : std::min(in_flight_bytes_, update.ByteSizeLong());
     events_.on_committed_update(std::move(update), std::move(notices));
     if (origin == self_ && incarnation == incarnation_)
       finish_request(request, {}, sequence_done);
@@ -222,11 +249,14 @@ void UpdateManager::forget_uncommitted() {
 
 void UpdateManager::maybe_checkpoint() {
   const bool between_rounds = sent_ == committed_.value && log_.idle();
-  if (!is_owner() || !between_rounds || !log_.wants_checkpoint()) return;
-  log_.checkpoint(snapshot(), [this, epoch = view_.epoch](const Status& status) {
-    if (epoch != view_.epoch) return;
-    if (!status) events_.on_log_trouble(status.error().text());
-  });
+  if (!is_owner() || !between_rounds || !log_.wants_checkpoint() || busy()) return;
+  disk::Checkpoint checkpoint;
+  checkpoint.set_sequence(committed_.value);
+  checkpoint.set_last_epoch(committed_epoch_);
+  const auto written = [this, epoch = view_.epoch](const Status& status) {
+    if (epoch == view_.epoch && !status) events_.on_log_trouble(status.error().text());
+  };
+  log_.checkpoint(checkpoint, written, tree_.serialized_as_field(disk::Checkpoint::kTreeFieldNumber));
 }
 
 disk::Checkpoint UpdateManager::snapshot() const {
@@ -266,8 +296,7 @@ void UpdateManager::on_message(NodeId from, wire::Peer m, Instant now) {
     case wire::Peer::kUpdateRequest:
       if (is_owner()) {
         auto& r = *m.mutable_update_request();
-        handle_request({from, view_.members[from], r.request(),
-                        std::make_shared<const Transaction>(std::move(*r.mutable_transaction())),
+        handle_request({from, view_.members[from], r.request(), std::move(*r.mutable_transaction()),
                         std::move(*r.mutable_cause())});
       }
       break;
@@ -334,7 +363,7 @@ void UpdateManager::on_message(NodeId from, wire::Peer m, Instant now) {
       ready_ = true;
       paused_ = false;
       events_.on_recovered(now);
-      for (auto it = requests_.begin(); it != requests_.end();) dispatch((it++)->first);
+      dispatch_all_again();
       break;
     default:
       break;
@@ -343,6 +372,7 @@ void UpdateManager::on_message(NodeId from, wire::Peer m, Instant now) {
 
 void UpdateManager::on_time(Instant now) {
   now_ = now;
+  if (!busy()) busy_at_.reset();
   for (auto it = requests_.begin(); it != requests_.end();) {
     auto current = it++;
     if (now < current->second.deadline) continue;
@@ -381,12 +411,13 @@ void UpdateManager::on_time(Instant now) {
   if (!late.empty()) events_.on_members_late(late);
   if (!recovering_) {
     maybe_checkpoint();
+    begin_round(committed_.value);
     order_held();
   }
 }
 
 Instant UpdateManager::next_deadline() const {
-  Instant next = Instant::infinite();
+  Instant next = busy_at_.value_or(Instant::infinite());
   for (const auto& [id, r] : requests_) next = std::min(next, r.deadline);
   for (const auto& h : held_) next = std::min(next, h.deadline);
   if (is_owner() && recovering_) next = std::min(next, recovery_deadline_);
@@ -401,7 +432,8 @@ void UpdateManager::check_invariants() const {
   uint64_t expected = committed_.value;
   for (const auto& u : pending_) HOLDFAST_ASSERT(u.sequence() == ++expected);  // R1
   HOLDFAST_ASSERT(expected == received_);
-  HOLDFAST_ASSERT(!is_owner() || !ready_ || paused_ || received_ == sent_ || sent_ > committed_.value);  // R5
+  HOLDFAST_ASSERT(!is_owner() || !ready_ || paused_ || received_ == sent_ || sent_ > committed_.value ||
+                  busy_at_);  // R5
   // The whole tree takes long; it changes with each update only.
   if (checked_ == committed_) return;
   checked_ = committed_;

@@ -2,6 +2,7 @@
 // the locker: it judges each transaction, gives it its place, sends it to all members and logs it at the same
 // time. Committed = acknowledged by every member of the view and durable in the log up to and including it.
 // Updates go out in rounds, one after the other: what is ordered while one is under way makes the next.
+// A bulk transaction is received, ordered, sent and applied in a step each, with heartbeats between them.
 // docs/protocols/updates.md. Pure.
 // Invariants:
 //   R1  pending updates are contiguous: committed+1 .. received.
@@ -16,6 +17,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <tuple>
 
@@ -25,6 +27,9 @@
 #include "core/properties/bounds.h"
 
 namespace holdfast::core {
+
+// So many take about a millisecond at each stage.
+inline constexpr int bulk_items_default = 2048;
 
 class UpdateEvents {
  public:
@@ -50,6 +55,7 @@ class UpdateManager {
     // What is ordered and not committed may have to go into one record of the log when the next view recovers
     // (record_bytes_max), with one more transaction on top. Beyond it requests wait.
     size_t in_flight_bytes_max = 1024 * 1024;
+    int bulk_items = bulk_items_default;  // changes and preconditions
   };
   using Done = std::function<void(const Status&, Sequence)>;
 
@@ -58,6 +64,8 @@ class UpdateManager {
   const Tree& tree() const { return tree_; }
   Sequence committed() const { return committed_; }
   bool ready() const { return ready_; }
+  // This step has worked on a bulk transaction: what can wait should wait for the next.
+  bool busy() const { return busy_at_ == now_; }
   bool idle() const { return pending_.empty() && requests_.empty(); }
   // Locker: new requests wait, until the next view at the latest. Once all that was ordered is committed, the
   // snapshot is the newest state there is.
@@ -74,6 +82,7 @@ class UpdateManager {
   // What the last holder of the quorum said about its log; before on_view().
   void set_logged_mark(uint64_t sequence) { logged_mark_ = sequence; }
   uint64_t committed_epoch() const { return committed_epoch_; }
+  void set_bulk_items(int items) { limits_.bulk_items = items; }
   void set_ack_timeout(Duration d) { limits_.ack_timeout = d; }
 
   // A view was installed. `superblock`: layout of the LUN, when this node is its owner.
@@ -88,8 +97,8 @@ class UpdateManager {
   void check_invariants() const;
 
  private:
-  struct Request {                                   // of this node, not answered yet
-    std::shared_ptr<const Transaction> transaction;  // a thousand groups are megabytes: nobody copies it
+  struct Request {            // of this node, not answered yet
+    std::string transaction;  // serialized, for the next locker: that costs a fraction of a copy
     std::string cause;
     Done done;
     Instant deadline;
@@ -98,7 +107,7 @@ class UpdateManager {
     NodeId origin;
     Incarnation incarnation;
     uint64_t request;
-    std::shared_ptr<const Transaction> transaction;
+    Transaction transaction;
     std::string cause;
   };
   struct Held {  // cannot be ordered yet
@@ -109,9 +118,11 @@ class UpdateManager {
 
   // update_manager.cc
   bool is_owner() const { return view_.owner == self_ && view_.epoch.value != 0; }
-  void dispatch(uint64_t request);
+  void dispatch(uint64_t request, Transaction transaction);
+  void dispatch_all_again();
+  void worked_on(const Transaction& transaction);
   void handle_request(Asked asked);
-  void order(const Asked& asked);
+  void order(Asked asked);
   bool may_order(const Asked& next) const;
   void reply(NodeId origin, Incarnation incarnation, uint64_t request, const Status& status,
              Sequence sequence);
@@ -135,7 +146,7 @@ class UpdateManager {
   bool log_agrees() const;
   void mend_log();
   void renew_log(uint64_t base, uint64_t base_epoch);
-  void complete_merge(disk::LogBatch batch, uint64_t base, uint64_t base_epoch);
+  void complete_merge(const disk::LogBatch& batch, uint64_t base, uint64_t base_epoch);
   void finish_recovery();
   wire::RecoveryReport own_report() const;
 
@@ -145,6 +156,7 @@ class UpdateManager {
   UpdateEvents& events_;
   Limits limits_;
   Instant now_;
+  std::optional<Instant> busy_at_;  // until a later step has done what waited
   View view_;
   bool ready_ = false;
   bool paused_ = true;

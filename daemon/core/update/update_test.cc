@@ -200,6 +200,25 @@ TEST(Updates, WhatSomebodyHasSurvivesItsOwner) {
   for (int id : {2, 3}) EXPECT_TRUE(members[id].has("apps")) << id;
 }
 
+TEST(Updates, ABulkTransactionTakesAStepForEachStage) {
+  Members members;
+  members.install({1, 2, 3});
+  const Duration step = Duration::milliseconds(1);
+  UpdateManager& locker = members[1].updates;
+  locker.set_bulk_items(1);
+  members[1].ask("apps");
+  EXPECT_EQ(locker.ordered_total(), 0u);
+  EXPECT_LE(locker.next_deadline(), members.now);
+  members.run(step);
+  EXPECT_EQ(locker.ordered_total(), 1u);
+  EXPECT_TRUE(members.sent.empty());
+  members.run(step);
+  EXPECT_EQ(members.sent.size(), 2u);
+  members.run(soon);
+  EXPECT_TRUE(members[1].answer && *members[1].answer);
+  EXPECT_EQ(locker.next_deadline(), Instant::infinite());
+}
+
 TEST(Updates, WhoComesBackGetsWhatItMissed) {
   Members members;
   members.install({1, 2, 3});
