@@ -8,6 +8,7 @@
 #include <mutex>
 
 #include "base/assert.h"
+#include "base/priority.h"
 
 namespace holdfast {
 
@@ -20,6 +21,7 @@ struct ThreadLane::State {
 };
 
 ThreadLane::ThreadLane(const std::string& name, bool urgent) : state_(std::make_shared<State>()) {
+  inherit_priority(state_->mutex);
   state_->urgent = urgent;
   pthread_attr_t attributes;
   pthread_attr_init(&attributes);

@@ -15,6 +15,8 @@
 #include <mutex>
 #include <thread>
 
+#include "base/priority.h"
+
 namespace holdfast {
 
 // `Worker` has `int descriptor()` (-1: none) and `void work()`, which is called when that is readable, after
@@ -57,6 +59,7 @@ class TaskQueue {
 
  private:
   struct State {
+    State() { inherit_priority(mutex); }
     std::mutex mutex;
     std::condition_variable ended;
     std::deque<Task> queue;

@@ -1,11 +1,14 @@
 if(TARGET holdfast_core AND TARGET holdfast_transport AND TARGET holdfast_quorum_disk AND TARGET holdfast_config)
   pkg_check_modules(SYSTEMD REQUIRED IMPORTED_TARGET libsystemd)
-  holdfast_program(holdfastd SOURCES authority_key.cc boundary_seal.cc closer_look.cc crash_pause.cc disk_exercise.cc disk_finder.cc disk_guard.cc enrollment.cc foresight.cc
+  holdfast_program(holdfastd SOURCES asio_mutexes.cc authority_key.cc boundary_seal.cc closer_look.cc crash_pause.cc disk_exercise.cc disk_finder.cc disk_guard.cc enrollment.cc foresight.cc
           journal.cc last_gasp.cc life.cc load.cc main.cc monitor_question.cc name_keeper.cc own_certificate.cc peer_file.cc reach.cc readers.cc renewal.cc service.cc
           stall_watch.cc
     LINK holdfast_host holdfast_transport holdfast_quorum_disk holdfast_monitor_link holdfast_api_socket holdfast_replica holdfast_journal_exchange holdfast_file_keeper
          holdfast_config holdfast_pki holdfast_gates holdfast_names)
   target_link_libraries(holdfastd_objects PUBLIC PkgConfig::SYSTEMD Threads::Threads)
+  target_link_options(holdfastd_objects INTERFACE LINKER:--wrap=epoll_wait,--wrap=pthread_mutex_init)
+  holdfast_test(stall_watch_test THREADED SOURCES stall_watch.cc tests/stall_watch_test.cc LINK holdfast_base)
+  target_link_options(stall_watch_test PRIVATE LINKER:--wrap=epoll_wait)
   holdfast_test(crash_pause_test SOURCES crash_pause.cc tests/crash_pause_test.cc LINK holdfast_base)
   holdfast_test(renewal_test THREADED
     SOURCES authority_key.cc journal.cc own_certificate.cc renewal.cc tests/renewal_test.cc

@@ -97,7 +97,11 @@ void Foresight::look(std::shared_ptr<const core::Tree> tree, const api::Foresigh
 
 Foresight::Obstacles Foresight::with(Obstacles known, const std::shared_ptr<const core::Tree>& tree,
                                      Instant now) {
-  const uint64_t structure = tree->get("cluster", core::cluster::Structure);
+  uint64_t structure = tree->get("cluster", core::cluster::Structure);
+  // A group that has just failed is tried again when what it lacks is back: that has to be missed first.
+  tree->visit_children("groups", [&](std::string_view, const core::Tree::Key& group) {
+    structure += group.get(core::group::FailedSince);
+  });
   const bool other = structure != structure_ && now >= looked_at_ + pause_min;
   if (!looking_ && (now >= next_ || other)) {
     looking_ = true;

@@ -290,6 +290,7 @@ Status Life::start(LeftByFolder left, bool stood_still) {
             deliver(core::ApiClosed{client});
           }});
   HOLDFAST_CHECK(api_->start());
+  stall_.emplace();
   deliver(core::Started{monitors_->left(), stood_still});
   sample_load();
   return {};
@@ -400,13 +401,16 @@ void Life::sample_load() {
   if (replica_->wants_all() && core_->updates().ready()) readers_->write_all(wall_ms());
   readers_->look(
       [this, load = load_, sampler = sampler_, samples = samples_](std::shared_ptr<const core::Tree> tree) {
-        sampler->post([this, load, samples, tree = std::move(tree)] {
-          samples.post([this, tree, now = load->sample(), missing = out_of_reach(*tree)]() mutable {
-            deliver(core::LoadSampled{now});
-            if (core_->takes_part())
-              deliver(core::ObstaclesSeen{foresight_->with(std::move(missing), tree, boottime_now())});
-            sample_later();
-          });
+        sampler->post([this, load, samples, tree = std::move(tree)]() mutable {
+          auto missing = out_of_reach(*tree);
+          samples.post(
+              [this, tree = std::move(tree), now = load->sample(), missing = std::move(missing)]() mutable {
+                deliver(core::LoadSampled{now});
+                if (core_->takes_part())
+                  deliver(core::ObstaclesSeen{foresight_->with(std::move(missing), tree, boottime_now())});
+                sample_later();
+                sampler_->post([freed_there = std::move(tree)] {});  // that takes long of a large one
+              });
         });
       });
 }
@@ -428,10 +432,9 @@ void Life::deliver(core::Event event) {
     core::Event next = std::move(queue_.front());
     queue_.pop_front();
     last_step_ = boottime_now();
-    stall_.begin(last_step_);
     auto output = core_->step(next, last_step_, wall_ms());
     run_output(output, *this);
-    stall_.end(name_of_event(next));
+    StallWatch::done(name_of_event(next));
     if (unwatched_ && (core_->takes_part() || monitors_->left().empty())) {
       unwatched_ = false;
       monitors_->watch();
@@ -663,6 +666,7 @@ void Life::trace(const std::string& text) {
 
 void Life::life_ended(const core::LifeEnded& end) {
   over_ = true;
+  stall_.reset();
   verdict_ = Ended{end.reason, end.stop, end.reset, end.stood_still};
   log(end.stop ? Priority::notice : Priority::warning, "left the cluster: " + end.reason);
   timer_.cancel();

@@ -156,7 +156,7 @@ class Life : private TransportEvents, private OutputPorts {
       false;  // the watchdog is to reset this machine unless what is left ends, or a view has this node
   std::optional<Ended> verdict_;
   Instant last_step_;
-  StallWatch stall_;
+  std::optional<StallWatch> stall_;  // once it has started: no heartbeat is due before
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

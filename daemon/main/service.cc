@@ -51,14 +51,14 @@ Service::~Service() {
 // Type=notify: ready means that the service runs and answers its socket, or has said why it cannot.
 // Membership comes when the others answer.
 void Service::say_ready() {
-  if (!std::exchange(ready_, true)) sd_notify(0, "READY=1");
+  if (!std::exchange(ready_, true)) notify("READY=1");
 }
 
 void Service::wait_for_signal() {
   signals_.async_wait([this](asio::error_code error, int signal) {
     if (error) return;
     const std::string why = signal == SIGTERM ? "the service was asked to stop" : "interrupted";
-    sd_notify(0, "STOPPING=1");
+    notify("STOPPING=1");
     stopping_ = true;
     if (life_)
       life_->request_stop(why);
@@ -73,7 +73,7 @@ void Service::pet_watchdog() {
       std::chrono::milliseconds(watchdog_us_ ? std::min<uint64_t>(watchdog_us_ / 4000, 1000) : 1000));
   watchdog_.async_wait([this](asio::error_code error) {
     if (error) return;
-    if (watchdog_us_ && (!life_ || life_->healthy(boottime_now()))) sd_notify(0, "WATCHDOG=1");
+    if (watchdog_us_ && (!life_ || life_->healthy(boottime_now()))) notify("WATCHDOG=1");
     notify_state();
     pet_watchdog();
   });
@@ -83,7 +83,12 @@ void Service::notify_state() {
   std::string line = life_ ? life_->status_line() : trouble_;
   if (line == last_status_) return;
   last_status_ = line;
-  sd_notifyf(0, "STATUS=%s", line.c_str());
+  notify("STATUS=" + line);
+}
+
+// systemd reads nothing while it reloads, and whoever finds its socket full waits.
+void Service::notify(std::string state) {
+  notifier_.post([state = std::move(state)] { sd_notify(0, state.c_str()); });
 }
 
 void Service::begin_life() {

@@ -4,6 +4,7 @@
 #include <memory>
 #include <thread>
 
+#include "base/lane.h"
 #include "main/life.h"
 
 namespace holdfast {
@@ -27,6 +28,7 @@ class Service {
   void wait_for_signal();
   void pet_watchdog();
   void notify_state();
+  void notify(std::string state);
   void remember_quorum(const NodeConfig::Quorum& quorum);
 
   NodeConfig config_;
@@ -36,6 +38,7 @@ class Service {
   asio::steady_timer restart_, watchdog_;
   std::unique_ptr<Life> life_;
   std::thread sweeper_;
+  ThreadLane notifier_{"notify", true};
   bool stopping_ = false, ready_ = false, sweeping_ = false;
   int lives_failed_ = 0;
   bool stood_still_ = false;  // the last life; see core::LifeEnded

@@ -1,9 +1,11 @@
 #include "main/stall_watch.h"
 
 #include <fcntl.h>
+#include <sys/epoll.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <cinttypes>
 #include <cstdio>
 #include <ctime>
@@ -16,6 +18,9 @@ namespace {
 
 constexpr Duration too_long = Duration::milliseconds(20);
 constexpr Duration look_again = Duration::milliseconds(50);  // the file costs a microsecond
+constexpr Duration count_again = Duration::milliseconds(1);  // most steps are shorter than the two calls
+
+thread_local StallWatch* watch = nullptr;
 
 // What the thread computed. Kernels leave out what a hypervisor took away from the processor.
 Duration computed() {
@@ -33,8 +38,12 @@ long sleeps() {
 
 }  // namespace
 
-StallWatch::StallWatch() : statistics_(open("/proc/thread-self/schedstat", O_RDONLY | O_CLOEXEC)) {}
+StallWatch::StallWatch() : statistics_(open("/proc/thread-self/schedstat", O_RDONLY | O_CLOEXEC)) {
+  watch = this;
+  woke();
+}
 StallWatch::~StallWatch() {
+  watch = nullptr;
   if (statistics_ >= 0) close(statistics_);
 }
 
@@ -47,7 +56,7 @@ Duration StallWatch::waited_for_processor() const {
 }
 
 void StallWatch::begin(Instant now) {
-  begun_ = now;
+  begun_ = counted_at_ = now;
   computed_ = computed();
   sleeps_ = sleeps();
   if (now - looked_at_ < look_again) return;
@@ -55,9 +64,19 @@ void StallWatch::begin(Instant now) {
   waited_ = waited_for_processor();
 }
 
-void StallWatch::end(const char* what) {
-  const Duration took = boottime_now() - begun_;
-  if (took <= too_long) return;
+void StallWatch::woke() {
+  if (watch != nullptr) watch->begin(boottime_now());
+}
+
+void StallWatch::done(const char* what) {
+  if (watch == nullptr) return;
+  const Instant now = boottime_now();
+  if (now - watch->begun_ > too_long) watch->judge(what, now - watch->begun_);
+  watch->begun_ = now;
+  if (now - watch->counted_at_ >= count_again) watch->begin(now);
+}
+
+void StallWatch::judge(const char* what, Duration took) const {
   const Duration computing = computed() - computed_;
   const Duration away = sleeps() == sleeps_ ? computing : took - (waited_for_processor() - waited_);
   if (away <= too_long) return;
@@ -66,3 +85,14 @@ void StallWatch::end(const char* what) {
 }
 
 }  // namespace holdfast
+
+// NOLINTBEGIN(bugprone-reserved-identifier, readability-identifier-naming): the linker's names
+extern "C" int __real_epoll_wait(int fd, epoll_event* events, int count, int timeout_ms);
+extern "C" int __wrap_epoll_wait(int fd, epoll_event* events, int count, int timeout_ms) {
+  holdfast::StallWatch::done("sockets and timers of the service");
+  const int ready = __real_epoll_wait(fd, events, count, timeout_ms), error = errno;
+  if (timeout_ms != 0) holdfast::StallWatch::woke();
+  errno = error;
+  return ready;
+}
+// NOLINTEND(bugprone-reserved-identifier, readability-identifier-naming)

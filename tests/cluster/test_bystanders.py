@@ -4,12 +4,14 @@ from __future__ import annotations
 import json
 import os
 import pathlib
+import select
 import signal
 import subprocess
 import time
 
 import pytest
-from hfcluster import Cluster, Node, run, wait_for
+from connections import KEY_OF_THE_CLUSTER, OVERVIEW, STATUS, Connection, connected, greedy
+from hfcluster import PATIENCE, Cluster, Node, run, wait_for
 from scenario import make_group, online_on
 
 #: A directory service that is slow for whoever is not in /etc/passwd.
@@ -18,7 +20,7 @@ NAMES = """
 #include <pwd.h>
 #include <unistd.h>
 enum nss_status _nss_slow_getpwuid_r(uid_t, struct passwd*, char*, size_t, int*);
-enum nss_status _nss_slow_getpwuid_r(uid_t u, struct passwd* p, char* b, size_t n, int* e) { sleep(4); return NSS_STATUS_NOTFOUND; }
+enum nss_status _nss_slow_getpwuid_r(uid_t u, struct passwd* p, char* b, size_t n, int* e) { sleep(10); return NSS_STATUS_NOTFOUND; }
 """
 USER = 4242
 
@@ -29,7 +31,7 @@ def as_user(node: Node, *argv: str, **kw) -> subprocess.Popen:
 
 
 class Undisturbed:
-    """While something is asked no node is removed, and no heartbeat waits."""
+    """While something is asked no node is removed, no resource touched, and no heartbeat waits."""
 
     def __init__(self, cluster: Cluster) -> None:
         self.cluster, self.epoch = cluster, cluster.nodes[0].status()["epoch"]
@@ -41,7 +43,7 @@ class Undisturbed:
     def __exit__(self, kind, *_) -> None:
         for node in self.cluster.nodes if kind is None else ():
             assert node.status()["epoch"] == self.epoch, "a node was removed"
-            late = [line for line in node.log.read_bytes()[self.read[node]:].decode().splitlines() if "heartbeats waited" in line]
+            late = [line for line in node.log.read_bytes()[self.read[node]:].decode().splitlines() if "heartbeats waited" in line or "RESOURCE_STATE" in line]
             assert not late, late
 
 
@@ -71,6 +73,7 @@ def test_a_journal_that_stands_still(monkeypatch, queue):
             os.kill(owner.journald.pid, signal.SIGCONT)
         wait_for("nothing is lost that it had room for", lambda: f"apps/shop:Number: {queue + 98} -> {queue + 99}" in
                  owner.exec("journalctl", "--no-pager", "-o", "cat").stdout)  # fmt: skip
+        assert "heartbeats waited" not in owner.exec("journalctl", "--no-pager", "-o", "cat").stdout
 
 
 def test_names_that_take_long(tmp_path, monkeypatch):
@@ -94,7 +97,7 @@ def test_names_that_take_long(tmp_path, monkeypatch):
             assert time.monotonic() - begun < 2, "root waits for the name of somebody else"
             for one in asking:
                 assert one.wait(30) == 0, one.stderr.read()
-            assert time.monotonic() - begun > 3, "the names were quick"
+            assert time.monotonic() - begun > 9, "the names were quick"
 
 
 def test_the_kernels_network_lock_is_held(tmp_path):
@@ -108,30 +111,89 @@ def test_the_kernels_network_lock_is_held(tmp_path):
             assert holder.stdout.readline() == "held\n"
             assert c.group_online("web", c.nodes[1]) == owner.name
             assert holder.wait(20) == 0
-        assert owner.has_address(address) and c.group_online("web", c.nodes[1]) == owner.name
+        wait_for("the address, which nobody could refresh, is back", lambda: owner.has_address(address), 5)
+        assert c.group_online("web", c.nodes[1]) == owner.name
 
 
-def test_users_who_ask_for_much():
-    """A thousand groups, readers without end, and somebody who supposes a great deal."""
+@pytest.fixture(scope="module")
+def large():
+    """A thousand groups, of which one runs."""
     with Cluster(3) as c:
-        n1 = c.nodes[0]
         c.folder.chmod(0o755)
-        groups: dict[str, dict] = {}
-        resources: dict[str, dict] = {}
-        for part in range(4):
-            names = [f"g{part}-{number}" for number in range(250)]
-            groups |= {name: {"PersistentState": 0} for name in names}
-            resources |= {f"{name}-app": {"Group": name, "Type": "generic-program", "CommandLine": "/bin/true"} for name in names}
-            (c.folder / "groups.json").write_text(json.dumps({"groups": groups, "resources": resources}))
-            n1.cli("apply", "--yes", str(c.folder / "groups.json"))
-        waits = []
-        with Undisturbed(c):
-            supposing = as_user(n1, "whatif", "--fail", "n2")
-            readers = [as_user(n1, "cluster", "status", "--json") for _ in range(20)]
-            while any(one.poll() is None for one in readers):
-                begun = time.monotonic()
-                n1.cli("group", "show", "g0-0")
-                waits.append(time.monotonic() - begun)
-            supposing.wait(60)
-        assert all(one.returncode == 0 for one in readers), [one.stderr.read() for one in readers]
-        assert sorted(waits)[len(waits) // 2] < 2, waits
+        names = [f"g{number}" for number in range(999)]
+        resources = {f"{name}-app": {"Group": name, "Type": "generic-program", "CommandLine": "/bin/true"} for name in names}
+        (c.folder / "groups.json").write_text(json.dumps({"groups": {name: {"PersistentState": 0} for name in names}, "resources": resources}))
+        c.nodes[0].cli("apply", "--yes", str(c.folder / "groups.json"))
+        make_group(c, "web", 100)
+        owner = c.node(online_on(c, "web", c.nodes[0]))
+        wait_for("its log is up to date", lambda: "RESOURCE_STATE web-srv: Online" in owner.log.read_text())
+        yield c
+
+
+def test_two_hundred_readers_and_a_what_if(large):
+    n1 = large.nodes[0]
+    with Undisturbed(large), greedy(n1, {0: 12} | {USER + number: 47 for number in range(1, 5)}, OVERVIEW) as sizes:
+        supposing = as_user(n1, "whatif", "--fail", "n2")
+        assert supposing.wait(60) == 0, supposing.stderr.read()
+        wait_for("they go on", lambda: len(sizes) > 200, 120)
+    assert min(sizes) > 10_000, "one was refused"
+
+
+def test_a_user_who_takes_all_that_he_may(large):
+    n1, n2, _ = large.nodes
+
+    def ask(user: int) -> None:
+        with Connection(n1, user) as one:
+            one.ask(KEY_OF_THE_CLUSTER)
+            assert b"FunctionalLevel" in one.answer()
+
+    def time_of(action) -> float:
+        begun = time.monotonic()
+        action()
+        return time.monotonic() - begun
+
+    others = {"root": lambda: ask(0), "another user": lambda: ask(USER + 6), "a node": lambda: n2.cli("db", "set", "apps/x", f"At={time.time()}")}
+    with Undisturbed(large), greedy(n1, {USER + 5: 48}, STATUS) as sizes:
+        wait_for("he is at it", lambda: sizes, 60)
+        for who, action in others.items():
+            took = sorted(time_of(action) for _ in range(50))
+            print(f"{who} is answered after {took[25] * 1000:.0f} ms (median), {took[-1] * 1000:.0f} ms (worst of 50)")
+            assert took[25] < 0.1 * PATIENCE, took
+
+
+def test_a_user_who_does_not_read(large):
+    with connected(large.nodes[1], {USER: 48}) as connections:
+        for one in connections:
+            one.ask(STATUS)
+        wait_for("all are answered", lambda: len(select.select(connections, [], [], 0)[0]) == 48, 60)
+        answers = [one.answer() for one in connections]
+    assert sum(map(len, answers)) < 17 << 20
+    assert any(b"has not read the answers" in answer for answer in answers)
+
+
+def test_all_users_together_leave_room_for_root(large):
+    n3 = large.nodes[2]
+    with connected(n3, {USER + number: 48 for number in range(1, 5)}):
+        assert "users have 192 connections" in as_user(n3, "cluster", "status").communicate(timeout=60)[1]
+        assert n3.is_member()
+
+
+SILENT = """
+import socket, ssl, sys
+context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+context.set_alpn_protocols(["holdfast-enroll/1"])
+held = [context.wrap_socket(socket.create_connection((sys.argv[1], 7420))) for _ in range(8)]
+print("connected", flush=True)
+sys.stdin.read()
+"""
+
+
+def test_a_stranger_who_begins_to_enroll_keeps_no_node_out():
+    with Cluster(1) as c:
+        c.nodes.append(Node(c, 2))
+        with subprocess.Popen(["ip", "netns", "exec", c.switch, "/usr/bin/python3", "-c", SILENT, c.nodes[0].address["a"]],
+                              stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as stranger:
+            assert stranger.stdout.readline() == "connected\n"
+            c.join(c.nodes[1])
+        c.wait_members(c.nodes)

@@ -120,9 +120,10 @@ def test_lines_say_whose_they_are():
         # Root runs other services too: what they write under this name is not the service's.
         unit = f"holdfast-test-{os.getpid()}.service"
         n2.exec("sh", "-c", ELSEWHERE, unit, "what another says")
+        n2.exec("setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups", "systemd-cat", "-t", "holdfastd", "-p", "notice", "echo", "what another says")
         n2.exec("systemd-cat", "-t", "holdfastd", "-p", "notice", "echo", "what n2 says then")
         wait_for("n1 has the later one", lambda: "[n2] what n2 says then" in lines(n1), 30)
-        assert "what another says" in lines(n2) and "[n2] what another says" not in lines(n1)
+        assert lines(n2).count("what another says") == 2 and "[n2] what another says" not in lines(n1)
         run("find", "/sys/fs/cgroup", "-depth", "-name", unit, "-type", "d", "-exec", "rmdir", "{}", ";", check=False)
         n2.power_loss()
         c.wait_members([n1], 30)

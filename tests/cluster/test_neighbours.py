@@ -1,7 +1,9 @@
 """What else is on the host: its network configuration, ext4's own calendar, a watchdog that is not there, and systemd's filters."""
 from __future__ import annotations
 
+import fcntl
 import re
+import socket
 from pathlib import Path
 
 import pytest
@@ -55,6 +57,22 @@ def test_a_watchdog_that_is_not_there_is_named():
         n1.config.write_text(n1.config.read_text().replace('device = ""', 'device = "/dev/nosuch"'))
         n1.start()
         wait_for("it says so", lambda: n1.is_member() and any("watchdog" in w for w in n1.status()["warnings"]))
+
+
+def test_systemds_watchdog_is_fed_while_an_earlier_life_is_cleaned_up(monkeypatch):
+    with Cluster(1) as c, socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
+        (n1,) = c.nodes
+        n1.stop()
+        systemd.bind(str(c.folder / "notify"))
+        systemd.settimeout(30)
+        monkeypatch.setenv("NOTIFY_SOCKET", str(c.folder / "notify"))
+        monkeypatch.setenv("WATCHDOG_USEC", "200000")
+        with open(n1.folder / "run/monitor/monitor.lock") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)  # as a monitor has it that hangs in the kernel
+            n1.start()
+            heard = [systemd.recv(4096) for _ in range(10)]
+        assert heard.count(b"WATCHDOG=1") >= 8 and b"READY=1" not in heard, heard
+        wait_for("it goes on", n1.is_member)
 
 
 @pytest.mark.parametrize("name", ["LockPersonality", "SystemCallFilter", "SystemCallArchitectures", "RestrictAddressFamilies", "NoNewPrivileges",

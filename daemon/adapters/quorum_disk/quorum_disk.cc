@@ -11,6 +11,7 @@
 
 #include "adapters/quorum_disk/local_lun.h"
 #include "base/disk_identity.h"
+#include "base/priority.h"
 #include "gates/disk.h"
 #include "gates/disk_name.h"
 #include "iscsi/helper_process.h"
@@ -32,6 +33,7 @@ struct QuorumDisk::State {
 QuorumDisk::QuorumDisk(std::unique_ptr<scsi::Lun> lun, std::function<void(core::LunResult)> completed,
                        LunExecutor::Find find)
     : state_(std::make_shared<State>(std::move(lun), std::move(find), std::move(completed))) {
+  inherit_priority(state_->mutex);
   std::thread([state = state_] {
     pthread_setname_np(pthread_self(), "quorum-disk");
     while (true) {

@@ -14,6 +14,7 @@
 #include <thread>
 
 #include "adapters/replica/replica_file.h"
+#include "base/priority.h"
 
 namespace holdfast {
 namespace {
@@ -175,6 +176,7 @@ struct Replica::State {
 
 Replica::Replica(std::string path, std::function<void(const std::string&)> trouble)
     : state_(std::make_shared<State>()) {
+  inherit_priority(state_->mutex);
   state_->path = std::move(path);
   state_->trouble = std::move(trouble);
   std::thread([state = state_] {

@@ -39,7 +39,7 @@ struct Context : std::enable_shared_from_this<Context> {
   std::map<NodeId, std::shared_ptr<PeerLink>> peers;
   std::set<std::shared_ptr<Session>> sessions;  // all that are open
   AsyncEnrollHandler enrollment;
-  int enrolling = 0;  // connections being enrolled
+  std::multiset<std::string> enrolling;  // the address of each connection that is being enrolled
   struct ApiClient {
     pki::NodeIdentity identity;
     std::weak_ptr<ApiStream> stream;

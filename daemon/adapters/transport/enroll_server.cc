@@ -10,11 +10,15 @@ namespace holdfast::transport {
 namespace {
 
 // People enroll nodes one by one; more at once is a mistake or an attack, and must not cost a cluster its
-// memory.
-constexpr int enrolling_max = 4;
+// memory. Counted by address, so that a stranger takes no place of a new node.
+constexpr size_t of_one_address_max = 4, enrolling_max = 256;
 constexpr Duration enroll_timeout = Duration::seconds(10);
 constexpr size_t request_bytes_max = 64 << 10;
 constexpr size_t node_name_bytes_max = 64;  // fits the common name of a certificate
+
+std::string address_of(const std::string& remote) {
+  return remote.substr(0, remote.rfind(':'));
+}
 
 class Enrollment : public std::enable_shared_from_this<Enrollment> {
  public:
@@ -22,10 +26,9 @@ class Enrollment : public std::enable_shared_from_this<Enrollment> {
       : context_(std::move(context)),
         stream_(std::move(stream)),
         timer_(context_->io),
-        remote_(std::move(remote)) {
-    ++context_->enrolling;
-  }
-  ~Enrollment() { --context_->enrolling; }
+        remote_(std::move(remote)),
+        place_(context_->enrolling.insert(address_of(remote_))) {}
+  ~Enrollment() { context_->enrolling.erase(place_); }
   Enrollment(const Enrollment&) = delete;
   Enrollment& operator=(const Enrollment&) = delete;
 
@@ -62,7 +65,7 @@ class Enrollment : public std::enable_shared_from_this<Enrollment> {
     // Checked here, not at the connection, so that the asker is told.
     if (context_->stopped || !context_->enrollment)
       return reply(fail(ErrorCode::unsupported, "this node enrolls nobody now"));
-    if (context_->enrolling > enrolling_max)
+    if (context_->enrolling.count(*place_) > of_one_address_max)
       return reply(fail(ErrorCode::busy, "too many nodes are joining at once; try again"));
     if (request.node_name().size() > node_name_bytes_max)
       return reply(fail(ErrorCode::invalid_argument, "the name of the node is too long"));
@@ -106,12 +109,15 @@ class Enrollment : public std::enable_shared_from_this<Enrollment> {
   std::shared_ptr<TlsStream> stream_;
   asio::steady_timer timer_;
   std::string remote_, bytes_;
+  std::multiset<std::string>::iterator place_;
 };
 
 }  // namespace
 
 void serve_enrollment(Context& context, std::shared_ptr<TlsStream> stream, const std::string& remote) {
-  if (context.enrolling >= 2 * enrolling_max) return;  // not even an answer
+  if (context.enrolling.size() >= enrolling_max ||
+      context.enrolling.count(address_of(remote)) >= 2 * of_one_address_max)
+    return;  // not even an answer
   std::make_shared<Enrollment>(context.shared_from_this(), std::move(stream), remote)->start();
 }
 

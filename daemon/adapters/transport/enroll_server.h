@@ -1,4 +1,4 @@
-// The server side of enrollment: one request, one answer, ten seconds, a handful at a time.
+// The server side of enrollment: one request, one answer, ten seconds, a handful at a time from each address.
 // The asker has no certificate: nothing it sends is believed before the handler has judged its secret.
 #pragma once
 

@@ -74,6 +74,15 @@ TEST(Enroll, ABadSecretIsRefusedWithTheReason) {
   EXPECT_EQ(cluster.server.count("refused-enrollment"), 1u);
 }
 
+TEST(Enroll, ALongNameReachesNobody) {
+  Enrolling cluster;
+  cluster.token.node_name.assign(60'000, '\n');
+  auto answer = cluster.enroll();
+  ASSERT_FALSE(answer);
+  EXPECT_NE(answer.error().message.find("too long"), std::string::npos);
+  EXPECT_TRUE(cluster.asks.empty());
+}
+
 TEST(Enroll, TheSecretIsNotSentToAnotherCluster) {
   Enrolling cluster;
   auto other = *pki::create_authority("other", cluster.id, 30);
