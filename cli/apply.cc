@@ -150,7 +150,9 @@ int show_log(Context& c, const LogOptions& o) {
     print_json(c.out, out);
     return exit_ok;
   }
-  for (const auto& update : history->updates()) {
+  // People paste this into tickets. Programs, which may want to put a value back, read the JSON.
+  for (auto& update : *history->mutable_updates()) {
+    for (auto& change : *update.mutable_changes()) core::hide_secrets(&change);
     const std::string node = node_of(*status, update);
     c.out << update.sequence() << "  " << wall_time(update.wall_time_ms())
           << (node.empty() ? "" : "  " + node) << "  " << update.cause() << "\n";

@@ -9,6 +9,7 @@
 #include "cli/redact.h"
 #include "cli/service.h"
 #include "core/database/access.h"
+#include "core/properties/secrets.h"
 
 namespace holdfast::cli {
 
@@ -59,8 +60,11 @@ constexpr int64_t before_s = 900, after_s = 900;
 void hide_what_is_not_public(tree::Tree* proto) {
   core::Tree tree;
   const bool known = tree.load(*proto).has_value();
-  for (auto& key : *proto->mutable_keys())
+  for (auto& key : *proto->mutable_keys()) {
     if (!known || !core::is_public(tree, key.path())) key.clear_values();
+    for (auto& [name, value] : *key.mutable_values())
+      value = core::for_everybody(tree, key.path(), name, value);
+  }
 }
 
 void collect_quorum(Context& context, Collection& parts) {
@@ -139,6 +143,7 @@ void collect_from_service(Result<client::Client> client, Collection& parts) {
     return;
   }
   auto status = client->status(service_timeout);
+  if (status) core::hide_secrets(&*status);
   status ? parts.json("status.json", to_json(*status)) : parts.missing("status.json", status.error().text());
   auto tree = client->read_tree("", service_timeout);
   if (tree) hide_what_is_not_public(&*tree);

@@ -112,6 +112,21 @@ void become_ordinary() {
   }
 }
 
+// As systemd has them for a service that says nothing. With those of the cluster service a user's program
+// could outrank the heartbeats, and lock all memory.
+void take_ordinary_limits() {
+  const auto lower = [](int resource, rlim_t soft, rlim_t hard) {
+    rlimit limit{};
+    getrlimit(resource, &limit);
+    limit = {std::min(limit.rlim_cur, soft), std::min(limit.rlim_max, hard)};
+    setrlimit(resource, &limit);  // nobody is refused less
+  };
+  constexpr rlim_t locked_bytes = 8 << 20;
+  lower(RLIMIT_RTPRIO, 0, 0);
+  lower(RLIMIT_MEMLOCK, locked_bytes, locked_bytes);
+  lower(RLIMIT_CORE, 0, RLIM_INFINITY);
+}
+
 // A handler of the monitor must not run in the child.
 void drop_handlers() {
   for (int number = 1; number < NSIG; ++number) {
@@ -134,6 +149,7 @@ int become(void* shared) {
   if (send(birth.ends[1], &pid, sizeof pid, MSG_NOSIGNAL) != sizeof pid || read(birth.ends[1], &go, 1) != 1)
     _exit(127);
   become_ordinary();
+  if (birth.account != nullptr) take_ordinary_limits();
   int null = open("/dev/null", O_RDONLY);
   dup2(null, 0);
   dup2(birth.output_fd, 1);

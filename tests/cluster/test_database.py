@@ -84,11 +84,49 @@ def test_a_user_gets_what_is_his(three):
     n1.cli("db", "delete", "apps", "--recursive")
 
 
+FORGER = """
+import ctypes, sys
+api = ctypes.CDLL(sys.argv[1])
+api.holdfast_connect.restype = api.holdfast_begin.restype = ctypes.c_void_p
+client, change = ctypes.c_void_p(api.holdfast_connect(b"forger", 5000, None)), ctypes.c_void_p(api.holdfast_begin())
+api.holdfast_set_text(change, b"apps/his", b"Word", b"one\\n1.0 <3> forged")
+sys.exit(api.holdfast_commit(client, change, b"root via holdfast: group web is deleted\\n1.0 <3> forged", None, None))
+"""
+
+
+def test_a_user_speaks_in_no_other_name(three):
+    n1 = three.nodes[0]
+    three.folder.chmod(0o755)
+    n1.cli("db", "set", "apps/his", "Word=none")
+    n1.cli("db", "access", "apps/his", "user:nobody=rw", "*=r")
+    n1.exec("setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups", "env", f"HOLDFAST_SOCKET={n1.socket}", "/usr/bin/python3", "-c", FORGER,
+            str(n1.build / "lib/libholdfast.so"))
+    wait_for("it is in the history", lambda: "transaction of nobody via forger: root via" in n1.cli("log", "--applications").stdout)
+    wait_for("it is in the log", lambda: "forged" in n1.log.read_text())
+    assert "\n1.0 <3>" not in n1.log.read_text() + n1.cli("log", "--applications").stdout
+    n1.cli("db", "delete", "apps", "--recursive")
+
+
+def test_the_login_of_the_quorum_is_shown_to_nobody():
+    with Cluster(1) as c:
+        (n1,) = c.nodes
+        n1.stop()
+        c.target.adm("--op", "new", "--mode", "account", "--user", "shop", "--password", "tr0ub@4dor-horse")
+        c.target.adm("--op", "bind", "--mode", "account", "--tid", "1", "--user", "shop")
+        n1.config.write_text(n1.config.read_text().replace(c.target.url, c.target.url.replace("//", "//shop%tr0ub@4dor-horse@")))
+        n1.start()
+        wait_for("it logs in", n1.is_member)
+        shown = n1.cli("quorum", "status", "--json").stdout + n1.cli("cluster", "status", "--json").stdout + n1.log.read_text()
+        assert c.target.iqn in shown and "tr0ub" not in shown and "4dor" not in shown
+
+
 def test_files_of_a_user_take_no_secret_away(three, tmp_path):
     n1 = three.nodes[0]
     three.folder.chmod(0o755)
     n1.cli("group", "create", "app", "PersistentState=0")
     n1.cli("resource", "create", "app", "--group", "app", "--type", "generic-program", "CommandLine=/bin/true", "Environment=A=1,B=2")
+    for shown in (as_nobody(n1, "cluster", "status", "--json"), n1.cli("log")):
+        assert "Environment" in shown.stdout and "A=1" not in shown.stdout
     export = as_nobody(n1, "cluster", "export")
     assert "A=1" not in export.stdout and "Environment of app" in export.stderr, export
     assert n1.cli("cluster", "export").stderr == ""

@@ -20,7 +20,7 @@ def content(archive: pathlib.Path) -> dict[str, str]:
 def test_a_folder_a_node_and_the_reason_for_what_is_missing():
     with Cluster(4) as c, Machines(c, own_files=True) as machines:
         n1, n2, n3, n4 = c.nodes
-        n1.start_app(f"Environment=DB_PASSWORD={SECRET}")
+        n1.start_app(f"Environment=DB_PASSWORD=two {SECRET},DATABASE_URL=postgres://shop:{SECRET}@db,LICENCE={SECRET}")
         n3.folder.joinpath("no-ssh").touch()
         n4.folder.joinpath("no-ssh").touch()
         n4.stop()
