@@ -290,6 +290,15 @@ Status Bus::manage(const char* method, const std::string& unit, Duration limit) 
       method, [&](sd_bus_message* m) { return sd_bus_message_append(m, "s", unit.c_str()); }, limit);
 }
 
+Result<Properties> Bus::all_properties(const std::string& object, Duration limit) {
+  Properties out;
+  HOLDFAST_CHECK(call(
+      object, properties_interface, "GetAll",
+      [](sd_bus_message* m) { return sd_bus_message_append(m, "s", ""); },
+      [&out](sd_bus_message* m) { return read_properties(m, out); }, limit));
+  return out;
+}
+
 Result<Properties> Bus::properties(const std::string& object, const Names& names, Duration limit) {
   Properties out;
   std::vector<std::shared_ptr<Request>> requests;

@@ -78,6 +78,7 @@ class Bus {
   // Asked for one by one: systemd takes long to put together all that it knows of a service.
   using Names = std::vector<std::pair<const char*, const char*>>;  // interface, property
   Result<Properties> properties(const std::string& object, const Names& names, Duration limit);
+  Result<Properties> all_properties(const std::string& object, Duration limit);
   // `method`: StartUnit or StopUnit; `mode`: as in systemctl --job-mode. `go_on` (may be empty) is asked
   // about every 50 ms; when it says no the error is `cancelled`, and the job MAY still begin.
   Result<std::shared_ptr<Job>> begin_job(const char* method, const std::string& unit, const char* mode,

@@ -50,4 +50,9 @@ class ControlGroup {
   std::string path_;
 };
 
+// Of the directories of two control groups: the same one, or one below it.
+inline bool lies_in(const std::string& group, const std::string& other) {
+  return group.starts_with(other) && (group.size() == other.size() || group[other.size()] == '/');
+}
+
 }  // namespace holdfast::units

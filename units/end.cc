@@ -47,7 +47,7 @@ Status end_at_once(const std::string& name, const std::string& control_group, Du
     if (unit && !unit->control_group.empty()) known = unit->control_group;
     if (unit && triggers_ended(*unit, patience) && has_ended(*unit) && !ControlGroup(known).populated()) {
       if (unit->active == "failed") (void)reset_failed(name, patience);
-      return lift_latch(name, patience);
+      return lift_latch(name, std::max(until - boottime_now(), patience));
     }
     if (unit) stop_now(*unit, patience);
     if (boottime_now() >= until)

@@ -12,6 +12,11 @@ namespace {
 
 // Stops the cluster's service as soon as a shutdown begins, whatever is ordered after that service.
 constexpr const char* shutdown_name = "holdfast-shutdown.service";
+// By a signal. A stop job that ignores what is ordered after the service is ignored by what is ordered before
+// it, too: network, disks and D-Bus would go while groups still move. ("$$" is systemd's "$".)
+constexpr const char* end_service =
+    "pid=$$(systemctl show --value -p MainPID holdfastd.service); "
+    "[ $$pid = 0 ] || { kill $$pid; tail --pid=$$pid -s 0.1 -f /dev/null; }";
 
 int add_order(sd_bus_message* m, const char* property, const std::string& unit) {
   return sd_bus_message_append(m, "(sv)", property, "as", 1, unit.c_str());
@@ -23,8 +28,8 @@ int add_shutdown_properties(sd_bus_message* m) {
                                 "s", "oneshot", "RemainAfterExit", "b", 1, "RefuseManualStop", "b", 1,
                                 "TimeoutStopUSec", "t", UINT64_MAX);
   return r < 0 ? r
-               : sd_bus_message_append(m, "(sv)", "ExecStop", "a(sasb)", 1, "/bin/systemctl", 4, "systemctl",
-                                       "stop", "--job-mode=ignore-dependencies", "holdfastd.service", 0);
+               : sd_bus_message_append(m, "(sv)", "ExecStop", "a(sasb)", 1, "/bin/sh", 3, "sh", "-c",
+                                       end_service, 0);
 }
 
 // Starts a unit that has no file. already_exists: it was made before.

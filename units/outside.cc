@@ -12,17 +12,20 @@
 #include "base/assert.h"
 #include "base/clock.h"
 #include "base/read_file.h"
+#include "units/execs.h"
 #include "units/starting.h"
 #include "units/who.h"
 
 namespace holdfast::units {
 namespace {
 
-// While it is young and starts most of what it has: `systemd-run` has done its work within some milliseconds.
-constexpr int listen_every_ms = 5;
-constexpr int listen_seldom_ms = 250;
-constexpr int listen_to_all_ms = 1000;  // without a control group that means to look at every process
-constexpr int hold_new_ms = 20;         // what is started while the resource is held must not run
+// Where the kernel does not tell of programs that are executed (execs.h), while it is young and starts most
+// of what it has: `systemd-run` has done its work within some milliseconds. Many resources take turns.
+constexpr Duration listen_every = Duration::milliseconds(5);
+constexpr int listen_at_once = 4;
+constexpr Duration listen_seldom = Duration::milliseconds(250);
+constexpr Duration listen_to_all = Duration::seconds(1);   // without a control group: to every process
+constexpr Duration hold_new = Duration::milliseconds(20);  // what is started while it is held must not run
 constexpr Duration young = Duration::seconds(60);
 // A process that has run for so long does not become another program any more.
 constexpr Duration settled_after = Duration::seconds(2);
@@ -35,8 +38,11 @@ bool is_program(const std::string& word, const std::string& command) {
   return word.substr(word.rfind('/') + 1) == command;
 }
 
-bool lies_in(const std::string& group, const std::string& other) {
-  return group == other || group.starts_with(other + "/");
+std::atomic<int> polling = 0;  // resources that listen often, since nobody tells them
+
+// All resources look at the same moments, and so at the same table of processes.
+Instant next_multiple(Instant now, Duration period) {
+  return Instant{(now.ns / period.ns + 1) * period.ns};
 }
 
 // Of whom all is that runs there: who only entered it, as "podman exec" does, is a guest.
@@ -78,41 +84,69 @@ Outside::Outside(Owner owner, std::vector<Asked> asked)
     : owner_(std::move(owner)),
       home_(owner_.group.empty() ? group_of(getpid()) : owner_.group),
       asked_(std::move(asked)),
-      stopped_(eventfd(0, EFD_CLOEXEC)) {
-  HOLDFAST_ASSERT(stopped_ >= 0);
+      wake_(eventfd(0, EFD_CLOEXEC)) {
+  HOLDFAST_ASSERT(wake_ >= 0);
   thread_ = std::thread([this] { run(); });
 }
 
 Outside::~Outside() {
   stopping_ = true;
-  eventfd_write(stopped_, 1);
+  eventfd_write(wake_, 1);
   thread_.join();
-  close(stopped_);
+  close(wake_);
+}
+
+void Outside::on_exec(pid_t pid, Instant young_until) {
+  if (pid != 0 && boottime_now() >= young_until)
+    if (const auto process = read_process(pid); !process || !is_client(process->command)) return;
+  const std::lock_guard lock(executed_mutex_);
+  executed_.insert(pid);
+  eventfd_write(wake_, 1);
+}
+
+bool Outside::sleep_until(Instant at) {
+  pollfd woken = {wake_, POLLIN, 0};
+  eventfd_t ignored = 0;
+  if (poll(&woken, 1, static_cast<int>(std::max<int64_t>((at - boottime_now()).ms() + 1, 0))) > 0)
+    eventfd_read(wake_, &ignored);
+  return !stopping_;
 }
 
 void Outside::run() {
-  const Instant begun = boottime_now();
-  const bool quick = !owner_.group.empty();
-  const int seldom_ms = quick ? listen_seldom_ms : listen_to_all_ms;
-  Instant looked = begun;
+  Instant looked = boottime_now();
+  const Instant young_until = looked + young;
+  const bool grouped = !owner_.group.empty();
+  const auto execs =
+      grouped ? ExecWatch::of(owner_.group, [&](pid_t pid) { on_exec(pid, young_until); }) : nullptr;
+  const Duration seldom = execs ? look_every : grouped ? listen_seldom : listen_to_all;
+  bool polls = grouped && !execs;
+  if (polls) ++polling;
   Duration patience = look_again;
-  pollfd stopped = {stopped_, POLLIN, 0};
-  while (true) {
-    const bool held = may_start_unseen();
-    const bool listens = quick && boottime_now() < begun + young;
-    if (poll(&stopped, 1, held ? hold_new_ms : listens ? listen_every_ms : seldom_ms) != 0) return;
+  for (Instant next = grouped ? looked : looked + seldom; sleep_until(next);) {
+    const Duration age = may_start_unseen() ? Duration{} : seldom;
     {
       std::lock_guard lock(looking_);
-      listen(held || listens ? Duration{} : Duration::milliseconds(seldom_ms));
+      listen(age);
       hold_unknown();
     }
-    const bool expects_something = held || waits();
-    if (boottime_now() < looked + (expects_something ? look_again : patience)) continue;
-    look(expects_something ? Duration{} : look_shared);
-    while (ask_engine()) look();
-    looked = boottime_now();
-    patience = std::min(patience * 2, look_every);
+    const bool held = may_start_unseen(), expects_something = held || waits();
+    const auto look_at = [&] {
+      return expects_something ? looked + look_again : next_multiple(looked, patience);
+    };
+    if (boottime_now() >= look_at()) {
+      look(expects_something ? Duration{} : look_shared);
+      while (ask_engine()) look();
+      looked = boottime_now();
+      patience = std::min(patience * 2, look_every);
+    }
+    const Instant now = boottime_now();
+    if (now >= young_until && std::exchange(polls, false)) --polling;
+    next = next_multiple(now, seldom);
+    if (grouped) next = std::min(next, look_at());
+    if (polls) next = std::min(next, now + listen_every * (1 + (polling - 1) / listen_at_once));
+    if (held) next = std::min(next, now + hold_new);
   }
+  if (polls) --polling;
 }
 
 // Of a resource without a control group those who may ask for something: to know all takes long.
@@ -122,20 +156,23 @@ std::vector<pid_t> Outside::members(Duration age) const {
   const std::string mark = owner_.mark();
   if (mark.empty()) return out;
   for (const auto& process : look_at_processes({}, age))
-    if (is_client(process.command) && process.has(mark)) out.push_back(process.pid);
+    if (process.has(mark) && is_client(process.command)) out.push_back(process.pid);
   return out;
 }
 
 // To look at every process takes longer than many a client lives.
 void Outside::listen_meanwhile() {
-  if (!owner_.group.empty() && boottime_now() >= listened_ + Duration::milliseconds(listen_every_ms))
-    listen();
+  if (boottime_now() >= listened_ + listen_every) listen();
 }
 
 // Who asks for something now?
 void Outside::listen(Duration age) {
   starting_ = false;
   const Instant now = boottime_now();
+  {
+    const std::lock_guard lock(executed_mutex_);
+    for (pid_t pid : std::exchange(executed_, {})) heard_.erase(pid);  // it is another program now
+  }
   std::map<pid_t, Instant> heard;
   for (pid_t pid : members(age)) {
     const auto before = heard_.find(pid);
@@ -167,13 +204,13 @@ void Outside::look() {
 void Outside::look(Duration age) {
   std::lock_guard lock(looking_);
   listen(age);
-  Table table;
-  for (const auto& process : look_at_processes([this] { listen_meanwhile(); }, age))
-    if (!process.ended()) table[process.pid] = process;
+  std::function<void()> meanwhile;
+  if (!owner_.group.empty()) meanwhile = [this] { listen_meanwhile(); };
+  const ProcessTable table = look_at_processes(meanwhile, age);
   std::erase_if(seen_, [&](const auto& known) {
-    auto it = table.find(known.first);
-    if (it == table.end()) return !runs(known.first, known.second);  // it may have begun meanwhile
-    return it->second.start_ticks != known.second;
+    const SeenProcess* process = table.find_living(known.first);
+    if (process == nullptr) return !runs(known.first, known.second);  // it may have begun meanwhile
+    return process->start_ticks != known.second;
   });
   follow(table);
   answer(table);
@@ -200,36 +237,36 @@ bool Outside::is_inside(const std::string& group) const {
 }
 
 // Descendants, and who left the group.
-void Outside::follow(const Table& table) {
+void Outside::follow(const ProcessTable& table) {
   if (const std::string mark = owner_.mark(); !mark.empty()) mark_ = mark;
   std::set<pid_t> ours, marked;
   for (const auto& [pid, start] : seen_) ours.insert(pid);
-  for (const auto& [pid, process] : table)
-    if (process.has(mark_)) marked.insert(pid);
+  for (const auto& process : table)
+    if (process.has(mark_)) marked.insert(process.pid);
   ours.insert(marked.begin(), marked.end());
   ours.erase(getpid());
   for (size_t before = 0; before != ours.size();) {
     before = ours.size();
-    for (const auto& [pid, process] : table)
-      if (ours.contains(process.parent)) ours.insert(pid);
+    for (const auto& process : table)
+      if (ours.contains(process.parent)) ours.insert(process.pid);
   }
   for (pid_t pid : ours) {
-    auto process = table.find(pid);
-    if (process == table.end()) continue;
+    const SeenProcess* process = table.find_living(pid);
+    if (process == nullptr) continue;
     const std::string group = group_of(pid);
     if (group.empty() || is_inside(group) || is_companion(group)) continue;
     if (!marked.contains(pid) && is_login_of_a_person(group)) continue;
     const std::string whole = is_session(group) ? "" : enclosing(group);
     if (whole.find("/machine-") != std::string::npos) continue;  // libvirt lets its machines outlive itself
     if (whole.empty() || lies_in(home_, whole) || !begun_by(ours, whole))
-      add(process->second);
+      add(*process);
     else
       add(whole, {});
   }
   // Containers end with their Docker, whoever runs their processes.
   if (std::any_of(seen_.begin(), seen_.end(), [&](const auto& known) {
-        auto process = table.find(known.first);
-        return process != table.end() && process->second.command == "dockerd";
+        const SeenProcess* process = table.find_living(known.first);
+        return process != nullptr && process->command == "dockerd";
       }))
     for (const auto& container : running_containers())
       if (container.group.find("/docker") != std::string::npos) add(container.group, {});

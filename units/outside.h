@@ -50,6 +50,8 @@ class Outside {
   void settle(Duration limit, const GoOn& go_on);
   // For people; empty: nothing runs.
   std::string running() const;
+  // What of it are units of systemd, such as the scopes of containers.
+  std::vector<std::string> units() const;
   void freeze();
   void thaw();
   // To be called when nobody of the resource's own group is left who could ask for more, and after a last
@@ -83,23 +85,24 @@ class Outside {
     bool missed = false;   // none of them fits
     bool noted = false;    // for the sweep
   };
-  using Table = std::map<pid_t, SeenProcess>;
 
   Outside(Owner owner, std::vector<Asked> asked);
   void note(Asked& asked);
   void drop_note(Asked& asked);
 
   void run();
+  void on_exec(pid_t pid, Instant young_until);
+  bool sleep_until(Instant at);  // or until it is woken; false: it is to stop
   // `age`: so old may be what is known of the processes of this machine.
   std::vector<pid_t> members(Duration age) const;
   void listen(Duration age = {});
   void look(Duration age);
   void listen_meanwhile();
-  void follow(const Table& table);
-  void answer(const Table& table);
+  void follow(const ProcessTable& table);
+  void answer(const ProcessTable& table);
   void answer_containers();
   bool ask_engine();
-  void answer_machine(Asked& asked, const Table& table);
+  void answer_machine(Asked& asked, const ProcessTable& table);
   void answer_unit(Asked& asked);
   static bool is_open(const Asked& asked);
   static bool waits(const Asked& asked);
@@ -143,7 +146,10 @@ class Outside {
   std::string warning_;
   std::atomic<bool> frozen_ = false;
 
-  int stopped_;
+  std::mutex executed_mutex_;
+  std::set<pid_t> executed_;  // since it has listened
+
+  int wake_;
   std::atomic<bool> stopping_ = false;
   Instant ask_at_;  // the thread's: an engine that does not answer is not asked all the time
   std::thread thread_;

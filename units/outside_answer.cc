@@ -104,7 +104,7 @@ Result<std::unique_ptr<Outside>> Outside::of_request(const std::string& note) {
 }
 
 // Whoever has ended is looked after once more, however long this took.
-void Outside::answer(const Table& table) {
+void Outside::answer(const ProcessTable& table) {
   std::erase_if(asked_, [](const Asked& asked) {
     return !asked.ended.is_never() && !asked.unclear && !asked.noted && !is_open(asked);
   });
@@ -207,13 +207,13 @@ bool Outside::asked_by_others(const Asked& asked) const {
   return false;
 }
 
-void Outside::answer_machine(Asked& asked, const Table& table) {
+void Outside::answer_machine(Asked& asked, const ProcessTable& table) {
   const Request& request = asked.request;
   const std::string name = request.names.empty() ? machine_name(request.description) : request.names.front();
   if (name.empty()) return;
-  for (const auto& [pid, process] : table) {
-    if (process.start_ticks < asked.process.start_ticks || !is_machine(pid, name)) continue;
-    const std::string group = enclosing(group_of(pid));
+  for (const auto& process : table) {
+    if (process.start_ticks < asked.process.start_ticks || !is_machine(process.pid, name)) continue;
+    const std::string group = enclosing(group_of(process.pid));
     if (group.find("/machine-") == std::string::npos) continue;
     add(group, {.what = "machine " + name});
     asked.answered = 1;

@@ -1,5 +1,6 @@
 // How what runs outside is kept in mind, held and ended.
 #include <signal.h>
+#include <sys/eventfd.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -144,6 +145,7 @@ void Outside::freeze_all(bool frozen) {
 void Outside::freeze() {
   freeze_all(true);
   look();  // what is found now is frozen at once
+  eventfd_write(wake_, 1);
 }
 
 void Outside::thaw() {
@@ -216,6 +218,14 @@ std::string Outside::running() const {
       out += (out.empty() ? "" : ", ") + group.what;
   for (const auto& [pid, start] : processes_)
     if (runs(pid, start)) out += (out.empty() ? "" : ", ") + ("pid " + std::to_string(pid));
+  return out;
+}
+
+std::vector<std::string> Outside::units() const {
+  std::lock_guard lock(mutex_);
+  std::vector<std::string> out;
+  for (const auto& [path, group] : groups_)
+    if (path.ends_with(".scope") || path.ends_with(".service")) out.push_back(base_name(path));
   return out;
 }
 

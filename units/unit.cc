@@ -1,6 +1,8 @@
 #include "units/unit.h"
 
+#include <algorithm>
 #include <filesystem>
+#include <string_view>
 
 #include "base/clock.h"
 #include "units/bus.h"
@@ -18,6 +20,34 @@ constexpr const char* started_by[] = {"WantedBy", "RequiredBy", "UpheldBy", "Bou
 
 const GoOn always = [] { return true; };
 
+// systemd forgets a unit that has ended and that nothing refers to. It reads its files anew for each single
+// question about it, and answers nobody else meanwhile.
+Result<bool> is_loaded(const std::string& name, Duration limit) {
+  const Status found = Bus::shared().manage("GetUnit", name, limit);
+  if (!found && found.error().code != ErrorCode::not_found) return fail(found.error());
+  return found.has_value();
+}
+
+// At a shutdown a unit that is ordered before the cluster's service (nfs-server, docker) stops after it, and
+// the service waits for the unit.
+bool waits_for_the_service(const std::string& name) {
+  constexpr const char* own = "holdfastd.service";
+  constexpr Duration patience = Duration::seconds(2);
+  if (const auto state = read_state(own, patience); !state || state->job == 0) return false;
+  std::vector<std::string> later{name};
+  for (size_t i = 0; i < later.size(); ++i) {
+    auto of = Bus::shared().properties(object_of(later[i]), {{any, "Job"}, {any, "Before"}}, patience);
+    if (!of) return false;  // asked again
+    if ((*of)["Job"].number == 0) continue;
+    for (const auto& other : (*of)["Before"].list) {
+      if (other == own) return true;
+      if (other != "shutdown.target" && std::find(later.begin(), later.end(), other) == later.end())
+        later.push_back(other);
+    }
+  }
+  return false;
+}
+
 Result<std::string> run_job(const char* method, const std::string& name, const GoOn& go_on) {
   Bus& bus = Bus::shared();
   auto job = bus.begin_job(method, name, "replace", answer_patience);
@@ -34,6 +64,9 @@ Result<std::string> run_job(const char* method, const std::string& name, const G
     // Its end is told once, and not to a connection that was just being made again.
     auto unit = read_state(name, answer_patience);
     if (unit && unit->job != (*job)->id) return bus.await(*job, {}).value_or("done");
+    if (unit && is_up(unit->active) && std::string_view(method) == "StopUnit" && waits_for_the_service(name))
+      if (auto hurried = bus.begin_job(method, name, "ignore-dependencies", answer_patience))
+        job = std::move(hurried);
     look_at = boottime_now() + look_every;
   }
 }
@@ -71,6 +104,7 @@ Unit unit_from(const std::string& name, Properties all) {
 }
 
 Result<Unit> read_unit(const std::string& name, Duration limit) {
+  HOLDFAST_TRY(const bool loaded, is_loaded(name, limit));
   Bus::Names names;
   for (const char* property : {"Id", "LoadState", "ActiveState", "SubState", "UnitFileState", "Job",
                                "ConditionResult", "ConditionTimestamp", "TriggeredBy"})
@@ -80,11 +114,14 @@ Result<Unit> read_unit(const std::string& name, Duration limit) {
     for (const char* property :
          {"Type", "Result", "ExecMainCode", "ExecMainStatus", "MainPID", "ControlGroup", "Slice"})
       names.emplace_back(service, property);
-  HOLDFAST_TRY(Properties all, Bus::shared().properties(object_of(name), names, limit));
+  HOLDFAST_TRY(Properties all, loaded ? Bus::shared().properties(object_of(name), names, limit)
+                                      : Bus::shared().all_properties(object_of(name), limit));
   return unit_from(name, std::move(all));
 }
 
 Result<Unit> read_state(const std::string& name, Duration limit) {
+  HOLDFAST_TRY(const bool loaded, is_loaded(name, limit));
+  if (!loaded) return Unit{.name = name, .active = "inactive", .sub = "dead"};
   Bus::Names names;
   for (const char* property : {"Id", "ActiveState", "SubState", "Job", "TriggeredBy"})
     names.emplace_back(any, property);

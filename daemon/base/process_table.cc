@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <chrono>
 #include <condition_variable>
-#include <map>
 #include <mutex>
 #include <utility>
 
@@ -33,12 +32,16 @@ class Looks {
  public:
   ProcessTable next(const std::function<void()>& meanwhile, Duration age) {
     std::unique_lock lock(mutex_);
-    if (age.ns > 0 && newest_ && boottime_now() - newest_at_ <= age) return ProcessTable(newest_);
-    const uint64_t wanted = begun_ + 1;  // the present one may have passed by what the caller wants to see
+    if (age.ns > 0 && done_ > 0 && boottime_now() - newest_at_ <= age) return ProcessTable(newest_);
+    // The present one may have passed by what the caller wants to see.
+    const uint64_t wanted = age.ns > 0 && looking_ ? begun_ : begun_ + 1;
     while (done_ < wanted) {
+      if (looking_ && !meanwhile) {
+        changed_.wait(lock);
+        continue;
+      }
       if (looking_) {
         changed_.wait_for(lock, meanwhile_every);
-        if (!meanwhile) continue;
         lock.unlock();
         meanwhile();
         lock.lock();
@@ -63,22 +66,23 @@ class Looks {
   // By one thread at a time.
   std::shared_ptr<const ProcessTable::Processes> look(const std::function<void()>& meanwhile) {
     auto out = std::make_shared<ProcessTable::Processes>();
-    std::map<pid_t, SeenProcess> known;
-    for (pid_t pid : all_processes()) {
+    auto pids = all_processes();
+    std::sort(pids.begin(), pids.end());
+    const ProcessTable known(newest_);
+    for (pid_t pid : pids) {
       auto process = read_process(pid);
       if (!process) continue;
       SeenProcess seen{std::move(*process), {}};
-      // Each program that it executes gets another environment, at another place.
-      const auto before = known_.find(pid);
-      const bool same = before != known_.end() && seen.environment_at != 0 &&
-                        before->second.start_ticks == seen.start_ticks &&
-                        before->second.environment_at == seen.environment_at;
-      if (!seen.ended()) seen.marks = same ? before->second.marks : marks_in(environment_of(pid));
-      known.emplace(pid, seen);
+      // Each program that it executes gets another environment, at another place; where addresses are not
+      // randomized that may be the same one.
+      const SeenProcess* before = known.find_living(pid);
+      const bool same = before != nullptr && seen.environment_at != 0 && before->command == seen.command &&
+                        before->start_ticks == seen.start_ticks &&
+                        before->environment_at == seen.environment_at;
+      if (!seen.ended()) seen.marks = same ? before->marks : marks_in(environment_of(pid));
       out->push_back(std::move(seen));
       if (meanwhile) meanwhile();
     }
-    known_ = std::move(known);
     return out;
   }
 
@@ -86,15 +90,20 @@ class Looks {
   std::condition_variable changed_;
   bool looking_ = false;
   uint64_t begun_ = 0, done_ = 0;
-  std::shared_ptr<const ProcessTable::Processes> newest_;
+  std::shared_ptr<const ProcessTable::Processes> newest_ = std::make_shared<ProcessTable::Processes>();
   Instant newest_at_;
-  std::map<pid_t, SeenProcess> known_;
 };
 
 }  // namespace
 
 bool SeenProcess::has(const std::string& mark) const {
   return std::find(marks.begin(), marks.end(), mark) != marks.end();
+}
+
+const SeenProcess* ProcessTable::find_living(pid_t pid) const {
+  const auto it =
+      std::partition_point(begin(), end(), [&](const auto& process) { return process.pid < pid; });
+  return it != end() && it->pid == pid && !it->ended() ? &*it : nullptr;
 }
 
 ProcessTable look_at_processes(const std::function<void()>& meanwhile, Duration age) {

@@ -20,10 +20,11 @@ struct SeenProcess : ProcessInfo {
 // Keeps what it shows, however many looks follow.
 class ProcessTable {
  public:
-  using Processes = std::vector<SeenProcess>;
+  using Processes = std::vector<SeenProcess>;  // by pid
   explicit ProcessTable(std::shared_ptr<const Processes> processes) : processes_(std::move(processes)) {}
   Processes::const_iterator begin() const { return processes_->begin(); }
   Processes::const_iterator end() const { return processes_->end(); }
+  const SeenProcess* find_living(pid_t pid) const;  // or null
 
  private:
   std::shared_ptr<const Processes> processes_;

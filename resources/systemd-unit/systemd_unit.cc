@@ -1,7 +1,9 @@
 // Resource type systemd-unit: runs a service of systemd. docs/resource-types.md has its properties.
+#include <algorithm>
 #include <atomic>
 #include <mutex>
 #include <optional>
+#include <set>
 
 #include "base/clock.h"
 #include "resources/program/outside_warning.h"
@@ -67,6 +69,7 @@ class SystemdUnit : public sdk::Instance {
     if (!units::is_up(unit.active)) return fail(ErrorCode::io, units::what_happened(unit));
     HOLDFAST_CHECK(started_as(unit));
     outside()->settle(outside_start, [this] { return !host_.cancelled() && !end_seen(); });
+    latch_outside(outside()->units(), order_patience);
     *event_fd = watch_->fd();
     warning_.start_anew();
     warning_.tell(host_, *outside());
@@ -96,15 +99,20 @@ class SystemdUnit : public sdk::Instance {
   Result<sdk::Ended> offline() override {
     // From here on the shutdown of the machine may stop it too: that is what is wanted.
     HOLDFAST_CHECK(units::lift_latch(name_, order_patience));
-    HOLDFAST_TRY(units::Unit unit, units::read_unit(name_, order_patience));
-    // A socket would start it again at the next connection.
+    latch_outside({}, order_patience);
+    HOLDFAST_TRY(units::Unit unit, units::read_state(name_, order_patience));
+    // A socket would start it again at the next connection; not one whose stop is ordered. That is not
+    // awaited: at a shutdown its turn comes after the cluster's service.
     for (const auto& trigger : unit.triggered_by)
       HOLDFAST_CHECK(
-          units::stop_unit(trigger, patience(stop_timeout_, "systemd is stopping " + trigger + ".")));
+          units::Bus::shared().begin_job("StopUnit", trigger, "replace", order_patience).map([](auto&&) {}));
     auto stopped = units::stop_unit(name_, patience(stop_timeout_, "systemd is stopping it."));
     if (!stopped && host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook offline");
     if (!stopped && stopped.error().code != ErrorCode::cancelled) return fail(stopped.error());
-    HOLDFAST_TRY(unit, units::read_unit(name_, order_patience));
+    HOLDFAST_TRY(unit, units::read_state(name_, order_patience));
+    if (unit.active == "failed") {
+      HOLDFAST_TRY(unit, units::read_unit(name_, order_patience));
+    }
     sdk::Ended ended;
     if (!stopped) {
       ended = {name_ + " did not stop within " + std::to_string(stop_timeout_.ms()) +
@@ -138,6 +146,7 @@ class SystemdUnit : public sdk::Instance {
     HOLDFAST_CHECK(units::end_at_once(name_, control_group, end_limit));
     if (const std::string left = outside->kill(outside_end); !left.empty())
       return fail(ErrorCode::busy, left + " of " + name_ + " was killed and does not end");
+    latch_outside({}, check_patience);
     std::lock_guard lock(mutex_);
     taken_ = begun_ = held_ = false;
     watch_.reset();
@@ -159,7 +168,10 @@ class SystemdUnit : public sdk::Instance {
       if (units::is_up(state->active)) {
         // A unit that is made of an init script stays active whatever becomes of its daemon.
         if (!forks_ || units::ControlGroup(control_group()).populated()) {
-          if (const auto started = outside()) warning_.tell(host_, *started);
+          if (const auto started = outside()) {
+            warning_.tell(host_, *started);
+            latch_outside(started->units(), check_patience);
+          }
           return {};
         }
         return fail(ErrorCode::io, "All processes of " + name_ + " are gone, though systemd calls it " +
@@ -234,6 +246,17 @@ class SystemdUnit : public sdk::Instance {
                               [name = name_] { return units::invocation_of(name); }, note, forget});
   }
 
+  // A shutdown stops the scope of a container by itself, as it would the unit. These and no others wait for
+  // the cluster; what systemd does not take now is tried at the next check.
+  void latch_outside(const std::vector<std::string>& wanted, Duration limit) {
+    const std::lock_guard lock(latching_);
+    std::erase_if(latched_, [&](const std::string& unit) {
+      return std::find(wanted.begin(), wanted.end(), unit) == wanted.end() && units::lift_latch(unit, limit);
+    });
+    for (const auto& unit : wanted)
+      if (!latched_.contains(unit) && units::set_latch(unit, limit)) latched_.insert(unit);
+  }
+
   // Waits while the node's lease has lapsed: what has not begun to start needs no freezing.
   Status begin() {
     while (true) {
@@ -302,6 +325,9 @@ class SystemdUnit : public sdk::Instance {
   std::string name_;
   Duration start_timeout_, stop_timeout_;
   std::atomic<bool> silent_ = false;  // systemd did not answer the last check
+
+  std::mutex latching_;
+  std::set<std::string> latched_;
 
   std::mutex ending_;  // terminate comes from two threads when offline does not end
   std::mutex mutex_;   // guards what follows

@@ -125,20 +125,26 @@ def test_needrestart_leaves_alone_what_the_cluster_runs(cluster):
 def test_the_cluster_stops_units_that_are_ordered_after_it(cluster, tmp_path):
     """Such as one with After=multi-user.target: its own stop would come before that of the service."""
     node, systemd = cluster.nodes[0], cluster.systemd
-    said, units, names = tmp_path / "said", tmp_path / "config/systemd/user", [f"late{i}" for i in range(4)]
+    said, units, names = tmp_path / "said", tmp_path / "config/systemd/user", ["early", *(f"late{i}" for i in range(4))]
     for name in names:  # where there is a cycle, systemd breaks it here or there
-        (units / f"{name}.service").write_text("[Unit]\nAfter=holdfastd.service\n[Service]\nExecStart=/bin/sleep infinity\n"
+        order = "Before" if name == "early" else "After"  # as nfs-server is
+        (units / f"{name}.service").write_text(f"[Unit]\n{order}=holdfastd.service\n[Service]\nExecStart=/bin/sleep infinity\n"
                                                f"ExecStop=/bin/sh -c 'echo {name} stops >>{said}'\n")
     offline = f"{node.build}/bin/holdfast --socket {node.socket} group offline web"
-    (units / "holdfastd.service").write_text(f"[Service]\nExecStart=/bin/sleep infinity\nExecStop=/bin/sh -c 'echo the service is asked >>{said}; "
-                                             f"sleep 0.5; {offline}; echo the service stops >>{said}'\n")
+    service = tmp_path / "service"
+    service.write_text(f"""trap 'trap "" TERM; echo the service is asked; sleep 0.5; {offline} >&2; sleep 0.5; echo the service stops; exit' TERM\n"""
+                       f"exec >>{said}; while sleep 0.1; do :; done\n")
+    (units / "holdfastd.service").write_text(f"[Service]\nExecStart=/bin/sh {service}\nKillMode=process\n")
+    (units / "below.service").write_text("[Unit]\nBefore=holdfastd.service late0.service\n[Service]\nExecStart=/bin/sleep infinity\n"
+                                         f"ExecStop=/bin/sh -c 'echo the network stops >>{said}'\n")
     systemd.ask("daemon-reload")
-    systemd.ask("start", "holdfastd")
+    systemd.ask("start", "holdfastd", "below")
     node.cli("group", "create", "web")
     for name in names:
         node.cli("resource", "create", name, "--group", "web", "--type", "systemd-unit", f"Unit={name}")
     node.cli("group", "online", "web")
     systemd.ask("exit")
     systemd.manager.wait(timeout=60)
-    first, *between, last = said.read_text().splitlines()
+    first, *between, last, below = said.read_text().splitlines()
+    assert below == "the network stops"
     assert (first, sorted(between), last) == ("the service is asked", [f"{name} stops" for name in names], "the service stops")

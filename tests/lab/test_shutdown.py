@@ -1,4 +1,4 @@
-"""A node is shut down while it runs ten kinds of units: each has moved before anything ends that it needs, whatever it is ordered after.
+"""A node is shut down while it runs all kinds of units: each has moved before anything ends that it needs, whatever it is ordered after.
 
 HOLDFAST_LAB_REPEAT=N: so many shutdowns, of either node in turn.
 """
@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 from holdfast_lab.cluster import LabCluster
+from test_containers import PODMAN
 
 LAB = {"nodes": 2, "product": True, "node_memory": 768}
 pytestmark = pytest.mark.services
@@ -40,6 +41,7 @@ TINY = "/srv/tiny"
 #: What the resource's unit is called, and its files.
 KINDS = {
     "late": ("late", {"late.service": f"[Unit]\nAfter=multi-user.target\n[Service]\nExecStart={SLEEP}\n"}),
+    "early": ("early", {"early.service": f"[Unit]\nBefore=nfs-server.service\n[Service]\nExecStart={SLEEP}\n"}),
     "once": ("once", {"once.service": "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/touch /run/once\nExecStop=/bin/rm /run/once\n"}),
     "forks": ("forks", {"forks.service": "[Service]\nType=forking\nExecStart=/bin/sh -c '/bin/sleep 1000000 & :'\n"}),
     "alias": ("nickname", {"proper.service": f"[Service]\nExecStart={SLEEP}\n[Install]\nAlias=nickname.service\n"}),
@@ -52,6 +54,8 @@ KINDS = {
                             f"--rootfs {TINY} /bin/busybox sleep 1000000\nExecStop=/usr/bin/podman stop -t 1 boxed\n"}),
     "nfs": ("served", {"served.service": f"[Unit]\nAfter=nfs-server.service\n[Service]\nExecStart={SLEEP}\n"
                        "ExecStop=/usr/local/bin/still nfs-server.service\n"}),
+    "agent": ("leaning", {"leaning.service": f"[Service]\nExecStart={SLEEP}\nExecStop=/usr/local/bin/still leaned-on.service\n",
+                          "leaned-on.service": f"[Unit]\nBefore=resource-agents-deps.target\n[Service]\nExecStart={SLEEP}\n"}),
     "target": ("target-of-ours", {"target-of-ours.service": "[Service]\nType=oneshot\nRemainAfterExit=yes\n"
                                   "ExecStart=/usr/local/bin/iscsi-target start\nExecStop=/usr/local/bin/iscsi-target stop\n"}),
 }  # fmt: skip
@@ -61,7 +65,7 @@ NFS = "nfs-server nfs-mountd nfs-idmapd nfsdcld rpcbind.service rpcbind.socket r
 def prepare(node) -> None:
     """The root of a guest forgets at each boot; it has no groups yet."""
     node.check("ln -sf proper.service /lib/systemd/system/nickname.service && "
-               f"systemctl unmask --quiet {NFS} && systemctl daemon-reload && systemctl start nfs-server", timeout=120)
+               f"systemctl unmask --quiet {NFS} && systemctl daemon-reload && systemctl start nfs-server leaned-on", timeout=120)
 
 
 @pytest.fixture(scope="module")
@@ -69,38 +73,47 @@ def cluster(lab):
     def put(node) -> None:
         node.put("/usr/local/bin/still", STILL, mode=0o755, persist=True)
         node.put("/usr/local/bin/iscsi-target", TARGET, mode=0o755, persist=True)
+        node.put("/etc/containers/storage.conf", PODMAN, persist=True)
         node.put(f"{TINY}/bin/busybox", Path("/bin/busybox"), mode=0o755, persist=True)
         for _, files in KINDS.values():
             for name, text in files.items():
                 node.put(f"/lib/systemd/system/{name}", text, persist=True)
+        # The lab's 20 s are too few for all of them at once on an emulated processor.
+        node.put("/etc/systemd/system/service.d/patience.conf", "[Service]\nTimeoutStopSec=120\n", persist=True)
         prepare(node)
 
     lab.each(put)
     made = LabCluster.formed(lab)
     first = made.nodes[0]
     for kind, (unit, _) in KINDS.items():
-        first.check(f"holdfast group create {kind} && holdfast resource create {kind} --group {kind} --type systemd-unit Unit={unit}", timeout=120)
+        first.check(f"holdfast group create {kind} PersistentState=0 && holdfast resource create {kind} --group {kind} --type systemd-unit Unit={unit}", timeout=120)
     first.check(f"for group in {' '.join(KINDS)}; do holdfast --wait 180 group online $group --node {first.name} || exit 1; done", timeout=400)
     return made
 
 
 def test_each_has_moved_before_what_it_needs_ends(cluster, figures):
     owner, other = cluster.nodes
-    moved = lambda: all(cluster.owner(other, kind) is other for kind in KINDS)  # noqa: E731
+
+    def moved() -> bool:
+        return {(group["owner"], group["state_text"]) for group in cluster.status(other)["groups"]} == {(other.name, "Online")}
+
     for number in range(SHUTDOWNS):
         boot = owner.boot_id()
         begun = time.monotonic()
         owner.quietly("systemctl reboot")
-        cluster.wait("the other node has them all", moved, 300)  # noqa: B023
+        cluster.wait("the other node has them all", moved, 300)
         took = time.monotonic() - begun
         owner.wait_reboot(boot)
         _, asked, end = owner.journal("-b -1").rpartition("stopping: the service was asked to stop")
+        assert "by force" not in end, end
         assert asked, "the service was not stopped in an orderly way"
         for kind in KINDS:
             assert re.findall(rf"RESOURCE_STATE {kind}: (\w+)", end) == ["Offline"], (kind, end)
+        while_it_ran = end.rpartition("left the cluster")[0]
+        assert while_it_ran and not re.search(r"Stopp\w+ (dbus|nfs-server|target network)", while_it_ran), end
         needed = dict(re.findall(r"at the end (\S+) is (\w+)", end))
-        assert needed == {"heard.socket": "active", "srv-own.mount": "active", "nfs-server.service": "active"}, needed
-        figures(f"shutdown {number + 1}/{SHUTDOWNS}: ten groups have moved after {took:.0f} s")
+        assert needed == dict.fromkeys(("heard.socket", "srv-own.mount", "nfs-server.service", "leaned-on.service"), "active"), needed
+        figures(f"shutdown {number + 1}/{SHUTDOWNS}: {len(KINDS)} groups have moved after {took:.0f} s")
         prepare(owner)
         cluster.wait_all()
         owner, other = other, owner

@@ -86,9 +86,8 @@ class SystemdUnit : public ::testing::Test {
         "dbus.service",
         "[Service]\nExecStart=/usr/bin/dbus-daemon --system --address=systemd: --nofork --nopidfile\n");
     write_unit("holdfastd.service",
-               "[Service]\nExecStart=/bin/sleep 1000\nExecStop=/bin/sh -c 'touch /run/stopping; until [ -e "
-               "/run/stopped ]; do sleep "
-               "0.05; done'\n");
+               "[Service]\nKillMode=process\nExecStart=/bin/sh -c 'trap \"touch /run/stopping\" TERM; "
+               "until [ -e /run/stopped ]; do sleep 0.05; done'\n");
     output_of(
         "ln -s /dev/null /run/units/masked.service; ln -s simple.service /run/units/alias.service; systemctl "
         "daemon-reload; systemctl enable booting "
