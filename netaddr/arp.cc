@@ -15,6 +15,7 @@
 
 #include "base/bytes.h"
 #include "base/clock.h"
+#include "base/lane.h"
 #include "netaddr/arp_socket.h"
 
 namespace holdfast::netaddr {
@@ -73,8 +74,9 @@ Status ArpSocket::hear_only(const Address& address, bool or_asks) {
   return {};
 }
 
+// To close a packet socket the kernel waits for all processors, some 15 ms: no takeover waits for that.
 ArpSocket::~ArpSocket() {
-  if (fd_ >= 0) close(fd_);
+  if (fd_ >= 0) ThreadLane("close", false).post([fd = fd_] { close(fd); });
 }
 
 Status ArpSocket::request(const Interface& interface, const Address* sender, const Address& target) {

@@ -2,9 +2,12 @@
 
 #include <linux/rtnetlink.h>
 #include <net/if.h>
+#include <netlink/route/rtnl.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
+
+#include <array>
 
 #include "netaddr/handles.h"
 #include "netaddr/kernel_setting.h"
@@ -54,6 +57,24 @@ Result<Owned<rtnl_addr>> make(int index, const Address& address, unsigned prefix
   rtnl_addr_set_prefixlen(out.get(), static_cast<int>(prefix));
   if (int e = rtnl_addr_set_local(out.get(), local.get()); e < 0) return failed("cannot build an address", e);
   return out;
+}
+
+int keep_address(nl_msg* answer, void* to) {
+  std::array<nlattr*, IFA_MAX + 1> has{};
+  if (nlmsg_parse(nlmsg_hdr(answer), sizeof(ifaddrmsg), has.data(), IFA_MAX, nullptr) < 0) return NL_SKIP;
+  const auto* head = static_cast<const ifaddrmsg*>(nlmsg_data(nlmsg_hdr(answer)));
+  const nlattr* local = has[IFA_LOCAL] != nullptr ? has[IFA_LOCAL] : has[IFA_ADDRESS];
+  InterfaceAddress item;
+  item.address.family = head->ifa_family;
+  if (local == nullptr || static_cast<size_t>(nla_len(local)) != item.address.size()) return NL_SKIP;
+  memcpy(item.address.bytes.data(), nla_data(local), item.address.size());
+  item.prefix = head->ifa_prefixlen;
+  item.interface = static_cast<int>(head->ifa_index);
+  ifa_cacheinfo lifetimes{.ifa_valid = UINT32_MAX};
+  nla_memcpy(&lifetimes, has[IFA_CACHEINFO], sizeof lifetimes);  // nothing where there is none
+  item.valid_s = lifetimes.ifa_valid;
+  static_cast<std::vector<InterfaceAddress>*>(to)->push_back(item);
+  return NL_OK;
 }
 
 int keep_route(nl_msg* answer, void* to) {
@@ -115,22 +136,16 @@ Result<Interface> find_interface(int index) {
 
 Result<std::vector<InterfaceAddress>> list_addresses() {
   HOLDFAST_TRY(auto socket, connect());
-  nl_cache* raw = nullptr;
-  if (int e = rtnl_addr_alloc_cache(socket.get(), &raw); e < 0) return failed("cannot list addresses", e);
-  Owned<nl_cache> cache(raw);
+  // Not by a cache of libnl, which compares each address with all before it.
   std::vector<InterfaceAddress> out;
-  for (nl_object* o = nl_cache_get_first(cache.get()); o != nullptr; o = nl_cache_get_next(o)) {
-    auto* entry = reinterpret_cast<rtnl_addr*>(o);
-    nl_addr* local = rtnl_addr_get_local(entry);
-    InterfaceAddress item;
-    item.address.family = rtnl_addr_get_family(entry);
-    if (local == nullptr || nl_addr_get_len(local) != item.address.size()) continue;
-    memcpy(item.address.bytes.data(), nl_addr_get_binary_addr(local), item.address.size());
-    item.prefix = static_cast<unsigned>(rtnl_addr_get_prefixlen(entry));
-    item.interface = rtnl_addr_get_ifindex(entry);
-    item.valid_s = rtnl_addr_get_valid_lifetime(entry);
-    out.push_back(item);
+  nl_socket_modify_cb(socket.get(), NL_CB_VALID, NL_CB_CUSTOM, keep_address, &out);
+  int e = -NLE_DUMP_INTR;  // they have changed meanwhile
+  while (e == -NLE_DUMP_INTR) {
+    out.clear();
+    e = nl_rtgen_request(socket.get(), RTM_GETADDR, AF_UNSPEC, NLM_F_DUMP);
+    if (e >= 0) e = nl_recvmsgs_default(socket.get());
   }
+  if (e < 0) return failed("cannot list addresses", e);
   return out;
 }
 

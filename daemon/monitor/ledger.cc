@@ -18,6 +18,15 @@ std::string boot_id() {
   return id;
 }
 
+void add_member(std::string& object, const char* name, const std::string& value) {
+  object.append(object.back() == '{' ? "\"" : ",\"").append(name).append("\":");
+  const auto plain = [](char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; };
+  if (std::all_of(value.begin(), value.end(), plain))
+    object.append(1, '"').append(value).append(1, '"');
+  else
+    object += nlohmann::json(value).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
 }  // namespace
 
 Result<std::vector<LedgerEntry>> read_ledger(const std::string& path) {
@@ -48,15 +57,20 @@ Result<std::vector<LedgerEntry>> read_ledger(const std::string& path) {
 }
 
 Status write_ledger(const std::string& path, const std::vector<LedgerEntry>& entries) {
-  nlohmann::json json;
-  json["boot_id"] = boot_id();
-  json["entries"] = nlohmann::json::array();
+  // Without a tree of JSON: it is written for each thing that starts, with all that run.
+  std::string text = "{";
+  add_member(text, "boot_id", boot_id());
+  text += ",\"entries\":[";
   for (const auto& e : entries) {
-    json["entries"].push_back(
-        {{"resource", e.resource}, {"kind", e.kind}, {"key", e.key}, {"detail", e.detail}});
-    if (!e.left.empty()) json["entries"].back()["left"] = e.left;
+    text += &e == entries.data() ? "\n{" : ",\n{";
+    add_member(text, "resource", e.resource);
+    add_member(text, "kind", e.kind);
+    add_member(text, "key", e.key);
+    add_member(text, "detail", e.detail);
+    if (!e.left.empty()) add_member(text, "left", e.left);
+    text += '}';
   }
-  std::string text = json.dump(1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
+  text += "]}\n";
   std::string fresh = path + ".new";
   // No fsync: the file serves against the death of a process, not of the machine.
   int fd = open(fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
@@ -73,20 +87,37 @@ Ledger::Ledger(const std::string& path)
     : Ledger(read_ledger(path).value_or(std::vector<LedgerEntry>{}),
              [path](const std::vector<LedgerEntry>& entries) { return write_ledger(path, entries); }) {}
 
+Status Ledger::keep_through(uint64_t change) {
+  const std::lock_guard one_writer(keeping_);
+  if (kept_ >= change) return {};
+  std::unique_lock lock(mutex_);
+  const auto entries = entries_;
+  const uint64_t changes = changes_;
+  lock.unlock();
+  HOLDFAST_CHECK(keep_(entries));
+  kept_ = changes;
+  return {};
+}
+
 Status Ledger::record(LedgerEntry entry) {
-  std::lock_guard lock(mutex_);
+  std::unique_lock lock(mutex_);
   std::erase_if(entries_, [&](const LedgerEntry& e) { return same_thing(e, entry); });
   entries_.push_back(std::move(entry));
-  return keep_(entries_);
+  const uint64_t change = ++changes_;
+  lock.unlock();
+  return keep_through(change);
 }
 
 void Ledger::forget(const std::string& resource, const std::string& kind, const std::string& key) {
-  std::lock_guard lock(mutex_);
+  std::unique_lock lock(mutex_);
   size_t erased = std::erase_if(entries_, [&](const LedgerEntry& e) {
     return e.resource == resource && e.kind == kind && e.key == key;
   });
+  if (erased == 0) return;
+  const uint64_t change = ++changes_;
+  lock.unlock();
   // A stale entry is harmless: the sweep checks identities before it acts.
-  if (erased > 0) (void)keep_(entries_);
+  (void)keep_through(change);
 }
 
 }  // namespace holdfast::monitor

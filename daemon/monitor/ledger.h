@@ -3,6 +3,7 @@
 // after the monitor was killed.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <mutex>
 #include <string>
@@ -31,7 +32,7 @@ Status write_ledger(const std::string& path, const std::vector<LedgerEntry>& ent
 // Safe from any thread.
 class Ledger {
  public:
-  // Called with all entries whenever they have changed.
+  // Called with all entries when they have changed: once for all who changed them during the last call.
   using Keep = std::function<Status(const std::vector<LedgerEntry>&)>;
   Ledger(std::vector<LedgerEntry> entries, Keep keep)
       : keep_(std::move(keep)), entries_(std::move(entries)) {}
@@ -42,9 +43,14 @@ class Ledger {
   void forget(const std::string& resource, const std::string& kind, const std::string& key);
 
  private:
-  std::mutex mutex_;
+  Status keep_through(uint64_t change);
+
   const Keep keep_;
+  std::mutex keeping_;  // guards `kept_`; taken before `mutex_`
+  uint64_t kept_ = 0;
+  std::mutex mutex_;  // guards what follows
   std::vector<LedgerEntry> entries_;
+  uint64_t changes_ = 0;
 };
 
 }  // namespace holdfast::monitor

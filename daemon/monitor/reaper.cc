@@ -14,6 +14,8 @@ namespace holdfast::monitor {
 void reap_strays(Instant now) {
   static std::map<pid_t, Instant> zombies;  // main loop only
   std::map<pid_t, Instant> seen;
+  siginfo_t any{};
+  if (waitid(P_ALL, 0, &any, WEXITED | WNOHANG | WNOWAIT) != 0 || any.si_pid == 0) return zombies.clear();
   std::error_code ignored;
   for (const auto& thread : std::filesystem::directory_iterator("/proc/self/task", ignored)) {
     std::ifstream children(thread.path() / "children");

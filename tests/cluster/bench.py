@@ -1,6 +1,7 @@
 """The figures of the release, measured in network namespaces: `./run bench [SECTION …] [--rounds N] [--json FILE]`.
 
-Sections: move powerloss groups smallest arbitration join killed hung partition frozen forgot locker away garbage idle updates keys files stress.
+Sections: move powerloss groups smallest arbitration join killed hung partition frozen forgot locker away garbage idle updates keys files stress
+groups500 drain idle100 hasty sixteen.
 Without a section: all but `smallest` and `stress` (half an hour each). Every section prints its figure and fails loudly;
 the exit status is the number of sections that failed. Run it on a machine that does nothing else.
 """
@@ -14,35 +15,15 @@ import re
 import secrets
 import signal
 import socket
-import statistics
 import subprocess
 import sys
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-from hfcluster import BUILD, Cluster, Failure, Node, Prober, boot_now, run, wait_for  # noqa: E402
+from bench_groups import drain, groups, groups500, idle100  # noqa: E402
+from figures import FIGURES, idle_cost, must, report, spread  # noqa: E402
+from hfcluster import Cluster, Failure, Node, Prober, boot_now, run, wait_for  # noqa: E402
 from scenario import PORT, make_group, never_twice, online_on  # noqa: E402
-
-FIGURES: dict[str, dict] = {}
-
-
-def report(section: str, **values) -> None:
-    FIGURES.setdefault(section, {}).update(values)
-    print(f"{section:12}" + "  ".join(f"{k}={v}" for k, v in values.items()), flush=True)
-
-
-def spread(name: str, seconds: list[float], bar_ms: float | None = None) -> dict:
-    ms = sorted(round(s * 1000, 1) for s in seconds)
-    out = {"n": len(ms), f"{name}_median_ms": statistics.median(ms), f"{name}_worst_ms": ms[-1]}
-    if bar_ms is not None:
-        out["bar_ms"] = bar_ms
-        out["held"] = statistics.median(ms) <= bar_ms
-    return out
-
-
-def must(condition: bool, text: str) -> None:
-    if not condition:
-        raise Failure(text)
 
 
 def settled(cluster: Cluster, group: str = "web") -> Node:
@@ -82,53 +63,12 @@ def move(rounds: int) -> None:
         report("move", **spread("outage", outages, 150))
 
 
-def groups(rounds: int) -> None:
-    """The owner of a hundred groups, each an address and a program, loses its power: until the last one is online elsewhere."""
-    count = 100
-    text = ""
-    for i in range(count):
-        address = f"10.99.1.{50 + i}"
-        text += f'[groups.g{i}]\nPersistentState = 1\nPreferredOwners = ["n1"]\n'
-        text += f'[resources.ip{i}]\nGroup = "g{i}"\nType = "ip-address"\nAddress = "{address}"\nPrefixLength = 24\nNetwork = "a"\n'
-        text += f'[resources.srv{i}]\nGroup = "g{i}"\nType = "generic-program"\nDependencies = ["ip{i}"]\n'
-        text += f'CommandLine = "{BUILD}/tests/greeter {address} {PORT} g{i}"\n'
-    with Cluster(3) as c:
-        file = c.folder / "groups.toml"
-        file.write_text(text)
-        first, *others = c.nodes
-
-        def online(since: float) -> list[float]:
-            """When programs came online, as the nodes logged it."""
-            found = [float(at) for n in c.nodes for at in re.findall(r"(?m)^([\d.]+) <\d> RESOURCE_STATE srv\d+: Online", n.log.read_text())]
-            return sorted(at for at in found if at > since)
-
-        began = boot_now()
-        first.cli("apply", str(file), "--yes")
-        wait_for("all are online", lambda: len(online(began)) >= count, 60)
-        took = []
-        for _ in range(rounds):
-            c.wait_members(c.nodes, 60)
-            time.sleep(4)  # until nothing of the last round is left in a kernel
-            since = boot_now()
-            first.power_loss()
-            wait_for("all are online elsewhere", lambda s=since: len(online(s)) >= count, 60)
-            took.append(online(since)[count - 1] - since)
-            c.wait_members(others, 20)
-            first.power_on()
-            c.wait_members(c.nodes, 60)
-            since = boot_now()
-            for i in range(count):
-                first.cli("--wait", "0", "group", "move", f"g{i}", first.name)
-            wait_for("all are back", lambda s=since: len(online(s)) >= count, 60)
-        report("groups", count=count, heartbeat_timeout_ms=1000, **spread("online", took, 2500))
-
-
 def set_timeout(c: Cluster, timeout_ms: int) -> None:
     c.nodes[0].cli("cluster", "set", f"HeartbeatTimeoutMs={timeout_ms}", f"HeartbeatIntervalMs={max(10, timeout_ms // 10)}")
 
 
-def power_losses(rounds: int, timeout_ms: int | None) -> tuple[list[float], list[float]]:
-    with Cluster(3) as c:
+def power_losses(rounds: int, timeout_ms: int | None, nodes: int = 3) -> tuple[list[float], list[float]]:
+    with Cluster(nodes) as c:
         if timeout_ms:
             set_timeout(c, timeout_ms)
         address = make_group(c, "web", 100)
@@ -155,6 +95,29 @@ def powerloss(rounds: int) -> None:
     outages, contests = power_losses(rounds, None)
     report("powerloss", heartbeat_timeout_ms=1000, **spread("outage", outages, 1500))
     report("arbitration", **spread("contest", contests, 20))
+
+
+def hasty(rounds: int) -> None:
+    """The same with a heartbeat timeout of 300 ms."""
+    report("hasty", heartbeat_timeout_ms=300, **spread("outage", power_losses(rounds, 300)[0], 450))
+
+
+def sixteen(rounds: int) -> None:
+    """Failover, joins and updates of 16 nodes beside those of 3, all on this one machine."""
+    for nodes in (3, 16):
+        figures = spread("outage", power_losses(rounds, None, nodes)[0])
+        with Cluster(nodes) as c:
+            locker, newcomer, joins = settled_locker(c), c.nodes[-1], []
+            locker.cli("cluster", "set", "ClusterLogLevel=3")
+            for _ in range(rounds):
+                newcomer.stop()
+                c.wait_members(c.nodes[:-1])
+                began = time.monotonic()
+                newcomer.start()
+                wait_for("it is a member", newcomer.is_member)
+                joins.append(time.monotonic() - began)
+            report(f"nodes-{nodes}", **figures | spread("join", joins), updates_per_s=load(locker, locker.socket, 32, 3, 200)["per_second"],
+                   update_p50_us=load(locker, locker.socket, 1, 3, 200)["p50_us"])
 
 
 def smallest(rounds: int) -> None:
@@ -464,23 +427,7 @@ def idle(seconds: int = 60) -> None:
         make_group(c, "web", 100)
         owner = settled(c)
         time.sleep(5)
-        ticks = os.sysconf("SC_CLK_TCK")
-
-        def used(pid: int) -> float:
-            fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
-            return (int(fields[11]) + int(fields[12])) / ticks
-
-        def resident(pid: int) -> float:
-            return int(re.search(r"VmRSS:\s+(\d+)", pathlib.Path(f"/proc/{pid}/status").read_text())[1]) / 1024
-
-        pids = {n.name: [n.process.pid, *n.monitor_pids()] for n in c.nodes}
-        before = {name: sum(used(p) for p in these) for name, these in pids.items()}
-        time.sleep(seconds)
-        cpu = {name: (sum(used(p) for p in these) - before[name]) / seconds * 100 for name, these in pids.items()}
-        memory = {name: sum(resident(p) for p in these) for name, these in pids.items()}
-        worst_cpu, worst_memory = max(cpu.values()), max(memory.values())
-        report("idle", seconds=seconds, owner_cpu_percent=round(cpu[owner.name], 2), worst_cpu_percent=round(worst_cpu, 2),
-               worst_rss_mib=round(worst_memory, 1), held=worst_cpu < 0.5 and worst_memory < 40)
+        report("idle", **idle_cost(c, owner, seconds))
 
 
 def garbage(datagrams: int = 100_000) -> None:
@@ -652,7 +599,8 @@ def stress(seconds: int = 1800) -> None:
 
 ALL = {"move": (move, 20), "powerloss": (powerloss, 20), "groups": (groups, 10), "join": (join, 50), "killed": (killed, 20), "hung": (hung, 10),
        "partition": (partition, 5), "frozen": (frozen, 20), "forgot": (forgot, 20), "locker": (locker, 50), "away": (away, 1000), "garbage": (garbage, 100_000),
-       "idle": (idle, 60), "updates": (updates, 10), "keys": (keys, 100_000), "files": (files, 10_000), "smallest": (smallest, 20), "stress": (stress, 1800)}
+       "idle": (idle, 60), "updates": (updates, 10), "keys": (keys, 100_000), "files": (files, 10_000), "smallest": (smallest, 20), "stress": (stress, 1800),
+       "groups500": (groups500, 10), "drain": (drain, 10), "idle100": (idle100, 60), "hasty": (hasty, 20), "sixteen": (sixteen, 10)}
 LONG = ("smallest", "stress")
 
 

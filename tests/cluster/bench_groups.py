@@ -1,0 +1,99 @@
+"""Sections of the benchmark with many groups, each an address and a program, all on one node."""
+from __future__ import annotations
+
+import contextlib
+import re
+import time
+from collections.abc import Callable, Iterator
+
+from figures import idle_cost, report, spread
+from hfcluster import BUILD, Cluster, boot_now, wait_for
+from scenario import PORT
+
+
+class Many:
+    def __init__(self, cluster: Cluster, count: int) -> None:
+        self.cluster, self.count, self.first = cluster, count, cluster.nodes[0]
+
+    def configuration(self) -> str:
+        text = ""
+        for i in range(self.count):
+            address = f"10.98.{i // 250}.{1 + i % 250}"
+            text += f'[groups.g{i}]\nPersistentState = 1\nPreferredOwners = ["n1"]\n'
+            text += f'[resources.ip{i}]\nGroup = "g{i}"\nType = "ip-address"\nAddress = "{address}"\nPrefixLength = 16\nNetwork = "a"\n'
+            text += f'[resources.srv{i}]\nGroup = "g{i}"\nType = "generic-program"\nDependencies = ["ip{i}"]\n'
+            text += f'CommandLine = "{BUILD}/tests/greeter {address} {PORT} g{i}"\n'
+        return text
+
+    def until_online(self, action: Callable[[], object]) -> float:
+        """Seconds from its beginning until each program has come online, as the nodes log it."""
+        read = {node: node.log.stat().st_size for node in self.cluster.nodes}
+        online: dict[bytes, float] = {}
+
+        def all_are() -> bool:
+            for node, at in read.items():
+                with node.log.open("rb") as log:
+                    log.seek(at)
+                    lines = log.read().rpartition(b"\n")[0]
+                read[node] += len(lines)
+                online.update((name, float(when)) for when, name in re.findall(rb"(?m)^([\d.]+) <\d> RESOURCE_STATE (srv\d+): Online", lines))
+            return len(online) == self.count
+
+        since = boot_now()
+        action()
+        wait_for("all are online", all_are, 120, 0.2)
+        return max(online.values()) - since
+
+    def gather(self) -> None:
+        self.until_online(lambda: [self.first.cli("--wait", "0", "group", "move", f"g{i}", self.first.name) for i in range(self.count)])
+        time.sleep(4)  # until nothing of that is left in a kernel
+
+
+@contextlib.contextmanager
+def many(count: int) -> Iterator[Many]:
+    with Cluster(3) as c:
+        made, file = Many(c, count), c.folder / "groups.toml"
+        for node in c.nodes:
+            node.exec("ip", "addr", "add", f"10.98.255.{node.number}/16", "dev", "a")
+        file.write_text("[cluster]\nClusterLogLevel = 3\n" + made.configuration())  # as stock; these nodes write down every value otherwise
+        made.until_online(lambda: made.first.cli("apply", str(file), "--yes"))
+        time.sleep(4)
+        yield made
+
+
+def power_losses(count: int, rounds: int) -> list[float]:
+    took = []
+    with many(count) as m:
+        for turn in range(rounds):
+            if turn > 0:
+                m.first.power_on()
+                m.first.exec("ip", "addr", "add", "10.98.255.1/16", "dev", "a")
+                m.cluster.wait_members(m.cluster.nodes, 60)
+                m.gather()
+            took.append(m.until_online(m.first.power_loss))
+    return took
+
+
+def groups(rounds: int) -> None:
+    """The owner of a hundred loses its power: until the last one is online elsewhere."""
+    report("groups", count=100, heartbeat_timeout_ms=1000, **spread("online", power_losses(100, rounds), 2500))
+
+
+def groups500(rounds: int) -> None:
+    report("groups500", count=500, heartbeat_timeout_ms=1000, **spread("online", power_losses(500, rounds), 6000))
+
+
+def drain(rounds: int) -> None:
+    took = []
+    with many(100) as m:
+        for _ in range(rounds):
+            took.append(m.until_online(lambda: m.first.cli("node", "pause", m.first.name, "--drain")))
+            m.first.cli("node", "resume", m.first.name)
+            m.gather()
+    report("drain", count=100, **spread("online", took, 1000))
+
+
+def idle100(seconds: int) -> None:
+    with many(100) as m:
+        time.sleep(15)  # what has just started is looked at more often
+        report("idle100", **idle_cost(m.cluster, m.first, seconds))

@@ -1,0 +1,52 @@
+"""What the sections of the benchmark share: how a figure is taken and told."""
+from __future__ import annotations
+
+import os
+import pathlib
+import re
+import statistics
+import time
+
+from hfcluster import Cluster, Failure, Node
+
+FIGURES: dict[str, dict] = {}
+
+
+def report(section: str, **values) -> None:
+    FIGURES.setdefault(section, {}).update(values)
+    print(f"{section:12}" + "  ".join(f"{k}={v}" for k, v in values.items()), flush=True)
+
+
+def spread(name: str, seconds: list[float], bar_ms: float | None = None) -> dict:
+    ms = sorted(round(s * 1000, 1) for s in seconds)
+    out = {"n": len(ms), f"{name}_median_ms": statistics.median(ms), f"{name}_worst_ms": ms[-1]}
+    if bar_ms is not None:
+        out["bar_ms"] = bar_ms
+        out["held"] = statistics.median(ms) <= bar_ms
+    return out
+
+
+def must(condition: bool, text: str) -> None:
+    if not condition:
+        raise Failure(text)
+
+
+def idle_cost(c: Cluster, owner: Node, seconds: int) -> dict:
+    """CPU time and resident memory of service and monitors of a node."""
+    ticks = os.sysconf("SC_CLK_TCK")
+
+    def used(pid: int) -> float:
+        fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
+        return (int(fields[11]) + int(fields[12])) / ticks
+
+    def resident(pid: int) -> float:
+        return int(re.search(r"VmRSS:\s+(\d+)", pathlib.Path(f"/proc/{pid}/status").read_text())[1]) / 1024
+
+    pids = {n.name: [n.process.pid, *n.monitor_pids()] for n in c.nodes}
+    before = {name: sum(used(p) for p in these) for name, these in pids.items()}
+    time.sleep(seconds)
+    cpu = {name: (sum(used(p) for p in these) - before[name]) / seconds * 100 for name, these in pids.items()}
+    memory = {name: sum(resident(p) for p in these) for name, these in pids.items()}
+    worst_cpu, worst_memory = max(cpu.values()), max(memory.values())
+    return {"seconds": seconds, "owner_cpu_percent": round(cpu[owner.name], 2), "worst_cpu_percent": round(worst_cpu, 2),
+            "worst_rss_mib": round(worst_memory, 1), "held": worst_cpu < 0.5 and worst_memory < 40}
