@@ -96,6 +96,10 @@ Outside::~Outside() {
   close(wake_);
 }
 
+Duration Outside::pause_after(Instant begun, Duration at_least) {
+  return std::clamp((boottime_now() - begun) * 10, at_least, Duration::seconds(2));
+}
+
 void Outside::on_exec(pid_t pid, Instant young_until) {
   if (pid != 0 && boottime_now() >= young_until)
     if (const auto process = read_process(pid); !process || !is_client(process->command)) return;
@@ -119,9 +123,10 @@ void Outside::run() {
   const auto execs =
       grouped ? ExecWatch::of(owner_.group, [&](pid_t pid) { on_exec(pid, young_until); }) : nullptr;
   const Duration seldom = execs ? look_every : grouped ? listen_seldom : listen_to_all;
+  hears_execs_ = execs != nullptr;
   bool polls = grouped && !execs;
   if (polls) ++polling;
-  Duration patience = look_again;
+  Duration patience = look_again, again = look_again;
   for (Instant next = grouped ? looked : looked + seldom; sleep_until(next);) {
     const Duration age = may_start_unseen() ? Duration{} : seldom;
     {
@@ -131,10 +136,12 @@ void Outside::run() {
     }
     const bool held = may_start_unseen(), expects_something = held || waits();
     const auto look_at = [&] {
-      return expects_something ? looked + look_again : next_multiple(looked, patience);
+      return expects_something ? looked + (held ? look_again : again) : next_multiple(looked, patience);
     };
     if (boottime_now() >= look_at()) {
+      const Instant begun = boottime_now();
       look(expects_something ? Duration{} : look_shared);
+      again = pause_after(begun, look_again);
       while (ask_engine()) look();
       looked = boottime_now();
       patience = std::min(patience * 2, look_every);
@@ -162,6 +169,7 @@ std::vector<pid_t> Outside::members(Duration age) const {
 
 // To look at every process takes longer than many a client lives.
 void Outside::listen_meanwhile() {
+  if (const std::lock_guard lock(executed_mutex_); hears_execs_ && executed_.empty()) return;
   if (boottime_now() >= listened_ + listen_every) listen();
 }
 
@@ -220,7 +228,7 @@ void Outside::look(Duration age) {
 }
 
 void Outside::settle(Duration limit, const GoOn& go_on) {
-  const Instant until = boottime_now() + limit;
+  const Instant begun = boottime_now(), until = begun + limit;
   auto settled = [this] {
     {
       std::lock_guard lock(looking_);
@@ -228,7 +236,9 @@ void Outside::settle(Duration limit, const GoOn& go_on) {
     }
     return !waits();
   };
-  while (!settled() && boottime_now() < until && go_on()) usleep(10'000);
+  // What has taken long will not be there in the next moment either.
+  while (!settled() && boottime_now() < until && go_on())
+    sleep_for(std::clamp((boottime_now() - begun) / 10, Duration::milliseconds(10), listen_seldom));
 }
 
 // Without a control group of its own the resource has that of this process, but not those below it.

@@ -90,6 +90,10 @@ class Outside {
   void note(Asked& asked);
   void drop_note(Asked& asked);
 
+  // After work that was begun then. The monitor outranks the engine that it waits for: on a slow machine a
+  // fixed pause would leave that no processor.
+  static Duration pause_after(Instant begun, Duration at_least);
+
   void run();
   void on_exec(pid_t pid, Instant young_until);
   bool sleep_until(Instant at);  // or until it is woken; false: it is to stop
@@ -146,6 +150,7 @@ class Outside {
   std::string warning_;
   std::atomic<bool> frozen_ = false;
 
+  std::atomic<bool> hears_execs_ = false;
   std::mutex executed_mutex_;
   std::set<pid_t> executed_;  // since it has listened
 

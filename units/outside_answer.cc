@@ -180,7 +180,7 @@ bool Outside::ask_engine() {
   if (unknown.empty()) return false;
   const auto told = inspect(client, unknown, engine_patience, [this] {
     std::lock_guard lock(looking_);
-    listen();
+    listen_meanwhile();
     hold_unknown();
     return !stopping_;
   });

@@ -162,7 +162,9 @@ std::string Outside::kill(Duration limit) {
   while (true) {
     // Asked first: what becomes known after that is killed in the next round.
     const bool more = expects();
+    const Instant begun = boottime_now();
     if (more) look();
+    const Duration pause = pause_after(begun, between_looks);
     kill_known();
     tell_makers();
     std::string left = running();
@@ -171,7 +173,7 @@ std::string Outside::kill(Duration limit) {
       return left;
     }
     if (boottime_now() >= until) return left.empty() ? "what an engine was asked to start" : left;
-    sleep_for(between_looks);
+    sleep_for(pause);
   }
 }
 

@@ -33,6 +33,7 @@ class Looks {
   ProcessTable next(const std::function<void()>& meanwhile, Duration age) {
     std::unique_lock lock(mutex_);
     if (age.ns > 0 && done_ > 0 && boottime_now() - newest_at_ <= age) return ProcessTable(newest_);
+    const Instant asked = boottime_now();
     // The present one may have passed by what the caller wants to see.
     const uint64_t wanted = age.ns > 0 && looking_ ? begun_ : begun_ + 1;
     while (done_ < wanted) {
@@ -41,7 +42,8 @@ class Looks {
         continue;
       }
       if (looking_) {
-        changed_.wait_for(lock, meanwhile_every);
+        // Ever more seldom: threads of real-time priority must leave the processor to the one they wait for.
+        changed_.wait_for(lock, meanwhile_every + std::chrono::nanoseconds((boottime_now() - asked).ns / 4));
         lock.unlock();
         meanwhile();
         lock.lock();
