@@ -15,6 +15,7 @@
 #include "base/version.h"
 #include "main/disk_guard.h"
 #include "main/journal.h"
+#include "main/own_heap.h"
 #include "main/service.h"
 
 namespace {
@@ -102,6 +103,7 @@ int main(int argc, char** argv) {
       fprintf(stderr, "holdfastd: the folder %s cannot be made: %s\n", dir.c_str(), strerror(errno));
       return EXIT_FAILURE;
     }
+  keep_to_own_heap();
   // A cluster service that is paged out or starved accuses the healthy and is accused itself.
   if (mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT) != 0)
     log(Priority::warning, std::string("memory cannot be locked: ") + strerror(errno) + ", ignoring");

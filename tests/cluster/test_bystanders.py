@@ -130,6 +130,7 @@ def large():
         yield c
 
 
+@pytest.mark.services
 def test_two_hundred_readers_and_a_what_if(large):
     n1 = large.nodes[0]
     with Undisturbed(large), greedy(n1, {0: 12} | {USER + number: 47 for number in range(1, 5)}, OVERVIEW) as sizes:
