@@ -23,6 +23,22 @@ bool works(const std::string& sys, const std::string& name) {
   return attribute(sys + "/block/" + name + "/device/state") == "running";
 }
 
+bool is_made_by_kpartx(const std::string& uuid) {
+  return uuid.starts_with("part") && uuid.find("-mpath-") != std::string::npos;
+}
+
+// The maps of kpartx have a multipath device open whether anybody uses them or not: they stand for it.
+std::vector<std::string> tops_of(const std::string& multipath) {
+  std::vector<std::string> out;
+  std::error_code ignored;
+  for (const auto& holder :
+       files::directory_iterator("/sys/block" / files::path(multipath).filename() / "holders", ignored)) {
+    if (!is_made_by_kpartx(attribute(holder.path() / "dm/uuid"))) return {multipath};
+    out.push_back("/dev" / holder.path().filename());
+  }
+  return out.empty() ? std::vector{multipath} : out;
+}
+
 // Device mapper or MD on top of it means that somebody else on this node manages the disk. dm-multipath does
 // not: the answer is its device, or nothing.
 Result<std::string> multipath_over(const std::string& sys, const std::string& name,
@@ -44,7 +60,7 @@ Result<std::string> multipath_over(const std::string& sys, const std::string& na
       continue;
     }
     // What kpartx made of the partitions, if nothing lies on them.
-    if (uuid.starts_with("part") && uuid.find("-mpath-") != std::string::npos) {
+    if (is_made_by_kpartx(uuid)) {
       HOLDFAST_CHECK(multipath_over(sys, device).map([](auto&&) {}));
       continue;
     }
@@ -106,7 +122,7 @@ std::set<std::string> usable_disks(const std::string& sys) {
 
 bool in_use(const Device& device) {
   if (!device.kernel()) return false;
-  for (const auto& path : device.multipath.empty() ? device.paths : std::vector{device.multipath}) {
+  for (const auto& path : device.multipath.empty() ? device.paths : tops_of(device.multipath)) {
     int fd = open(path.c_str(), O_RDWR | O_EXCL | O_CLOEXEC);
     if (fd < 0 && errno == EBUSY) return true;
     if (fd >= 0) close(fd);
@@ -130,6 +146,9 @@ Status set_read_only(const Device& device, bool read_only, Duration limit) {
                                         const bool done = fd >= 0 && ioctl(fd, BLKROSET, &wanted) == 0;
                                         // A path that is away cannot be opened, and nobody writes by it.
                                         if (!done && errno != ENXIO && errno != ENODEV) worst = errno;
+                                        // While anybody has it open the kernel keeps what it read, whatever
+                                        // other nodes have written since.
+                                        if (done && !read_only) posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
                                         if (fd >= 0) close(fd);
                                       }
                                       return worst;

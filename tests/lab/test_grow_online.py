@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import time
 
 import pytest
@@ -22,8 +21,7 @@ def test_a_disk_grows_under_load(lab, figures):
              "holdfast resource create files --group db --type filesystem MountPoint=/srv/db Dependencies=disk")
     n1.check("holdfast --wait 100 group online db --node node1", timeout=130)
     n1.check(f"systemd-run --quiet --unit=writer sh -c '{WRITER}'")
-    os.truncate(lab.storage.lun_image(1), 512 << 20)
-    lab.storage._qmp.command("block_resize", device="disk-lun1", size=512 << 20)
+    lab.storage.enlarge(1, 512)
     refused = n2.run("holdfast disk grow disk", timeout=60)
     assert refused.rc != 0 and "online on node1" in refused.err, "the kernel of that node does not have it"
     begun = time.monotonic()

@@ -1,6 +1,5 @@
 """The file system lies on a partition, as installers and many guides make it. With the kernel module it has to work as without it."""
 
-import os
 import struct
 import uuid
 import zlib
@@ -56,16 +55,11 @@ def test_on_a_partition(lab):
     assert "mkfs" not in told, told
 
 
-def enlarge(lab, mib: int) -> None:
-    os.truncate(lab.storage.lun_image(1), mib << 20)
-    lab.storage._qmp.command("block_resize", device="disk-lun1", size=mib << 20)
-
-
 def test_it_grows_with_its_disk(lab):
     """While it is mounted: first behind the write gate, then on a node whose kernel knows the partition as it was before."""
     n1, n2 = lab.nodes
     size = "df -m --output=size /srv/db | tail -1"
-    enlarge(lab, 512)
+    lab.storage.enlarge(1, 512)
     said = n1.check("holdfast disk grow disk", timeout=90)
     assert "the file system on /srv/db has grown" in said, said
     assert int(n1.check(size)) > 400
@@ -74,6 +68,6 @@ def test_it_grows_with_its_disk(lab):
     n1.wait("it moves", "holdfast --wait 60 group move db node2", 120)
     n2.check("grep -q precious /srv/db/data && grep -q '^/dev/sd.*1 /srv/db ' /proc/mounts")
     assert int(n2.check(size)) > 400
-    enlarge(lab, 768)
+    lab.storage.enlarge(1, 768)
     said = n2.check("holdfast disk grow disk", timeout=90)
     assert int(n2.check(size)) > 650, said

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import os
-
 import pytest
 from holdfast_lab import kernel_module
 from holdfast_lab.cluster import LabCluster
@@ -18,8 +16,9 @@ def cluster(lab):
     made = LabCluster.formed(lab, module=True)
     first = made.nodes[0]
     disks = lab.attach_data()[first.name]
-    # Striped: neither disk alone is worth anything.
-    first.check(f"vgcreate -q {GROUP} {disks[1]} {disks[2]} && lvcreate -q -i 2 -n data -L 300M {GROUP} && "
+    first.check(f"echo , | sfdisk -q {disks[2]} && udevadm settle", timeout=60)
+    # Striped over a whole disk and a partition: neither alone is worth anything.
+    first.check(f"vgcreate -q {GROUP} {disks[1]} {disks[2]}1 && lvcreate -q -i 2 -n data -L 300M {GROUP} && "
                 f"mkfs.ext4 -q /dev/{GROUP}/data && vgchange -qan {GROUP}", timeout=120)  # fmt: skip
     first.check(f"holdfast group create {GROUP}")
     make = f"holdfast resource create %s --group {GROUP} --type %s %s"
@@ -62,8 +61,7 @@ def test_it_moves_with_its_data(cluster):
 
 def test_one_of_its_disks_grows(cluster, lab):
     owner = cluster.wait_owner(cluster.nodes[0], GROUP)
-    os.truncate(lab.storage.lun_image(1), 512 << 20)
-    lab.storage._qmp.command("block_resize", device="disk-lun1", size=512 << 20)
+    lab.storage.enlarge(1, 512)
     said = owner.check("holdfast disk grow disk1", timeout=90)
     assert f"the space of volume group {GROUP} has grown" in said, said
 
@@ -77,11 +75,14 @@ def test_thin_volumes_and_snapshots(cluster):
     owner.check("holdfast resource set files Device=/dev/shop/data")  # of several it has to be named
     owner.check(f"lvcreate -q -L 40M -T {GROUP}/pool && lvcreate -q -V 60M -T {GROUP}/pool -n thin && mkfs.ext4 -q /dev/{GROUP}/thin && "
                 f"lvcreate -q -s -n picture {GROUP}/thin && lvcreate -q -s -L 16M -n before {GROUP}/data", timeout=120)  # fmt: skip
+    owner.check(f"lvcreate -qy --type raid1 --nosync -L 8M -n mirrored {GROUP} && lvcreate -qy -L 16M -n cached {GROUP} && "
+                f"lvcreate -qy --type cache -L 8M -n quick {GROUP}/cached", timeout=120)
     owner.check("echo more >/srv/shop/more")
     # Set-ups of old, where lvm.conf says which groups a boot may activate.
     other.check("printf 'activation {\n  volume_list = [ \"other\" ]\n}\n' >>/etc/lvm/lvmlocal.conf")
     other.check(f"holdfast --wait 60 group move {GROUP} {other.name}", timeout=90)
     assert volumes_of(owner) == ""
+    other.check(f"for volume in thin mirrored cached; do dd if=/dev/zero of=/dev/{GROUP}/$volume count=8 conv=fsync,nocreat || exit; done")
     assert "force" not in other.check("holdfast log -n 20")
     other.check(f"grep -q more /srv/shop/more && lvextend -q -L +8M {GROUP}/pool && lvremove -qy {GROUP}/before {GROUP}/picture", timeout=90)
     assert "allow_changes_with_duplicate_pvs" not in other.check("holdfast cluster status")

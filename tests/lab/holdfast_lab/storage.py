@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+import os
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -68,6 +69,10 @@ class Storage(Machine):
     def lun_image(self, number: int) -> Path:
         """The file of the host that is this LUN. Readable at any time: what was acknowledged to a guest is in it."""
         return next(disk.path for disk in self.spec.disks if disk.serial == f"lun{number}")
+
+    def enlarge(self, number: int, megabytes: int) -> None:
+        os.truncate(self.lun_image(number), megabytes << 20)
+        self._qmp.command("block_resize", device=f"disk-lun{number}", size=megabytes << 20)
 
     def wait_ready(self, timeout: float | None = None) -> None:
         self.wait_agent(timeout)
