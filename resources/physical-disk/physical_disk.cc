@@ -7,6 +7,7 @@
 
 #include "acquire.h"
 #include "base/clock.h"
+#include "fs-hooks/fstab.h"
 #include "gates/disk.h"
 #include "gates/disk_name.h"
 #include "gates/disk_size.h"
@@ -25,6 +26,38 @@ constexpr Duration gate_limit = Duration::seconds(2);
 // In a terminate: whoever looked at the device just now lets go of it at once, and nobody else does.
 constexpr Duration gate_again = Duration::milliseconds(300);
 
+std::string initiator_of(const sdk::Context& context) {
+  return context.text("InitiatorName", "iqn.2026-11.holdfast:" + context.node_name());
+}
+
+Result<std::shared_ptr<LunWorker>> worker_for(const std::vector<std::string>& paths,
+                                              const std::string& initiator, int64_t isid_qualifier) {
+  std::vector<scsi::Attachment> attachments;
+  for (const auto& path : paths) {
+    HOLDFAST_TRY(auto attachment, scsi::Attachment::parse(path));
+    attachment.initiator_name = initiator;
+    attachment.isid_qualifier = static_cast<uint32_t>(isid_qualifier);
+    attachments.push_back(std::move(attachment));
+  }
+  return std::make_shared<LunWorker>(std::move(attachments));
+}
+
+// In a session of its own: a login with the number of another one would end that.
+Status answers(const Device& device, const std::string& initiator) {
+  constexpr int64_t own_session = 904;
+  static constexpr Duration login_limit = Duration::seconds(2);
+  HOLDFAST_TRY(const auto worker, worker_for(device.paths, initiator, own_session));
+  const auto log_in = [](Luns& luns) {
+    Status opened;
+    for (const auto& lun : luns)
+      if ((opened = lun->open(login_limit))) break;
+    return opened;
+  };
+  if (worker->run(log_in, login_limit * static_cast<int64_t>(device.paths.size() + 1))) return {};
+  return fail(ErrorCode::unreachable, "it cannot log in to " + device.identity, 0,
+              "'holdfast disk probe' says why");
+}
+
 class PhysicalDisk : public sdk::Instance {
  public:
   static Result<std::unique_ptr<PhysicalDisk>> open(sdk::Host host, const sdk::Context& context) {
@@ -42,7 +75,7 @@ class PhysicalDisk : public sdk::Instance {
     // typed.
     HOLDFAST_TRY(const std::string identity, identify(text_));
     HOLDFAST_TRY(Device device, find_device(identity));
-    initiator_ = context.text("InitiatorName", "iqn.2026-11.holdfast:" + context.node_name());
+    initiator_ = initiator_of(context);
     HOLDFAST_TRY(isid_qualifier_, context.number("IsidQualifier", 1, 0, 65535));
     const std::vector<std::string> working(
         device.paths.begin(), device.paths.begin() + static_cast<long>(std::max<size_t>(1, device.working)));
@@ -81,6 +114,23 @@ class PhysicalDisk : public sdk::Instance {
     host_.publish("Device", node);
     host_.publish("Identity", device.identity);
     return "Disk " + device.identity + " is reserved for this node.";
+  }
+
+  // Of a disk that the kernel attaches the service knows by itself whether a path leads to it.
+  static Status preflight(const sdk::Context& context) {
+    const auto device =
+        identify(context.text("Device")).and_then([](const auto& identity) { return find_device(identity); });
+    if (!device) return {};
+    if (!device->kernel()) return answers(*device, initiator_of(context));
+    auto names = device->paths;
+    names.push_back(device->multipath);
+    for (const auto& name : names)
+      if (const int line = fs::fstab_line_of_device(name); line != 0)
+        return fail(
+            ErrorCode::busy,
+            "line " + std::to_string(line) + " of /etc/fstab mounts disk " + device->identity + " at boot", 0,
+            "take it out there");
+    return {};
   }
 
   Result<sdk::Ended> offline() override {
@@ -264,14 +314,7 @@ class PhysicalDisk : public sdk::Instance {
   }
 
   Result<std::shared_ptr<LunWorker>> make_worker(const std::vector<std::string>& paths) const {
-    std::vector<scsi::Attachment> attachments;
-    for (const auto& path : paths) {
-      HOLDFAST_TRY(auto attachment, scsi::Attachment::parse(path));
-      attachment.initiator_name = initiator_;
-      attachment.isid_qualifier = static_cast<uint32_t>(isid_qualifier_);
-      attachments.push_back(std::move(attachment));
-    }
-    return std::make_shared<LunWorker>(std::move(attachments));
+    return worker_for(paths, initiator_, isid_qualifier_);
   }
 
   // A path that is not registered may not write. One that appears is registered by the service (disk_guard.h)

@@ -1,5 +1,7 @@
 // Resource type volume-group: the volumes of an LVM group whose disks this node owns. What makes it exclusive
 // are the reservations and write gates of those disks; LVM itself is told of nothing but the gates.
+#include <unistd.h>
+
 #include <algorithm>
 #include <mutex>
 
@@ -76,12 +78,8 @@ class VolumeGroupResource : public sdk::Instance {
     std::erase_if(found.volumes, [&](const auto& v) { return !is_active(v, active_volumes(found.id)); });
     set_current(settings, found);
     host_.publish("VolumeGroup", settings.group);
-    if (behind_gates(settings) && refuses_changes())
-      host_.publish(
-          "Warning",
-          "LVM on this node refuses to extend or add volumes, since it sees each disk twice, with its "
-          "write gate: add the line 'devices/allow_changes_with_duplicate_pvs=1' to "
-          "/etc/lvm/lvmlocal.conf");
+    if (const std::string warning = behind_gates(settings) ? against_changes() : ""; !warning.empty())
+      host_.publish("Warning", warning);
     // A file system needs no Device of its own when there is only one that could be meant.
     if (found.volumes.size() == 1)
       host_.publish("Device", "/dev/" + settings.group + "/" + found.volumes.front().name);
@@ -165,11 +163,22 @@ class VolumeGroupResource : public sdk::Instance {
   }
 
   // Both lead to the same data, and nothing can be written but through the gate.
-  static bool refuses_changes() {
-    const auto setting =
-        run_program({"lvm", "lvmconfig", "--typeconfig", "full", "devices/allow_changes_with_duplicate_pvs"},
-                    Duration::seconds(5));
-    return setting && setting->output.find("=0") != std::string::npos;
+  static std::string against_changes() {
+    const auto settings = run_program({"lvm", "lvmconfig", "--typeconfig", "full",
+                                       "devices/allow_changes_with_duplicate_pvs", "devices/use_devicesfile"},
+                                      Duration::seconds(5));
+    const auto is = [&](const char* set) {
+      return settings && settings->output.find(set) != std::string::npos;
+    };
+    if (is("use_devicesfile=1") && access("/etc/lvm/devices/system.devices", F_OK) == 0)
+      return "LVM's devices file leads its commands past the write gates: give them --devices with the "
+             "Device that each "
+             "disk publishes, or add the line 'devices/use_devicesfile=0' to /etc/lvm/lvmlocal.conf";
+    if (is("duplicate_pvs=0"))
+      return "LVM on this node refuses to extend or add volumes, since it sees each disk twice, with its "
+             "write gate: add the line 'devices/allow_changes_with_duplicate_pvs=1' to "
+             "/etc/lvm/lvmlocal.conf";
+    return {};
   }
 
   // Of a pool only internal parts are active, such as "…-tpool".

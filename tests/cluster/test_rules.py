@@ -4,6 +4,7 @@ from __future__ import annotations
 import re
 import signal
 
+import pytest
 from hfcluster import Cluster, wait_for
 from scenario import make_group, online_on
 
@@ -87,9 +88,28 @@ def test_a_group_is_back_soon_after_its_network():
         for node in c.nodes:
             node.port("a", False)
         wait_for("it has failed", lambda: any(g["state_text"] == "Failed" for g in c.nodes[0].status()["groups"]), 60)
+        wait_for("why says what for", lambda: "it waits for 'n2': its network interface a" in c.nodes[0].cli("why", "group", "web").stdout)
         for node in c.nodes:
             node.port("a", True)
         online_on(c, "web", c.nodes[0], 20)
+
+
+@pytest.mark.services
+def test_a_group_is_back_soon_after_its_target():
+    """Of a LUN that is given by its address no kernel knows whether it is there."""
+    with Cluster(2, second_portal=True) as c:
+        n1 = c.nodes[0]
+        url = c.target.add_lun(2, 16).replace(c.target.address, c.second_portal)
+        n1.cli("group", "create", "db")
+        n1.cli("resource", "create", "disk", "--group", "db", "--type", "physical-disk", f"Device={url}", "UnreachableTolerance=1s",
+               "AcquireTimeout=2s", "RestartThreshold=0")
+        n1.cli("group", "online", "db")
+        for node in c.nodes:
+            node.block_portal(c.second_portal)
+        wait_for("why says what for", lambda: "it waits for 'n2': it cannot log in" in n1.cli("why", "group", "db").stdout, 120, 0.5)
+        for node in c.nodes:
+            node.unblock_portal()
+        online_on(c, "db", n1, 40)
 
 
 def test_a_lun_by_its_address_and_by_its_identity_is_one_disk():
