@@ -62,4 +62,10 @@ Status Grant::set_last_gasp(uint32_t slot, End when, int interface, const std::s
               errno);
 }
 
+Status Grant::begin_nfs_grace() {
+  if (ioctl(fd_, HOLDFAST_NFS_GRACE) == 0) return {};
+  return fail(errno == ENOTTY || errno == EOPNOTSUPP ? ErrorCode::unsupported : ErrorCode::io,
+              "the kernel module holdfast gives NFS clients no time to take up their locks", errno);
+}
+
 }  // namespace holdfast::gates

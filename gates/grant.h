@@ -28,6 +28,9 @@ class Grant {
   enum class End { panic = 1, restart = 2 };
   static constexpr uint32_t last_gasps_max = 1024;
   Status set_last_gasp(uint32_t slot, End when, int interface, const std::string& frame);
+  // Until this grant ends the NFS server gives no new lock, and clients may take up again those that they
+  // had.
+  Status begin_nfs_grace();
   // Names it in the table of a gate; never 0.
   uint64_t token() const { return token_; }
   // For a process that shall hold the grant too.

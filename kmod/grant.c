@@ -169,6 +169,7 @@ static int device_release(struct inode *inode, struct file *file)
 	WRITE_ONCE(grant->open_until, min(grant->open_until, ktime_get_boottime_ns()));
 	grant_arm(grant);
 	spin_unlock_irq(&grant->lock);
+	nfs_grace_end(&grant->nfs_grace);
 	last_gasp_forget(grant); /* may wait for whoever changes an interface: the hold does not */
 	grant_put(grant);
 	return 0;
@@ -207,6 +208,7 @@ static long device_ioctl(struct file *file, unsigned int command, unsigned long 
 	struct holdfast_hello hello = {
 		.abi = HOLDFAST_ABI,
 		.features = HOLDFAST_CAN_GATE | HOLDFAST_CAN_TAKE | HOLDFAST_CAN_GASP |
+			    HOLDFAST_CAN_NFS_GRACE |
 #ifdef HOLDFAST_UNIX_MESSAGES
 			    HOLDFAST_CAN_TAKE_QUEUED |
 #endif
@@ -242,6 +244,8 @@ static long device_ioctl(struct file *file, unsigned int command, unsigned long 
 		if (copy_from_user(&gasp, (void __user *)argument, sizeof(gasp)))
 			return -EFAULT;
 		return last_gasp_set(grant, &gasp);
+	case HOLDFAST_NFS_GRACE:
+		return nfs_grace_begin(&grant->nfs_grace);
 	}
 	return -ENOTTY;
 }

@@ -17,6 +17,7 @@
 #include <linux/workqueue.h>
 
 #include "holdfast.h"
+#include "nfs_grace.h"
 
 struct grant {
 	struct kref references;	/* the descriptor, each gate */
@@ -41,6 +42,7 @@ struct grant {
 	wait_queue_head_t changed;
 	struct hrtimer timer;	/* at the next of the two times */
 	struct work_struct work;	/* lets go of what waits */
+	struct nfs_grace nfs_grace;
 };
 
 /* The grant with this token, or NULL. */

@@ -25,6 +25,7 @@ struct holdfast_hello {
 #define HOLDFAST_CAN_TAKE 2
 #define HOLDFAST_CAN_GASP 4
 #define HOLDFAST_CAN_TAKE_QUEUED 8	/* and descriptors that were sent and not yet received */
+#define HOLDFAST_CAN_NFS_GRACE 16
 
 /*
  * Writes pass before open_until, wait before close_at; then the gates of the grant are closed, for
@@ -98,5 +99,11 @@ struct holdfast_last_gasp {
 
 /* ENODEV, ENETDOWN, EOPNOTSUPP: the interface cannot be used for it; the slot is empty then. */
 #define HOLDFAST_LAST_GASP _IOW('h', 5, struct holdfast_last_gasp)
+
+/*
+ * Until the last copy of the descriptor is closed the NFS server gives no new lock, and clients may
+ * take up again those that they had. EOPNOTSUPP: there is no NFS server.
+ */
+#define HOLDFAST_NFS_GRACE _IO('h', 6)
 
 #endif

@@ -7,10 +7,13 @@
 #include <mutex>
 #include <sstream>
 
+#include "base/clock.h"
 #include "base/process.h"
 #include "base/stable_id.h"
 #include "fs-hooks/exports.h"
 #include "fs-hooks/mounts.h"
+#include "grace.h"
+#include "lock_keeper.h"
 #include "sdk/plugin.h"
 #include "sdk/preflight.h"
 
@@ -18,13 +21,14 @@ namespace holdfast::nfs {
 namespace {
 
 constexpr Duration terminate_limit = Duration::milliseconds(1500);
-constexpr Duration restart_patience = Duration::seconds(1);  // of the daemon, by hand or with its package
+constexpr Duration restart_patience = Duration::seconds(1), restart_limit = Duration::seconds(20);
 
 struct Settings {
   std::string directory;
   std::string mounted;  // the file system on which it lies; empty: none of the group's
   std::vector<std::string> clients;
   std::string options;
+  std::string id;  // the same on every node
   Duration limit;
 
   static Result<Settings> read(const sdk::Context& context) {
@@ -42,8 +46,8 @@ struct Settings {
                   "the property Clients of resource '" + context.resource() + "' is not set", 0,
                   "for example Clients=192.0.2.0/24");
     s.options = context.text("ExportOptions", "rw,sync,no_subtree_check");
-    if (s.options.find("fsid=") == std::string::npos)
-      s.options += ",fsid=" + stable_id(context.cluster_id() + "/" + context.resource());
+    s.id = stable_id(context.cluster_id() + "/" + context.resource());
+    if (s.options.find("fsid=") == std::string::npos) s.options += ",fsid=" + s.id;
     HOLDFAST_TRY(s.limit, context.milliseconds("CommandTimeout", 30000, 100, 3600000));
     return s;
   }
@@ -65,7 +69,14 @@ class NfsExport : public sdk::Instance {
                   "no Directory is set for '" + context.resource() + "' and it depends on no filesystem");
     if (stat(settings.directory.c_str(), &directory) != 0 || !S_ISDIR(directory.st_mode))
       return fail(ErrorCode::not_found, "there is no directory " + settings.directory + " to export", errno);
-    HOLDFAST_CHECK(start_server(settings));
+    // Another export may be about to start the same server, or to start it anew.
+    static std::mutex server;
+    const std::lock_guard one_by_one(server);
+    std::shared_ptr<LockKeeper> keeper;
+    if (!settings.mounted.empty())
+      keeper = std::make_shared<LockKeeper>(
+          host_, settings.mounted + "/.holdfast-nfs-locks-" + settings.id.substr(0, 8), settings.id);
+    HOLDFAST_TRY(auto grace, start_server(settings, keeper && keeper->has_to_tell()));
     {
       std::lock_guard lock(mutex_);
       settings_ = settings;
@@ -73,6 +84,11 @@ class NfsExport : public sdk::Instance {
     }
     HOLDFAST_CHECK(host_.record("export", settings.directory, fs::device_number_text(directory.st_dev)));
     for (const auto& client : settings.clients) HOLDFAST_CHECK(export_to(client, settings));
+    if (keeper) {
+      std::lock_guard lock(mutex_);
+      keeper_ = keeper;
+      keeper->start(std::move(grace));
+    }
     if (host_.cancelled()) {
       // The terminate that ran beside this may have found nothing yet; the next one must look again.
       (void)host_.record("export", settings.directory, fs::device_number_text(directory.st_dev));
@@ -95,6 +111,32 @@ class NfsExport : public sdk::Instance {
   Result<sdk::Ended> terminate() override { return end(current(), terminate_limit, {}); }
 
   Status looks_alive() override {
+    return patiently([this] { return exports(); });
+  }
+
+  Status is_alive() override {
+    return patiently([this]() -> Status {
+      HOLDFAST_CHECK(exports());
+      if (lets_in()) return {};
+      return fail(ErrorCode::not_found, "rpc.mountd of this node does not run: no client gets in.");
+    });
+  }
+
+ private:
+  // A server that is being restarted, by hand or with its package, has its exports again afterwards.
+  Status patiently(const std::function<Status()>& check) const {
+    const Instant until = boottime_now() + restart_limit;
+    Status found = check();
+    for (bool again = true; !found && again && host_.sleep(restart_patience); found = check()) {
+      const auto jobs = run_program({"systemctl", "list-jobs", "--no-legend", "nfs*"}, restart_limit,
+                                    [this] { return !host_.cancelled(); });
+      again = jobs && jobs->exit_code == 0 && jobs->output.find("start") != std::string::npos &&
+              boottime_now() < until;
+    }
+    return found;
+  }
+
+  Status exports() {
     if (!serves()) return fail(ErrorCode::not_found, "The NFS server of this node does not run.");
     const auto there = fs::exported_now();
     for (const auto& exported : current().exports)
@@ -104,13 +146,6 @@ class NfsExport : public sdk::Instance {
     return {};
   }
 
-  Status is_alive() override {
-    HOLDFAST_CHECK(looks_alive());
-    if (lets_in() || !host_.sleep(restart_patience) || lets_in()) return {};
-    return fail(ErrorCode::not_found, "rpc.mountd of this node does not run: no client gets in.");
-  }
-
- private:
   explicit NfsExport(sdk::Host host) : host_(host) {}
 
   static bool serves() {
@@ -173,9 +208,26 @@ class NfsExport : public sdk::Instance {
   }
 
   // It serves exports of other groups and of nobody as well, so it is started and never stopped.
-  Status start_server(const Settings& settings) {
-    const bool served = serves();
-    if (served && lets_in()) return {};
+  Result<std::unique_ptr<Grace>> start_server(const Settings& settings, bool locks_were_held) {
+    const bool served = serves(), serves_others = served && !fs::exported_now().empty();
+    if (!served || !lets_in()) HOLDFAST_CHECK(start_all_of_it(settings));
+    std::unique_ptr<Grace> grace;
+    if (locks_were_held) {
+      auto begun = Grace::begin(serves_others, [&](const auto& command) {
+        return run(command, settings, "Letting NFS clients take up their locks.");
+      });
+      if (begun) grace = std::move(*begun);
+      if (!begun) host_.warn("NFS clients lose the locks that they had: " + begun.error().text());
+    }
+    if (served && (serves_others || !grace)) return grace;
+    // Of version 4 nobody can take up here what another node gave, and of version 3 only who had any locks:
+    // waiting for that, 90 and 50 s, helps nobody.
+    for (const Status& ended : {end_grace_of_version_4(), grace ? Status{} : end_grace_of_locks()})
+      if (!ended) host_.warn("The NFS server keeps its clients waiting: " + ended.error().text());
+    return grace;
+  }
+
+  Status start_all_of_it(const Settings& settings) {
     HOLDFAST_TRY(const auto outcome,
                  run({"systemctl", "start", "nfs-server.service"}, settings, "Starting the NFS server."));
     if (!serves())
@@ -185,14 +237,6 @@ class NfsExport : public sdk::Instance {
       return fail(ErrorCode::not_found,
                   "rpc.mountd of this node does not run, so no client gets in: " + outcome.output, 0,
                   "'systemctl status nfs-mountd' says why");
-    if (served) return {};
-    // Nobody can take up here again the locks that another node gave: waiting for that, 90 s in version 4 and
-    // 50 s in version 3, helps nobody.
-    for (const char* grace : {"/proc/fs/nfsd/v4_end_grace", "/proc/fs/lockd/nlm_end_grace"})
-      if (!(std::ofstream(grace) << "Y" << std::flush) && errno != EBUSY &&
-          errno != ENOENT)  // EBUSY: it is over
-        host_.warn("The NFS server keeps its clients waiting for its grace period (" + std::string(grace) +
-                   ").");
     return {};
   }
 
@@ -218,6 +262,12 @@ class NfsExport : public sdk::Instance {
   // Clients find their files where the group goes; what they have open here must not keep the file system.
   // After a crash of the monitor its sweep does the same, before it dismounts.
   Result<sdk::Ended> end(const Current& now, Duration limit, const GoOn& go_on) {
+    std::shared_ptr<LockKeeper> keeper;
+    {
+      std::lock_guard lock(mutex_);
+      std::swap(keeper, keeper_);
+    }
+    keeper.reset();  // before clients lose their locks here: the next owner has to know them
     for (const auto& exported : now.exports)
       HOLDFAST_CHECK(fs::end_export(exported, now.device, limit, go_on));
     host_.forget("export", now.settings.directory);
@@ -231,6 +281,7 @@ class NfsExport : public sdk::Instance {
   Settings settings_;
   std::vector<fs::Export> exports_;  // none while it is offline
   dev_t device_ = 0;
+  std::shared_ptr<LockKeeper> keeper_;
 };
 
 }  // namespace

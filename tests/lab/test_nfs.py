@@ -6,6 +6,7 @@ import time
 from pathlib import Path
 
 import pytest
+from holdfast_lab import kernel_module
 from holdfast_lab.cluster import LabCluster
 
 LAB = {"nodes": 3, "product": True, "luns": (64, 256)}
@@ -25,7 +26,7 @@ def cluster(lab):
     first.check(f"mkdir -p /run/files/four && mkfs.ext4 -q -F -d /run/files {disk} && sync", timeout=120)
     client = made.nodes[2]
     make = f"holdfast resource create %s --group {GROUP} --type %s %s"
-    first.check(f"holdfast group create {GROUP}")
+    first.check(f"holdfast group create {GROUP} PersistentState=0")
     first.check(make % ("disk", "physical-disk", f"Device=naa.{lab.storage.luns[1].naa.removeprefix('naa.')} PossibleOwners=node1,node2"))
     first.check(make % ("files", "filesystem", "MountPoint=/srv/nas Dependencies=disk"))
     first.check(make % ("export", "nfs-export", f"Clients=10.77.0.0/16 ExportOptions={OPTIONS} Dependencies=files"))
@@ -33,7 +34,7 @@ def cluster(lab):
     first.check(make % ("export4", "nfs-export", f"Clients=10.77.0.0/16 Directory=/srv/nas/four ExportOptions={OPTIONS},fsid=0 Dependencies=files"))
     first.check(make % ("address", "ip-address", f"Address={made.address} PrefixLength=24 Network=front Dependencies=export,export4"))
     units = "nfs-server nfs-mountd nfs-idmapd nfsdcld rpcbind.service rpcbind.socket rpc-statd run-rpc_pipefs.mount"
-    lab.each(lambda node: node.check(f"systemctl unmask --quiet {units}", timeout=60), made.nodes[:2])  # the lab boots without them
+    lab.each(lambda node: node.check(f"systemctl unmask --quiet {units}", timeout=60), made.nodes)  # the lab boots without them
     first.check(f"holdfast --wait 180 group online {GROUP}", timeout=210)
     client.put(PROGRAM, Path(__file__).with_name("acked_lines.py"), mode=0o755)
     for version, path in PATHS.items():
@@ -57,6 +58,51 @@ def test_it_moves_under_a_writer(cluster):
         _, other = cluster.owner_and_other(GROUP)
         other.check(f"holdfast --wait 90 group move {GROUP} {other.name}", timeout=120)
         goes_on(cluster)
+
+
+LOCK = """import fcntl, sys, time
+file = open(sys.argv[1], 'a')
+fcntl.lockf(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+print('locked', flush=True)
+time.sleep(int(sys.argv[2]))
+"""
+
+
+def mount_with_locks(cluster, node) -> None:
+    """Version 3, where the lock manager of the client talks to that of the server."""
+    node.check("systemctl start rpcbind rpc-statd; mkdir -p /mnt/locks; "
+               f"mount -t nfs -o vers=3,hard,timeo=20,retrans=2 {cluster.address}:/srv/nas /mnt/locks", timeout=90)  # fmt: skip
+    node.put("/root/lock.py", LOCK)
+
+
+def is_refused(cluster, node) -> bool:
+    """Another client asks for the lock; while the server is in grace it waits for an answer."""
+    mount_with_locks(cluster, node)
+    asked = node.run("python3 /root/lock.py /mnt/locks/locked 0", timeout=90)
+    node.check("umount /mnt/locks", timeout=60)
+    assert asked.rc == 0 or "BlockingIOError" in asked.err, asked
+    return asked.rc != 0
+
+
+def hold_the_lock(cluster) -> None:
+    client = cluster.nodes[2]
+    mount_with_locks(cluster, client)
+    client.check("rm -f /run/locked; systemd-run --quiet --unit=locker sh -c 'exec python3 /root/lock.py /mnt/locks/locked 10000 >/run/locked'")
+    client.wait("the lock", "grep -q locked /run/locked", 120)
+
+
+def test_locks_of_version_3_move_too(cluster):
+    """To a server that starts anew, since it serves nobody, and with the kernel module to one that serves others, too."""
+    hold_the_lock(cluster)
+    owner, other = cluster.owner_and_other(GROUP)
+    assert is_refused(cluster, other)
+    other.check(f"holdfast --wait 90 group move {GROUP} {other.name}", timeout=120)
+    assert is_refused(cluster, owner), "two clients have the same lock"
+    kernel_module.load(owner)
+    owner.check("mkdir -p /run/own; exportfs -o fsid=7 10.77.0.0/16:/run/own", timeout=60)
+    owner.check(f"holdfast --wait 90 group move {GROUP} {owner.name}", timeout=120)
+    assert is_refused(cluster, other), "two clients have the same lock"
+    cluster.nodes[2].check("systemctl stop locker; umount /mnt/locks", timeout=60)
 
 
 def test_somebody_changes_other_exports(cluster):
@@ -87,6 +133,7 @@ def test_a_client_is_a_name_that_nobody_knows_any_more(cluster):
     begun = time.monotonic()
     owner.check("holdfast --wait 90 group offline nas", timeout=100)
     assert time.monotonic() - begun < 15, "no name server is asked for that"
+    other.check("rm /etc/resolv.conf")
     owner.check(f"rm /etc/resolv.conf; holdfast resource set export Clients=10.77.0.0/16; holdfast --wait 90 group online {GROUP}", timeout=200)
     goes_on(cluster)
 
@@ -100,11 +147,16 @@ def test_the_service_of_the_owner_is_killed(cluster):
 
 def test_the_owner_loses_its_power(cluster, figures):
     owner, other = cluster.owner_and_other(GROUP)
+    kernel_module.load(other)  # its server has exports of its own
+    hold_the_lock(cluster)
+    owner.wait("the client is on record", "grep -q ^server /srv/nas/.holdfast-nfs-locks-*")
     begun = time.monotonic()
     owner.power_cut()
     cluster.wait_owner(other, GROUP, other_than=owner)
     goes_on(cluster, 1)
     figures(f"an NFS client writes again {time.monotonic() - begun:.1f} s after the power cut of its server")
+    other.wait("the client has its lock again", "grep POSIX /proc/locks | grep -q :$(stat -c %i /srv/nas/locked)", 60)
+    cluster.nodes[2].check("systemctl stop locker; umount /mnt/locks", timeout=60)
 
 
 def test_nothing_that_was_acknowledged_is_missing(cluster):

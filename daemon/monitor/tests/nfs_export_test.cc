@@ -46,7 +46,7 @@ class NfsExport : public ::testing::Test {
   }
   void SetUp() override {
     if (!ready_) GTEST_SKIP() << "needs root to mount";
-    for (const char* folder : {"/etc/exports.d", "/run/holdfast", "/var/lib/nfs"})
+    for (const char* folder : {"/etc/exports.d", "/run/holdfast", "/var/lib/nfs", "/proc/fs/lockd"})
       std::filesystem::remove_all(folder);
     write_file("/etc/hosts", "192.0.2.5 db.example db\n");
     write_file("/etc/nsswitch.conf", "hosts: files\n");
@@ -71,8 +71,15 @@ class NfsExport : public ::testing::Test {
     waitpid(mountd_, nullptr, 0);
     mountd_ = 0;
   }
-  static Report online(MonitorProcess& m, const std::vector<std::string>& clients) {
+  static Report online(MonitorProcess& m, const std::vector<std::string>& clients,
+                       const std::string& mounted = "") {
     const auto edit = [&](Order& order) {
+      if (!mounted.empty()) {
+        auto* provider = order.add_providers();
+        provider->set_name("files");
+        provider->set_value("filesystem");
+        provider->add_list("MountPoint=" + mounted);
+      }
       auto* list = order.add_parameters();
       list->set_name("Clients");
       for (const auto& client : clients) list->add_list(client);
@@ -130,6 +137,46 @@ TEST_F(NfsExport, TheSweepTakesBackWhatAKilledMonitorLeft) {
   EXPECT_EQ(run_sweep(state.path()), 0);
   EXPECT_EQ(read_text(table), "");
   EXPECT_TRUE(std::filesystem::is_empty("/etc/exports.d"));
+}
+
+// What rpc.statd notes of a client.
+constexpr char noted[] = "0100007f 000186b5 00000003 00000010 0123456789abcdef0123456789abcdef 192.0.2.5 old";
+
+// Clients answer at once.
+constexpr char sm_notify[] = R"sh(#!/bin/sh
+echo "$*" >>/run/notified
+cat "$8"/sm/* >>/run/notified
+rm "$8"/sm/*
+)sh";
+
+TEST_F(NfsExport, TheNextOwnerTellsClientsThatHadLocks) {
+  const std::string grace = "/proc/fs/lockd/nlm_end_grace", client = "/var/lib/nfs/sm/192.0.2.5";
+  const auto kept_holders = [] {
+    std::string out;
+    for (const auto& file : std::filesystem::directory_iterator("/srv")) out += read_text(file.path());
+    return out;
+  };
+  write_file("/run/bin/sm-notify", sm_notify, 0755);
+  std::filesystem::create_directories("/var/lib/nfs/sm");
+  MonitorProcess m({});
+  ASSERT_EQ(online(m, {"*"}, "/srv").state(), State::ONLINE);
+  EXPECT_EQ(kept_holders(), "");
+  write_file(client, std::string(noted) + "\n");
+  EXPECT_TRUE(eventually([&] { return kept_holders().find(noted) != std::string::npos; }));
+  EXPECT_EQ(m.run(Order::OFFLINE, "nfs").state(), State::OFFLINE);
+  std::filesystem::remove(client);  // that was on another node
+  ASSERT_NE(kept_holders().find(noted), std::string::npos);
+  EXPECT_FALSE(std::filesystem::exists("/run/notified"));
+
+  const std::string file = std::filesystem::directory_iterator("/srv")->path();
+  write_file(file, read_text(file) + "server 127.0.0.1\nserver 192.0.2.250\n");
+  write_file(grace, "N\n");
+  ASSERT_EQ(online(m, {"*"}, "/srv").state(), State::ONLINE);
+  EXPECT_TRUE(eventually([&] { return read_text("/run/notified").find(noted) != std::string::npos; }));
+  EXPECT_NE(read_text("/run/notified").find("-v 127.0.0.1 -P"), std::string::npos);
+  EXPECT_EQ(read_text(grace), "N\n") << "they take up their locks now";
+  EXPECT_TRUE(eventually([&] { return read_text(grace) == "Y"; }, 40000));
+  EXPECT_TRUE(eventually([&] { return kept_holders().find(noted) == std::string::npos; }));
 }
 
 TEST_F(NfsExport, NothingIsExportedAfterAPowerCut) {

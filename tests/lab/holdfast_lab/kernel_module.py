@@ -126,4 +126,4 @@ def load(*nodes: Machine) -> None:
     module = build(nodes[0].check("uname -r").strip())
     for node in nodes:
         node.put("/root/holdfast.ko", module)
-        node.check("modprobe dm_mod && insmod /root/holdfast.ko && udevadm settle && test -c /dev/holdfast")
+        node.check("modprobe dm_mod && { test -d /sys/module/holdfast || insmod /root/holdfast.ko; } && udevadm settle && test -c /dev/holdfast")
