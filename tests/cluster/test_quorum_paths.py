@@ -3,7 +3,7 @@ from __future__ import annotations
 
 import os
 
-from hfcluster import Cluster, Writer, wait_for
+from hfcluster import PATIENCE, Cluster, Writer, wait_for
 
 #: How often the path is cut; more than this for figures.
 CUTS = int(os.environ.get("HOLDFAST_CUTS", "4"))
@@ -35,6 +35,7 @@ def test_the_path_in_use_is_cut():
                 wait_for("both work", lambda: not any(p["error"] for p in owner.json("quorum", "status")["paths"]), 40)  # noqa: B023
         after = n1.status()
         print(f"updates waited {sorted(waits)[len(waits) // 2]:.2f} s (median), {max(waits):.2f} s (worst of {len(waits)})")
+        assert sorted(waits)[len(waits) // 2] < PATIENCE, waits
         assert [n["incarnation"] for n in after["nodes"]] == [n["incarnation"] for n in before["nodes"]], "a node was removed"
         assert after["groups"][0]["generation"] == before["groups"][0]["generation"], "the group was touched"
         assert after["resources"][0]["restarts"] == 0

@@ -9,6 +9,7 @@ LAB = {"nodes": 2, "product": True}
 pytestmark = pytest.mark.services
 #: Which takes over the interface of the clients, with the node's own address and nothing else.
 NETWORKD = "[Match]\nName=front\n[Network]\nAddress=%s/24\nLinkLocalAddressing=no\nIPv6AcceptRA=no\n"
+MULTIPATH = 'defaults {\n  find_multipaths no\n  user_friendly_names yes\n}\nblacklist {\n  devnode "^vd"\n}\n'
 NEIGHBOURS = ["systemd-networkd", "dbus", "systemd-journald", "systemd-udevd", "nfs-server", "multipathd", "chrony"]
 NFS = "nfs-server nfs-mountd nfs-idmapd nfsdcld rpcbind.service rpcbind.socket rpc-statd run-rpc_pipefs.mount"
 NOTICED = 1.0  # seconds that a client may wait longer than without a restart
@@ -18,9 +19,16 @@ NOTICED = 1.0  # seconds that a client may wait longer than without a restart
 def cluster(lab):
     for node in lab.nodes:
         node.put("/etc/systemd/network/10-front.network", NETWORKD % node.ip("front"))
+        node.put("/etc/multipath.conf", MULTIPATH)
         node.check(f"systemctl unmask --quiet {NFS} multipathd.service multipathd.socket && systemctl daemon-reload && modprobe dm-multipath && "
                    f"systemctl start {' '.join(NEIGHBOURS)}", timeout=180)  # fmt: skip
-    return LabCluster.ready(lab)
+    made = LabCluster.formed(lab)
+    lab.attach_data()
+    lab.each(lambda node: node.wait("multipath has the disk", "test -e /dev/mapper/mpatha", 60))
+    made.make_group(disk="/dev/mapper/mpatha")
+    lab.nodes[0].check("holdfast resource create export --group records --type nfs-export Clients=10.77.0.0/16 Dependencies=files && "
+                       "holdfast --wait 90 group online records", timeout=120)
+    return made
 
 
 def touched(cluster, node) -> tuple:

@@ -12,6 +12,7 @@ import time
 
 import pytest
 from holdfast_lab.cluster import Client, LabCluster
+from holdfast_lab.config import patient
 from holdfast_lab.controller import PORT, Controllers
 
 LAB = {"nodes": 3, "product": True, "nets": ("front", "back", "san", "fabric"), "storage_nets": ("san", "fabric"), "luns": (64, 256)}
@@ -129,22 +130,30 @@ def test_failures_and_returns(cluster, tmp_path, figures):
             kind = kinds[number % len(kinds)] if number < len(kinds) else dice.choice(kinds)
             begun = time.monotonic()
             what, mend = kind()
+            # Every other time a controller is off meanwhile: one path is left then.
+            also, mend_that = failures.controller() if number % 2 == 0 and kind != failures.controller else ("", lambda: None)
             client.progress()
+            alive = [n for n in cluster.nodes if n.running]
+            if also or kind != failures.node:
+                cluster.wait("a path is given up", lambda: not all(cluster.san.whole(n) for n in alive), 90)  # noqa: B023
+                client.progress()
+            assert sum(n.run("grep -q /mnt/records /proc/mounts").rc == 0 for n in alive) == 1
             witness = next(n for n in cluster.nodes if n.name not in what)
             survived = touched(cluster, witness) == before
             assert survived or what == f"node {owner.name}", f"{what} ended the group"
             took = time.monotonic() - begun
+            mend_that()
             mend()
             client.progress()
             cluster.wait("all paths are back", lambda: all(cluster.san.whole(n) for n in cluster.nodes), 120)
             cluster.wait_all()
-            figures(f"{number + 1}: {what}: records went on within {took:.1f} s" + ("" if survived else ", on another node"))
+            figures(f"{number + 1}: {what}{also and ' and '}{also}, for {took:.0f} s: records went on" + ("" if survived else ", on another node"))
 
 
 def test_the_quorums_path_is_cut(cluster, figures):
     """Changes go on by another path; the key changes, and nothing else."""
     first, waits = cluster.nodes[0], []
-    before = touched(cluster, first)
+    before, lives = touched(cluster, first), [n["incarnation"] for n in cluster.status(first)["nodes"]]
     for number in range(FAILURES):
         owner = cluster.wait("somebody owns the quorum", lambda: next(
             cluster.lab.machine(n["name"]) for n in cluster.status(first)["nodes"] if n["quorum_owner"]))
@@ -158,3 +167,5 @@ def test_the_quorums_path_is_cut(cluster, figures):
         cluster.wait("all paths work", lambda: not any(p["error"] for p in quorum_paths(owner)))  # noqa: B023
     figures(f"the quorum's path was cut {FAILURES} times: a change took {sorted(waits)[len(waits) // 2]:.2f} s (median), {max(waits):.2f} s (worst)")
     assert touched(cluster, first) == before, "the group was touched"
+    assert [n["incarnation"] for n in cluster.status(first)["nodes"]] == lives, "a node was removed"
+    assert sorted(waits)[len(waits) // 2] < patient(5)

@@ -86,7 +86,8 @@ def cluster(lab):
     made = LabCluster.formed(lab)
     first = made.nodes[0]
     for kind, (unit, _) in KINDS.items():
-        first.check(f"holdfast group create {kind} PersistentState=0 && holdfast resource create {kind} --group {kind} --type systemd-unit Unit={unit}", timeout=120)
+        first.check(f"holdfast group create {kind} PersistentState=0 && "
+                    f"holdfast resource create {kind} --group {kind} --type systemd-unit Unit={unit}", timeout=120)
     first.check(f"for group in {' '.join(KINDS)}; do holdfast --wait 180 group online $group --node {first.name} || exit 1; done", timeout=400)
     return made
 
@@ -112,7 +113,8 @@ def test_each_has_moved_before_what_it_needs_ends(cluster, figures):
         while_it_ran = end.rpartition("left the cluster")[0]
         assert while_it_ran and not re.search(r"Stopp\w+ (dbus|nfs-server|target network)", while_it_ran), end
         needed = dict(re.findall(r"at the end (\S+) is (\w+)", end))
-        assert needed == dict.fromkeys(("heard.socket", "srv-own.mount", "nfs-server.service", "leaned-on.service"), "active"), needed
+        units = ("heard.socket", "srv-own.mount", "nfs-server.service", "leaned-on.service")
+        assert needed == dict.fromkeys(units, "active"), needed
         figures(f"shutdown {number + 1}/{SHUTDOWNS}: {len(KINDS)} groups have moved after {took:.0f} s")
         prepare(owner)
         cluster.wait_all()

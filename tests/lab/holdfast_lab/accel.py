@@ -11,7 +11,9 @@ from . import config, images
 MACHINE = ("-nodefaults", "-no-user-config", "-nographic", "-machine", "q35,usb=off,hpet=off", "-smp", "1")
 KERNEL_ARGUMENTS = (
     f"console=ttyS0 {'loglevel=5' if config.KERNEL == 'debug' else 'quiet'} panic=-1 net.ifnames=0 mitigations=off tsc=reliable no_timer_check "
-    "audit=0 random.trust_cpu=on"
+    "audit=0 random.trust_cpu=on "
+    # An emulator translates the code of libraries anew for each address that it finds them at. These save a fifth.
+    "norandmaps init_on_alloc=0 cryptomgr.notests"
 )
 
 

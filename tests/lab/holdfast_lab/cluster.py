@@ -66,8 +66,8 @@ class LabCluster:
             self.wait_member(node)
         # The command line enabled the unit, but the root of a guest forgets that at every boot.
         self.lab.each(lambda node: node.enable("holdfastd.service"))
-        # Four emulated machines share two cores: heartbeats get more patience than on real hardware.
-        first.check(f"holdfast cluster set HeartbeatTimeoutMs={self.timeout_ms} UpdateTimeoutMs=15000", timeout=60)
+        # Four emulated machines share two cores: heartbeats are fewer, and get more patience than on real hardware.
+        first.check(f"holdfast cluster set HeartbeatTimeoutMs={self.timeout_ms} HeartbeatIntervalMs={min(self.timeout_ms // 16, 250)} UpdateTimeoutMs=15000", timeout=60)
 
     def status(self, node: Machine) -> dict[str, Any]:
         return json.loads(node.check("holdfast cluster status --json", timeout=30))
@@ -76,6 +76,7 @@ class LabCluster:
         limit = time.monotonic() + patient(timeout)
         seen: Any = None
         while True:
+            asked = time.monotonic()
             try:
                 seen = condition()
                 if seen:
@@ -84,7 +85,7 @@ class LabCluster:
                 seen = error
             if time.monotonic() > limit:
                 raise AssertionError(f"not within {patient(timeout):.0f} s: {what}; last seen: {seen}")
-            time.sleep(0.2)
+            time.sleep(min(max(0.2, 3 * (time.monotonic() - asked)), 1.5))  # the question takes the processor from what is waited for
 
     def is_member(self, node: Machine) -> bool:
         """Says itself that it is one: where its service is away another node answers."""
