@@ -32,6 +32,7 @@
 /* TWINS: a dead nexus keeps its registration and the new session of its node is another nexus (tgtd).
    Otherwise the nexus is the same one in the next session (LIO). */
 
+/* PATHS, with TWINS: a node has several paths, each a nexus; a later session may be that of the path which still holds. */
 /* LATE, with TWINS: a superblock whose answer was lost may still be written by the dead nexus, until it is preempted. */
 #ifdef LATE
 #define NOTHING_LATE late_epoch = 0; late_view = 0
@@ -225,6 +226,10 @@ end:
 #if UPDATES
   :: d_step { LEFT(lost, LOST) && LOG_WRITE_DUE ->
     SPEND(lost, LOST); write_log(); OFF(durable, me); ON(degraded, me); lose_session(me) }
+#endif
+#ifdef PATHS
+  :: d_step { ALIVE(me) && holder != 0 && KEY_NODE(holder) == me && !holder_lives && !BIT(session, me) &&
+              (at[me].step == IDLE || at[me].step == READ_HEAD) -> holder_lives = 1 }
 #endif
   /* The session of an owner breaks: it re-keys before it writes again. */
   :: d_step { ALIVE(me) && LEFT(lost, LOST) && at[me].step == IDLE && at[me].locker != NO_LOCKER && BIT(session, me) ->

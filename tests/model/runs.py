@@ -25,6 +25,7 @@ FULL = [
         "the same on a target with dead twins and late writes"),
     run("two-changes", "EPOCHS=3 CRASHES=ANY LOST=ANY FORGETS=ANY", "two view changes; the target forgets"),
     run("two-changes-tgtd", "EPOCHS=3 CRASHES=1 LOST=1 TWINS LATE", "dead twins and late writes"),
+    run("paths", "EPOCHS=3 LOST=1 TWINS LATE PATHS", "the next session takes another path, and a later one the first again"),
     run("stale", "EPOCHS=3 CRASHES=1 STALES=1", "the target brings an old reservation back"),
     run("two-changes-update", "EPOCHS=3 CRASHES=1 UPDATES=1", "an update over two view changes"),
     run("new-life", "EPOCHS=3 CRASHES=1 RESTARTS=1", "a life ends and the next forms or joins at once"),
