@@ -107,14 +107,18 @@ def test_a_thousand_groups_come_back_at_once(tmp_path):
             text += f'Dependencies = ["program-{group}-{number - 1}"]\n' if number else ""
     file, backup = tmp_path / "all.toml", str(tmp_path / "backup")
     file.write_text(text)
-    took = {}
+    took, waited = {}, {}
     with Cluster(3) as c:
         n1, n2, n3 = c.nodes
 
         def measure(what: str, node: Node, *argv: str) -> None:
-            begun = time.monotonic()
+            read, begun = {n: n.log.stat().st_size for n in c.nodes}, time.monotonic()
             node.cli(*argv, timeout=120)
             took[what] = round(time.monotonic() - begun, 2)
+            c.wait_members(c.nodes)
+            for n, at in read.items():
+                for ms, step in re.findall(r"heartbeats waited (\d+) ms for: ([^(]*) ", n.log.read_bytes()[at:].decode(errors="replace")):
+                    waited.setdefault(what, []).append(f"{n.name} {ms} ms for {step}")
 
         before = n1.json("log", "--limit", "1")[0]["sequence"]
         measure("applied", n1, "apply", str(file), "--yes")
@@ -131,7 +135,7 @@ def test_a_thousand_groups_come_back_at_once(tmp_path):
             looks.append(took["asked for the status"])
         took["asked for the status"] = sorted(looks)[4]
         waits = [int(ms) for n in c.nodes for ms in re.findall(r"heartbeats waited (\d+) ms", n.log.read_text())]
-        print(f"{groups} groups with 4 resources each, in seconds: {took}; heartbeats waited up to {max(waits, default=0)} ms")
+        print(f"{groups} groups with 4 resources each, in seconds: {took}; heartbeats waited up to {max(waits, default=0)} ms: {waited}")
         assert max(waits, default=0) < 1000, "less than the heartbeat timeout"
         assert max(took["saved"], took["restored"]) < 10 * PATIENCE
         assert took["asked for the status"] < 0.2 * PATIENCE
