@@ -13,10 +13,12 @@ namespace {
 // Stops the cluster's service as soon as a shutdown begins, whatever is ordered after that service.
 constexpr const char* shutdown_name = "holdfast-shutdown.service";
 // By a signal. A stop job that ignores what is ordered after the service is ignored by what is ordered before
-// it, too: network, disks and D-Bus would go while groups still move. ("$$" is systemd's "$".)
+// it, too: network, disks and D-Bus would go while groups still move. Without ";" and "$", which
+// systemd may read otherwise than it wrote them, at a daemon-reload.
 constexpr const char* end_service =
-    "pid=$$(systemctl show --value -p MainPID holdfastd.service); "
-    "[ $$pid = 0 ] || { kill $$pid; tail --pid=$$pid -s 0.1 -f /dev/null; }";
+    "systemctl kill --kill-who=main holdfastd.service && "
+    "systemctl show --value -p MainPID holdfastd.service | grep -vx 0 | "
+    "xargs -r tail -s 0.1 -f /dev/null --pid";
 
 int add_order(sd_bus_message* m, const char* property, const std::string& unit) {
   return sd_bus_message_append(m, "(sv)", property, "as", 1, unit.c_str());

@@ -143,6 +143,7 @@ def test_the_cluster_stops_units_that_are_ordered_after_it(cluster, tmp_path):
     for name in names:
         node.cli("resource", "create", name, "--group", "web", "--type", "systemd-unit", f"Unit={name}")
     node.cli("group", "online", "web")
+    systemd.ask("daemon-reload")  # what the cluster has made is read again from files
     systemd.ask("exit")
     systemd.manager.wait(timeout=60)
     first, *between, last, below = said.read_text().splitlines()
