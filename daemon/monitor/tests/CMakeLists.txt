@@ -36,6 +36,7 @@ if(TARGET resource-filesystem OR EXISTS ${CMAKE_SOURCE_DIR}/resources/filesystem
   add_dependencies(filesystem_test holdfast-monitor resource-filesystem resource-generic-program)
 endif()
 holdfast_test(nfs_export_test SOURCES nfs_export_test.cc LINK holdfast_monitor_harness TIMEOUT 180)
+set_tests_properties(nfs_export_test PROPERTIES LABELS "unit;long")
 add_dependencies(nfs_export_test holdfast-monitor resource-nfs-export)
 if(TARGET holdfast_iscsi AND EXISTS ${CMAKE_SOURCE_DIR}/resources/physical-disk/CMakeLists.txt)
   holdfast_test(physical_disk_test SOURCES physical_disk_test.cc LINK holdfast_monitor_harness holdfast_tgtd_target holdfast_iscsi TIMEOUT 180)

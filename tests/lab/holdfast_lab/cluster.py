@@ -67,7 +67,8 @@ class LabCluster:
         # The command line enabled the unit, but the root of a guest forgets that at every boot.
         self.lab.each(lambda node: node.enable("holdfastd.service"))
         # Four emulated machines share two cores: heartbeats are fewer, and get more patience than on real hardware.
-        first.check(f"holdfast cluster set HeartbeatTimeoutMs={self.timeout_ms} HeartbeatIntervalMs={min(self.timeout_ms // 16, 250)} UpdateTimeoutMs=15000", timeout=60)
+        first.check(f"holdfast cluster set HeartbeatTimeoutMs={self.timeout_ms} HeartbeatIntervalMs={min(self.timeout_ms // 16, 250)} "
+                    "UpdateTimeoutMs=15000", timeout=60)
 
     def status(self, node: Machine) -> dict[str, Any]:
         return json.loads(node.check("holdfast cluster status --json", timeout=30))
