@@ -3,6 +3,7 @@
 #include <pthread.h>
 #include <sched.h>
 
+#include <cerrno>
 #include <condition_variable>
 #include <deque>
 #include <mutex>
@@ -11,18 +12,26 @@
 #include "base/priority.h"
 
 namespace holdfast {
+namespace {
+
+bool make_real_time(pthread_t thread) {
+  sched_param parameter{};
+  parameter.sched_priority = sched_get_priority_min(SCHED_RR);
+  errno = pthread_setschedparam(thread, SCHED_RR | SCHED_RESET_ON_FORK, &parameter);
+  return errno == 0;
+}
+
+}  // namespace
 
 struct ThreadLane::State {
   std::mutex mutex;
   std::condition_variable wake;
   std::deque<std::function<void()>> queue;
-  bool urgent = false;
   bool closing = false;
 };
 
 ThreadLane::ThreadLane(const std::string& name, bool urgent) : state_(std::make_shared<State>()) {
   inherit_priority(state_->mutex);
-  state_->urgent = urgent;
   pthread_attr_t attributes;
   pthread_attr_init(&attributes);
   pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
@@ -35,7 +44,6 @@ ThreadLane::ThreadLane(const std::string& name, bool urgent) : state_(std::make_
       [](void* p) -> void* {
         std::shared_ptr<State> state = *static_cast<std::shared_ptr<State>*>(p);
         delete static_cast<std::shared_ptr<State>*>(p);
-        if (state->urgent) make_real_time();
         while (true) {
           std::unique_lock lock(state->mutex);
           state->wake.wait(lock, [&] { return state->closing || !state->queue.empty(); });
@@ -48,6 +56,7 @@ ThreadLane::ThreadLane(const std::string& name, bool urgent) : state_(std::make_
       },
       handed);
   HOLDFAST_ASSERT(error == 0);
+  if (urgent) make_real_time(thread);  // it may wait long for the processor to do that itself
   pthread_setname_np(thread, name.substr(0, 15).c_str());
   pthread_attr_destroy(&attributes);
 }
@@ -65,9 +74,7 @@ void ThreadLane::post(std::function<void()> work) {
 }
 
 bool make_real_time() {
-  sched_param parameter{};
-  parameter.sched_priority = sched_get_priority_min(SCHED_RR);
-  return sched_setscheduler(0, SCHED_RR | SCHED_RESET_ON_FORK, &parameter) == 0;
+  return make_real_time(pthread_self());
 }
 
 }  // namespace holdfast

@@ -1,5 +1,5 @@
 # The resource monitor: a process that runs plug-ins. The library is separate so that tests can use its parts.
-holdfast_library(holdfast_monitor_frames SOURCES frames.cc LINK holdfast_base)
+holdfast_library(holdfast_monitor_frames SOURCES frames.cc start_queue.cc LINK holdfast_base holdfast_proto)
 # Apart, since the simulation sweeps too.
 holdfast_library(holdfast_monitor_sweep SOURCES ledger.cc sweep.cc LINK holdfast_base)
 holdfast_library(holdfast_monitor_lib

@@ -26,6 +26,8 @@ namespace holdfast::monitor {
 namespace {
 
 constexpr Duration reap_every = Duration::seconds(5);
+// Of starts, and of what lanes have posted: then it is the lease's turn again.
+constexpr Duration slice = Duration::milliseconds(2);
 
 }  // namespace
 
@@ -64,6 +66,7 @@ int MainLoop::run() {
     if (result_) break;
     Instant next = std::min(reap_at_, monitor_ ? monitor_->next_deadline(now) : begun_ + hello_max);
     if (watchdog_) next = std::min(next, watchdog_->due());
+    if (!starts_.empty()) next = std::min(next, now + slice);
     arm_timer(next);
     wait_for_events();
   }
@@ -119,7 +122,8 @@ void MainLoop::wait_for_events() {
   for (size_t i = fixed; i < fds.size(); ++i)
     if (fds[i].revents != 0 && watched[i - fixed]->event_fd() == fds[i].fd)
       watched[i - fixed]->event_fired(now);
-  if (fds[2].revents != 0) inbox_.run_all();
+  if (fds[2].revents != 0) inbox_.run(boottime_now() + slice);
+  begin_starts();
   if (connected_ && fds[0].revents & POLLOUT) (void)socket_.flush();
 }
 
@@ -135,7 +139,8 @@ void MainLoop::receive(Instant now) {
     if (message.body_case() == ToMonitor::kWatch) {
       arm_watchdog();
     } else if (monitor_) {
-      monitor_->receive(message, now);
+      monitor_->heard(now);
+      for (const auto& due : starts_.add(std::move(message), now)) monitor_->obey(due, now);
     } else if (!message.has_hello()) {
       return end(exit_protocol, "The service did not begin with Hello.", now);
     } else if (auto taken = hello(message.hello(), now); !taken) {
@@ -146,6 +151,15 @@ void MainLoop::receive(Instant now) {
   if (received) return;
   connected_ = false;
   end(exit_socket_closed, "The service is gone (" + received.error().text() + ").", now);
+}
+
+void MainLoop::begin_starts() {
+  const Instant begun = boottime_now();
+  for (Instant now = begun; now < begun + slice; now = boottime_now()) {
+    const auto orders = starts_.next(now);
+    if (orders.empty()) return;
+    for (const auto& order : orders) monitor_->obey(order, now);
+  }
 }
 
 void MainLoop::tell_unwatched() {

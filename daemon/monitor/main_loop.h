@@ -8,6 +8,7 @@
 
 #include "monitor/frames.h"
 #include "monitor/monitor.h"
+#include "monitor/start_queue.h"
 #include "monitor/watchdog.h"
 
 namespace holdfast::monitor {
@@ -45,6 +46,7 @@ class MainLoop final : private MonitorPorts {
   void look(Instant now);
   void wait_for_events();
   void receive(Instant now);
+  void begin_starts();
   Status hello(const Hello& hello, Instant now);
   Status take_state_dir(const std::string& directory);
   void end(Exit status, const std::string& why, Instant now);
@@ -57,6 +59,7 @@ class MainLoop final : private MonitorPorts {
   int lock_fd_ = -1;
   std::string state_dir_;
   EventInbox inbox_;
+  StartQueue starts_{processors_have_room};
   std::unique_ptr<Ledger> ledger_;
   std::unique_ptr<PluginTable> plugins_;
   std::unique_ptr<Monitor> monitor_;  // from Hello on

@@ -44,8 +44,7 @@ Monitor::Monitor(MonitorPorts& ports, Inbox& inbox, Ledger& ledger, const Hello&
 
 Monitor::~Monitor() = default;
 
-void Monitor::receive(const ToMonitor& message, Instant now) {
-  last_frame_ = now;
+void Monitor::obey(const ToMonitor& message, Instant now) {
   if (message.has_hello()) return end(exit_protocol, "There was a Hello already.", now);
   if (message.has_grant()) return grant(message.grant(), now);
   if (message.body_case() == ToMonitor::kPing) {

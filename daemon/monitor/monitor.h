@@ -46,7 +46,13 @@ class Monitor {
   Monitor(MonitorPorts& ports, Inbox& inbox, Ledger& ledger, const Hello& hello, Instant now);
   ~Monitor();
 
-  void receive(const ToMonitor& message, Instant now);
+  void receive(const ToMonitor& message, Instant now) {
+    heard(now);
+    obey(message, now);
+  }
+  // The same in two steps, for a message that has to wait.
+  void heard(Instant now) { last_frame_ = now; }
+  void obey(const ToMonitor& message, Instant now);
   // At each wake-up, before anything is begun: the process may have been stopped for long.
   void check_time(Instant now);
   Instant next_deadline(Instant now) const;

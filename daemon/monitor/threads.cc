@@ -7,6 +7,7 @@
 #include <mutex>
 
 #include "base/assert.h"
+#include "base/priority.h"
 
 namespace holdfast::monitor {
 
@@ -16,6 +17,7 @@ struct EventInbox::State {
 };
 
 EventInbox::EventInbox() : state_(std::make_unique<State>()), fd_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
+  inherit_priority(state_->mutex);  // a lane that waits for a processor must not keep the main loop waiting
   HOLDFAST_ASSERT(fd_ >= 0);
 }
 EventInbox::~EventInbox() {
@@ -30,10 +32,10 @@ void EventInbox::post(std::function<void()> work) {
   eventfd_write(fd_, 1);
 }
 
-void EventInbox::run_all() {
+void EventInbox::run(Instant until) {
   eventfd_t count;
   eventfd_read(fd_, &count);
-  while (true) {
+  do {
     std::function<void()> work;
     {
       std::lock_guard lock(state_->mutex);
@@ -42,7 +44,8 @@ void EventInbox::run_all() {
       state_->queue.pop_front();
     }
     work();
-  }
+  } while (boottime_now() < until);
+  eventfd_write(fd_, 1);
 }
 
 bool Lease::renew(Instant until) {

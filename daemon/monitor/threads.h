@@ -26,7 +26,8 @@ class EventInbox final : public Inbox {
   EventInbox();
   ~EventInbox() override;
   void post(std::function<void()> work) override;
-  void run_all();
+  // Runs some of it, and more as long as it is before `until`.
+  void run(Instant until);
   int fd() const { return fd_; }
 
  private:

@@ -24,7 +24,7 @@ target_compile_definitions(holdfast_monitor_harness PUBLIC
   MONITOR_PROGRAM="$<TARGET_FILE:holdfast-monitor>" TEST_PLUGINS="${test_plugins}"
   REAL_PLUGINS="${HOLDFAST_PLUGIN_OUTPUT_DIRECTORY}")
 
-holdfast_test(monitor_test THREADED SOURCES monitor_test.cc lease_test.cc ending_test.cc deadlock_test.cc plugin_test.cc sweep_test.cc LINK holdfast_monitor_harness holdfast_monitor_sweep TIMEOUT 120)
+holdfast_test(monitor_test THREADED SOURCES monitor_test.cc lease_test.cc ending_test.cc deadlock_test.cc plugin_test.cc start_queue_test.cc sweep_test.cc LINK holdfast_monitor_harness holdfast_monitor_sweep TIMEOUT 120)
 add_dependencies(monitor_test holdfast-monitor ${test_plugin_targets})
 add_library(no-address-delete MODULE no_address_delete.c)
 set_target_properties(no-address-delete PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${test_plugins}/preload)
@@ -32,7 +32,7 @@ holdfast_test(resources_test THREADED SOURCES program_test.cc service_test.cc ad
 target_compile_definitions(resources_test PRIVATE NO_ADDRESS_DELETE="$<TARGET_FILE:no-address-delete>")
 add_dependencies(resources_test holdfast-monitor no-address-delete resource-generic-program resource-ip-address resource-ocf-agent resource-script)
 if(TARGET resource-filesystem OR EXISTS ${CMAKE_SOURCE_DIR}/resources/filesystem/CMakeLists.txt)
-  holdfast_test(filesystem_test SOURCES filesystem_test.cc LINK holdfast_monitor_harness holdfast_fs_hooks TIMEOUT 180)
+  holdfast_test(filesystem_test SOURCES filesystem_test.cc LINK holdfast_monitor_harness holdfast_fs_hooks holdfast_gates TIMEOUT 180)
   add_dependencies(filesystem_test holdfast-monitor resource-filesystem resource-generic-program)
 endif()
 holdfast_test(nfs_export_test SOURCES nfs_export_test.cc LINK holdfast_monitor_harness TIMEOUT 180)
