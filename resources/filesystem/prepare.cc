@@ -72,8 +72,8 @@ Result<std::string> choose_partition(const std::string& disk, const disk::Partit
   for (const auto& [number, device] : partitions) {
     HOLDFAST_TRY(const auto superblock, fs::read_superblock(device));
     if (superblock.type.empty()) continue;
+    found = listed.empty() ? device : "";
     listed += (listed.empty() ? "" : ", ") + std::to_string(number) + " (" + superblock.type + ")";
-    found = found.empty() ? device : "";
   }
   if (!found.empty()) return found;
   return fail(

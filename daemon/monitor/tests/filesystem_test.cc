@@ -9,6 +9,7 @@
 #include <fstream>
 
 #include "fs-hooks/dismount.h"
+#include "gates/partitions.h"
 #include "harness.h"
 
 namespace holdfast::monitor {
@@ -64,6 +65,24 @@ class Filesystem : public ::testing::Test {
   ScratchDir dir_;
   std::string loop_;
 };
+
+TEST_F(Filesystem, OfSeveralPartitionsNoneIsGuessed) {
+  MonitorProcess m({});
+  for (const char* numbers : {"12", "123"}) {
+    const auto on_partitions = [&](Order& order) {
+      disk::Partitions partitions;
+      for (const char* number = numbers; *number != 0; ++number) partitions[*number - '0'] = loop_;
+      auto* provider = order.add_providers();
+      provider->set_value("physical-disk");
+      provider->add_list("Device=" + loop_);
+      provider->add_list("Partitions=" + disk::to_text(partitions));
+    };
+    m.run(Order::OPEN, "fs", "filesystem", {{"MountPoint", point()}});
+    const auto r = m.run(Order::ONLINE, "fs", "filesystem", {{"MountPoint", point()}}, on_partitions);
+    EXPECT_NE(r.message().find("several can be mounted"), std::string::npos) << r.message();
+    EXPECT_FALSE(mounted());
+  }
+}
 
 TEST_F(Filesystem, MountsAndUnmounts) {
   MonitorProcess m({});
