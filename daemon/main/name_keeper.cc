@@ -69,7 +69,7 @@ struct NameKeeper::Names {
 
 NameKeeper::Names NameKeeper::read(const core::Tree& tree) {
   Names out;
-  for (const auto& resource : core::failover::resources_of_type(tree, name_type)) {
+  for (const auto& resource : core::failover::resources_with(tree, core::resource::Type, name_type)) {
     const std::string key = core::resource_path(resource);
     out.resources.insert(resource);
     auto what = names::Registration::from_published(tree.get(key, core::resource::Published));

@@ -403,7 +403,7 @@ void Service::life_ended(const core::LifeEnded& end) {
 void Service::execute(const core::LunOp& op) {
   if (!still_alive()) return;
   const Disk& disk = op.successor ? successor_disk_ : disk_;
-  disk.lane->post([this, op, executor = disk.executor, process = process_] {
+  disk.lane->post([this, op = op, executor = disk.executor, process = process_] {
     core::LunResult result = executor->run(op);
     // Later: what the step does may end the life that this belongs to.
     time_.after(Duration{0}, [this, process, result = std::move(result)]() mutable {

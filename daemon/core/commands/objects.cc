@@ -63,11 +63,7 @@ std::optional<NodeRecord> find_node(const Tree& tree, std::string_view name_or_i
 }
 
 std::vector<std::string> resources_of(const Tree& tree, std::string_view group) {
-  std::vector<std::string> out;
-  tree.visit_children("resources", [&](std::string_view name, const Tree::Key& key) {
-    if (key.get(resource::Group) == group) out.emplace_back(name);
-  });
-  return out;
+  return failover::resources_with(tree, resource::Group, group);
 }
 
 bool wanted_online(const Tree& tree, std::string_view resource) {

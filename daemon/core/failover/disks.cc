@@ -90,7 +90,7 @@ void DiskNames::evaluate() {
   if (!look_ || busy_ || !host_.ready()) return;
   look_ = false;
   const Tree& tree = host_.database();
-  for (const auto& name : failover::resources_of_type(tree, "physical-disk"))
+  for (const auto& name : failover::resources_with(tree, resource::Type, "physical-disk"))
     if (is_disk_unclear(tree, name) && !disk_of(tree, name).empty() && disk_question(tree, name).empty())
       return replace(name);
 }

@@ -110,10 +110,10 @@ bool wanted_online(const Tree& tree, const GroupFacts& group, const std::vector<
   return false;
 }
 
-std::vector<std::string> resources_of_type(const Tree& tree, std::string_view type) {
+std::vector<std::string> resources_with(const Tree& tree, const TextField& field, std::string_view value) {
   std::vector<std::string> out;
   tree.visit_children("resources", [&](std::string_view name, const Tree::Key& key) {
-    if (key.get(resource::Type) == type) out.emplace_back(name);
+    if (key.get(field) == value) out.emplace_back(name);
   });
   return out;
 }

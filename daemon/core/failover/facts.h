@@ -85,6 +85,6 @@ using GroupIndex = std::map<std::string, std::vector<std::string>, std::less<>>;
 GroupIndex index_groups(const Tree& tree);
 const std::vector<std::string>& resources_in(const GroupIndex& index, std::string_view group);
 
-std::vector<std::string> resources_of_type(const Tree& tree, std::string_view type);
+std::vector<std::string> resources_with(const Tree& tree, const TextField& field, std::string_view value);
 
 }  // namespace holdfast::core::failover

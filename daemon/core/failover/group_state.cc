@@ -28,11 +28,7 @@ ResourceState resource_state(const Tree& tree, std::string_view resource) {
 }
 
 GroupState derive_group_state(const Tree& tree, std::string_view group, NodeSet members) {
-  std::vector<std::string> resources;
-  tree.visit_children("resources", [&](std::string_view name, const Tree::Key& key) {
-    if (key.get(resource::Group) == group) resources.emplace_back(name);
-  });
-  return derive_group_state(tree, group, members, resources);
+  return derive_group_state(tree, group, members, failover::resources_with(tree, resource::Group, group));
 }
 
 GroupState derive_group_state(const Tree& tree, std::string_view group, NodeSet members,

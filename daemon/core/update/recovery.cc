@@ -141,15 +141,15 @@ void UpdateManager::renew_log(uint64_t base, uint64_t base_epoch) {
   disk::Checkpoint checkpoint;
   checkpoint.set_sequence(received_);
   checkpoint.set_last_epoch(pending_.empty() ? committed_epoch_ : pending_.back().epoch());
-  *checkpoint.mutable_tree() = tip_.to_proto();
-  log_.checkpoint(std::move(checkpoint), [this, base, base_epoch, epoch = view_.epoch](const Status& status) {
+  const auto written = [this, base, base_epoch, epoch = view_.epoch](const Status& status) {
     if (epoch != view_.epoch || !recovering_) return;
     mending_ = false;
     if (!status) return events_.on_log_trouble(status.error().text());
     disk::LogBatch batch;
     batch.set_epoch_start(true);
     complete_merge(batch, base, base_epoch);
-  });
+  };
+  log_.checkpoint(checkpoint, written, tip_.serialized_as_field(disk::Checkpoint::kTreeFieldNumber));
 }
 
 // Everything that is completed is in pending_; `batch` is what of it the log lacks. The members get what they
