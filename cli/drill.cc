@@ -2,14 +2,26 @@
 
 #include <future>
 
+#include "cli/checkpoint_files.h"
 #include "cli/foresight.h"
+#include "cli/read.h"
 #include "cli/service.h"
 
 namespace holdfast::cli {
 namespace {
 
-Verdict judge(const Context& c, const std::string& group, const std::string& owner,
-              const api::NodeReason& reason) {
+// The resources of the group of which the quorum LUN keeps files.
+Result<std::vector<std::string>> with_files(client::Client& client, const api::GroupStatus& group) {
+  std::vector<std::string> names;
+  for (const auto& name : group.resources()) {
+    HOLDFAST_TRY(const auto tree, read_database(client, core::resource_path(name)));
+    if (!core::paths_of(tree, name).empty() && !core::versions_of(tree, name).empty()) names.push_back(name);
+  }
+  return names;
+}
+
+Verdict judge(const Context& c, const std::string& group, const std::vector<std::string>& with_files,
+              const std::string& owner, const api::NodeReason& reason) {
   Verdict out{reason.node(), reason.node() == owner, false, false, {}};
   if (out.owner) {
     out.ready = true;
@@ -21,22 +33,27 @@ Verdict judge(const Context& c, const std::string& group, const std::string& own
   const auto found = client ? foresee(*client, reason.node(), group) : fail(client.error());
   // One that is down says so already.
   if (!found && out.why.empty()) out.why.push_back(found.error().text());
-  if (found)
-    for (const auto& obstacle : found->obstacles()) out.why.push_back(text_of(obstacle));
+  if (!found) return out;
+  for (const auto& obstacle : found->obstacles()) out.why.push_back(text_of(obstacle));
+  // By that node's own paths and key.
+  for (const auto& resource : with_files)
+    if (const auto files = read_version(*client, resource, 0); !files)
+      out.why.push_back("'" + resource + "': its files cannot be restored: " + files.error().text());
   out.ready = out.why.empty();
   return out;
 }
 
 }  // namespace
 
-Result<std::vector<Verdict>> drill(const Context& c, client::Client& client, const std::string& group) {
+Result<std::vector<Verdict>> drill(const Context& c, client::Client& client, const api::GroupStatus& group) {
   api::WhyRequest about;
-  about.set_group(group);
+  about.set_group(group.name());
   HOLDFAST_TRY(const auto explanation, client.why(about, service_timeout));
+  HOLDFAST_TRY(const auto resources, with_files(client, group));
   std::vector<std::future<Verdict>> answers;
   for (const auto& node : explanation.nodes())
-    answers.push_back(std::async(std::launch::async, [&c, &group, &explanation, &node] {
-      return judge(c, group, explanation.owner(), node);
+    answers.push_back(std::async(std::launch::async, [&c, &group, &resources, &explanation, &node] {
+      return judge(c, group.name(), resources, explanation.owner(), node);
     }));
   std::vector<Verdict> out;
   out.reserve(answers.size());

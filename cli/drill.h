@@ -16,7 +16,8 @@ struct Verdict {
   std::vector<std::string> why;  // it is not ready
 };
 
-Result<std::vector<Verdict>> drill(const Context& context, client::Client& client, const std::string& group);
+Result<std::vector<Verdict>> drill(const Context& context, client::Client& client,
+                                   const api::GroupStatus& group);
 
 struct DrillOptions {
   std::string group;       // empty: all

@@ -21,7 +21,7 @@ Result<std::vector<std::string>> find_trouble(const Context& c, client::Client& 
   std::vector<std::string> out;
   for (const auto& group : status.groups()) {
     if (group.state_text() == "Offline") continue;
-    HOLDFAST_TRY(const auto verdicts, drill(c, client, group.name()));
+    HOLDFAST_TRY(const auto verdicts, drill(c, client, group));
     bool saved = false;  // another node has it if its own dies
     for (const auto& v : verdicts) {
       saved = saved || (v.ready && !v.owner);

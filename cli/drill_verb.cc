@@ -77,13 +77,13 @@ int group_drill(Context& c, const DrillOptions& o) {
   if (!measured) return report_service(c, measured.error());
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
-  std::vector<std::string> groups{o.group};
-  if (o.group.empty()) {
-    auto status = client->overview(service_timeout);
-    if (!status) return report_service(c, status.error());
-    groups.clear();
-    for (const auto& group : status->groups()) groups.push_back(group.name());
-  }
+  const auto status = client->overview(service_timeout);
+  if (!status) return report_service(c, status.error());
+  std::vector<api::GroupStatus> groups;
+  for (const auto& group : status->groups())
+    if (o.group.empty() || group.name() == o.group) groups.push_back(group);
+  if (groups.empty() && !o.group.empty())
+    groups.emplace_back().set_name(o.group);  // the service says what was meant
   bool ready = true;
   Json all = Json::array();
   for (const auto& group : groups) {
@@ -91,9 +91,9 @@ int group_drill(Context& c, const DrillOptions& o) {
     if (!verdicts) return report_service(c, verdicts.error());
     for (const auto& v : *verdicts) ready = ready && v.ready;
     if (c.json)
-      all.push_back(to_json(group, *verdicts, measured->of(group)));
+      all.push_back(to_json(group.name(), *verdicts, measured->of(group.name())));
     else
-      print(c.out, group, *verdicts, measured->of(group));
+      print(c.out, group.name(), *verdicts, measured->of(group.name()));
   }
   if (c.json) print_json(c.out, Json{{"ready", ready}, {"groups", all}});
   return ready ? exit_ok : exit_failed;

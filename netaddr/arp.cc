@@ -22,14 +22,15 @@ namespace holdfast::netaddr {
 namespace {
 
 // The MAC of another machine that has the address, or wants it at the same time.
-std::optional<std::string> conflict_in(const ether_arp& packet, const Interface& self,
-                                       const Address& address) {
+std::optional<std::string> conflict_in(const ether_arp& packet, const Interface& self, const Address& address,
+                                       bool rivals) {
   if (ntohs(packet.arp_pro) != ETHERTYPE_IP || packet.arp_pln != 4 || packet.arp_hln != 6)
     return std::nullopt;
   if (memcmp(packet.arp_sha, self.mac.data(), 6) == 0) return std::nullopt;
   static constexpr uint8_t nobody[4] = {};
   bool has_it = memcmp(packet.arp_spa, address.bytes.data(), 4) == 0;
-  bool probes_it = ntohs(packet.arp_op) == ARPOP_REQUEST && memcmp(packet.arp_spa, nobody, 4) == 0 &&
+  bool probes_it = rivals && ntohs(packet.arp_op) == ARPOP_REQUEST &&
+                   memcmp(packet.arp_spa, nobody, 4) == 0 &&
                    memcmp(packet.arp_tpa, address.bytes.data(), 4) == 0;
   if (!has_it && !probes_it) return std::nullopt;
   return mac_text(packet.arp_sha);
@@ -104,7 +105,7 @@ Result<std::optional<std::string>> arp_probe(const Interface& interface, const A
                                              const ProbeSettings& settings) {
   if (address.family != AF_INET || !interface.resolves) return std::nullopt;
   HOLDFAST_TRY(ArpSocket arp, ArpSocket::open(interface));
-  HOLDFAST_CHECK(arp.hear_only(address, true));
+  HOLDFAST_CHECK(arp.hear_only(address, settings.rivals));
   for (int i = 0; i < settings.count; ++i) {
     HOLDFAST_CHECK(arp.request(interface, nullptr, address));
     Instant until = boottime_now() + settings.interval;
@@ -114,7 +115,7 @@ Result<std::optional<std::string>> arp_probe(const Interface& interface, const A
       ether_arp packet{};
       while (recv(arp.fd(), &packet, sizeof packet, 0) == static_cast<ssize_t>(sizeof packet) ||
              (errno != EAGAIN && errno != ENETDOWN)) {
-        if (auto who = conflict_in(packet, interface, address)) return who;
+        if (auto who = conflict_in(packet, interface, address, settings.rivals)) return who;
         packet = {};
       }
     }

@@ -12,6 +12,7 @@ namespace holdfast::netaddr {
 struct ProbeSettings {
   int count = address_probe_count;
   Duration interval = address_probe_interval;
+  bool rivals = true;  // who probes for it as well counts
 };
 
 // Asks who has the address. The MAC of the one who answers or probes for it as well, or nothing.

@@ -1,6 +1,6 @@
 # Services of systemd, as the resource type systemd-unit and the sweep of the monitor handle them.
 pkg_check_modules(SYSTEMD REQUIRED IMPORTED_TARGET libsystemd)
-holdfast_library(holdfast_units SOURCES boot.cc bus.cc end.cc latch.cc unit.cc words.cc
+holdfast_library(holdfast_units SOURCES boot.cc bus.cc end.cc latch.cc needs.cc unit.cc words.cc
   LINK holdfast_outside holdfast_base PkgConfig::SYSTEMD Threads::Threads)
 # What resources of any type run outside of their control groups; needs no connection to systemd.
 holdfast_library(holdfast_outside SOURCES containers.cc control_group.cc engine_sockets.cc execs.cc freezer.cc hold.cc outside.cc outside_answer.cc outside_end.cc request.cc starting.cc who.cc

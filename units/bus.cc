@@ -49,12 +49,30 @@ Error from(const sd_bus_error* error) {
   return {ErrorCode::io, 0, error->message != nullptr ? error->message : error->name, {}};
 }
 
+// Of commands and files, as systemd lists them: their paths, with "-" before those that may fail.
+int read_paths(sd_bus_message* m, const std::string& fields, Value& value) {
+  const bool commands = fields != "sb";
+  int r = sd_bus_message_enter_container(m, 'a', nullptr);
+  while (r >= 0 && (r = sd_bus_message_enter_container(m, 'r', fields.c_str())) > 0) {
+    const char* path = nullptr;
+    int optional = 0;
+    r = sd_bus_message_read_basic(m, 's', &path);
+    if (r >= 0 && commands) r = sd_bus_message_skip(m, "as");
+    if (r >= 0) r = sd_bus_message_read_basic(m, 'b', &optional);
+    if (r >= 0 && commands) r = sd_bus_message_skip(m, "ttttuii");
+    if (r >= 0) r = sd_bus_message_exit_container(m);
+    if (r >= 0) value.list.push_back(std::string(optional != 0 ? "-" : "") + path);
+  }
+  return r < 0 ? r : sd_bus_message_exit_container(m);
+}
+
 int read_variant(sd_bus_message* m, Value& value) {
   const char* contents = nullptr;
   int r = sd_bus_message_peek_type(m, nullptr, &contents);
   if (r < 0) return r;
   const std::string type = contents;
-  if (type != "s" && type != "o" && type != "as" && type != "b" && type != "i" && type != "u" &&
+  const bool paths = type == "a(sb)" || type == "a(sasbttttuii)";
+  if (!paths && type != "s" && type != "o" && type != "as" && type != "b" && type != "i" && type != "u" &&
       type != "t" && type != "(uo)")
     return sd_bus_message_skip(m, "v");
   if ((r = sd_bus_message_enter_container(m, 'v', contents)) < 0) return r;
@@ -70,6 +88,8 @@ int read_variant(sd_bus_message* m, Value& value) {
       free(*item);
     }
     free(list);
+  } else if (paths) {
+    r = read_paths(m, type.substr(2, type.size() - 3), value);
   } else if (type == "t") {
     r = sd_bus_message_read_basic(m, 't', &value.number);
   } else if (type == "(uo)") {

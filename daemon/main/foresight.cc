@@ -84,6 +84,7 @@ void Foresight::look(std::shared_ptr<const core::Tree> tree, const api::Foresigh
     for (auto& missing : out_of_reach(all))
       if (group.empty() || all.get(core::resource_path(missing.resource), core::resource::Group) == group)
         out->push_back(std::move(missing));
+    for (auto& used : addresses_in_use(all, group)) out->push_back(std::move(used));
     const Duration left = std::min(until - boottime_now(), close_limit);
     if (closely && left >= close_limit_min) *seen = look_closely(all, config, left);
   };
@@ -97,16 +98,16 @@ void Foresight::look(std::shared_ptr<const core::Tree> tree, const api::Foresigh
 
 Foresight::Obstacles Foresight::with(Obstacles known, const std::shared_ptr<const core::Tree>& tree,
                                      Instant now) {
-  uint64_t structure = tree->get("cluster", core::cluster::Structure);
+  uint64_t fingerprint = tree->get("cluster", core::cluster::Structure);
   // A group that has just failed is tried again when what it lacks is back: that has to be missed first.
   tree->visit_children("groups", [&](std::string_view, const core::Tree::Key& group) {
-    structure += group.get(core::group::FailedSince);
+    fingerprint += group.get(core::group::FailedSince);
   });
-  const bool other = structure != structure_ && now >= looked_at_ + pause_min;
+  const bool other = fingerprint != fingerprint_ && now >= looked_at_ + pause_min;
   if (!looking_ && (now >= next_ || other)) {
     looking_ = true;
     looked_at_ = now;
-    structure_ = structure;
+    fingerprint_ = fingerprint;
     ask_plugins(tree, "", {}, [this](Result<Obstacles> found) {
       looking_ = false;
       if (found) found_ = std::move(*found);

@@ -54,7 +54,7 @@ class Foresight {
   Obstacles found_;
   std::map<std::string, std::string> noticed_;
   Instant looked_at_, next_;
-  uint64_t structure_ = 0;  // of the cluster, when it was looked at
+  uint64_t fingerprint_ = 0;  // of the cluster's structure and its failures, when it was looked at
   bool looking_ = false;
   std::string trouble_;  // that was logged
   ThreadLane lane_{"foresight", false};

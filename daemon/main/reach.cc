@@ -9,9 +9,13 @@
 #include <set>
 
 #include "base/disk_identity.h"
+#include "base/read_file.h"
 #include "core/failover/disks.h"
+#include "core/failover/facts.h"
+#include "core/failover/group_state.h"
 #include "core/properties/fields.h"
 #include "gates/disk.h"
+#include "netaddr/arp.h"
 #include "netaddr/netlink.h"
 
 namespace holdfast {
@@ -28,20 +32,30 @@ class Reach {
                        [&](const auto& usable) { return same_disk(usable, identity); });
   }
 
-  // What keeps an address away; empty: nothing. `network` may be empty: then it is the one that has the
-  // subnet.
-  std::string no_address(const std::string& text, const std::string& mask, uint64_t prefix,
-                         std::string network) {
+  // The interface that an ip-address names, or else the one that has its subnet; empty: none.
+  std::string network_of(const netaddr::Address& address, const core::Tree::Key& parameters) {
+    if (auto named = parameters.get(core::ip_address::Network); !named.empty()) return named;
+    uint64_t prefix = parameters.get(core::ip_address::PrefixLength);
+    if (prefix == 0) prefix = netaddr::prefix_around(address, own_addresses());
+    if (auto masked = netaddr::prefix_of_mask(parameters.get(core::ip_address::SubnetMask));
+        masked && address.family == AF_INET)
+      prefix = *masked;
+    return interface_of_subnet(address, static_cast<unsigned>(prefix));
+  }
+
+  // What keeps an ip-address away; empty: nothing.
+  std::string no_address(const core::Tree::Key& parameters) {
+    const std::string text = parameters.get(core::ip_address::Address);
     auto address = netaddr::Address::parse(text);
     if (!address) return {};  // its resource says what is wrong with it
-    if (network.empty()) {
-      if (prefix == 0) prefix = netaddr::prefix_around(*address, own_addresses());
-      if (auto masked = netaddr::prefix_of_mask(mask); masked && address->family == AF_INET) prefix = *masked;
-      network = interface_of_subnet(*address, static_cast<unsigned>(prefix));
-      if (network.empty()) return "it has no interface in the network of " + text;
-    }
-    return interface(network) ? ""
-                              : "its network interface " + network + " is missing, down or without carrier";
+    const std::string network = network_of(*address, parameters);
+    if (network.empty()) return "it has no interface in the network of " + text;
+    if (!interface(network))
+      return "its network interface " + network + " is missing, down or without carrier";
+    if (address->family == AF_INET6 &&
+        read_file("/proc/sys/net/ipv6/conf/" + network + "/disable_ipv6").value_or("") != "0\n")
+      return "IPv6 is switched off on its network interface " + network;
+    return {};
   }
 
  private:
@@ -87,11 +101,28 @@ std::vector<core::Obstacle> out_of_reach(const core::Tree& tree) {
     if (type == "physical-disk" && !reach.disk(core::disk_of(tree, name)))
       why = "no path leads to the disk of '" + name + "'";
     if (type == "ip-address" && tree.get(parameters, core::ip_address::FailOnCarrierLoss))
-      why = reach.no_address(tree.get(parameters, core::ip_address::Address),
-                             tree.get(parameters, core::ip_address::SubnetMask),
-                             tree.get(parameters, core::ip_address::PrefixLength),
-                             tree.get(parameters, core::ip_address::Network));
+      why = reach.no_address(tree.key(parameters));
     if (!why.empty()) out.push_back({name, why});
+  }
+  return out;
+}
+
+std::vector<core::Obstacle> addresses_in_use(const core::Tree& tree, const std::string& group) {
+  Reach reach;
+  std::vector<core::Obstacle> out;
+  for (const auto& name : core::failover::resources_with(tree, core::resource::Group, group)) {
+    if (tree.get(core::resource_path(name), core::resource::Type) != "ip-address" ||
+        core::resource_state(tree, name) != core::ResourceState::offline)
+      continue;
+    const auto& parameters = tree.key(core::parameters_path(name));
+    const auto address = netaddr::Address::parse(parameters.get(core::ip_address::Address));
+    if (!address) continue;
+    // out_of_reach() tells of an interface that does not work. The other nodes ask at the same moment.
+    const auto who =
+        netaddr::find_interface(reach.network_of(*address, parameters)).and_then([&](const auto& interface) {
+          return netaddr::arp_probe(interface, *address, {.rivals = false});
+        });
+    if (who && *who) out.push_back({name, "address " + address->to_string() + " is in use by " + **who});
   }
   return out;
 }

@@ -68,7 +68,10 @@ void look_at_type(const Hello& hello, const std::vector<const Order*>& orders, c
     } else if (plugin->preflight() != nullptr) {
       const Context context(*order, identity);
       holdfast_answer said{};
-      if (plugin->preflight()(context.get(), &said) != HOLDFAST_OK) answer.tell(order->resource(), said.text);
+      if (plugin->preflight()(context.get(), &said) != HOLDFAST_OK)
+        answer.tell(order->resource(), said.text);
+      else if (said.text[0] != 0)
+        answer.tell("", "resource '" + order->resource() + "': " + said.text);
     }
   }
 }

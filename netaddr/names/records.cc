@@ -84,4 +84,8 @@ std::string forward_question(const Records& records) {
   return out + "send\n";
 }
 
+std::string empty_update(const Records& records) {
+  return head(records, records.zone) + "prereq nxrrset " + records.name + ". CNAME\nsend\n";
+}
+
 }  // namespace holdfast::names

@@ -32,5 +32,7 @@ std::string forward_withdrawal(const Records& records, const netaddr::Address& a
 std::string reverse_withdrawal(const Records& records, const netaddr::Address& address);
 // Succeeds when the server has exactly these addresses for the name; changes nothing.
 std::string forward_question(const Records& records);
+// Succeeds when the server answers and knows the key, whatever addresses it has; changes nothing.
+std::string empty_update(const Records& records);
 
 }  // namespace holdfast::names

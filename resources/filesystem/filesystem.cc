@@ -16,6 +16,7 @@
 #include "mount_options.h"
 #include "prepare.h"
 #include "sdk/plugin.h"
+#include "sdk/preflight.h"
 
 namespace holdfast::files {
 namespace {
@@ -120,7 +121,11 @@ class Filesystem : public sdk::Instance {
     for (const auto& mount : fs::read_mounts())
       if (mount.mount_point == point)
         return fail(ErrorCode::busy, mount.source + " is mounted on " + point + " already", 0, "unmount it");
-    return {};
+    if (access((point + "/").c_str(), F_OK) != 0 && errno == ENOTDIR)
+      return fail(ErrorCode::busy, "a file is in the way of the mount point " + point, 0, "move it away");
+    const bool checks =
+        settings.check && (settings.type == "ext4" || context.of_owner("FileSystemType") == "ext4");
+    return checks ? sdk::installed(context, "e2fsck", "e2fsprogs") : Status{};
   }
 
   Result<sdk::Ended> offline() override {

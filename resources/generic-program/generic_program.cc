@@ -1,6 +1,5 @@
 // Resource type generic-program: runs a program and watches it. docs/resource-types.md has its properties.
 #include <poll.h>
-#include <pwd.h>
 #include <signal.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -66,13 +65,13 @@ class GenericProgram : public sdk::Instance {
     return "Process " + std::to_string(*pid) + " was started.";
   }
 
-  static Status preflight(const sdk::Context& context) {
+  static Result<std::string> preflight(const sdk::Context& context) {
     HOLDFAST_TRY(const std::string line, context.required("CommandLine"));
     HOLDFAST_TRY(const auto argv, split_command_line(line));
     HOLDFAST_CHECK(sdk::installed(context, argv.front()));
-    const std::string user = context.text("User");
-    if (user.empty() || getpwnam(user.c_str()) != nullptr) return {};
-    return fail(ErrorCode::not_found, "there is no user '" + user + "'");
+    HOLDFAST_CHECK(sdk::user_known(context.text("User")));
+    const Status folder = sdk::present(context, context.text("CurrentDirectory"));
+    return folder ? "" : folder.error().text();  // a checkpoint may bring it
   }
 
   Result<sdk::Ended> offline() override {

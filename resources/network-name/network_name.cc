@@ -3,7 +3,9 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <map>
 #include <mutex>
+#include <tuple>
 
 #include "base/clock.h"
 #include "netaddr/names/hosts.h"
@@ -18,6 +20,7 @@ namespace {
 // Records vanish when somebody edits the zone or old ones are scavenged.
 constexpr Duration look_again = Duration::seconds(300);
 constexpr Duration try_again = Duration::seconds(15);
+constexpr Duration preflight_limit = Duration::seconds(4);
 
 struct Settings : Registration {
   std::string resource;
@@ -85,12 +88,15 @@ class NetworkName : public sdk::Instance {
     return told ? settings.records.name + " is registered." : told.error().text();
   }
 
-  static Status preflight(const sdk::Context& context) {
+  static Result<std::string> preflight(const sdk::Context& context) {
     HOLDFAST_TRY(const Settings settings, Settings::read(context));
     if (!settings.key_file.empty() && access(settings.key_file.c_str(), R_OK) != 0)
       return fail(ErrorCode::not_found, "the key " + settings.key_file + " for the name server is missing",
                   errno);
-    return sdk::installed(context, "nsupdate", "bind9-dnsutils");
+    HOLDFAST_CHECK(sdk::installed(context, "nsupdate", "bind9-dnsutils"));
+    const Status answers = answers_updates(settings);
+    if (!answers && settings.require_dns) return fail(answers.error());
+    return answers ? "" : answers.error().text();
   }
 
   // Records and entries stay: the addresses that they name go where the group goes.
@@ -132,6 +138,21 @@ class NetworkName : public sdk::Instance {
         host_.warn("the reverse record of " + address.to_string() + ": " + done.error().text() +
                    ", ignoring");
     return {};
+  }
+
+  // Each server and key once for all names: a preflight has a process of its own, and one time limit for all.
+  static Status answers_updates(const Settings& settings) {
+    static std::map<std::tuple<std::string, std::string, std::string>, bool> asked;
+    const Records& records = settings.records;
+    const std::string zone =
+        records.zone.empty() ? records.name.substr(records.name.find('.') + 1) : records.zone;
+    const auto [answer, fresh] = asked.try_emplace({records.server, zone, settings.key_file});
+    if (fresh)
+      answer->second =
+          tell_server(empty_update(records), settings.key_file, preflight_limit, zone, {}).has_value();
+    if (answer->second) return {};
+    return fail(ErrorCode::unreachable, "the name server takes no update of " + zone + " from this node", 0,
+                "it does not answer, or refuses the key: try nsupdate");
   }
 
   static Status run(const Settings& settings, const std::string& script, const GoOn& go_on) {

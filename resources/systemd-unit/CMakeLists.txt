@@ -1,1 +1,1 @@
-holdfast_plugin(systemd-unit SOURCES systemd_unit.cc LINK holdfast_units)
+holdfast_plugin(systemd-unit SOURCES preflight.cc systemd_unit.cc LINK holdfast_units)

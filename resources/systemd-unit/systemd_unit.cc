@@ -6,6 +6,7 @@
 #include <set>
 
 #include "base/clock.h"
+#include "preflight.h"
 #include "resources/program/outside_warning.h"
 #include "sdk/plugin.h"
 #include "units/boot.h"
@@ -14,6 +15,7 @@
 #include "units/end.h"
 #include "units/freezer.h"
 #include "units/latch.h"
+#include "units/needs.h"
 #include "units/outside.h"
 #include "units/words.h"
 
@@ -23,7 +25,7 @@ namespace {
 // Questions to systemd: a check must not take long, an order may have to wait for a daemon-reload.
 constexpr Duration check_patience = Duration::milliseconds(250);
 constexpr Duration order_patience = Duration::seconds(20);
-constexpr Duration preflight_patience = Duration::seconds(3);
+constexpr Duration files_every = Duration::seconds(30);
 constexpr Duration end_limit = Duration::seconds(8);
 constexpr Duration progress_every = Duration::milliseconds(1000);
 // For what it has others start, such as containers: to be there, and to be gone.
@@ -71,6 +73,7 @@ class SystemdUnit : public sdk::Instance {
     outside()->settle(outside_start, [this] { return !host_.cancelled() && !end_seen(); });
     latch_outside(outside()->units(), order_patience);
     *event_fd = watch_->fd();
+    publish_files();
     warning_.start_anew();
     warning_.tell(host_, *outside());
     if (outside()->warning().empty() && !had_processes_) {
@@ -84,17 +87,7 @@ class SystemdUnit : public sdk::Instance {
     return name_ + " is " + unit.active + " (" + unit.sub + ").";
   }
 
-  static Status preflight(const sdk::Context& context) {
-    HOLDFAST_TRY(const std::string text, context.required("Unit"));
-    HOLDFAST_TRY(const std::string name, units::service_name(text));
-    HOLDFAST_TRY(const units::Unit unit, units::read_unit(name, preflight_patience));
-    HOLDFAST_CHECK(units::usable(unit));
-    HOLDFAST_TRY(const auto boot, units::started_at_boot(unit, preflight_patience));
-    HOLDFAST_CHECK(units::not_at_boot(unit, boot));
-    if (units::has_ended(unit)) return {};
-    return fail(ErrorCode::busy, name + " runs already, started by somebody else", 0,
-                "systemctl stop " + name);
-  }
+  static Result<std::string> preflight(const sdk::Context& context) { return unit_preflight(context); }
 
   Result<sdk::Ended> offline() override {
     // From here on the shutdown of the machine may stop it too: that is what is wanted.
@@ -172,6 +165,7 @@ class SystemdUnit : public sdk::Instance {
             warning_.tell(host_, *started);
             latch_outside(started->units(), check_patience);
           }
+          if (boottime_now() >= files_due_) publish_files();
           return {};
         }
         return fail(ErrorCode::io, "All processes of " + name_ + " are gone, though systemd calls it " +
@@ -217,6 +211,13 @@ class SystemdUnit : public sdk::Instance {
     HOLDFAST_TRY(start_timeout_, context.milliseconds("StartTimeout", 0, 0, 86'400'000));
     HOLDFAST_TRY(stop_timeout_, context.milliseconds("StopTimeout", 0, 0, 86'400'000));
     return {};
+  }
+
+  // For the preflight of the other nodes. When systemd is busy it is left to the next check.
+  void publish_files() {
+    const auto files = units::fingerprint(name_, check_patience);
+    files_due_ = boottime_now() + (files ? files_every : Duration{});
+    if (files && !files->empty()) host_.publish(unit_files, *files);
   }
 
   // Notes it for the sweep; from here on terminate ends it.
@@ -322,6 +323,7 @@ class SystemdUnit : public sdk::Instance {
   }
 
   sdk::Host host_;
+  Instant files_due_;
   std::string name_;
   Duration start_timeout_, stop_timeout_;
   std::atomic<bool> silent_ = false;  // systemd did not answer the last check

@@ -1,46 +1,16 @@
 """A name in a real name server (BIND), which takes signed updates only."""
 from __future__ import annotations
 
-import subprocess
-
 import pytest
-from hfcluster import run, wait_for
+from hfcluster import wait_for
+from name_server import SERVER, asked, bind
 from scenario import online_on
-
-SERVER = "10.99.1.254"
-CONFIG = """
-include "{key}";
-options {{ directory "{folder}"; listen-on {{ {server}; }}; listen-on-v6 {{ none; }}; recursion no; dnssec-validation no; pid-file none;
-          session-keyfile none; }};
-controls {{ }};
-zone "cluster.test" {{ type master; file "{folder}/forward"; update-policy {{ grant cluster zonesub ANY; }}; }};
-zone "99.10.in-addr.arpa" {{ type master; file "{folder}/reverse"; update-policy {{ grant cluster zonesub ANY; }}; }};
-"""
-ZONE = "$TTL 60\n@ SOA ns.cluster.test. root.cluster.test. 1 60 60 60 60\n@ NS ns.cluster.test.\n"
 
 
 @pytest.fixture
 def name_server(three):
-    """In the switch namespace, for as long as the test."""
-    folder = three.folder / "named"
-    folder.mkdir()
-    key = folder / "key"
-    key.write_text(run("tsig-keygen", "cluster").stdout)
-    (folder / "forward").write_text(ZONE + f"ns A {SERVER}\n")
-    (folder / "reverse").write_text(ZONE)
-    config = folder / "named.conf"
-    config.write_text(CONFIG.format(key=key, folder=folder, server=SERVER))
-    process = subprocess.Popen(["ip", "netns", "exec", three.switch, "/usr/sbin/named", "-f", "-c", str(config)],
-                               stdout=open(folder / "log", "w"), stderr=subprocess.STDOUT)
-    wait_for("the name server answers", lambda: asked(three, "ns.cluster.test") == {SERVER}, 20)
-    yield key
-    process.terminate()
-    process.wait(timeout=30)
-
-
-def asked(three, name: str, kind: str = "A") -> set[str]:
-    argv = ["dig", f"@{SERVER}", "+short", "+time=1", "+tries=1", *(["-x", name] if kind == "PTR" else [name, kind])]
-    return set(run("ip", "netns", "exec", three.switch, *argv, check=False).stdout.split())
+    with bind(three) as key:
+        yield key
 
 
 def test_a_name_follows_its_group(three, name_server):

@@ -17,6 +17,36 @@ FAULTS = {
               "date -s '3 hours ago' && holdfast db set apps/lab Clock=right"),
 }
 
+UNIT = """[Unit]
+Requires=helper.service
+[Service]
+User=games
+Group=audio
+EnvironmentFile=/etc/default/shop
+EnvironmentFile=-/etc/default/optional
+WorkingDirectory=/opt/shop
+ExecStartPre=-/usr/bin/optional
+ExecStart=/opt/shop-server 10000
+[Install]
+WantedBy=multi-user.target
+"""
+#: The same for that unit, in /etc/systemd/system.
+UNIT_FAULTS = {
+    "missing": ("mv shop.service /tmp", "does not exist on this node", "mv /tmp/shop.service ."),
+    "masked": ("mv shop.service /tmp; ln -s /dev/null shop.service", "is masked", "mv /tmp/shop.service ."),
+    "changed": ("sed -i s/10000/20000/ shop.service", "shop.service differs from the owner's", "sed -i s/20000/10000/ shop.service"),
+    "drop-in": ("mkdir shop.service.d; echo '[Unit]' >shop.service.d/old.conf", "old.conf, and the owner does not", "rm -r shop.service.d"),
+    "environment": ("echo PORT=81 >/etc/default/shop", "/etc/default/shop differs", "echo PORT=80 >/etc/default/shop"),
+    "no-environment": ("mv /etc/default/shop /tmp", "/etc/default/shop is missing", "mv /tmp/shop /etc/default"),
+    "program": ("mv /opt/shop-server /tmp", "shop-server is not installed", "mv /tmp/shop-server /opt"),
+    "directory": ("rmdir /opt/shop", "/opt/shop is missing", "mkdir /opt/shop"),
+    "user": ("sed -i s/^games:/other:/ /etc/passwd", "no user 'games'", "sed -i s/^other:/games:/ /etc/passwd"),
+    "group": ("sed -i s/^audio:/other:/ /etc/group", "no group 'audio'", "sed -i s/^other:/audio:/ /etc/group"),
+    "required": ("mv helper.service /tmp", "requires helper.service", "mv /tmp/helper.service ."),
+    "runs": ("systemctl start shop", "runs already", "systemctl stop shop"),
+    "enabled": ("systemctl enable shop", "is enabled", "systemctl disable shop"),
+}
+
 
 @pytest.fixture(scope="module")
 def cluster(lab):
@@ -35,10 +65,39 @@ def test_the_status_warns_of(cluster, fault):
     assert said not in warnings(cluster)
     standby.check(f"disk={disk}; {plant}")
     try:
-        standby.run("holdfast group drill records", timeout=90)  # or it would look within five minutes
+        drill = standby.run("holdfast group drill records", timeout=90).out
+        assert said in drill or fault == "clock", "of two clocks that differ either may be named"
         cluster.wait(said, lambda: said in warnings(cluster), 60)
     finally:
         standby.check(f"disk={disk}; {mend}")
+
+
+@pytest.fixture(scope="module")
+def standby(cluster):
+    """Of a group with that unit."""
+    for node in cluster.nodes:
+        node.put("/etc/systemd/system/shop.service", UNIT)
+        node.put("/etc/systemd/system/helper.service", "[Service]\nType=oneshot\nExecStart=/bin/true\n")
+        node.check("mkdir -p /opt/shop && cp /bin/sleep /opt/shop-server && echo PORT=80 >/etc/default/shop")
+    owner, other = cluster.nodes
+    owner.check("holdfast group create shop PersistentState=0 && holdfast resource create shop --group shop --type systemd-unit Unit=shop && "
+                "holdfast --wait 60 group online shop --node node1", timeout=90)
+    owner.wait("it tells of its files", "holdfast resource show shop | grep -q /etc/default/shop", 60)
+    return other
+
+
+@pytest.mark.parametrize("fault", UNIT_FAULTS)
+def test_the_drill_names_of_a_unit(standby, fault):
+    plant, said, mend = UNIT_FAULTS[fault]
+    try:
+        assert said in standby.run(f"cd /etc/systemd/system; {plant}; holdfast group drill shop", timeout=90).out
+    finally:
+        standby.check(f"cd /etc/systemd/system; {mend}")
+
+
+def test_files_of_a_unit_may_differ_on_purpose(standby):
+    standby.check("holdfast group drill shop", timeout=90)
+    standby.check("echo PORT=81 >/etc/default/shop; holdfast resource set shop CompareFiles=0 && holdfast group drill shop", timeout=90)
 
 
 def test_a_program_gets_nothing_that_is_for_the_service(cluster):

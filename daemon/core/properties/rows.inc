@@ -163,6 +163,7 @@ TEXT(generic_program, ControlGroup, "auto", "control group in which it can be fr
 TEXT(systemd_unit, Unit, "", "service of systemd; without a suffix: .service", .must())
 NUMBER(systemd_unit, StartTimeout, 0, "after so long its start has failed; 0: only the unit's own limit counts (TimeoutStartSec)", .range(0, 86400000).in("ms"))
 NUMBER(systemd_unit, StopTimeout, 0, "after so long it is killed; 0: only the unit's own limit counts (TimeoutStopSec)", .range(0, 86400000).in("ms"))
+BOOLEAN(systemd_unit, CompareFiles, true, "the status warns of a node on which the files of the unit differ from the owner's", .from_level(3))
 
 TEXT(ocf_agent, Agent, "", "ocf:PROVIDER:TYPE, such as ocf:heartbeat:nginx", .must())
 LIST(ocf_agent, Parameters, "\"name=value\" as the agent's meta-data has them", .hidden())

@@ -79,4 +79,11 @@ std::vector<std::string> Context::all_provided(const char* name, const char* typ
   return out;
 }
 
+std::string Context::of_owner(const char* name) const {
+  for (size_t i = 0; i < c_.provided_size; ++i)
+    if (const auto& p = c_.provided[i]; strcmp(p.resource, c_.resource) == 0 && strcmp(p.name, name) == 0)
+      return p.value;
+  return {};
+}
+
 }  // namespace holdfast::sdk

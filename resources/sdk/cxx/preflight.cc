@@ -1,8 +1,11 @@
 #include "sdk/preflight.h"
 
+#include <grp.h>
+#include <pwd.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <fstream>
 #include <iterator>
 #include <sstream>
 
@@ -10,6 +13,7 @@ namespace holdfast::sdk {
 namespace {
 
 constexpr const char* search_path = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+constexpr const char* on_every_node = "it has to be on every node that can own the resource";
 // Elsewhere somebody may mount something first, also what the database cannot tell (an OCF agent).
 constexpr const char* of_the_system[] = {"/usr/", "/bin/", "/sbin/", "/lib/", "/etc/", "/opt/"};
 
@@ -25,19 +29,49 @@ bool may_come_with_group(const Context& context, const std::string& path) {
   return std::none_of(std::begin(of_the_system), std::end(of_the_system),
                       [&](const char* folder) { return path.starts_with(folder); }) ||
          std::any_of(mounted.begin(), mounted.end(),
-                     [&](const std::string& point) { return path.starts_with(point + "/"); });
+                     [&](const std::string& point) { return (path + "/").starts_with(point + "/"); });
+}
+
+// What the first line of a script names; empty for anything else.
+std::string interpreter_of(const std::string& program) {
+  char line[256] = "";
+  std::ifstream(program).get(line, sizeof line);
+  std::string interpreter;
+  if (line[0] == '#' && line[1] == '!') std::istringstream(line + 2) >> interpreter;
+  return interpreter;
+}
+
+// Numbers need no entry.
+bool is_name(const std::string& text) {
+  return text.find_first_not_of("0123456789") != std::string::npos;
 }
 
 }  // namespace
 
 Status installed(const Context& context, const std::string& program, const std::string& package) {
   const bool named = program.find('/') == std::string::npos;
-  if (named ? is_in_path(program)
-            : may_come_with_group(context, program) || access(program.c_str(), X_OK) == 0)
-    return {};
-  return fail(
-      ErrorCode::not_found, program + " is not installed", 0,
-      package.empty() ? "it has to be on every node that can own the resource" : "apt install " + package);
+  if (named ? is_in_path(program) : may_come_with_group(context, program)) return {};
+  if (named || access(program.c_str(), F_OK) != 0)
+    return fail(ErrorCode::not_found, program + " is not installed", 0,
+                package.empty() ? on_every_node : "apt install " + package);
+  if (access(program.c_str(), X_OK) != 0)
+    return fail(ErrorCode::permission, program + " is not executable", 0, "chmod +x");
+  return present(context, interpreter_of(program));
+}
+
+Status present(const Context& context, const std::string& path) {
+  if (may_come_with_group(context, path) || access(path.c_str(), F_OK) == 0) return {};
+  return fail(ErrorCode::not_found, path + " is missing", 0, on_every_node);
+}
+
+Status user_known(const std::string& name) {
+  if (!is_name(name) || getpwnam(name.c_str()) != nullptr) return {};
+  return fail(ErrorCode::not_found, "there is no user '" + name + "'", 0, on_every_node);
+}
+
+Status group_known(const std::string& name) {
+  if (!is_name(name) || getgrnam(name.c_str()) != nullptr) return {};
+  return fail(ErrorCode::not_found, "there is no group '" + name + "' of users", 0, on_every_node);
 }
 
 }  // namespace holdfast::sdk

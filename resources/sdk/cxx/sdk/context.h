@@ -41,6 +41,8 @@ class Context {
   std::optional<std::string> provided(const char* name, const char* type = nullptr) const;
   // The same of every provider.
   std::vector<std::string> all_provided(const char* name, const char* type) const;
+  // In a preflight: what this resource publishes where it is online; empty when it does not.
+  std::string of_owner(const char* name) const;
 
  private:
   const holdfast_parameter* find(const char* name) const;

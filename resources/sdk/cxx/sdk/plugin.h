@@ -19,7 +19,7 @@ struct Ended {
 // See resource.h for which functions may run beside which. A derived class also has
 //   static Result<std::unique_ptr<Derived>> open(Host, const Context&);
 // and may have
-//   static Status preflight(const Context&);
+//   static Status preflight(const Context&);  or Result<std::string>, whose text is a doubt
 class Instance {
  public:
   virtual ~Instance() = default;

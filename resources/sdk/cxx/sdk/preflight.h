@@ -11,5 +11,10 @@ namespace holdfast::sdk {
 // Ok for a program in PATH, or one that can be executed; and for what may lie on a file system that comes
 // with the group, which cannot be looked at before. `package`: what has it, for people; may be empty.
 Status installed(const Context& context, const std::string& program, const std::string& package = {});
+// The same of any file or folder.
+Status present(const Context& context, const std::string& path);
+// Ok for an empty name, too.
+Status user_known(const std::string& name);
+Status group_known(const std::string& name);
 
 }  // namespace holdfast::sdk

@@ -183,7 +183,8 @@ struct holdfast_plugin {
    * that people hear of what is missing before it is needed; anything but HOLDFAST_OK = no, and answer->text
    * says why and what to do, without numbers that change all the time. It changes nothing, reads no shared
    * disk, and returns within a second or so. There is no instance, and the process is no monitor: it ends
-   * right after. `provided` is what the present owner has published; a device may have another name here. */
+   * right after. `provided` is what the present owner has published; a device may have another name here.
+   * A text with HOLDFAST_OK is a doubt: people are warned, and the node is chosen like any other. */
   int (*preflight)(const struct holdfast_context*, struct holdfast_answer*);
 };
 
