@@ -4,6 +4,7 @@
 #include <cstdio>
 
 #include "cli/output.h"
+#include "core/properties/bounds.h"
 #include "holdfast/named.h"
 
 namespace holdfast::cli {
@@ -65,7 +66,8 @@ void WatchView::take(api::Status status, Instant now, time_t clock) {
   for (const auto& r : status.resources()) {
     const auto known = since_.find(r.name());
     const bool same = known != since_.end() && known->second.first == r.state_text();
-    since[r.name()] = same ? known->second : std::pair(r.state_text(), now);
+    // The owner tells of a step only when it has lasted for a moment.
+    since[r.name()] = same ? known->second : std::pair(r.state_text(), now - core::publish_after);
   }
   since_ = std::move(since);
   status_ = std::move(status);
@@ -98,8 +100,10 @@ std::string WatchView::step_of(const api::GroupStatus& group, Instant now) const
     const auto state = since_.find(name);
     const auto* resource = find_named(status_.resources(), name);
     if (state == since_.end() || !resource || !state->second.first.ends_with("Pending")) continue;
-    return (state->second.first == "OnlinePending" ? "starting " : "stopping ") + name + " (" +
-           resource->type() + "), " + seconds(now - state->second.second);
+    // The seconds first: a narrow terminal cuts the end off.
+    return seconds(now - state->second.second) +
+           (state->second.first == "OnlinePending" ? " starting " : " stopping ") + name + " (" +
+           resource->type() + ")";
   }
   return group.reason();
 }

@@ -53,7 +53,7 @@ TEST(WatchView, CountsTheSecondsOfTheStepThatIsUnderWay) {
   view.take(s, at(1000), 0);
   view.take(s, at(2000), 0);
   EXPECT_TRUE(view.busy());
-  EXPECT_THAT(text(view, 100, 24, at(3400)), HasSubstr("starting r0 (filesystem), 2.4 s"));
+  EXPECT_THAT(text(view, 100, 24, at(3400)), HasSubstr("2.5 s starting r0 (filesystem)"));
   s.mutable_groups(0)->set_state_text("Online");
   view.take(s, at(3500), 0);
   EXPECT_FALSE(view.busy());
