@@ -165,9 +165,16 @@ class Exercise {
       }
       if (boottime_now() < sign + poll) continue;
       sign = boottime_now();
-      give_sign(serving());
+      // None once the other node is about to take it: LIO with one processor may spin for ever when it
+      // preempts a registration that a command is using.
+      if (!other_is_registered(serving()).value_or(true)) give_sign(serving());
     }
     return fail(ErrorCode::timeout, "no other node took the disk");
+  }
+
+  Result<bool> other_is_registered(scsi::Lun& lun) const {
+    HOLDFAST_TRY(const auto registered, lun.read_keys(order_.command_limit));
+    return std::count(registered.keys.begin(), registered.keys.end(), other_) > 0;
   }
 
   // Fails when the disk has been taken, which the next command tells anyway.
@@ -226,8 +233,7 @@ class Exercise {
     return wait_until(
         [&](scsi::Lun& lun) -> Result<bool> {
           give_sign(lun);
-          HOLDFAST_TRY(const auto registered, lun.read_keys(order_.command_limit));
-          return std::count(registered.keys.begin(), registered.keys.end(), other_) > 0;
+          return other_is_registered(lun);
         },
         {ErrorCode::timeout, 0,
          "it does not say that its writes have ended: the disk stays reserved, so that none comes late",
