@@ -60,3 +60,22 @@ def test_it_is_restarted(cluster, usual, tmp_path, figures, unit):
         node.check(f"systemctl is-active {unit}")
     assert cluster.wait_owner(owner) is owner
     assert touched(cluster, owner) == before
+
+
+def test_a_bond_changes_its_port(cluster):
+    """And with it its MAC. The bond itself is told to announce nothing."""
+    node = cluster.nodes[0]
+    node.check("""set -e
+        ip netns add client; ip -n client link add switch up type bridge; ip -n client addr add 10.96.0.254/24 dev switch
+        ip link add pair type bond mode active-backup fail_over_mac active num_grat_arp 0 miimon 100
+        for port in one two; do
+          ip link add $port type veth peer name $port netns client; ip -n client link set $port master switch up; ip link set $port master pair
+        done
+        ip link set pair up; ip addr add 10.96.0.1/24 dev pair
+        holdfast group create bonded PersistentState=0
+        holdfast resource create bonded --group bonded --type ip-address Address=10.96.0.77 AnnounceCount=1
+        holdfast --wait 60 group online bonded --node node1
+        ip netns exec client ping -c 1 -w 10 10.96.0.77""", timeout=120)
+    before = node.check("cat /sys/class/net/pair/address; ip -n client link set one down").strip()
+    node.wait("the client knows the other", f"ip -n client neigh show 10.96.0.77 | grep -v {before} | grep $(cat /sys/class/net/pair/address)", 10)
+    node.check("ip netns exec client ping -c 1 -w 2 10.96.0.77")

@@ -1,6 +1,7 @@
 """An array with two controllers on two fabrics: four paths to the data and to the quorum. As long as one of them works nothing happens.
 
 HOLDFAST_LAB_REPEAT=N: so many failures and returns, each of a kind that is drawn; HOLDFAST_LAB_SEED=N draws the same again.
+HOLDFAST_CUTS=N: so often the quorum's path is cut.
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ from holdfast_lab.controller import PORT, Controllers
 LAB = {"nodes": 3, "product": True, "nets": ("front", "back", "san", "fabric"), "storage_nets": ("san", "fabric"), "luns": (64, 256)}
 pytestmark = pytest.mark.services
 FAILURES = int(os.environ.get("HOLDFAST_LAB_REPEAT", "5"))
+CUTS = int(os.environ.get("HOLDFAST_CUTS", "5"))
 SEED = int(os.environ.get("HOLDFAST_LAB_SEED", str(int(time.time()))))
 MULTIPATH = """defaults {
   find_multipaths no
@@ -154,7 +156,7 @@ def test_the_quorums_path_is_cut(cluster, figures):
     """Changes go on by another path; the key changes, and nothing else."""
     first, waits = cluster.nodes[0], []
     before, lives = touched(cluster, first), [n["incarnation"] for n in cluster.status(first)["nodes"]]
-    for number in range(FAILURES):
+    for number in range(CUTS):
         owner = cluster.wait("somebody owns the quorum", lambda: next(
             cluster.lab.machine(n["name"]) for n in cluster.status(first)["nodes"] if n["quorum_owner"]))
         path = cluster.wait("a path is in use", lambda: next(p["name"] for p in quorum_paths(owner) if p["in_use"]))  # noqa: B023
@@ -165,7 +167,7 @@ def test_the_quorums_path_is_cut(cluster, figures):
         waits.append(time.monotonic() - begun)
         owner.check(f"echo running >{state}")
         cluster.wait("all paths work", lambda: not any(p["error"] for p in quorum_paths(owner)))  # noqa: B023
-    figures(f"the quorum's path was cut {FAILURES} times: a change took {sorted(waits)[len(waits) // 2]:.2f} s (median), {max(waits):.2f} s (worst)")
+    figures(f"the quorum's path was cut {CUTS} times: a change took {sorted(waits)[len(waits) // 2]:.2f} s (median), {max(waits):.2f} s (worst)")
     assert touched(cluster, first) == before, "the group was touched"
     assert [n["incarnation"] for n in cluster.status(first)["nodes"]] == lives, "a node was removed"
     assert sorted(waits)[len(waits) // 2] < patient(5)

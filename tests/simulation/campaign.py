@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Random histories on every core, for hours: campaign.py [--histories N] [--minutes N] [--seed FIRST] [--program FILE]
+"""Random histories on every core, for hours: campaign.py [--histories N] [--minutes N] [--seed FIRST] [--nodes N] [--program FILE]
 
 Ends when so many were played, or so much time has passed. Names each seed that failed; `holdfast-sim --seed N` shows it.
 """
@@ -22,6 +22,7 @@ def main():
     options.add_argument("--histories", type=int, default=200_000)
     options.add_argument("--minutes", type=float, default=float("inf"))
     options.add_argument("--seed", type=int, default=int(time.time()) * 1000)
+    options.add_argument("--nodes", type=int, help="of each cluster; without it each seed draws a size")
     options.add_argument("--program", type=Path, default=ROOT / "build/campaign/bin/holdfast-sim")
     o = options.parse_args()
     end = time.monotonic() + o.minutes * 60
@@ -31,7 +32,7 @@ def main():
     def play(first):
         if time.monotonic() >= end:
             return
-        command = [o.program, "--seed", str(first), "--count", str(BATCH), "--no-shrink"]
+        command = [o.program, "--seed", str(first), "--count", str(BATCH), "--no-shrink", *(["--nodes", str(o.nodes)] if o.nodes else [])]
         try:
             done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace", timeout=BATCH_MAX_S)
             text, found = done.stdout, re.search(r"(\d+) histories from seed \d+: \d+ failed; (\d+) simulated s in ([\d.]+) s", done.stdout)
