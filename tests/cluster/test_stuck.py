@@ -175,3 +175,18 @@ def test_nobody_waits_for_a_monitor_that_hangs_in_the_kernel(frozen):
                 c.wait_members([node], 60)
             wait_for("another monitor runs it", lambda: monitor() not in ("", before), 60)  # noqa: B023
             assert pathlib.Path(f"/proc/{before.split('=')[1]}").exists(), "the old one is still there"
+
+
+@pytest.mark.services
+def test_a_monitor_that_hangs_while_it_starts_is_replaced():
+    with Cluster(1) as c:
+        (n1,) = c.nodes
+        n1.start_app()
+        n1.stop()
+        monitor, hangs_once = n1.build / "bin/holdfast-monitor", c.folder / "monitor"
+        hangs_once.write_text(f'#!/bin/sh\n[ $1 = --fd ] && mkdir $0.hung && exec sleep 1000\nexec {monitor} "$@"\n')
+        hangs_once.chmod(0o755)
+        n1.config.write_text(n1.config.read_text().replace(str(monitor), str(hangs_once)))
+        n1.start()
+        wait_for("it is given up", lambda: "did not answer Hello" in n1.log.read_text(), 40)
+        wait_for("its group runs", lambda: c.group_online("app", n1))

@@ -8,6 +8,8 @@
 namespace holdfast {
 namespace {
 
+// Until it has answered Hello it gets no grants, and so is not asked whether it runs.
+constexpr Duration greeting_patience = hello_max * 2;
 constexpr Duration shutdown_patience = Duration::seconds(6);
 // One that was killed, or does not answer, is looked at so often: a thread that hangs in the kernel keeps the
 // socket open, so nothing else tells of its end.
@@ -35,6 +37,11 @@ void MonitorLink::start() {
       config_, [this](const monitor::FromMonitor& message) { heard(message); }, [this] { died(); });
   if (process) {
     state_ = Running{std::move(*process), {}, {}, -1, {}, {}};
+    std::get<Running>(state_).patience = host_.after(greeting_patience, [this] {
+      auto& running = std::get<Running>(state_);
+      running.story.hung = "it did not answer Hello and was killed";
+      kill(running);
+    });
     monitor::ToMonitor hello;
     *hello.mutable_hello() = config_.hello;
     return send(hello);
@@ -70,6 +77,7 @@ void MonitorLink::heard(const monitor::FromMonitor& m) {
       return kill(running);
     }
     running.story.greeted_at = host_.now();
+    if (!shutdown_done_) running.patience.reset();
     return handlers_.tell(core::MonitorStarted{config_.name, m.hello().pid()});
   }
   if (m.all_terminated()) return;  // its exit is what counts
