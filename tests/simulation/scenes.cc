@@ -1,5 +1,7 @@
 #include "simulation/scenes.h"
 
+#include "core/properties/bounds.h"
+
 namespace holdfast::sim {
 namespace {
 
@@ -217,19 +219,21 @@ class Scenes {
   }
 
   // Everybody starts, and is on its own when one is about to form; the others come a little later, and reach
-  // the LUN only then. What they last heard of the first is no news any more.
+  // the LUN only then, while the first one loses it. What they last heard of that one is no news any more.
   void cold_partition() {
-    const int64_t at = 2150 + within(200);
+    const int64_t forms = 300 + core::forming_grace(core::Timing{}).ms(), at = forms - within(100);
     const int first = random_.chance(70) ? n_ : any();
     for (int id = 1; id <= n_; ++id) {
       add("kill-all " + node(id));
       if (id != first) {
         add("lun-cut quorum " + node(id));
-        add("lun-mend quorum " + node(id), at - within(500));
+        add("lun-mend quorum " + node(id), forms + within(400));
       }
-      add("start " + node(id), id == first ? 300 : 350 + within(600));
+      add("start " + node(id), id == first ? 300 : 900 + within(300));
     }
     for (int id = 1; id <= n_; ++id) cut_off(id, at);
+    add("lun-cut quorum " + node(first), forms + 450);
+    add("lun-mend quorum " + node(first), at + 5000);
     add("heal-network", at + 5000);
   }
 
