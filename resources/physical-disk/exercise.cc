@@ -167,14 +167,14 @@ class Exercise {
       sign = boottime_now();
       // None once the other node is about to take it: LIO with one processor may spin for ever when it
       // preempts a registration that a command is using.
-      if (!other_is_registered(serving()).value_or(true)) give_sign(serving());
+      if (!is_registered(serving(), other_).value_or(true)) give_sign(serving());
     }
     return fail(ErrorCode::timeout, "no other node took the disk");
   }
 
-  Result<bool> other_is_registered(scsi::Lun& lun) const {
+  Result<bool> is_registered(scsi::Lun& lun, ReservationKey key) const {
     HOLDFAST_TRY(const auto registered, lun.read_keys(order_.command_limit));
-    return std::count(registered.keys.begin(), registered.keys.end(), other_) > 0;
+    return std::count(registered.keys.begin(), registered.keys.end(), key) > 0;
   }
 
   // Fails when the disk has been taken, which the next command tells anyway.
@@ -233,7 +233,7 @@ class Exercise {
     return wait_until(
         [&](scsi::Lun& lun) -> Result<bool> {
           give_sign(lun);
-          return other_is_registered(lun);
+          return is_registered(lun, other_);
         },
         {ErrorCode::timeout, 0,
          "it does not say that its writes have ended: the disk stays reserved, so that none comes late",
@@ -246,8 +246,8 @@ class Exercise {
       if (opened(*lun)) (void)lun->register_key(own_, {}, order_.command_limit);
     return wait_until(
         [&](scsi::Lun& lun) -> Result<bool> {
-          HOLDFAST_TRY(const auto registered, lun.read_keys(order_.command_limit));
-          if (std::count(registered.keys.begin(), registered.keys.end(), own_) == 0) return true;
+          HOLDFAST_TRY(const bool stays, is_registered(lun, own_));
+          if (!stays) return true;
           // Some targets keep the registration of a connection that broke.
           (void)lun.register_key({}, own_, order_.command_limit);
           (void)lun.preempt(own_, own_, type, false, order_.command_limit);
