@@ -6,6 +6,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include <filesystem>
 #include <map>
 #include <sstream>
 
@@ -17,6 +18,22 @@ namespace {
 
 constexpr size_t file_bytes_max = 64 << 10, fingerprint_bytes_max = 3000;
 constexpr const char* elsewhere = "mounted";
+
+// systemd needs no entry for a user or group that is given as one.
+std::string unless_number(const std::string& text) {
+  return text.find_first_not_of("0123456789") == std::string::npos ? "" : text;
+}
+
+// A secret is often kept by its folder alone.
+bool all_may_reach(int file) {
+  std::error_code error;
+  auto path = std::filesystem::read_symlink("/proc/self/fd/" + std::to_string(file), error);
+  for (struct stat folder{}; path.has_relative_path();) {
+    path = path.parent_path();
+    if (stat(path.c_str(), &folder) != 0 || (folder.st_mode & S_IXOTH) == 0) return false;
+  }
+  return !error;
+}
 
 // Empty: it is not there, or not of the installed system. No mount is entered: it may be the group's, and
 // hang.
@@ -32,7 +49,7 @@ std::string checksum_of(const std::string& path) {
   if (file < 0) return error == ENOENT ? "" : elsewhere;
   struct stat about {};
   std::string text(file_bytes_max, 0);
-  const bool open_to_all = fstat(file, &about) == 0 && (about.st_mode & S_IROTH) != 0;
+  const bool open_to_all = fstat(file, &about) == 0 && (about.st_mode & S_IROTH) != 0 && all_may_reach(file);
   const ssize_t size = open_to_all ? read(file, text.data(), text.size()) : -1;
   close(file);
   return size < 0 ? "private" : std::to_string(crc32c(text.data(), static_cast<size_t>(size)));
@@ -55,8 +72,8 @@ Result<Needs> read_needs(const std::string& name, Duration limit) {
   for (const auto& unit : all["Requires"].list)
     if (unit.ends_with(".service") || unit.ends_with(".socket")) out.units.push_back(unit);
   if (all["DynamicUser"].number == 0) {
-    out.user = all["User"].text;
-    out.group = all["Group"].text;
+    out.user = unless_number(all["User"].text);
+    out.group = unless_number(all["Group"].text);
   }
   const auto add = [](const std::vector<std::string>& paths, std::vector<std::string>& to) {
     for (const auto& path : paths)

@@ -92,3 +92,9 @@ def test_it_names_an_address_that_another_machine_has_taken(two):
     assert "address 10.99.1.78 is in use by" in found(two)
     ip_in(two.switch, "addr", "del", "10.99.1.78/24", "dev", "br-a")
     assert found(two) == ""
+
+
+def test_a_number_is_no_user_of_a_program(two):
+    two.nodes[0].cli("resource", "set", "program", "User=4711")
+    assert "there is no user '4711'" in found(two)
+    two.nodes[0].cli("resource", "set", "program", "User=daemon")

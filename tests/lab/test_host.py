@@ -24,6 +24,7 @@ User=games
 Group=audio
 EnvironmentFile=/etc/default/shop
 EnvironmentFile=-/etc/default/optional
+EnvironmentFile=/etc/shop/secret
 WorkingDirectory=/opt/shop
 ExecStartPre=-/usr/bin/optional
 ExecStart=/opt/shop-server 10000
@@ -79,6 +80,7 @@ def standby(cluster):
         node.put("/etc/systemd/system/shop.service", UNIT)
         node.put("/etc/systemd/system/helper.service", "[Service]\nType=oneshot\nExecStart=/bin/true\n")
         node.check("mkdir -p /opt/shop && cp /bin/sleep /opt/shop-server && echo PORT=80 >/etc/default/shop")
+        node.check("mkdir -m 700 /etc/shop && echo PIN=1234 >/etc/shop/secret && chmod 644 /etc/shop/secret")
     owner, other = cluster.nodes
     owner.check("holdfast group create shop PersistentState=0 && holdfast resource create shop --group shop --type systemd-unit Unit=shop && "
                 "holdfast --wait 60 group online shop --node node1", timeout=90)
@@ -93,6 +95,10 @@ def test_the_drill_names_of_a_unit(standby, fault):
         assert said in standby.run(f"cd /etc/systemd/system; {plant}; holdfast group drill shop", timeout=90).out
     finally:
         standby.check(f"cd /etc/systemd/system; {mend}")
+
+
+def test_no_checksum_tells_of_a_secret(standby):
+    assert "private:/etc/shop/secret" in standby.check("holdfast resource show shop")
 
 
 def test_files_of_a_unit_may_differ_on_purpose(standby):

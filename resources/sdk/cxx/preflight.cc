@@ -41,11 +41,6 @@ std::string interpreter_of(const std::string& program) {
   return interpreter;
 }
 
-// Numbers need no entry.
-bool is_name(const std::string& text) {
-  return text.find_first_not_of("0123456789") != std::string::npos;
-}
-
 }  // namespace
 
 Status installed(const Context& context, const std::string& program, const std::string& package) {
@@ -65,12 +60,12 @@ Status present(const Context& context, const std::string& path) {
 }
 
 Status user_known(const std::string& name) {
-  if (!is_name(name) || getpwnam(name.c_str()) != nullptr) return {};
+  if (name.empty() || getpwnam(name.c_str()) != nullptr) return {};
   return fail(ErrorCode::not_found, "there is no user '" + name + "'", 0, on_every_node);
 }
 
 Status group_known(const std::string& name) {
-  if (!is_name(name) || getgrnam(name.c_str()) != nullptr) return {};
+  if (name.empty() || getgrnam(name.c_str()) != nullptr) return {};
   return fail(ErrorCode::not_found, "there is no group '" + name + "' of users", 0, on_every_node);
 }
 
