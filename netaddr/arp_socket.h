@@ -14,6 +14,7 @@ class ArpSocket {
  public:
   static Result<ArpSocket> open(const Interface& interface);
   ArpSocket() = default;
+  explicit ArpSocket(int fd) : fd_(fd) {}
   ArpSocket(ArpSocket&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
   ArpSocket& operator=(ArpSocket&& other) noexcept {
     std::swap(fd_, other.fd_);
@@ -21,7 +22,6 @@ class ArpSocket {
   }
   ~ArpSocket();
   int fd() const { return fd_; }
-  int release() { return std::exchange(fd_, -1); }
   // Only packets whose sender has the address, or that ask for it as well.
   Status hear_only(const Address& address, bool or_asks);
   // Broadcasts a request; without a sender it is a probe, with sender = target an announcement.

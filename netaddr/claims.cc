@@ -7,7 +7,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "netaddr/arp_socket.h"
+#include <cerrno>
+
+#include "netaddr/arp.h"
 
 namespace holdfast::netaddr {
 namespace {
@@ -44,21 +46,31 @@ const uint8_t* advertised(const uint8_t* packet, size_t size, const Address& add
 Result<std::unique_ptr<Claims>> Claims::open(const Interface& interface, const Address& address) {
   if (address.family == AF_INET6) {
     HOLDFAST_TRY(const int fd, advertisements_on(interface));
-    return std::unique_ptr<Claims>(new Claims(fd, interface, address));
+    return std::unique_ptr<Claims>(new Claims(ArpSocket(fd), interface, address));
   }
   HOLDFAST_TRY(ArpSocket arp, ArpSocket::open(interface));
   HOLDFAST_CHECK(arp.hear_only(address, false));
-  return std::unique_ptr<Claims>(new Claims(arp.release(), interface, address));
+  return std::unique_ptr<Claims>(new Claims(std::move(arp), interface, address));
 }
 
-Claims::~Claims() {
-  close(fd_);
+bool Claims::speaks_arp() const {
+  return address_.family == AF_INET && interface_.resolves;
+}
+
+Status Claims::announce() {
+  return speaks_arp() ? socket_.request(interface_, &address_, address_)
+                      : netaddr::announce(interface_, address_);
+}
+
+Status Claims::probe() {
+  return speaks_arp() ? socket_.request(interface_, nullptr, address_) : Status();
 }
 
 std::optional<std::string> Claims::next() {
   std::optional<std::string> out;
   uint8_t packet[256];
-  for (ssize_t size; (size = recv(fd_, packet, sizeof packet, 0)) > 0;) {
+  for (ssize_t size; (size = recv(fd(), packet, sizeof packet, 0)) > 0 || (size < 0 && errno == ENETDOWN);) {
+    if (size < 0) continue;  // told once, when its interface was taken down
     const uint8_t* mac = nullptr;
     if (address_.family == AF_INET6) {
       mac = advertised(packet, static_cast<size_t>(size), address_);

@@ -1,11 +1,11 @@
-// Hears other machines say that an address is theirs.
+// Hears other machines say that an address is theirs, and says that it is this one's.
 #pragma once
 
 #include <memory>
 #include <optional>
 #include <string>
 
-#include "netaddr/netlink.h"
+#include "netaddr/arp_socket.h"
 
 namespace holdfast::netaddr {
 
@@ -14,15 +14,19 @@ namespace holdfast::netaddr {
 class Claims {
  public:
   static Result<std::unique_ptr<Claims>> open(const Interface& interface, const Address& address);
-  ~Claims();
-  int fd() const { return fd_; }  // readable when there may be one
+  int fd() const { return socket_.fd(); }  // readable when there may be one
   // The MAC of one that claimed it since the last call. Reads all that is waiting.
   std::optional<std::string> next();
+  // As netaddr::announce(), without another socket.
+  Status announce();
+  // Whoever has it too answers, which next() tells. IPv4 only.
+  Status probe();
 
  private:
-  Claims(int fd, const Interface& interface, const Address& address)
-      : fd_(fd), interface_(interface), address_(address) {}
-  int fd_;
+  Claims(ArpSocket socket, const Interface& interface, const Address& address)
+      : socket_(std::move(socket)), interface_(interface), address_(address) {}
+  bool speaks_arp() const;
+  ArpSocket socket_;  // or one of ICMPv6
   Interface interface_;
   Address address_;
 };

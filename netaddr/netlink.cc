@@ -172,15 +172,26 @@ Result<Interface> find_interface_of_subnet(const Address& address, unsigned pref
                                         "/" + std::to_string(prefix) + " (name one in the property Network)");
 }
 
+struct Connection::Socket {
+  Owned<nl_sock> handle;
+};
+Connection::Connection() : socket_(std::make_unique<Socket>()) {}
+Connection::~Connection() = default;
+
 Status put_address(const Interface& interface, const Address& address, unsigned prefix, uint32_t valid_s,
-                   bool as_source) {
-  HOLDFAST_TRY(auto socket, connect());
+                   bool as_source, Connection* over) {
+  // Not kept after an error: its answer may still come.
+  Owned<nl_sock> socket = over != nullptr ? std::move(over->socket_->handle) : nullptr;
+  if (!socket) {
+    HOLDFAST_TRY(socket, connect());
+  }
   HOLDFAST_TRY(auto entry, make(interface.index, address, prefix));
   rtnl_addr_set_valid_lifetime(entry.get(), valid_s);
   rtnl_addr_set_preferred_lifetime(entry.get(), as_source ? valid_s : 0);
   if (address.family == AF_INET6) rtnl_addr_set_flags(entry.get(), no_dad);
   if (int e = rtnl_addr_add(socket.get(), entry.get(), NLM_F_REPLACE); e < 0)
     return failed("cannot put address " + address.to_string() + " on " + interface.name, e);
+  if (over != nullptr) over->socket_->handle = std::move(socket);
   return {};
 }
 

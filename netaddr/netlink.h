@@ -37,11 +37,23 @@ Result<std::vector<InterfaceAddress>> list_addresses();
 // interface, or on any (0). Where none does, 24, and 64 for IPv6.
 unsigned prefix_around(const Address& address, const std::vector<InterfaceAddress>& own, int interface = 0);
 
+// A socket that is kept for many calls of one thread: to open one costs more than to renew an address.
+class Connection {
+ public:
+  Connection();
+  ~Connection();
+
+ private:
+  friend Status put_address(const Interface&, const Address&, unsigned, uint32_t, bool, Connection*);
+  struct Socket;
+  std::unique_ptr<Socket> socket_;
+};
+
 // Adds the address, or renews its lifetime. The kernel removes it by itself after `valid_s` seconds
 // (UINT32_MAX = never). No duplicate detection by the kernel: the caller has probed. `as_source`: programs
 // that connect to others may get it as their own address (IPv6; of IPv4 addresses see prefer_as_source).
 Status put_address(const Interface& interface, const Address& address, unsigned prefix, uint32_t valid_s,
-                   bool as_source = true);
+                   bool as_source = true, Connection* over = nullptr);
 // When the address goes that is the first one of its subnet on the interface, the others stay: Linux would
 // remove them, and the node's own with them.
 Status keep_others_of_subnet(const Interface& interface);

@@ -1,1 +1,1 @@
-holdfast_plugin(ip-address SOURCES ip_address.cc settings.cc LINK holdfast_netaddr)
+holdfast_plugin(ip-address SOURCES ip_address.cc keeper.cc settings.cc LINK holdfast_netaddr)

@@ -1,16 +1,16 @@
 // Resource type ip-address. The address has a finite lifetime in the kernel, which a thread of this plug-in
 // renews only while the node's working lease is valid: when service or monitor hang, the kernel itself
 // removes the address.
-#include <poll.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <mutex>
-#include <thread>
+#include <utility>
 
 #include "base/clock.h"
+#include "keeper.h"
 #include "netaddr/claims.h"
 #include "sdk/plugin.h"
 #include "settings.h"
@@ -21,17 +21,17 @@ namespace {
 // RFC 5227, 2.4: DEFEND_INTERVAL. Two machines that both defended it at once would never end.
 constexpr Duration defend_interval = Duration::seconds(10);
 
-class IpAddress : public sdk::Instance {
+class IpAddress : public sdk::Instance, private Keeper::Kept {
  public:
   static Result<std::unique_ptr<IpAddress>> open(sdk::Host host, const sdk::Context& context) {
-    std::unique_ptr<IpAddress> made(new IpAddress(host));
+    HOLDFAST_TRY(auto keeper, Keeper::shared());
+    std::unique_ptr<IpAddress> made(new IpAddress(host, std::move(keeper)));
     HOLDFAST_TRY(made->settings_, Settings::read(context));
     return made;
   }
   ~IpAddress() override {
     (void)terminate();
-    join();
-    close(wake_fd_);
+    keeper_->remove(this);
     close(event_fd_);
   }
 
@@ -50,7 +50,6 @@ class IpAddress : public sdk::Instance {
     if (!context.handed_over()) {
       HOLDFAST_TRY(remark, wait_until_free(interface, settings));
     }
-    join();
     {
       std::lock_guard lock(mutex_);
       settings_ = settings;
@@ -61,14 +60,16 @@ class IpAddress : public sdk::Instance {
       key_ = interface_.name + " " + settings_.address.to_string() + "/" + std::to_string(settings_.prefix);
       HOLDFAST_CHECK(host_.record("address", key_));
       failure_.clear();
+      eventfd_t ignored;
+      eventfd_read(event_fd_, &ignored);
+      listen_locked();
       if (!held_) HOLDFAST_CHECK(begin_locked());
+      // One that was handed over is not kept waiting for the answer of a machine that took it as well.
+      refresh_at_ = {};
+      kept_ = true;
+      probes_left_ = context.handed_over() ? settings.probe.count : 0;
     }
-    eventfd_t ignored;
-    eventfd_read(event_fd_, &ignored);
-    keeper_ = std::thread([this, unasked = context.handed_over()] {
-      if (unasked) look_for_others();
-      keep();
-    });
+    keeper_->wake(this);
     *event_fd = event_fd_;
     host_.publish("Address", settings.address.to_string());
     host_.publish("Network", settings.own_interface.empty() ? interface.name : settings.own_interface);
@@ -85,9 +86,9 @@ class IpAddress : public sdk::Instance {
   Result<sdk::Ended> terminate() override {
     std::lock_guard lock(mutex_);
     held_ = false;
-    eventfd_write(wake_fd_, 1);
     if (!active_) return sdk::Ended{};
-    active_ = false;
+    active_ = kept_ = false;
+    claims_.reset();
     HOLDFAST_CHECK(netaddr::delete_address(interface_.name, settings_.address, settings_.prefix));
     host_.forget("address", key_);
     if (settings_.own_interface.empty()) return sdk::Ended{};
@@ -124,7 +125,7 @@ class IpAddress : public sdk::Instance {
     held_ = false;
     if (!active_) return {};
     HOLDFAST_CHECK(begin_locked());
-    eventfd_write(wake_fd_, 1);
+    keeper_->wake(this);
     return {};
   }
 
@@ -140,10 +141,10 @@ class IpAddress : public sdk::Instance {
     return {};
   }
 
-  explicit IpAddress(sdk::Host host)
-      : host_(host),
-        wake_fd_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
-        event_fd_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {}
+  IpAddress(sdk::Host host, std::shared_ptr<Keeper> keeper)
+      : host_(host), keeper_(std::move(keeper)), event_fd_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
+    keeper_->add(this);
+  }
 
   // An address that somebody configured for good on this node is not ours to move.
   static Status refuse_static(const Settings& settings) {
@@ -176,17 +177,14 @@ class IpAddress : public sdk::Instance {
     }
   }
 
-  // An address that was handed over is not kept waiting for the answer of a machine that took it as well.
-  void look_for_others() {
-    std::unique_lock lock(mutex_);
-    announce_locked();
-    const auto interface = interface_;
-    const auto settings = settings_;
-    lock.unlock();
-    const auto owner = netaddr::arp_probe(interface, settings.address, settings.probe);
-    if (owner && *owner)
-      host_.warn("Address " + settings.address.to_string() + " is also answered for by " + **owner +
-                 ". Somebody configured it on that machine.");
+  void listen_locked() {
+    claims_.reset();
+    auto claims = netaddr::Claims::open(interface_, settings_.address);
+    const Status listens = claims ? keeper_->listen(this, (*claims)->fd()) : fail(claims.error());
+    if (listens)
+      claims_ = std::move(*claims);
+    else
+      host_.warn(listens.error().text() + ", ignoring");
   }
 
   Status make_interface_locked() {
@@ -202,15 +200,16 @@ class IpAddress : public sdk::Instance {
     return {};
   }
 
-  Status put_locked() {
+  Status put_locked(netaddr::Connection* over = nullptr) {
     const bool v4 = settings_.address.family == AF_INET;
     return netaddr::put_address(interface_, settings_.address, settings_.prefix, settings_.valid_s,
-                                v4 || settings_.as_source);
+                                v4 || settings_.as_source, over);
   }
 
   // Its routes go with the address, so they are made whenever it was put there anew.
   Status begin_locked() {
     announcements_left_ = settings_.announce_count;
+    announce_at_ = announcements_left_ > 0 ? Instant() : boottime_now() + settings_.announce_period;
     if (settings_.address.family == AF_INET)
       if (auto kept = netaddr::keep_others_of_subnet(interface_); !kept)
         host_.warn(kept.error().text() + ", ignoring");
@@ -235,61 +234,52 @@ class IpAddress : public sdk::Instance {
                                             (now->up ? " lost its carrier." : " was taken down."));
   }
 
-  // The keeper thread: refreshes, announces, defends, watches the carrier.
-  void keep() {
-    auto watcher = netaddr::Watcher::open();
-    using Watcher = netaddr::Watcher;
-    auto routes = has_routes() ? Watcher::open(Watcher::Of::routes) : Result<std::unique_ptr<Watcher>>();
-    auto claims = netaddr::Claims::open(interface_, settings_.address);
-    if (!claims) host_.warn(claims.error().text() + ", ignoring");
-    Instant refresh_at = boottime_now();
-    Instant announce_at =
-        refresh_at + (settings_.announce_count > 0 ? Duration{} : settings_.announce_period);
-    while (true) {
-      pollfd p[3] = {{wake_fd_, POLLIN, 0},
-                     {watcher ? (*watcher)->fd() : -1, POLLIN, 0},
-                     {claims ? (*claims)->fd() : -1, POLLIN, 0}};
-      const Instant next = std::min(announce_at, refresh_at);
-      int64_t wait_ms = std::max<int64_t>(0, (next - boottime_now()).ms() + 1);
-      poll(p, 3, static_cast<int>(wait_ms));
-      eventfd_t ignored;
-      if (p[0].revents != 0) eventfd_read(wake_fd_, &ignored);
-      if (p[1].revents != 0) (*watcher)->drain();
-      std::lock_guard lock(mutex_);
-      if (!active_) return;
-      if (p[1].revents != 0) watch_locked();
-      if (p[2].revents != 0) defend_locked((*claims)->next());
-      Instant now = boottime_now();
-      if ((p[1].revents != 0 || now >= announce_at) && follow_mac_locked()) {
-        announce_at = now;
-        claims = netaddr::Claims::open(interface_, settings_.address);  // it tells others by their MAC
-      }
-      if (announcements_left_ > 0 && p[0].revents != 0) announce_at = now;
-      if (now >= refresh_at) {
-        refresh_at = now + settings_.refresh_interval;
-        refresh_locked(routes && *routes && (*routes)->drain());
-      }
-      if (now >= announce_at) {
-        announce_locked();
-        announce_at =
-            now + (announcements_left_ > 0 ? settings_.announce_interval : settings_.announce_period);
-      }
+  // Refreshes, announces, defends, watches the carrier.
+  std::optional<Instant> keep(Keeper::News news, netaddr::Connection& kernel) override {
+    const std::unique_lock lock(mutex_, std::try_to_lock);
+    if (!lock) return std::nullopt;
+    if (!kept_) return Instant::infinite();
+    const Instant now = boottime_now();
+    routes_changed_ = routes_changed_ || news.routes;
+    if (news.links) {
+      watch_locked();
+      follow_mac_locked();
     }
+    if (news.claims && claims_) defend_locked(claims_->next());
+    if (now >= refresh_at_) {
+      // At the same moments as all others.
+      refresh_at_ = Instant{(now.ns / settings_.refresh_interval.ns + 1) * settings_.refresh_interval.ns};
+      refresh_locked(kernel);
+    }
+    if (now >= announce_at_) {
+      if (announcements_left_ == 0) follow_mac_locked();
+      announce_locked();
+      announce_at_ =
+          now + (announcements_left_ > 0 ? settings_.announce_interval : settings_.announce_period);
+    }
+    if (probes_left_ > 0 && now >= probe_at_) {
+      --probes_left_;
+      probe_at_ = now + settings_.probe.interval;
+      if (auto asked = claims_ && !held_ ? claims_->probe() : Status(); !asked)
+        host_.warn(asked.error().text() + ", ignoring");
+    }
+    return std::min({refresh_at_, announce_at_, probes_left_ > 0 ? probe_at_ : Instant::infinite()});
   }
 
   // A bond may get another MAC with another port (fail_over_mac=active), and neighbours have to hear of it.
-  bool follow_mac_locked() {
+  void follow_mac_locked() {
     const auto now = netaddr::find_interface(interface_.name);
-    if (!now || now->mac == interface_.mac) return false;
+    if (!now || now->mac == interface_.mac) return;
     interface_.mac = now->mac;
     announcements_left_ = std::max(settings_.announce_count, 1);
-    return true;
+    announce_at_ = {};
+    listen_locked();  // it tells others by their MAC
   }
 
   void announce_locked() {
     if (announcements_left_ > 0) --announcements_left_;
     if (held_) return;
-    if (auto done = netaddr::announce(interface_, settings_.address); !done)
+    if (auto done = claims_ ? claims_->announce() : netaddr::announce(interface_, settings_.address); !done)
       host_.warn(done.error().text() + ", ignoring");
   }
 
@@ -305,12 +295,13 @@ class IpAddress : public sdk::Instance {
     announce_locked();
   }
 
-  void refresh_locked(bool routes_changed) {
+  void refresh_locked(netaddr::Connection& kernel) {
     if (held_ || !host_.lease_valid()) return;
     // Routes of its own go with an address that somebody removes, as a restart of networkd does.
     const bool anew = settings_.as_source && !is_there_locked();
-    Status done = anew ? begin_locked() : put_locked();
-    if (done && routes_changed && has_routes()) done = netaddr::prefer_as_source(network_, settings_.address);
+    Status done = anew ? begin_locked() : put_locked(&kernel);
+    if (done && std::exchange(routes_changed_, false) && has_routes())
+      done = netaddr::prefer_as_source(network_, settings_.address);
     if (done && !settings_.own_interface.empty()) done = netaddr::admit_packets(interface_.name);
     if (!done) fail_locked(done.error().text());
     // This thread may have been stopped between the check and the call.
@@ -328,24 +319,22 @@ class IpAddress : public sdk::Instance {
     eventfd_write(event_fd_, 1);
   }
 
-  void join() {
-    if (keeper_.joinable()) keeper_.join();
-  }
-
   sdk::Host host_;
-  const int wake_fd_;   // something changed for the keeper
+  const std::shared_ptr<Keeper> keeper_;
   const int event_fd_;  // the monitor's: failed
-  std::thread keeper_;  // touched by serialised calls only
 
   std::mutex mutex_;  // guards what follows
   Settings settings_;
   netaddr::Interface interface_;  // has the address
   netaddr::Interface network_;    // the same, or what its own interface lies on
   std::string key_, own_key_;     // in the sweep file
-  bool active_ = false;
+  bool active_ = false;           // something of it may be there
+  bool kept_ = false;             // all of it is
   bool held_ = false;
-  int announcements_left_ = 0;
-  Instant defended_at_;
+  bool routes_changed_ = false;
+  std::unique_ptr<netaddr::Claims> claims_;
+  int announcements_left_ = 0, probes_left_ = 0;
+  Instant refresh_at_, announce_at_, probe_at_, defended_at_;
   std::string failure_;
 };
 

@@ -62,7 +62,7 @@ def test_an_address_that_is_handed_over_waits_for_no_other_machine():
         first.cli("group", "move", "web", second.name)
         assert online_on(c, "web", first) == second.name
         assert second.has_address(address)
-        wait_for("the other machine is named", lambda: f"{address} is also answered for by" in second.log.read_text(), 10)
+        wait_for("the other machine is named", lambda: f"{address} is also claimed by" in second.log.read_text(), 10)
 
 
 @pytest.mark.parametrize("nets", [NETS, NETS[:2]], ids=["from everything", "from its peers"])
