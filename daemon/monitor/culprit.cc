@@ -20,7 +20,9 @@ thread_local const std::string* marked = nullptr;
 
 // A stack that overflowed cannot run the handler: each thread has another one for it.
 struct HandlerStack {
-  std::unique_ptr<std::array<char, stack_bytes>> memory = std::make_unique<std::array<char, stack_bytes>>();
+  // Not cleared: what is touched stays in memory.
+  std::unique_ptr<std::array<char, stack_bytes>> memory =
+      std::make_unique_for_overwrite<std::array<char, stack_bytes>>();
   HandlerStack() {
     stack_t stack{};
     stack.ss_sp = memory->data();
