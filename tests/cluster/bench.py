@@ -64,7 +64,9 @@ def move(rounds: int) -> None:
 
 
 def set_timeout(c: Cluster, timeout_ms: int) -> None:
-    c.nodes[0].cli("cluster", "set", f"HeartbeatTimeoutMs={timeout_ms}", f"HeartbeatIntervalMs={max(10, timeout_ms // 10)}")
+    """With interval and margin in step: an address waits for timeout and margin."""
+    c.nodes[0].cli("cluster", "set", f"HeartbeatTimeoutMs={timeout_ms}", f"HeartbeatIntervalMs={max(20, timeout_ms // 10)}",
+                   f"LeaseMarginMs={max(50, timeout_ms // 5)}")
 
 
 def power_losses(rounds: int, timeout_ms: int | None, nodes: int = 3) -> tuple[list[float], list[float]]:
