@@ -16,7 +16,12 @@ constexpr uint64_t kernel_looks_every_ns = 1'000'000'000;
 }  // namespace
 
 Machine::Machine(Scheduler& time, Witness& witness, uint64_t seed, int number)
-    : id(number), random(seed), time_(time), witness_(witness), anchor_world_(time.now()) {
+    : id(number),
+      random(seed),
+      time_(time),
+      witness_(witness),
+      written_(std::make_shared<const std::string>(block, static_cast<char>('a' + id))),
+      anchor_world_(time.now()) {
   // No two machines have booted at the same time.
   anchor_local_ = Instant{1'000'000'000'000 + static_cast<int64_t>(random.below(1'000'000'000'000ULL))};
   // They have been steered apart since the machine booted.
@@ -221,8 +226,7 @@ void Machine::write_on(Target& target, uint64_t token) {
   }
   // The kernel repeats what met a unit attention or a target that is busy, whatever that says of
   // reservations.
-  session.send(write_request(random.below(16) * block,
-                             std::make_shared<const std::string>(block, static_cast<char>('a' + id)),
+  session.send(write_request(random.below(16) * block, written_,
                              std::to_string(id) + " " + std::to_string(it->second.generation)),
                write_limit, [again](const Reply& r) {
                  const bool repeats = r.answered && r.answer.status != scsi::status_good &&

@@ -93,6 +93,7 @@ class Machine {
 
   Scheduler& time_;
   Witness& witness_;
+  const Bytes written_;  // by its file systems
   bool powered_ = true, paused_ = false;
   Instant anchor_world_, anchor_local_;
   int64_t drift_ppm_ = 0;

@@ -18,8 +18,8 @@ Network::Network(Scheduler& time, uint64_t seed, int nodes, int networks)
       nodes_(nodes),
       networks_(networks),
       node_(static_cast<size_t>(nodes) + 1),
-      lines_(static_cast<size_t>(nodes + 1) * static_cast<size_t>(nodes + 1) *
-             static_cast<size_t>(networks)) {}
+      lines_(static_cast<size_t>(nodes + 1) * static_cast<size_t>(nodes + 1) * static_cast<size_t>(networks)),
+      pairs_(static_cast<size_t>(nodes + 1) * static_cast<size_t>(nodes + 2) / 2) {}
 
 Duration Network::delay(const Line& line) {
   Duration d = line.delay_min + Duration{static_cast<int64_t>(random_.below(
@@ -38,25 +38,24 @@ void Network::attach(int node, uint64_t incarnation, Endpoint* endpoint) {
 void Network::detach(int node) {
   Node& n = node_[static_cast<size_t>(node)];
   n.endpoint = nullptr;
-  n.known.clear();
+  n.known.reset();
 }
 
-void Network::know(int node, std::set<int> peers) {
-  peers.erase(node);
-  node_[static_cast<size_t>(node)].known = std::move(peers);
+void Network::know(int node, const std::set<int>& peers) {
+  auto& known = node_[static_cast<size_t>(node)].known.reset();
+  for (int peer : peers) known.set(static_cast<size_t>(peer), peer != node);
 }
 
 void Network::set_epoch(int node, uint64_t epoch) {
   node_[static_cast<size_t>(node)].epoch = epoch;
-  for (auto& [ids, p] : pairs_) {
-    if (ids.first != node && ids.second != node) continue;
-    auto& queue = p.queue[ids.first == node ? 1 : 0];
+  for (int peer = 1; peer <= nodes_; ++peer) {
+    auto& queue = pair(node, peer).queue[node < peer ? 1 : 0];
     std::erase_if(queue, [&](const Frame& f) { return f.epoch != 0 && f.epoch < epoch; });
   }
 }
 
 void Network::send_datagram(int from, int to, const std::string& payload) {
-  if (to < 1 || to > nodes_ || !node_[static_cast<size_t>(from)].known.count(to)) return;
+  if (to < 1 || to > nodes_ || !node_[static_cast<size_t>(from)].knows(to)) return;
   // The keys of datagrams come from a session: two that never had one cannot read each other.
   Pair& p = pair(from, to);
   const uint64_t life = node_[static_cast<size_t>(from)].incarnation;
@@ -98,7 +97,7 @@ void Network::replay(int from, int to) {
 
 void Network::arrive(int from, int to, int network, const Recorded& datagram) {
   Node& n = node_[static_cast<size_t>(to)];
-  if (n.endpoint == nullptr || !n.known.count(from)) return;
+  if (n.endpoint == nullptr || !n.knows(from)) return;
   Pair& p = pair(from, to);
   if (p.life[to < from ? 0 : 1] != n.incarnation || p.life[from < to ? 0 : 1] != datagram.incarnation ||
       p.keys != datagram.keys)
@@ -121,14 +120,14 @@ int Network::way(int a, int b) const {
 
 void Network::tick() {
   for (int low = 1; low < nodes_; ++low)
-    for (int high = low + 1; high <= nodes_; ++high) tick_pair(low, high, pairs_[{low, high}]);
+    for (int high = low + 1; high <= nodes_; ++high) tick_pair(low, high, pair(low, high));
 }
 
 void Network::tick_pair(int low, int high, Pair& p) {
   const Node& a = node_[static_cast<size_t>(low)];
   const Node& b = node_[static_cast<size_t>(high)];
   const bool both = a.endpoint && b.endpoint;
-  const bool acquainted = both && a.known.count(high) && b.known.count(low);
+  const bool acquainted = both && a.knows(high) && b.knows(low);
   const int network =
       acquainted && a.endpoint->responsive() && b.endpoint->responsive() ? way(low, high) : -1;
   if (p.connected) {
@@ -145,8 +144,8 @@ void Network::tick_pair(int low, int high, Pair& p) {
     const bool first = p.next_knock.is_never();
     p.next_knock = time_.now() + knock_interval;
     if (first || !a.endpoint->responsive() || !b.endpoint->responsive() || way(low, high) < 0) return;
-    if (a.known.count(high)) b.endpoint->on_stranger(low);
-    if (b.known.count(low)) a.endpoint->on_stranger(high);
+    if (a.knows(high)) b.endpoint->on_stranger(low);
+    if (b.knows(low)) a.endpoint->on_stranger(high);
     return;
   }
   if (network < 0 || time_.now() < p.next_try) return;
@@ -205,7 +204,7 @@ void Network::send_message(int from, int to, uint64_t epoch, const std::string& 
   const Node& n = node_[static_cast<size_t>(from)];
   Pair& p = pair(from, to);
   const int side = to < from ? 0 : 1;
-  if (!n.known.count(to) || p.life[1 - side] != n.incarnation || (epoch != 0 && epoch < n.epoch)) return;
+  if (!n.knows(to) || p.life[1 - side] != n.incarnation || (epoch != 0 && epoch < n.epoch)) return;
   p.queue[side].push_back({epoch, payload});
   pump(std::min(from, to), std::max(from, to), side);
 }
@@ -231,7 +230,7 @@ void Network::deliver(int low, int high, int side, uint64_t session) {
   if (way(low, high) < 0 || !n.endpoint || n.incarnation != p.life[side] || p.queue[side].empty())
     return pump(low, high, side);
   // What one wake-up finds in the socket.
-  std::deque<Frame> frames;
+  std::vector<Frame> frames;
   std::swap(frames, p.queue[side]);
   const uint64_t life = p.life[1 - side];
   for (auto& f : frames) {

@@ -4,14 +4,15 @@
 // dropped, and whoever is cut off learns of it after a second.
 #pragma once
 
+#include <bitset>
 #include <deque>
-#include <map>
 #include <memory>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "adapters/transport/datagram.h"
+#include "base/ids.h"
 #include "base/tests/random.h"
 #include "simulation/scheduler.h"
 
@@ -50,7 +51,7 @@ class Network {
   // A life of a service begins or ends. Without power nobody says goodbye.
   void attach(int node, uint64_t incarnation, Endpoint* endpoint);
   void detach(int node);
-  void know(int node, std::set<int> peers);
+  void know(int node, const std::set<int>& peers);
   void set_epoch(int node, uint64_t epoch);
 
   // What `from` said last to `to`; empty: nothing in this life.
@@ -67,7 +68,8 @@ class Network {
   struct Node {
     uint64_t incarnation = 0, epoch = 0;
     Endpoint* endpoint = nullptr;
-    std::set<int> known;
+    std::bitset<nodes_max + 1> known;
+    bool knows(int peer) const { return known[static_cast<size_t>(peer)]; }
   };
   // One direction between two lives: what its keys have sealed, and what the receiver has seen of it.
   struct Recorded {
@@ -88,8 +90,8 @@ class Network {
     uint64_t life[2] = {0, 0};  // incarnations that the channel belongs to, by side
     uint64_t session = 0, keys = 0;
     Instant last_heard, next_try, next_knock;
-    Stream stream[2];            // to side 0 and to side 1
-    std::deque<Frame> queue[2];  // to side 0 and to side 1
+    Stream stream[2];             // to side 0 and to side 1
+    std::vector<Frame> queue[2];  // to side 0 and to side 1
     bool moving[2] = {false, false};
   };
   size_t index(int from, int to, int network) const {
@@ -97,7 +99,10 @@ class Network {
                static_cast<size_t>(networks_) +
            static_cast<size_t>(network);
   }
-  Pair& pair(int a, int b) { return pairs_[{std::min(a, b), std::max(a, b)}]; }
+  Pair& pair(int a, int b) {
+    const auto low = static_cast<size_t>(std::min(a, b)), high = static_cast<size_t>(std::max(a, b));
+    return pairs_[high * (high + 1) / 2 + low];
+  }
   Duration delay(const Line& line);
   int way(int a, int b) const;  // a network that works in both directions; -1 = none
   void tick_pair(int low, int high, Pair& p);
@@ -112,7 +117,7 @@ class Network {
   const int nodes_, networks_;
   std::vector<Node> node_;
   std::vector<Line> lines_;
-  std::map<std::pair<int, int>, Pair> pairs_;
+  std::vector<Pair> pairs_;
 };
 
 }  // namespace holdfast::sim

@@ -56,19 +56,6 @@ Process& Process::current() {
   return *static_cast<Process*>(time_source);
 }
 
-void Process::run(const std::function<void()>& what) {
-  if (asleep()) return late_.push_back(what);
-  Turn turn(*this);
-  what();
-}
-
-void Process::after(Duration d, std::function<void()> what) {
-  time_.at(machine_.when_kernel_shows(machine_.kernel_clock() + d),
-           [this, what = std::move(what), alive = std::weak_ptr<int>(token_)] {
-             if (!alive.expired()) run(what);
-           });
-}
-
 void Process::begin(std::function<void()> body) {
   run([this, body = std::move(body)] {
     fibres_.push_back(std::make_unique<Fibre>(body));

@@ -35,8 +35,15 @@ class Process : public TimeSource {
   Scheduler& time() { return time_; }
 
   // Now, or when it goes on.
-  void run(const std::function<void()>& what);
-  void after(Duration d, std::function<void()> what);
+  template <typename What>
+  void run(What&& what);
+  template <typename What>
+  void after(Duration d, What what) {
+    time_.at(machine_.when_kernel_shows(machine_.kernel_clock() + d),
+             [this, what = std::move(what), alive = std::weak_ptr<int>(token_)]() mutable {
+               if (!alive.expired()) run(std::move(what));
+             });
+  }
   // On a fibre, on which it may wait.
   void begin(std::function<void()> body);
   // On a fibre: leaves it until `wake`, which `begin` is given, is called.
@@ -74,5 +81,12 @@ class Process::Turn {
  private:
   TimeSource* before_;
 };
+
+template <typename What>
+void Process::run(What&& what) {
+  if (asleep()) return late_.push_back(std::forward<What>(what));
+  Turn turn(*this);
+  what();
+}
 
 }  // namespace holdfast::sim

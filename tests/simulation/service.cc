@@ -204,13 +204,9 @@ void Service::drain() {
   stepping_ = true;
   while ((timer_due_ || !queue_.empty()) && !over_ && !dead_) {
     // The timer fires first, as in an event loop that was away.
-    core::Event next = core::TimeReached{};
-    if (timer_due_) {
-      timer_due_ = false;
-    } else {
-      next = std::move(queue_.front());
-      queue_.pop_front();
-    }
+    const bool timer = std::exchange(timer_due_, false);
+    core::Event next = timer ? core::TimeReached{} : std::move(queue_.front());
+    if (!timer) queue_.pop_front();
     const Instant now = program_->now();
     if (auto* datagram = std::get_if<core::DatagramReceived>(&next)) datagram->received_at = now;
     {

@@ -68,13 +68,6 @@ void Target::rot() {
   lun.poke(at, byte);
 }
 
-void Target::arrive(std::function<void()> command) {
-  if (frozen_)
-    waiting_.push_back(std::move(command));
-  else
-    command();
-}
-
 void Target::thaw() {
   frozen_ = false;
   for (auto& command : std::exchange(waiting_, {})) command();
@@ -100,8 +93,8 @@ void Session::close() {
   auto life = std::exchange(life_, nullptr);
   auto waiting = std::exchange(life->waiting, {});
   life.reset();
-  for (auto& [call, done] : waiting)
-    target_.time().after(Duration{0}, [done = std::move(done)] { done({}); });
+  for (auto& [number, call] : waiting)
+    target_.time().after(Duration{0}, [done = std::move(call.done)] { done({}); });
 }
 
 void Session::abandon() {
@@ -167,7 +160,7 @@ void Session::reset(Duration limit, Done done) {
 void Session::transmit(std::function<void(const Ticket&)> at_target, Duration limit, Done done) {
   Target& target = target_;
   const Ticket ticket{life_, ++calls_};
-  life_->waiting[ticket.call] = std::move(done);
+  life_->waiting[ticket.call] = {std::move(done), target.time().now() + limit};
   port_->last = std::max(target.time().now() + target.way(), port_->last);
   target.time().after(port_->last - target.time().now(),
                       [&target, node = node_, path = path_, ticket, port = port_, login = port_->begun,
@@ -180,9 +173,21 @@ void Session::transmit(std::function<void(const Ticket&)> at_target, Duration li
                           at_target(ticket);
                         });
                       });
-  target.time().after(limit, [ticket] {
-    auto life = ticket.life.lock();
-    if (life && life->waiting.count(ticket.call)) life->session->close();
+  watch(target.time().now() + limit);
+}
+
+// One timer for all calls: nearly each is answered long before its limit.
+void Session::watch(Instant until) {
+  if (life_->look_at <= until) return;
+  life_->look_at = until;
+  target_.time().at(until, [weak = std::weak_ptr(life_), until] {
+    const auto life = weak.lock();
+    if (!life || life->look_at != until) return;
+    life->look_at = Instant::infinite();
+    Instant next = Instant::infinite();
+    for (const auto& [number, call] : life->waiting) next = std::min(next, call.until);
+    if (next <= until) return life->session->close();
+    life->session->watch(next);
   });
 }
 
@@ -209,7 +214,7 @@ void Session::answer(const Ticket& ticket, Answer answer) {
     if (!alive->session->target_.reaches(alive->session->node_, alive->session->path_)) return;
     auto it = alive->waiting.find(ticket.call);
     if (it == alive->waiting.end()) return;
-    Done done = std::move(it->second);
+    Done done = std::move(it->second.done);
     alive->waiting.erase(it);
     alive.reset();
     done({true, std::move(answer)});

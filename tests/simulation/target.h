@@ -69,7 +69,13 @@ class Target {
   // Flips a bit of what is in use.
   void rot();
   // Runs when the target gets to it: now, or when it thaws.
-  void arrive(std::function<void()> command);
+  template <typename Command>
+  void arrive(Command command) {
+    if (frozen_)
+      waiting_.push_back(std::move(command));
+    else
+      command();
+  }
   // One initiator port of one node, and what it has with this target. What one login sends arrives in the
   // order in which it was sent, and what an earlier one sent is dropped when the next has arrived (RFC 7143,
   // session reinstatement).
@@ -132,7 +138,12 @@ class Session {
   struct Life {  // of one login; those who wait hold a weak reference
     Session* session = nullptr;
     uint64_t boot = 0;
-    std::map<uint64_t, Done> waiting;  // by call
+    struct Call {
+      Done done;
+      Instant until;
+    };
+    std::map<uint64_t, Call> waiting;
+    Instant look_at = Instant::infinite();  // whether one has waited too long
   };
   // One command of one login; without a life nobody waits for it any more.
   struct Ticket {
@@ -140,6 +151,7 @@ class Session {
     uint64_t call = 0;
   };
   void transmit(std::function<void(const Ticket&)> at_target, Duration limit, Done done);
+  void watch(Instant until);
   static void lose(const Ticket& ticket);
   static void answer(const Ticket& ticket, Answer answer);
   static void execute(Target& target, Nexus nexus, const Request& request, const Ticket& ticket);

@@ -107,6 +107,7 @@ void Core::send_peers(NodeSet to, wire::Peer& message) {
 void Core::on_committed_update(wire::Update update, std::vector<ChangeNotice> notices) {
   membership_.set_applied(Sequence{update.sequence()});
   tree_changed_ = true;
+  confirmation_.look_again();
   bool nodes = false, cluster = false;
   for (const auto& n : notices) {
     if (auto* serving = std::get_if<Serving>(&life_);
@@ -136,6 +137,7 @@ void Core::on_tree_replaced() {
   membership_.set_applied(updates_.committed());
   configured_ = read_configured();
   tree_changed_ = true;
+  confirmation_.look_again();
   obey_timing();
 }
 
@@ -162,6 +164,7 @@ void Core::on_recovered(Instant now) {
   knows_database_ = true;
   offer_roster(connected_);
   failover_.on_ready(now);
+  confirmation_.look_again();
 }
 
 void Core::on_members_late(NodeSet late) {

@@ -72,7 +72,9 @@ Status keep_way_back(const Tree& tree, const api::Apply& apply, const CommandCon
 }
 
 void Confirmation::on_time(Instant now) {
+  if (!may_wait_) return;
   const Tree::Key* kept = host_.database().find(key);
+  may_wait_ = kept != nullptr;
   // On every node, from when it first sees the change: the clock on the wall may be corrected meanwhile.
   if (const uint64_t until = kept ? kept->get(unconfirmed::Until) : 0; until != until_ms_) {
     until_ms_ = until;

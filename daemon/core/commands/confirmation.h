@@ -18,6 +18,7 @@ Status keep_way_back(const Tree& tree, const api::Apply& apply, const CommandCon
 class Confirmation {
  public:
   explicit Confirmation(FailoverHost& host) : host_(host) {}
+  void look_again() { may_wait_ = true; }  // the database has changed
   void on_time(Instant now);
   Instant next_deadline() const { return look_at_; }
   void reset() { busy_ = false; }  // the view changed: a proposal of before may have been lost
@@ -31,6 +32,7 @@ class Confirmation {
   Instant look_at_ = Instant::infinite();
   uint64_t until_ms_ = 0;  // as the database says
   Instant due_;            // the same by a clock that nobody corrects
+  bool may_wait_ = true;   // a change, for its confirmation
   bool busy_ = false;
   std::string problem_;  // told already
 };

@@ -41,6 +41,17 @@ struct TreeLimits {
   static constexpr size_t application_bytes_max = 7680 * 1024;
 };
 
+// Most names of a key differ in their first letter, and a call of memcmp costs more than the rest of a
+// search.
+struct ByName {
+  using is_transparent = void;  // NOLINT(readability-identifier-naming): the standard library's word
+  bool operator()(std::string_view a, std::string_view b) const {
+    if (!a.empty() && !b.empty() && a[0] != b[0]) return std::char_traits<char>::lt(a[0], b[0]);
+    return a < b;
+  }
+};
+using NamedValues = std::map<std::string, Value, ByName>;
+
 // One changed thing, for notification. `name` is empty when the key itself was created or deleted.
 struct ChangeNotice {
   enum class Kind : uint8_t { key_created, key_deleted, value_set, value_deleted };
@@ -49,7 +60,7 @@ struct ChangeNotice {
   std::string name;
   Value old_value;  // kind not set when there was none
   Value new_value;
-  std::map<std::string, Value, std::less<>> deleted;  // of key_deleted: what it held
+  NamedValues deleted;  // of key_deleted: what it held
 };
 
 // The same as a message.
@@ -58,7 +69,7 @@ tree::PastChange past_change(const ChangeNotice& notice);
 class Tree {
  public:
   struct Key {
-    std::map<std::string, Value, std::less<>> values;
+    NamedValues values;
     uint64_t changed_at = 0;
     uint64_t newest_below = 0;
 
@@ -127,7 +138,7 @@ class Tree {
   void check_invariants() const;
 
  private:
-  using Keys = std::map<std::string, Key, std::less<>>;
+  using Keys = std::map<std::string, Key, ByName>;
   struct Applying {
     Sequence sequence;
     Tell tell;

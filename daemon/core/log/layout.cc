@@ -31,13 +31,13 @@ std::string seal(const char* magic, uint8_t kind, const std::string& payload) {
 }
 
 Result<std::string> unseal(const char* magic, const void* data, const char* what) {
-  std::string block(static_cast<const char*>(data), block_bytes);
-  uint8_t* p = as_u8(block);
+  const auto* p = static_cast<const uint8_t*>(data);
   if (memcmp(p, magic, 8) != 0)
     return fail(ErrorCode::corrupt, std::string("no ") + what + " is stored here");
-  uint32_t crc = static_cast<uint32_t>(get_le(p + 20, 4));
-  put_le(p + 20, 0, 4);
-  if (crc32c(p, block_bytes) != crc)
+  uint8_t header[header_bytes];
+  memcpy(header, p, header_bytes);
+  put_le(header + 20, 0, 4);
+  if (crc32c(p + header_bytes, block_bytes - header_bytes, crc32c(header, header_bytes)) != get_le(p + 20, 4))
     return fail(ErrorCode::corrupt, std::string("the ") + what + " fails its checksum");
   if (get_le(p + 8, 2) != lun_format_version)
     return fail(ErrorCode::version, std::string("the ") + what + " has format version " +
@@ -46,7 +46,7 @@ Result<std::string> unseal(const char* magic, const void* data, const char* what
   uint64_t size = get_le(p + 16, 4);
   if (size > block_bytes - header_bytes)
     return fail(ErrorCode::corrupt, std::string("the ") + what + " has an impossible length");
-  return block.substr(header_bytes, size);
+  return std::string(static_cast<const char*>(data) + header_bytes, size);
 }
 
 }  // namespace

@@ -291,7 +291,8 @@ Duration Membership::longest_lease(Instant now) const {
   return now < old_lease_until_ ? std::max(lease(timing_), old_lease_) : lease(timing_);
 }
 
-wire::Heartbeat Membership::make_heartbeat(NodeId to, Instant now) {
+// What everybody is told.
+wire::Heartbeat Membership::make_heartbeat(Instant now) const {
   wire::Heartbeat hb;
   hb.set_incarnation(incarnation_.value);
   hb.set_epoch(view_.epoch.value);
@@ -333,14 +334,6 @@ wire::Heartbeat Membership::make_heartbeat(NodeId to, Instant now) {
   for (const auto& [id, peer] : peers_)
     if (heard_recently(id, now) && peer.phase != Phase::leaving) heard.add(id);
   hb.set_heard(heard.bits());
-
-  auto it = peers_.find(to);
-  if (phase_ == Phase::member && it != peers_.end() && view_.contains(to, it->second.incarnation) &&
-      it->second.heartbeat_epoch == view_.epoch.value) {  // R3
-    hb.set_echo_ns(it->second.sent_at_ns);
-    hb.set_echo_incarnation(it->second.incarnation.value);
-    it->second.echoed_receipt = it->second.received_at;
-  }
   if (phase_ == Phase::member) *hb.mutable_won() = view_.to_message();
   if (in_regroup) {
     hb.set_regroup_base(regroup_->base);
@@ -370,13 +363,26 @@ wire::Heartbeat Membership::make_heartbeat(NodeId to, Instant now) {
   return hb;
 }
 
+void Membership::echo(NodeId to, wire::Heartbeat& hb) {
+  auto it = peers_.find(to);
+  const bool echoes = phase_ == Phase::member && it != peers_.end() &&
+                      view_.contains(to, it->second.incarnation) &&
+                      it->second.heartbeat_epoch == view_.epoch.value;  // R3
+  hb.set_echo_ns(echoes ? it->second.sent_at_ns : 0);
+  hb.set_echo_incarnation(echoes ? it->second.incarnation.value : 0);
+  if (echoes) it->second.echoed_receipt = it->second.received_at;
+}
+
 void Membership::broadcast(Instant now) {
   NodeSet to = events_.configured() | view_.set();
   if (regroup_) to = to | participants();
   // Two heartbeats of one moment differ too: a receiver keeps the newest by this number.
   last_sent_ns_ = std::max(now.ns, last_sent_ns_ + 1);
-  for (NodeId id : to)
-    if (id != self_) events_.send_heartbeat(id, make_heartbeat(id, now));
+  wire::Heartbeat hb = make_heartbeat(now);
+  for (NodeId id : to - NodeSet::of(self_)) {
+    echo(id, hb);
+    events_.send_heartbeat(id, hb);
+  }
   core_late_ms_ = 0;
 }
 

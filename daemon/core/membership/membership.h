@@ -199,7 +199,8 @@ class Membership {
   void renew_lease(Instant now);
   bool everybody_is_member() const;
   void broadcast(Instant now);
-  wire::Heartbeat make_heartbeat(NodeId to, Instant now);
+  wire::Heartbeat make_heartbeat(Instant now) const;
+  void echo(NodeId to, wire::Heartbeat& heartbeat);
   void must_leave(const std::string& reason, Instant now);
   void install(const View& view, Instant now);
   bool heard_recently(NodeId id, Instant now) const;
