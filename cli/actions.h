@@ -60,7 +60,6 @@ int resource_type_set(Context&, const ChangeOptions&);
 // show.cc: reading.
 int cluster_status(Context&, const NoOptions&);
 int cluster_show(Context&, const NoOptions&);
-int cluster_authority(Context&, const NoOptions&);
 int node_list(Context&, const NoOptions&);
 int node_show(Context&, const ShowOptions&);
 int group_list(Context&, const NoOptions&);
@@ -166,6 +165,11 @@ int checkpoint_save(Context&, const CheckpointOptions&);
 int checkpoint_restore(Context&, const CheckpointOptions&);
 
 // backup.cc
+struct AuthorityOptions {
+  bool replace = false;
+};
+int cluster_authority(Context&, const AuthorityOptions&);
+
 struct BackupOptions {
   std::string file;
   bool files = true;  // those that follow resources too

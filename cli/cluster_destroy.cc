@@ -100,7 +100,8 @@ int cluster_destroy(Context& context, const DestroyOptions& o) {
     if (auto wiped = context.environment.wipe_quorum(*c); !wiped) return refuse(wiped.error());
 
   std::vector<std::string> removed, left;
-  for (const char* name : {"authority.pem", "node.pem", "node.key", "authority.key", checkpoint_key_file}) {
+  for (const char* name : {"authority.pem", "node.pem", "node.key", "authority.key",
+                           pki::next_authority_key_file, checkpoint_key_file}) {
     std::string path = c->tls_dir + "/" + name;
     if (!exists(path)) continue;
     unlink(path.c_str()) == 0 ? removed.push_back(path) : left.push_back(path);

@@ -7,8 +7,6 @@
 #include "cli/event_kinds.h"
 #include "cli/output.h"
 #include "cli/service.h"
-#include "core/database/nodes.h"
-#include "core/properties/fields.h"
 
 namespace holdfast::cli {
 namespace {
@@ -64,31 +62,6 @@ int cluster_show(Context& c, const NoOptions&) {
     }
     return exit_ok;
   });
-}
-
-int cluster_authority(Context& c, const NoOptions&) {
-  auto client = connect(c);
-  if (!client) return report_service(c, client.error());
-  const auto proto = client->read_tree("nodes", service_timeout);
-  core::Tree tree;
-  if (auto loaded = proto ? tree.load(*proto) : fail(proto.error()); !loaded)
-    return report(c, loaded.error());
-  const auto nodes = core::all_nodes(tree);
-  std::vector<std::string> having;
-  for (const auto& node : nodes)
-    if (tree.get(node.key, core::node::HasAuthorityKey)) having.push_back(node.name);
-  if (having.empty())
-    return report(c, {ErrorCode::not_found, 0, "no node says that it has the authority's key",
-                      "nodes say so from functional level 3 on ('holdfast cluster upgrade'); if it is lost: "
-                      "/usr/share/doc/holdfast/runbooks/replace-a-node.md"});
-  if (c.json) {
-    print_json(c.out, Json{{"nodes", having}});
-    return exit_ok;
-  }
-  for (const auto& name : having) c.out << one_line(name) << "\n";
-  if (having.size() == 1 && nodes.size() > 1)
-    c.out << "Another node gets a copy within a minute, if one is up.\n";
-  return exit_ok;
 }
 
 int node_list(Context& c, const NoOptions&) {

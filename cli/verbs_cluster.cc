@@ -90,9 +90,14 @@ void add_cluster_verbs(CLI::App* root, Registry& r) {
   r.verb(cluster, "show", "properties of the cluster, defaults included", "  holdfast cluster show --json",
          std::make_shared<NoOptions>(), cluster_show);
 
+  auto authority = std::make_shared<AuthorityOptions>();
   r.verb(cluster, "authority", "which nodes have the key that certificates are signed with",
-         "  holdfast cluster authority\n'holdfast node add' and 'node replace' are typed on one of them.",
-         std::make_shared<NoOptions>(), cluster_authority);
+         "  holdfast cluster authority\n  holdfast cluster authority --replace     the key is lost, or in "
+         "other hands\n"
+         "'holdfast node add' and 'node replace' are typed on one of them.",
+         authority, cluster_authority)
+      ->add_flag("--replace", authority->replace,
+                 "make a new one here; all nodes get certificates of it while everything goes on");
 
   r.verb(cluster, "export", "its configuration as a file that can be changed and applied",
          "  holdfast cluster export >prod.toml      edit it, then: holdfast apply prod.toml\n"

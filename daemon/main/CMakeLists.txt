@@ -1,6 +1,6 @@
 if(TARGET holdfast_core AND TARGET holdfast_transport AND TARGET holdfast_quorum_disk AND TARGET holdfast_config)
   pkg_check_modules(SYSTEMD REQUIRED IMPORTED_TARGET libsystemd)
-  holdfast_program(holdfastd SOURCES asio_mutexes.cc authority_key.cc boundary_seal.cc closer_look.cc crash_pause.cc disk_exercise.cc disk_finder.cc disk_guard.cc enrollment.cc foresight.cc
+  holdfast_program(holdfastd SOURCES asio_mutexes.cc authority_change.cc authority_key.cc boundary_seal.cc closer_look.cc crash_pause.cc disk_exercise.cc disk_finder.cc disk_guard.cc enrollment.cc foresight.cc
           journal.cc last_gasp.cc life.cc load.cc main.cc monitor_question.cc name_keeper.cc own_certificate.cc own_heap.cc peer_file.cc reach.cc readers.cc renewal.cc service.cc
           stall_watch.cc
     LINK holdfast_host holdfast_transport holdfast_quorum_disk holdfast_monitor_link holdfast_api_socket holdfast_replica holdfast_journal_exchange holdfast_file_keeper

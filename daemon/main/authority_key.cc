@@ -79,8 +79,20 @@ AuthorityKey::AuthorityKey(asio::io_context& io, std::string tls_dir, std::strin
 void AuthorityKey::read() {
   read_at_ = now_ + read_again;
   lane_.post([this, results = results_, tls_dir = tls_dir_, authority = authority_pem_] {
-    results.post([this, key = read_key(tls_dir, authority)] { found(key); });
+    results.post([this, authority, key = read_key(tls_dir, authority)] {
+      if (authority == authority_pem_) found(key);
+    });
   });
+}
+
+void AuthorityKey::turn_to(std::string authority_pem) {
+  if (authority_pem == authority_pem_) return;
+  authority_pem_ = std::move(authority_pem);
+  authority_.reset();
+  ways_.have(authority_);
+  known_ = false;
+  give_at_ = {};
+  read();
 }
 
 void AuthorityKey::found(Result<std::string> key) {
@@ -109,6 +121,8 @@ void AuthorityKey::look(const core::Tree& tree, NodeSet members, Instant now) {
   if (!known_ || telling_ || !renewal_is_known(tree) || !tree.exists(own)) return;
   if (tree.get(own, core::node::HasAuthorityKey) != authority_.has_value()) return tell(tree);
   if ((authority_nodes(tree) & members).lowest() != self_) return;
+  // A node that does not believe the new one yet would be shut out.
+  if (authority_step(tree) == core::AuthorityStep::none) return;
   sign(tree);
   give_copy(tree, members);
 }

@@ -32,6 +32,8 @@ class AuthorityKey {
 
   // From time to time, while this node is a member.
   void look(const core::Tree& tree, NodeSet members, Instant now);
+  // The authority is another one from now on.
+  void turn_to(std::string authority_pem);
   // Is it a message between them? It is the sealed key, and no other message begins as a sealed box does.
   static bool is_for(const std::string& payload) { return pki::is_box(payload); }
   // A copy from another node. Garbage does no harm.
@@ -45,7 +47,8 @@ class AuthorityKey {
   void answer(const RenewalRequest& request, const Result<std::string>& certificate_pem);
   void give_copy(const core::Tree& tree, NodeSet members);
 
-  const std::string tls_dir_, authority_pem_;
+  const std::string tls_dir_;
+  std::string authority_pem_;
   const NodeId self_;
   Ways ways_;
   std::optional<pki::KeyPair> authority_;

@@ -46,6 +46,11 @@ Result<EnrollmentPlan> plan_enrollment(const pki::EnrollAsk& ask, const core::Tr
     return fail(ErrorCode::permission, "the token for node '" + ask.node_name + "' has expired", 0,
                 "make a new one: 'holdfast node evict " + ask.node_name + "', then 'holdfast node add'");
 
+  if (authority_step(tree))
+    return fail(
+        ErrorCode::busy, "the certificate authority of the cluster is being replaced", 0,
+        "make a new token after that: 'holdfast node evict " + ask.node_name + "', then 'holdfast node add'");
+
   EnrollmentPlan plan;
   HOLDFAST_TRY(plan.answer.certificate_pem, pki::sign_csr(authority, ask.csr_pem, ask.node_name, ask.node,
                                                           own.cluster_id, certificate_life(tree)));
@@ -79,6 +84,7 @@ Result<EnrollmentPlan> plan_enrollment(const pki::EnrollAsk& ask, const core::Tr
 
   plan.transaction = core::Edit()
                          .require_equal(key, core::node::EnrollmentHash, hash)
+                         .require_unset("cluster", core::cluster::NextAuthority)
                          .unset(key, core::node::EnrollmentHash)
                          .unset(key, core::node::EnrollmentExpires)
                          .set(key, core::node::Fingerprint, pki::fingerprint(plan.answer.certificate_pem))

@@ -183,7 +183,7 @@ Status Life::start(LeftByFolder left, bool stood_still) {
     deliver(core::TransactionAsked{std::move(change), std::move(cause), std::move(done)});
   };
   authority_ = std::make_unique<AuthorityKey>(
-      io_, config_.tls_dir, credentials_.authority_pem, config_.node,
+      io_, config_.tls_dir, pki::certificates_in(credentials_.authority_pem).front(), config_.node,
       AuthorityKey::Ways{
           propose, [this](NodeId to, const std::string& sealed_key) { send_message(to, 0, sealed_key); },
           [this](const std::optional<pki::KeyPair>& authority) { enroll_with(authority); }});
@@ -248,6 +248,11 @@ Status Life::start(LeftByFolder left, bool stood_still) {
             return transport_->set_certificate(own.certificate_pem, own.private_key_pem);
           },
           [this](const std::string& trouble) { foresight_->notice("certificate", trouble); }});
+  authority_change_ = std::make_unique<AuthorityChange>(
+      io_, config_.tls_dir, credentials_.authority_pem, config_.node,
+      AuthorityChange::Ways{
+          propose, [this](const std::string& authority_pem) { return believe(authority_pem); },
+          [this](const std::string& trouble) { foresight_->notice("authority", trouble); }});
   m.watchdog = config_.watchdog.device;
   m.watchdog_s = config_.watchdog.timeout_s;
   if (grant_) {
@@ -293,6 +298,13 @@ Status Life::start(LeftByFolder left, bool stood_still) {
   stall_.emplace();
   deliver(core::Started{monitors_->left(), stood_still});
   sample_load();
+  return {};
+}
+
+Status Life::believe(const std::string& authority_pem) {
+  HOLDFAST_CHECK(transport_->set_authorities(authority_pem));
+  certificate_->believe(authority_pem);
+  authority_->turn_to(pki::certificates_in(authority_pem).front());
   return {};
 }
 
@@ -395,6 +407,7 @@ void Life::sample_load() {
     const NodeSet members = core_->membership().view().set();
     names_.look(core_->tree(), config_.node, members);
     const Instant now = boottime_now();
+    authority_change_->look(core_->tree(), certificate_->in_use());
     authority_->look(core_->tree(), members, now);
     certificate_->look(core_->tree(), members, now, static_cast<int64_t>(wall_ms() / 1000));
   }

@@ -24,6 +24,7 @@
 #include "core/cluster/core.h"
 #include "gates/grant.h"
 #include "host/output_runner.h"
+#include "main/authority_change.h"
 #include "main/authority_key.h"
 #include "main/boundary_seal.h"
 #include "main/disk_exercise.h"
@@ -71,6 +72,7 @@ class Life : private TransportEvents, private OutputPorts {
   void finish();
   void sample_load();
   void sample_later();
+  Status believe(const std::string& authority_pem);
   void enroll_with(const std::optional<pki::KeyPair>& authority);
   std::map<std::string, uint64_t> counters() const;
   void compare_clocks(uint64_t ordered_ms);
@@ -147,6 +149,7 @@ class Life : private TransportEvents, private OutputPorts {
   std::unique_ptr<DiskExercise> exercise_;
   std::unique_ptr<AuthorityKey> authority_;
   std::unique_ptr<OwnCertificate> certificate_;
+  std::unique_ptr<AuthorityChange> authority_change_;
   NameKeeper names_;
   std::deque<core::Event> queue_;
   bool stepping_ = false;

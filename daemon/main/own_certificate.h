@@ -35,6 +35,8 @@ class OwnCertificate {
 
   // From time to time, while this node is a member.
   void look(const core::Tree& tree, NodeSet members, Instant now, int64_t now_unix);
+  void believe(std::string authority_pem) { credentials_.authority_pem = std::move(authority_pem); }
+  const std::string& in_use() const { return credentials_.own.certificate_pem; }
   int64_t ends_unix() const { return life_.ends_unix; }
 
  private:

@@ -65,6 +65,15 @@ core::Transaction end_renewal(NodeId node) {
       .done();
 }
 
+std::optional<core::AuthorityStep> authority_step(const core::Tree& tree) {
+  if (tree.get("cluster", core::cluster::NextAuthority).empty()) return std::nullopt;
+  auto least = static_cast<uint64_t>(core::AuthorityStep::believes_new);
+  for (const auto& node : core::all_nodes(tree))
+    if (!tree.get(node.key, core::node::Fingerprint).empty())  // else it has not joined yet
+      least = std::min(least, tree.get(node.key, core::node::AuthorityStep));
+  return static_cast<core::AuthorityStep>(least);
+}
+
 NodeSet authority_nodes(const core::Tree& tree) {
   NodeSet out;
   for (const auto& node : core::all_nodes(tree))
@@ -75,9 +84,13 @@ NodeSet authority_nodes(const core::Tree& tree) {
 std::string why_not_renewed(const core::Tree& tree, NodeSet members) {
   if (!renewal_is_known(tree))
     return "it renews itself when every node runs this release: update them, then 'holdfast cluster upgrade'";
+  if (authority_step(tree) == core::AuthorityStep::none)
+    return "the authority is being replaced, and a node does not know yet: 'holdfast cluster authority'";
   const NodeSet having = authority_nodes(tree);
   if (having.empty())
-    return "no node has the authority's key: put your copy of authority.key into /etc/holdfast/tls of a node";
+    return "no node has the authority's key: put your copy of authority.key into /etc/holdfast/tls of a "
+           "node, or "
+           "'holdfast cluster authority --replace'";
   const std::string name = core::node_name(tree, (having & members).lowest());
   if ((having & members).empty())
     return "no node that has the authority's key is up: start '" + core::node_name(tree, having.lowest()) +

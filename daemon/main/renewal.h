@@ -5,12 +5,14 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/error.h"
 #include "base/ids.h"
 #include "base/time.h"
+#include "core/database/authority_step.h"
 #include "core/database/tree.h"
 
 namespace holdfast {
@@ -37,6 +39,9 @@ core::Transaction ask_for_renewal(NodeId node, const std::string& csr_pem);
 core::Transaction answer_renewal(const RenewalRequest& request, const std::string& certificate_pem);
 // Nothing is asked or answered any more.
 core::Transaction end_renewal(NodeId node);
+
+// While the authority is being replaced: the last step that all nodes have taken.
+std::optional<core::AuthorityStep> authority_step(const core::Tree& tree);
 
 // The nodes that have the authority's key.
 NodeSet authority_nodes(const core::Tree& tree);

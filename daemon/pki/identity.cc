@@ -92,12 +92,21 @@ std::string fingerprint(const std::string& certificate_pem) {
   return certificate ? fingerprint_of(certificate.get()) : std::string();
 }
 
+std::vector<std::string> certificates_in(const std::string& pem) {
+  std::vector<std::string> out;
+  for (const auto& certificate : parse_certificates(pem))
+    out.push_back(certificate_to_pem(certificate.get()));
+  return out;
+}
+
 Status check_signed_by(const std::string& certificate_pem, const std::string& authority_pem) {
-  X509Ptr leaf = parse_certificate(certificate_pem), root = parse_certificate(authority_pem);
-  if (!leaf || !root) return fail(ErrorCode::invalid_argument, "this is not a certificate");
+  const X509Ptr leaf = parse_certificate(certificate_pem);
+  const auto roots = parse_certificates(authority_pem);
+  if (!leaf || roots.empty()) return fail(ErrorCode::invalid_argument, "this is not a certificate");
   X509StorePtr store(X509_STORE_new());
   X509StoreCtxPtr context(X509_STORE_CTX_new());
-  if (!store || !context || X509_STORE_add_cert(store.get(), root.get()) != 1 ||
+  const auto add = [&](const X509Ptr& root) { return X509_STORE_add_cert(store.get(), root.get()) == 1; };
+  if (!store || !context || !std::all_of(roots.begin(), roots.end(), add) ||
       X509_STORE_CTX_init(context.get(), store.get(), leaf.get(), nullptr) != 1)
     return fail(ErrorCode::internal, "cannot check the certificate: " + openssl_error());
   X509_STORE_CTX_set_flags(context.get(), X509_V_FLAG_NO_CHECK_TIME);

@@ -32,6 +32,14 @@ X509Ptr parse_certificate(const std::string& pem) {
   return out;
 }
 
+std::vector<X509Ptr> parse_certificates(const std::string& pem) {
+  std::vector<X509Ptr> out;
+  const BioPtr text = reader(pem);
+  while (X509* next = PEM_read_bio_X509(text.get(), nullptr, no_password, nullptr)) out.emplace_back(next);
+  ERR_clear_error();
+  return out;
+}
+
 EvpKeyPtr parse_private_key(const std::string& pem) {
   EvpKeyPtr out(PEM_read_bio_PrivateKey(reader(pem).get(), nullptr, no_password, nullptr));
   ERR_clear_error();

@@ -8,6 +8,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "base/error.h"
 
@@ -31,6 +32,7 @@ using SslPtr = std::unique_ptr<SSL, OpensslDeleter<SSL_free>>;
 
 // Null when the text is no such object.
 X509Ptr parse_certificate(const std::string& pem);
+std::vector<X509Ptr> parse_certificates(const std::string& pem);
 EvpKeyPtr parse_private_key(const std::string& pem);
 X509ReqPtr parse_request(const std::string& pem);
 

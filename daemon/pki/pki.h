@@ -21,11 +21,14 @@ struct KeyPair {
   std::string certificate_pem, private_key_pem;
 };
 
-// What a node shows, and the authority whose certificates it believes.
+// What a node shows, and the authority whose certificates it believes. While that is being replaced there are
+// several in `authority_pem`, the newest first.
 struct Credentials {
   std::string authority_pem;
   KeyPair own;
 };
+// Beside those files: the key of an authority that is to replace it, until the cluster has agreed.
+inline constexpr const char* next_authority_key_file = "authority.key.next";
 // From the files that `cluster create` and `cluster join` left in `tls_dir`. Errors: not_found, permission,
 // io.
 Result<Credentials> load_credentials(const std::string& tls_dir);
@@ -59,7 +62,10 @@ Result<NodeIdentity> read_identity(const std::string& certificate_pem);
 // SHA-256 of the DER form, 64 hex digits; empty when it is no certificate.
 std::string fingerprint(const std::string& certificate_pem);
 
-// Ok when `certificate_pem` was signed by the authority. Expiry is not looked at.
+// Each by itself; what is no certificate ends them.
+std::vector<std::string> certificates_in(const std::string& pem);
+
+// Ok when `certificate_pem` was signed by the authority, or one of them. Expiry is not looked at.
 Status check_signed_by(const std::string& certificate_pem, const std::string& authority_pem);
 
 // Ok when a node can show itself with them. The error names the file in `tls_dir`.

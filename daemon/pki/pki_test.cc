@@ -83,6 +83,20 @@ TEST(Pki, AnotherAuthorityDoesNotCount) {
   EXPECT_FALSE(check_signed_by(node->certificate_pem, ours->certificate_pem));
 }
 
+TEST(Pki, BothAuthoritiesCountWhileOneReplacesTheOther) {
+  const auto last = create_authority("payroll", cluster, 3650),
+             next = create_authority("payroll", cluster, 3650),
+             theirs = create_authority("payroll", cluster, 3650);
+  const std::string both = next->certificate_pem + last->certificate_pem;
+  EXPECT_EQ(certificates_in(both + "garbage"), (std::vector{next->certificate_pem, last->certificate_pem}));
+  const auto counts = [&](const KeyPair& authority) {
+    return check_signed_by(issue_node(authority, "alpha", NodeId{1}, cluster, 365)->certificate_pem, both);
+  };
+  EXPECT_TRUE(counts(*last));
+  EXPECT_TRUE(counts(*next));
+  EXPECT_FALSE(counts(*theirs));
+}
+
 TEST(Pki, FilesThatFitNoNodeAreNamed) {
   const auto authority = create_authority("payroll", cluster, 3650),
              theirs = create_authority("payroll", cluster, 3650);

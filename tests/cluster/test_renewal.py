@@ -65,3 +65,44 @@ def test_certificates_renew_themselves(three):
     wait_for("the second node signs", lambda: certificate(third) != was, 70, every=1)
     second.cli("node", "evict", "n1", "--yes", "--force")
     wait_for("a third node gets a copy", kept(third).exists, 90, every=1)
+
+
+def test_a_lost_authority_is_replaced_while_all_goes_on(three):
+    first, second, third = three.nodes
+    first.start_app()
+    old = (first.folder / "etc/tls/authority.pem").read_text()
+    wait_for("a second node has the key", kept(second).exists, 90, every=1)
+    for node in three.nodes:
+        kept(node).unlink(missing_ok=True)
+    replace = ("--config", str(third.config), "cluster", "authority", "--replace", "--yes")
+
+    second.stop()
+    three.wait_members([first, third])
+    refused = third.cli(*replace, check=False)
+    assert refused.returncode == 1 and "'n2' is down" in refused.stderr
+    second.start()
+    epoch = three.wait_members(three.nodes)["epoch"]
+
+    with Writer(first) as writer:
+        third.cli(*replace)
+    assert first.status()["epoch"] == epoch and max(writer.took) < 2
+    new = (third.folder / "etc/tls/authority.pem").read_text()
+    assert new != old and new.count("BEGIN CERTIFICATE") == 1
+    for node in three.nodes:
+        tls = node.folder / "etc/tls"
+        assert (tls / "authority.pem").read_text() == new
+        run("openssl", "verify", "-CAfile", str(tls / "authority.pem"), str(tls / "node.pem"))
+    wait_for("two nodes have the new key", lambda: first.json("cluster", "authority")["nodes"] == ["n1", "n3"], 90, every=1)
+
+    # Once more, and a node dies in the middle of it: the others wait, and it comes back whatever it knew.
+    third.cli("--wait", "0", *replace)
+    second.kill_all()
+    wait_for("the others believe both", lambda: first.cli("cluster", "authority").stdout.count("the old and the new") >= 2)
+    second.start()
+    wait_for("it is replaced", lambda: not first.json("cluster", "authority")["replacing"], 90, every=1)
+    first.stop()
+    first.start()
+    three.nodes.append(Node(three, 4))
+    three.join(three.nodes[-1], through=third)
+    three.wait_members(three.nodes, 40)
+    assert not [w for w in first.status()["warnings"] if "authority" in w]

@@ -1,6 +1,7 @@
 #include "adapters/transport/tls.h"
 
 #include <openssl/err.h>
+#include <openssl/x509v3.h>
 
 #include <asio/ssl/context.hpp>
 #include <asio/ssl/error.hpp>
@@ -61,21 +62,24 @@ tl::unexpected<Error> unusable(const std::string& what) {
 
 Result<TlsContext> make_tls_context(const std::string& authority_pem, const std::string& certificate_pem,
                                     const std::string& private_key_pem) {
-  X509Ptr authority = parse_certificate(authority_pem), certificate = parse_certificate(certificate_pem);
+  const auto authorities = parse_certificates(authority_pem);
+  X509Ptr certificate = parse_certificate(certificate_pem);
   EvpKeyPtr key = parse_private_key(private_key_pem);
-  if (!authority) return unusable("the authority's certificate cannot be read");
+  if (authorities.empty()) return unusable("the authority's certificate cannot be read");
   if (!certificate || !key) return unusable("this node's certificate or private key cannot be read");
   HOLDFAST_CHECK(check_signed_by(certificate_pem, authority_pem));
   HOLDFAST_CHECK(check_matches_key(certificate_pem, private_key_pem));
   SslCtxPtr context(SSL_CTX_new(TLS_method()));
   SSL_CTX* raw = context.get();
-  bool ok =
-      raw && SSL_CTX_set_min_proto_version(raw, TLS1_3_VERSION) == 1 &&
-      SSL_CTX_use_certificate(raw, certificate.get()) == 1 && SSL_CTX_use_PrivateKey(raw, key.get()) == 1 &&
-      // An enrolling node knows the authority by fingerprint only: it must be in the chain that is shown.
-      SSL_CTX_add1_chain_cert(raw, authority.get()) == 1 &&
-      X509_STORE_add_cert(SSL_CTX_get_cert_store(raw), authority.get()) == 1 &&
-      SSL_CTX_set_num_tickets(raw, 0) == 1;
+  bool ok = raw && SSL_CTX_set_min_proto_version(raw, TLS1_3_VERSION) == 1 &&
+            SSL_CTX_use_certificate(raw, certificate.get()) == 1 &&
+            SSL_CTX_use_PrivateKey(raw, key.get()) == 1 && SSL_CTX_set_num_tickets(raw, 0) == 1;
+  for (const auto& authority : authorities) {
+    ok = ok && X509_STORE_add_cert(SSL_CTX_get_cert_store(raw), authority.get()) == 1;
+    // An enrolling node knows the authority by fingerprint only: it must be in the chain that is shown.
+    if (X509_check_issued(authority.get(), certificate.get()) == X509_V_OK)
+      ok = ok && SSL_CTX_add1_chain_cert(raw, authority.get()) == 1;
+  }
   if (!ok) return unusable("TLS refuses this node's certificate: " + openssl_error());
   // No resumption: every session shows its certificate, so that a revocation counts at once.
   SSL_CTX_set_session_cache_mode(raw, SSL_SESS_CACHE_OFF);

@@ -285,6 +285,14 @@ Status Transport::set_certificate(std::string certificate_pem, std::string priva
   return {};
 }
 
+Status Transport::set_authorities(std::string authority_pem) {
+  auto& context = *impl_->context_;
+  HOLDFAST_TRY(context.tls, make_tls_context(authority_pem, context.config.certificate_pem,
+                                             context.config.private_key_pem));
+  context.config.authority_pem = std::move(authority_pem);
+  return {};
+}
+
 void Transport::set_enrollment(EnrollHandler handler) {
   set_enrollment_async(
       [handler = std::move(handler)](const pki::EnrollAsk& ask, EnrollDone reply) { reply(handler(ask)); });

@@ -129,6 +129,8 @@ class Transport {
   void set_revoked(std::set<std::string> fingerprints);
   // Replaces this node's certificate for new sessions; running ones go on.
   Status set_certificate(std::string certificate_pem, std::string private_key_pem);
+  // The same with the authorities that it believes. One of them has signed its own.
+  Status set_authorities(std::string authority_pem);
   void set_enrollment(EnrollHandler handler);
   void set_enrollment_async(AsyncEnrollHandler handler);
   // Without it such callers are turned away.

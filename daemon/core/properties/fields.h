@@ -35,12 +35,13 @@ inline constexpr NumberField NextNode{"NextNode"}, Structure{"Structure"}, Gener
     QuorumMoveTo{"QuorumMoveTo"};
 inline constexpr FlagField Shutdown{"Shutdown"};
 inline constexpr TextField QuorumReplaceBy{"QuorumReplaceBy"}, QuorumReplaceProblem{"QuorumReplaceProblem"},
-    QuorumDevice{"QuorumDevice"}, QuorumMoveResult{"QuorumMoveResult"};
+    QuorumDevice{"QuorumDevice"}, QuorumMoveResult{"QuorumMoveResult"}, NextAuthority{"NextAuthority"};
 }  // namespace cluster
 
 namespace node {
 inline constexpr NumberField EnrollmentExpires{"EnrollmentExpires"}, Joins{"Joins"}, Departures{"Departures"},
     DeparturesSince{"DeparturesSince"}, DepartedJoins{"DepartedJoins"}, QuarantinedUntil{"QuarantinedUntil"};
+inline constexpr NumberField AuthorityStep{"AuthorityStep"};
 inline constexpr FlagField Draining{"Draining"}, Stopping{"Stopping"}, HasAuthorityKey{"HasAuthorityKey"};
 inline constexpr TextField EnrollmentHash{"EnrollmentHash"}, CertificateRequest{"CertificateRequest"},
     Certificate{"Certificate"};

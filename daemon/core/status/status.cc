@@ -266,6 +266,9 @@ void fill_status(const Tree& tree, NodeSet members, NodeId self, NodeId quorum_o
   if (tree.exists("unconfirmed"))
     status->add_warnings("the change of " + tree.get("unconfirmed", unconfirmed::By) +
                          " is undone by itself unless it is confirmed: 'holdfast confirm'");
+  if (tree.find_value("cluster", cluster::NextAuthority))
+    status->add_warnings(
+        "the certificate authority is being replaced, which needs every node: 'holdfast cluster authority'");
   fill_nodes(tree, members, quorum_owner, status);
   fill_groups(tree, members, properties, status);
   fill_resources(tree, members, properties, status);
