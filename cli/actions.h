@@ -173,6 +173,7 @@ int cluster_authority(Context&, const AuthorityOptions&);
 struct BackupOptions {
   std::string file;
   bool files = true;  // those that follow resources too
+  bool scheduled = false;
 };
 int backup_create(Context&, const BackupOptions&);
 int backup_inspect(Context&, const BackupOptions&);

@@ -1,4 +1,6 @@
 // `holdfast backup`: the cluster database and the files of its resources in one file, and back.
+#include "cli/backup.h"
+
 #include <iostream>
 #include <nlohmann/json.hpp>
 
@@ -80,19 +82,6 @@ Status add_files(client::Client& client, disk::Backup* backup) {
   return {};
 }
 
-Result<disk::Backup> read_cluster(Context& c, client::Client& client, bool with_files) {
-  for (int attempt = 1;; ++attempt) {
-    HOLDFAST_TRY(auto backup, read_state(c, client));
-    const Status added = with_files ? add_files(client, &backup) : Status();
-    if (added) return backup;
-    // A resource that runs may have replaced a version while it was read.
-    const bool again = added.error().code == ErrorCode::not_found || added.error().code == ErrorCode::io;
-    if (again && attempt < attempts_max) continue;
-    return fail(added.error().code, "files that follow resources cannot be read: " + added.error().message,
-                added.error().os_errno, "with --no-files the backup holds the database alone");
-  }
-}
-
 Json files_of(const disk::Backup& backup, const core::Tree& tree) {
   Json out = Json::array();
   for (const auto& files : backup.files()) {
@@ -108,7 +97,26 @@ Json files_of(const disk::Backup& backup, const core::Tree& tree) {
 
 }  // namespace
 
+Result<disk::Backup> read_cluster(Context& c, client::Client& client, bool with_files) {
+  for (int attempt = 1;; ++attempt) {
+    HOLDFAST_TRY(auto backup, read_state(c, client));
+    const Status added = with_files ? add_files(client, &backup) : Status();
+    if (added) return backup;
+    // A resource that runs may have replaced a version while it was read.
+    const bool again = added.error().code == ErrorCode::not_found || added.error().code == ErrorCode::io;
+    if (again && attempt < attempts_max) continue;
+    return fail(added.error().code, "files that follow resources cannot be read: " + added.error().message,
+                added.error().os_errno, "with --no-files the backup holds the database alone");
+  }
+}
+
 int backup_create(Context& c, const BackupOptions& o) {
+  if (o.scheduled) return scheduled_backup(c);
+  if (o.file.empty())
+    return report(
+        c,
+        {ErrorCode::invalid_argument, 0, "FILE is required", "holdfast backup create /root/cluster.backup"},
+        exit_usage);
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
   const auto backup = read_cluster(c, *client, o.files);

@@ -213,6 +213,7 @@ void print_node(std::ostream& out, const api::NodeStatus& n, const api::Status& 
   field(out, "Addresses", join(n.addresses()));
   field(out, "Quorum", n.quorum_owner() ? "owner" : n.reaches_lun() ? "reaches it" : "does not reach it");
   if (n.id() != s.node_id()) field(out, "Heartbeat", std::to_string(n.heartbeat_age_ms()) + " ms ago");
+  if (n.backup_time_ms() != 0) field(out, "Last backup", wall_time(n.backup_time_ms()));
   field(out, "Software", n.software());
   field(out, "Protection", n.protection());
   std::string groups;

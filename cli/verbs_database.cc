@@ -169,8 +169,11 @@ void add_backup(CLI::App* root, Registry& r) {
   auto create = std::make_shared<BackupOptions>();
   auto* v = r.verb(backup, "create", "write all of it, consistent, while the cluster runs",
                    "  holdfast backup create /root/cluster-$(date +%F).backup", create, backup_create);
-  v->add_option("FILE", create->file, "must not exist; only root can read it")->required();
-  v->add_flag("!--no-files", create->files, "the database alone");
+  auto* file = v->add_option("FILE", create->file, "must not exist; only root can read it");
+  auto* no_files = v->add_flag("!--no-files", create->files, "the database alone");
+  v->add_flag("--scheduled", create->scheduled,
+              "for a timer on every node: into BackupFolder, which keeps BackupKeep of them")
+      ->excludes(file, no_files);
   auto inspect = std::make_shared<BackupOptions>();
   v = r.verb(backup, "inspect", "what is in it, and whether all of it is sound",
              "  holdfast backup inspect FILE", inspect, backup_inspect);

@@ -118,7 +118,8 @@ Json to_json(const api::NodeStatus& n) {
           {"version_max", n.version_max()},
           {"software", n.software()},
           {"protection", n.protection()},
-          {"obstacles", obstacles}};
+          {"obstacles", obstacles},
+          {"backup_time_ms", n.backup_time_ms()}};
 }
 
 Json to_json(const api::ResourceStatus& r) {

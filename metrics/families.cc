@@ -58,6 +58,10 @@ void add_nodes(const api::Status& s, Families& out) {
   out.gauge("holdfast_node_obstacles",
             "What would keep the node from taking resources that it does not have.");
   for (const auto& n : s.nodes()) out.add({{"node", n.name()}}, n.obstacles_size());
+  out.gauge("holdfast_backup_timestamp_seconds", "When the node has last made its daily backup.");
+  for (const auto& n : s.nodes())
+    if (n.backup_time_ms() != 0)
+      out.add({{"node", n.name()}}, static_cast<double>(n.backup_time_ms()) / 1000);
   out.gauge("holdfast_node_heartbeat_age_seconds", "Since this node last heard of the other one.");
   for (const auto& n : s.nodes())
     if (n.id() != s.node_id()) out.add({{"node", n.name()}}, n.heartbeat_age_ms() / 1e3);

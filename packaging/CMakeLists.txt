@@ -32,6 +32,7 @@ install(FILES holdfast.bash-completion DESTINATION share/bash-completion/complet
 # Absolute: systemd looks nowhere else, whatever the prefix.
 set(HOLDFAST_UNIT_DIR /lib/systemd/system CACHE PATH "where systemd units go")
 install(FILES holdfastd.service holdfast-dbus.service holdfast-metrics.service holdfast-alert.service holdfast-drill.service holdfast-drill.timer
+  holdfast-backup.service holdfast-backup.timer
   DESTINATION ${HOLDFAST_UNIT_DIR})
 install(FILES org.holdfast.Cluster1.conf DESTINATION share/dbus-1/system.d)
 install(FILES org.holdfast.Cluster1.service DESTINATION share/dbus-1/system-services)

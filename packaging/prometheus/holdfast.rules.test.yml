@@ -42,3 +42,20 @@ tests:
             exp_annotations:
               summary: "A group of prod has changed its node (node)"
               description: "See: holdfast postmortem"
+  - interval: 1d
+    input_series:
+      - series: 'holdfast_backup_timestamp_seconds{job="prod", instance="n1", node="n1"}'
+        values: "0x5"
+      - series: 'holdfast_backup_timestamp_seconds{job="prod", instance="n1", node="n2"}'
+        values: "0 86400x4"
+    alert_rule_test:
+      - eval_time: 4d
+        alertname: HoldfastBackupOld
+        exp_alerts: []
+      - eval_time: 5d
+        alertname: HoldfastBackupOld
+        exp_alerts:
+          - exp_labels: {severity: warning, job: prod}
+            exp_annotations:
+              summary: "No node of prod has made a backup for three days"
+              description: "journalctl -u holdfast-backup"

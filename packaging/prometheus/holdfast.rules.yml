@@ -56,6 +56,12 @@ groups:
         annotations:
           summary: "The certificate of {{ $labels.instance }} ends in less than three weeks"
           description: "See /usr/share/doc/holdfast/runbooks/replace-a-node.md"
+      - alert: HoldfastBackupOld
+        expr: time() - max by (job) (holdfast_backup_timestamp_seconds) > 3 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "No node of {{ $labels.job }} has made a backup for three days"
+          description: "journalctl -u holdfast-backup"
       - alert: HoldfastFailover
         expr: max by (job, cause) (increase(holdfast_failover_duration_seconds_count{cause!="planned"}[5m])) > 0
         labels: {severity: info}

@@ -6,6 +6,22 @@
 
 namespace holdfast::core {
 
+namespace {
+
+// One is made each day.
+constexpr uint64_t backup_age_max_ms = uint64_t{7} * 86'400'000;
+
+void warn_of_old_backups(const Tree& tree, uint64_t wall_ms, api::Status* status) {
+  uint64_t newest = 0;
+  for (const auto& node : all_nodes(tree)) newest = std::max(newest, tree.get(node.key, node::BackupTime));
+  if (newest != 0 && newest + backup_age_max_ms < wall_ms && tree.get("cluster", cluster::BackupKeep) != 0)
+    status->add_warnings(
+        "no node has made a backup for a week: 'systemctl status holdfast-backup.timer'; if none "
+        "is wanted, set BackupKeep=0");
+}
+
+}  // namespace
+
 bool Core::in_view() const {
   return !leaving() && (membership_.phase() == Phase::member || membership_.phase() == Phase::regroup);
 }
@@ -134,6 +150,7 @@ void Core::fill_runtime(api::Status* s) const {
                     ": 'holdfast quorum status'");
   if (!quorum_.proven_at().is_never())
     q->set_beacon_age_ms(static_cast<uint64_t>(std::max<int64_t>(0, (now_ - quorum_.proven_at()).ms())));
+  warn_of_old_backups(tree(), wall_ms_, s);
   if (quorum_.degraded())
     s->add_warnings("the quorum LUN does not answer: " + quorum_.degraded_reason() +
                     "; groups go on, changes wait");

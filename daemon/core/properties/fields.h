@@ -41,7 +41,10 @@ inline constexpr TextField QuorumReplaceBy{"QuorumReplaceBy"}, QuorumReplaceProb
 namespace node {
 inline constexpr NumberField EnrollmentExpires{"EnrollmentExpires"}, Joins{"Joins"}, Departures{"Departures"},
     DeparturesSince{"DeparturesSince"}, DepartedJoins{"DepartedJoins"}, QuarantinedUntil{"QuarantinedUntil"};
-inline constexpr NumberField AuthorityStep{"AuthorityStep"};
+inline constexpr NumberField MaintenanceAsked{"MaintenanceAsked"}, MaintenanceSeconds{"MaintenanceSeconds"},
+    MaintenanceUntil{"MaintenanceUntil"}, MaintenanceChanges{"MaintenanceChanges"};
+inline constexpr NumberField AuthorityStep{"AuthorityStep"}, BackupTime{"BackupTime"};
+inline constexpr TextField BackupProblem{"BackupProblem"};
 inline constexpr FlagField Draining{"Draining"}, Stopping{"Stopping"}, HasAuthorityKey{"HasAuthorityKey"};
 inline constexpr TextField EnrollmentHash{"EnrollmentHash"}, CertificateRequest{"CertificateRequest"},
     Certificate{"Certificate"};

@@ -30,6 +30,8 @@ LIST(cluster, EventLogUnits, "units of systemd whose entries do so too, such as 
 NUMBER(cluster, EventLogPriority, 4, "of those units, entries of this priority and graver", .range(0, 7).named("0=emerg,1=alert,2=crit,3=err,4=warning,5=notice,6=info,7=debug"))
 NUMBER(cluster, ClusterLogLevel, 3, "what every service writes to the journal; absent: as its configuration file says", .none().range(0, 5).named("0=Nothing,1=Errors,2=Warnings,3=Information,4=Details,5=Details"))
 NUMBER(cluster, CertificateLife, 825 * 24 * 60, "how long certificates of nodes are valid (825 days); a node gets its next one after two thirds of it", .range(1, 3650 * 24 * 60).in("min").from_level(3))
+NUMBER(cluster, BackupKeep, 14, "each node makes a backup a day and keeps so many; 0: it makes none", .range(0, 1000).from_level(3))
+TEXT(cluster, BackupFolder, "/var/backups/holdfast", "where, on each node", .from_level(3))
 NUMBER(cluster, DefaultNetworkRole, 3, "role of new networks", .range(0, 3).left_out("every network carries heartbeats, and clients where a group has an address"))
 NUMBER(cluster, SecurityLevel, 2, "traffic between nodes is always encrypted", .range(2, 2).left_out("traffic between nodes is always encrypted"))
 

@@ -88,6 +88,10 @@ void fill_nodes(const Tree& tree, NodeSet members, NodeId quorum_owner, api::Sta
     out->set_quorum_owner(node.id == quorum_owner);
     bool enrolled = !tree.get(node.key, node::Fingerprint).empty();
     const bool stopping = tree.get(node.key, node::Stopping);
+    out->set_backup_time_ms(tree.get(node.key, node::BackupTime));
+    if (const std::string why = tree.get(node.key, node::BackupProblem);
+        !why.empty() && tree.get("cluster", cluster::BackupKeep) != 0)
+      status->add_warnings("the last backup of node '" + node.name + "' failed: " + why);
     if (state == 1 && enrolled)
       status->add_warnings(
           "node '" + node.name + "' is down" +
