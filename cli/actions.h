@@ -18,6 +18,7 @@ struct ChangeOptions {
   std::vector<std::string> unset;
   std::vector<std::string> from_file;  // "Name=FILE": what must not stand in the list of processes
   std::string from_template;           // of a group
+  uint64_t seconds = 0;                // of a maintenance
   bool force = false, drain = false, off = false;
 };
 struct ShowOptions {
@@ -33,6 +34,7 @@ int quorum_move(Context&, const ChangeOptions&);
 int quorum_replace(Context&, const ChangeOptions&);
 int node_pause(Context&, const ChangeOptions&);
 int node_resume(Context&, const ChangeOptions&);
+int node_maintenance(Context&, const ChangeOptions&);
 int node_stop(Context&, const ChangeOptions&);
 int node_evict(Context&, const ChangeOptions&);
 int group_create(Context&, const ChangeOptions&);

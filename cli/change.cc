@@ -189,6 +189,22 @@ int node_pause(Context& c, const ChangeOptions& o) {
 int node_resume(Context& c, const ChangeOptions& o) {
   return run(c, make(C::NODE_RESUME, o), o, false, "resumed " + named("node", o));
 }
+int node_maintenance(Context& c, const ChangeOptions& o) {
+  if (o.off == (o.seconds != 0))
+    return report(c, {ErrorCode::invalid_argument, 0, "for how long?", "--for 10m, or --off"}, exit_usage);
+  const std::string node = named("node", o), time = std::to_string(o.seconds) + " s";
+  if (!o.off || o.force)
+    if (int no = confirm(
+            c, o.off ? "Unless " + node + " is switched off, its programs may run on two nodes after this"
+                     : "For " + time + " nobody takes over the groups of " + node + ", even if it dies"))
+      return no;
+  auto command = make(C::NODE_MAINTENANCE, o);
+  add(command, "Seconds", std::to_string(o.seconds));
+  return run(c, command, o, true,
+             o.off ? "the maintenance of " + node + " is over"
+                   : "for " + time + " the resources of " + node +
+                         " outlive a restart or crash of its service, and nobody takes them over");
+}
 int node_stop(Context& c, const ChangeOptions& o) {
   return run(c, make(C::NODE_STOP, o), o, true, "stopped " + named("node", o), fate_of_groups(c, o.object));
 }

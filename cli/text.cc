@@ -45,6 +45,12 @@ std::string group_remark(const api::GroupStatus& g) {
   return text + g.reason();
 }
 
+// Never less than is expected.
+std::string failover_time(const api::GroupStatus& g) {
+  const uint64_t tenths = (uint64_t{g.failover_ms()} + 99) / 100;
+  return tenths == 0 ? "" : std::to_string(tenths / 10) + "." + std::to_string(tenths % 10) + " s";
+}
+
 std::string resource_remark(const api::ResourceStatus& r) {
   std::string text = r.maintenance() ? "[maintenance] " : "";
   if (r.held()) text += "[held] ";
@@ -126,9 +132,10 @@ void print_nodes(std::ostream& out, const api::Status& s, const std::string& ind
 }
 
 void print_groups(std::ostream& out, const api::Status& s, const std::string& indent) {
-  Table table({"GROUP", "STATE", "OWNER", "REASON"});
+  Table table({"GROUP", "STATE", "OWNER", "FAILOVER", "REASON"});
   for (const auto& g : s.groups())
-    table.row({g.name(), g.state_text(), g.owner().empty() ? "-" : g.owner(), group_remark(g)});
+    table.row({g.name(), g.state_text(), g.owner().empty() ? "-" : g.owner(),
+               g.failover_ms() == 0 ? "-" : failover_time(g), group_remark(g)});
   table.print(out, indent);
 }
 
@@ -213,6 +220,8 @@ void print_node(std::ostream& out, const api::NodeStatus& n, const api::Status& 
   field(out, "Addresses", join(n.addresses()));
   field(out, "Quorum", n.quorum_owner() ? "owner" : n.reaches_lun() ? "reaches it" : "does not reach it");
   if (n.id() != s.node_id()) field(out, "Heartbeat", std::to_string(n.heartbeat_age_ms()) + " ms ago");
+  if (n.maintenance_until_ms() != 0)
+    field(out, "Maintenance", "until " + wall_time(n.maintenance_until_ms()));
   if (n.backup_time_ms() != 0) field(out, "Last backup", wall_time(n.backup_time_ms()));
   field(out, "Software", n.software());
   field(out, "Protection", n.protection());
@@ -228,6 +237,7 @@ void print_group(std::ostream& out, const api::GroupStatus& g, const api::Status
   field(out, "Owner", g.owner().empty() ? "none" : g.owner());
   field(out, "Moving to", g.moving_to());
   field(out, "Reason", g.reason());
+  field(out, "Failover", failover_time(g));
   field(out, "Preferred", join(g.preferred_owners()));
   out << "Properties:\n";
   print_properties(out, g.properties());

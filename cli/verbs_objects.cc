@@ -2,6 +2,7 @@
 #include "cli/drill.h"
 #include "cli/time_option.h"
 #include "cli/verbs.h"
+#include "core/properties/bounds.h"
 
 namespace holdfast::cli {
 namespace {
@@ -73,6 +74,16 @@ void add_node_verbs(CLI::App* root, Registry& r) {
   v->add_flag("--drain", o->drain, "move its groups to other nodes and wait for it");
   v->add_flag("--force", o->force, "leave groups that have nowhere to go");
   change(r, node, "resume", "take groups again", "  holdfast node resume n1", nullptr, node_resume);
+  v = change(
+      r, node, "maintenance",
+      "for a time its resources outlive a restart of its service; nobody takes them over, even if it dies",
+      "  holdfast node maintenance n1 --for 10m && systemctl restart holdfastd\n"
+      "  holdfast node maintenance n1 --off",
+      &o, node_maintenance);
+  takes_time(v->add_option("--for", o->seconds, "so many seconds from now, or 10m, 2h"), "s",
+             core::maintenance_min.ms() / 1000, core::maintenance_max.ms() / 1000);
+  auto* off = v->add_flag("--off", o->off, "end it");
+  v->add_flag("--force", o->force, "also while it is away: that machine is switched off")->needs(off);
   v = change(r, node, "stop",
              "move its groups away, then it leaves the cluster until its service is started again",
              "  holdfast node stop n1 --wait 300", &o, node_stop);

@@ -119,6 +119,7 @@ Json to_json(const api::NodeStatus& n) {
           {"software", n.software()},
           {"protection", n.protection()},
           {"obstacles", obstacles},
+          {"maintenance_until_ms", n.maintenance_until_ms()},
           {"backup_time_ms", n.backup_time_ms()}};
 }
 
@@ -149,7 +150,8 @@ Json to_json(const api::GroupStatus& g) {
           {"properties", to_json(g.properties())},
           {"resources", list(g.resources())},
           {"reason", g.reason()},
-          {"maintenance", g.maintenance()}};
+          {"maintenance", g.maintenance()},
+          {"failover_ms", g.failover_ms()}};
 }
 
 Json to_json(const api::QuorumStatus& q, const api::Status& status) {

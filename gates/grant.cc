@@ -17,6 +17,10 @@ Result<std::unique_ptr<Grant>> Grant::open(const std::string& device) {
   if (fd < 0 && (errno == ENOENT || errno == ENXIO || errno == ENODEV))
     return fail(ErrorCode::not_found, "the kernel module holdfast is not loaded", 0, "modprobe holdfast");
   if (fd < 0) return fail(ErrorCode::io, device + " cannot be opened", errno);
+  return adopt(fd);
+}
+
+Result<std::unique_ptr<Grant>> Grant::adopt(int fd) {
   holdfast_hello hello{};
   const bool answered = ioctl(fd, HOLDFAST_HELLO, &hello) == 0;
   if (answered && hello.abi == HOLDFAST_ABI && (hello.features & HOLDFAST_CAN_GATE) != 0)

@@ -16,6 +16,8 @@ class Grant {
  public:
   // A grant of its own. not_found: the kernel module is not loaded. unsupported: it speaks another version.
   static Result<std::unique_ptr<Grant>> open(const std::string& device = "/dev/holdfast");
+  // The grant of an earlier life, by a copy of its descriptor, which is taken over.
+  static Result<std::unique_ptr<Grant>> adopt(int fd);
   ~Grant();
   Grant(const Grant&) = delete;
   Grant& operator=(const Grant&) = delete;

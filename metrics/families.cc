@@ -58,6 +58,8 @@ void add_nodes(const api::Status& s, Families& out) {
   out.gauge("holdfast_node_obstacles",
             "What would keep the node from taking resources that it does not have.");
   for (const auto& n : s.nodes()) out.add({{"node", n.name()}}, n.obstacles_size());
+  out.gauge("holdfast_node_maintenance", "Nobody takes the groups of this node over, even if it dies.");
+  for (const auto& n : s.nodes()) out.add({{"node", n.name()}}, n.maintenance_until_ms() != 0 ? 1 : 0);
   out.gauge("holdfast_backup_timestamp_seconds", "When the node has last made its daily backup.");
   for (const auto& n : s.nodes())
     if (n.backup_time_ms() != 0)

@@ -54,5 +54,7 @@ inline constexpr EndingLimits ending_orderly{Duration::seconds(5), Duration::sec
                                              Duration::seconds(30)};
 // The sweep before the next life waits so long for a monitor that is still ending.
 inline constexpr Duration sweep_wait_max = Duration::seconds(5);
+// In a maintenance a monitor that has not told a new life of its resources after so long is swept.
+inline constexpr Duration handover_max = Duration::seconds(5);
 
 }  // namespace holdfast

@@ -72,7 +72,8 @@ void add_counters(const Counters& counters, api::Response* response) {
 }  // namespace
 
 Life::Life(asio::io_context& io, const NodeConfig& config, const pki::Credentials& credentials,
-           std::function<void(Ended)> ended, std::function<void(const NodeConfig::Quorum&)> quorum_replaced)
+           std::vector<Survivor> survivors, std::function<void(Ended)> ended,
+           std::function<void(const NodeConfig::Quorum&)> quorum_replaced)
     : io_(io),
       config_(config),
       credentials_(credentials),
@@ -81,7 +82,7 @@ Life::Life(asio::io_context& io, const NodeConfig& config, const pki::Credential
       seal_(io, config.tls_dir),
       disk_finder_(io, "iqn.2026-11.holdfast:" + config.node_name,
                    [this](core::ApiRequested request) { deliver(std::move(request)); }),
-      monitor_host_(io, config.monitor_program),
+      monitor_host_(io, config.monitor_program, std::move(survivors)),
       peer_file_(peers_path(config)),
       timer_(io),
       load_timer_(io),
@@ -106,7 +107,7 @@ Life::Life(asio::io_context& io, const NodeConfig& config, const pki::Credential
   c.quorum_device = config_.quorum.device;
   if (is_lun_url(c.quorum_device))  // CHAP secrets stay in the file
     c.quorum_device = "iscsi://" + std::string(without_login(c.quorum_device));
-  if (auto grant = gates::Grant::open(); grant)
+  if (auto grant = open_grant(); grant)
     grant_ = std::move(*grant);
   else
     log(Priority::notice, "no write gates on this node: " + grant.error().text());
@@ -114,6 +115,26 @@ Life::Life(asio::io_context& io, const NodeConfig& config, const pki::Credential
   c.has_watchdog = !config_.watchdog.device.empty();
   c.archive = std::move(archive_);
   core_ = std::make_unique<core::Core>(std::move(c));
+}
+
+// The disks of monitors that run already lie behind the gates of their grant, or behind none.
+Result<std::unique_ptr<gates::Grant>> Life::open_grant() {
+  auto& survivors = monitor_host_.survivors();
+  if (survivors.empty()) return gates::Grant::open();
+  if (survivors.front().gates.get() >= 0) return gates::Grant::adopt(survivors.front().gates.release());
+  return fail(ErrorCode::not_found, "the resource monitors that it takes over were started without them");
+}
+
+std::vector<monitor::Handover> Life::start_monitors() {
+  std::vector<monitor::Handover> adopted;
+  for (const auto& survivor : monitor_host_.survivors()) {
+    const monitor::Handover& one = adopted.emplace_back(survivor.handover);
+    log(Priority::notice, "takes over the resource monitor with process id " + std::to_string(one.pid()) +
+                              " (" + one.software() + ") and its " + std::to_string(one.resources_size()) +
+                              " resources");
+  }
+  monitors_->start(adopted);
+  return adopted;
 }
 
 std::string Life::protection() const {
@@ -270,7 +291,7 @@ Status Life::start(LeftByFolder left, bool stood_still) {
                                 foresight_->notice("watchdog", why);
                             }});
   unwatched_ = !monitors_->left().empty();
-  monitors_->start();
+  auto adopted = start_monitors();
 
   transport_->set_api([this](std::shared_ptr<ApiStream> client, const std::string& node) {
     if (api_) api_->serve(std::move(client), "root@" + node);
@@ -296,7 +317,7 @@ Status Life::start(LeftByFolder left, bool stood_still) {
           }});
   HOLDFAST_CHECK(api_->start());
   stall_.emplace();
-  deliver(core::Started{monitors_->left(), stood_still});
+  deliver(core::Started{monitors_->left(), stood_still, std::move(adopted)});
   sample_load();
   return {};
 }
@@ -509,10 +530,6 @@ void Life::on_stranger(const PeerConfig& stranger) {
   refresh_peers();
 }
 
-void Life::request_stop(const std::string& why) {
-  deliver(core::StopRequested{why});
-}
-
 std::string Life::status_line() const {
   return core_->phase_text() + ": " + core_->phase_reason();
 }
@@ -684,12 +701,14 @@ void Life::life_ended(const core::LifeEnded& end) {
   log(end.stop ? Priority::notice : Priority::warning, "left the cluster: " + end.reason);
   timer_.cancel();
   load_timer_.cancel();
-  // The monitor ends whatever is left; the last datagrams are on their way meanwhile.
-  monitors_->shutdown([this, alive = alive_] {
+  const auto finish_soon = [this, alive = alive_] {
     asio::post(io_, [this, alive] {
       if (*alive) finish();
     });
-  });
+  };
+  if (end.hands_over) return finish_soon();
+  // The monitor ends whatever is left; the last datagrams are on their way meanwhile.
+  monitors_->shutdown(finish_soon);
 }
 
 void Life::finish() {

@@ -49,14 +49,16 @@ class Life : private TransportEvents, private OutputPorts {
     bool reset = false;  // this and the next: see core::LifeEnded
     bool stood_still = false;
   };
+  // `survivors`: monitors of the last life, whose resources this one takes over.
   Life(asio::io_context& io, const NodeConfig& config, const pki::Credentials& credentials,
-       std::function<void(Ended)> ended, std::function<void(const NodeConfig::Quorum&)> quorum_replaced);
+       std::vector<Survivor> survivors, std::function<void(Ended)> ended,
+       std::function<void(const NodeConfig::Quorum&)> quorum_replaced);
   ~Life() override;
 
   // `left`: what an earlier life has left and could not be ended. Errors: certificates, addresses or ports
   // that cannot be used.
   Status start(LeftByFolder left, bool stood_still);
-  void request_stop(const std::string& why);
+  void request_stop(core::StopRequested request) { deliver(std::move(request)); }
   bool is_member() const { return core_->membership().phase() == core::Phase::member; }
   std::string status_line() const;
   // The core ran within the last `limit`: the systemd watchdog may be petted.
@@ -65,6 +67,8 @@ class Life : private TransportEvents, private OutputPorts {
  private:
   void deliver(core::Event event);
   void load_replica();
+  Result<std::unique_ptr<gates::Grant>> open_grant();
+  std::vector<monitor::Handover> start_monitors();
   std::string protection() const;
   const core::Tree& known_tree() const;
   std::string name_of(NodeId id) const;

@@ -23,7 +23,8 @@ namespace {
 // For systemd, as soon as the service has ended: where the monitors were killed with it nobody else ends what
 // they ran before the next start, and other nodes do not wait for that.
 int sweep_after_service(const holdfast::NodeConfig& config) {
-  const auto left = holdfast::clear_all(config.monitor_program, config.monitor_dir(), config.state_dir);
+  const auto left = holdfast::clear_all(config.monitor_program, config.monitor_dir(), config.state_dir,
+                                        holdfast::find_survivors(config.monitor_dir()).folders());
   if (!left) fprintf(stderr, "holdfastd: %s\n", left.error().text().c_str());
   return left ? 0 : EXIT_FAILURE;
 }

@@ -57,11 +57,11 @@ void Service::say_ready() {
 void Service::wait_for_signal() {
   signals_.async_wait([this](asio::error_code error, int signal) {
     if (error) return;
-    const std::string why = signal == SIGTERM ? "the service was asked to stop" : "interrupted";
+    const bool restart = signal == SIGINT;  // RestartKillSignal= of the unit
     notify("STOPPING=1");
     stopping_ = true;
     if (life_)
-      life_->request_stop(why);
+      life_->request_stop({restart ? "the service is restarted" : "the service was asked to stop", restart});
     else if (!sweeping_)
       io_.stop();
     wait_for_signal();
@@ -101,13 +101,21 @@ void Service::begin_life() {
   sweeping_ = true;
   if (sweeper_.joinable()) sweeper_.join();  // that of the last life, which is over
   sweeper_ = std::thread([this, config = config_] {
-    auto left = clear_all(config.monitor_program, config.monitor_dir(), config.state_dir);
-    if (left) guard_disks(config);
-    asio::post(io_, [this, left = std::move(left)] { start_life(left); });
+    auto survivors = find_survivors(config.monitor_dir(), [&](const monitor::Hello& hello) {
+      return hello.cluster_id() == config.cluster_id && hello.node_id() == config.node.value;
+    });
+    for (const auto& why : survivors.lost) log(Priority::error, why + "; its resources are ended");
+    auto left =
+        clear_all(config.monitor_program, config.monitor_dir(), config.state_dir, survivors.folders());
+    // A disk that is online is in use only while something lies on it.
+    if (left && survivors.monitors.empty()) guard_disks(config);
+    asio::post(io_, [this, left = std::move(left), survivors = std::move(survivors)]() mutable {
+      start_life(std::move(left), std::move(survivors));
+    });
   });
 }
 
-void Service::start_life(Result<LeftByFolder> left) {
+void Service::start_life(Result<LeftByFolder> left, Survivors survivors) {
   sweeping_ = false;
   if (stopping_) {
     io_.stop();
@@ -122,7 +130,8 @@ void Service::start_life(Result<LeftByFolder> left) {
     auto credentials = pki::load_credentials(config_.tls_dir);
     if (credentials) {
       life_ = std::make_unique<Life>(
-          io_, config_, *credentials, [this](Life::Ended end) { life_over(std::move(end)); },
+          io_, config_, *credentials, std::move(survivors.monitors),
+          [this](Life::Ended end) { life_over(std::move(end)); },
           [this](const NodeConfig::Quorum& quorum) { remember_quorum(quorum); });
       started = life_->start(std::move(*left), stood_still_);
     } else {

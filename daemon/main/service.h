@@ -19,7 +19,7 @@ class Service {
 
  private:
   void begin_life();
-  void start_life(Result<LeftByFolder> left);
+  void start_life(Result<LeftByFolder> left, Survivors survivors);
   void say_ready();
   bool awaits_reset(const LeftByFolder& left);
   void begin_later(const std::string& why);

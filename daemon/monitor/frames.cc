@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/bytes.h"
+#include "base/local_socket.h"
 
 namespace holdfast::monitor {
 
@@ -45,11 +46,24 @@ Result<std::optional<std::string>> FrameSocket::next() {
   return message;
 }
 
-Status FrameSocket::send(const std::string& message) {
+void FrameSocket::replace(int fd) {
+  dup3(fd, fd_, O_CLOEXEC);
+  close(fd);
+  fcntl(fd_, F_SETFL, fcntl(fd_, F_GETFL) | O_NONBLOCK);
+  in_.clear();
+  out_.clear();
+  sent_ = 0;
+}
+
+Status FrameSocket::send(const std::string& message, int descriptor) {
   uint8_t header[4];
   put_le(header, message.size(), 4);
   out_.append(reinterpret_cast<char*>(header), 4);
   out_ += message;
+  if (descriptor >= 0) {
+    HOLDFAST_CHECK(send_descriptor(fd_, out_[sent_], descriptor));
+    ++sent_;
+  }
   return flush();
 }
 

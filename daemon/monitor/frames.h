@@ -26,7 +26,10 @@ class FrameSocket {
   // limit.
   Result<std::optional<std::string>> next();
   // Queues a message and sends what the socket takes.
-  Status send(const std::string& message);
+  // `descriptor` goes along, if nothing was queued before.
+  Status send(const std::string& message, int descriptor = -1);
+  // Goes on with another socket, which it takes over, under the same number.
+  void replace(int fd);
   Status flush();
   bool wants_write() const { return sent_ < out_.size(); }
 

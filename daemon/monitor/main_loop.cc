@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/signalfd.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
@@ -26,8 +27,6 @@ namespace holdfast::monitor {
 namespace {
 
 constexpr Duration reap_every = Duration::seconds(5);
-// Of starts, and of what lanes have posted: then it is the lease's turn again.
-constexpr Duration slice = Duration::milliseconds(2);
 
 }  // namespace
 
@@ -66,7 +65,6 @@ int MainLoop::run() {
     if (result_) break;
     Instant next = std::min(reap_at_, monitor_ ? monitor_->next_deadline(now) : begun_ + hello_max);
     if (watchdog_) next = std::min(next, watchdog_->due());
-    if (!starts_.empty()) next = std::min(next, now + slice);
     arm_timer(next);
     wait_for_events();
   }
@@ -86,6 +84,7 @@ void MainLoop::look(Instant now) {
   if (monitor_) {
     monitor_->check_time(now);
     result_ = monitor_->result();
+    await_next_service(now);
   } else if (now >= begun_ + hello_max) {
     end(exit_silence, "The service did not say Hello.", now);
   }
@@ -99,6 +98,7 @@ void MainLoop::wait_for_events() {
   fds.push_back({timer_fd_, POLLIN, 0});
   fds.push_back({inbox_.fd(), POLLIN, 0});
   fds.push_back({signal_fd_, POLLIN, 0});
+  fds.push_back({listener_ ? listener_->get() : -1, POLLIN, 0});
   size_t fixed = fds.size();
   if (monitor_)
     for (const auto& [name, resource] : monitor_->resources())
@@ -122,8 +122,9 @@ void MainLoop::wait_for_events() {
   for (size_t i = fixed; i < fds.size(); ++i)
     if (fds[i].revents != 0 && watched[i - fixed]->event_fd() == fds[i].fd)
       watched[i - fixed]->event_fired(now);
-  if (fds[2].revents != 0) inbox_.run(boottime_now() + slice);
-  begin_starts();
+  if (fds[2].revents != 0) inbox_.run(boottime_now() + work_slice);
+  if (fds[4].revents != 0 && listener_) hand_over(now);
+  if (monitor_) monitor_->begin_starts();
   if (connected_ && fds[0].revents & POLLOUT) (void)socket_.flush();
 }
 
@@ -139,8 +140,7 @@ void MainLoop::receive(Instant now) {
     if (message.body_case() == ToMonitor::kWatch) {
       arm_watchdog();
     } else if (monitor_) {
-      monitor_->heard(now);
-      for (const auto& due : starts_.add(std::move(message), now)) monitor_->obey(due, now);
+      monitor_->receive(std::move(message), now);
     } else if (!message.has_hello()) {
       return end(exit_protocol, "The service did not begin with Hello.", now);
     } else if (auto taken = hello(message.hello(), now); !taken) {
@@ -150,16 +150,37 @@ void MainLoop::receive(Instant now) {
   }
   if (received) return;
   connected_ = false;
-  end(exit_socket_closed, "The service is gone (" + received.error().text() + ").", now);
+  const std::string why = "The service is gone (" + received.error().text() + ").";
+  if (monitor_)
+    monitor_->service_gone(why, now);
+  else
+    end(exit_socket_closed, why, now);
 }
 
-void MainLoop::begin_starts() {
-  const Instant begun = boottime_now();
-  for (Instant now = begun; now < begun + slice; now = boottime_now()) {
-    const auto orders = starts_.next(now);
-    if (orders.empty()) return;
-    for (const auto& order : orders) monitor_->obey(order, now);
-  }
+// Only in a maintenance: a sweep would wait for the answer of a monitor that hangs.
+void MainLoop::await_next_service(Instant now) {
+  if (monitor_->can_outlive_service(now) == listener_.has_value()) return;
+  if (listener_) return listener_.reset();
+  auto listening = listen_in(state_dir_, handover_socket);
+  listener_ = listening ? std::move(*listening) : Descriptor();
+  if (!listening)
+    dprintf(2, "holdfast-monitor: %s: a restart of the service ends its resources\n",
+            listening.error().text().c_str());
+}
+
+void MainLoop::hand_over(Instant now) {
+  Descriptor next(accept4(listener_->get(), nullptr, nullptr, SOCK_CLOEXEC));
+  if (next.get() < 0) return;
+  if (connected_) receive(now);  // the last one may have gone only just
+  auto handover = monitor_->hand_over(now);
+  if (!handover) return;
+  handover->set_pid(static_cast<uint32_t>(getpid()));
+  handover->set_software(version_text());
+  socket_.replace(next.release());
+  connected_ = true;
+  // Who has hung up meanwhile is noticed when it is read.
+  (void)socket_.send(handover->SerializeAsString(),
+                     handover->hello().gate_token() != 0 ? gate_descriptor : -1);
 }
 
 void MainLoop::tell_unwatched() {
@@ -189,7 +210,8 @@ Status MainLoop::hello(const Hello& hello, Instant now) {
   ledger_ = std::make_unique<Ledger>(state_dir_ + "/resources.json");
   plugins_ = std::make_unique<PluginTable>(
       std::vector<std::string>(hello.plugin_dirs().begin(), hello.plugin_dirs().end()));
-  monitor_ = std::make_unique<Monitor>(static_cast<MonitorPorts&>(*this), inbox_, *ledger_, hello, now);
+  monitor_ = std::make_unique<Monitor>(static_cast<MonitorPorts&>(*this), inbox_, *ledger_,
+                                       StartQueue(processors_have_room), hello, now);
   for (auto& type : plugins_->types()) reply->add_types(to_utf8(type));
   reply->set_text(version_text());
   send(out);

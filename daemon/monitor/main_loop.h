@@ -6,9 +6,9 @@
 #include <optional>
 #include <string>
 
+#include "base/local_socket.h"
 #include "monitor/frames.h"
 #include "monitor/monitor.h"
-#include "monitor/start_queue.h"
 #include "monitor/watchdog.h"
 
 namespace holdfast::monitor {
@@ -46,7 +46,8 @@ class MainLoop final : private MonitorPorts {
   void look(Instant now);
   void wait_for_events();
   void receive(Instant now);
-  void begin_starts();
+  void await_next_service(Instant now);
+  void hand_over(Instant now);
   Status hello(const Hello& hello, Instant now);
   Status take_state_dir(const std::string& directory);
   void end(Exit status, const std::string& why, Instant now);
@@ -59,7 +60,6 @@ class MainLoop final : private MonitorPorts {
   int lock_fd_ = -1;
   std::string state_dir_;
   EventInbox inbox_;
-  StartQueue starts_{processors_have_room};
   std::unique_ptr<Ledger> ledger_;
   std::unique_ptr<PluginTable> plugins_;
   std::unique_ptr<Monitor> monitor_;  // from Hello on
@@ -67,6 +67,7 @@ class MainLoop final : private MonitorPorts {
   std::unique_ptr<Watchdog> watchdog_;
   std::string unwatched_;  // why there is none, or what is odd about it
   bool connected_ = true;
+  std::optional<Descriptor> listener_;  // in a maintenance, for the next life of the service
   const Instant begun_;
   Instant reap_at_;
   std::optional<int> result_;  // when it ends before Hello

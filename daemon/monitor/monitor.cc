@@ -15,9 +15,11 @@ constexpr Duration sibling_grace = Duration::milliseconds(500);
 
 }  // namespace
 
-Monitor::Monitor(MonitorPorts& ports, Inbox& inbox, Ledger& ledger, const Hello& hello, Instant now)
+Monitor::Monitor(MonitorPorts& ports, Inbox& inbox, Ledger& ledger, StartQueue starts, const Hello& hello,
+                 Instant now)
     : ports_(ports),
       inbox_(inbox),
+      hello_(hello),
       identity_{hello.cluster_id(), hello.cluster_name(), hello.node_name(), hello.node_id(),
                 hello.gate_token()},
       steered_clock_(!hello.unsteered_clock()),
@@ -36,6 +38,7 @@ Monitor::Monitor(MonitorPorts& ports, Inbox& inbox, Ledger& ledger, const Hello&
               [this](uint32_t priority, const std::string& resource, const std::string& text) {
                 log(priority, resource, text);
               }},
+      starts_(std::move(starts)),
       last_frame_(now) {
   // One that cannot be loaded says so when it is needed.
   for (const auto& type : hello.expected_types())
@@ -43,6 +46,53 @@ Monitor::Monitor(MonitorPorts& ports, Inbox& inbox, Ledger& ledger, const Hello&
 }
 
 Monitor::~Monitor() = default;
+
+void Monitor::receive(ToMonitor message, Instant now) {
+  last_frame_ = now;
+  if (!message.has_order()) return obey(message, now);
+  for (const auto& due : starts_.add(std::move(message), now)) obey(due, now);
+}
+
+void Monitor::begin_starts() {
+  if (starts_.empty()) return;
+  const Instant begun = boottime_now();
+  for (Instant now = begun; now < begun + work_slice; now = boottime_now()) {
+    const auto orders = starts_.next(now);
+    if (orders.empty()) return;
+    for (const auto& order : orders) obey(order, now);
+  }
+}
+
+// What is under way goes on. What has not begun is forgotten: the next life would not know of it.
+void Monitor::service_gone(const std::string& why, Instant now) {
+  if (!can_outlive_service(now)) return end(exit_socket_closed, why, now);
+  orphaned_ = true;
+  lease_.keep_only_prolonged();
+  starts_.clear();
+  for (auto& [name, orders] : loading_) orders.clear();
+  for (auto& [name, resource] : resources_) resource->forget_orders();
+  log(5, "",
+      why + " The node is in maintenance: its resources run on for " +
+          std::to_string((lease_.prolonged_until() - now).ms() / 1000) + " s at most.");
+  if (mutant(Mutant::maintenance_without_end)) lease_.prolong(now + Duration::seconds(40));
+}
+
+std::optional<Handover> Monitor::hand_over(Instant now) {
+  if (!orphaned_ || !can_outlive_service(now)) return std::nullopt;
+  orphaned_ = false;
+  last_frame_ = now;
+  Handover out;
+  *out.mutable_hello() = hello_;
+  out.set_prolonged_until_ns(static_cast<uint64_t>(lease_.prolonged_until().ns));
+  for (const auto& [name, resource] : resources_)
+    if (auto report = resource->describe()) *out.add_resources() = std::move(*report);
+  return out;
+}
+
+// Without a word of a service.
+Instant Monitor::alone_until() const {
+  return std::max(orphaned_ ? Instant() : last_frame_ + silence_, lease_.prolonged_until());
+}
 
 void Monitor::obey(const ToMonitor& message, Instant now) {
   if (message.has_hello()) return end(exit_protocol, "There was a Hello already.", now);
@@ -65,7 +115,14 @@ void Monitor::obey(const ToMonitor& message, Instant now) {
 void Monitor::grant(const Grant& grant, Instant now) {
   Instant until{static_cast<int64_t>(grant.lease_until_boottime_ns())};
   if (steered_clock_) until = from_kernel(until);
-  if (!lease_.renew(until) || !lease_.valid(now) || ending_) return;
+  lease_.renew(until);
+  lease_.prolong(Instant{static_cast<int64_t>(grant.prolonged_until_ns())});
+  if (grant.confirm()) {
+    FromMonitor out;
+    out.set_confirmed(grant.counter());
+    ports_.send(out);
+  }
+  if (!lease_.valid(now) || ending_) return;
   if (std::exchange(lapsed_, false))
     for (auto& [name, resource] : resources_) resource->grip(now);
 }
@@ -143,8 +200,13 @@ void Monitor::check_time(Instant now) {
     lapsed_ = true;
     for (auto& [name, resource] : resources_) resource->grip(now);
   }
-  if (!ending_ && now >= last_frame_ + silence_)
-    end(exit_silence, "The service was silent for " + std::to_string((now - last_frame_).ms()) + " ms.", now);
+  if (!ending_ && now >= alone_until()) {
+    if (orphaned_)
+      end(exit_socket_closed, "The maintenance is over, and the service has not come back.", now);
+    else
+      end(exit_silence, "The service was silent for " + std::to_string((now - last_frame_).ms()) + " ms.",
+          now);
+  }
   for (auto& [name, resource] : resources_) resource->tick(now);
   if (!ending_) look_for_deadlock(now);
   std::erase_if(resources_, [](const auto& item) { return item.second->closed(); });
@@ -218,7 +280,8 @@ void Monitor::pump_ending(Instant now) {
 }
 
 Instant Monitor::next_deadline(Instant now) const {
-  Instant at = ending_ ? Instant::infinite() : last_frame_ + silence_;
+  Instant at = ending_ ? Instant::infinite() : alone_until();
+  if (!starts_.empty()) at = std::min(at, now + work_slice);
   // The clock of timers may be slower than the lease's: a timer for it goes off early, and again.
   if (!lapsed_) at = std::min(at, now + steered(lease_.until() - now, Never::later));
   // Stages are few: a look every 20 ms while ending is simpler than a timer for each. Some of the resources'

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "monitor/resource.h"
+#include "monitor/start_queue.h"
 
 namespace holdfast::monitor {
 
@@ -26,6 +27,9 @@ enum Exit : int {
   exit_incomplete = 20,  // something could not be ended; the sweep file names it
   exit_deadlock = 21,    // a plug-in does not return from a call
 };
+
+// Of starts, and of what lanes have posted: then it is the lease's turn again.
+inline constexpr Duration work_slice = Duration::milliseconds(2);
 
 // What a monitor has of its process.
 class MonitorPorts {
@@ -43,16 +47,19 @@ class MonitorPorts {
 
 class Monitor {
  public:
-  Monitor(MonitorPorts& ports, Inbox& inbox, Ledger& ledger, const Hello& hello, Instant now);
+  Monitor(MonitorPorts& ports, Inbox& inbox, Ledger& ledger, StartQueue starts, const Hello& hello,
+          Instant now);
   ~Monitor();
 
-  void receive(const ToMonitor& message, Instant now) {
-    heard(now);
-    obey(message, now);
-  }
-  // The same in two steps, for a message that has to wait.
-  void heard(Instant now) { last_frame_ = now; }
-  void obey(const ToMonitor& message, Instant now);
+  void receive(ToMonitor message, Instant now);
+  // After the lease was judged: some of the starts that wait for their turn.
+  void begin_starts();
+  // The socket is closed. That ends everything, at once or when the maintenance is over.
+  void service_gone(const std::string& why, Instant now);
+  // A later life of the service may take it over, once this one is gone.
+  bool can_outlive_service(Instant now) const { return !ending_ && now < lease_.prolonged_until(); }
+  // To such a life, which is its service from here on. Nothing: it waits for none.
+  std::optional<Handover> hand_over(Instant now);
   // At each wake-up, before anything is begun: the process may have been stopped for long.
   void check_time(Instant now);
   Instant next_deadline(Instant now) const;
@@ -65,17 +72,20 @@ class Monitor {
   const Lease& lease() const { return lease_; }
 
  private:
+  void obey(const ToMonitor& message, Instant now);
   void grant(const Grant& grant, Instant now);
   void order(const Order& order, Instant now);
   void load(const std::string& resource, const std::string& type);
   Lane& loader();
   void refuse(const Order& order, uint32_t error, const std::string& why);
+  Instant alone_until() const;
   void pump_ending(Instant now);
   void look_for_deadlock(Instant now);
   void log(uint32_t priority, const std::string& resource, const std::string& text);
 
   MonitorPorts& ports_;
   Inbox& inbox_;
+  const Hello hello_;
   const Identity identity_;
   const bool steered_clock_;  // of the service, which is of an older release
   const Duration silence_;
@@ -85,9 +95,11 @@ class Monitor {
   // Orders of resources whose plug-in is being loaded: a plug-in that hangs then must not stop this loop.
   std::map<std::string, std::vector<Order>> loading_;
   std::unique_ptr<Lane> loader_;
+  StartQueue starts_;
 
   bool lapsed_ = true;  // no lease yet: nothing to hold
   Instant last_frame_;
+  bool orphaned_ = false;  // it waits for the next life of the service
 
   struct Ending {
     Exit status;

@@ -48,7 +48,21 @@ bool Resource::incomplete() const {
   return down != nullptr && down->incomplete;
 }
 
+std::optional<Report> Resource::describe() const {
+  if (closed() || (call_ && call_->step == Step::close)) return std::nullopt;
+  // An online may follow on an open by itself.
+  const bool unclear = ending() != nullptr || incomplete() || (call_ && !active());
+  const auto* up = std::get_if<Up>(&life_);
+  return make_report(current_.order(), state(), 0, up != nullptr ? up->said : failure_, unclear);
+}
+
 void Resource::report(uint64_t order, State state, uint32_t error, const std::string& message, bool dirty) {
+  if (state == State::FAILED) failure_ = message;
+  around_.report(make_report(order, state, error, message, dirty));
+}
+
+Report Resource::make_report(uint64_t order, State state, uint32_t error, const std::string& message,
+                             bool dirty) const {
   Report r;
   r.set_resource(name_);
   r.set_order(order);
@@ -65,7 +79,7 @@ void Resource::report(uint64_t order, State state, uint32_t error, const std::st
       p->set_name(to_utf8(name, text_bytes_max));
       p->set_value(to_utf8(value, text_bytes_max));
     }
-  around_.report(r);
+  return r;
 }
 
 Resource::Work Resource::entry(int (*function)(void*, holdfast_answer*)) const {

@@ -96,6 +96,11 @@ class Resource : private ResourceLife, public std::enable_shared_from_this<Resou
   // Ends it because the monitor ends; idempotent.
   void end(const std::string& why, Instant now);
 
+  // Those that have not begun, without a word.
+  void forget_orders() { waiting_.clear(); }
+  // For a service that knows nothing of it (Handover). Nothing: it is closed, or about to be.
+  std::optional<Report> describe() const;
+
   void tick(Instant now);
   Instant next_deadline() const;
   // The lease lapsed or was renewed, or the monitor ends: holds it or lets it go.
@@ -178,6 +183,8 @@ class Resource : private ResourceLife, public std::enable_shared_from_this<Resou
   bool must_be_held(Instant now) const;
   void gripped(bool holding, const Outcome& outcome, Instant now);
   void cancel_waiting(const std::string& why);
+  Report make_report(uint64_t order, State state, uint32_t error, const std::string& message,
+                     bool dirty) const;
   void report(uint64_t order, State state, uint32_t error, const std::string& message, bool dirty = false);
   Work entry(int (*function)(void*, holdfast_answer*)) const;
   // Beside the worker lane; `done` runs on the main loop.
@@ -196,6 +203,7 @@ class Resource : private ResourceLife, public std::enable_shared_from_this<Resou
   uint64_t generation_ = 0;
   uint64_t online_number_ = 0;
   uint32_t progress_ = 0;
+  std::string failure_;  // the last one that was reported
 
   std::deque<Order> waiting_;
   Order current_;

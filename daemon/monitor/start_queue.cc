@@ -31,7 +31,7 @@ std::vector<ToMonitor> StartQueue::add(ToMonitor message, Instant now) {
 std::vector<ToMonitor> StartQueue::next(Instant now) {
   if (line_.empty()) return {};
   const Waiting& first = line_.front();
-  if (const Instant paid = std::max(paid_until_, now) + interval; paid <= now + interval * burst)
+  if (const Instant paid = std::max(paid_until_, now) + interval; paid <= now + interval * at_once_)
     paid_until_ = paid;
   else if (now < first.since + wait_max && !has_room_())
     return {};

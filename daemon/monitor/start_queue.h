@@ -25,7 +25,8 @@ class StartQueue {
   static constexpr Duration interval = Duration::milliseconds(10);
   static constexpr Duration wait_max = Duration::seconds(10);
 
-  explicit StartQueue(std::function<bool()> has_room) : has_room_(std::move(has_room)) {}
+  explicit StartQueue(std::function<bool()> has_room, int at_once = burst)
+      : has_room_(std::move(has_room)), at_once_(at_once) {}
 
   // What is to be obeyed at once, in this order. Only starts are kept, and nothing overtakes an order of the
   // same resource.
@@ -33,6 +34,7 @@ class StartQueue {
   // The orders of the resource whose turn it is; none when it has to wait.
   std::vector<ToMonitor> next(Instant now);
   bool empty() const { return line_.empty(); }
+  void clear() { line_.clear(), places_.clear(); }
 
  private:
   struct Waiting {
@@ -42,6 +44,7 @@ class StartQueue {
   std::vector<ToMonitor> take(const std::string& resource);
 
   const std::function<bool()> has_room_;
+  const int at_once_;
   std::list<Waiting> line_;
   std::map<std::string, std::list<Waiting>::iterator> places_;
   Instant paid_until_;  // an interval for each start that was let through without room

@@ -48,11 +48,4 @@ void EventInbox::run(Instant until) {
   eventfd_write(fd_, 1);
 }
 
-bool Lease::renew(Instant until) {
-  int64_t old = until_ns_.load();
-  while (until.ns > old)
-    if (until_ns_.compare_exchange_weak(old, until.ns)) return true;
-  return false;
-}
-
 }  // namespace holdfast::monitor

@@ -2,6 +2,7 @@
 // Lanes never touch the monitor's state; they post their results into the inbox of the main loop.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <functional>
 #include <memory>
@@ -36,19 +37,24 @@ class EventInbox final : public Inbox {
   int fd_;
 };
 
-// The node's working lease, renewed by grants; read from every thread.
+// The node's working lease, renewed by grants on the main loop; read from every thread.
 class Lease {
  public:
-  // True when this grant is newer than all before.
-  bool renew(Instant until);
+  // Only a later one than all before changes anything.
+  void renew(Instant until) { until_ns_ = std::max(until_ns_.load(), until.ns); }
+  // By a maintenance; the newest one counts.
+  void prolong(Instant until) { prolonged_ns_ = until.ns; }
+  // The service is gone: the others take its next life for the end of the lease that this one had.
+  void keep_only_prolonged() { until_ns_ = 0; }
+  Instant prolonged_until() const { return Instant{prolonged_ns_.load()}; }
   Instant until() const {
     return mutant(Mutant::lapsed_lease_ignored) ? boottime_now() + Duration::seconds(60)
-                                                : Instant{until_ns_.load()};
+                                                : std::max(Instant{until_ns_.load()}, prolonged_until());
   }
   bool valid(Instant now) const { return until() > now; }
 
  private:
-  std::atomic<int64_t> until_ns_{0};
+  std::atomic<int64_t> until_ns_{0}, prolonged_ns_{0};
 };
 
 }  // namespace holdfast::monitor

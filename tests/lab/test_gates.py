@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+import os
 import time
 
 import pytest
 from holdfast_lab import config
-from holdfast_lab.cluster import GateScribbler, LabCluster
+from holdfast_lab.cluster import Client, GateScribbler, LabCluster
 
 LAB = {"nodes": 1, "product": True}
 TIMEOUT_MS = 4000
+REPEAT = int(os.environ.get("HOLDFAST_LAB_REPEAT", "1"))
 
 
 @pytest.fixture(scope="module")
@@ -72,3 +74,30 @@ def test_a_hung_service_writes_nothing_after_its_lease(cluster, figures):
     cluster.wait_member(node)
     cluster.wait_owner(node)
     cluster.fsck()
+
+
+@pytest.mark.services
+def test_in_maintenance_systemd_restarts_the_service_under_a_writer(cluster, figures, tmp_path):
+    """HOLDFAST_LAB_REPEAT=N: so many restarts, and so many crashes."""
+    node = cluster.nodes[0]
+    node.put("/lib/systemd/system/idle.service", "[Service]\nExecStart=/bin/sleep infinity\n")
+    node.check("holdfast resource create idle --group records --type systemd-unit Unit=idle && holdfast resource online idle", timeout=120)
+    what_runs = "pgrep -f '[r]ecord_service.py'; systemctl show --value -p MainPID idle; findmnt -n -o ID,SOURCE /mnt/records"
+    before = node.check(what_runs)
+    node.check("holdfast node maintenance node1 --for 1h --yes", timeout=90)
+    with Client(cluster, tmp_path / "acknowledged", figures, "restarts and crashes in maintenance") as client:
+        for end in ["systemctl restart holdfastd", "systemctl kill --kill-who=main -s KILL holdfastd"] * REPEAT:
+            life = cluster.status(node)["nodes"][0]["incarnation"]
+            node.check(end, timeout=90)
+            client.progress()
+            cluster.wait("its next life is a member", lambda: cluster.is_member(node) and cluster.status(node)["nodes"][0]["incarnation"] != life)
+            assert "open" in node.check("dmsetup status --target holdfast-gate")
+            node.check("rm -f /run/holdfast/starts")  # or it waits, as one that crashes again and again
+    assert node.check(what_runs) == before
+    assert client.report["longest_outage"] < TIMEOUT_MS / 1000
+
+    # The gates obey the new life, and a stop is a stop.
+    node.check("holdfast node maintenance node1 --off", timeout=90)
+    cluster.fsck()
+    node.check("holdfast node maintenance node1 --for 1h --yes && systemctl stop holdfastd", timeout=120)
+    assert node.run("findmnt /mnt/records || systemctl is-active idle || pidof holdfast-monitor").rc != 0

@@ -42,7 +42,7 @@ void format_cluster(LogicalUnit& lun, int count, int networks, bool full_log) {
     return out;
   };
   Tree tree;
-  const InitialCluster initial{"c1", "sim", 2, "n1", addresses(1), 0, "f1"};
+  const InitialCluster initial{"c1", "sim", 3, "n1", addresses(1), 0, "f1"};
   HOLDFAST_ASSERT(check_initial_cluster(initial));
   tree.apply(initial_database(initial), Sequence{1});
   Edit edit;

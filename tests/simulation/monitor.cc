@@ -10,18 +10,31 @@
 namespace holdfast::sim {
 namespace {
 
-monitor::Hello hello() {
-  monitor::Hello out;
-  out.set_node_name("sim");
-  out.set_unsteered_clock(true);
-  return out;
+// A machine that is slow has little room, and here two starts at once are many.
+monitor::StartQueue start_queue(Machine& machine, const ResourceFaults& faults) {
+  return monitor::StartQueue([&] { return faults.slow_permille == 0 || machine.random.chance(20); }, 1);
 }
 
 }  // namespace
 
+template <typename What>
+void Monitor::turn(What what) {
+  run([this, what = std::move(what)]() mutable {
+    if (!ended_) return;
+    const Instant now = this->now();
+    what(now);
+    monitor_.check_time(now);
+    monitor_.begin_starts();
+    if (!monitor_.result()) return arm();
+    // Out of its own stack: whoever hears it removes this process.
+    time().after(Duration{0}, std::exchange(ended_, nullptr));
+  });
+}
+
 Monitor::Monitor(Scheduler& time, Machine& machine, Surroundings& around, const ResourceFaults& faults,
                  std::shared_ptr<GrantDescriptor> grant, std::shared_ptr<LedgerFile> file,
-                 std::function<void(monitor::FromMonitor)> say, std::function<void()> ended)
+                 const monitor::Hello& hello, std::function<void(monitor::FromMonitor)> say,
+                 std::function<void()> ended)
     : Process(time, machine),
       around_(around),
       faults_(faults),
@@ -34,7 +47,7 @@ Monitor::Monitor(Scheduler& time, Machine& machine, Surroundings& around, const 
                 return {};
               }),
       monitor_(static_cast<monitor::MonitorPorts&>(*this), static_cast<monitor::Inbox&>(*this), ledger_,
-               hello(), machine.clock()) {
+               start_queue(machine, faults), hello, machine.clock()) {
   turn([](Instant) {});
 }
 
@@ -42,18 +55,6 @@ Monitor::~Monitor() {
   dead_ = true;
   unwind();
   while (!instances.empty()) discard(*instances.begin());
-}
-
-void Monitor::turn(const std::function<void(Instant)>& what) {
-  run([this, what] {
-    if (!ended_) return;
-    const Instant now = this->now();
-    what(now);
-    monitor_.check_time(now);
-    if (!monitor_.result()) return arm();
-    // Out of its own stack: whoever hears it removes this process.
-    time().after(Duration{0}, std::exchange(ended_, nullptr));
-  });
 }
 
 void Monitor::arm() {
@@ -67,13 +68,22 @@ void Monitor::arm() {
   });
 }
 
-void Monitor::hear(const monitor::ToMonitor& message) {
-  turn([this, message](Instant now) { monitor_.receive(message, now); });
+void Monitor::hear(monitor::ToMonitor message) {
+  turn([this, message = std::move(message)](Instant now) mutable {
+    monitor_.receive(std::move(message), now);
+  });
 }
 
 void Monitor::service_gone() {
   connected_ = false;
-  turn([this](Instant now) { monitor_.end(monitor::exit_socket_closed, "The service is gone.", now); });
+  turn([this](Instant now) { monitor_.service_gone("The service is gone.", now); });
+}
+
+monitor::Handover Monitor::hand_over() {
+  monitor::Handover out;
+  turn([&](Instant now) { out = monitor_.hand_over(now).value(); });
+  connected_ = true;
+  return out;
 }
 
 void Monitor::send(const monitor::FromMonitor& message) {

@@ -45,11 +45,18 @@ class Monitor final : public Process, private monitor::MonitorPorts, private mon
   // `grant`: the gates of its disks are made with it; null: the kernel has none.
   Monitor(Scheduler& time, Machine& machine, Surroundings& around, const ResourceFaults& faults,
           std::shared_ptr<GrantDescriptor> grant, std::shared_ptr<LedgerFile> file,
-          std::function<void(monitor::FromMonitor)> say, std::function<void()> ended);
+          const monitor::Hello& hello, std::function<void(monitor::FromMonitor)> say,
+          std::function<void()> ended);
   ~Monitor() override;
 
-  void hear(const monitor::ToMonitor& message);
+  void hear(monitor::ToMonitor message);
   void service_gone();
+  // To the next life of the service.
+  bool waits_for_service() {
+    return !connected_ && !asleep() && monitor_.can_outlive_service(machine().clock());
+  }
+  monitor::Handover hand_over();
+  Instant prolonged_until() const { return monitor_.lease().prolonged_until(); }
   // A resource breaks by itself.
   bool break_one(uint64_t which);
 
@@ -74,7 +81,8 @@ class Monitor final : public Process, private monitor::MonitorPorts, private mon
   void post(std::function<void()> work) override;
 
   // One round of the main loop.
-  void turn(const std::function<void(Instant now)>& what);
+  template <typename What>
+  void turn(What what);
   void arm();
 
   Surroundings& around_;

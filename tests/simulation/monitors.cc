@@ -22,20 +22,23 @@ class Monitors::Child final : public MonitorProcess {
       : all_(all), folder_(std::move(folder)), pid_(pid), socket_(std::move(socket)) {}
   ~Child() override {
     socket_.reset();
-    if (Monitor* process = all_.running(folder_, pid_)) process->service_gone();
+    // After what is on its way. What a service that dies has not written yet is lost: Service::still_alive().
+    all_.time_.after(through_a_socket, [&all = all_, pid = pid_] {
+      if (Monitor* process = all.running(pid)) process->service_gone();
+    });
   }
   uint32_t pid() const override { return static_cast<uint32_t>(pid_); }
   void send(const monitor::ToMonitor& message) override {
     if (message.has_hello() || message.body_case() == monitor::ToMonitor::kWatch)
       return;  // for its main loop
-    all_.time_.after(through_a_socket, [&all = all_, folder = folder_, pid = pid_, message] {
-      if (Monitor* process = all.running(folder, pid)) process->hear(message);
+    all_.time_.after(through_a_socket, [&all = all_, pid = pid_, message = message]() mutable {
+      if (Monitor* process = all.running(pid)) process->hear(std::move(message));
     });
   }
   void kill() override {
     if (can_act()) all_.kill(folder_, false);
   }
-  bool can_act() const override { return all_.running(folder_, pid_) != nullptr; }
+  bool can_act() const override { return all_.running(pid_) != nullptr; }
 
  private:
   Monitors& all_;
@@ -53,9 +56,10 @@ void Monitors::serve(Process* program, std::shared_ptr<GrantDescriptor> grant) {
   grant_ = std::move(grant);
 }
 
-Monitor* Monitors::running(const std::string& folder, uint64_t pid) const {
-  auto it = folders_.find(folder);
-  return it != folders_.end() && it->second.pid == pid ? it->second.process.get() : nullptr;
+Monitor* Monitors::running(uint64_t pid) const {
+  for (const auto& [path, folder] : folders_)
+    if (folder.pid == pid) return folder.process.get();
+  return nullptr;
 }
 
 std::vector<std::string> Monitors::all_running() const {
@@ -67,6 +71,33 @@ std::vector<std::string> Monitors::all_running() const {
 
 bool Monitors::any_runs() const {
   return !all_running().empty();
+}
+
+bool Monitors::any_ends() const {
+  return std::any_of(folders_.begin(), folders_.end(), [](const auto& one) {
+    return one.second.process && !one.second.process->waits_for_service();
+  });
+}
+
+std::vector<monitor::Handover> Monitors::find_survivors() {
+  std::vector<monitor::Handover> out;
+  for (auto& [path, folder] : folders_) {
+    if (!folder.process) continue;
+    out.push_back(folder.process->hand_over());
+    out.back().set_pid(static_cast<uint32_t>(folder.pid));
+  }
+  return out;
+}
+
+Instant Monitors::prolonged_until() const {
+  Instant out;
+  for (const auto& [path, folder] : folders_)
+    if (folder.process) out = std::max(out, folder.process->prolonged_until());
+  return out;
+}
+
+std::shared_ptr<GrantDescriptor> Monitors::grant_of_survivors() const {
+  return folders_.at(all_running().front()).process->grant();
 }
 
 bool Monitors::has_left() const {
@@ -104,7 +135,7 @@ void Monitors::kill(const std::string& path, bool with_service) {
 }
 
 void Monitors::ended(const std::string& path, uint64_t pid) {
-  if (running(path, pid) == nullptr) return;
+  if (running(pid) == nullptr) return;
   Folder& folder = folders_.at(path);
   folder.process.reset();
   tell(folder.socket, through_a_socket, [](const Socket& socket) { socket.hung_up(); });
@@ -121,12 +152,12 @@ Monitors::Stopped Monitors::stop() {
 
 bool Monitors::any_runs(const Stopped& stopped) const {
   return std::any_of(stopped.begin(), stopped.end(),
-                     [this](const auto& one) { return running(one.first, one.second) != nullptr; });
+                     [this](const auto& one) { return running(one.second) != nullptr; });
 }
 
 void Monitors::go_on(const Stopped& stopped) {
   for (const auto& [path, pid] : stopped)
-    if (Monitor* process = running(path, pid)) process->go_on();
+    if (Monitor* process = running(pid)) process->go_on();
 }
 
 void Monitors::machine_resumed() {
@@ -178,20 +209,29 @@ Result<std::unique_ptr<MonitorProcess>> Monitors::start(
   folder.pid = pid;
   folder.socket = socket;
   folder.process = std::make_unique<Monitor>(
-      time_, machine_, around_, faults_, grant_, folder.ledger,
-      [this, weak = std::weak_ptr(socket)](monitor::FromMonitor message) {
-        tell(weak, through_a_socket, [message = std::move(message)](const Socket& s) { s.heard(message); });
+      time_, machine_, around_, faults_, grant_, folder.ledger, config.hello,
+      [this, &folder](monitor::FromMonitor message) {
+        tell(folder.socket, through_a_socket,
+             [message = std::move(message)](const Socket& s) { s.heard(message); });
       },
       [this, path = config.state_dir, pid] { ended(path, pid); });
   const auto loads = Duration::milliseconds(3 + static_cast<int64_t>(machine_.random.below(20)));
-  time_.after(loads, [this, path = config.state_dir, pid, weak = std::weak_ptr(socket)] {
-    if (running(path, pid) == nullptr) return;
+  time_.after(loads, [this, pid, weak = std::weak_ptr(socket)] {
+    if (running(pid) == nullptr) return;
     monitor::FromMonitor hello;
     hello.mutable_hello()->set_version(1);
     hello.mutable_hello()->set_pid(static_cast<uint32_t>(pid));
     tell(weak, {}, [hello](const Socket& s) { s.heard(hello); });
   });
   return std::make_unique<Child>(*this, config.state_dir, pid, std::move(socket));
+}
+
+std::unique_ptr<MonitorProcess> Monitors::adopt(const monitor::Handover& handover,
+                                                std::function<void(const monitor::FromMonitor&)> heard,
+                                                std::function<void()> hung_up) {
+  auto socket = std::make_shared<Socket>(Socket{std::move(heard), std::move(hung_up)});
+  folders_.at(handover.hello().state_dir()).socket = socket;
+  return std::make_unique<Child>(*this, handover.hello().state_dir(), handover.pid(), std::move(socket));
 }
 
 // In a thread of the service, on a fibre: it begins a process that needs a while.
@@ -216,8 +256,8 @@ Pending Monitors::bury(std::unique_ptr<MonitorProcess> process, const MonitorLin
   return elsewhere(
       [this, pid, folder = config.state_dir, root = config.left_root] {
         const Instant until = now() + ending_max;
-        while (running(folder, pid) != nullptr && now() < until) program_->sleep(look_every);
-        if (running(folder, pid) != nullptr) kill(folder, false);
+        while (running(pid) != nullptr && now() < until) program_->sleep(look_every);
+        if (running(pid) != nullptr) kill(folder, false);
         return Burial{"the monitor ended", clear_folders({folder}, root)};
       },
       std::move(done));
@@ -237,10 +277,9 @@ Pending Monitors::sweep(const std::vector<std::string>& folders, Duration,
 
 Result<LeftByFolder> Monitors::clear_all() {
   std::vector<std::string> all;
-  for (const auto& [path, folder] : folders_) all.push_back(path);
-  std::string root;
-  if (!all.empty()) root = folders_of_others(all.front());  // the shared one's is the shortest
-  HOLDFAST_TRY(auto left, clear_folders(all, root));
+  for (const auto& [path, folder] : folders_)
+    if (!folder.process) all.push_back(path);
+  HOLDFAST_TRY(auto left, clear_folders(all, folders_of_others(shared_folder)));
   for (const auto& path : all)
     if (!left.count(path)) folders_.erase(path);
   return left;

@@ -16,6 +16,7 @@ namespace holdfast::sim {
 
 class Monitors final : public MonitorHost {
  public:
+  static constexpr const char* shared_folder = "/run/monitor";
   // `unattended`: nobody looks after what they ran. True: they are dead, and it is swept in a moment.
   Monitors(Scheduler& time, Machine& machine, Surroundings& around, const ResourceFaults& faults,
            std::function<void(bool swept)> unattended);
@@ -23,9 +24,14 @@ class Monitors final : public MonitorHost {
   // The life of the service that asks from here on; null: there is none.
   void serve(Process* program, std::shared_ptr<GrantDescriptor> grant);
 
-  // As a service does that starts, and systemd when one has ended.
+  // As a service does that starts, and systemd when one has ended: it takes over those that wait for that,
+  // waits for the others to end, and sweeps their folders.
+  bool any_ends() const;
+  std::vector<monitor::Handover> find_survivors();
   Result<LeftByFolder> clear_all();
   bool any_runs() const;
+  Instant prolonged_until() const;  // the latest of those that run
+  std::shared_ptr<GrantDescriptor> grant_of_survivors() const;
   bool has_left() const;  // something of one that is gone
   bool left_mounted(const Target& target) const;
 
@@ -47,6 +53,9 @@ class Monitors final : public MonitorHost {
   Result<std::unique_ptr<MonitorProcess>> start(const MonitorLinkConfig& config,
                                                 std::function<void(const monitor::FromMonitor&)> heard,
                                                 std::function<void()> hung_up) override;
+  std::unique_ptr<MonitorProcess> adopt(const monitor::Handover& handover,
+                                        std::function<void(const monitor::FromMonitor&)> heard,
+                                        std::function<void()> hung_up) override;
   Pending bury(std::unique_ptr<MonitorProcess> process, const MonitorLinkConfig& config,
                std::function<void(const Burial&)> done) override;
   Pending clear(const MonitorLinkConfig& config,
@@ -67,7 +76,7 @@ class Monitors final : public MonitorHost {
     uint64_t pid = 0;
     std::weak_ptr<Socket> socket;
   };
-  Monitor* running(const std::string& folder, uint64_t pid) const;
+  Monitor* running(uint64_t pid) const;
   std::vector<std::string> all_running() const;
   void kill(const std::string& folder, bool with_service);
   void ended(const std::string& folder, uint64_t pid);

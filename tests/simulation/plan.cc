@@ -65,6 +65,13 @@ class Author {
       at_ += 1 + static_cast<int64_t>(random_.below(2 * pause_ms));
       something();
     }
+    // Only the quorum LUN tells of a maintenance when all others start anew: nothing is promised if it loses
+    // that.
+    if (std::any_of(plan_.steps.begin(), plan_.steps.end(),
+                    [](const PlanStep& step) { return step.what.starts_with("damage quorum"); }))
+      std::erase_if(plan_.steps, [](const PlanStep& step) {
+        return step.what.find("NODE_MAINTENANCE") != std::string::npos;
+      });
     std::stable_sort(plan_.steps.begin(), plan_.steps.end(),
                      [](const PlanStep& a, const PlanStep& b) { return a.at_ms < b.at_ms; });
     return std::move(plan_);
@@ -317,9 +324,21 @@ class Author {
     }
   }
 
+  void maintenance(const std::string& at) {
+    const std::string id = node(any());
+    add("command " + at + " NODE_MAINTENANCE n" + id +
+        " - Seconds=" + (random_.chance(25) ? "0" : std::to_string(10 + random_.below(10))));
+    if (random_.chance(50)) return;
+    const int64_t later = span();
+    add("restart " + id, later);
+    add("start " + id, later + span());
+  }
+
   void administrator() {
     const std::string at = node(any()), n = "n" + node(any());
-    switch (random_.below(13)) {
+    switch (random_.below(14)) {
+      case 13:
+        return maintenance(at);
       case 8:
         return enrol_or_evict();
       case 9:

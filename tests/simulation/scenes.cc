@@ -12,7 +12,12 @@ class Scenes {
 
   void play() {
     const int who = any(), other = who % n_ + 1;
-    switch (random_.below(22)) {
+    switch (random_.below(25)) {
+      case 24:
+        return maintenance_called_off(who, other);
+      case 23:
+      case 22:
+        return maintenance(who, other);
       case 21:
         return told_late(who, other);
       case 20:
@@ -373,6 +378,39 @@ class Scenes {
       if (id != who) add("clog " + node(id) + " " + node(who) + " " + std::to_string(told), late);
     add("restart-target quorum forgotten", late + within(300));
     add("heal-network", late + told + 2000);
+  }
+
+  // Returns when it ends at the earliest.
+  int64_t begin_maintenance(int who, int other) {
+    const int64_t seconds = 10 + within(6);
+    add("command " + node(other) + " GROUP_MOVE g1 n" + node(who));
+    add("command " + node(any()) + " NODE_MAINTENANCE n" + node(who) +
+            " - Seconds=" + std::to_string(seconds),
+        500);
+    return 500 + seconds * 1000;
+  }
+
+  // The service goes and comes back: early, at the last moment, or too late.
+  void maintenance(int who, int other) {
+    const int64_t over = begin_maintenance(who, other);
+    for (int64_t at = 490 + within(random_.chance(30) ? 40 : 6000); at < over; at += within(5000)) {
+      if (random_.chance(25)) add("command " + node(other) + " GROUP_MOVE g1 -", at - within(60));
+      if (random_.chance(15)) add("break " + node(who) + " " + below(8), at - 100 + within(400));
+      add((random_.chance(50) ? "kill " : "restart ") + node(who), at);
+      at = random_.chance(70) ? at + 10 + within(2500) : std::max(at + 10, over - 1500 + within(6000));
+      add("start " + node(who), at);
+    }
+  }
+
+  // It is ended, or made shorter, and the service dies before its monitors have heard of that.
+  void maintenance_called_off(int who, int other) {
+    const int64_t over = begin_maintenance(who, other), at = 1500 + within(1000);
+    add("command " + node(who) + " NODE_MAINTENANCE n" + node(who) + " - Seconds=60", 1000);
+    add("die-after " + node(who) + " " + below(30), at);
+    add("command " + node(other) + " NODE_MAINTENANCE n" + node(who) +
+            " - Seconds=" + (random_.chance(70) ? "0" : "10"),
+        at);
+    add("start " + node(who), over + 3000);
   }
 
   Random& random_;

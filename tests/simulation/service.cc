@@ -49,6 +49,10 @@ bool Service::stopped_from(Instant latest, Duration lately) const {
   return asleep_since_ < latest && (stopped_ || time_.now() - asleep_until_ < lately);
 }
 
+Instant Service::prolonged_until() const {
+  return std::max(monitors_.prolonged_until(), core_ ? core_->membership().prolonged_until() : Instant());
+}
+
 bool Service::responsive() const {
   return running_ && !asleep() && machine_.powered();
 }
@@ -66,7 +70,7 @@ void Service::start() {
 // Nothing of an earlier life may be left: others take a new incarnation for a promise.
 void Service::begin_life() {
   if (stop_asked_) return end_process();
-  if (monitors_.any_runs()) {  // they hold their locks
+  if (machine_.paused() || monitors_.any_ends()) {  // they hold their locks
     after(Duration::milliseconds(100), [this] { begin_life(); });
     return;
   }
@@ -108,19 +112,26 @@ void Service::start_life(LeftByFolder left) {
   if (asleep()) program_->stop();
   disk_ = attach(1);
   successor_disk_ = attach(2);
-  grant_ = gates_ ? std::make_shared<GrantDescriptor>([this] { return machine_.kernel_clock(); }) : nullptr;
+  auto adopted = monitors_.find_survivors();
+  if (!adopted.empty())
+    grant_ = monitors_.grant_of_survivors();
+  else if (gates_)
+    grant_ = std::make_shared<GrantDescriptor>([this] { return machine_.kernel_clock(); });
   network_.attach(machine_.id, incarnation_, this);
   network_.know(machine_.id, known_nodes());
   monitors_.serve(program_.get(), grant_);
   MonitorLinkConfig monitor;
-  monitor.state_dir = "/run/monitor";
+  monitor.state_dir = Monitors::shared_folder;
+  monitor.hello.set_state_dir(monitor.state_dir);
+  monitor.hello.set_node_name("sim");
+  monitor.hello.set_unsteered_clock(true);
   pool_ = std::make_unique<MonitorPool>(
       monitors_, std::move(monitor), std::move(left),
       MonitorPool::Handlers{[this](core::Event event) { deliver(std::move(event)); },
                             [this](const std::string& text) { observer_.said(machine_.id, text); },
                             [](const std::string&) {}});
-  pool_->start();
-  deliver(core::Started{pool_->left(), std::exchange(stood_still_, false)});
+  pool_->start(adopted);
+  deliver(core::Started{pool_->left(), std::exchange(stood_still_, false), std::move(adopted)});
 }
 
 std::unique_ptr<scsi::Lun> Service::make_lun(const std::string& device, uint32_t session) {
@@ -233,6 +244,7 @@ void Service::drain() {
     auto end = *std::exchange(verdict_, std::nullopt);
     if (end.stop) stop_asked_ = true;
     network_.detach(machine_.id);
+    if (end.hands_over) return after({}, [this] { end_process(); });
     pool_->shutdown([this, end] {
       after({}, [this, end] {
         end_life();
@@ -312,7 +324,7 @@ void Service::end_process() {
 void Service::sweep_after_end() {
   time_.after(Duration::milliseconds(100), [this, process = process_] {
     if (process != process_ || running_ || !machine_.powered()) return;
-    if (machine_.paused() || monitors_.any_runs()) return sweep_after_end();
+    if (machine_.paused() || monitors_.any_ends()) return sweep_after_end();
     (void)monitors_.clear_all();  // the next start does it again
   });
 }
@@ -356,10 +368,10 @@ void Service::last_gasp() {
   }
 }
 
-void Service::ask_to_stop() {
+void Service::ask_to_stop(bool restart) {
   if (!running_) return;
   stop_asked_ = true;
-  deliver(core::StopRequested{"asked to"});
+  deliver(core::StopRequested{"asked to", restart});
 }
 
 void Service::on_datagram(int from, uint64_t incarnation, int network, const std::string& payload) {

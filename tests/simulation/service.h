@@ -62,7 +62,7 @@ class Service final : public Endpoint, private OutputPorts {
     wait_orders_ = orders;
     then_ = std::move(then);
   }
-  void ask_to_stop();
+  void ask_to_stop(bool restart = false);
   void forget_replica() { replica_.reset(); }
   void power_lost();
   // The kernel says that the machine is gone; its power has to go next.
@@ -78,6 +78,8 @@ class Service final : public Endpoint, private OutputPorts {
   // By a monitor that is gone, and not ended yet.
   bool left_mounted(const Target& target) const { return monitors_.left_mounted(target); }
   bool stopped() const { return stopped_; }
+  // By a maintenance, as its core or a monitor has it.
+  Instant prolonged_until() const;
   bool monitor_stands_still() const { return monitors_.stand_still(); }
   // It was stopped before `latest`, and has not run again for longer than `lately`.
   bool stopped_from(Instant latest, Duration lately) const;

@@ -9,6 +9,7 @@
 #include "base/mutant.h"
 #include "core/database/nodes.h"
 #include "core/failover/group_state.h"
+#include "core/failover/node_maintenance.h"
 #include "core/log/layout.h"
 #include "core/properties/bounds.h"
 #include "gates/named_disks.h"
@@ -125,12 +126,20 @@ bool World::slept(int node, Duration lately) const {
   return m.paused() || (!m.resumed_at().is_never() && time_.now() - m.resumed_at() < lately);
 }
 
+// It slept in a maintenance, which so lasts longer for it than the others think, unless they have heard of it
+// since.
+bool World::overdue(int node) const {
+  const auto slept = slept_in_maintenance_.find(node);
+  return slept != slept_in_maintenance_.end() &&
+         machines_[static_cast<size_t>(node)]->clock() < slept->second + excuse;
+}
+
 // Its machine slept, and nothing told it since what became of the others: its service had no time to find
 // out, or the owner of its view has not reached the quorum LUN.
 bool World::unaware(int node) const {
   const Machine& m = *machines_[static_cast<size_t>(node)];
   const Service& own = *services_[static_cast<size_t>(node)];
-  if (slept(node, excuse)) return true;
+  if (slept(node, excuse) || overdue(node)) return true;
   if (m.resumed_at().is_never()) return false;
   if (own.stopped_from(m.resumed_at() + excuse, excuse)) return true;
   if (!own.running() || own.core() == nullptr) return false;
@@ -167,7 +176,8 @@ void World::active_changed(int node, const std::string& what, bool active) {
 // still answers.
 void World::judge_taking(int node, const std::string& address, TakenFrom& unheard) {
   for (int other = 1; other <= config_.nodes; ++other) {
-    if (other == node || !machine(other).answers_for(address) || slept(other, excuse)) continue;
+    if (other == node || !machine(other).answers_for(address) || slept(other, excuse) || overdue(other))
+      continue;
     if (!hears_answer(address, node, other))
       unheard[other].insert(node);
     else if (unheard[other].count(node) == 0)
@@ -187,6 +197,7 @@ void World::excuse_ends(int node, const std::string& what, Instant resumed_at) {
   time_.after(lease + excuse, [this, node, what, resumed_at] {
     const Machine& m = machine(node);
     if (!m.is_active(what) || m.resumed_at() != resumed_at) return;
+    if (overdue(node)) return excuse_ends(node, what, resumed_at);
     if (const core::Core* own = service(node).core(); own != nullptr && service(node).running()) {
       const int owner = static_cast<int>(own->membership().view().owner.value);
       const core::Core* holder = valid(owner) && service(owner).running() ? service(owner).core() : nullptr;
@@ -202,7 +213,8 @@ void World::excuse_ends(int node, const std::string& what, Instant resumed_at) {
 // nobody of its view was awake, only the quorum LUN can tell it that it was removed.
 void World::write_passed(int node) {
   const Machine& writer = machine(node);
-  if (const core::Core* own = service(node).core(); own != nullptr && service(node).running()) {
+  if (const core::Core* own = service(node).core();
+      own != nullptr && service(node).running() && writer.clock() >= service(node).prolonged_until()) {
     const core::Membership& m = own->membership();
     if (m.phase() != core::Phase::member)
       checker_.broken("gates: a write of node " + number(node) + " passed its gate while it is in phase " +
@@ -230,7 +242,8 @@ void World::write_passed(int node) {
     const core::Membership& m = other->membership();
     const Duration lease = std::max(own_lease, core::takeover_wait(m.timing()));
     if (m.view().set().contains(NodeId{static_cast<uint64_t>(node)}) || slept(node, lease * 2) ||
-        nobody_awake || writer.clock() < slept_lease_[node])
+        nobody_awake || writer.clock() < slept_lease_[node] || overdue(node) ||
+        core::in_maintenance(other->tree(), NodeId{static_cast<uint64_t>(node)}))
       continue;
     if (machine(id).clock() >= m.guard_until())
       checker_.broken("gates: a write of node " + number(node) + " passed its gate, while node " +
@@ -390,7 +403,7 @@ bool World::act_on_node(const std::string& verb, std::istream& words) {
   static const std::set<std::string> verbs = {
       "start",    "kill",         "kill-all",  "kill-monitor", "power-off", "power-on", "stop",
       "starve",   "pause",        "die-after", "forget",       "drift",     "wall",     "break",
-      "shutdown", "stop-monitor", "panic",     "pause-after",  "steer",     "reload"};
+      "shutdown", "stop-monitor", "panic",     "pause-after",  "steer",     "reload",   "restart"};
   if (!verbs.count(verb)) return false;
   int node = 0;
   int64_t amount = 0;
@@ -403,6 +416,7 @@ bool World::act_on_node(const std::string& verb, std::istream& words) {
   const auto pause = [this, &m, &s](Duration asleep) {
     if (!m.powered() || m.paused()) return false;
     if (s.core() != nullptr) slept_lease_[m.id] = s.core()->membership().lease_until();
+    if (s.prolonged_until() > m.clock()) slept_in_maintenance_[m.id] = s.prolonged_until();
     m.pause();
     time_.after(asleep, [&m] { m.resume(); });
     return true;
@@ -450,7 +464,7 @@ bool World::act_on_node(const std::string& verb, std::istream& words) {
   } else if (verb == "break") {
     return s.break_one(static_cast<uint64_t>(amount));
   } else {
-    s.ask_to_stop();
+    s.ask_to_stop(verb == "restart");
   }
   return true;
 }

@@ -100,6 +100,7 @@ class World final : private Witness, private Surroundings, private ServiceObserv
   void judge_taking(int node, const std::string& address, TakenFrom& unheard);
   bool slept(int node, Duration lately) const;  // it does, or woke up so lately
   bool unaware(int node) const;
+  bool overdue(int node) const;
   void excuse_ends(int node, const std::string& what, Instant resumed_at);
   void write_passed(int node) override;
   // Surroundings
@@ -140,6 +141,7 @@ class World final : private Witness, private Surroundings, private ServiceObserv
   Random random_;
   Checker checker_;
   std::map<int, Instant> slept_lease_;              // of a machine when it fell asleep, on its clock
+  std::map<int, Instant> slept_in_maintenance_;     // the same, where that was prolonged
   std::map<std::string, TakenFrom> taken_unheard_;  // addresses, while no network carried the answer
   AgentWatch agents_;
   Conformance conformance_;

@@ -33,6 +33,8 @@ inline std::string folders_of_others(const std::string& state_dir) {
   return state_dir + "/monitors";
 }
 
+inline constexpr size_t monitor_frame_bytes_max = 16 << 20;
+
 using LeftByFolder = std::map<std::string, std::vector<core::Left>>;
 
 // An answer that is to come: releasing it, even from within, calls the answer off.
@@ -63,6 +65,10 @@ class MonitorHost {
   virtual Result<std::unique_ptr<MonitorProcess>> start(
       const MonitorLinkConfig& config, std::function<void(const monitor::FromMonitor&)> heard,
       std::function<void()> hung_up) = 0;
+  // The same with one that has outlived an earlier life, and has told this one of its resources.
+  virtual std::unique_ptr<MonitorProcess> adopt(const monitor::Handover& handover,
+                                                std::function<void(const monitor::FromMonitor&)> heard,
+                                                std::function<void()> hung_up) = 0;
   // Waits until it has ended by itself, or kills it, and clears its folder; also if nobody wants the answer.
   virtual Pending bury(std::unique_ptr<MonitorProcess> process, const MonitorLinkConfig& config,
                        std::function<void(const Burial&)> done) = 0;

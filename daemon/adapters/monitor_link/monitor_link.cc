@@ -55,6 +55,12 @@ void MonitorLink::start() {
   })};
 }
 
+void MonitorLink::adopt(const monitor::Handover& handover) {
+  auto process = host_.adopt(
+      handover, [this](const monitor::FromMonitor& message) { heard(message); }, [this] { died(); });
+  state_ = Running{std::move(process), {host_.now(), {}, {}}, {}, -1, {}, {}};
+}
+
 void MonitorLink::send(const monitor::ToMonitor& message) {
   auto* running = std::get_if<Running>(&state_);
   if (running == nullptr) return;
@@ -92,7 +98,7 @@ void MonitorLink::heard(const monitor::FromMonitor& m) {
     if (m.culprit().hangs()) look_for_its_end(running);  // it ends for that
     return;
   }
-  handlers_.tell(core::MonitorSaid{m});
+  handlers_.tell(core::MonitorSaid{m, config_.name});
 }
 
 // Its main loop judges leases and calls that hang; nobody in it judges the main loop.

@@ -32,6 +32,8 @@ class MonitorLink {
 
   // Starts the monitor; it is started again after each death, with a back-off.
   void start();
+  // Instead of that. Nothing is told: the core begins with it.
+  void adopt(const monitor::Handover& handover);
   void send(const monitor::ToMonitor& message);
   // Arms the watchdog that was to wait for this, in this monitor and those after it.
   void watch();

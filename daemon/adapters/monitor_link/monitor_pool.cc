@@ -55,8 +55,14 @@ MonitorLink::Handlers MonitorPool::handlers_for(const std::string& name) {
           handlers_.unwatched};
 }
 
-void MonitorPool::start() {
-  shared_.start();
+void MonitorPool::start(const std::vector<monitor::Handover>& adopted) {
+  bool shared_runs = false;
+  for (const auto& handover : adopted) {
+    const std::string& name = handover.hello().name();
+    (name.empty() ? shared_ : add(name)).adopt(handover);
+    shared_runs = shared_runs || name.empty();
+  }
+  if (!shared_runs) shared_.start();
 }
 
 void MonitorPool::run(const std::set<std::string>& names) {
@@ -69,19 +75,20 @@ void MonitorPool::run(const std::set<std::string>& names) {
       retire(name);
   }
   for (const auto& name : names)
-    if (!others_.count(name)) add(name);
+    if (!others_.count(name)) add(name).start();
 }
 
-void MonitorPool::add(const std::string& name) {
+MonitorLink& MonitorPool::add(const std::string& name) {
   MonitorLinkConfig config = config_;
   config.name = name;
   config.watchdog.clear();
   config.state_dir = config_.left_root + "/" + folder_name(name);
+  config.hello.set_name(name);
   config.hello.set_state_dir(config.state_dir);
   config.hello.clear_expected_types();  // it runs one
   Member& member = others_[name];
   member.link = std::make_unique<MonitorLink>(host_, std::move(config), handlers_for(name));
-  member.link->start();
+  return *member.link;
 }
 
 void MonitorPool::retire(const std::string& name) {
@@ -98,7 +105,7 @@ void MonitorPool::retired(const std::string& name, const std::vector<core::Left>
   others_.erase(name);
   if (stopping_) return finish_shutdown();
   handlers_.tell(core::MonitorDied{"", name, "", true, left, false});
-  if (again && !others_.count(name)) add(name);
+  if (again && !others_.count(name)) add(name).start();
 }
 
 void MonitorPool::send(const monitor::ToMonitor& message) {

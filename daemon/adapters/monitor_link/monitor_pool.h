@@ -27,7 +27,8 @@ class MonitorPool {
   // `left`: what could not be ended of earlier lives. Then the watchdog waits for watch().
   MonitorPool(MonitorHost& host, MonitorLinkConfig config, LeftByFolder left, Handlers handlers);
 
-  void start();
+  // `adopted`: those that run already.
+  void start(const std::vector<monitor::Handover>& adopted);
   void watch() { shared_.watch(); }
   // Exactly these run beside the shared one. Who is left out ends in an orderly way.
   void run(const std::set<std::string>& names);
@@ -44,7 +45,7 @@ class MonitorPool {
     bool ending = false, wanted_again = false;
     Pending retired;
   };
-  void add(const std::string& name);
+  MonitorLink& add(const std::string& name);
   void retire(const std::string& name);
   void retired(const std::string& name, const std::vector<core::Left>& left);
   MonitorLink::Handlers handlers_for(const std::string& name);

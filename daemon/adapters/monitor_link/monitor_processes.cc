@@ -1,11 +1,14 @@
 #include "adapters/monitor_link/monitor_processes.h"
 
+#include <poll.h>
 #include <signal.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <asio.hpp>
 #include <atomic>
 #include <deque>
@@ -15,6 +18,7 @@
 
 #include "adapters/monitor_link/spawn.h"
 #include "adapters/monitor_link/state_folders.h"
+#include "base/assert.h"
 #include "base/bytes.h"
 #include "base/clock.h"
 #include "base/doomed.h"
@@ -22,7 +26,6 @@
 namespace holdfast {
 namespace {
 
-constexpr size_t frame_bytes_max = 16 << 20;
 // One that lost the service ends its resources and exits within this, or is killed.
 constexpr Duration ending_max = Duration::seconds(5);
 
@@ -39,7 +42,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
                      [self = shared_from_this()](asio::error_code error, size_t) {
                        if (self->closed_) return;
                        const size_t size = get_le(self->head_, sizeof self->head_);
-                       if (error || size > frame_bytes_max) return self->hung_up_();
+                       if (error || size > monitor_frame_bytes_max) return self->hung_up_();
                        self->body_.resize(size);
                        self->read_body();
                      });
@@ -91,25 +94,66 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::deque<std::string> queue_;
 };
 
-class Child final : public MonitorProcess {
+class Process : public MonitorProcess {
  public:
-  Child(pid_t pid, std::shared_ptr<Connection> connection) : pid_(pid), connection_(std::move(connection)) {}
-  ~Child() override { connection_->close(); }
+  Process(pid_t pid, std::shared_ptr<Connection> connection) : pid_(pid), connection_(std::move(connection)) {
+    connection_->read();
+  }
+  ~Process() override { connection_->close(); }
   uint32_t pid() const override { return static_cast<uint32_t>(pid_); }
   void send(const monitor::ToMonitor& message) override { connection_->send(message); }
-  void kill() override { ::kill(pid_, SIGKILL); }
-  bool can_act() const override { return holdfast::can_act(pid_); }
+  // For another thread: waits until it has ended or kills it, and tells how that was.
+  virtual std::function<std::string()> ending() const = 0;
+
+ protected:
+  const pid_t pid_;
 
  private:
-  const pid_t pid_;  // not waited for before bury(), so it is nobody else's
   const std::shared_ptr<Connection> connection_;
 };
 
-std::string how_it_ended(bool in_time, int status) {
-  if (!in_time) return "a thread of it hangs in the kernel";
-  if (WIFSIGNALED(status)) return "it was ended by signal " + std::to_string(WTERMSIG(status));
-  return "it exited with status " + std::to_string(WEXITSTATUS(status));
-}
+constexpr const char* stuck_in_kernel = "a thread of it hangs in the kernel";
+
+// Not waited for before bury(), so its number is nobody else's.
+class Child final : public Process {
+ public:
+  using Process::Process;
+  void kill() override { ::kill(pid_, SIGKILL); }
+  bool can_act() const override { return holdfast::can_act(pid_); }
+  std::function<std::string()> ending() const override {
+    return [pid = pid_]() -> std::string {
+      int status = 0;
+      if (!end_child(pid, ending_max, &status)) return stuck_in_kernel;
+      if (WIFSIGNALED(status)) return "it was ended by signal " + std::to_string(WTERMSIG(status));
+      return "it exited with status " + std::to_string(WEXITSTATUS(status));
+    };
+  }
+};
+
+class Adopted final : public Process {
+ public:
+  Adopted(pid_t pid, std::shared_ptr<Connection> connection, Descriptor pidfd)
+      : Process(pid, std::move(connection)), pidfd_(std::make_shared<Descriptor>(std::move(pidfd))) {}
+  void kill() override { kill(*pidfd_); }
+  bool can_act() const override { return !ends_within(*pidfd_, {}) && holdfast::can_act(pid_); }
+  std::function<std::string()> ending() const override {
+    return [pidfd = pidfd_]() -> std::string {
+      if (ends_within(*pidfd, ending_max)) return "it has ended";
+      kill(*pidfd);
+      return ends_within(*pidfd, Duration::seconds(1)) ? "it was killed" : stuck_in_kernel;
+    };
+  }
+
+ private:
+  static void kill(const Descriptor& pidfd) {
+    syscall(SYS_pidfd_send_signal, pidfd.get(), SIGKILL, nullptr, 0);
+  }
+  static bool ends_within(const Descriptor& pidfd, Duration limit) {
+    pollfd ended{pidfd.get(), POLLIN, 0};
+    return poll(&ended, 1, static_cast<int>(limit.ms())) > 0;
+  }
+  const std::shared_ptr<Descriptor> pidfd_;
+};
 
 // Does the work on a thread of its own, and brings what came of it back.
 template <typename Work, typename Done>
@@ -185,18 +229,29 @@ Result<std::unique_ptr<MonitorProcess>> MonitorProcesses::start(
     return fail(pid.error());
   }
   auto connection = std::make_shared<Connection>(io_, pair[0], std::move(heard), std::move(hung_up));
-  connection->read();
   return std::make_unique<Child>(*pid, std::move(connection));
+}
+
+std::unique_ptr<MonitorProcess> MonitorProcesses::adopt(
+    const monitor::Handover& handover, std::function<void(const monitor::FromMonitor&)> heard,
+    std::function<void()> hung_up) {
+  const auto found = std::find_if(survivors_.begin(), survivors_.end(),
+                                  [&](const Survivor& one) { return one.handover.pid() == handover.pid(); });
+  HOLDFAST_ASSERT(found != survivors_.end());
+  Survivor survivor = std::move(*found);
+  survivors_.erase(found);
+  return std::make_unique<Adopted>(
+      static_cast<pid_t>(handover.pid()),
+      std::make_shared<Connection>(io_, survivor.socket.release(), std::move(heard), std::move(hung_up)),
+      std::move(survivor.process));
 }
 
 Pending MonitorProcesses::bury(std::unique_ptr<MonitorProcess> process, const MonitorLinkConfig& config,
                                std::function<void(const Burial&)> done) {
-  const auto pid = static_cast<pid_t>(process->pid());
+  const auto ending = static_cast<const Process&>(*process).ending();
   process.reset();
-  const auto wait_and_clear = [pid, program = program_, config] {
-    int status = 0;
-    const bool in_time = end_child(pid, ending_max, &status);
-    return Burial{how_it_ended(in_time, status), clear_folder(program, config.state_dir, config.left_root)};
+  const auto wait_and_clear = [ending, program = program_, config] {
+    return Burial{ending(), clear_folder(program, config.state_dir, config.left_root)};
   };
   return elsewhere(io_, wait_and_clear, std::move(done));
 }

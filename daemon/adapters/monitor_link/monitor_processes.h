@@ -3,6 +3,7 @@
 #pragma once
 
 #include "adapters/monitor_link/monitor_host.h"
+#include "adapters/monitor_link/survivors.h"
 
 namespace asio {
 class io_context;
@@ -12,14 +13,20 @@ namespace holdfast {
 
 class MonitorProcesses final : public MonitorHost {
  public:
-  // `program`: of the monitors and of their sweep.
-  MonitorProcesses(asio::io_context& io, std::string program) : io_(io), program_(std::move(program)) {}
+  // `program`: of the monitors and of their sweep. `survivors`: those that may be adopted.
+  MonitorProcesses(asio::io_context& io, std::string program, std::vector<Survivor> survivors = {})
+      : io_(io), program_(std::move(program)), survivors_(std::move(survivors)) {}
+
+  std::vector<Survivor>& survivors() { return survivors_; }
 
   Instant now() const override;
   Pending after(Duration d, std::function<void()> what) override;
   Result<std::unique_ptr<MonitorProcess>> start(const MonitorLinkConfig& config,
                                                 std::function<void(const monitor::FromMonitor&)> heard,
                                                 std::function<void()> hung_up) override;
+  std::unique_ptr<MonitorProcess> adopt(const monitor::Handover& handover,
+                                        std::function<void(const monitor::FromMonitor&)> heard,
+                                        std::function<void()> hung_up) override;
   Pending bury(std::unique_ptr<MonitorProcess> process, const MonitorLinkConfig& config,
                std::function<void(const Burial&)> done) override;
   Pending clear(const MonitorLinkConfig& config,
@@ -31,6 +38,7 @@ class MonitorProcesses final : public MonitorHost {
  private:
   asio::io_context& io_;
   const std::string program_;
+  std::vector<Survivor> survivors_;
 };
 
 }  // namespace holdfast

@@ -112,20 +112,27 @@ Result<LeftByFolder> clear_folders(const std::string& program, const std::vector
   return out;
 }
 
-// That of the shared monitor, and all others.
-Result<LeftByFolder> clear_below(const std::string& program, const std::string& state_dir) {
-  const std::string root = folders_of_others(state_dir);
-  std::vector<std::string> folders = {state_dir};
+Result<LeftByFolder> clear_below(const std::string& program, const std::string& state_dir,
+                                 const std::set<std::string>& spared) {
+  std::vector<std::string> folders = all_folders(state_dir);
+  std::erase_if(folders, [&](const auto& folder) { return spared.contains(folder); });
+  if (folders.empty()) return LeftByFolder();
+  HOLDFAST_TRY(auto left, clear_folders(program, folders, folders_of_others(state_dir)));
   std::error_code ignored;
-  for (const auto& other : std::filesystem::directory_iterator(root, ignored))
-    folders.push_back(other.path());
-  HOLDFAST_TRY(auto left, clear_folders(program, folders, root));
   for (const auto& folder : folders)
     if (folder != state_dir && !left.count(folder)) std::filesystem::remove_all(folder, ignored);
   return left;
 }
 
 }  // namespace
+
+std::vector<std::string> all_folders(const std::string& state_dir) {
+  std::vector<std::string> folders = {state_dir};
+  std::error_code ignored;
+  for (const auto& other : std::filesystem::directory_iterator(folders_of_others(state_dir), ignored))
+    folders.push_back(other.path());
+  return folders;
+}
 
 Result<LeftByFolder> clear_folder(const std::string& program, const std::string& state_dir,
                                   const std::string& root) {
@@ -138,11 +145,11 @@ Result<LeftByFolder> sweep_again(const std::string& program, const std::vector<s
 }
 
 Result<LeftByFolder> clear_all(const std::string& program, const std::string& state_dir,
-                               const std::string& former) {
-  HOLDFAST_TRY(auto left, clear_below(program, state_dir));
+                               const std::string& former, const std::set<std::string>& spared) {
+  HOLDFAST_TRY(auto left, clear_below(program, state_dir, spared));
   const std::string lock = former + "/monitor.lock";
   if (access(lock.c_str(), F_OK) != 0) return left;
-  HOLDFAST_TRY(auto older, clear_below(program, former));
+  HOLDFAST_TRY(auto older, clear_below(program, former, {}));
   unlink(lock.c_str());  // what could not be ended was set aside
   left.merge(older);
   return left;

@@ -12,6 +12,24 @@ void Authority::on_monitor_started(const std::string& monitor) {
   hurry();
 }
 
+void Authority::on_monitor_died(const std::string& monitor) {
+  monitors_.erase(monitor);
+  unconfirmed_.erase(monitor);
+}
+
+void Authority::on_confirmed(const std::string& monitor, uint64_t counter) {
+  if (counter > prolonged_after_) unconfirmed_.erase(monitor);
+}
+
+// A monitor that starts later hears of it before its first order.
+void Authority::prolong(Instant until) {
+  membership_.set_prolonged(until);
+  unconfirmed_ = monitors_;
+  prolonged_after_ = counter_;
+  last_gates_ = {};
+  hurry();
+}
+
 // What was granted until then has ended, or would before the next heartbeat, and a later lease is there. With
 // a short one the ordinary pace would let everything stand still between two grants.
 bool Authority::lapses(Instant granted, Instant now) const {
@@ -37,15 +55,19 @@ std::optional<monitor::ToMonitor> Authority::grant(Instant now, bool in_view) {
                                                  : in_view ? static_cast<uint64_t>(granted_until_.ns)
                                                            : 0);
   m.mutable_grant()->set_counter(++counter_);
+  m.mutable_grant()->set_prolonged_until_ns(static_cast<uint64_t>(prolonged_until().ns));
+  m.mutable_grant()->set_confirm(!confirmed());
   return m;
 }
 
 // While membership is not stable nobody writes to a shared disk. A member's gates are open as long as its
 // working lease; in a regroup writes wait; who leaves never writes again. A node that was in no view yet has
-// no gate that a life of it could have opened, so nothing is said.
+// no gate that a life of it could have opened, so nothing is said. In maintenance nobody takes its disks, so
+// its gates are open in every phase.
 std::optional<GateLease> Authority::renew_gates(Instant now) {
   const Phase phase = membership_.phase();
-  if (phase == Phase::joining || phase == Phase::forming) return {};
+  const bool prolonged = now < prolonged_until();
+  if ((phase == Phase::joining || phase == Phase::forming) && !prolonged) return {};
   const bool fresh = phase != gates_for_ || (phase == Phase::member && lapses(gates_open_until_, now));
   if (phase == Phase::leaving && !fresh) return {};
   if (!fresh && now < last_gates_ + pace() - grant_early(membership_.timing())) return {};
@@ -58,6 +80,10 @@ std::optional<GateLease> Authority::renew_gates(Instant now) {
       lease.open_until = lease.close_at;
     else if (phase == Phase::member || mutant(Mutant::gates_open_in_regroup))
       lease.open_until = membership_.lease_until();
+  }
+  if (prolonged) {
+    lease.open_until = std::max(lease.open_until, prolonged_until());
+    lease.close_at = std::max(lease.close_at, prolonged_until() + gate_held_max(membership_.timing()));
   }
   gates_open_until_ = lease.open_until;
   gates_close_at_ = phase == Phase::leaving ? Instant::infinite() : lease.close_at;

@@ -13,10 +13,17 @@ namespace holdfast::core {
 
 class Authority {
  public:
-  explicit Authority(const Membership& membership) : membership_(membership) {}
+  explicit Authority(Membership& membership) : membership_(membership) {}
 
   void on_monitor_started(const std::string& monitor);
-  void on_monitor_died(const std::string& monitor) { monitors_.erase(monitor); }
+  void on_monitor_died(const std::string& monitor);
+  void on_confirmed(const std::string& monitor, uint64_t counter);
+  // Until then monitors and gates go on without a lease, and without the service. It replaces what they were
+  // told before; a time that has passed takes that back.
+  void prolong(Instant until);
+  Instant prolonged_until() const { return membership_.prolonged_until(); }
+  // Each monitor has said that it knows of it.
+  bool confirmed() const { return unconfirmed_.empty(); }
   // A grant is due at once.
   void hurry() { last_grant_ = {}; }
   // The kernel has closed the gates while this core stood still: what this node owns cannot be written in
@@ -32,12 +39,14 @@ class Authority {
   bool lapses(Instant granted, Instant now) const;
   Duration pace() const;
 
-  const Membership& membership_;
+  Membership& membership_;
   std::set<std::string> monitors_;  // that run
   Instant last_grant_;              // the distant past: due at once
   Instant granted_until_;
   uint64_t counter_ = 0;
-  Phase gates_for_ = Phase::joining;  // what the gates were last told, and when
+  std::set<std::string> unconfirmed_;  // monitors
+  uint64_t prolonged_after_ = 0;       // the counter of the last grant that did not tell of it
+  Phase gates_for_ = Phase::joining;   // what the gates were last told, and when
   Instant last_gates_, gates_open_until_;
   Instant gates_close_at_ = Instant::infinite();
 };

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/mutant.h"
 #include "base/version.h"
+#include "core/failover/node_maintenance.h"
 #include "core/properties/fields.h"
 #include "core/properties/timing.h"
 
@@ -39,6 +40,7 @@ Core::Core(CoreConfig config)
       replacement_({*this, lane_, successor_, quorum_, updates_, checkpoints_}, config_.cluster_id,
                    config_.quorum_device),
       authority_(membership_),
+      maintenance_(*this, membership_, authority_),
       desk_({*this, updates_, checkpoints_, [this](NodeId id) { return load_of(id); }, &out_}),
       configured_(read_configured()) {
   updates_.set_bulk_items(config_.bulk_items);
@@ -71,6 +73,9 @@ std::optional<uint64_t> Core::logged() const {
 
 void Core::run_timers() {
   if (std::holds_alternative<Over>(life_)) return;
+  // First: with the lease of a view its monitors would release what another node may have by now.
+  if (failover_.on_probation() && now_ >= authority_.prolonged_until())
+    on_must_leave("its maintenance ended before it was back in the cluster");
   lane_.on_time(now_);
   successor_.on_time(now_);
   quorum_.on_time(now_);
@@ -79,6 +84,7 @@ void Core::run_timers() {
   if (!leaving()) failover_.on_time(now_);
   leave_for_reset();
   if (!leaving()) {
+    maintenance_.on_time(now_);
     confirmation_.on_time(now_);
     checkpoints_.on_time(now_);
     replacement_.on_time(now_);
@@ -101,8 +107,9 @@ Instant Core::deadline() const {
                            membership_.next_deadline(), updates_.next_deadline(), authority_.next_deadline(),
                            desk_.next_deadline()});
   if (!leaving())
-    next = std::min({next, failover_.next_deadline(), confirmation_.next_deadline(),
-                     checkpoints_.next_deadline(), replacement_.next_deadline()});
+    next =
+        std::min({next, failover_.next_deadline(), maintenance_.next_deadline(),
+                  confirmation_.next_deadline(), checkpoints_.next_deadline(), replacement_.next_deadline()});
   if (const auto* stopping = std::get_if<Stopping>(&life_)) next = std::min(next, stopping->deadline);
   if (const auto* leaving = std::get_if<Leaving>(&life_)) next = std::min(next, leaving->deadline);
   return std::max(next, now_ + Duration::microseconds(
@@ -112,6 +119,13 @@ Instant Core::deadline() const {
 void Core::handle(const Started& e) {
   if (!e.left.empty()) handle(LeftSwept{e.left});  // before the first heartbeat
   if (e.stood_still) failover_.excuse_departure();
+  Instant prolonged = Instant::infinite();
+  for (const auto& handover : e.adopted) {
+    prolonged = std::min(prolonged, Instant{static_cast<int64_t>(handover.prolonged_until_ns())});
+    authority_.on_monitor_started(handover.hello().name());
+    failover_.adopt(handover, now_);
+  }
+  if (!e.adopted.empty()) authority_.prolong(prolonged);
   quorum_.start(now_);
   membership_.start(now_);
   authority_.hurry();
@@ -217,6 +231,7 @@ void Core::handle(const MonitorStarted& e) {
 }
 void Core::handle(const MonitorDied& e) {
   authority_.on_monitor_died(e.monitor);
+  maintenance_.look_again();
   if (!e.asked)
     event("MONITOR_STATE", config_.node_name, "running", "died",
           e.monitor.empty() ? e.why : "monitor " + e.monitor + ": " + e.why);
@@ -232,6 +247,10 @@ void Core::handle(const LeftSwept& e) {
 }
 void Core::handle(const MonitorSaid& e) {
   if (e.message.has_report()) failover_.on_report(e.message.report(), now_);
+  if (e.message.confirmed() != 0) {
+    authority_.on_confirmed(e.monitor, e.message.confirmed());
+    maintenance_.look_again();
+  }
   if (e.message.has_log())
     out_.trace.push_back((e.message.log().resource().empty() ? "monitor" : e.message.log().resource()) +
                          ": " + e.message.log().text());
@@ -272,6 +291,7 @@ void Core::handle(const ObstaclesSeen& e) {
 
 void Core::handle(const StopRequested& e) {
   if (!std::holds_alternative<Serving>(life_)) return;
+  if (e.restart && now_ + restart_allowance < authority_.prolonged_until()) return leave_for_restart(e.why);
   begin_stopping(e.why);
   out_.trace.push_back("stopping: " + e.why);
 }
@@ -353,6 +373,8 @@ void Core::continue_stopping() {
     if (stopping == nullptr) return;
   }
   bool drained = member && stopping->told && failover_.owns_nothing();
+  // Or nobody would take over what stays in its name.
+  if (in_maintenance(tree(), config_.self)) drained = false;
   // The locker goes last when everybody stops: then the LUN can be marked as left in an orderly way.
   if (drained && membership_.is_owner())
     for (NodeId id : members())
@@ -369,10 +391,8 @@ void Core::continue_stopping() {
   const std::string reason = leaving.reason;
   if (membership_.view().members.size() > 1 || !drained) leaving.quorum = Leaving::Quorum::resigned;
   failover_.on_lost_membership(now_);
-  if (drained) {
-    membership_.leave(reason, now_);
-    membership_.resources_ended(now_);
-  }
+  if (drained || outside) membership_.leave(reason, now_);
+  if (drained) membership_.resources_ended(now_);
 }
 
 bool Core::guards_alone() const {
@@ -380,11 +400,25 @@ bool Core::guards_alone() const {
          !mutant(Mutant::ends_while_it_guards);
 }
 
-Leaving& Core::begin_leaving(const std::string& reason) {
-  const bool was_asked = std::holds_alternative<Stopping>(life_);
+Leaving& Core::begin_leaving(const std::string& reason, bool hands_over) {
+  const bool was_asked = hands_over || std::holds_alternative<Stopping>(life_);
   auto& leaving = life_.emplace<Leaving>(Leaving{reason, now_ + leave_max, was_asked});
+  leaving.hands_over = hands_over;
+  if (!hands_over && now_ < authority_.prolonged_until()) authority_.prolong({});
   updates_.pause();
   return leaving;
+}
+
+// A node that is alone leaves the quorum as after an orderly stop, so that its next life forms at once.
+void Core::leave_for_restart(const std::string& why) {
+  const std::string reason = why + ", and its resources run on (maintenance)";
+  const bool alone = ready() && membership_.view().members.size() == 1 && !guards_alone();
+  Leaving& leaving = begin_leaving(reason, true);
+  if (!alone) {
+    leaving.quorum = Leaving::Quorum::resigned;
+    quorum_.observe();
+  }
+  membership_.leave(reason, now_);
 }
 
 // Whoever evicted it may have died before the superblock said so. This node has formed the cluster then, and
@@ -430,7 +464,7 @@ void Core::continue_leaving() {
   auto* leaving = std::get_if<Leaving>(&life_);
   if (leaving == nullptr) return;
   const bool ended = failover_.local_all_offline(), late = now_ >= leaving->deadline;
-  if (!ended && !late) return;
+  if (!ended && !late && !leaving->hands_over) return;
   using Quorum = Leaving::Quorum;
   if (leaving->quorum == Quorum::held) {
     leaving->quorum = Quorum::being_resigned;
@@ -441,8 +475,8 @@ void Core::continue_leaving() {
   if (leaving->quorum != Quorum::resigned && !late) return;
   if (membership_.phase() != Phase::leaving) membership_.leave(leaving->reason, now_);
   if (ended) membership_.resources_ended(now_);
-  out_.life_ended =
-      LifeEnded{leaving->reason, leaving->was_asked, leaving->wants_reset, membership_.stood_still()};
+  out_.life_ended = LifeEnded{leaving->reason, leaving->was_asked, leaving->wants_reset,
+                              membership_.stood_still(), leaving->hands_over};
   life_ = Over{leaving->reason};
   desk_.close(out_.life_ended->reason, ended);
 }

@@ -19,6 +19,7 @@
 #include "core/cluster/authority.h"
 #include "core/cluster/desk.h"
 #include "core/cluster/event.h"
+#include "core/cluster/maintenance.h"
 #include "core/cluster/node_life.h"
 #include "core/cluster/output.h"
 #include "core/cluster/quorum_replacement.h"
@@ -115,10 +116,11 @@ class Core : private QuorumEvents,
   bool guards_alone() const;  // the last member, and a node that was removed may still serve something
   void begin_stopping(const std::string& reason);
   // Returns the state in which it is then.
-  Leaving& begin_leaving(const std::string& reason);
+  Leaving& begin_leaving(const std::string& reason, bool hands_over = false);
   void continue_leaving();
   void leave_evicted();
   void leave_for_reset();
+  void leave_for_restart(const std::string& reason);
   Duration stop_limit() const;
   void obey_timing();
   void obey_database();
@@ -210,6 +212,7 @@ class Core : private QuorumEvents,
   CheckpointManager checkpoints_;
   QuorumReplacement replacement_;
   Authority authority_;
+  Maintenance maintenance_;
   Desk desk_;
   NodeSet configured_;  // of the tree, kept because every heartbeat asks for it
 

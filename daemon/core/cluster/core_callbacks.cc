@@ -123,6 +123,7 @@ void Core::on_committed_update(wire::Update update, std::vector<ChangeNotice> no
   if (cluster) obey_timing();
   if (nodes) {
     out_.nodes_changed = roster_due_ = true;
+    maintenance_.look_again();
     configured_ = read_configured();
   }
   if (!leaving()) failover_.on_committed(notices, now_);
@@ -164,6 +165,7 @@ void Core::on_recovered(Instant now) {
   knows_database_ = true;
   offer_roster(connected_);
   failover_.on_ready(now);
+  maintenance_.look_again();
   confirmation_.look_again();
 }
 

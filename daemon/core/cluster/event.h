@@ -24,8 +24,9 @@
 namespace holdfast::core {
 
 struct Started {
-  std::vector<Left> left;    // by an earlier life of this node, and not to be ended
-  bool stood_still = false;  // that life had to leave only because of it (LifeEnded)
+  std::vector<Left> left;                       // by an earlier life of this node, and not to be ended
+  bool stood_still = false;                     // that life had to leave only because of it (LifeEnded)
+  std::vector<monitor::Handover> adopted = {};  // monitors that have outlived it
 };
 struct TimeReached {};
 // A datagram that was opened and passed the replay window; `payload` is a wire::Heartbeat.
@@ -68,6 +69,7 @@ struct QuorumPathsSeen {
 };
 struct MonitorSaid {
   monitor::FromMonitor message;
+  std::string monitor = {};
 };
 struct ApiRequested {
   uint64_t client = 0;
@@ -93,6 +95,7 @@ struct TransactionAsked {
 // The service was asked to stop (SIGTERM): groups move in an orderly way, then the node leaves.
 struct StopRequested {
   std::string why;
+  bool restart = false;  // it is started again: in maintenance nothing moves or ends for that
 };
 
 using Event =

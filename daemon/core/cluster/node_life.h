@@ -24,6 +24,7 @@ struct Leaving {
   Instant deadline;
   bool was_asked = false;    // to stop; else the node joins again
   bool wants_reset = false;  // by the watchdog of its machine
+  bool hands_over = false;   // what it runs, to the next life
   enum class Quorum { held, being_resigned, resigned } quorum = Quorum::held;
 };
 struct Over {

@@ -37,6 +37,7 @@ struct LifeEnded {
   bool stop = false;         // asked for: exit. Else: begin a new life (a new incarnation) after a back-off
   bool reset = false;        // not before everything has ended: the watchdog is to reset this machine
   bool stood_still = false;  // this node did not run for a while, so that the others took it for dead
+  bool hands_over = false;   // the monitors are left alone: they and their resources wait for the next life
 };
 
 // What the kernel's write gates of this node let through, by its own clock. Two times instead of a state: the

@@ -3,6 +3,7 @@
 
 #include "core/commands/planner.h"
 #include "core/failover/left.h"
+#include "core/failover/node_maintenance.h"
 #include "core/properties/fields.h"
 
 namespace holdfast::core {
@@ -339,6 +340,10 @@ Status Planner::node_evict() {
         return refuse(ErrorCode::busy,
                       "it could not end resource '" + resource + "', which starts elsewhere then",
                       "if that machine is switched off for good, use --force");
+  if (in_maintenance(tree_, node.id))
+    return refuse(ErrorCode::busy, "it is in maintenance " + maintenance_end(tree_, node.id),
+                  "end that first: 'holdfast node maintenance " + node.name + " --off'");
+  rely_on(node.key, node::MaintenanceChanges);
   rely_on(node.key, node::Joins);
   for (const auto& group : owned) free_group(group, node.id);
   if (tree_.get("cluster", cluster::QuorumMoveTo) == node.id.value)

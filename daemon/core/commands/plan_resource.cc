@@ -194,6 +194,7 @@ Status Planner::resource_create() {
 
 // Its name keeps every other node from starting what may still run.
 Status Planner::ended_everywhere(const std::string& resource) const {
+  HOLDFAST_CHECK(owner_not_in_maintenance(tree_.get(resource_path(resource), resource::Group)));
   const auto notes = failover::read_left(tree_, resource);
   if (notes.empty()) return {};
   const NodeId node = notes.front().node;
@@ -351,6 +352,7 @@ Status Planner::resource_move() {
     plan_.remark = "it is there already";
     return {};
   }
+  HOLDFAST_CHECK(owner_not_in_maintenance(from));
   auto moved = connected_with(tree_, object_);  // dependencies stay within a group
   if (moved.size() > 1 && !command_.force())
     return refuse(ErrorCode::busy, "it hangs together with other resources: " + quoted_list(moved),

@@ -43,6 +43,7 @@ Result<CommandPlan> Planner::plan() {
       {C::NODE_RESUME, &Planner::node_resume},
       {C::NODE_STOP, &Planner::node_stop},
       {C::NODE_EVICT, &Planner::node_evict},
+      {C::NODE_MAINTENANCE, &Planner::node_maintenance},
       {C::GROUP_CREATE, &Planner::group_create},
       {C::GROUP_DELETE, &Planner::group_delete},
       {C::GROUP_SET, &Planner::group_set},
@@ -100,6 +101,8 @@ std::string Planner::describe() const {
       return "stop node" + name;
     case C::NODE_EVICT:
       return "evict node" + name;
+    case C::NODE_MAINTENANCE:
+      return "set maintenance of node" + name;
     case C::GROUP_CREATE:
       return "create group" + name;
     case C::GROUP_DELETE:

@@ -43,6 +43,9 @@ class Planner {
   void take_former_places(NodeId now);
   void take_former_place(NodeId now, const std::string& place);
   Status forget_in_lists(const NodeRecord& node);
+  // plan_maintenance.cc
+  Status node_maintenance();
+  Status owner_not_in_maintenance(const std::string& group) const;
   // plan_group.cc
   Status group_create();
   Status group_delete();

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "core/commands/test_cluster.h"
+#include "core/failover/node_maintenance.h"
 #include "core/properties/property.h"
 
 namespace holdfast::core {
@@ -73,6 +74,34 @@ TEST(Refusals, WhatAnOlderNodeWouldNotObey) {
                   {{Asked(C::GROUP_SET, "web").with("FailbackDelay", "10m"),
                     "cannot set properties of group 'web': FailbackDelay needs functional level 3 of the "
                     "cluster, which has 2 ('holdfast cluster upgrade', once every node runs this release)"}});
+}
+
+TEST(Refusals, MaintenanceOfANode) {
+  Tree tree = small_cluster();
+  const auto ask = [](const char* seconds) {
+    return Asked(C::NODE_MAINTENANCE, "n1").with("Seconds", seconds);
+  };
+  const std::string cannot = "cannot set maintenance of node 'n1': ";
+  expect_refusals(tree, {{ask("600"), cannot + "that needs functional level 3 ('holdfast cluster upgrade', "
+                                               "once every node runs this release)"}});
+  apply(tree, Edit().set("cluster", "FunctionalLevel", uint64_t{3}).done());
+  expect_refusals(tree, {{Asked(C::NODE_MAINTENANCE, "n1"), cannot + "it needs Seconds (0 ends it)"},
+                         {ask("9"), cannot + "it lasts 10 s at least"},
+                         {ask("600"), cannot + "the node is down", NodeSet(6)}});
+  EXPECT_FALSE(run(tree, ask("86401")));
+  Edit edit;
+  begin_maintenance(tree, NodeId{1}, Duration::seconds(600), 0, &edit);
+  apply(tree, edit.done());
+  expect_refusals(tree, {{ask("0"),
+                          cannot + "the node is away, and its resources may run until thu 00:10 (start its "
+                                   "service; if that machine is switched off, use --force)",
+                          NodeSet(6)},
+                         {Asked(C::NODE_EVICT, "n1").force(),
+                          "cannot evict node 'n1': it is in maintenance until thu 00:10 (end that first: "
+                          "'holdfast node maintenance n1 --off')",
+                          NodeSet(6)},
+                         {ask("0").force(), "accepted: set maintenance of node 'n1', asked by root via test",
+                          NodeSet(6)}});
 }
 
 TEST(Refusals, ANodeThatNeverJoined) {

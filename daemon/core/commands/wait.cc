@@ -2,6 +2,7 @@
 
 #include "core/commands/objects.h"
 #include "core/failover/disks.h"
+#include "core/failover/node_maintenance.h"
 #include "core/properties/fields.h"
 #include "core/properties/property.h"
 
@@ -125,6 +126,16 @@ WaitVerdict node_empty(const Tree& tree, NodeId node) {
   return drains ? pending(text) : failed(text + " and is not being drained any more");
 }
 
+WaitVerdict maintenance_is(const Tree& tree, NodeSet members, NodeId node, bool wanted) {
+  const std::string name = "node '" + node_name(tree, node) + "'";
+  if (tree.find_value(node_path(node), node::MaintenanceAsked))
+    return pending(name + " has not answered yet");
+  if (wanted && !members.contains(node)) return failed(name + " has left");
+  if (in_maintenance(tree, node) == wanted) return reached();
+  return failed(name +
+                (wanted ? " is not in maintenance" : " stays in maintenance " + maintenance_end(tree, node)));
+}
+
 WaitVerdict all_offline(const Tree& tree, NodeSet members) {
   for (const auto& resource : tree.children("resources"))
     if (const auto state = effective_resource_state(tree, members, resource); !at_rest(state))
@@ -153,6 +164,9 @@ WaitVerdict judge(const Tree& tree, NodeSet members, const Wait& wait) {
     case Wait::Kind::node_gone:
       if (!members.contains(wait.node)) return reached();
       return pending("node '" + node_name(tree, wait.node) + "' is still a member");
+    case Wait::Kind::in_maintenance:
+    case Wait::Kind::maintenance_over:
+      return maintenance_is(tree, members, wait.node, wait.kind == Wait::Kind::in_maintenance);
     case Wait::Kind::all_offline:
       return all_offline(tree, members);
     case Wait::Kind::quorum_moved: {

@@ -22,6 +22,8 @@ struct Wait {
     all_offline,      // nothing runs on any node
     quorum_moved,     // `node` became quorum owner
     quorum_replaced,  // another LUN is the quorum
+    in_maintenance,   // `node` is, and its monitors know
+    maintenance_over,
   };
   Kind kind = Kind::nothing;
   std::string object;

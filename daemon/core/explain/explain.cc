@@ -8,6 +8,7 @@
 #include "core/failover/group_state.h"
 #include "core/failover/history.h"
 #include "core/failover/left.h"
+#include "core/failover/node_maintenance.h"
 #include "core/failover/obstacles.h"
 #include "core/failover/placement_text.h"
 #include "core/failover/survey.h"
@@ -52,6 +53,8 @@ std::string group_obstacle(const Surroundings& around, const std::string& group)
     return key.text(group::Reason, "group '" + group + "' has failed") +
            "; it is tried again when a node reaches what it lacked, and after RetryPeriodOnFailure" +
            lacked_by_members(around, group);
+  if (!around.members.contains(owner) && in_maintenance(tree, owner))
+    return "its node '" + node_name(tree, owner) + "' is away in maintenance " + maintenance_end(tree, owner);
   if (!around.members.contains(owner)) return key.text(group::Reason, "no node owns group '" + group + "'");
   if (key.get(group::MoveTo) != 0)
     return "group '" + group + "' is being moved to '" + node_name(tree, NodeId{key.get(group::MoveTo)}) +

@@ -6,6 +6,7 @@
 #include "core/failover/group_state.h"
 #include "core/failover/history.h"
 #include "core/failover/left.h"
+#include "core/failover/node_maintenance.h"
 #include "core/failover/placement_text.h"
 #include "core/failover/wall_time.h"
 #include "core/properties/bounds.h"
@@ -195,7 +196,8 @@ void Director::evaluate_group(const std::string& name, const Resources& resource
     if ((wanted && !resources.empty()) || !group.move_to.is_none())
       evaluate_without_owner(group, resources, now);
   } else if (!host_.members().contains(group.owner)) {
-    evaluate_without_owner(group, resources, now);
+    if (!in_maintenance(tree, group.owner) || mutant(Mutant::maintenance_ignored))
+      evaluate_without_owner(group, resources, now);
   } else if (!group.move_to.is_none()) {
     evaluate_move(group, resources);
   } else if (group.released()) {

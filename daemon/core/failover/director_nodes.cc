@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "core/failover/director.h"
+#include "core/failover/node_maintenance.h"
 #include "core/failover/wall_time.h"
 #include "core/properties/bounds.h"
 #include "core/properties/fields.h"
@@ -16,7 +17,8 @@ void Director::on_ready() {
   for (auto& [id, departure] : departures_)
     if (departure.life == 0) departure.life = host_.database().get(node_path(id), node::Joins);
   std::erase_if(departures_, [&](const auto& departure) {
-    return departure.second.life == 0 || host_.database().get(node_path(departure.first), node::Stopping);
+    return departure.second.life == 0 || host_.database().get(node_path(departure.first), node::Stopping) ||
+           in_maintenance(host_.database(), departure.first);
   });
 }
 
@@ -128,6 +130,7 @@ void Director::obey_cold_start() {
     const std::string path = group_path(name);
     const bool stays = tree.get(path, group::ColdStartSetting) == 1 || tree.get(path, group::Priority) == 0;
     if (!stays || tree.number(path, group::PersistentState) == 0) continue;
+    if (in_maintenance(tree, NodeId{tree.get(path, group::Owner)})) continue;  // it has not ended
     Edit edit;
     edit.require_key(path).set(path, group::PersistentState, uint64_t{0});
     edit.set(path, group::Reason, "the cluster started, and this group does not start by itself");

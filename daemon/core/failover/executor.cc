@@ -180,11 +180,13 @@ void Executor::evaluate_group(const GroupFacts& group, const std::vector<std::st
   // maintenance.
   const bool stopping = host_.database().get(node_path(host_.self()), node::Stopping);
   for (const auto& resource : resources) {
-    watch_deadlines(resource.name, locals_[resource.name], now);
-    clear(group, resource.name, locals_[resource.name], now);
+    Local& local = locals_[resource.name];
+    if (local.phase == Phase::failed && local.count_failure)
+      fail_resource(resource.name, local, local.message, now);
+    watch_deadlines(resource.name, local, now);
+    clear(group, resource.name, local, now);
     if ((group.maintenance || resource.maintenance) && !stopping) continue;
     drive(group, resources, resource, may_run, now);
-    Local& local = locals_[resource.name];
     if (local.uses_files != active(local)) host_.files_used(resource.name, local.uses_files = active(local));
   }
   publish(group, names, now);
@@ -392,6 +394,7 @@ void Executor::send(const std::string& name, Local& local, monitor::Order::Actio
       local.deadline = now + limit;
       local.published.clear();
       local.handed_over = order.handed_over();
+      local.ordered_at = now;
       break;
     case monitor::Order::OFFLINE:
       local.phase = Phase::offline_pending;
@@ -438,7 +441,7 @@ void Executor::check_invariants() const {
   for (const auto& [name, local] : locals_)
     if (local.phase == Phase::online || local.phase == Phase::online_pending) {
       HOLDFAST_ASSERT(local.generation != 0 && local.order != 0);  // R1
-      HOLDFAST_ASSERT(announced_);                                 // R4
+      HOLDFAST_ASSERT(announced_ || adopted_);                     // R4
     }
   for (const auto& [name, local] : locals_) {
     HOLDFAST_ASSERT(!active(local) || ready(local) || local.left);

@@ -38,6 +38,10 @@ class Executor {
   void on_report(const monitor::Report& report, Instant now);
   void on_committed(const std::vector<ChangeNotice>& notices);
   void monitor_started(const MonitorStarted& started) { monitors_.started(started); }
+  // A monitor has outlived the last life of the service, and its resources with it.
+  void adopt(const monitor::Handover& handover, Instant now);
+  // Something was adopted, and the cluster has not agreed yet that it is still this node's (R4).
+  bool on_probation() const { return adopted_ && !announced_; }
   void monitor_died(const MonitorDied& death, Instant now);
   void left_swept(const LeftSwept& swept);
   // Names of those that should run beside the shared one.
@@ -79,6 +83,7 @@ class Executor {
     uint64_t generation = 0;  // in which it was started
     uint64_t online_in = 0;   // the last generation in which it came online, and when
     Instant online_since;
+    Instant ordered_at;        // to come online; never: by an earlier life
     bool handed_over = false;  // to this node, as its order said
     Instant deadline;          // of a pending phase, should the monitor not keep it; stuck: next terminate
     std::deque<Instant> failures;  // within RestartPeriod
@@ -87,7 +92,7 @@ class Executor {
     bool exhausted = false;        // no more restarts here
     bool restarting = false;       // failed, waits for its restart
     bool play_failure = false;     // an administrator asked for a failure
-    bool count_failure = false;    // terminating: counts as failed when that has ended
+    bool count_failure = false;    // terminating: when that has ended; failed: when the database is known
     bool hangs = false;            // terminating: its plug-in does not return
     bool left = false;             // stuck: its monitor is gone, only a sweep can end it
     bool unswept = false;          // left, and no sweep has looked at it yet
@@ -170,6 +175,7 @@ class Executor {
   LocalMonitors monitors_;
   bool lost_ = false;
   bool announcing_ = false, announced_ = false;  // R4
+  bool adopted_ = false;
   bool excused_ = false;
   bool telling_left_ = false;
   bool awaits_lease_ = false;

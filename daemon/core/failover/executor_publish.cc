@@ -109,6 +109,8 @@ void Executor::add_states(Edit& edit, std::string& what, const GroupFacts& group
       edit.set(path, resource::Restarts, restarts);
     else if (key.find(resource::Restarts))
       edit.unset(path, resource::Restarts);
+    if (online && !local.ordered_at.is_never())
+      edit.set(path, resource::OnlineMs, static_cast<uint64_t>((local.online_since - local.ordered_at).ms()));
     if (online && !local.published.empty())
       edit.set(path, resource::Published, local.published);
     else if (key.find(resource::Published) && !outlives_it(key))

@@ -177,6 +177,10 @@ void Executor::fail_resource(const std::string& name, Local& local, const std::s
   local.phase = Phase::failed;
   local.play_failure = local.count_failure = false;
   local.message = why.empty() ? "it failed" : why;
+  if (on_probation() && !host_.ready()) {  // nobody knows its rules yet
+    local.count_failure = true;
+    return;
+  }
   while (!local.failures.empty() && now - local.failures.front() > facts.restart_period)
     local.failures.pop_front();
   local.failures.push_back(now);
@@ -210,7 +214,9 @@ void Executor::start_anew(Local& local) {
   local.exhausted = false;
   local.restarting = false;
   local.not_before = local.retry_at = {};
-  if (local.phase == Phase::failed) local.phase = local.order == 0 ? Phase::closed : Phase::offline;
+  if (local.phase != Phase::failed) return;
+  local.phase = local.order == 0 ? Phase::closed : Phase::offline;
+  local.count_failure = false;
 }
 
 void Executor::on_committed(const std::vector<ChangeNotice>& notices) {
@@ -235,7 +241,9 @@ void Executor::on_committed(const std::vector<ChangeNotice>& notices) {
     }
     // Whoever ran it in its last group may be another node.
     if (n.name == resource::Group || n.kind == Kind::key_created) local.clear_in = 0;
-    if (n.name == resource::FailRequest && n.kind == Kind::value_set && local.phase == Phase::online)
+    // Before that it is what the log tells of the past.
+    if (n.name == resource::FailRequest && n.kind == Kind::value_set && local.phase == Phase::online &&
+        announced_)
       local.play_failure = true;
   }
   if (anew.empty()) return;

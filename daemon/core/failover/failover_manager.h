@@ -21,6 +21,8 @@ class FailoverManager {
   void on_committed(const std::vector<ChangeNotice>& notices, Instant now);
   void on_report(const monitor::Report& report, Instant now);
   void on_monitor_started(const MonitorStarted& started);
+  void adopt(const monitor::Handover& handover, Instant now) { executor_.adopt(handover, now); }
+  bool on_probation() const { return executor_.on_probation(); }
   void on_monitor_died(const MonitorDied& death, Instant now);
   void on_left_swept(const LeftSwept& swept);
   // This node stood still when it was removed: that does not count against it.

@@ -1,6 +1,7 @@
 #include "core/failover/group_state.h"
 
 #include "core/failover/facts.h"
+#include "core/failover/node_maintenance.h"
 #include "core/properties/fields.h"
 
 namespace holdfast::core {
@@ -10,7 +11,8 @@ ResourceState resource_state(const Tree& tree, std::string_view resource, NodeSe
   const std::string group = group_path(tree.get(path, resource::Group));
   uint64_t generation = tree.get(group, group::Generation);
   NodeId owner{tree.get(group, group::Owner)};
-  if (generation == 0 || tree.get(path, resource::StateGeneration) != generation || !members.contains(owner))
+  if (generation == 0 || tree.get(path, resource::StateGeneration) != generation ||
+      !(members.contains(owner) || in_maintenance(tree, owner)))
     return ResourceState::offline;
   switch (uint64_t state = tree.number(path, resource::State, 3)) {
     case 2:

@@ -1,7 +1,6 @@
 #include "core/failover/left.h"
 
 #include <algorithm>
-#include <cstdio>
 
 #include "core/database/nodes.h"
 #include "core/failover/facts.h"
@@ -45,12 +44,8 @@ std::string left_remedy(const Tree& tree, NodeSet members, NodeId node) {
 }
 
 std::string left_text(const Tree& tree, NodeSet members, const std::string& resource, const LeftNote& note) {
-  const auto zone = TimeZone::parse(tree.get("cluster", cluster::TimeZone));
-  const LocalTime since = (zone ? *zone : TimeZone()).at(note.since_ms);
-  char clock[8];
-  snprintf(clock, sizeof clock, "%02u:%02u", since.hour, since.minute);
   return "resource '" + resource + "' may still run on node '" + node_name(tree, note.node) + "', since " +
-         std::string(day_names[since.weekday]) + " " + clock + ": " + note.what + "; " +
+         day_and_time(tree.get("cluster", cluster::TimeZone), note.since_ms) + ": " + note.what + "; " +
          left_remedy(tree, members, note.node);
 }
 

@@ -21,6 +21,12 @@ void LocalMonitors::started(const MonitorStarted& started) {
   if (started.monitor.empty() || wanted_.count(started.monitor)) ready_[started.monitor] = started.pid;
 }
 
+void LocalMonitors::adopted(const monitor::Handover& handover) {
+  const std::string& name = handover.hello().name();
+  if (!name.empty()) wanted_.insert(name);
+  started({name, handover.pid()});
+}
+
 void LocalMonitors::ended(const std::string& name) {
   ready_.erase(name);
   ending_.erase(name);

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/backoff.h"
+#include "proto/monitor.pb.h"
 
 namespace holdfast::core {
 
@@ -52,6 +53,7 @@ class LocalMonitors {
   // What resources need now. Returns those that nobody needs any more: they end, with all that is open there.
   std::vector<std::string> need(const std::set<std::string>& names);
   void started(const MonitorStarted& started);
+  void adopted(const monitor::Handover& handover);
   void ended(const std::string& name);
 
   bool ready(const std::string& name) const { return ready_.count(name) > 0; }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdio>
 
 namespace holdfast::core {
 namespace {
@@ -147,6 +148,13 @@ LocalTime TimeZone::at(uint64_t wall_ms) const {
   const int64_t second = local - day.time_since_epoch().count() * day_s;
   return {weekday(day).c_encoding(), static_cast<unsigned>(second / 3600),
           static_cast<unsigned>(second / 60 % 60)};
+}
+
+std::string day_and_time(std::string_view rule, uint64_t wall_ms) {
+  const LocalTime time = TimeZone::parse(rule).value_or(TimeZone()).at(wall_ms);
+  char clock[8];
+  snprintf(clock, sizeof clock, "%02u:%02u", time.hour, time.minute);
+  return std::string(day_names[time.weekday]) + " " + clock;
 }
 
 }  // namespace holdfast::core

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 #include "base/error.h"
@@ -43,5 +44,8 @@ class TimeZone {
   bool changes_ = false;
   Change begins_, ends_;  // summer time
 };
+
+// For people: "tue 10:15". In UTC where the rule is none.
+std::string day_and_time(std::string_view rule, uint64_t wall_ms);
 
 }  // namespace holdfast::core

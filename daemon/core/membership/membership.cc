@@ -133,6 +133,9 @@ bool Membership::note_peer(PeerInfo& peer, Incarnation incarnation, int network,
   }
   peer.load = hb.load();
   peer.left.assign(hb.left().begin(), hb.left().end());
+  peer.prolonged_until = hb.prolonged_ms() == 0
+                             ? Instant()
+                             : received_at + with_drift(Duration::milliseconds(hb.prolonged_ms()));
   peer.core_late_ms = hb.core_late_ms();
   peer.accepted = hb.accepted();
   peer.lost = hb.lost();
@@ -322,6 +325,7 @@ wire::Heartbeat Membership::make_heartbeat(Instant now) const {
   hb.set_core_late_ms(core_late_ms_);
   *hb.mutable_load() = load_;
   for (const auto& resource : left_) hb.add_left(resource);
+  if (now < prolonged_until_) hb.set_prolonged_ms(static_cast<uint32_t>((prolonged_until_ - now).ms() + 1));
   hb.set_going(phase_ == Phase::leaving);
   hb.set_resources_ended(resources_ended_);
   hb.set_applied_sequence(applied_.value);

@@ -94,6 +94,7 @@ struct PeerInfo {
   uint64_t lost = 0;
   uint32_t version_max = 0;
   std::vector<std::string> left;  // resources that an earlier life of it could not end
+  Instant prolonged_until;        // its authority in a maintenance, by our clock
 };
 
 class Membership {
@@ -126,6 +127,8 @@ class Membership {
   // Resources that an earlier life of this node could not end: the others must not take its return for an
   // end.
   void set_left(std::vector<std::string> left) { left_ = std::move(left); }
+  // The others learn how much is left of it: the clock of a virtual machine may have stood still meanwhile.
+  void set_prolonged(Instant until) { prolonged_until_ = until; }
   void set_applied(Sequence applied) { applied_ = applied; }
   // Joins are possible only while the view is recovered.
   void set_ready(bool ready) {
@@ -145,6 +148,8 @@ class Membership {
   // The working lease (own clock): until then this node may run what no reservation guards, such as addresses
   // and programs. Never when not a member.
   Instant lease_until() const { return lease_until_; }
+  // Until then it may do so whatever becomes of its service (core/cluster/maintenance.h).
+  Instant prolonged_until() const { return prolonged_until_; }
   // This node has not run for a while, and has not been sure to be a member since.
   bool stood_still() const { return stood_still_; }
   // Nothing that no reservation guards may start before this: leases of removed nodes may still count.
@@ -269,6 +274,7 @@ class Membership {
   uint32_t core_late_ms_ = 0;
   wire::Load load_;
   std::vector<std::string> left_;
+  Instant prolonged_until_;
   Sequence applied_;
   Duration last_regroup_;
   int64_t last_sent_ns_ = 0;

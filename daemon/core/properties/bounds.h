@@ -183,6 +183,11 @@ inline constexpr Duration failback_settled_after = Duration::seconds(60);
 inline constexpr Duration failback_looks_again = Duration::seconds(10);
 // QuarantineThreshold counts departures without a word within this.
 inline constexpr Duration departures_period = Duration::seconds(3600);
+// How long a maintenance of a node may be.
+inline constexpr Duration maintenance_min = Duration::seconds(10),
+                          maintenance_max = Duration::seconds(86'400);
+// With less of it left a restart moves the groups away, as it does without one.
+inline constexpr Duration restart_allowance = Duration::seconds(5);
 
 // --- An unplanned takeover, from the last sign of life of the old owner ---
 

@@ -77,6 +77,8 @@ inline constexpr NumberField KeyOffset{"KeyOffset"}, State{"State"}, StateGenera
     Restarts{"Restarts"}, FailRequest{"FailRequest"};
 // Its owner had it online for a while then, and ended it when the group was released.
 inline constexpr NumberField EndedGeneration{"EndedGeneration"};
+// How long it took to come online the last time.
+inline constexpr NumberField OnlineMs{"OnlineMs"};
 // Of a Device that was given as an iscsi:// URL: the identity that its LUN told then.
 inline constexpr TextField LunIdentity{"LunIdentity"};
 inline constexpr TextField Message{"Message"};

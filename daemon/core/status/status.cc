@@ -5,7 +5,9 @@
 #include "core/commands/objects.h"
 #include "core/failover/disks.h"
 #include "core/failover/facts.h"
+#include "core/failover/failover_time.h"
 #include "core/failover/left.h"
+#include "core/failover/node_maintenance.h"
 #include "core/failover/obstacles.h"
 #include "core/properties/fields.h"
 #include "core/properties/property.h"
@@ -56,7 +58,7 @@ void copy_list(const std::vector<std::string>& from, Texts* to) {
   for (const auto& item : from) *to->Add() = item;
 }
 
-bool in_maintenance(const Tree& tree, const std::string& key) {
+bool is_left_alone(const Tree& tree, const std::string& key) {
   return tree.get(key, cluster::Maintenance);
 }
 
@@ -76,6 +78,15 @@ bool owns_groups(const Tree& tree, NodeId node) {
   });
 }
 
+std::string maintenance_warning(const Tree& tree, const NodeRecord& node, bool member) {
+  const std::string head = "node '" + node.name + "' is ", end = maintenance_end(tree, node.id);
+  if (member) return head + "in maintenance " + end + ": nobody takes its groups over, even if it dies";
+  return head + "away in maintenance " + end +
+         ": its groups are shown as they were, and nobody takes them over; if that machine is switched off: "
+         "'holdfast node maintenance " +
+         node.name + " --off --force'";
+}
+
 void fill_nodes(const Tree& tree, NodeSet members, NodeId quorum_owner, api::Status* status) {
   for (const auto& node : all_nodes(tree)) {
     auto* out = status->add_nodes();
@@ -88,11 +99,14 @@ void fill_nodes(const Tree& tree, NodeSet members, NodeId quorum_owner, api::Sta
     out->set_quorum_owner(node.id == quorum_owner);
     bool enrolled = !tree.get(node.key, node::Fingerprint).empty();
     const bool stopping = tree.get(node.key, node::Stopping);
+    out->set_maintenance_until_ms(tree.get(node.key, node::MaintenanceUntil));
     out->set_backup_time_ms(tree.get(node.key, node::BackupTime));
     if (const std::string why = tree.get(node.key, node::BackupProblem);
         !why.empty() && tree.get("cluster", cluster::BackupKeep) != 0)
       status->add_warnings("the last backup of node '" + node.name + "' failed: " + why);
-    if (state == 1 && enrolled)
+    if (in_maintenance(tree, node.id))
+      status->add_warnings(maintenance_warning(tree, node, state != 1));
+    else if (state == 1 && enrolled)
       status->add_warnings(
           "node '" + node.name + "' is down" +
           (stopping ? ": it was stopped; 'systemctl start holdfastd' there brings it back" : ""));
@@ -145,6 +159,7 @@ void warn_group(const Tree& tree, NodeSet members, const std::string& name, Grou
 
 void fill_groups(const Tree& tree, NodeSet members, bool properties, api::Status* status) {
   const auto index = failover::index_groups(tree);
+  const Timing timing = timing_from(tree);
   for (const auto& name : tree.children("groups")) {
     std::string key = group_path(name);
     auto* out = status->add_groups();
@@ -161,7 +176,10 @@ void fill_groups(const Tree& tree, NodeSet members, bool properties, api::Status
     if (properties) add_properties(tree, key, Scope::group, {}, out->mutable_properties());
     copy_list(resources, out->mutable_resources());
     out->set_reason(tree.get(key, group::Reason));
-    out->set_maintenance(in_maintenance(tree, key));
+    out->set_maintenance(is_left_alone(tree, key));
+    if (members.contains(owner) && !in_maintenance(tree, owner) && members.size() > 1)
+      if (const auto time = expected_failover(tree, timing, resources))
+        out->set_failover_ms(static_cast<uint32_t>(std::min<int64_t>(time->ms(), UINT32_MAX)));
     warn_group(tree, members, name, state, resources, status);
   }
 }
@@ -193,7 +211,7 @@ void fill_resources(const Tree& tree, NodeSet members, bool properties, api::Sta
       copy_list(tree.get(key, resource::Published), out->mutable_published());
     for (const auto& value : out->published())
       if (value.starts_with("Warning=")) status->add_warnings("resource '" + name + "': " + value.substr(8));
-    out->set_maintenance(in_maintenance(tree, key));
+    out->set_maintenance(is_left_alone(tree, key));
     if (state == ResourceState::failed)
       status->add_warnings(with_reason("resource '" + name + "' failed", tree.get(key, resource::Message)));
     if (auto question = disk_question(tree, name); !question.empty()) status->add_warnings(question);
@@ -260,10 +278,10 @@ void fill_status(const Tree& tree, NodeSet members, NodeId self, NodeId quorum_o
   status->set_cluster_id(tree.get("cluster", cluster::Id));
   status->set_node_id(static_cast<uint32_t>(self.value));
   if (!self.is_none()) status->set_node_name(node_name(tree, self));
-  status->set_maintenance(in_maintenance(tree, "cluster"));
+  status->set_maintenance(is_left_alone(tree, "cluster"));
   status->set_functional_level(static_cast<uint32_t>(tree.get("cluster", cluster::FunctionalLevel)));
   add_properties(tree, "cluster", Scope::cluster, {}, status->mutable_cluster_properties());
-  if (in_maintenance(tree, "cluster"))
+  if (is_left_alone(tree, "cluster"))
     status->add_warnings("the cluster is in maintenance: failures are seen, nothing is done about them");
   if (tree.get("cluster", cluster::Shutdown)) status->add_warnings("the cluster is being shut down");
   if (auto timing = check_timing(timing_from(tree)); !timing) status->add_warnings(timing.error().message);

@@ -4,8 +4,11 @@
 #include <gtest/gtest.h>
 
 #include "core/commands/initial_database.h"
+#include "core/failover/node_maintenance.h"
 #include "core/failover/obstacles.h"
+#include "core/properties/bounds.h"
 #include "core/properties/fields.h"
+#include "core/properties/timing.h"
 
 namespace holdfast::core {
 namespace {
@@ -63,6 +66,43 @@ const api::Property* property(const google::protobuf::RepeatedPtrField<api::Prop
   for (const auto& p : all)
     if (p.name() == name) return &p;
   return nullptr;
+}
+
+TEST(Status, ShowsTheGroupsOfANodeThatIsAwayInMaintenance) {
+  Tree tree = cluster();
+  EXPECT_EQ(status_of(tree, NodeSet(2)).groups(0).state_text(), "Offline");
+  Edit edit;
+  begin_maintenance(tree, NodeId{1}, Duration::seconds(600), 0, &edit);
+  tree.apply(edit.done(), Sequence{3});
+  const auto status = status_of(tree, NodeSet(2));
+  EXPECT_EQ(status.groups(0).state_text(), "Online");
+  EXPECT_EQ(status.nodes(0).maintenance_until_ms(), 600'000U);
+  EXPECT_THAT(status.warnings(),
+              testing::Contains(testing::StartsWith("node 'n1' is away in maintenance until thu 00:10")));
+}
+
+TEST(Status, ExpectsAFailoverToTakeTheLongestWayThroughTheDependencies) {
+  Tree tree = cluster();
+  const auto expected = [&](uint64_t members = 3) {
+    return status_of(tree, NodeSet(members)).groups(0).failover_ms();
+  };
+  EXPECT_EQ(expected(), 0U);  // nothing was measured
+  tree.apply(Edit().set("resources/ip", "OnlineMs", uint64_t{50}).done(), Sequence{3});
+  const auto address = expected();
+  EXPECT_EQ(address, takeover_unguarded_from(timing_from(tree)).ms() + 50);
+  EXPECT_EQ(expected(1), 0U);  // nobody would take it
+
+  Edit edit;
+  for (const auto& [key, ms] : {std::pair{"resources/slow", 7000}, {"resources/quick", 300}}) {
+    edit.set(key, "Group", "web").set(key, "Type", "generic-program");
+    edit.set(key, "State", uint64_t{2}).set(key, "StateGeneration", uint64_t{4});
+    edit.set(key, "Dependencies", std::vector<std::string>{"ip"});
+    edit.set(key, "OnlineMs", static_cast<uint64_t>(ms));
+  }
+  tree.apply(edit.done(), Sequence{4});
+  EXPECT_EQ(expected(), address + 7000);
+  tree.apply(Edit().set("resources/slow", "State", uint64_t{3}).done(), Sequence{5});
+  EXPECT_EQ(expected(), address + 300);
 }
 
 TEST(Status, SaysWhatTheDatabaseSays) {

@@ -1,0 +1,114 @@
+#include "core/cluster/maintenance.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/mutant.h"
+#include "core/failover/node_maintenance.h"
+#include "core/properties/bounds.h"
+#include "core/properties/fields.h"
+
+namespace holdfast::core {
+namespace {
+
+// Anything may stand in the database.
+Duration length_of(uint64_t seconds) {
+  return Duration::seconds(static_cast<int64_t>(std::min<uint64_t>(seconds, maintenance_max.ms() / 1000)));
+}
+
+}  // namespace
+
+void Maintenance::look(Instant now) {
+  look_at_ = Instant::infinite();
+  for (const auto& node : all_nodes(host_.database()))
+    if (node.id != host_.self()) look_at_other(node, now);
+  if (host_.ready()) look_at_own(now);
+}
+
+void Maintenance::look_at_own(Instant now) {
+  const Tree& tree = host_.database();
+  const std::string own = node_path(host_.self());
+  const bool recorded = in_maintenance(tree, host_.self());
+  // Somebody has said that this machine is off, or its clock stood still.
+  if (!recorded && now < authority_.prolonged_until()) authority_.prolong({});
+  const bool prolonged = now < authority_.prolonged_until();
+  if (prolonged) look_at_ = std::min(look_at_, authority_.prolonged_until());
+  if (proposing_ || !tree.exists(own)) return;
+  std::optional<uint64_t> asked;
+  if (tree.find_value(own, node::MaintenanceAsked)) asked = tree.get(own, node::MaintenanceAsked);
+  if (served_ != asked) served_.reset();
+  if (tree.get(own, node::Stopping)) {
+    if (recorded || asked) change_own(0, now);
+  } else if (asked && !served_) {
+    change_own(*asked, now);
+  } else if (recorded && !prolonged) {
+    change_own(0, now);
+  } else if (asked && authority_.confirmed()) {  // whoever asked may restart the service from here on
+    propose(Edit().require_equal(own, node::MaintenanceAsked, *asked).unset(own, node::MaintenanceAsked),
+            "the resource monitors of node '" + node_name(tree, host_.self()) + "' know of its maintenance");
+  }
+}
+
+// 0 ends it.
+void Maintenance::change_own(uint64_t seconds, Instant now) {
+  const Duration length = length_of(seconds);
+  const Instant until = now + length;  // R1
+  if (until < authority_.prolonged_until()) authority_.prolong(until);
+  if (!authority_.confirmed() && !mutant(Mutant::maintenance_ends_unconfirmed)) return;  // R2
+  const Tree& tree = host_.database();
+  const std::string own = node_path(host_.self()), name = "node '" + node_name(tree, host_.self()) + "'";
+  Edit edit;
+  if (const Value* asked = tree.find_value(own, node::MaintenanceAsked))
+    edit.require_equal(own, node::MaintenanceAsked, *asked);
+  else
+    edit.require_unset(own, node::MaintenanceAsked);
+  if (seconds == 0) {
+    end_maintenance(tree, host_.self(), &edit);
+    return propose(edit, "the maintenance of " + name + " is over");
+  }
+  begin_maintenance(tree, host_.self(), length, host_.wall_time_ms(), &edit);
+  propose(edit, name + " is in maintenance for " + std::to_string(length.ms() / 1000) + " s",
+          [this, until, seconds] {
+            if (membership_.phase() != Phase::leaving) authority_.prolong(until);
+            served_ = seconds;
+          });
+}
+
+// Every node counts, since another one may be the locker by then.
+void Maintenance::look_at_other(const NodeRecord& node, Instant now) {
+  const Tree::Key& key = host_.database().key(node.key);
+  const bool may_propose = host_.ready() && host_.is_locker() && !proposing_;
+  const bool member = host_.members().contains(node.id);
+  if (in_maintenance(host_.database(), node.id)) {
+    Seen& seen = seen_[node.id];
+    if (seen.changes != key.get(node::MaintenanceChanges) || seen.until_ms != key.get(node::MaintenanceUntil))
+      seen = {key.get(node::MaintenanceChanges), key.get(node::MaintenanceUntil),
+              now + with_drift(length_of(key.get(node::MaintenanceSeconds)))};
+    Instant over_at = seen.over_at;
+    if (const auto peer = membership_.peers().find(node.id); peer != membership_.peers().end())
+      over_at = std::max(over_at, peer->second.prolonged_until);
+    if (now < over_at) {
+      look_at_ = std::min(look_at_, over_at);
+    } else if (may_propose && !member) {  // R2; a member says so itself
+      Edit edit;
+      end_maintenance(host_.database(), node.id, &edit);
+      return propose(edit, "node '" + node.name + "' has not come back within its maintenance");
+    }
+  }
+  // It would begin whenever that node comes back.
+  if (may_propose && !member && key.find(node::MaintenanceAsked))
+    propose(Edit().require_key(node.key).unset(node.key, node::MaintenanceAsked),
+            "node '" + node.name + "' left before it had answered about its maintenance");
+}
+
+void Maintenance::propose(Edit& edit, std::string cause, std::function<void()> committed) {
+  proposing_ = true;
+  host_.propose(edit.done(), std::move(cause),
+                [this, committed = std::move(committed)](const Status& status) {
+                  proposing_ = false;
+                  if (status && committed) committed();
+                  look_again();
+                });
+}
+
+}  // namespace holdfast::core

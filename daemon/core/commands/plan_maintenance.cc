@@ -1,0 +1,65 @@
+// The maintenance of a node. A command only asks for it: the node itself begins and ends it
+// (core/cluster/maintenance.h).
+#include "core/commands/planner.h"
+#include "core/failover/node_maintenance.h"
+#include "core/properties/bounds.h"
+#include "core/properties/fields.h"
+
+namespace holdfast::core {
+namespace {
+
+// Nodes of an earlier release would take its groups over.
+constexpr uint64_t level_of_maintenance = 3;
+
+}  // namespace
+
+Status Planner::node_maintenance() {
+  HOLDFAST_CHECK(only_properties({"Seconds"}));
+  HOLDFAST_TRY(const NodeRecord node, need_node(object_));
+  const api::Property* given_seconds = given("Seconds");
+  if (given_seconds == nullptr) return refuse(ErrorCode::invalid_argument, "it needs Seconds", "0 ends it");
+  Property length;
+  length.name = "Seconds", length.kind = PropertyType::number, length.unit = "s";
+  length.max = maintenance_max.ms() / 1000;
+  const auto value = parse_value(length, input_of(*given_seconds));
+  if (!value) return refuse(value.error());
+  const uint64_t seconds = value->number();
+  if (seconds != 0 && seconds < maintenance_min.ms() / 1000)
+    return refuse(ErrorCode::invalid_argument,
+                  "it lasts " + std::to_string(maintenance_min.ms() / 1000) + " s at least");
+  if (seconds == 0 && !in_maintenance(tree_, node.id) &&
+      !tree_.find_value(node.key, node::MaintenanceAsked)) {
+    plan_.remark = "it was in none";
+    return {};
+  }
+  if (tree_.get("cluster", cluster::FunctionalLevel) < level_of_maintenance)
+    return refuse(ErrorCode::version, "that needs functional level " + std::to_string(level_of_maintenance),
+                  "'holdfast cluster upgrade', once every node runs this release");
+  if (!context_.members.contains(node.id)) {
+    if (seconds != 0) return refuse(ErrorCode::busy, "the node is down");
+    if (!command_.force())
+      return refuse(ErrorCode::busy,
+                    "the node is away, and its resources may run " + maintenance_end(tree_, node.id),
+                    "start its service; if that machine is switched off, use --force");
+    rely_on(node.key, node::Joins);
+    end_maintenance(tree_, node.id, &edit_);
+    return {};
+  }
+  if (seconds != 0 && tree_.get(node.key, node::Stopping))
+    return refuse(ErrorCode::busy, "the node is leaving the cluster");
+  edit_.require_key(node.key).set(node.key, node::MaintenanceAsked, seconds);
+  wait_for(seconds == 0 ? Wait::Kind::maintenance_over : Wait::Kind::in_maintenance, {}, node.id);
+  return {};
+}
+
+// What is deleted from a group, or leaves it, may start elsewhere at once. No lease ends it on such a node,
+// should that have started it a moment ago.
+Status Planner::owner_not_in_maintenance(const std::string& group) const {
+  const NodeId owner{tree_.get(group_path(group), group::Owner)};
+  if (!in_maintenance(tree_, owner)) return {};
+  const std::string name = node_name(tree_, owner);
+  return refuse(ErrorCode::busy, "its node '" + name + "' is in maintenance " + maintenance_end(tree_, owner),
+                "end that first: 'holdfast node maintenance " + name + " --off'");
+}
+
+}  // namespace holdfast::core
