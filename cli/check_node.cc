@@ -24,6 +24,12 @@ CheckedNode ask_node(const Context& c, const std::string& name) {
   if (!foresight) return give_up(foresight.error());
   out.foresight = std::move(*foresight);
   out.clock_ahead_ms = static_cast<int64_t>(out.foresight.wall_time_ms()) - c.environment.unix_time() * 1000;
+  // Without the quorum it reads none, and that is told already.
+  const std::string& quorum = out.status.quorum().state();
+  if (!out.takes_part() || quorum == "unreachable" || quorum == "degraded") return out;
+  const auto with_files = resources_with_files(*client, "resources");
+  if (!with_files) return give_up(with_files.error());
+  for (auto& obstacle : try_files(*client, *with_files)) *out.foresight.add_obstacles() = std::move(obstacle);
   return out;
 }
 

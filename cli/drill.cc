@@ -2,23 +2,12 @@
 
 #include <future>
 
-#include "cli/checkpoint_files.h"
 #include "cli/foresight.h"
-#include "cli/read.h"
 #include "cli/service.h"
+#include "core/database/paths.h"
 
 namespace holdfast::cli {
 namespace {
-
-// The resources of the group of which the quorum LUN keeps files.
-Result<std::vector<std::string>> with_files(client::Client& client, const api::GroupStatus& group) {
-  std::vector<std::string> names;
-  for (const auto& name : group.resources()) {
-    HOLDFAST_TRY(const auto tree, read_database(client, core::resource_path(name)));
-    if (!core::paths_of(tree, name).empty() && !core::versions_of(tree, name).empty()) names.push_back(name);
-  }
-  return names;
-}
 
 Verdict judge(const Context& c, const std::string& group, const std::vector<std::string>& with_files,
               const std::string& owner, const api::NodeReason& reason) {
@@ -35,10 +24,7 @@ Verdict judge(const Context& c, const std::string& group, const std::vector<std:
   if (!found && out.why.empty()) out.why.push_back(found.error().text());
   if (!found) return out;
   for (const auto& obstacle : found->obstacles()) out.why.push_back(text_of(obstacle));
-  // By that node's own paths and key.
-  for (const auto& resource : with_files)
-    if (const auto files = read_version(*client, resource, 0); !files)
-      out.why.push_back("'" + resource + "': its files cannot be restored: " + files.error().text());
+  for (const auto& obstacle : try_files(*client, with_files)) out.why.push_back(text_of(obstacle));
   out.ready = out.why.empty();
   return out;
 }
@@ -49,7 +35,11 @@ Result<std::vector<Verdict>> drill(const Context& c, client::Client& client, con
   api::WhyRequest about;
   about.set_group(group.name());
   HOLDFAST_TRY(const auto explanation, client.why(about, service_timeout));
-  HOLDFAST_TRY(const auto resources, with_files(client, group));
+  std::vector<std::string> resources;
+  for (const auto& name : group.resources()) {
+    HOLDFAST_TRY(const auto found, resources_with_files(client, core::resource_path(name)));
+    resources.insert(resources.end(), found.begin(), found.end());
+  }
   std::vector<std::future<Verdict>> answers;
   for (const auto& node : explanation.nodes())
     answers.push_back(std::async(std::launch::async, [&c, &group, &resources, &explanation, &node] {

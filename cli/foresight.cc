@@ -1,5 +1,7 @@
 #include "cli/foresight.h"
 
+#include "cli/checkpoint_files.h"
+#include "cli/read.h"
 #include "cli/service.h"
 #include "holdfast/elsewhere.h"
 
@@ -26,6 +28,24 @@ Result<api::Foresight> foresee(client::Client& client, const std::string& node, 
     return fail(ErrorCode::version, "node " + node + " is of a release that cannot look ahead", 0,
                 "upgrade it first");
   return std::move(*response.mutable_foresight());
+}
+
+Result<std::vector<std::string>> resources_with_files(client::Client& client, const std::string& key) {
+  HOLDFAST_TRY(const auto tree, read_database(client, key));
+  std::vector<std::string> names;
+  for (const auto& name : tree.children("resources"))
+    if (!core::paths_of(tree, name).empty() && !core::versions_of(tree, name).empty()) names.push_back(name);
+  return names;
+}
+
+std::vector<api::Obstacle> try_files(client::Client& client, const std::vector<std::string>& resources) {
+  std::vector<api::Obstacle> out;
+  for (const auto& resource : resources)
+    if (const auto files = read_version(client, resource, 0); !files) {
+      out.emplace_back().set_resource(resource);
+      out.back().set_why("its files cannot be restored: " + files.error().text());
+    }
+  return out;
 }
 
 std::string text_of(const api::Obstacle& obstacle) {

@@ -49,12 +49,15 @@ class Reach {
     auto address = netaddr::Address::parse(text);
     if (!address) return {};  // its resource says what is wrong with it
     const std::string network = network_of(*address, parameters);
-    if (network.empty()) return "it has no interface in the network of " + text;
+    if (network.empty())
+      return "it has no interface in the network of " + text + " (ip addr add; or set Network)";
     if (!interface(network))
-      return "its network interface " + network + " is missing, down or without carrier";
+      return "its network interface " + network + " is missing, down or without carrier (ip link show " +
+             network + ")";
     if (address->family == AF_INET6 &&
         read_file("/proc/sys/net/ipv6/conf/" + network + "/disable_ipv6").value_or("") != "0\n")
-      return "IPv6 is switched off on its network interface " + network;
+      return "IPv6 is switched off on its network interface " + network + " (sysctl net/ipv6/conf/" +
+             network + "/disable_ipv6=0)";
     return {};
   }
 

@@ -47,7 +47,8 @@ void look_at_state(const std::string& directory, const Answer& answer) {
   struct statvfs space {};
   if (statvfs(directory.c_str(), &space) != 0) return;
   if ((space.f_flag & ST_RDONLY) != 0)
-    answer.tell("", directory + " is on a file system that is read-only");
+    answer.tell(
+        "", directory + " is on a file system that is read-only (dmesg may say why; mount -o remount,rw)");
   else if (space.f_bavail * space.f_frsize < space_needed)
     answer.tell("", "the file system of " + directory + " is full: make room there");
 }

@@ -92,7 +92,7 @@ class NetworkName : public sdk::Instance {
     HOLDFAST_TRY(const Settings settings, Settings::read(context));
     if (!settings.key_file.empty() && access(settings.key_file.c_str(), R_OK) != 0)
       return fail(ErrorCode::not_found, "the key " + settings.key_file + " for the name server is missing",
-                  errno);
+                  errno, "copy it from another node");
     HOLDFAST_CHECK(sdk::installed(context, "nsupdate", "bind9-dnsutils"));
     const Status answers = answers_updates(settings);
     if (!answers && settings.require_dns) return fail(answers.error());
