@@ -78,6 +78,24 @@ TEST_F(StoryTest, WhatIsStillDownIsToldAfterAMinute) {
   EXPECT_THAT(alerts[0].subject, HasSubstr("1 of its 2 groups"));
 }
 
+TEST_F(StoryTest, ANodeThatDoesNotComeBackWithinItsMaintenanceIsLost) {
+  status.mutable_nodes(0)->set_maintenance_until_ms(1);
+  status.add_warnings("node 'n1' is in maintenance until thu 10:00");
+  EXPECT_THAT(look(1), IsEmpty());
+  EXPECT_THAT(look(200), IsEmpty());
+  status.mutable_nodes(0)->set_state(1);
+  status.set_warnings(0, "node 'n1' is away in maintenance until thu 10:00");
+  EXPECT_THAT(look(201), IsEmpty());
+  status.mutable_nodes(0)->set_maintenance_until_ms(0);
+  status.clear_warnings();
+  lose_n1();
+  take_over(0, "Online");
+  take_over(1, "Online");
+  const auto alerts = look(202);
+  ASSERT_EQ(alerts.size(), 1u);
+  EXPECT_THAT(alerts[0].subject, HasSubstr("its 2 groups run elsewhere"));
+}
+
 TEST_F(StoryTest, ANodeThatWasStoppedAndAPlannedMoveAreNoNews) {
   status.mutable_nodes(0)->set_state(1);
   status.add_warnings("node 'n1' is down: it was stopped; 'systemctl start holdfastd' there brings it back");

@@ -27,6 +27,7 @@ bool is_told_otherwise(const std::string& warning) {
   return warning.starts_with("group '") || warning.starts_with("resource '") ||
          warning.starts_with("only one node") || warning.find("' is down") != std::string::npos ||
          warning.find("is being drained") != std::string::npos ||
+         warning.find("' is in maintenance") != std::string::npos ||
          warning.find("is leaving the cluster") != std::string::npos;
 }
 
@@ -67,8 +68,9 @@ void Story::look_at_nodes(const api::Status& status, Instant now, std::vector<Al
     const auto* was = find_named(before_->nodes(), node.name());
     if (!was) continue;
     const std::string life = "node/" + node.name() + "/" + std::to_string(node.incarnation());
-    // One that was stopped on purpose has a longer warning.
-    if (was->state() != node_down && node.state() == node_down &&
+    // One that was stopped on purpose has a longer warning; so has one that is away, until its maintenance
+    // ends.
+    if ((was->state() != node_down || was->maintenance_until_ms() != 0) && node.state() == node_down &&
         says(status, "node '" + node.name() + "' is down")) {
       Loss& loss = lost_[node.name()];
       loss.since = seen_at_;
