@@ -68,9 +68,10 @@ void Monitor::arm() {
   });
 }
 
-void Monitor::hear(monitor::ToMonitor message) {
-  turn([this, message = std::move(message)](Instant now) mutable {
-    monitor_.receive(std::move(message), now);
+void Monitor::hear(monitor::ToMonitor message, std::weak_ptr<const void> service) {
+  turn([this, message = std::move(message), service = std::move(service),
+        waits = asleep()](Instant now) mutable {
+    if (!waits || !service.expired()) monitor_.receive(std::move(message), now);
   });
 }
 

@@ -49,7 +49,8 @@ class Monitor final : public Process, private monitor::MonitorPorts, private mon
           std::function<void()> ended);
   ~Monitor() override;
 
-  void hear(monitor::ToMonitor message);
+  // While it is stopped its socket may be full: then the message waits in `service`, and is lost with that.
+  void hear(monitor::ToMonitor message, std::weak_ptr<const void> service);
   void service_gone();
   // To the next life of the service.
   bool waits_for_service() {

@@ -31,9 +31,10 @@ class Monitors::Child final : public MonitorProcess {
   void send(const monitor::ToMonitor& message) override {
     if (message.has_hello() || message.body_case() == monitor::ToMonitor::kWatch)
       return;  // for its main loop
-    all_.time_.after(through_a_socket, [&all = all_, pid = pid_, message = message]() mutable {
-      if (Monitor* process = all.running(pid)) process->hear(std::move(message));
-    });
+    all_.time_.after(through_a_socket,
+                     [&all = all_, pid = pid_, message = message, socket = std::weak_ptr(socket_)]() mutable {
+                       if (Monitor* process = all.running(pid)) process->hear(std::move(message), socket);
+                     });
   }
   void kill() override {
     if (can_act()) all_.kill(folder_, false);

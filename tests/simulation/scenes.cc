@@ -406,7 +406,12 @@ class Scenes {
   void maintenance_called_off(int who, int other) {
     const int64_t over = begin_maintenance(who, other), at = 1500 + within(1000);
     add("command " + node(who) + " NODE_MAINTENANCE n" + node(who) + " - Seconds=60", 1000);
-    add("die-after " + node(who) + " " + below(30), at);
+    if (random_.chance(60)) {
+      add("stop-monitor " + node(who) + " " + std::to_string(500 + within(500)), at - 1);
+      add("kill " + node(who), at + within(400));
+    } else {
+      add("die-after " + node(who) + " " + below(30), at);
+    }
     add("command " + node(other) + " NODE_MAINTENANCE n" + node(who) +
             " - Seconds=" + (random_.chance(70) ? "0" : "10"),
         at);
