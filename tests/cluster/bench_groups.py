@@ -3,10 +3,11 @@ from __future__ import annotations
 
 import contextlib
 import re
+import subprocess
 import time
 from collections.abc import Callable, Iterator
 
-from figures import idle_cost, report, spread
+from figures import idle_cost, must, report, spread
 from hfcluster import BUILD, Cluster, boot_now, wait_for
 from scenario import PORT
 
@@ -97,3 +98,23 @@ def idle100(seconds: int) -> None:
     with many(100) as m:
         time.sleep(15)  # what has just started is looked at more often
         report("idle100", **idle_cost(m.cluster, m.first, seconds))
+
+
+def scrape(rounds: int) -> None:
+    """The metrics of a thousand groups, compressed as Prometheus asks for them, and plain."""
+    with Cluster(3) as c:
+        node, file, answer = c.nodes[1], c.folder / "groups.toml", c.folder / "metrics"
+        file.write_text(Many(c, 1000).configuration().replace("PersistentState = 1", "PersistentState = 0"))
+        node.cli("apply", str(file), "--yes")
+
+        def ask(*options: str) -> float:
+            return float(node.exec("curl", "-sf", *options, "-o", str(answer), "-w", "%{time_total}", "http://127.0.0.1:7421/metrics").stdout)
+
+        exporter = subprocess.Popen([*node.inside, str(BUILD / "bin/holdfast-metrics"), "--socket", str(node.socket)])
+        wait_for("it has all", lambda: ask() and 'holdfast_group_node{group="g999"' in answer.read_text(), 60, 1)
+        read = node.log.stat().st_size
+        report("scrape", groups=1000, **spread("gzip", [ask("-H", "Accept-Encoding: gzip") for _ in range(rounds)], 100))
+        report("scrape-plain", groups=1000, **spread("plain", [ask() for _ in range(rounds)], 100))
+        must(b"heartbeats waited" not in node.log.read_bytes()[read:], "the core's thread had to wait")
+        exporter.terminate()
+        exporter.wait()

@@ -312,13 +312,13 @@ class Node:
 class Writer:
     """Changes a value again and again while the context lasts: to 1, 2, 3 and so on. `took`: the seconds of each acknowledged change."""
 
-    def __init__(self, node: Node) -> None:
-        self.node, self.stop = node, threading.Event()
+    def __init__(self, node: Node, pause: float = 0) -> None:
+        self.node, self.pause, self.stop = node, pause, threading.Event()
         self.took: list[float] = []
         self.thread = threading.Thread(target=self.run)
 
     def run(self) -> None:
-        while not self.stop.is_set():
+        while not self.stop.wait(self.pause):
             begun = time.monotonic()
             self.node.cli("db", "set", "apps/shop", f"Number={len(self.took) + 1}")
             self.took.append(time.monotonic() - begun)

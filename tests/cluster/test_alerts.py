@@ -3,9 +3,10 @@ from __future__ import annotations
 
 import json
 import pathlib
+import re
 import subprocess
 
-from hfcluster import BUILD, Cluster, Node, wait_for
+from hfcluster import BUILD, PATIENCE, Cluster, Node, boot_now, wait_for
 from scenario import make_group
 
 AGENT = """#!/bin/sh
@@ -43,7 +44,7 @@ def test_one_message_for_a_failover_also_from_the_node_that_died():
         server = subprocess.Popen(["ip", "netns", "exec", c.switch, "python3", "-c", SERVER, str(posted)])
         tellers = [start(n) for n in c.nodes]
         try:
-            for name, last in (("db", 78), ("web", 77)):
+            for last, name in enumerate(["web", *(f"db{number}" for number in range(19))], 77):
                 make_group(c, name, last)
                 n1.cli("group", "move", name, "n1", check=False)
             n1.cli("alert", "add", "own", "--program", str(agent))
@@ -56,7 +57,10 @@ def test_one_message_for_a_failover_also_from_the_node_that_died():
             n1.power_loss()
             wait_for("somebody is told", lambda: lines(heard) and lines(posted), 30)
             said = lines(heard)
-            assert len(said) == 1 and "node n1 of test is down; its 2 groups run elsewhere after" in said[0], said
+            late = boot_now() - max(float(when) for n in (n2, n3) for when in re.findall(r"(?m)^([\d.]+) <\d> RESOURCE_STATE \S+: Online", n.log.read_text()))
+            print(f"told {late:.1f} s after the last group was online")
+            assert late < 5 * PATIENCE
+            assert len(said) == 1 and "node n1 of test is down; its 20 groups run elsewhere after" in said[0], said
             text = json.loads(lines(posted)[0])["text"]
             assert len(lines(posted)) == 1 and "web runs on" in text and "holdfast postmortem" in text
             assert n3.cli("alert", "remove", "own").returncode == 0

@@ -1,10 +1,12 @@
-"""Certificates that live for a minute: nodes renew them, and nobody notices."""
+"""Certificates that live for a minute: nodes renew them, and nobody notices. HOLDFAST_REPEAT=90: for an hour."""
 from __future__ import annotations
 
 import pathlib
+import subprocess
 import time
 
 import pytest
+from conftest import REPEAT
 from hfcluster import Node, Writer, run, wait_for
 
 pytestmark = pytest.mark.services
@@ -28,17 +30,23 @@ def test_certificates_renew_themselves(three):
     seen = {n.name: [certificate(n)] for n in three.nodes}
 
     first.cli("cluster", "set", "CertificateLife=1m")
-    with Writer(second) as writer:
-        def renewed_twice() -> bool:
+    client = subprocess.Popen([*second.inside, str(second.build / "bin/holdfast"), "--config", str(second.config), "--node", "n3", "events", "-f"],
+                              stdout=subprocess.DEVNULL)
+    with Writer(second, pause=0.5) as writer:
+        def renewed() -> bool:
             for node in three.nodes:
                 now = certificate(node)
                 if now != seen[node.name][-1]:
                     seen[node.name].append(now)
-            return all(len(all_of_it) >= 3 for all_of_it in seen.values())
+            return all(len(all_of_it) >= 2 + REPEAT for all_of_it in seen.values())
 
-        wait_for("every node has its third certificate", renewed_twice, 150, every=1)
+        wait_for("every node has had its certificates", renewed, 100 + 50 * REPEAT, every=5)
         time.sleep(1)
     after = first.status()
+    print(f"renewals: {[len(all_of_it) - 1 for all_of_it in seen.values()]}; {len(writer.took)} changes, the slowest in {max(writer.took):.2f} s")
+    assert client.poll() is None, "the session of a client ended"
+    client.terminate()
+    client.wait()
     assert after["epoch"] == before["epoch"], "somebody was removed"
     assert {n["name"]: n["incarnation"] for n in after["nodes"]} == lives
     assert {n.name: n.status()["counters"]["dial"] for n in three.nodes if n is not third} == dials, "a session ended"
