@@ -67,6 +67,7 @@ def set_timeout(c: Cluster, timeout_ms: int) -> None:
     """With interval and margin in step: an address waits for timeout and margin."""
     c.nodes[0].cli("cluster", "set", f"HeartbeatTimeoutMs={timeout_ms}", f"HeartbeatIntervalMs={max(20, timeout_ms // 10)}",
                    f"LeaseMarginMs={max(50, timeout_ms // 5)}")
+    time.sleep(3)  # leases of the former length count until they have run out
 
 
 def power_losses(rounds: int, timeout_ms: int | None, nodes: int = 3) -> tuple[list[float], list[float]]:

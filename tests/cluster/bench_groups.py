@@ -111,7 +111,7 @@ def scrape(rounds: int) -> None:
             return float(node.exec("curl", "-sf", *options, "-o", str(answer), "-w", "%{time_total}", "http://127.0.0.1:7421/metrics").stdout)
 
         exporter = subprocess.Popen([*node.inside, str(BUILD / "bin/holdfast-metrics"), "--socket", str(node.socket)])
-        wait_for("it has all", lambda: ask() and 'holdfast_group_node{group="g999"' in answer.read_text(), 60, 1)
+        wait_for("it has all", lambda: ask() and 'holdfast_group_state{group="g999"' in answer.read_text(), 60, 1)
         read = node.log.stat().st_size
         report("scrape", groups=1000, **spread("gzip", [ask("-H", "Accept-Encoding: gzip") for _ in range(rounds)], 100))
         report("scrape-plain", groups=1000, **spread("plain", [ask() for _ in range(rounds)], 100))

@@ -14,7 +14,7 @@ FIGURES: dict[str, dict] = {}
 
 def report(section: str, **values) -> None:
     FIGURES.setdefault(section, {}).update(values)
-    print(f"{section:12}" + "  ".join(f"{k}={v}" for k, v in values.items()), flush=True)
+    print(f"{section:11} " + "  ".join(f"{k}={v}" for k, v in values.items()), flush=True)
 
 
 def spread(name: str, seconds: list[float], bar_ms: float | None = None) -> dict:
