@@ -19,7 +19,8 @@ FIRST_HOUR = (DOCS / "first-hour.md").read_text()
 
 #: Run in the guest: libraries that the installed programs load, but whose packages `Depends` does not pull in.
 CLOSURE = r"""
-import re, subprocess, sys
+import functools, re, subprocess, sys
+@functools.cache
 def out(*argv): return subprocess.run(argv, capture_output=True, text=True).stdout
 depends, provides = {}, {}
 for line in out("dpkg-query", "-W", "-f", "${Package}|${Pre-Depends},${Depends}|${Provides}|${Essential}\n").splitlines():
