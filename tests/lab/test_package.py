@@ -149,6 +149,9 @@ def test_one_machine_with_a_file_for_the_quorum(installed):
     assert "Online" in said[-1], said
     sleeper = node.check("pgrep -xf '/bin/sleep 100000'").split()
     assert len(sleeper) == 1
+    node.check("mkdir -p /var/backups && mount -t tmpfs -o size=1g none /var/backups")  # the root of a guest is too small
+    node.check("systemctl is-active holdfast-backup.timer && systemctl start holdfast-backup && holdfast backup inspect /var/backups/holdfast/*",
+               timeout=120)
     # What was configured is there after a restart, and brought online again.
     node.check("systemctl restart holdfastd", timeout=120)
     wait_status(node, "the group is online again", 's["groups"][0]["state_text"] == "Online"')
@@ -157,6 +160,11 @@ def test_one_machine_with_a_file_for_the_quorum(installed):
     before = node.check("systemctl show -P MainPID holdfastd")
     node.check("dpkg -i /root/holdfast_*.deb", timeout=120)
     assert node.check("systemctl show -P MainPID holdfastd") == before
+    # In maintenance the new one takes over what runs.
+    sleeper = node.check("pgrep -xf '/bin/sleep 100000'")
+    node.check("holdfast node maintenance me --for 1h --yes && systemctl restart holdfastd", timeout=120)
+    wait_status(node, "it is a member again", 's["phase"] == "member"')
+    assert node.check("systemctl show -P MainPID holdfastd") != before and node.check("pgrep -xf '/bin/sleep 100000'") == sleeper
     # Removal stops it and what it ran; a cluster's configuration is not the package's to delete.
     node.check("DEBIAN_FRONTEND=noninteractive apt-get purge -y holdfast", timeout=180)
     assert node.run("pgrep -x holdfastd").rc == 1 and node.run("pgrep -xf '/bin/sleep 100000'").rc == 1
