@@ -1,7 +1,7 @@
 if(TARGET holdfast_core AND TARGET holdfast_transport AND TARGET holdfast_quorum_disk AND TARGET holdfast_config)
   pkg_check_modules(SYSTEMD REQUIRED IMPORTED_TARGET libsystemd)
   holdfast_program(holdfastd SOURCES asio_mutexes.cc authority_change.cc authority_key.cc boundary_seal.cc closer_look.cc crash_pause.cc disk_exercise.cc disk_finder.cc disk_guard.cc enrollment.cc foresight.cc
-          journal.cc last_gasp.cc life.cc load.cc main.cc monitor_question.cc name_keeper.cc own_certificate.cc own_heap.cc peer_file.cc reach.cc readers.cc renewal.cc service.cc
+          journal.cc last_gasp.cc life.cc load.cc main.cc monitor_question.cc name_keeper.cc openssl_at_exit.cc own_certificate.cc own_heap.cc peer_file.cc reach.cc readers.cc renewal.cc service.cc
           stall_watch.cc
     LINK holdfast_host holdfast_transport holdfast_quorum_disk holdfast_monitor_link holdfast_api_socket holdfast_replica holdfast_journal_exchange holdfast_file_keeper
          holdfast_config holdfast_pki holdfast_gates holdfast_names)
@@ -11,7 +11,7 @@ if(TARGET holdfast_core AND TARGET holdfast_transport AND TARGET holdfast_quorum
   target_link_options(stall_watch_test PRIVATE LINKER:--wrap=epoll_wait)
   holdfast_test(crash_pause_test SOURCES crash_pause.cc tests/crash_pause_test.cc LINK holdfast_base)
   holdfast_test(renewal_test THREADED
-    SOURCES authority_key.cc journal.cc own_certificate.cc renewal.cc tests/renewal_test.cc
+    SOURCES authority_key.cc journal.cc openssl_at_exit.cc own_certificate.cc renewal.cc tests/renewal_test.cc
     LINK holdfast_core_commands holdfast_config holdfast_file_seal holdfast_pki PkgConfig::SYSTEMD)
   add_test(NAME exit_status_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/tests/exit_status_test.py
     $<TARGET_FILE:holdfastd> ${CMAKE_SOURCE_DIR}/packaging)

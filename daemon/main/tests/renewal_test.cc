@@ -1,9 +1,12 @@
 // Two nodes, their folders and one database: certificates are renewed, whoever is away and whatever breaks.
 #include <gtest/gtest.h>
+#include <openssl/crypto.h>
 #include <time.h>
+#include <unistd.h>
 
 #include <asio/io_context.hpp>
 #include <chrono>
+#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <memory>
@@ -129,6 +132,16 @@ struct Renewal : testing::Test {
   Instant now{1};
   Machine machines[2];
 };
+
+TEST(ExitDeathTest, ALaneThatIsLateStillHasOpenssl) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");  // a fresh process
+  const auto use_and_exit = [] {
+    // Registered first, so it runs after whatever OpenSSL registers.
+    if (std::atexit([] { _exit(OPENSSL_init_crypto(0, nullptr) == 1 ? 0 : 1); }) != 0) _exit(2);
+    std::exit(pki::create_authority("demo", cluster_id, 1) ? 3 : 4);
+  };
+  EXPECT_EXIT(use_and_exit(), testing::ExitedWithCode(0), "");
+}
 
 TEST_F(Renewal, EachNodeGetsItsNextCertificateAndKeepsIt) {
   const auto before = *pki::load_credentials(at(n2).config.tls_dir);
