@@ -105,12 +105,21 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
 
   Status is_alive() override {
     HOLDFAST_CHECK(looks_alive());
-    std::lock_guard lock(mutex_);
+    std::unique_lock lock(mutex_);
     if (!active_ || held_) return {};
-    HOLDFAST_CHECK(check_carrier_locked());
-    if (is_there_locked()) return {};
-    return fail(ErrorCode::not_found,
-                "Address " + settings_.address.to_string() + " is no longer on " + interface_.name + ".");
+    const netaddr::Interface interface = interface_;
+    const Settings settings = settings_;
+    // The keeper refreshes nothing while this thread has the lock, and a busy machine may leave this thread
+    // waiting for longer than the address lives.
+    lock.unlock();
+    if (check_carrier(interface, settings) && is_there(interface, settings.address)) return {};
+    lock.lock();
+    if (!active_ || held_) return {};
+    HOLDFAST_CHECK(check_carrier(interface_, settings_));
+    // It has expired in a stall, or somebody has removed it: a failure only if it cannot be put back.
+    netaddr::Connection kernel;
+    refresh_locked(kernel);
+    return failure_.empty() ? Status{} : fail(ErrorCode::unreachable, failure_);
   }
 
   Status hold() override {
@@ -154,7 +163,9 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
         return fail(
             ErrorCode::already_exists,
             "address " + settings.address.to_string() + " is configured on this node without Holdfast", 0,
-            "remove it from the network configuration");
+            "give the resource another one; or remove it from the network configuration, then: ip address "
+            "flush to " +
+                settings.address.to_string());
     return {};
   }
 
@@ -218,19 +229,19 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
   }
   bool has_routes() const { return settings_.as_source && settings_.address.family == AF_INET; }
 
-  bool is_there_locked() const {
+  static bool is_there(const netaddr::Interface& interface, const netaddr::Address& address) {
     const auto all = netaddr::list_addresses();
     return !all || std::any_of(all->begin(), all->end(), [&](const auto& item) {
-      return item.address == settings_.address && item.interface == interface_.index;
+      return item.address == address && item.interface == interface.index;
     });
   }
 
-  Status check_carrier_locked() {
-    if (!settings_.fail_on_carrier_loss) return {};
-    auto now = netaddr::find_interface(interface_.name);
+  static Status check_carrier(const netaddr::Interface& interface, const Settings& settings) {
+    if (!settings.fail_on_carrier_loss) return {};
+    auto now = netaddr::find_interface(interface.name);
     if (!now) return fail(now.error());
     if (now->up && now->carrier) return {};
-    return fail(ErrorCode::unreachable, "Network interface " + interface_.name +
+    return fail(ErrorCode::unreachable, "Network interface " + interface.name +
                                             (now->up ? " lost its carrier." : " was taken down."));
   }
 
@@ -298,7 +309,7 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
   void refresh_locked(netaddr::Connection& kernel) {
     if (held_ || !host_.lease_valid()) return;
     // Routes of its own go with an address that somebody removes, as a restart of networkd does.
-    const bool anew = settings_.as_source && !is_there_locked();
+    const bool anew = settings_.as_source && !is_there(interface_, settings_.address);
     Status done = anew ? begin_locked() : put_locked(&kernel);
     if (done && std::exchange(routes_changed_, false) && has_routes())
       done = netaddr::prefer_as_source(network_, settings_.address);
@@ -310,7 +321,7 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
   }
 
   void watch_locked() {
-    if (auto fine = check_carrier_locked(); !fine) fail_locked(fine.error().text());
+    if (auto fine = check_carrier(interface_, settings_); !fine) fail_locked(fine.error().text());
   }
 
   void fail_locked(const std::string& why) {

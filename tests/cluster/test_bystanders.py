@@ -14,13 +14,14 @@ from connections import KEY_OF_THE_CLUSTER, OVERVIEW, STATUS, Connection, connec
 from hfcluster import PATIENCE, Cluster, Node, run, wait_for
 from scenario import make_group, online_on
 
-#: A directory service that is slow for whoever is not in /etc/passwd.
+#: A directory service that is slow for whoever is not in /etc/passwd: several heartbeat timeouts, but well within the 10 s that
+#: the CLI waits for an answer.
 NAMES = """
 #include <nss.h>
 #include <pwd.h>
 #include <unistd.h>
 enum nss_status _nss_slow_getpwuid_r(uid_t, struct passwd*, char*, size_t, int*);
-enum nss_status _nss_slow_getpwuid_r(uid_t u, struct passwd* p, char* b, size_t n, int* e) { sleep(10); return NSS_STATUS_NOTFOUND; }
+enum nss_status _nss_slow_getpwuid_r(uid_t u, struct passwd* p, char* b, size_t n, int* e) { sleep(5); return NSS_STATUS_NOTFOUND; }
 """
 USER = 4242
 
@@ -97,7 +98,7 @@ def test_names_that_take_long(tmp_path, monkeypatch):
             assert time.monotonic() - begun < 2, "root waits for the name of somebody else"
             for one in asking:
                 assert one.wait(30) == 0, one.stderr.read()
-            assert time.monotonic() - begun > 9, "the names were quick"
+            assert time.monotonic() - begun > 4, "the names were quick"
 
 
 def test_the_kernels_network_lock_is_held(tmp_path):
@@ -113,6 +114,19 @@ def test_the_kernels_network_lock_is_held(tmp_path):
             assert holder.wait(20) == 0
         wait_for("the address, which nobody could refresh, is back", lambda: owner.has_address(address), 5)
         assert c.group_online("web", c.nodes[1]) == owner.name
+
+
+def test_a_check_between_the_loss_of_an_address_and_its_refresh():
+    """A machine that stalls lets the address expire, and the next refresh brings it back: its group is not restarted for that."""
+    with Cluster(2) as c:
+        address = make_group(c, "web", 100)
+        owner = c.node(online_on(c, "web", c.nodes[0]))
+        owner.cli("resource", "set", "web-ip", "IsAlivePollInterval=100")
+        read = owner.log.stat().st_size
+        for _ in range(30):
+            owner.exec("ip", "address", "flush", "to", address)
+            wait_for("it is back", lambda: owner.has_address(address), 10)
+            assert "Failed" not in owner.log.read_bytes()[read:].decode()
 
 
 @pytest.fixture(scope="module")
