@@ -18,6 +18,13 @@ namespace holdfast::cli {
 constexpr int64_t clocks_apart_ms = 5'000;
 constexpr uint64_t free_bytes_min = 64 << 20;
 
+// What mends the same fault before there is a cluster and after.
+constexpr const char* mend_clock = "there: timedatectl set-ntp true, or: apt install chrony";
+constexpr const char* mend_release = "the same package everywhere: apt install ./holdfast_*.deb";
+constexpr const char* mend_module =
+    "there: apt install dkms linux-headers-amd64; dpkg-reconfigure holdfast; "
+    "see /usr/share/doc/holdfast/runbooks/kernel-module.md";
+
 struct Finding {
   std::string node, item, text, remedy;
 };

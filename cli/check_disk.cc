@@ -5,6 +5,7 @@
 #include <set>
 #include <tuple>
 
+#include "base/shell_word.h"
 #include "cli/foresight.h"
 #include "cli/redact.h"
 #include "cli/service.h"
@@ -75,8 +76,9 @@ bool judge_spare_disk(const std::string& disk, const std::vector<DiskPart>& look
       report->add(look.node, item, disk + " was only read: " + trouble.message,
                   "name an empty disk that nobody uses, such as a spare LUN of the same storage");
     else if (trouble.code != ErrorCode::ok && trouble.code != ErrorCode::busy)
-      report->add(look.node, item, "it does not get at " + disk + ": " + trouble.message,
-                  trouble.hint.empty() ? "on that node: holdfast disk probe " + disk : trouble.hint);
+      report->add(
+          look.node, item, "it does not get at " + disk + ": " + trouble.message,
+          trouble.hint.empty() ? "on that node: holdfast disk probe " + shell_word(disk) : trouble.hint);
   }
   if (report->findings.size() == before && looks.size() == 1)
     report->add(looks.front().node, item, "only this node is up, and it takes two", "holdfast node list");
@@ -93,9 +95,10 @@ void judge_exercise(const std::string& disk, const DiskPart& held, const DiskPar
     const bool only_waited =
         own->code == ErrorCode::timeout && other->code != ErrorCode::ok && other->code != ErrorCode::timeout;
     if (own->code == ErrorCode::ok || only_waited) continue;
-    report->add(part->node, item,
-                "exercise of " + disk + " with " + (part == &held ? taken : held).node + ": " + own->message,
-                own->hint.empty() ? "on that node: holdfast disk probe --exercise " + disk : own->hint);
+    report->add(
+        part->node, item,
+        "exercise of " + disk + " with " + (part == &held ? taken : held).node + ": " + own->message,
+        own->hint.empty() ? "on that node: holdfast disk probe --exercise " + shell_word(disk) : own->hint);
   }
   if (first.code == ErrorCode::ok && second.code == ErrorCode::ok)
     report->remarks.push_back(held.node + " wrote to " + disk + " (" + remark_of(held) + ") until " +

@@ -45,7 +45,7 @@ void explain(const ProgramResult& result, CheckedHost* host) {
     host->remedy = "copy the package there, then: apt install ./holdfast_*.deb";
   } else if (result.exit_code == 2) {
     host->trouble = "its release has no 'holdfast host check'";
-    host->remedy = "install the same package everywhere";
+    host->remedy = mend_release;
   } else if (result.exit_code == 255) {
     host->trouble = "ssh does not get there: " + said;
     host->remedy =

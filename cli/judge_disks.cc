@@ -2,6 +2,7 @@
 #include <map>
 
 #include "base/disk_identity.h"
+#include "base/shell_word.h"
 #include "cli/check_node.h"
 #include "cli/most_frequent.h"
 
@@ -59,13 +60,13 @@ void compare(const std::string& what, const std::vector<Seen>& all, CheckReport*
       add(what + " is " + disk->identity() + " there, and " + identity + " on the others",
           "let the storage show all nodes the same LUN" +
               (is_quorum ? ""
-                         : ", or name it by its identity: holdfast resource set " + disk->resource() +
-                               " Device=" + identity));
+                         : ", or name it by its identity: holdfast resource set " +
+                               shell_word(disk->resource()) + " Device=" + shell_word(identity)));
     else if (disk->size_bytes() != size)
       add(what + " has " + size_text(disk->size_bytes()) + " there, and " + size_text(size) +
               " on the others",
           is_quorum ? "on that node: iscsiadm -m session --rescan; lsblk -o NAME,SIZE,WWN"
-                    : "if it was enlarged: holdfast disk grow " + disk->resource() +
+                    : "if it was enlarged: holdfast disk grow " + shell_word(disk->resource()) +
                           "; else the storage shows that node another LUN");
     if (is_quorum) continue;
     if (disk->working_paths() < disk->paths())

@@ -2,6 +2,7 @@
 #include <map>
 #include <set>
 
+#include "base/shell_word.h"
 #include "cli/check_host.h"
 #include "cli/most_frequent.h"
 #include "netaddr/address.h"
@@ -37,7 +38,7 @@ void judge_peers(const CheckedHost& host, CheckReport* report) {
                   "let both in on " + peer.name + ": nft list ruleset");
     if (!peer.resolves && unresolved.insert(peer.name).second)
       report->add(host.name, "networks", "it does not know the name " + peer.name,
-                  "there: echo '" + peer.address + " " + peer.name + "' >>/etc/hosts");
+                  "there: echo " + shell_word(peer.address + " " + peer.name) + " >>/etc/hosts");
   }
 }
 
@@ -51,7 +52,7 @@ void judge_sizes(const CommonNetwork& network, const std::vector<CheckedHost>& h
       report->add(hosts[i].name, "networks",
                   own->interface + " sends packets of " + std::to_string(own->mtu) +
                       " bytes, the others in " + network.subnet + " of " + std::to_string(usual),
-                  "there: ip link set dev " + own->interface + " mtu " + std::to_string(usual));
+                  "there: ip link set dev " + shell_word(own->interface) + " mtu " + std::to_string(usual));
 }
 
 }  // namespace

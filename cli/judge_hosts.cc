@@ -35,11 +35,9 @@ void judge_clock(const CheckedHost& host, const Others& others, CheckReport* rep
   const int64_t apart = host.clock_ahead_ms - others.clock_ahead_ms;
   if (std::abs(apart) > clocks_apart_ms)
     report->add(host.name, "clock",
-                "its clock is " + std::to_string(apart / 1000) + " s from that of the others",
-                "see to its time synchronisation: timedatectl");
+                "its clock is " + std::to_string(apart / 1000) + " s from that of the others", mend_clock);
   else if (!host.facts.clock_synchronized)
-    report->add(host.name, "clock", "nothing keeps its clock right",
-                "apt install chrony, or: timedatectl set-ntp true");
+    report->add(host.name, "clock", "nothing keeps its clock right", mend_clock);
 }
 
 void judge_one(const CheckedHost& host, const Others& others, CheckReport* report) {
@@ -54,14 +52,13 @@ void judge_one(const CheckedHost& host, const Others& others, CheckReport* repor
                 "find it there: ss -lnptu sport = :7420; or choose another --port");
   if (facts.release != others.release)
     report->add(host.name, "release", "it has " + facts.release + ", most have " + others.release,
-                "install the same package everywhere");
+                mend_release);
   judge_clock(host, others, report);
   if (facts.free_bytes < free_bytes_min)
     report->add(host.name, "space", std::to_string(facts.free_bytes >> 20) + " MiB are free below /var/lib",
                 "make room there: df -h");
   if (others.module && !facts.module)
-    report->add(host.name, "protection", "it has no kernel module, others have",
-                "/usr/share/doc/holdfast/runbooks/kernel-module.md");
+    report->add(host.name, "protection", "it has no kernel module, others have", mend_module);
   const auto& same = others.initiators.at(facts.initiator);
   if (!facts.initiator.empty() && same != host.name)
     report->add(

@@ -2,6 +2,7 @@
 #include <set>
 #include <tuple>
 
+#include "base/shell_word.h"
 #include "cli/check_node.h"
 
 namespace holdfast::cli {
@@ -29,16 +30,18 @@ std::set<Pair> judge_heartbeats(const std::vector<CheckedNode>& members, CheckRe
             std::find(heard.begin(), heard.end(), other.status.node_id()) != heard.end())
           continue;
         deaf.insert(pair_of(node.name, other.name, network.name()));
-        report->add(node.name, "networks",
-                    "it hears nothing of " + other.name + " on network '" + network.name() + "'",
-                    "UDP port 7420 between " + network.local_address() +
-                        " and that node: cable, switch, packet filter");
+        report->add(
+            node.name, "networks",
+            "it hears nothing of " + other.name + " on network '" + network.name() + "'",
+            "UDP port 7420 between " + network.local_address() +
+                " and that node: cable, switch or packet filter; on both: ip -br address; nft list ruleset");
       }
   return deaf;
 }
 
 void judge_link(const CheckedNode& node, const api::LinkSight& link, CheckReport* report) {
   const std::string there = link.node() + " on network '" + link.network() + "'";
+  const std::string interface = shell_word(link.interface());
   const auto add = [&](std::string text, std::string remedy) {
     report->add(node.name, "networks", std::move(text), std::move(remedy));
   };
@@ -50,15 +53,14 @@ void judge_link(const CheckedNode& node, const api::LinkSight& link, CheckReport
   if (link.pings() - link.answers() > lost_max)
     add(std::to_string(link.pings() - link.answers()) + " of " + std::to_string(link.pings()) + " pings to " +
             there + " were lost",
-        "cable, switch or network card: ip -s link show " + link.interface() + "; ethtool -S " +
-            link.interface());
+        "cable, switch or network card: ip -s link show " + interface + "; ethtool -S " + interface);
   if (link.round_trip_us() > round_trip_max_us)
     add("an answer of " + there + " takes " + std::to_string(link.round_trip_us() / 1000) + " ms",
         "heartbeats want a network that answers in a few: tracepath " + link.node());
   if (link.path_mtu() != 0 && link.path_mtu() < link.mtu())
     add("packets of more than " + std::to_string(link.path_mtu()) + " bytes do not get to " + there +
             " and back, though " + link.interface() + " sends " + std::to_string(link.mtu()),
-        "give all of them one size, switches too; until then: ip link set dev " + link.interface() + " mtu " +
+        "give all of them one size, switches too; until then: ip link set dev " + interface + " mtu " +
             std::to_string(link.path_mtu()));
 }
 

@@ -48,33 +48,45 @@ void judge_quorum(const CheckedNode& node, CheckReport* report) {
   for (const auto& path : quorum.paths())
     if (!path.error().empty())
       report->add(node.name, "quorum", "the path " + path.name() + " does not work: " + path.error(),
-                  "see to the cable, the switch or the target behind it");
+                  "cable, switch, packet filter or target; there: ip -br link; nft list ruleset");
 }
 
 void judge_protection(const CheckedNode& node, const Others& others, CheckReport* report) {
   if (others.gate && !has_gate(node))
-    report->add(node.name, "protection", "it has no kernel module, others have",
-                "/usr/share/doc/holdfast/runbooks/kernel-module.md");
+    report->add(node.name, "protection", "it has no kernel module, others have", mend_module);
   if (protection_of(node).find("watchdog missing") != std::string::npos)
     report->add(node.name, "protection", "there is no such watchdog as its configuration names",
-                "[watchdog] in /etc/holdfast/holdfast.toml");
+                "load its driver, such as: modprobe ipmi_watchdog; or correct [watchdog] in "
+                "/etc/holdfast/holdfast.toml");
+}
+
+// A plug-in answers with one text, which ends with its mend in parentheses. Where there are more of them,
+// some may belong to a name, and half a command must not pass for a whole one: such a text stays in one
+// piece.
+void judge_obstacle(const CheckedNode& node, api::Obstacle obstacle, CheckReport* report) {
+  const std::string why = obstacle.why();
+  const size_t open = why.find(" (");
+  std::string remedy = obstacle.resource().empty()
+                           ? "mend it on that node: journalctl -u holdfastd"
+                           : "mend it on that node, then look again: holdfast group drill";
+  if (open != std::string::npos && why.find_first_of("()", open + 2) == why.size() - 1 && why.back() == ')') {
+    remedy = "on that node: " + why.substr(open + 2, why.size() - open - 3);
+    obstacle.set_why(why.substr(0, open));
+  }
+  report->add(node.name, "takeover", text_of(obstacle), remedy);
 }
 
 void judge_one(const CheckedNode& node, const Others& others, CheckReport* report) {
   if (node.status.software() != others.software)
     report->add(node.name, "release", "it runs " + node.status.software() + ", most nodes " + others.software,
-                "upgrade it: /usr/share/doc/holdfast/runbooks/upgrade.md");
+                std::string(mend_release) + "; see /usr/share/doc/holdfast/runbooks/upgrade.md");
   const int64_t apart = node.clock_ahead_ms - others.clock_ahead_ms;
   if (std::abs(apart) > clocks_apart_ms)
     report->add(node.name, "clock",
-                "its clock is " + std::to_string(apart / 1000) + " s from that of the others",
-                "see to its time synchronisation: timedatectl");
+                "its clock is " + std::to_string(apart / 1000) + " s from that of the others", mend_clock);
   judge_quorum(node, report);
   judge_protection(node, others, report);
-  for (const auto& obstacle : node.foresight.obstacles())
-    report->add(node.name, "takeover", text_of(obstacle),
-                obstacle.resource().empty() ? "mend it on that node: journalctl -u holdfastd"
-                                            : "mend it on that node, then look again: holdfast group drill");
+  for (const auto& obstacle : node.foresight.obstacles()) judge_obstacle(node, obstacle, report);
   for (const char* item : {"service", "release", "clock", "quorum", "protection", "takeover"})
     report->looked(node.name, item);
   if (!node.looked_closely()) return;

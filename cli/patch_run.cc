@@ -6,6 +6,7 @@
 #include <set>
 
 #include "base/clock.h"
+#include "base/shell_word.h"
 #include "cli/follow.h"
 #include "cli/foresight.h"
 #include "cli/output.h"
@@ -50,13 +51,8 @@ std::string joined(const std::vector<std::string>& all, const char* between) {
 }
 
 std::string line_of(const std::vector<std::string>& words) {
-  const auto plain = [](const std::string& word) {
-    return !word.empty() && word.find_first_not_of(
-                                "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-                                "0123456789_-./:=,+@%") == std::string::npos;
-  };
   std::string out;
-  for (const auto& word : words) out += (out.empty() ? "" : " ") + (plain(word) ? word : shell_word(word));
+  for (const auto& word : words) out += (out.empty() ? "" : " ") + shell_word(word);
   return out;
 }
 

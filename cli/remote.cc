@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/shell_word.h"
 #include "cli/output.h"
 
 namespace holdfast::cli {
@@ -21,16 +22,6 @@ Error without_way(const std::string& node, const std::string& what) {
 std::string trimmed(std::string text) {
   while (!text.empty() && (text.back() == '\n' || text.back() == '\r')) text.pop_back();
   return text;
-}
-
-std::string shell_word(const std::string& text) {
-  std::string out = "'";
-  for (const char c : text)
-    if (c == '\'')
-      out += "'\\''";
-    else
-      out += c;
-  return out + "'";
 }
 
 std::vector<std::string> Remote::command(const std::string& node,

@@ -14,8 +14,6 @@ constexpr int ssh_failed = 255;
 
 // Without the ends of lines behind it.
 std::string trimmed(std::string text);
-// One word of a shell, whatever it holds.
-std::string shell_word(const std::string& text);
 
 class Remote {
  public:

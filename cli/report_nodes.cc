@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "base/shell_word.h"
 #include "cli/files.h"
 #include "cli/foresight.h"
 #include "cli/report_parts.h"

@@ -53,4 +53,8 @@ int fstab_line_of_device(const std::string& device, const std::string& path) {
   });
 }
 
+std::string how_to_take_out(int line) {
+  return "sed -i '" + std::to_string(line) + "s/^/#/' /etc/fstab && systemctl daemon-reload";
+}
+
 }  // namespace holdfast::fs

@@ -11,4 +11,7 @@ int fstab_line(const std::string& mount_point, bool at_boot, const std::string& 
 // The line that has the boot mount this block device or a partition of it, by whatever name; 0: none does.
 int fstab_line_of_device(const std::string& device, const std::string& path = "/etc/fstab");
 
+// The command that makes a comment of that line of /etc/fstab. The other lines keep their numbers.
+std::string how_to_take_out(int line);
+
 }  // namespace holdfast::fs

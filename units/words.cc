@@ -1,5 +1,7 @@
 #include "units/words.h"
 
+#include "base/shell_word.h"
+
 #include <string.h>
 #include <sys/wait.h>
 
@@ -50,14 +52,16 @@ Result<std::string> service_name(const std::string& text) {
 Status usable(const Unit& unit) {
   if (unit.load == "loaded") return {};
   if (unit.load == "not-found")
-    return fail(ErrorCode::not_found, "the unit " + unit.name + " does not exist on this node", 0,
-                "install what it belongs to, or take the node out of PossibleOwners");
+    return fail(
+        ErrorCode::not_found, "the unit " + unit.name + " does not exist on this node", 0,
+        "take the node out of PossibleOwners, or install what a node that has it shows: systemctl cat " +
+            shell_word(unit.name));
   if (unit.load == "masked")
     return fail(ErrorCode::permission, "the unit " + unit.name + " is masked on this node", 0,
-                "systemctl unmask " + unit.name);
+                "systemctl unmask " + shell_word(unit.name));
   return fail(ErrorCode::invalid_argument,
               "systemd cannot load the unit " + unit.name + " (" + unit.load + ")", 0,
-              "systemctl status " + unit.name + " says why");
+              "systemctl status " + shell_word(unit.name) + " says why");
 }
 
 Status not_at_boot(const Unit& unit, const std::vector<std::string>& chain) {
@@ -66,14 +70,15 @@ Status not_at_boot(const Unit& unit, const std::vector<std::string>& chain) {
     return fail(ErrorCode::conflict,
                 "the unit " + unit.name +
                     " is enabled: it would start at every boot of this node, beside the cluster",
-                0, "systemctl disable " + unit.name);
+                0, "systemctl disable " + shell_word(unit.name));
   std::string by;
   for (const auto& name : chain) by += (by.empty() ? "" : ", which is started by ") + name;
   return fail(ErrorCode::conflict,
               "the unit " + unit.name +
                   " would start at every boot of this node, beside the cluster: it is started by " + by,
               0,
-              "systemctl disable " + chain.front() + ", or take " + unit.name + " out of what that starts");
+              "systemctl disable " + shell_word(chain.front()) + ", or take " + unit.name +
+                  " out of what that starts");
 }
 
 std::string what_happened(const Unit& unit) {

@@ -154,6 +154,12 @@ const std::vector<Fault> faults = {
        it.set_why("/usr/bin/app is not installed");
      },
      "takeover", "'app': /usr/bin/app is not installed", "holdfast group drill"},
+    {"AnObstacleWithItsMend",
+     [](auto& n) { obstacle(n).set_why("/opt/app is not executable (chmod +x /opt/app)"); }, "takeover",
+     "/opt/app is not executable", "on that node: chmod +x /opt/app"},
+    {"ParenthesesInAName",
+     [](auto& n) { obstacle(n).set_why("/opt/a (b is not executable (chmod +x '/opt/a (b')"); }, "takeover",
+     "(chmod +x '/opt/a (b')", "journalctl -u holdfastd"},
     {"SomethingOfTheNodeItself", [](auto& n) { obstacle(n).set_why("its certificate ends"); }, "takeover",
      "its certificate ends", "on that node"},
 };

@@ -16,8 +16,10 @@
 #include "base/error.h"
 #include "base/fair_pool.h"
 #include "base/ids.h"
+#include "base/process.h"
 #include "base/process_table.h"
 #include "base/read_file.h"
+#include "base/shell_word.h"
 #include "base/time.h"
 #include "base/utf8.h"
 #include "base/version.h"
@@ -130,6 +132,16 @@ TEST(Utf8, OneLineIsWhatItSeems) {
   EXPECT_EQ(in_one_line("a\nb\t\x1b[31m\x7f\xff"), "a\\nb\\t\\x1b[31m\\x7f?");
   EXPECT_EQ(in_one_line("x\u202ey\u2028\u0085"), "x\\u202ey\\u2028\\x85");
   EXPECT_EQ(in_one_line("ab\ncd", 3), "ab") << "nothing is cut in the middle";
+}
+
+TEST(ShellWord, ReachesTheProgramAsItIs) {
+  EXPECT_EQ(shell_word("/srv/data-1"), "/srv/data-1");
+  for (const char* text :
+       {"", "a b", "it's", "$(id)", "`id`", "a;b", "*", "~", "a\\x2db", "two\nlines", "#"}) {
+    const auto said = run_program({"sh", "-c", "printf '<%s>' " + shell_word(text)}, Duration::seconds(10));
+    ASSERT_TRUE(said) << said.error().text();
+    EXPECT_EQ(said->output, std::string("<") + text + ">");
+  }
 }
 
 // Its environment is known whatever program it becomes, and whoever else looks.

@@ -10,6 +10,7 @@
 
 #include "base/disk_identity.h"
 #include "base/read_file.h"
+#include "base/shell_word.h"
 #include "core/failover/disks.h"
 #include "core/failover/facts.h"
 #include "core/failover/group_state.h"
@@ -50,14 +51,15 @@ class Reach {
     if (!address) return {};  // its resource says what is wrong with it
     const std::string network = network_of(*address, parameters);
     if (network.empty())
-      return "it has no interface in the network of " + text + " (ip addr add; or set Network)";
+      return "it has no interface in the network of " + text +
+             " (set Network, or give it an address there: ip address add ADDRESS/PREFIX dev INTERFACE)";
     if (!interface(network))
-      return "its network interface " + network + " is missing, down or without carrier (ip link show " +
-             network + ")";
+      return "its network interface " + network + " is missing, down or without carrier (ip link set dev " +
+             shell_word(network) + " up; else cable or switch)";
     if (address->family == AF_INET6 &&
         read_file("/proc/sys/net/ipv6/conf/" + network + "/disable_ipv6").value_or("") != "0\n")
-      return "IPv6 is switched off on its network interface " + network + " (sysctl net/ipv6/conf/" +
-             network + "/disable_ipv6=0)";
+      return "IPv6 is switched off on its network interface " + network + " (sysctl " +
+             shell_word("net/ipv6/conf/" + network + "/disable_ipv6=0") + ")";
     return {};
   }
 
@@ -102,7 +104,8 @@ std::vector<core::Obstacle> out_of_reach(const core::Tree& tree) {
                       parameters = core::parameters_path(name);
     std::string why;
     if (type == "physical-disk" && !reach.disk(core::disk_of(tree, name)))
-      why = "no path leads to the disk of '" + name + "'";
+      why = "no path leads to the disk of '" + name +
+            "' (iscsiadm -m node --login; iscsiadm -m session --rescan; multipath -ll)";
     if (type == "ip-address" && tree.get(parameters, core::ip_address::FailOnCarrierLoss))
       why = reach.no_address(tree.key(parameters));
     if (!why.empty()) out.push_back({name, why});
@@ -125,7 +128,10 @@ std::vector<core::Obstacle> addresses_in_use(const core::Tree& tree, const std::
         netaddr::find_interface(reach.network_of(*address, parameters)).and_then([&](const auto& interface) {
           return netaddr::arp_probe(interface, *address, {.rivals = false});
         });
-    if (who && *who) out.push_back({name, "address " + address->to_string() + " is in use by " + **who});
+    if (who && *who)
+      out.push_back({name, "address " + address->to_string() + " is in use by " + **who +
+                               " (take it from that machine, or: holdfast resource set " + shell_word(name) +
+                               " Address=ANOTHER)"});
   }
   return out;
 }

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/process.h"
+#include "base/shell_word.h"
 #include "monitor/context.h"
 #include "monitor/monitor.h"
 #include "monitor/plugin.h"
@@ -48,16 +49,20 @@ void look_at_state(const std::string& directory, const Answer& answer) {
   if (statvfs(directory.c_str(), &space) != 0) return;
   if ((space.f_flag & ST_RDONLY) != 0)
     answer.tell(
-        "", directory + " is on a file system that is read-only (dmesg may say why; mount -o remount,rw)");
+        "", directory +
+                " is on a file system that is read-only (dmesg may say why; then: findmnt -no TARGET -T " +
+                shell_word(directory) + " | xargs mount -o remount,rw)");
   else if (space.f_bavail * space.f_frsize < space_needed)
-    answer.tell("", "the file system of " + directory + " is full: make room there");
+    answer.tell("", "the file system of " + directory +
+                        " is full (make room there: journalctl --vacuum-size=200M; apt clean)");
 }
 
 Result<Plugin> find_plugin(const Hello& hello, const std::string& type) {
   for (const auto& directory : hello.plugin_dirs())
     if (const std::string path = directory + "/" + type + ".so"; access(path.c_str(), F_OK) == 0)
       return load_plugin(path);
-  return fail(ErrorCode::not_found, "the plug-in for resource type '" + type + "' is not installed");
+  return fail(ErrorCode::not_found, "the plug-in for resource type '" + type + "' is not installed", 0,
+              "copy it from a node that has it, where this names its file: holdfast resource-type list");
 }
 
 void look_at_type(const Hello& hello, const std::vector<const Order*>& orders, const Answer& answer) {

@@ -8,6 +8,7 @@
 #include <mutex>
 
 #include "base/clock.h"
+#include "base/shell_word.h"
 #include "fs-hooks/device_tag.h"
 #include "fs-hooks/dismount.h"
 #include "fs-hooks/fstab.h"
@@ -117,12 +118,14 @@ class Filesystem : public sdk::Instance {
     if (const int line = fs::fstab_line(point, true); line != 0)
       return fail(ErrorCode::busy,
                   "line " + std::to_string(line) + " of /etc/fstab mounts something on " + point + " at boot",
-                  0, "take it out there");
+                  0, fs::how_to_take_out(line));
     for (const auto& mount : fs::read_mounts())
       if (mount.mount_point == point)
-        return fail(ErrorCode::busy, mount.source + " is mounted on " + point + " already", 0, "unmount it");
+        return fail(ErrorCode::busy, mount.source + " is mounted on " + point + " already", 0,
+                    "umount " + shell_word(point));
     if (access((point + "/").c_str(), F_OK) != 0 && errno == ENOTDIR)
-      return fail(ErrorCode::busy, "a file is in the way of the mount point " + point, 0, "move it away");
+      return fail(ErrorCode::busy, "a file is in the way of the mount point " + point, 0,
+                  "move it away; this shows it: namei -l " + shell_word(point));
     const bool checks =
         settings.check && (settings.type == "ext4" || context.of_owner("FileSystemType") == "ext4");
     return checks ? sdk::installed(context, "e2fsck", "e2fsprogs") : Status{};

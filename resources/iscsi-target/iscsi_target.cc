@@ -8,6 +8,7 @@
 #include "base/process.h"
 #include "lio.h"
 #include "sdk/plugin.h"
+#include "sdk/preflight.h"
 #include "units.h"
 
 namespace holdfast::lio {
@@ -83,11 +84,12 @@ class IscsiTarget : public sdk::Instance {
     HOLDFAST_TRY(const Settings settings, Settings::read(context));
     const std::string& credentials = settings.target.credentials_file;
     if (!credentials.empty() && access(credentials.c_str(), R_OK) != 0)
-      return fail(ErrorCode::not_found, "the file " + credentials + " with the credentials is missing",
-                  errno);
+      return fail(ErrorCode::not_found, "the file " + credentials + " with the credentials is missing", errno,
+                  sdk::how_to_copy(credentials));
     const auto module = run_program({"modprobe", "-n", "-q", "iscsi_target_mod"}, modprobe_limit);
     if (module && module->exit_code == 0) return {};
-    return fail(ErrorCode::unsupported, "this kernel has no iSCSI target (module iscsi_target_mod)");
+    return fail(ErrorCode::unsupported, "this kernel has no iSCSI target, the module iscsi_target_mod", 0,
+                "boot one that has it: apt install linux-image-amd64");
   }
 
   Result<sdk::Ended> offline() override {

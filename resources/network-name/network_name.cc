@@ -8,6 +8,7 @@
 #include <tuple>
 
 #include "base/clock.h"
+#include "base/shell_word.h"
 #include "netaddr/names/hosts.h"
 #include "netaddr/names/registration.h"
 #include "netaddr/names/update.h"
@@ -92,7 +93,7 @@ class NetworkName : public sdk::Instance {
     HOLDFAST_TRY(const Settings settings, Settings::read(context));
     if (!settings.key_file.empty() && access(settings.key_file.c_str(), R_OK) != 0)
       return fail(ErrorCode::not_found, "the key " + settings.key_file + " for the name server is missing",
-                  errno, "copy it from another node");
+                  errno, sdk::how_to_copy(settings.key_file));
     HOLDFAST_CHECK(sdk::installed(context, "nsupdate", "bind9-dnsutils"));
     const Status answers = answers_updates(settings);
     if (!answers && settings.require_dns) return fail(answers.error());
@@ -152,7 +153,8 @@ class NetworkName : public sdk::Instance {
           tell_server(empty_update(records), settings.key_file, preflight_limit, zone, {}).has_value();
     if (answer->second) return {};
     return fail(ErrorCode::unreachable, "the name server takes no update of " + zone + " from this node", 0,
-                "it does not answer, or refuses the key: try nsupdate");
+                "it does not answer, or refuses the key; this says which: nsupdate -d" +
+                    (settings.key_file.empty() ? "" : " -k " + shell_word(settings.key_file)));
   }
 
   static Status run(const Settings& settings, const std::string& script, const GoOn& go_on) {

@@ -42,7 +42,7 @@ Result<Agent> Agent::find(const std::string& text, const std::string& root) {
   const std::string all = root + "/resource.d";
   out.path = all + "/" + out.provider + "/" + out.type;
   if (access(out.path.c_str(), X_OK) == 0 && std::filesystem::is_regular_file(out.path)) return out;
-  std::string hint = "is its package installed, such as resource-agents?";
+  std::string hint = "install its package, such as: apt install resource-agents";
   if (const auto types = names_in(all + "/" + out.provider); !types.empty()) {
     if (const std::string near = nearest_word(out.type, types); !near.empty())
       hint = "did you mean " + out.provider + ":" + near + "?";

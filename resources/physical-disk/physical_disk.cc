@@ -7,6 +7,7 @@
 
 #include "acquire.h"
 #include "base/clock.h"
+#include "base/shell_word.h"
 #include "fs-hooks/fstab.h"
 #include "gates/disk.h"
 #include "gates/disk_name.h"
@@ -55,7 +56,7 @@ Status answers(const Device& device, const std::string& initiator) {
   };
   if (worker->run(log_in, login_limit * static_cast<int64_t>(device.paths.size() + 1))) return {};
   return fail(ErrorCode::unreachable, "it cannot log in to " + device.identity, 0,
-              "'holdfast disk probe' says why");
+              "this says why: holdfast disk probe " + shell_word(device.identity));
 }
 
 class PhysicalDisk : public sdk::Instance {
@@ -129,7 +130,7 @@ class PhysicalDisk : public sdk::Instance {
         return fail(
             ErrorCode::busy,
             "line " + std::to_string(line) + " of /etc/fstab mounts disk " + device->identity + " at boot", 0,
-            "take it out there");
+            fs::how_to_take_out(line));
     return {};
   }
 

@@ -1,5 +1,6 @@
 #include "preflight.h"
 
+#include "base/shell_word.h"
 #include "sdk/preflight.h"
 #include "units/boot.h"
 #include "units/needs.h"
@@ -19,7 +20,8 @@ Status has_its_needs(const sdk::Context& context, const std::string& name) {
   for (const auto& required : needs.units) {
     HOLDFAST_TRY(const units::Unit unit, units::read_unit(required, patience));
     if (unit.load != "loaded")
-      return fail(ErrorCode::not_found, name + " requires " + required + ", which is " + unit.load);
+      return fail(ErrorCode::not_found, name + " requires " + required + ", which is " + unit.load, 0,
+                  units::usable(unit).error().hint);
   }
   return {};
 }
@@ -35,7 +37,7 @@ Result<std::string> unit_preflight(const sdk::Context& context) {
   HOLDFAST_CHECK(units::not_at_boot(unit, boot));
   if (!units::has_ended(unit))
     return fail(ErrorCode::busy, name + " runs already, started by somebody else", 0,
-                "systemctl stop " + name);
+                "systemctl stop " + shell_word(name));
   // Only doubts from here on: what is missing may be made on the way, by a checkpoint or another unit.
   if (const Status has = has_its_needs(context, unit.name); !has) return has.error().text();
   HOLDFAST_TRY(const bool compares, context.boolean("CompareFiles", true));
@@ -44,7 +46,10 @@ Result<std::string> unit_preflight(const sdk::Context& context) {
   const auto here = units::fingerprint(unit.name, patience);
   if (!here) return here.error().text();
   const std::string difference = units::difference(owners, *here);
-  return difference.empty() ? "" : difference + " (make them equal, or set CompareFiles=0)";
+  return difference.empty()
+             ? ""
+             : difference + " (set CompareFiles=0, or make them equal; on each node: systemctl cat " +
+                   shell_word(name) + ")";
 }
 
 }  // namespace holdfast

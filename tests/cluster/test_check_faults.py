@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import json
+import re
 import signal
 import time
 
@@ -13,6 +14,7 @@ pytestmark = pytest.mark.services
 UNFILTER = "nft delete table inet f"
 INPUT = "nft 'add table inet f; add chain inet f in { type filter hook input priority 0; }; add rule inet f in %s'"
 DATA = "10.99.3.253"
+COMMAND = re.compile(r"\b(apt|chmod|df|holdfast|ip|iscsiadm|journalctl|modprobe|mount|namei|nft|nsupdate|scp|sed|sysctl|systemctl|umount|useradd) [-+\w/']")
 #: As those of the drill.
 OWN_FAULTS = FAULTS | {
     "udp-in": (INPUT % "iifname b udp dport 7420 drop", "hears nothing of n1 on network 'b'", UNFILTER),
@@ -64,7 +66,7 @@ def is_named(c: Cluster, said: str) -> None:
     def names_it() -> bool:
         begun, found = time.monotonic(), findings(c)
         print(f"in {time.monotonic() - begun:.0f} s: {found}")
-        return any(said in it["text"] and "n2" in it["node"] + it["text"] and it["remedy"] for it in found)
+        return any(said in it["text"] and "n2" in it["node"] + it["text"] and COMMAND.search(it["remedy"]) for it in found)
 
     wait_for(said, names_it, 40, every=1)
 
@@ -74,6 +76,16 @@ def test_on_the_node(three, fault):
     plant, said, mend = OWN_FAULTS[fault]
     with planted(three.nodes[1], plant, mend):
         is_named(three, said)
+
+
+@pytest.mark.parametrize("fault", ["mode", "ipv6", "mounted"])
+def test_the_command_that_is_named_mends_it(three, fault):
+    plant, said, mend = FAULTS[fault]
+    with planted(three.nodes[1], plant, f"({mend}) || true"):  # mended already, unless the test fails
+        is_named(three, said)
+        remedy = next(it["remedy"] for it in findings(three) if said in it["text"])
+        three.nodes[1].exec("sh", "-ec", remedy.removeprefix("on that node: "))
+        wait_for("it is sound again", lambda: not findings(three), 60)
 
 
 @pytest.mark.parametrize("plant, said, mend", [("down", "hears nothing of n2", "up"), ("mtu 1400", "more than 1400 bytes", "mtu 1500")])

@@ -338,7 +338,7 @@ TEST_F(Files, AreSealedWithTheKeyThatTheClusterHas) {
   const auto refused = restored(sealed);
   EXPECT_NE(refused.error.find("sealed with key " + pki::box_key_name(sealed)), std::string::npos)
       << refused.error;
-  EXPECT_NE(refused.error.find("copy " + key_file.string()), std::string::npos) << refused.error;
+  EXPECT_NE(refused.error.find("scp -p NODE:" + key_file.string()), std::string::npos) << refused.error;
   EXPECT_EQ(read(root / "single"), "changed again");
 
   write(key_file, new_key + old_key);

@@ -2,6 +2,7 @@
 
 #include "base/read_file.h"
 #include "base/saved_text.h"
+#include "base/shell_word.h"
 
 namespace holdfast {
 
@@ -39,8 +40,8 @@ Result<std::string> FileSeal::open(const std::string& stored) const {
   if (archive || archive.error().code != ErrorCode::not_found) return archive;
   Error error = archive.error();
   if (!usable_) error.message += "; " + usable_.error().message;
-  error.hint = "copy " + path_ +
-               " from a node that can open them; see /usr/share/doc/holdfast/runbooks/checkpoint-key.md";
+  error.hint = "from a node that can open them: scp -p NODE:" + shell_word(path_) + " " + shell_word(path_) +
+               "; see /usr/share/doc/holdfast/runbooks/checkpoint-key.md";
   return fail(std::move(error));
 }
 

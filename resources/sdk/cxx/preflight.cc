@@ -9,11 +9,12 @@
 #include <iterator>
 #include <sstream>
 
+#include "base/shell_word.h"
+
 namespace holdfast::sdk {
 namespace {
 
 constexpr const char* search_path = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
-constexpr const char* on_every_node = "it has to be on every node that can own the resource";
 // Elsewhere somebody may mount something first, also what the database cannot tell (an OCF agent).
 constexpr const char* of_the_system[] = {"/usr/", "/bin/", "/sbin/", "/lib/", "/etc/", "/opt/"};
 
@@ -43,30 +44,40 @@ std::string interpreter_of(const std::string& program) {
 
 }  // namespace
 
+std::string how_to_copy(const std::string& path) {
+  return "copy it from a node that has it: scp -rp NODE:" + shell_word(path) + " " + shell_word(path);
+}
+
 Status installed(const Context& context, const std::string& program, const std::string& package) {
   const bool named = program.find('/') == std::string::npos;
   if (named ? is_in_path(program) : may_come_with_group(context, program)) return {};
   if (named || access(program.c_str(), F_OK) != 0)
     return fail(ErrorCode::not_found, program + " is not installed", 0,
-                package.empty() ? on_every_node : "apt install " + package);
+                !package.empty() ? "apt install " + package
+                : named          ? "install its package, which a node that has it names: dpkg -S " +
+                              shell_word("bin/" + program)
+                        : how_to_copy(program));
   if (access(program.c_str(), X_OK) != 0)
-    return fail(ErrorCode::permission, program + " is not executable", 0, "chmod +x");
+    return fail(ErrorCode::permission, program + " is not executable", 0, "chmod +x " + shell_word(program));
   return present(context, interpreter_of(program));
 }
 
 Status present(const Context& context, const std::string& path) {
   if (may_come_with_group(context, path) || access(path.c_str(), F_OK) == 0) return {};
-  return fail(ErrorCode::not_found, path + " is missing", 0, on_every_node);
+  return fail(ErrorCode::not_found, path + " is missing", 0, how_to_copy(path));
 }
 
 Status user_known(const std::string& name) {
   if (name.empty() || getpwnam(name.c_str()) != nullptr) return {};
-  return fail(ErrorCode::not_found, "there is no user '" + name + "'", 0, on_every_node);
+  return fail(
+      ErrorCode::not_found, "there is no user '" + name + "'", 0,
+      "with the number that it has on the other nodes: useradd --system --uid UID " + shell_word(name));
 }
 
 Status group_known(const std::string& name) {
   if (name.empty() || getgrnam(name.c_str()) != nullptr) return {};
-  return fail(ErrorCode::not_found, "there is no group '" + name + "' of users", 0, on_every_node);
+  return fail(ErrorCode::not_found, "there is no group '" + name + "' of users", 0,
+              "with the number that it has on the other nodes: groupadd --gid GID " + shell_word(name));
 }
 
 }  // namespace holdfast::sdk

@@ -8,6 +8,8 @@
 
 namespace holdfast::sdk {
 
+// The hint for a file or folder that other nodes have.
+std::string how_to_copy(const std::string& path);
 // Ok for a program in PATH, or one that can be executed; and for what may lie on a file system that comes
 // with the group, which cannot be looked at before. `package`: what has it, for people; may be empty.
 Status installed(const Context& context, const std::string& program, const std::string& package = {});
