@@ -13,6 +13,11 @@ namespace {
 // The other monitors began to end when this one did, and have the same limit.
 constexpr Duration sibling_grace = Duration::milliseconds(500);
 
+// The service sends one OPEN. If the plug-in could not be loaded then, each later ONLINE tries again.
+bool opens(const Order& order) {
+  return order.action() == Order::OPEN || (order.action() == Order::ONLINE && !order.type().empty());
+}
+
 }  // namespace
 
 Monitor::Monitor(MonitorPorts& ports, Inbox& inbox, Ledger& ledger, StartQueue starts, const Hello& hello,
@@ -148,7 +153,7 @@ void Monitor::order(const Order& order, Instant now) {
   }
   if (auto it = loading_.find(order.resource()); it != loading_.end()) return it->second.push_back(order);
   auto it = resources_.find(order.resource());
-  if (order.action() == Order::OPEN) {
+  if (order.action() == Order::OPEN || (it == resources_.end() && opens(order))) {
     if (it != resources_.end() && it->second->type() != order.type())
       return refuse(order, static_cast<uint32_t>(ErrorCode::already_exists),
                     "The resource is open with type '" + it->second->type() + "': close it first.");
@@ -184,8 +189,7 @@ void Monitor::load(const std::string& resource, const std::string& type) {
       std::vector<Order> orders = std::move(loading_[resource]);
       loading_.erase(resource);
       for (const auto& o : orders) {
-        // Only the OPEN that asked for it is answered with the error; the others find no open resource.
-        if (!plugin && o.action() == Order::OPEN) {
+        if (!plugin && opens(o)) {
           refuse(o, static_cast<uint32_t>(plugin.error().code), plugin.error().text());
         } else {
           order(o, boottime_now());

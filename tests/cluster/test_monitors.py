@@ -84,3 +84,18 @@ def test_only_its_own_resources_fail(bench, entry, mode):
             bench.node.cli("--wait", "0", "group", "online", "odd")
         wait_for("it is back, in another monitor", lambda: bench.odd_monitor() not in ("", before), 60)  # noqa: B023
         bench.untouched()
+
+
+def test_a_plug_in_that_could_not_be_loaded_is_tried_again(tmp_path):
+    whole = (BUILD / "tests/plugins/actor.so").read_bytes()
+    plugin = tmp_path / "actor.so"
+    plugin.write_bytes(whole[:10])
+    with Cluster(1, plugins=[str(tmp_path)]) as cluster:
+        node = cluster.nodes[0]
+        node.cli("group", "create", "late")
+        node.cli("resource", "create", "late", "--group", "late", "--type", "actor", "--force", "RestartDelay=100", "RestartThreshold=1000000")
+        node.cli("--wait", "0", "group", "online", "late")
+        wait_for("the reason is told", lambda: b"Failed (cannot load the plug-in" in node.log.read_bytes(), 20)
+        (tmp_path / "new").write_bytes(whole)
+        (tmp_path / "new").rename(plugin)
+        wait_for("it is online", lambda: online(node, "late"), 20)

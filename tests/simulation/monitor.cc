@@ -95,12 +95,17 @@ void Monitor::post(std::function<void()> work) {
   after(Duration::microseconds(5), [this, work = std::move(work)] { turn([&](Instant) { work(); }); });
 }
 
+// Loading takes no time, unless it is going to fail.
 const monitor::Plugin* Monitor::loaded_plugin(const std::string& type) {
+  if (!loaded_.contains(type) && faults_.fail_permille > 0 &&
+      machine().random.below(1000) < static_cast<uint64_t>(faults_.fail_permille))
+    return nullptr;
+  loaded_.insert(type);
   return simulated_plugin(type);
 }
 
 Result<const monitor::Plugin*> Monitor::find_plugin(const std::string& type) {
-  return fail(ErrorCode::not_found, "there is no plug-in for resource type '" + type + "'");
+  return fail(ErrorCode::timeout, "the plug-in for resource type '" + type + "' cannot be loaded");
 }
 
 bool Monitor::break_one(uint64_t which) {

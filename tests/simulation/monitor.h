@@ -18,7 +18,7 @@ namespace holdfast::sim {
 
 // What a resource does that nobody asked it for.
 struct ResourceFaults {
-  int fail_permille = 0;  // an online that fails, an end that does not work or is dirty
+  int fail_permille = 0;  // a plug-in or an online that fails, an end that does not work or is dirty
   int slow_permille = 0;  // an operation that takes up to `slow_max`
   Duration slow_max = Duration::seconds(5);
   int hang_permille = 0;  // an operation that takes half a minute or more
@@ -91,6 +91,7 @@ class Monitor final : public Process, private monitor::MonitorPorts, private mon
   std::shared_ptr<GrantDescriptor> grant_;
   std::function<void(monitor::FromMonitor)> say_;
   std::function<void()> ended_;
+  std::set<std::string> loaded_;  // types
   monitor::Ledger ledger_;
   monitor::Monitor monitor_;
   bool connected_ = true, dead_ = false;

@@ -117,8 +117,7 @@ TEST_F(Address, IsWithheldWhenTheLeaseLapsesAndComesBack) {
   auto o = options();
   o.grant = false;
   MonitorProcess m(o);
-  m.grant_for(Duration::milliseconds(1000));
-  m.bring_up("ip", "ip-address", vip);
+  m.bring_up_for(Duration::milliseconds(1000), "ip", "ip-address", vip);
   ASSERT_TRUE(m.wait_report([](const Report& r) { return r.held(); }));
   EXPECT_FALSE(has(node_, "10.7.0.77")) << "at once, not when the kernel expires it";
   m.grant_for(Duration::seconds(60));

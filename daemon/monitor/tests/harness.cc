@@ -231,6 +231,18 @@ Report MonitorProcess::bring_up(const std::string& resource, const std::string& 
   return online;
 }
 
+void MonitorProcess::bring_up_for(Duration lease, const std::string& resource, const std::string& type,
+                                  const Parameters& parameters) {
+  Report report = run(Order::OPEN, resource, type, parameters);
+  EXPECT_EQ(report.error(), 0u) << report.message();
+  const Instant limit = boottime_now() + Duration::seconds(30);
+  do {
+    grant_for(lease);
+    report = run(Order::ONLINE, resource, type, parameters);
+  } while (report.error() == static_cast<uint32_t>(ErrorCode::not_member) && boottime_now() < limit);
+  EXPECT_EQ(report.state(), State::ONLINE) << report.message();
+}
+
 void MonitorProcess::close_socket() {
   socket_.reset();
 }

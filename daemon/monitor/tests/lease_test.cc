@@ -7,11 +7,10 @@ namespace {
 TEST(Lease, HoldsWhenItLapsesAndReleasesOnTheNextGrant) {
   ScratchDir dir;
   MonitorProcess m({.grant = false});
-  const Instant lapses = boottime_now() + Duration::milliseconds(700);  // or later, by what the grant takes
-  m.grant_for(Duration::milliseconds(700));
   Parameters p = {{"Trace", dir.file("trace")}};
   m.bring_up("disk", "actor", p);
-  m.bring_up("address", "floating", p);
+  const Instant lapses = boottime_now() + Duration::milliseconds(700);  // or later, by what the grant takes
+  m.bring_up_for(Duration::milliseconds(700), "address", "floating", p);
   auto held = m.wait_report([](const Report& r) { return r.held(); });
   ASSERT_TRUE(held);
   EXPECT_EQ(held->resource(), "address");
@@ -28,8 +27,7 @@ TEST(Lease, HoldsWhenItLapsesAndReleasesOnTheNextGrant) {
 
 TEST(Lease, AnOlderGrantReleasesNothing) {
   MonitorProcess m({.grant = false});
-  m.grant_for(Duration::milliseconds(500));
-  m.bring_up("r", "floating", {});
+  m.bring_up_for(Duration::milliseconds(500), "r", "floating", {});
   ASSERT_TRUE(m.wait_report([](const Report& r) { return r.held(); }));
   m.grant_for(Duration::milliseconds(-100));
   EXPECT_EQ(m.run(Order::CONTROL, "r", "", {}, [](Order& o) { o.set_control("x"); }).held(), true);
@@ -49,8 +47,7 @@ TEST(Lease, NothingUnguardedComesOnlineWithoutOne) {
 TEST(Lease, HeldThingsEndByForce) {
   ScratchDir dir;
   MonitorProcess m({.grant = false});
-  m.grant_for(Duration::milliseconds(500));
-  m.bring_up("r", "floating", {{"Trace", dir.file("trace")}});
+  m.bring_up_for(Duration::milliseconds(500), "r", "floating", {{"Trace", dir.file("trace")}});
   ASSERT_TRUE(m.wait_report([](const Report& r) { return r.held(); }));
   auto off = m.run(Order::OFFLINE, "r");
   EXPECT_EQ(off.state(), State::OFFLINE);
@@ -60,8 +57,7 @@ TEST(Lease, HeldThingsEndByForce) {
 
 TEST(Lease, WhatCannotBeHeldIsTerminated) {
   MonitorProcess m({.grant = false});
-  m.grant_for(Duration::milliseconds(500));
-  m.bring_up("r", "floating", {{"Hold", "fail"}});
+  m.bring_up_for(Duration::milliseconds(500), "r", "floating", {{"Hold", "fail"}});
   auto failed = m.wait_state("r", State::FAILED);
   ASSERT_TRUE(failed);
   EXPECT_NE(failed->message().find("could not be held"), std::string::npos) << failed->message();
@@ -70,8 +66,7 @@ TEST(Lease, WhatCannotBeHeldIsTerminated) {
 TEST(Lease, RenewalsKeepEverythingAsItIs) {
   ScratchDir dir;
   MonitorProcess m({.grant = false});
-  m.grant_for(Duration::seconds(1));
-  m.bring_up("r", "floating", {{"Trace", dir.file("trace")}});
+  m.bring_up_for(Duration::seconds(1), "r", "floating", {{"Trace", dir.file("trace")}});
   Instant until = boottime_now() + Duration::milliseconds(1500);
   m.pump_until(
       [&] {

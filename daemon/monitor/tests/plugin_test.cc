@@ -34,8 +34,7 @@ TEST(Plugins, WrongOnesAreRefusedWithTheReason) {
 
 TEST(Plugins, OneThatHangsWhenLoadedStopsNobody) {
   MonitorProcess m({.grant = false});
-  m.grant_for(Duration::milliseconds(1500));
-  m.bring_up("address", "floating", {});
+  m.bring_up_for(Duration::milliseconds(1500), "address", "floating", {});
   uint64_t open = m.order(Order::OPEN, "bad", "hangs");
   uint64_t online = m.order(Order::ONLINE, "bad", "hangs");
   auto held = m.wait_report([](const Report& r) { return r.held(); });
@@ -43,7 +42,7 @@ TEST(Plugins, OneThatHangsWhenLoadedStopsNobody) {
   auto refused = m.result_of(open);
   ASSERT_TRUE(refused);
   EXPECT_NE(refused->message().find("cannot be tried"), std::string::npos) << refused->message();
-  EXPECT_EQ(m.result_of(online)->error(), static_cast<uint32_t>(ErrorCode::not_found));
+  EXPECT_EQ(m.result_of(online)->message(), refused->message()) << "the service heeds only this one";
 }
 
 TEST(Plugins, TellWhatWouldKeepThemFromStarting) {
@@ -72,7 +71,8 @@ TEST(Plugins, TellWhatWouldKeepThemFromStarting) {
   EXPECT_EQ(read_text(answer),
             "a/two lines\n"
             "/the helper for the preflight of resource type 'crashes' was killed by signal 11\n"
-            "d/the plug-in for resource type 'nosuch' is not installed\n");
+            "d/the plug-in for resource type 'nosuch' is not installed (copy it from a node that has it, "
+            "where this names its file: holdfast resource-type list)\n");
   std::filesystem::remove(question);
   std::filesystem::remove(answer);
 }

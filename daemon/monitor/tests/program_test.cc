@@ -120,8 +120,7 @@ TEST_F(Program, DescendantsEndWithIt) {
 
 TEST_F(Program, IsFrozenWhenTheLeaseLapsesAndThawed) {
   MonitorProcess m({.grant = false});
-  m.grant_for(Duration::milliseconds(700));
-  m.bring_up("p", "generic-program", {{"CommandLine", shell("")}});
+  m.bring_up_for(Duration::milliseconds(700), "p", "generic-program", {{"CommandLine", shell("")}});
   pid_t pid = pid_in("pid");
   ASSERT_TRUE(m.wait_report([](const Report& r) { return r.held(); }));
   EXPECT_TRUE(eventually([&] { return read_process(pid)->state == 'T'; }));
@@ -133,8 +132,7 @@ TEST_F(Program, IsFrozenWhenTheLeaseLapsesAndThawed) {
 
 TEST_F(Program, AFrozenOneEndsWithTheService) {
   MonitorProcess m({.grant = false});
-  m.grant_for(Duration::milliseconds(700));
-  m.bring_up("p", "generic-program", {{"CommandLine", shell("")}});
+  m.bring_up_for(Duration::milliseconds(700), "p", "generic-program", {{"CommandLine", shell("")}});
   pid_t pid = pid_in("pid");
   ASSERT_TRUE(m.wait_report([](const Report& r) { return r.held(); }));
   m.close_socket();
@@ -151,11 +149,10 @@ TEST_F(Program, ControlGroupFreezesDescendantsToo) {
     GTEST_SKIP() << "no control groups of version 2 here";
   {
     MonitorProcess m({.grant = false});
-    m.grant_for(Duration::milliseconds(700));
-    m.bring_up("p", "generic-program",
-               {{"CommandLine",
-                 shell("setsid sh -c \"echo \\$\\$ >" + dir_.file("daemon") + "; exec sleep 1000\" &")},
-                {"ControlGroup", parent}});
+    m.bring_up_for(Duration::milliseconds(700), "p", "generic-program",
+                   {{"CommandLine",
+                     shell("setsid sh -c \"echo \\$\\$ >" + dir_.file("daemon") + "; exec sleep 1000\" &")},
+                    {"ControlGroup", parent}});
     pid_t daemon = pid_in("daemon");
     ASSERT_TRUE(m.wait_report([](const Report& r) { return r.held(); }));
     EXPECT_TRUE(eventually([&] {

@@ -251,8 +251,7 @@ TEST_F(SystemdUnit, ItsSocketEndsWithIt) {
 
 TEST_F(SystemdUnit, IsFrozenWhenTheLeaseLapsesAndThawed) {
   MonitorProcess m({.grant = false});
-  m.grant_for(Duration::milliseconds(1500));
-  m.bring_up("u", "systemd-unit", {{"Unit", "simple"}});
+  m.bring_up_for(Duration::milliseconds(1500), "u", "systemd-unit", {{"Unit", "simple"}});
   auto frozen = [] {
     return read_text("/sys/fs/cgroup/system.slice/simple.service/holdfast-held/cgroup.events")
                .find("frozen 1") != std::string::npos;
@@ -267,8 +266,7 @@ TEST_F(SystemdUnit, IsFrozenWhenTheLeaseLapsesAndThawed) {
 
 TEST_F(SystemdUnit, AHeldOneStaysSoWhenItIsReloaded) {
   MonitorProcess m({.grant = false});
-  m.grant_for(Duration::milliseconds(1500));
-  m.bring_up("u", "systemd-unit", {{"Unit", "living"}});
+  m.bring_up_for(Duration::milliseconds(1500), "u", "systemd-unit", {{"Unit", "living"}});
   ASSERT_TRUE(eventually(lives));
   ASSERT_TRUE(m.wait_report([](const Report& r) { return r.held(); }));
   EXPECT_FALSE(lives());
@@ -287,8 +285,7 @@ TEST_F(SystemdUnit, AHeldOneStaysSoWhenItIsReloaded) {
 TEST_F(SystemdUnit, WhatRunsOutsideOfItsGroupIsHeldAndEnded) {
   for (const char* unit : {"scoped", "delegating", "fleeing", "virtual"}) {
     MonitorProcess m({.grant = false});
-    m.grant_for(Duration::milliseconds(2500));
-    m.bring_up("u", "systemd-unit", {{"Unit", unit}});
+    m.bring_up_for(Duration::milliseconds(2500), "u", "systemd-unit", {{"Unit", unit}});
     EXPECT_TRUE(eventually(lives)) << unit;
     ASSERT_TRUE(m.wait_report([](const Report& r) { return r.held(); })) << unit;
     EXPECT_FALSE(lives()) << unit;
@@ -334,8 +331,7 @@ TEST_F(SystemdUnit, AStartIsFrozenTooWhenTheLeaseLapses) {
 
 TEST_F(SystemdUnit, AFrozenOneEndsWithTheService) {
   MonitorProcess m({.grant = false});
-  m.grant_for(Duration::milliseconds(1500));
-  m.bring_up("u", "systemd-unit", {{"Unit", "simple"}});
+  m.bring_up_for(Duration::milliseconds(1500), "u", "systemd-unit", {{"Unit", "simple"}});
   ASSERT_TRUE(m.wait_report([](const Report& r) { return r.held(); }));
   m.close_socket();
   EXPECT_EQ(m.wait_exit(), 10);
