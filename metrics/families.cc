@@ -1,57 +1,12 @@
 #include "metrics/families.h"
 
-#include <utility>
-
 #include "base/disk_identity.h"
+#include "metrics/exposition.h"
 
 namespace holdfast::metrics {
 namespace {
 
-using prometheus::ClientMetric;
-using prometheus::MetricFamily;
-using prometheus::MetricType;
-using Labels = std::vector<ClientMetric::Label>;
-
-class Families {
- public:
-  // The family that `add` is for from now on.
-  Families& gauge(const char* name, const char* help) { return begin(name, help, MetricType::Gauge); }
-  Families& counter(const char* name, const char* help) { return begin(name, help, MetricType::Counter); }
-  void add(Labels labels, double value) {
-    ClientMetric metric;
-    metric.label = std::move(labels);
-    (all_.back().type == MetricType::Counter ? metric.counter.value : metric.gauge.value) = value;
-    all_.back().metric.push_back(std::move(metric));
-  }
-  // A line for each state, so that a rule can compare.
-  void add_state(const Labels& labels, std::initializer_list<const char*> states, const std::string& now) {
-    for (const char* state : states) {
-      Labels with_state = labels;
-      with_state.push_back({"state", state});
-      add(std::move(with_state), now == state ? 1 : 0);
-    }
-  }
-  void add_histogram(Labels labels, const FailoverCount::Cause& cause) {
-    ClientMetric metric;
-    metric.label = std::move(labels);
-    metric.histogram.sample_count = cause.count;
-    metric.histogram.sample_sum = cause.seconds;
-    for (size_t i = 0; i < cause.within.size(); ++i)
-      metric.histogram.bucket.push_back({cause.within[i], FailoverCount::bounds_s[i]});
-    all_.back().metric.push_back(std::move(metric));
-  }
-  Families& histogram(const char* name, const char* help) { return begin(name, help, MetricType::Histogram); }
-  std::vector<MetricFamily> take() { return std::move(all_); }
-
- private:
-  Families& begin(const char* name, const char* help, MetricType type) {
-    all_.push_back({name, help, type, {}});
-    return *this;
-  }
-  std::vector<MetricFamily> all_;
-};
-
-void add_nodes(const api::Status& s, Families& out) {
+void add_nodes(const api::Status& s, Exposition& out) {
   out.gauge("holdfast_node_state", "State of each node: 1 for the present one.");
   for (const auto& n : s.nodes())
     out.add_state({{"node", n.name()}}, {"Up", "Down", "Paused", "Joining"}, n.state_text());
@@ -71,7 +26,24 @@ void add_nodes(const api::Status& s, Families& out) {
   for (const auto& n : s.networks()) out.add({{"network", n.name()}}, n.reachable_nodes_size());
 }
 
-void add_groups(const api::Status& s, Families& out) {
+// The service names them "WHAT NODE".
+void add_for_each_peer(const api::Status& s, std::string_view what, double per_unit, Exposition& out) {
+  for (const auto& counter : s.counters())
+    if (const std::string_view name = counter.name(); name.starts_with(what))
+      out.add({{"node", name.substr(what.size())}}, static_cast<double>(counter.value()) / per_unit);
+}
+
+void add_links(const api::Status& s, Exposition& out) {
+  out.counter("holdfast_heartbeats_expected_total",
+              "Heartbeats that the other node is known to have sent to this one.");
+  add_for_each_peer(s, "heartbeats-expected ", 1, out);
+  out.counter("holdfast_heartbeats_received_total", "Heartbeats of the other node that have arrived.");
+  add_for_each_peer(s, "heartbeats-received ", 1, out);
+  out.gauge("holdfast_node_round_trip_seconds", "To the thread of the other node that sends its heartbeats.");
+  add_for_each_peer(s, "round-trip-us ", 1e6, out);
+}
+
+void add_groups(const api::Status& s, Exposition& out) {
   out.gauge("holdfast_group_state", "State of each group: 1 for the present one.");
   for (const auto& g : s.groups())
     out.add_state({{"group", g.name()}}, {"Online", "Offline", "Failed", "PartialOnline", "Pending"},
@@ -92,7 +64,7 @@ void add_groups(const api::Status& s, Families& out) {
   out.add({}, s.left_size());
 }
 
-void add_quorum(const api::Status& s, Families& out) {
+void add_quorum(const api::Status& s, Exposition& out) {
   const auto& q = s.quorum();
   out.gauge("holdfast_quorum_state", "What this node has of the quorum: 1 for the present state.");
   out.add_state({}, {"held", "observed", "degraded", "unreachable"}, q.state());
@@ -112,9 +84,8 @@ void add_quorum(const api::Status& s, Families& out) {
 
 }  // namespace
 
-std::vector<MetricFamily> families(const api::Status& s,
-                                   const std::map<std::string, FailoverCount::Cause>& failovers) {
-  Families out;
+std::string families(const api::Status& s, const std::map<std::string, FailoverCount::Cause>& failovers) {
+  Exposition out;
   out.gauge("holdfast_up", "The cluster service of this node answers.").add({}, 1);
   out.gauge("holdfast_member", "This node takes part in the cluster.")
       .add({}, s.phase() == "member" || s.phase() == "regroup" ? 1 : 0);
@@ -124,6 +95,7 @@ std::vector<MetricFamily> families(const api::Status& s,
   out.gauge("holdfast_maintenance", "The cluster is in maintenance: nothing is done about failures.")
       .add({}, s.maintenance() ? 1 : 0);
   add_nodes(s, out);
+  add_links(s, out);
   add_groups(s, out);
   add_quorum(s, out);
   for (const auto& counter : s.counters())
@@ -132,12 +104,13 @@ std::vector<MetricFamily> families(const api::Status& s,
           .add({}, static_cast<double>(counter.value()));
   out.histogram("holdfast_failover_duration_seconds",
                 "From the first sign of trouble until the last resource was online elsewhere.");
-  for (const auto& [cause, how] : failovers) out.add_histogram({{"cause", cause}}, how);
+  for (const auto& [cause, how] : failovers)
+    out.add_histogram({{"cause", cause}}, FailoverCount::bounds_s, how.within, how.count, how.seconds);
   return out.take();
 }
 
-std::vector<MetricFamily> silence() {
-  Families out;
+std::string silence() {
+  Exposition out;
   out.gauge("holdfast_up", "The cluster service of this node answers.").add({}, 0);
   return out.take();
 }

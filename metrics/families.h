@@ -4,18 +4,14 @@
 
 #include <map>
 #include <string>
-#include <vector>
-
-#include <prometheus/metric_family.h>
 
 #include "metrics/failover_count.h"
 #include "proto/api.pb.h"
 
 namespace holdfast::metrics {
 
-std::vector<prometheus::MetricFamily> families(const api::Status& status,
-                                               const std::map<std::string, FailoverCount::Cause>& failovers);
+std::string families(const api::Status& status, const std::map<std::string, FailoverCount::Cause>& failovers);
 // When no service answers.
-std::vector<prometheus::MetricFamily> silence();
+std::string silence();
 
 }  // namespace holdfast::metrics

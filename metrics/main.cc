@@ -7,11 +7,10 @@
 #include <exception>
 #include <fstream>
 
-#include <prometheus/exposer.h>
-#include <prometheus/text_serializer.h>
 #include <CLI/CLI.hpp>
 
 #include "holdfast/client.h"
+#include "metrics/scrape_handler.h"
 #include "metrics/source.h"
 
 namespace {
@@ -22,7 +21,7 @@ using holdfast::metrics::Source;
 bool write_file(const Source& source, const std::string& path) {
   const std::string fresh = path + ".new";
   std::ofstream out(fresh, std::ios::binary | std::ios::trunc);
-  out << prometheus::TextSerializer().Serialize(source.Collect());
+  out << source.collect();
   out.close();
   if (out && chmod(fresh.c_str(), 0644) == 0 && rename(fresh.c_str(), path.c_str()) == 0) return true;
   fprintf(stderr, "holdfast-metrics: %s cannot be written: %m\n", path.c_str());
@@ -58,20 +57,25 @@ int main(int argc, char** argv) {
   sigaddset(&ends, SIGTERM);
   sigaddset(&ends, SIGINT);
   pthread_sigmask(SIG_BLOCK, &ends, nullptr);
-  const auto source = std::make_shared<Source>(socket);
+  const Source source(socket);
   if (!file.empty()) {
     bool written = true;
-    do written = write_file(*source, file);
+    do written = write_file(source, file);
     while (!wait(ends, every_s));
     return written ? 0 : 1;
   }
   try {
-    prometheus::Exposer exposer(listen);
-    exposer.RegisterCollectable(source);
+    holdfast::metrics::ScrapeHandler handler(source);
+    CivetServer server({"listening_ports", listen, "num_threads", "2"});
+    server.addHandler("/metrics", handler);
     while (!wait(ends, 3600)) {
     }
   } catch (const std::exception& error) {
-    fprintf(stderr, "holdfast-metrics: cannot answer at %s: %s\n", listen.c_str(), error.what());
+    fprintf(stderr,
+            "holdfast-metrics: cannot answer at %s: %s\n"
+            "  next: --listen takes an address of this machine and a free port, such as 0.0.0.0:7421; "
+            "'ss -ltnp' shows the ports in use\n",
+            listen.c_str(), error.what());
     return 1;
   }
   return 0;

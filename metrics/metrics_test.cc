@@ -1,7 +1,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
-#include <prometheus/text_serializer.h>
 
+#include "metrics/exposition.h"
 #include "metrics/families.h"
 
 namespace holdfast::metrics {
@@ -33,18 +33,31 @@ api::Status status() {
   return s;
 }
 
-std::string text(const std::vector<prometheus::MetricFamily>& all) {
-  return prometheus::TextSerializer().Serialize(all);
+TEST(Exposition, ALabelCannotEndItsLine) {
+  Exposition out;
+  out.gauge("g", "Help.").add({{"a", "x\\\"} 1\nfake"}, {"b", "ü"}}, 1798238667.125);
+  EXPECT_EQ(out.take(),
+            "# HELP g Help.\n# TYPE g gauge\n"
+            R"(g{a="x\\\"} 1\nfake",b="ü"} 1798238667.125)"
+            "\n");
+}
+
+TEST(Exposition, AHistogramEndsWithWhatExceedsItsBounds) {
+  Exposition out;
+  out.histogram("h", "Help.").add_histogram({}, std::array{0.25, 2.0}, std::array<uint64_t, 2>{1, 3}, 4, 9.5);
+  EXPECT_EQ(out.take(),
+            "# HELP h Help.\n# TYPE h histogram\n"
+            "h_bucket{le=\"0.25\"} 1\nh_bucket{le=\"2\"} 3\nh_bucket{le=\"+Inf\"} 4\nh_sum 9.5\nh_count 4\n");
 }
 
 TEST(Metrics, TellWhatAStatusHas) {
-  const std::string all = text(families(status(), {}));
+  const std::string all = families(status(), {});
   EXPECT_THAT(all, HasSubstr("holdfast_up 1\n"));
   EXPECT_THAT(all, HasSubstr("holdfast_group_state{group=\"we\\\"b\",state=\"Online\"} 1\n"));
   EXPECT_THAT(all, HasSubstr("holdfast_group_state{group=\"we\\\"b\",state=\"Failed\"} 0\n"));
   EXPECT_THAT(all, HasSubstr("holdfast_group_moves_total{group=\"we\\\"b\"} 2\n"));
   EXPECT_THAT(all, Not(HasSubstr("secret")));
-  EXPECT_THAT(text(silence()), HasSubstr("holdfast_up 0\n"));
+  EXPECT_THAT(silence(), HasSubstr("holdfast_up 0\n"));
 }
 
 TEST(Metrics, CountAFailoverOnceItHasEnded) {
@@ -71,7 +84,7 @@ TEST(Metrics, CountAFailoverOnceItHasEnded) {
   EXPECT_DOUBLE_EQ(node.seconds, 1.7) << "with the silence before";
   EXPECT_EQ(node.within.at(2), 0u);
   EXPECT_EQ(node.within.at(3), 1u);
-  EXPECT_THAT(text(families(now, count.causes())),
+  EXPECT_THAT(families(now, count.causes()),
               HasSubstr("holdfast_failover_duration_seconds_bucket{cause=\"node\",le=\"2\"} 1\n"));
   now.mutable_groups(0)->set_owner("n1");
   now.mutable_nodes(0)->set_state_text("Up");

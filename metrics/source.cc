@@ -28,7 +28,7 @@ Source::~Source() {
   listener_.join();
 }
 
-std::vector<prometheus::MetricFamily> Source::Collect() const {
+std::string Source::collect() const {
   const auto status = ask(socket_);
   if (!status) return silence();
   std::lock_guard lock(mutex_);

@@ -6,17 +6,15 @@
 #include <string>
 #include <thread>
 
-#include <prometheus/collectable.h>
-
 #include "metrics/failover_count.h"
 
 namespace holdfast::metrics {
 
-class Source final : public prometheus::Collectable {
+class Source {
  public:
   explicit Source(std::string socket);
-  ~Source() override;
-  std::vector<prometheus::MetricFamily> Collect() const override;
+  ~Source();
+  std::string collect() const;
 
  private:
   void listen();

@@ -46,6 +46,10 @@ def test_a_failover_as_prometheus_sees_it(promtool):
             assert value(text, 'holdfast_node_state{node="n3",state="Down"}') == 1
             assert value(text, 'holdfast_group_state{group="web",state="Online"}') == 1
             assert 0 < value(text, 'holdfast_failover_duration_seconds_sum{cause="node"}') < 30
+            packed = n2.exec("sh", "-c", f"curl -sf -H 'Accept-Encoding: gzip' http://127.0.0.1:{PORT}/metrics | gunzip").stdout
+            assert value(packed, lost) == 1
+            refused = n2.exec("curl", "-sf", "-H", "Accept-Encoding: gzip;q=0, identity", f"http://127.0.0.1:{PORT}/metrics").stdout
+            assert value(refused, lost) == 1
             judged = run(promtool, "check", "metrics", input=text, check=False)
             assert judged.returncode == 0, judged.stderr
             n2.stop()
@@ -53,6 +57,26 @@ def test_a_failover_as_prometheus_sees_it(promtool):
         finally:
             exporter.terminate()
             assert exporter.wait(10) == 0
+
+
+def test_lost_heartbeats_and_round_trips():
+    with Cluster(3) as c:
+        n1, n2, _ = c.nodes
+
+        def lost(peer: str) -> float:
+            text = scrape(n1)
+            return value(text, f'holdfast_heartbeats_expected_total{{node="{peer}"}}') - value(text, f'holdfast_heartbeats_received_total{{node="{peer}"}}')
+
+        exporter = subprocess.Popen([*n1.inside, str(BUILD / "bin/holdfast-metrics"), "--socket", str(n1.socket)])
+        try:
+            assert 0 < wait_for("a ping is answered", lambda: value(scrape(n1), 'holdfast_node_round_trip_seconds{node="n2"}'), 20) < 1
+            before = lost("n2"), lost("n3")
+            n1.block(n2, nets=("b",))
+            wait_for("what one network loses is counted", lambda: lost("n2") > before[0] + 20, 20)
+            assert lost("n3") <= before[1] + 1, "only one may be under way"
+        finally:
+            exporter.terminate()
+            exporter.wait(10)
 
 
 def test_rules_and_dashboard_are_what_prometheus_understands(promtool, tmp_path: pathlib.Path):

@@ -1,5 +1,7 @@
 #include "adapters/transport/datagram.h"
 
+#include <algorithm>
+
 #include "base/assert.h"
 #include "base/bytes.h"
 
@@ -60,6 +62,10 @@ void ReplayWindow::mark(uint64_t counter) {
     top_ = counter;
   }
   seen_[counter % size] = true;
+}
+
+uint64_t ReplayWindow::reveals(uint64_t counter) const {
+  return counter > last_counters ? 1 : counter - std::min(counter, top_);
 }
 
 SealKey::SealKey(const uint8_t (&key)[32], uint32_t id, bool sealing)

@@ -18,6 +18,8 @@ namespace holdfast::transport {
 constexpr size_t datagram_header_size = 24;
 constexpr size_t datagram_tag_size = 16;
 constexpr uint8_t datagram_version = 1;
+// Above it: datagrams that are kept and sent after all others.
+constexpr uint64_t last_counters = uint64_t{1} << 63;
 
 struct DatagramHeader {
   uint8_t network = 0;
@@ -43,6 +45,8 @@ class ReplayWindow {
   bool is_new(uint64_t counter) const;
   // Only after the tag was found good: a forged counter must not move the window.
   void mark(uint64_t counter);
+  // How many more datagrams than known so far the sender has sent, if this one is genuine.
+  uint64_t reveals(uint64_t counter) const;
 
  private:
   uint64_t top_ = 0;  // highest counter seen; counters start at 1
@@ -73,7 +77,7 @@ class SealKey {
   std::unique_ptr<EVP_CIPHER_CTX, Free> cipher_;
   uint32_t id_;
   uint64_t counter_ = 0;
-  uint64_t last_counter_ = uint64_t{1} << 63;
+  uint64_t last_counter_ = last_counters;
 };
 
 }  // namespace holdfast::transport

@@ -165,6 +165,19 @@ void PeerLink::set_epoch(uint64_t epoch) {
   if (active_) active_->pump();
 }
 
+void PeerLink::heard(int network, Instant at, uint64_t sent) {
+  heard_at_[static_cast<size_t>(network)] = at;
+  datagrams_expected_ += sent;
+  ++datagrams_received_;
+}
+
+void PeerLink::add_counters(std::map<std::string, uint64_t>* out) const {
+  (*out)["heartbeats-expected " + config_.name] = datagrams_expected_;
+  (*out)["heartbeats-received " + config_.name] = datagrams_received_;
+  if (active_ && round_trip_.ns > 0)
+    (*out)["round-trip-us " + config_.name] = static_cast<uint64_t>(round_trip_.ns / 1000);
+}
+
 bool PeerLink::next_frame(Session& session, FrameHeader& header, std::string_view& body) {
   return active_.get() == &session && channel_ && channel_->next(header, body);
 }
@@ -192,6 +205,7 @@ void PeerLink::handle(Session& session, const FrameHeader& header, std::string_v
       if (!ping_open_ || header.sequence != ping_number_) break;
       ping_open_ = false;
       confirmed_at_ = now();
+      round_trip_ = confirmed_at_ - ping_sent_;
       break;
     case FrameType::data:
     case FrameType::skip:

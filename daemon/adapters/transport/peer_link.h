@@ -7,6 +7,7 @@
 #pragma once
 
 #include <array>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -40,7 +41,9 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   bool quiet(Instant now) const;
   bool send_message(uint64_t epoch, std::string payload);
   void set_epoch(uint64_t epoch);
-  void heard(int network, Instant at) { heard_at_[static_cast<size_t>(network)] = at; }
+  // A genuine datagram, which shows that `sent` more were sent than was known.
+  void heard(int network, Instant at, uint64_t sent);
+  void add_counters(std::map<std::string, uint64_t>* out) const;
 
   // Called by Session.
   Hello make_hello(Session& session);
@@ -98,6 +101,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   uint64_t ping_number_ = 0;
   bool ping_open_ = false;
   Instant ping_sent_, confirmed_at_;
+  Duration round_trip_;  // of the last ping that was answered
+  uint64_t datagrams_expected_ = 0, datagrams_received_ = 0;
 };
 
 }  // namespace holdfast::transport

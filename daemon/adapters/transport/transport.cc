@@ -159,10 +159,10 @@ void Transport::Impl::receive(int network, const uint8_t* bytes, size_t size) {
   std::string payload;
   if (const char* refused = open_datagram(network, bytes, size, link, keys, payload))
     return context_->count(refused);
+  Instant at = now();
+  link->heard(network, at, keys->window.reveals(keys->last_counter));
   keys->window.mark(keys->last_counter);
   link->keys().heard_with(keys);
-  Instant at = now();
-  link->heard(network, at);
   context_->count("datagram-received");
   context_->events.on_datagram(link->config().id, keys->peer_incarnation, network, payload, at);
   // A tick comes along with what wakes this thread anyway: most of an idle node's cost are wakeups.
@@ -344,7 +344,9 @@ int Transport::session_network(NodeId peer) const {
 }
 
 std::map<std::string, uint64_t> Transport::counters() const {
-  return {impl_->context_->counters.begin(), impl_->context_->counters.end()};
+  std::map<std::string, uint64_t> out(impl_->context_->counters.begin(), impl_->context_->counters.end());
+  for (const auto& [id, link] : impl_->context_->peers) link->add_counters(&out);
+  return out;
 }
 
 }  // namespace holdfast

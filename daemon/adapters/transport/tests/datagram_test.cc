@@ -83,6 +83,15 @@ TEST(ReplayWindow, KnowsWhatItHasSeen) {
   EXPECT_FALSE(window.is_new(1'000'000 - ReplayWindow::size));
 }
 
+TEST(ReplayWindow, TellsHowManyWereSent) {
+  ReplayWindow window;
+  EXPECT_EQ(window.reveals(3), 3u);
+  window.mark(3);
+  EXPECT_EQ(window.reveals(2), 0u) << "it came over a slower network";
+  EXPECT_EQ(window.reveals(4), 1u);
+  EXPECT_EQ(window.reveals(last_counters + 7), 1u) << "nothing was lost before a last gasp";
+}
+
 // Against the plain definition, with random counters.
 TEST(ReplayWindow, AgreesWithAList) {
   ReplayWindow window;
