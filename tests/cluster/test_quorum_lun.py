@@ -1,7 +1,24 @@
-"""The quorum moves to another LUN while the cluster works: no update is lost, nothing goes offline, everybody finds it."""
+"""The quorum moves to another node or LUN while the cluster works: no update is lost, nothing goes offline, everybody finds it."""
 from __future__ import annotations
 
+import pytest
 from hfcluster import Cluster, Failure, Writer, wait_for
+
+
+def test_the_quorum_moves_to_any_node_that_reaches_it():
+    with Cluster(3) as c:
+        n1, n2, n3 = c.nodes
+        for name in ("n3", "n2", "n1"):
+            n2.cli("quorum", "move", name)
+            assert n2.json("quorum", "status")["owner_name"] == name
+
+        n3.block_portal(c.target.url.split("/")[2].split(":")[0])
+        wait_for("n1 knows", lambda: not any(n.get("reaches_lun") for n in n1.status()["nodes"] if n["name"] == "n3"))
+        with pytest.raises(Failure, match="the quorum stays where it is: n3 does not reach the quorum LUN"):
+            n2.cli("quorum", "move", "n3")
+        n3.unblock_portal()
+        wait_for("n1 knows", lambda: all(n.get("reaches_lun") for n in n1.status()["nodes"]))
+        n2.cli("quorum", "move", "n3")
 
 
 def test_the_quorum_moves_to_another_lun(tmp_path):

@@ -336,24 +336,25 @@ void Core::obey_database() {
     failover_.begin_drain(now_);
   }
   if (!tree().exists(own) && !leaving() && tree().exists("nodes")) leave_evicted();
-  if (membership_.is_owner()) {
-    uint64_t to = tree().get("cluster", cluster::QuorumMoveTo);
-    if (to != 0) {
-      propose(Edit()
-                  .unset("cluster", cluster::QuorumMoveTo)
-                  .require_equal("cluster", cluster::QuorumMoveTo, to)
-                  .done(),
-              "the quorum begins to move to " + node_name(NodeId{to}), [this, to](const Status& ok) {
-                if (ok) membership_.move_quorum(NodeId{to}, now_);
-              });
+  if (const NodeId to{tree().get("cluster", cluster::QuorumMoveTo)};
+      !to.is_none() && membership_.moves_quorum()) {
+    Edit edit;
+    edit.unset("cluster", cluster::QuorumMoveTo).require_equal("cluster", cluster::QuorumMoveTo, to.value);
+    if (to == membership_.view().owner || membership_.reaches_lun(to)) {
+      propose(edit.done(), "the quorum begins to move to " + node_name(to), [this, to](const Status& ok) {
+        if (ok) membership_.move_quorum(to, now_);
+      });
+    } else {
+      edit.set("cluster", cluster::QuorumMoveResult, node_name(to) + " does not reach the quorum LUN");
+      propose(edit.done(), "the quorum does not move to " + node_name(to), {});
     }
-    if (tree().get("cluster", cluster::Shutdown)) {
-      Edit edit;
-      for (const auto& node : all_nodes(tree()))
-        edit.require_key(node.key).set(node.key, node::Stopping, uint64_t{1});
-      edit.unset("cluster", cluster::Shutdown);
-      propose(edit.done(), "shutdown of the cluster: every node stops", {});
-    }
+  }
+  if (membership_.is_owner() && tree().get("cluster", cluster::Shutdown)) {
+    Edit edit;
+    for (const auto& node : all_nodes(tree()))
+      edit.require_key(node.key).set(node.key, node::Stopping, uint64_t{1});
+    edit.unset("cluster", cluster::Shutdown);
+    propose(edit.done(), "shutdown of the cluster: every node stops", {});
   }
 }
 

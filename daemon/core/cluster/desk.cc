@@ -357,12 +357,14 @@ bool Desk::judge_waiting(const Waiting& w) {
   WaitVerdict verdict;
   if (call.command.wait_ms() == 0 || w.plan.wait.kind == Wait::Kind::nothing)
     verdict.kind = WaitVerdict::Kind::reached;
-  else if (w.plan.wait.kind == Wait::Kind::quorum_moved)
-    verdict.kind = membership.view().owner == w.plan.wait.node && around_.updates.ready()
-                       ? WaitVerdict::Kind::reached
-                       : WaitVerdict::Kind::pending;
   else
     verdict = judge(around_.core.tree(), membership.view().set(), w.plan.wait);
+  // The database says that a move of the quorum has begun; only the view says how it ended.
+  if (call.command.wait_ms() != 0 && w.plan.wait.kind == Wait::Kind::quorum_moved &&
+      verdict.kind == WaitVerdict::Kind::reached &&
+      (membership.view().owner != w.plan.wait.node || !around_.updates.ready()))
+    verdict = {WaitVerdict::Kind::pending,
+               "node '" + node_name(around_.core.tree(), membership.view().owner) + "' owns the quorum"};
   if (verdict.kind == WaitVerdict::Kind::pending && now_ < call.deadline) return false;
   if (verdict.kind == WaitVerdict::Kind::reached) {
     api::Response r;

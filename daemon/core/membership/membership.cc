@@ -497,14 +497,12 @@ void Membership::tick_member(Instant now) {
     return;
   }
   // The owner does not reach the LUN, somebody else does: the quorum moves there in an orderly way.
-  bool owner_reaches = view_.owner == self_ ? quorum_.reaches() : peers_[view_.owner].reaches_lun;
-  if (owner_reaches) {
+  if (reaches_lun(view_.owner)) {
     owner_degraded_since_ = {};
   } else {
     if (owner_degraded_since_.is_never()) owner_degraded_since_ = now;
-    bool other = view_.owner != self_ && quorum_.reaches();
-    for (const auto& [id, incarnation] : view_.members)
-      if (id != self_ && id != view_.owner && peers_[id].reaches_lun) other = true;
+    bool other = false;
+    for (NodeId id : view_.set()) other = other || reaches_lun(id);
     if (other && now - owner_degraded_since_ > owner_degraded_max) {
       enter_regroup(RegroupCause::quorum_unreachable_at_owner,
                     events_.node_name(view_.owner) + " does not reach the quorum LUN, another member does",
@@ -539,7 +537,11 @@ void Membership::on_time(Instant now) {
   // the nodes fall into step, and each wakes less often.
   const Duration early = phase_ == Phase::member ? heartbeat_early(timing_) : Duration{};
   if (now >= next_heartbeat_ - early) {
-    Duration pace = regroup_ ? regroup_tick : timing_.heartbeat_interval;
+    // Each sends every row to each other: the work of a tick grows with the square of their number.
+    constexpr int nodes_a_tick = 4;
+    Duration pace = timing_.heartbeat_interval;
+    if (regroup_)
+      pace = std::max(regroup_tick, std::min(pace, regroup_tick * (participants().size() / nodes_a_tick)));
     next_heartbeat_ = now + pace;
     broadcast(now);
   }
@@ -562,6 +564,22 @@ void Membership::accuse(NodeSet suspects, Instant now) {
   enter_regroup(RegroupCause::update_timeout,
                 events_.node_names(suspects) + " did not acknowledge an update in time", now,
                 [&](Regroup& r) { r.given_up = r.accused = suspects; });
+}
+
+bool Membership::reaches_lun(NodeId member) const {
+  if (member == self_) return quorum_.reaches();
+  const auto peer = peers_.find(member);
+  return peer != peers_.end() && peer->second.reaches_lun;
+}
+
+bool Membership::moves_quorum() const {
+  if (phase_ != Phase::member) return false;
+  const NodeId coordinator = view_.set().lowest();
+  if (coordinator == self_) return true;
+  // An older one leaves the request to the owner, and it must not stay in the database.
+  constexpr uint32_t version_that_moves = 3;
+  const auto peer = peers_.find(coordinator);
+  return view_.owner == self_ && peer != peers_.end() && peer->second.version_max < version_that_moves;
 }
 
 void Membership::move_quorum(NodeId to, Instant now) {

@@ -116,7 +116,10 @@ class Membership {
 
   // Members that did not acknowledge an update in time.
   void accuse(NodeSet suspects, Instant now);
+  // Whether it is for this node to call move_quorum(): only the coordinator of the regroup names an owner.
+  bool moves_quorum() const;
   void move_quorum(NodeId to, Instant now);
+  bool reaches_lun(NodeId member) const;  // as it said last
   // Begins to leave: says so to everybody. `resources_ended` may follow later.
   void leave(const std::string& reason, Instant now);
   void resources_ended(Instant now);

@@ -227,6 +227,8 @@ void Membership::close_and_nominate(Instant now) {
   if (stay.lowest() != self_) return;
 
   // Coordinator: nominate, unless the current nomination still says the same.
+  // A new nomination voids the contest for the last: it takes a member that would do better.
+  const NodeSet fit = reaching() & stay;
   uint64_t promised = std::max(highest_promise_, view_.epoch.value);
   for (NodeId id : set) promised = std::max(promised, regroup_->rows[id].promised());
   if (regroup_->nomination) {
@@ -237,16 +239,14 @@ void Membership::close_and_nominate(Instant now) {
       named.add(NodeId{m.node()});
       same = same && regroup_->rows[NodeId{m.node()}].incarnation.value == m.incarnation();
     }
-    NodeId nominee{current.owner()};
-    bool nominee_useless = !regroup_->rows[nominee].reaches_lun && !(reaching() & set).empty() &&
-                           now - regroup_->nominated_at > nominee_patience;
+    const bool nominee_useless = !fit.contains(NodeId{current.owner()}) && !fit.empty() &&
+                                 now - regroup_->nominated_at > nominee_patience;
     if (same && named == set && current.epoch() >= promised && !nominee_useless) return;
   }
-  NodeSet fit = reaching() & stay;
   wire::Nomination n;
   View view;
   view.epoch = Epoch{promised + 1};
-  if (stay.contains(regroup_->wanted_owner))
+  if (fit.contains(regroup_->wanted_owner))
     view.owner = regroup_->wanted_owner;
   else if (stay.contains(view_.owner) && (fit.contains(view_.owner) || fit.empty()))
     view.owner = view_.owner;

@@ -81,7 +81,7 @@ constexpr Bound bounds[] = {
 
 constexpr FixedTime fixed[] = {
   {"lateness_noticed", lateness_noticed, "a core that ran later than this looks whether it was starved", "daemon/core/cluster/core.cc"},
-  {"regroup_tick", regroup_tick, "pace of datagrams in a regroup", "daemon/core/membership/membership.cc daemon/core/membership/regroup.cc"},
+  {"regroup_tick", regroup_tick, "pace of datagrams in a regroup, for each full four nodes, up to the interval", "daemon/core/membership/membership.cc daemon/core/membership/regroup.cc"},
   {"joiner_patience", joiner_patience, "a joining node does not hold up the members in a regroup", "daemon/core/membership/regroup.cc"},
   {"join_pause", join_pause, "after a view that left out who wanted to join", "daemon/core/membership/membership.cc"},
   {"arbitration_allowance", arbitration_allowance, "what a contest takes when the LUN answers, manners included", ""},
