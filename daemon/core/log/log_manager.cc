@@ -133,19 +133,19 @@ Task<Result<bool>> LogManager::ends_here(const RecoveredLog& log, const RecoverO
   // The next record stands behind any that the log can have written at once, or at the start of the ring.
   constexpr uint64_t ahead = record_bytes_max + chunk_bytes;
   const uint64_t place = cursor_.position_bytes % ring_bytes_, to_end = ring_bytes_ - place;
-  std::string bytes;
   for (const auto& [at, size] :
        {std::pair{place, std::min(ahead, to_end)},
         std::pair{uint64_t{0}, to_end < ahead ? std::min(ahead, place) : uint64_t{0}}}) {
-    bytes.clear();
-    bytes.reserve(size);
-    while (bytes.size() < size) {
-      auto more =
-          co_await read_range(log_start_ + at + bytes.size(), std::min(chunk_bytes, size - bytes.size()));
+    std::string unjudged;
+    for (uint64_t read = 0; read < size;) {
+      auto more = co_await read_range(log_start_ + at + read, std::min(chunk_bytes, size - read));
       if (!more.ok()) co_return fail(more.code, "reading the log failed: " + more.message);
-      bytes += more.data;
+      read += more.data.size();
+      unjudged = unjudged.empty() ? std::move(more.data) : std::move(unjudged) + more.data;
+      const Search found = search_newer(unjudged, at + read - unjudged.size(), ring_bytes_, cursor_);
+      if (found.newer) co_return false;
+      unjudged.erase(0, found.judged_bytes);
     }
-    if (holds_newer(bytes, at, ring_bytes_, cursor_)) co_return false;
   }
   co_return true;
 }

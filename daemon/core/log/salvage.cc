@@ -110,16 +110,18 @@ class Chain {
 
 }  // namespace
 
-bool holds_newer(const std::string& bytes, uint64_t place, uint64_t ring_bytes, const LogCursor& end) {
+Search search_newer(const std::string& bytes, uint64_t place, uint64_t ring_bytes, const LogCursor& end) {
+  Search out{.judged_bytes = bytes.size()};
   for (size_t at = 0; at < bytes.size(); at += block_bytes) {
     size_t needed = 0;
     const auto record = decode_loose_record(bytes.data() + at, bytes.size() - at, &needed);
+    if (needed != 0) out.judged_bytes = std::min(out.judged_bytes, at);
     if (record && record->log_id == end.log_id &&
         record->position_bytes % ring_bytes == (place + at) % ring_bytes &&
         record->position_bytes >= end.position_bytes && record->id.epoch >= end.previous.epoch)
-      return true;
+      out.newer = true;
   }
-  return false;
+  return out;
 }
 
 Result<Salvaged> salvage(const std::string& ring, uint64_t log_id,

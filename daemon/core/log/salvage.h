@@ -23,7 +23,11 @@ struct Salvaged {
 
 // Is there a whole record in `bytes`, which stand at place `place` of the ring, that is newer than `end`?
 // Then the chain did not end there, but broke.
-bool holds_newer(const std::string& bytes, uint64_t place, uint64_t ring_bytes, const LogCursor& end);
+struct Search {
+  bool newer = false;
+  size_t judged_bytes = 0;  // behind them a record may begin that goes on beyond `bytes`
+};
+Search search_newer(const std::string& bytes, uint64_t place, uint64_t ring_bytes, const LogCursor& end);
 
 // `ring`: all of it. `checkpoints`: those that can be read; `archive` may be null. `logged`: the log held all
 // updates up to this one. corrupt: no state leads to the newest record, or that is older than `logged`; the

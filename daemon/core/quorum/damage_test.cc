@@ -69,7 +69,7 @@ struct History {
   std::string before_last;  // the LUN before the last record was written
   disk::Checkpoint newest;
 
-  explicit History(std::mt19937_64& random) {
+  History() {
     disk::Checkpoint first = checkpoint_now();
     first.set_generation(1);
     first.set_log_previous_epoch(1);
@@ -79,6 +79,8 @@ struct History {
                       encode_checkpoint(first).append(slot_bytes, '\0').substr(0, slot_bytes));
     log.recover(layout(), {}, [](const RecoveredLog& found) { ASSERT_TRUE(found.status); });
     lun.work();
+  }
+  explicit History(std::mt19937_64& random) : History() {
     const auto records = 3 + random() % 120;
     for (uint64_t i = 0; i < records; ++i) write(random);
   }
@@ -192,6 +194,24 @@ TEST(Damage, NeverAWrongState) {
       "a torn write\n",
       whole + salvaged + refused + last_lost, whole, salvaged, refused, last_lost);
   EXPECT_GT(salvaged, refused);
+}
+
+TEST(Damage, ARecordLongerThanOneReadIsSeenBehindABrokenOne) {
+  History history;
+  for (const size_t size : {size_t{100}, size_t{log_read_bytes_max + 20'000}}) {
+    disk::LogBatch batch;
+    auto* update = batch.add_updates();
+    update->set_sequence(++history.sequence);
+    update->set_epoch(1);
+    update->set_cause(std::string(size, 'c'));
+    history.log.append(1, std::move(batch), [](const Status& status) { ASSERT_TRUE(status); });
+    history.lun.work();
+  }
+  ASSERT_EQ(recover(history.lun.bytes, nullptr, 0).sequence, 3U);
+  history.lun.bytes[ring_at + 100] ^= 1;
+  const auto found = recover(history.lun.bytes, nullptr, 0);
+  ASSERT_FALSE(found.status) << "it ends with update " << found.sequence;
+  EXPECT_EQ(found.status.error().code, ErrorCode::corrupt);
 }
 
 }  // namespace
