@@ -39,8 +39,7 @@ class ImmediateTransport final : public scsi::Transport {
     if (answer.write != 0) HOLDFAST_ASSERT(unit_.land(answer.write));
     scsi::Completion out{answer.status, answer.sense_key, answer.sense_code, 0};
     if (command.direction == scsi::Direction::in) {
-      out.transferred = std::min(command.size, answer.data.size());
-      memcpy(command.data, answer.data.data(), out.transferred);
+      out.transferred = answer.copy_to(command.data, command.size);
     } else if (answer.status == 0) {
       out.transferred = command.size;
     }

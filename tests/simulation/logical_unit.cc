@@ -96,6 +96,19 @@ void Medium::write(uint64_t offset_bytes, std::string_view data) {
   memcpy(pages_ + offset_bytes, data.data(), data.size());
 }
 
+uint64_t Medium::blank_end(uint64_t offset_bytes, uint64_t size) const {
+  uint64_t end = offset_bytes + size;
+  while (end > offset_bytes && !written_[(end - 1) / part_bytes]) end = (end - 1) / part_bytes * part_bytes;
+  return offset_bytes + size - std::max(end, offset_bytes);
+}
+
+size_t Answer::copy_to(void* room, size_t room_bytes) const {
+  const size_t copied = std::min(room_bytes, data.size()), cleared = std::min(room_bytes - copied, zeros);
+  memcpy(room, data.data(), copied);
+  memset(static_cast<char*>(room) + copied, 0, cleared);
+  return copied + cleared;
+}
+
 Request write_request(uint64_t offset_bytes, Bytes data, std::string by) {
   Request out;
   out.cdb = scsi::write_command(offset_bytes / unit_block_bytes,
@@ -260,6 +273,7 @@ Answer LogicalUnit::preempt(Nexus nexus, ReservationKey victim, ReservationType 
   for (Nexus other : found)
     if (other != nexus) drop(other, abort);
   if (takes) {
+    if (holder_ != nexus) owes_reset_ = abort ? 0 : nexus;
     holder_ = nexus;
     type_ = type;
   }
@@ -267,6 +281,7 @@ Answer LogicalUnit::preempt(Nexus nexus, ReservationKey victim, ReservationType 
 }
 
 Answer LogicalUnit::reset(Nexus nexus) {
+  owes_reset_ = 0;
   flying_.clear();
   raise(nexus, power_on_or_reset);
   for (const auto& [other, waiting] : attentions_) raise(other, power_on_or_reset);
@@ -277,11 +292,17 @@ Answer LogicalUnit::transfer(Nexus nexus, const Request& request) {
   const uint64_t offset_bytes = get_be(&request.cdb[2], 8) * unit_block_bytes,
                  size = get_be(&request.cdb[10], 4) * unit_block_bytes;
   if (offset_bytes > bytes_ || size > bytes_ - offset_bytes) return illegal(out_of_range);
-  if (request.cdb[0] == 0x88) return good(peek(offset_bytes, size));
+  if (request.cdb[0] == 0x88) {
+    const uint64_t zeros = medium_.blank_end(offset_bytes, size);
+    Answer read = good(peek(offset_bytes, size - zeros));
+    read.zeros = zeros;
+    return read;
+  }
   if (!may_write(nexus)) return conflict();
   Answer out;
   out.write = next_write_++;
-  flying_[out.write] = Write{out.write, nexus, offset_bytes, request.data, size, request.by};
+  flying_[out.write] =
+      Write{out.write, nexus, offset_bytes, request.data, size, request.by, nexus == owes_reset_};
   return out;
 }
 
@@ -320,6 +341,7 @@ void LogicalUnit::give_away() {
 }
 
 void LogicalUnit::restart(const Image* image, bool writes_survive) {
+  owes_reset_ = 0;
   if (!writes_survive) flying_.clear();
   keys_ = image ? image->keys : std::map<Nexus, ReservationKey>{};
   holder_ = image ? image->holder : 0;

@@ -42,6 +42,8 @@ class Medium {
   Medium& operator=(const Medium&) = delete;
   const char* at(uint64_t offset_bytes) const { return pages_ + offset_bytes; }
   void write(uint64_t offset_bytes, std::string_view data);
+  // How many of these bytes, from their end, were never written.
+  uint64_t blank_end(uint64_t offset_bytes, uint64_t size) const;
 
  private:
   const uint64_t bytes_;
@@ -62,6 +64,10 @@ struct Answer {
   uint16_t sense_code = 0;
   std::string data;
   uint64_t write = 0;  // accepted, and in flight until it lands
+  // That follow `data`. Most of a log is blank, and copying it twice was a twentieth of all work.
+  size_t zeros = 0;
+
+  size_t copy_to(void* room, size_t room_bytes) const;  // how many bytes it took
 };
 
 Request write_request(uint64_t offset_bytes, Bytes data, std::string by);
@@ -75,6 +81,8 @@ class LogicalUnit {
     Bytes data;
     size_t size = 0;  // less than all of `data` when the rest was torn off
     std::string by;
+    // Its nexus took the reservation by a PREEMPT that aborts nothing, and there was no reset since.
+    bool unfenced = false;
   };
 
   // `name`: the last bytes of its NAA identity, in hexadecimal digits.
@@ -135,6 +143,7 @@ class LogicalUnit {
   std::map<Nexus, ReservationKey> keys_;
   std::map<Nexus, std::vector<uint16_t>> attentions_;  // those that wait, oldest first
   Nexus holder_ = 0;
+  Nexus owes_reset_ = 0;
   scsi::ReservationType type_ = scsi::ReservationType::none;
   uint32_t generation_ = 0;
   uint64_t next_write_ = 1;

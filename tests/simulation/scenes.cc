@@ -360,7 +360,14 @@ class Scenes {
     cut_off(who, sleeps);
     if (random_.chance(50)) {
       add("remember quorum", sleeps);
-      add("restart-target quorum stale", sleeps + asleep - within(200));
+      const int64_t restarts = sleeps + asleep - within(200);
+      add("restart-target quorum stale", restarts);
+      // Else the new owner has set that right before the sleeper's second beacon.
+      for (int id = 1; id <= n_; ++id) {
+        if (id == who) continue;
+        add("lun-cut quorum " + node(id), restarts);
+        add("lun-mend quorum " + node(id), restarts + 1000);
+      }
     } else {
       add("restart-target quorum forgotten", sleeps + asleep + within(200));
     }
@@ -373,7 +380,9 @@ class Scenes {
     add("command " + node(other) + " QUORUM_MOVE - n" + node(who));
     const int64_t moves = 2500 + within(500), told = 1000 + within(1000);
     add("command " + node(who) + " QUORUM_MOVE - n" + node(other), moves);
-    const int64_t late = moves + within(40);
+    // The contest waits for the target: so its news, and not the nomination, is what comes late.
+    const int64_t late = moves + 40 + within(40);
+    add("freeze quorum 100", moves + 5);
     for (int id = 1; id <= n_; ++id)
       if (id != who) add("clog " + node(id) + " " + node(who) + " " + std::to_string(told), late);
     add("restart-target quorum forgotten", late + within(300));

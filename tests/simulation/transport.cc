@@ -50,8 +50,7 @@ class Transport final : public scsi::Transport {
       return lost(command.name, deadline.passed() ? ErrorCode::timeout : ErrorCode::connection_lost);
     scsi::Completion out{reply.answer.status, reply.answer.sense_key, reply.answer.sense_code, 0};
     if (command.direction == scsi::Direction::in) {
-      out.transferred = std::min(command.size, reply.answer.data.size());
-      memcpy(command.data, reply.answer.data.data(), out.transferred);
+      out.transferred = reply.answer.copy_to(command.data, command.size);
     } else if (out.status == 0) {
       out.transferred = command.size;
     }
