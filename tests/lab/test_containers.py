@@ -21,8 +21,9 @@ PODMAN = '[storage]\ndriver = "vfs"\nrunroot = "/run/containers/storage"\ngraphr
 def run(engine: str, name: str, options: str = "") -> str:
     # The machines have no apparmor_parser, without which Docker cannot load its profile.
     unconfined = "--security-opt=apparmor=unconfined " if engine == "docker" else ""
+    # It waits by itself: four that start a `sleep` each time leave an emulated processor nothing for the engines.
     return (f"/usr/bin/{engine} run {unconfined}--rm --network none -v /srv/life:/life {options} tiny "
-            f"sh -c 'trap exit TERM; while :; do echo >>/life/{name}; sleep 0.1; done'")  # fmt: skip
+            f"sh -c 'trap exit TERM; while :; do echo >>/life/{name}; read -t 0.5 <>/life/.silent; done'")  # fmt: skip
 
 
 UNITS = {
@@ -40,10 +41,9 @@ def image() -> bytes:
     out = io.BytesIO()
     with tarfile.open(fileobj=out, mode="w") as tar:
         tar.add("/bin/busybox", "bin/busybox")
-        for applet in ("sh", "sleep"):
-            link = tarfile.TarInfo(f"bin/{applet}")
-            link.type, link.linkname = tarfile.SYMTYPE, "busybox"
-            tar.addfile(link)
+        link = tarfile.TarInfo("bin/sh")
+        link.type, link.linkname = tarfile.SYMTYPE, "busybox"
+        tar.addfile(link)
     return out.getvalue()
 
 
@@ -57,7 +57,7 @@ def cluster(lab):
         node.put("/srv/tiny.tar", archive)
         for name, command in UNITS.items():
             node.put(f"/lib/systemd/system/{name}-test.service", f"[Service]\nExecStart={command}\n")
-        node.check("mkdir -p /srv/life; systemctl daemon-reload; systemctl start docker && docker import /srv/tiny.tar tiny && "
+        node.check("mkdir -p /srv/life; mkfifo /srv/life/.silent; systemctl daemon-reload; systemctl start docker && docker import /srv/tiny.tar tiny && "
                    "podman import /srv/tiny.tar tiny", timeout=300)
 
     lab.each(prepare)

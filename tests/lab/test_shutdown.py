@@ -59,13 +59,11 @@ KINDS = {
     "target": ("target-of-ours", {"target-of-ours.service": "[Service]\nType=oneshot\nRemainAfterExit=yes\n"
                                   "ExecStart=/usr/local/bin/iscsi-target start\nExecStop=/usr/local/bin/iscsi-target stop\n"}),
 }  # fmt: skip
-NFS = "nfs-server nfs-mountd nfs-idmapd nfsdcld rpcbind.service rpcbind.socket rpc-statd run-rpc_pipefs.mount"
-
-
-def prepare(node) -> None:
-    """The root of a guest forgets at each boot; it has no groups yet."""
-    node.check("ln -sf proper.service /lib/systemd/system/nickname.service && "
-               f"systemctl unmask --quiet {NFS} && systemctl daemon-reload && systemctl start nfs-server leaned-on", timeout=120)
+NFS = ("nfs-server.service", "nfs-mountd.service", "nfs-idmapd.service", "nfsdcld.service", "rpcbind.service", "rpcbind.socket",
+       "rpc-statd.service", "run-rpc_pipefs.mount")  # fmt: skip
+#: The alias, and links in place of the masks of the lab.
+LINKS = {"usr/lib/systemd/system/nickname.service": "proper.service"} | {f"etc/systemd/system/{unit}": f"/lib/systemd/system/{unit}" for unit in NFS}
+NEEDED = "nfs-server leaned-on"
 
 
 @pytest.fixture(scope="module")
@@ -80,7 +78,9 @@ def cluster(lab):
                 node.put(f"/lib/systemd/system/{name}", text, persist=True)
         # The lab's 20 s are too few for all of them at once on an emulated processor.
         node.put("/etc/systemd/system/service.d/patience.conf", "[Service]\nTimeoutStopSec=120\n", persist=True)
-        prepare(node)
+        # Persistent as well: a daemon-reload after each boot would take longer than the shutdown.
+        node.check(" && ".join(f"ln -sf {to} {root}/{link}" for link, to in LINKS.items() for root in ("", "/persist/overlay")), timeout=60)
+        node.check(f"sync -f /persist && systemctl daemon-reload && systemctl start {NEEDED}", timeout=120)
 
     lab.each(put)
     made = LabCluster.formed(lab)
@@ -99,6 +99,7 @@ def test_each_has_moved_before_what_it_needs_ends(cluster, figures):
         return {(group["owner"], group["state_text"]) for group in cluster.status(other)["groups"]} == {(other.name, "Online")}
 
     for number in range(SHUTDOWNS):
+        assert {group["owner"] for group in cluster.status(other)["groups"]} == {owner.name}, "they failed over before the shutdown"
         boot = owner.boot_id()
         begun = time.monotonic()
         owner.quietly("systemctl reboot")
@@ -116,6 +117,6 @@ def test_each_has_moved_before_what_it_needs_ends(cluster, figures):
         units = ("heard.socket", "srv-own.mount", "nfs-server.service", "leaned-on.service")
         assert needed == dict.fromkeys(units, "active"), needed
         figures(f"shutdown {number + 1}/{SHUTDOWNS}: {len(KINDS)} groups have moved after {took:.0f} s")
-        prepare(owner)
+        owner.check(f"systemctl start {NEEDED}", timeout=120)
         cluster.wait_all()
         owner, other = other, owner
