@@ -148,6 +148,9 @@ TEST_F(ReservationTest, PreemptAndAbortWorksOrIsUnsupported) {
 // The fence itself: a write of the old owner that was under way when it was preempted must not land on what
 // the new owner writes.
 TEST_F(ReservationTest, NothingOfTheVictimLandsAfterItsPreemption) {
+  // LIO ends a reset when the victim has acknowledged its aborted write: Linux' initiator, which has nothing
+  // else to send, does so with its next ping, after 5 s.
+  constexpr Duration reset_limit = Duration::seconds(30);
   for (uint64_t epoch = 1; epoch <= 10; ++epoch) {
     const ReservationKey old_owner = key_of(epoch, 1), new_owner = key_of(epoch, 2);
     ASSERT_OK(a_->register_ignore(old_owner, soon));
@@ -167,7 +170,7 @@ TEST_F(ReservationTest, NothingOfTheVictimLandsAfterItsPreemption) {
     });
     while (written < 5 && !ended) std::this_thread::yield();
     Status taken = b_->preempt(new_owner, old_owner, type_1, caps_.may_abort(), soon);
-    if (taken && !caps_.may_abort()) taken = reset_and_come_back(*b_, soon);
+    if (taken && !caps_.may_abort()) taken = reset_and_come_back(*b_, reset_limit);
     const Result<Reservation> holder = b_->read_reservation(soon);
     std::vector<uint8_t> fresh(64 * 1024, static_cast<uint8_t>(epoch)), seen(64 * 1024);
     Status put = b_->write(0, fresh.data(), fresh.size(), soon);

@@ -90,6 +90,18 @@ def test_sg_io(node, disks, helper, figures):
     figures(f"conformance, SG_IO{', helper' if helper else ''}: {len(done['passed'])} passed")
 
 
+@pytest.mark.services
+def test_the_fence_on_a_slow_medium(lab, node, disks):
+    """On a quick one the victim's write has seldom not landed yet when the reset comes."""
+    name = "ReservationTest.NothingOfTheVictimLandsAfterItsPreemption"
+    lab.storage.throttle(1, 4)
+    try:
+        said = node.check(f"HOLDFAST_TEST_LUN='{','.join(disks)}' HOLDFAST_TEST_HELPER=1 {PROGRAM} --gtest_color=no --gtest_filter={name}", timeout=240)
+    finally:
+        lab.storage.throttle(1, 0)
+    assert f"[       OK ] {name}" in said, said
+
+
 def test_lio_has_what_the_tests_rely_on(lab, node, disks):
     """The suite follows what the target says that it can; here is what LIO must say, over both ways."""
     node.check("command -v sg_persist")

@@ -74,6 +74,10 @@ class Storage(Machine):
         os.truncate(self.lun_image(number), megabytes << 20)
         self._qmp.command("block_resize", device=f"disk-lun{number}", size=megabytes << 20)
 
+    def throttle(self, number: int, writes_per_second: int) -> None:
+        """Makes the medium behind a LUN slow, so that writes stay in flight; 0 ends that."""
+        self._qmp.command("block_set_io_throttle", device=f"disk-lun{number}", bps=0, bps_rd=0, bps_wr=0, iops=0, iops_rd=0, iops_wr=writes_per_second)
+
     def wait_ready(self, timeout: float | None = None) -> None:
         self.wait_agent(timeout)
         self.start_target()
