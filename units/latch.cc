@@ -14,11 +14,13 @@ namespace {
 constexpr const char* shutdown_name = "holdfast-shutdown.service";
 // By a signal. A stop job that ignores what is ordered after the service is ignored by what is ordered before
 // it, too: network, disks and D-Bus would go while groups still move. Without ";" and "$", which
-// systemd may read otherwise than it wrote them, at a daemon-reload.
+// systemd may read otherwise than it wrote them, at a daemon-reload. While no unit is latched, nothing keeps
+// the service from ending before the signal: that is no failure.
 constexpr const char* end_service =
     "systemctl kill --kill-who=main holdfastd.service && "
     "systemctl show --value -p MainPID holdfastd.service | grep -vx 0 | "
-    "xargs -r tail -s 0.1 -f /dev/null --pid";
+    "xargs -r tail -s 0.1 -f /dev/null --pid || "
+    "systemctl show --value -p MainPID holdfastd.service | grep -qx 0";
 
 int add_order(sd_bus_message* m, const char* property, const std::string& unit) {
   return sd_bus_message_append(m, "(sv)", property, "as", 1, unit.c_str());

@@ -120,3 +120,11 @@ def test_each_has_moved_before_what_it_needs_ends(cluster, figures):
         owner.check(f"systemctl start {NEEDED}", timeout=120)
         cluster.wait_all()
         owner, other = other, owner
+
+
+def test_no_unit_fails_when_the_service_has_ended_before(cluster):
+    owner = cluster.lab.machine(cluster.status(cluster.nodes[0])["groups"][0]["owner"])
+    owner.check("systemctl is-active holdfast-shutdown.service && systemctl stop holdfastd", timeout=300)
+    owner.reboot()
+    said = owner.journal("-b -1 -u holdfast-shutdown.service")
+    assert "holdfast-shutdown.service: Deactivated successfully" in said, said
