@@ -92,7 +92,7 @@ def test_sg_io(node, disks, helper, figures):
 
 @pytest.mark.services
 def test_the_fence_on_a_slow_medium(lab, node, disks):
-    """On a quick one the victim's write has seldom not landed yet when the reset comes."""
+    """On a quick one the victim's write has nearly always landed before the reset comes."""
     name = "ReservationTest.NothingOfTheVictimLandsAfterItsPreemption"
     lab.storage.throttle(1, 4)
     try:
