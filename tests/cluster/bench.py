@@ -1,8 +1,8 @@
 """The figures of the release, measured in network namespaces: `./run bench [SECTION …] [--rounds N] [--json FILE]`.
 
 Sections: move powerloss groups smallest arbitration join killed hung partition frozen forgot locker away garbage idle updates keys files stress
-groups500 drain idle100 hasty sixteen.
-Without a section: all but `smallest` and `stress` (half an hour each). Every section prints its figure and fails loudly;
+groups500 drain idle100 hasty hasty-stress sixteen scrape.
+Without a section: all but `smallest`, `stress` and `hasty-stress` (half an hour each). Every section prints its figure and fails loudly;
 the exit status is the number of sections that failed. Run it on a machine that does nothing else.
 """
 from __future__ import annotations
@@ -46,8 +46,10 @@ def arbitrations(cluster: Cluster) -> list[float]:
 
 def move(rounds: int) -> None:
     """Planned move of an address and a program: the outage that a client outside sees."""
-    with Cluster(3) as c:
+    with Cluster(3, control_groups=True) as c:
         address = make_group(c, "web", 100)
+        settled(c)
+        time.sleep(4)  # an address that a node has had for less is not handed over, but probed for
         probe = Prober(c, address, PORT, every=0.002)
         outages = []
         for _ in range(rounds):
@@ -60,7 +62,7 @@ def move(rounds: int) -> None:
             wait_for("it answers there", lambda d=done: probe.first_answer_after(d), 5)
             outages.append(probe.longest_outage(since))
         probe.stop()
-        report("move", **spread("outage", outages, 150))
+        report("move", **spread("outage", outages, 50))
 
 
 def set_timeout(c: Cluster, timeout_ms: int) -> None:
@@ -71,7 +73,7 @@ def set_timeout(c: Cluster, timeout_ms: int) -> None:
 
 
 def power_losses(rounds: int, timeout_ms: int | None, nodes: int = 3) -> tuple[list[float], list[float]]:
-    with Cluster(nodes) as c:
+    with Cluster(nodes, control_groups=True) as c:
         if timeout_ms:
             set_timeout(c, timeout_ms)
         address = make_group(c, "web", 100)
@@ -96,7 +98,7 @@ def power_losses(rounds: int, timeout_ms: int | None, nodes: int = 3) -> tuple[l
 def powerloss(rounds: int) -> None:
     """Switch ports down and SIGKILL of every process of the owner, at stock settings."""
     outages, contests = power_losses(rounds, None)
-    report("powerloss", heartbeat_timeout_ms=1000, **spread("outage", outages, 1500))
+    report("powerloss", heartbeat_timeout_ms=1000, **spread("outage", outages, 1400))
     report("arbitration", **spread("contest", contests, 20))
 
 
@@ -595,6 +597,11 @@ def nobody_removed(c: Cluster) -> None:
         must(not removed, f"{node.name}: {removed[:3]}")
 
 
+def hasty_stress(seconds: int) -> None:
+    """The same as `stress` with a heartbeat timeout of 300 ms."""
+    report("hasty-stress", seconds=seconds, heartbeat_timeout_ms=300, removed=0, **under_stress(seconds, 300))
+
+
 def stress(seconds: int = 1800) -> None:
     """CPU, memory and I/O stress on the machine of all nodes, stock settings: no member is removed."""
     report("stress", seconds=seconds, removed=0, **under_stress(seconds))
@@ -603,8 +610,9 @@ def stress(seconds: int = 1800) -> None:
 ALL = {"move": (move, 20), "powerloss": (powerloss, 20), "groups": (groups, 10), "join": (join, 50), "killed": (killed, 20), "hung": (hung, 10),
        "partition": (partition, 5), "frozen": (frozen, 20), "forgot": (forgot, 20), "locker": (locker, 50), "away": (away, 1000), "garbage": (garbage, 100_000),
        "idle": (idle, 60), "updates": (updates, 10), "keys": (keys, 100_000), "files": (files, 10_000), "smallest": (smallest, 20), "stress": (stress, 1800),
-       "groups500": (groups500, 10), "drain": (drain, 10), "idle100": (idle100, 60), "hasty": (hasty, 20), "sixteen": (sixteen, 10), "scrape": (scrape, 21)}
-LONG = ("smallest", "stress")
+       "groups500": (groups500, 10), "drain": (drain, 10), "idle100": (idle100, 60), "hasty": (hasty, 20), "sixteen": (sixteen, 10), "scrape": (scrape, 21),
+       "hasty-stress": (hasty_stress, 1800)}
+LONG = ("smallest", "stress", "hasty-stress")
 
 
 def main() -> int:

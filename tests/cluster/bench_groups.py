@@ -52,7 +52,7 @@ class Many:
 
 @contextlib.contextmanager
 def many(count: int) -> Iterator[Many]:
-    with Cluster(3) as c:
+    with Cluster(3, control_groups=True) as c:
         made, file = Many(c, count), c.folder / "groups.toml"
         for node in c.nodes:
             node.exec("ip", "addr", "add", f"10.98.255.{node.number}/16", "dev", "a")
@@ -96,7 +96,7 @@ def drain(rounds: int) -> None:
 
 def idle100(seconds: int) -> None:
     with many(100) as m:
-        time.sleep(15)  # what has just started is looked at more often
+        time.sleep(65)  # in its first minute a program is looked at more often
         report("idle100", **idle_cost(m.cluster, m.first, seconds))
 
 

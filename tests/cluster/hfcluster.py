@@ -128,6 +128,10 @@ exec /lib/systemd/systemd-journald
 """
 
 
+# One for the service, as systemd makes it. The /sys of a network namespace has none.
+CONTROL_GROUP = 'mount -t cgroup2 none /sys/fs/cgroup && mkdir -p "/sys/fs/cgroup/$0" && echo $$ >"/sys/fs/cgroup/$0/cgroup.procs" && exec "$@"'
+
+
 class Node:
     def __init__(self, cluster: "Cluster", number: int, build: pathlib.Path | None = None):
         self.cluster, self.number, self.name = cluster, number, f"n{number}"
@@ -190,8 +194,7 @@ class Node:
     def start(self) -> None:
         assert self.process is None
         (self.folder / "run/starts").unlink(missing_ok=True)  # whom a test kills does not crash again and again
-        # The /sys of a network namespace has no control groups.
-        groups = ["sh", "-c", 'mount -t cgroup2 none /sys/fs/cgroup && exec "$@"', "sh"] if self.cluster.control_groups else []
+        groups = ["sh", "-c", CONTROL_GROUP, self.ns] if self.cluster.control_groups else []
         self.process = subprocess.Popen([*self.inside, *groups, str(self.build / "bin/holdfastd"), "--config", str(self.config)],
                                         stdout=open(self.log, "a"), stderr=subprocess.STDOUT, start_new_session=True)
 
@@ -247,7 +250,12 @@ class Node:
         for net in NETS:
             ip_in(self.ns, "addr", "flush", "dev", net, check=False)
 
+    def remove_control_groups(self) -> None:
+        if self.cluster.control_groups:
+            wait_for("its control groups are empty", lambda: run("find", "/sys/fs/cgroup", "-depth", "-path", f"*/{self.ns}*", "-type", "d", "-delete"))
+
     def power_on(self) -> None:
+        self.remove_control_groups()
         for net in NETS:
             ip_in(self.ns, "addr", "replace", f"{self.address[net]}/24", "dev", net)
             self.port(net, True)
@@ -337,7 +345,7 @@ class Cluster:
 
     def __init__(self, nodes: int, start: bool = True, builds: dict[int, pathlib.Path] | None = None, plugins: list[str] | None = None,
                  control_groups: bool = False, journals: bool = False, second_portal: bool = False):
-        """`plugins`: folders of resource types beside those of the build. `control_groups`: services see them, as on a real machine.
+        """`plugins`: folders of resource types beside those of the build. `control_groups`: each service has its own, as on a real machine.
         `journals`: each node has its own, and its own /srv. `second_portal`: the quorum LUN is reached on network b as well."""
         self.prefix = f"hf{secrets.token_hex(2)}"
         self.switch = f"{self.prefix}-sw"
@@ -453,6 +461,7 @@ class Cluster:
         for node in self.nodes:
             try:
                 node.kill_all()
+                node.remove_control_groups()
             except (Failure, OSError):
                 pass
             run("ip", "netns", "del", node.ns, check=False)
@@ -470,25 +479,30 @@ class Cluster:
 
 
 class Prober:
-    """Asks an address from outside (the switch namespace) every few milliseconds; knows the outages it saw."""
+    """Asks an address from outside (the switch namespace) every few milliseconds, also while earlier questions are unanswered; knows the
+    outages it saw."""
 
     PROGRAM = r"""
-import socket, sys, time, select
+import select, socket, sys, time
 address, port, every = sys.argv[1], int(sys.argv[2]), float(sys.argv[3])
-n = 0
+asked, due = {}, 0
 while True:
-    began = time.clock_gettime(time.CLOCK_BOOTTIME)
-    ok, text = False, ""
-    try:
-        with socket.create_connection((address, port), timeout=0.04) as s:
-            s.settimeout(0.04)
-            text = s.recv(64).decode().strip()
-            ok = bool(text)
-    except OSError:
-        pass
     now = time.clock_gettime(time.CLOCK_BOOTTIME)
-    print(f"{began:.4f} {now:.4f} {int(ok)} {text}", flush=True)
-    time.sleep(max(0, every - (now - began)))
+    if now >= due:
+        s, due = socket.socket(type=socket.SOCK_STREAM | socket.SOCK_NONBLOCK), now + every
+        s.connect_ex((address, port))
+        asked[s] = now
+    ready = select.select(asked, [], [], due - now)[0]
+    now = time.clock_gettime(time.CLOCK_BOOTTIME)
+    for s, began in list(asked.items()):
+        if s in ready or now > began + 0.04:
+            try:
+                text = s.recv(64).decode().strip()
+            except OSError:
+                text = ""
+            print(f"{began:.4f} {now:.4f} {int(bool(text))} {text}", flush=True)
+            del asked[s]
+            s.close()
 """
 
     def __init__(self, cluster: Cluster, address: str, port: int, every: float = 0.005):
