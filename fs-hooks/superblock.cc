@@ -2,9 +2,9 @@
 
 #include <fcntl.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
+#include <array>
 #include <cstdio>
 
 #include "base/bytes.h"
@@ -45,24 +45,23 @@ Superblock parse_superblock(const uint8_t* bytes, size_t size) {
 }
 
 Result<Superblock> read_superblock(const std::string& device) {
-  void* shared = mmap(nullptr, superblock_bytes, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-  if (shared == MAP_FAILED) return fail(ErrorCode::internal, "no memory to read a super block", errno);
+  const SharedWithHelper<std::array<uint8_t, superblock_bytes>> shared;
+  if (!shared) return fail(ErrorCode::internal, "no memory to read a super block", errno);
+  uint8_t* bytes = shared.get()->data();
   auto outcome = run_in_helper(
       [&] {
         int fd = open(device.c_str(), O_RDONLY);
         if (fd < 0) return errno;
         // What another node wrote must not come from an old cache of this one.
         posix_fadvise(fd, 0, superblock_bytes, POSIX_FADV_DONTNEED);
-        return pread(fd, shared, superblock_bytes, 0) == static_cast<ssize_t>(superblock_bytes) ? 0
-               : errno != 0                                                                     ? errno
-                                                                                                : EIO;
+        return pread(fd, bytes, superblock_bytes, 0) == static_cast<ssize_t>(superblock_bytes) ? 0
+               : errno != 0                                                                    ? errno
+                                                                                               : EIO;
       },
       read_limit, "reading " + device);
-  Superblock out = parse_superblock(static_cast<uint8_t*>(shared), superblock_bytes);
-  munmap(shared, superblock_bytes);
   if (!outcome) return fail(outcome.error());
   if (*outcome != 0) return fail(ErrorCode::io, "cannot read " + device, *outcome);
-  return out;
+  return parse_superblock(bytes, superblock_bytes);
 }
 
 }  // namespace holdfast::fs

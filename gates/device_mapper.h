@@ -1,5 +1,5 @@
-// Device mapper without its library: what is called here runs in forked children of a process with threads,
-// where only system calls are allowed.
+// Device mapper without its library: what is called here runs in helpers (base/process.h), where only system
+// calls are allowed.
 #pragma once
 
 #include <fcntl.h>
@@ -93,7 +93,7 @@ uint64_t sectors_of(const char* disk);
 // What the error number of such a child means.
 Status outcome(const Result<int>& error, const std::string& what);
 
-// `work` gets the control device; it runs in a forked child.
+// `work` gets the control device; it runs in a helper.
 template <typename Work>
 Status ask_device_mapper(const std::string& what, Duration limit, const Work& work) {
   return outcome(run_in_helper(

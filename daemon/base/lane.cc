@@ -14,6 +14,8 @@
 namespace holdfast {
 namespace {
 
+constexpr size_t stack_bytes = 1 << 20;  // memory is locked: not the default 8 MiB a thread
+
 bool make_real_time(pthread_t thread) {
   sched_param parameter{};
   parameter.sched_priority = sched_get_priority_min(SCHED_RR);
@@ -30,35 +32,41 @@ struct ThreadLane::State {
   bool closing = false;
 };
 
-ThreadLane::ThreadLane(const std::string& name, bool urgent) : state_(std::make_shared<State>()) {
-  inherit_priority(state_->mutex);
+bool start_thread(const std::string& name, bool urgent, std::function<void()> work) {
   pthread_attr_t attributes;
   pthread_attr_init(&attributes);
-  pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
-  pthread_attr_setstacksize(&attributes,
-                            1 << 20);  // memory is locked: do not lock the default 8 MiB a thread
-  auto* handed = new std::shared_ptr<State>(state_);
+  pthread_attr_setstacksize(&attributes, stack_bytes);
+  auto handed = std::make_unique<std::function<void()>>(std::move(work));
+  const auto run = [](void* taken) -> void* {
+    const std::unique_ptr<std::function<void()>> own(static_cast<std::function<void()>*>(taken));
+    (*own)();
+    return nullptr;
+  };
   pthread_t thread;
-  int error = pthread_create(
-      &thread, &attributes,
-      [](void* p) -> void* {
-        std::shared_ptr<State> state = *static_cast<std::shared_ptr<State>*>(p);
-        delete static_cast<std::shared_ptr<State>*>(p);
-        while (true) {
-          std::unique_lock lock(state->mutex);
-          state->wake.wait(lock, [&] { return state->closing || !state->queue.empty(); });
-          if (state->queue.empty()) return nullptr;
-          auto work = std::move(state->queue.front());
-          state->queue.pop_front();
-          lock.unlock();
-          work();
-        }
-      },
-      handed);
-  HOLDFAST_ASSERT(error == 0);
+  const int error = pthread_create(&thread, &attributes, run, handed.get());
+  pthread_attr_destroy(&attributes);
+  if (error != 0) return false;
+  (void)handed.release();
   if (urgent) make_real_time(thread);  // it may wait long for the processor to do that itself
   pthread_setname_np(thread, name.substr(0, 15).c_str());
-  pthread_attr_destroy(&attributes);
+  pthread_detach(thread);
+  return true;
+}
+
+ThreadLane::ThreadLane(const std::string& name, bool urgent) : state_(std::make_shared<State>()) {
+  inherit_priority(state_->mutex);
+  const bool started = start_thread(name, urgent, [state = state_] {
+    while (true) {
+      std::unique_lock lock(state->mutex);
+      state->wake.wait(lock, [&] { return state->closing || !state->queue.empty(); });
+      if (state->queue.empty()) return;
+      auto work = std::move(state->queue.front());
+      state->queue.pop_front();
+      lock.unlock();
+      work();
+    }
+  });
+  HOLDFAST_ASSERT(started);
 }
 
 ThreadLane::~ThreadLane() {

@@ -27,6 +27,9 @@ class ThreadLane final : public Lane {
   std::shared_ptr<State> state_;
 };
 
+// One that nobody waits for. False: the system has no more.
+bool start_thread(const std::string& name, bool urgent, std::function<void()> work);
+
 // The lowest real-time priority for the calling thread, not inherited by children. False when not permitted.
 bool make_real_time();
 

@@ -40,23 +40,33 @@ bool has_environment(pid_t pid, const std::string& entry);
 // "pid 812 (postgres)".
 std::string describe(const ProcessInfo& process);
 
-// Calls `work` in a forked child, so that a call that hangs in the kernel harms nobody. `work` may make
-// system calls only: no allocation, no locks. Its result (0..255) is returned; after `limit` the child is
-// killed and the error is `timeout`; a child that cannot die is left behind and its pid named. `what`
-// completes "... did not end". `go_on` is asked about every 20 ms; when it says no the child is killed and
-// the error is `cancelled`.
+// Calls `work` in a child process, so that a call that hangs in the kernel harms nobody. The child has this
+// process's memory and may be killed at any moment: `work` makes system calls only (no allocation, no locks),
+// and has the kernel write only to its own variables and to a SharedWithHelper. Its result (0..255) is
+// returned; after `limit` the child is killed and the error is `timeout`; a child that cannot die is left
+// behind and its pid named. `what` completes "... did not end". `go_on` is asked about every 20 ms; when it
+// says no the child is killed and the error is `cancelled`.
 using GoOn = std::function<bool()>;
 Result<int> run_in_helper(const std::function<int()>& work, Duration limit, const std::string& what,
                           const GoOn& go_on = {});
 
-// Memory that such a child shares with its parent, for more than a number: plain data, zero at first.
+// The same in a forked copy of a process that has one thread: `work` may do anything.
+Result<int> run_in_copy(const std::function<int()>& work, Duration limit, const std::string& what);
+// In a child: as a program expects them, none blocked and none handled.
+void reset_signals();
+
+// By the calling thread, so far.
+uint64_t helpers_left_behind();
+
+// For more than a number from a helper: plain data, zero at first. It is not given back when the helper was
+// left behind, whose call may still end.
 template <typename T>
 class SharedWithHelper {
  public:
   SharedWithHelper()
       : memory_(mmap(nullptr, sizeof(T), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0)) {}
   ~SharedWithHelper() {
-    if (*this) munmap(memory_, sizeof(T));
+    if (*this && helpers_left_behind() == left_before_) munmap(memory_, sizeof(T));
   }
   SharedWithHelper(const SharedWithHelper&) = delete;
   SharedWithHelper& operator=(const SharedWithHelper&) = delete;
@@ -65,6 +75,7 @@ class SharedWithHelper {
 
  private:
   void* memory_;
+  const uint64_t left_before_ = helpers_left_behind();
 };
 
 struct ProgramOutcome {

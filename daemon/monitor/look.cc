@@ -133,7 +133,7 @@ int look_main(const std::string& question, const std::string& answer) {
   // This process has one thread, so a child may do anything; and hang, or crash.
   const auto look = [&](const std::string& what, Duration limit,
                         const std::function<api::Foresight()>& work) {
-    return run_in_helper(
+    return run_in_copy(
                [&] {
                  add_answer(answer, work());
                  return 0;

@@ -89,7 +89,7 @@ int preflight_main(const std::string& question, const std::string& answer) {
   if (!read_question(question, &asked)) return exit_usage;
   // This process has one thread, so a child may do anything; and hang, or crash.
   const auto look = [&](const std::string& what, const std::function<void(const Answer&)>& work) {
-    const auto ended = run_in_helper(
+    const auto ended = run_in_copy(
         [&] {
           work(Answer(answer));
           return 0;

@@ -15,8 +15,11 @@
 
 #include <algorithm>
 #include <iterator>
+#include <memory>
 #include <string_view>
 #include <thread>
+
+#include "base/process.h"
 
 namespace holdfast::program {
 namespace {
@@ -127,22 +130,12 @@ void take_ordinary_limits() {
   lower(RLIMIT_CORE, 0, RLIM_INFINITY);
 }
 
-// A handler of the monitor must not run in the child.
-void drop_handlers() {
-  for (int number = 1; number < NSIG; ++number) {
-    struct sigaction action {};
-    if (sigaction(number, nullptr, &action) != 0 || action.sa_handler == SIG_DFL) continue;
-    if (action.sa_handler != SIG_IGN || number == SIGPIPE) signal(number, SIG_DFL);
-  }
-}
-
 // Runs in the child: system calls only, and none whose wrapper speaks to the other threads, as that of setuid
 // does.
 int become(void* shared) {
   Birth& birth = *static_cast<Birth*>(shared);
   close(birth.ends[0]);
   setsid();
-  drop_handlers();
   const auto pid = static_cast<pid_t>(syscall(SYS_getpid));
   char go = 0;
   // The monitor died, or thought better of it.
@@ -164,9 +157,7 @@ int become(void* shared) {
        syscall(SYS_setgid, account->gid) != 0 || syscall(SYS_setuid, account->uid) != 0))
     complain(birth, "cannot become the user");
   if (chdir(birth.directory) != 0) complain(birth, "cannot enter the directory");
-  sigset_t none;
-  sigemptyset(&none);
-  sigprocmask(SIG_SETMASK, &none, nullptr);
+  reset_signals();
   execvpe(birth.argv[0], birth.argv, birth.environment);
   complain(birth, "cannot execute");
 }
@@ -175,8 +166,9 @@ int become(void* shared) {
 // locked, would take longer than all the rest when it runs hundreds of resources.
 pid_t give_birth(Birth& birth, size_t words) {
   // execvpe() keeps the words of a script on its stack.
-  std::vector<char> stack(size_t{128} * 1024 + words * sizeof(char*));
-  char* top = stack.data() + stack.size();
+  const size_t bytes = size_t{128} * 1024 + words * sizeof(char*);
+  const auto stack = std::make_unique_for_overwrite<char[]>(bytes);  // what is touched stays in memory
+  char* top = stack.get() + bytes;
   top -= reinterpret_cast<uintptr_t>(top) % 16;
   sigset_t all, before;
   sigfillset(&all);
