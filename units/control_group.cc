@@ -114,6 +114,8 @@ uint64_t ControlGroup::first_start() const {
 
 std::vector<std::string> ControlGroup::below() const {
   std::vector<std::string> out;
+  // Each folder in it counts as a link; to list its many files takes longer.
+  if (struct stat folder{}; stat(path_.c_str(), &folder) == 0 && folder.st_nlink == 2) return out;
   std::error_code error, ignored;  // a group may go at any moment
   for (std::filesystem::directory_iterator it(path_, error), end; !error && it != end; it.increment(error))
     if (it->is_directory(ignored)) out.push_back(it->path());

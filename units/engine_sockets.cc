@@ -10,6 +10,9 @@
 #include <algorithm>
 #include <cstring>
 #include <filesystem>
+#include <mutex>
+
+#include "base/clock.h"
 
 namespace holdfast::units {
 namespace {
@@ -26,9 +29,11 @@ std::string name_in(const rtattr& attribute) {
   return {text, strnlen(text, RTA_PAYLOAD(&attribute))};
 }
 
+using Clients = std::map<uint32_t, std::string>;
+
 // The inode of each socket that is connected to an engine: the engine's end has its name, and names its peer.
-std::map<uint32_t, std::string> engine_clients(const EngineSockets& engines) {
-  std::map<uint32_t, std::string> out;
+Clients engine_clients(const EngineSockets& engines) {
+  Clients out;
   const int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
   if (fd < 0) return out;
   Question question;
@@ -63,6 +68,24 @@ std::map<uint32_t, std::string> engine_clients(const EngineSockets& engines) {
   return out;
 }
 
+// The kernel lists all sockets of the machine for it, and all resources ask at the same moments.
+Clients recent_clients(const EngineSockets& engines, Duration age) {
+  if (age.ns == 0) return engine_clients(engines);
+  static struct Recent {
+    std::mutex mutex;
+    const EngineSockets* of = nullptr;
+    Instant at;
+    Clients clients;
+  }* const recent = new Recent;  // threads may ask until the process has ended
+  const std::lock_guard lock(recent->mutex);
+  if (recent->of != &engines || boottime_now() - recent->at > age) {
+    recent->of = &engines;
+    recent->at = boottime_now();
+    recent->clients = engine_clients(engines);
+  }
+  return recent->clients;
+}
+
 }  // namespace
 
 const EngineSockets& usual_engine_sockets() {
@@ -75,9 +98,9 @@ const EngineSockets& usual_engine_sockets() {
 }
 
 std::map<pid_t, std::string> talk_to_engines(const std::vector<pid_t>& processes,
-                                             const EngineSockets& engines) {
+                                             const EngineSockets& engines, Duration age) {
   std::map<pid_t, std::string> out;
-  const auto clients = processes.empty() ? std::map<uint32_t, std::string>() : engine_clients(engines);
+  const auto clients = processes.empty() ? Clients() : recent_clients(engines, age);
   if (clients.empty()) return out;
   for (const pid_t pid : processes) {
     std::error_code error;

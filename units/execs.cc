@@ -20,11 +20,18 @@
 #include <thread>
 #include <utility>
 
+#include "base/chore.h"
+#include "base/clock.h"
+#include "base/local_socket.h"
 #include "units/control_group.h"
+#include "units/newborn.h"
 #include "units/who.h"
 
 namespace holdfast::units {
 namespace {
+
+// `systemd-run` has done its work within some milliseconds.
+constexpr Duration look_often = Duration::milliseconds(5), look_seldom = Duration::milliseconds(250);
 
 // By their numbers: the scope of their names differs between the headers of kernels.
 constexpr uint32_t event_answer = 0, event_exec = 2;
@@ -72,29 +79,37 @@ bool subscribe(int fd) {
 
 }  // namespace
 
-class ExecWatch::Connector {
+class ExecWatch::Listener {
  public:
-  Connector()
-      : fd_(socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_CONNECTOR)),
-        stop_(eventfd(0, EFD_CLOEXEC)) {
-    if (fd_ >= 0 && stop_ >= 0 && subscribe(fd_)) thread_ = std::thread([this] { run(); });
+  static std::shared_ptr<Listener> shared() {
+    static std::mutex mutex;
+    static std::weak_ptr<Listener> one;
+    const std::lock_guard lock(mutex);
+    auto listener = one.lock();
+    if (!listener) one = listener = std::make_shared<Listener>();
+    return listener;
   }
-  ~Connector() {
-    if (hears()) {
-      eventfd_write(stop_, 1);
-      thread_.join();
-      ask(fd_, PROC_CN_MCAST_IGNORE);
-    }
-    close(fd_);
-    close(stop_);
-  }
-  Connector(const Connector&) = delete;
-  Connector& operator=(const Connector&) = delete;
 
-  bool hears() const { return thread_.joinable(); }
+  Listener() {
+    if (connector_.get() >= 0 && stop_.get() >= 0 && subscribe(connector_.get()))
+      thread_ = std::thread([this] { listen(); });
+    else
+      newborn_.emplace();
+  }
+  ~Listener() {
+    if (newborn_) return;
+    eventfd_write(stop_.get(), 1);
+    thread_.join();
+    ask(connector_.get(), PROC_CN_MCAST_IGNORE);
+  }
+  Listener(const Listener&) = delete;
+  Listener& operator=(const Listener&) = delete;
+
   void add(const ExecWatch* watch) {
     const std::lock_guard lock(mutex_);
     watches_.insert(watch);
+    if (!watch->group_.empty()) young_until_ = boottime_now() + young;
+    if (newborn_) looking_.wake(boottime_now() + pause());
   }
   void remove(const ExecWatch* watch) {
     const std::lock_guard lock(mutex_);
@@ -102,45 +117,49 @@ class ExecWatch::Connector {
   }
 
  private:
-  void run() {
-    std::array<pollfd, 2> wake{{{stop_, POLLIN, 0}, {fd_, POLLIN, 0}}};
+  void listen() {
+    std::array<pollfd, 2> wake{{{stop_.get(), POLLIN, 0}, {connector_.get(), POLLIN, 0}}};
     while (poll(wake.data(), wake.size(), -1) < 0 || wake[0].revents == 0) {
-      const auto event = next_event(fd_);
-      if (!event && errno == ENOBUFS) tell(0);
-      if (event && event->what == event_exec) tell(event->event_data.exec.process_tgid);
+      const auto event = next_event(connector_.get());
+      if (!event && errno == ENOBUFS) tell({});
+      if (!event || event->what != event_exec) continue;
+      if (const auto process = read_process(event->event_data.exec.process_tgid)) tell(*process);
     }
   }
 
-  void tell(pid_t pid) {
-    const std::string group = pid == 0 ? "" : group_of(pid);
+  Instant look() {
+    for (const auto& process : newborn_->changed(boottime_now())) tell(process);
+    const std::lock_guard lock(mutex_);
+    return boottime_now() + pause();
+  }
+  Duration pause() const { return boottime_now() < young_until_ ? look_often : look_seldom; }
+
+  void tell(const ProcessInfo& process) {
+    const std::string group = process.pid == 0 ? "" : group_of(process.pid);
     const std::lock_guard lock(mutex_);
     for (const ExecWatch* watch : watches_)
-      if (pid == 0 || lies_in(group, watch->group_)) watch->told_(pid);
+      if (process.pid == 0 || watch->group_.empty() || lies_in(group, watch->group_)) watch->told_(process);
   }
 
-  const int fd_, stop_;
-  std::mutex mutex_;
+  std::mutex mutex_;  // guards the next two
   std::set<const ExecWatch*> watches_;
+  Instant young_until_;
+
+  const Descriptor connector_{socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_CONNECTOR)};
+  const Descriptor stop_{eventfd(0, EFD_CLOEXEC)};
   std::thread thread_;
+
+  std::optional<Newborn> newborn_;  // instead of those
+  Chore looking_{[this] { return look(); }};
 };
 
-std::unique_ptr<ExecWatch> ExecWatch::of(const std::string& group, Told told) {
-  static std::mutex mutex;
-  static std::weak_ptr<Connector> shared;
-  const std::lock_guard lock(mutex);
-  auto connector = shared.lock();
-  if (!connector) shared = connector = std::make_shared<Connector>();
-  if (!connector->hears()) return nullptr;
-  return std::unique_ptr<ExecWatch>(new ExecWatch(std::move(connector), group, std::move(told)));
-}
-
-ExecWatch::ExecWatch(std::shared_ptr<Connector> connector, std::string group, Told told)
-    : connector_(std::move(connector)), group_(std::move(group)), told_(std::move(told)) {
-  connector_->add(this);
+ExecWatch::ExecWatch(std::string group, Told told)
+    : listener_(Listener::shared()), group_(std::move(group)), told_(std::move(told)) {
+  listener_->add(this);
 }
 
 ExecWatch::~ExecWatch() {
-  connector_->remove(this);
+  listener_->remove(this);
 }
 
 }  // namespace holdfast::units

@@ -1,5 +1,6 @@
 // Tells when a process of a control group executes a program: some have done their work, and are gone, after
-// a few milliseconds. One thread hears it of the whole machine, from the kernel's process connector.
+// a few milliseconds. One thread hears it of the whole machine, from the kernel's process connector; where
+// that says nothing (in namespaces of networks, processes or users) it looks at new processes (newborn.h).
 #pragma once
 
 #include <sys/types.h>
@@ -8,24 +9,26 @@
 #include <memory>
 #include <string>
 
+#include "base/process.h"
+#include "base/time.h"
+
 namespace holdfast::units {
 
 class ExecWatch {
  public:
-  // On another thread, which it must not keep. 0: events were lost, it may have been anybody.
-  using Told = std::function<void(pid_t)>;
-  // Of the control group in this directory and those below it. Null where the kernel does not tell: in
-  // namespaces of networks, processes or users.
-  static std::unique_ptr<ExecWatch> of(const std::string& group, Told told);
+  // So long a group starts most of what it has. Without the kernel's help it is looked at often meanwhile.
+  static constexpr Duration young = Duration::seconds(60);
+  // On another thread, which it must not keep. Pid 0: events were lost, it may have been anybody.
+  using Told = std::function<void(const ProcessInfo&)>;
+  // Of the control group in this directory and those below it; empty: of the machine.
+  ExecWatch(std::string group, Told told);
   ~ExecWatch();  // nothing is told afterwards
   ExecWatch(const ExecWatch&) = delete;
   ExecWatch& operator=(const ExecWatch&) = delete;
 
  private:
-  class Connector;
-  ExecWatch(std::shared_ptr<Connector> connector, std::string group, Told told);
-
-  const std::shared_ptr<Connector> connector_;
+  class Listener;
+  const std::shared_ptr<Listener> listener_;
   const std::string group_;
   const Told told_;
 };

@@ -1,9 +1,11 @@
 #include "units/execs.h"
 
 #include <gtest/gtest.h>
+#include <sched.h>
 #include <unistd.h>
 
 #include <atomic>
+#include <thread>
 
 #include "base/process.h"
 #include "units/control_group.h"
@@ -11,19 +13,35 @@
 namespace holdfast::units {
 namespace {
 
-TEST(ExecWatch, TellsOfItsGroupAndOfNoOther) {
+void expect_to_be_told() {
   const std::string name = ControlGroup::root() + "/holdfast-execs-test-" + std::to_string(getpid());
   const auto group = ControlGroup::at(name + "-own");
+  if (ControlGroup::root().empty() || !group.make()) GTEST_SKIP() << "needs to make control groups";
   std::atomic<pid_t> own = 0, other = 0;
-  const auto watch = ExecWatch::of(group.path(), [&](pid_t pid) { own = pid; });
-  const auto other_watch = ExecWatch::of(name, [&](pid_t pid) { other = pid; });
-  if (!watch || ControlGroup::root().empty() || !group.make()) GTEST_SKIP() << "needs root, in no container";
-  // It is ended as soon as it was told of.
-  (void)run_program({"sh", "-c", "echo $$ >$0/cgroup.procs && exec sleep 30", group.path()},
-                    Duration::seconds(30), [&] { return own == 0; });
+  std::atomic<bool> anywhere = false;
+  const ExecWatch watch(group.path(),
+                        [&](const ProcessInfo& p) { own = p.command == "sleep" ? p.pid : +own; });
+  const ExecWatch other_watch(name, [&](const ProcessInfo& p) { other += p.pid; });
+  const ExecWatch machine("", [&](const ProcessInfo& p) { anywhere = anywhere || p.command == "sleep"; });
+  // It is ended as soon as it was told of. Once in a while the numbers of processes begin anew.
+  for (int attempt = 0; attempt < 3 && own == 0; ++attempt)
+    (void)run_program({"sh", "-c", "echo $$ >$0/cgroup.procs && exec sleep 30", group.path()},
+                      Duration::seconds(10), [&] { return own == 0 || !anywhere; });
   EXPECT_NE(own, 0);
+  EXPECT_TRUE(anywhere);
   EXPECT_EQ(other, 0);
   for (int i = 0; i < 500 && !group.remove(); ++i) usleep(10'000);
+}
+
+TEST(ExecWatch, TellsOfItsGroupAndOfNoOther) {
+  expect_to_be_told();
+}
+
+TEST(ExecWatch, DoesSoWhereTheKernelTellsNothing) {
+  std::thread([] {
+    if (unshare(CLONE_NEWNET) != 0) GTEST_SKIP() << "needs root";
+    expect_to_be_told();
+  }).join();
 }
 
 }  // namespace

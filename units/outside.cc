@@ -1,34 +1,25 @@
 #include "units/outside.h"
 
-#include <poll.h>
 #include <signal.h>
-#include <sys/eventfd.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <filesystem>
 #include <sstream>
 
-#include "base/assert.h"
 #include "base/clock.h"
 #include "base/read_file.h"
-#include "units/execs.h"
+#include "units/newborn.h"
 #include "units/starting.h"
 #include "units/who.h"
 
 namespace holdfast::units {
 namespace {
 
-// Where the kernel does not tell of programs that are executed (execs.h), while it is young and starts most
-// of what it has: `systemd-run` has done its work within some milliseconds. Many resources take turns.
 constexpr Duration listen_every = Duration::milliseconds(5);
-constexpr int listen_at_once = 4;
-constexpr Duration listen_seldom = Duration::milliseconds(250);
-constexpr Duration listen_to_all = Duration::seconds(1);   // without a control group: to every process
-constexpr Duration hold_new = Duration::milliseconds(20);  // what is started while it is held must not run
-constexpr Duration young = Duration::seconds(60);
-// A process that has run for so long does not become another program any more.
-constexpr Duration settled_after = Duration::seconds(2);
+constexpr Duration settle_pause_max = Duration::milliseconds(250);
+constexpr Duration hold_new = Duration::milliseconds(20);     // what is started while it is held must not run
+constexpr Duration first_look_at_all = Duration::seconds(1);  // without a control group: at every process
 constexpr Duration look_every = Duration::seconds(10);
 constexpr Duration look_shared = Duration::seconds(2);        // by the resources that look from time to time
 constexpr Duration look_again = Duration::milliseconds(200);  // for what was asked for and is not there yet
@@ -37,8 +28,6 @@ constexpr Duration look_again = Duration::milliseconds(200);  // for what was as
 bool is_program(const std::string& word, const std::string& command) {
   return word.substr(word.rfind('/') + 1) == command;
 }
-
-std::atomic<int> polling = 0;  // resources that listen often, since nobody tells them
 
 // All resources look at the same moments, and so at the same table of processes.
 Instant next_multiple(Instant now, Duration period) {
@@ -84,92 +73,70 @@ Outside::Outside(Owner owner, std::vector<Asked> asked)
     : owner_(std::move(owner)),
       home_(owner_.group.empty() ? group_of(getpid()) : owner_.group),
       asked_(std::move(asked)),
-      wake_(eventfd(0, EFD_CLOEXEC)) {
-  HOLDFAST_ASSERT(wake_ >= 0);
-  thread_ = std::thread([this] { run(); });
+      young_until_(boottime_now() + ExecWatch::young),
+      looked_(boottime_now()),
+      patience_(owner_.group.empty() ? first_look_at_all : look_again),
+      again_(look_again),
+      tending_([this] { return tend(); }),
+      execs_(owner_.group, [this](const ProcessInfo& process) { on_exec(process); }) {
+  tending_.wake(owner_.group.empty() ? boottime_now() + first_look_at_all : Instant());
 }
 
 Outside::~Outside() {
   stopping_ = true;
-  eventfd_write(wake_, 1);
-  thread_.join();
-  close(wake_);
+  tending_.stop();
 }
 
 Duration Outside::pause_after(Instant begun, Duration at_least) {
   return std::clamp((boottime_now() - begun) * 10, at_least, Duration::seconds(2));
 }
 
-void Outside::on_exec(pid_t pid, Instant young_until) {
-  if (pid != 0 && boottime_now() >= young_until)
-    if (const auto process = read_process(pid); !process || !is_client(process->command)) return;
+void Outside::on_exec(const ProcessInfo& process) {
+  const bool hears_all = !owner_.group.empty() && boottime_now() < young_until_;
+  if (process.pid != 0 && !hears_all && !is_client(process.command)) return;
   const std::lock_guard lock(executed_mutex_);
-  executed_.insert(pid);
-  eventfd_write(wake_, 1);
+  executed_.insert(process.pid);
+  tending_.wake();
 }
 
-bool Outside::sleep_until(Instant at) {
-  pollfd woken = {wake_, POLLIN, 0};
-  eventfd_t ignored = 0;
-  if (poll(&woken, 1, static_cast<int>(std::max<int64_t>((at - boottime_now()).ms() + 1, 0))) > 0)
-    eventfd_read(wake_, &ignored);
-  return !stopping_;
+Instant Outside::next_look() {
+  if (may_start_unseen()) return looked_ + look_again;
+  return waits() ? looked_ + again_ : next_multiple(looked_, patience_);
 }
 
-void Outside::run() {
-  Instant looked = boottime_now();
-  const Instant young_until = looked + young;
-  const bool grouped = !owner_.group.empty();
-  const auto execs =
-      grouped ? ExecWatch::of(owner_.group, [&](pid_t pid) { on_exec(pid, young_until); }) : nullptr;
-  const Duration seldom = execs ? look_every : grouped ? listen_seldom : listen_to_all;
-  hears_execs_ = execs != nullptr;
-  bool polls = grouped && !execs;
-  if (polls) ++polling;
-  Duration patience = look_again, again = look_again;
-  for (Instant next = grouped ? looked : looked + seldom; sleep_until(next);) {
-    const Duration age = may_start_unseen() ? Duration{} : seldom;
-    {
-      std::lock_guard lock(looking_);
-      listen(age);
-      hold_unknown();
-    }
-    const bool held = may_start_unseen(), expects_something = held || waits();
-    const auto look_at = [&] {
-      return expects_something ? looked + (held ? look_again : again) : next_multiple(looked, patience);
-    };
-    if (boottime_now() >= look_at()) {
-      const Instant begun = boottime_now();
-      look(expects_something ? Duration{} : look_shared);
-      again = pause_after(begun, look_again);
-      while (ask_engine()) look();
-      looked = boottime_now();
-      patience = std::min(patience * 2, look_every);
-    }
-    const Instant now = boottime_now();
-    if (now >= young_until && std::exchange(polls, false)) --polling;
-    next = next_multiple(now, seldom);
-    if (grouped) next = std::min(next, look_at());
-    if (polls) next = std::min(next, now + listen_every * (1 + (polling - 1) / listen_at_once));
-    if (held) next = std::min(next, now + hold_new);
+Instant Outside::tend() {
+  if (boottime_now() < next_look()) {
+    const Duration age = may_start_unseen() ? Duration{} : look_every;
+    const std::lock_guard lock(looking_);
+    listen(age);
+    hold_unknown();
   }
-  if (polls) --polling;
+  if (const Instant begun = boottime_now(); begun >= next_look()) {
+    look(may_start_unseen() || waits() ? Duration{} : look_shared);
+    again_ = pause_after(begun, look_again);
+    while (ask_engine()) look();
+    looked_ = boottime_now();
+    patience_ = std::min(patience_ * 2, look_every);
+  }
+  return may_start_unseen() ? std::min(next_look(), boottime_now() + hold_new) : next_look();
 }
 
 // Of a resource without a control group those who may ask for something: to know all takes long.
-std::vector<pid_t> Outside::members(Duration age) const {
+std::vector<pid_t> Outside::members(Duration age, const std::set<pid_t>& executed) const {
   if (!owner_.group.empty()) return ControlGroup::at(owner_.group).all_members();
   std::vector<pid_t> out;
   const std::string mark = owner_.mark();
   if (mark.empty()) return out;
-  for (const auto& process : look_at_processes({}, age))
+  for (const auto& process : look_at_processes({}, executed.contains(0) ? Duration{} : age))
     if (process.has(mark) && is_client(process.command)) out.push_back(process.pid);
+  for (const pid_t pid : executed)
+    if (has_environment(pid, mark)) out.push_back(pid);
   return out;
 }
 
 // To look at every process takes longer than many a client lives.
 void Outside::listen_meanwhile() {
-  if (const std::lock_guard lock(executed_mutex_); hears_execs_ && executed_.empty()) return;
+  if (const std::lock_guard lock(executed_mutex_); executed_.empty()) return;
   if (boottime_now() >= listened_ + listen_every) listen();
 }
 
@@ -177,12 +144,14 @@ void Outside::listen_meanwhile() {
 void Outside::listen(Duration age) {
   starting_ = false;
   const Instant now = boottime_now();
+  std::set<pid_t> executed;
   {
     const std::lock_guard lock(executed_mutex_);
-    for (pid_t pid : std::exchange(executed_, {})) heard_.erase(pid);  // it is another program now
+    executed.swap(executed_);
   }
+  for (const pid_t pid : executed) heard_.erase(pid);  // it is another program now
   std::map<pid_t, Instant> heard;
-  for (pid_t pid : members(age)) {
+  for (pid_t pid : members(age, executed)) {
     const auto before = heard_.find(pid);
     const Instant since = heard[pid] = before == heard_.end() ? now : before->second;
     if (now > since + settled_after && seen_.contains(pid)) continue;
@@ -223,7 +192,7 @@ void Outside::look(Duration age) {
   follow(table);
   answer(table);
   drop_ended();
-  look_for_talkers();
+  look_for_talkers(age);
   say_unclear();
 }
 
@@ -238,7 +207,7 @@ void Outside::settle(Duration limit, const GoOn& go_on) {
   };
   // What has taken long will not be there in the next moment either.
   while (!settled() && boottime_now() < until && go_on())
-    sleep_for(std::clamp((boottime_now() - begun) / 10, Duration::milliseconds(10), listen_seldom));
+    sleep_for(std::clamp((boottime_now() - begun) / 10, Duration::milliseconds(10), settle_pause_max));
 }
 
 // Without a control group of its own the resource has that of this process, but not those below it.

@@ -15,13 +15,14 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
+#include "base/chore.h"
 #include "base/process_table.h"
 #include "base/time.h"
 #include "units/containers.h"
+#include "units/execs.h"
 #include "units/freezer.h"
 #include "units/hold.h"
 #include "units/request.h"
@@ -94,11 +95,11 @@ class Outside {
   // fixed pause would leave that no processor.
   static Duration pause_after(Instant begun, Duration at_least);
 
-  void run();
-  void on_exec(pid_t pid, Instant young_until);
-  bool sleep_until(Instant at);  // or until it is woken; false: it is to stop
+  Instant tend();  // listens, and looks when that is due
+  Instant next_look();
+  void on_exec(const ProcessInfo& process);
   // `age`: so old may be what is known of the processes of this machine.
-  std::vector<pid_t> members(Duration age) const;
+  std::vector<pid_t> members(Duration age, const std::set<pid_t>& executed) const;
   void listen(Duration age = {});
   void look(Duration age);
   void listen_meanwhile();
@@ -125,7 +126,7 @@ class Outside {
   void kill_known();
   void tell_makers();
   void forget_all();
-  void look_for_talkers();
+  void look_for_talkers(Duration age);
   void say_unclear();
 
   const Owner owner_;
@@ -150,14 +151,17 @@ class Outside {
   std::string warning_;
   std::atomic<bool> frozen_ = false;
 
-  std::atomic<bool> hears_execs_ = false;
+  const Instant young_until_;
   std::mutex executed_mutex_;
   std::set<pid_t> executed_;  // since it has listened
 
-  int wake_;
   std::atomic<bool> stopping_ = false;
-  Instant ask_at_;  // the thread's: an engine that does not answer is not asked all the time
-  std::thread thread_;
+  // These four are tend()'s.
+  Instant ask_at_;  // an engine that does not answer is not asked all the time
+  Instant looked_;
+  Duration patience_, again_;  // between two looks: when nothing is expected, and when something is
+  Chore tending_;
+  ExecWatch execs_;
 };
 
 }  // namespace holdfast::units

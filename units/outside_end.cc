@@ -1,6 +1,5 @@
 // How what runs outside is kept in mind, held and ended.
 #include <signal.h>
-#include <sys/eventfd.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -145,7 +144,7 @@ void Outside::freeze_all(bool frozen) {
 void Outside::freeze() {
   freeze_all(true);
   look();  // what is found now is frozen at once
-  eventfd_write(wake_, 1);
+  tending_.wake();
 }
 
 void Outside::thaw() {
@@ -247,9 +246,11 @@ void Outside::forget_all() {
 }
 
 // The known clients are understood by their command lines. Once is enough: what was started may run for long.
-void Outside::look_for_talkers() {
+void Outside::look_for_talkers(Duration age) {
   if (owner_.group.empty()) return;
-  for (const auto& [pid, engine] : talk_to_engines(ControlGroup::at(owner_.group).all_members()))
+  std::vector<pid_t> heard;
+  for (const auto& [pid, since] : heard_) heard.push_back(pid);
+  for (const auto& [pid, engine] : talk_to_engines(heard, usual_engine_sockets(), age))
     if (const auto process = read_process(pid); process && !is_client(process->command))
       talkers_[process->command] = engine;
 }

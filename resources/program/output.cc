@@ -1,14 +1,20 @@
 #include "resources/program/output.h"
 
 #include <fcntl.h>
-#include <poll.h>
-#include <sys/eventfd.h>
+#include <sys/epoll.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <array>
+#include <condition_variable>
+#include <set>
+#include <span>
 #include <utility>
 
 #include "base/clock.h"
+#include "base/lane.h"
+#include "base/priority.h"
 
 namespace holdfast::program {
 namespace {
@@ -28,42 +34,101 @@ std::string missing(uint64_t lines) {
 
 }  // namespace
 
+// One thread for all, as most programs are silent.
+class Output::Reader {
+ public:
+  static Reader& shared() {
+    static auto* one = new Reader;  // its thread ends with the process
+    return *one;
+  }
+
+  Status add(Output* output) {
+    const std::lock_guard lock(mutex_);
+    if (events_ < 0) events_ = epoll_create1(EPOLL_CLOEXEC);
+    epoll_event event{EPOLLIN, {.ptr = output}};
+    if (events_ < 0 || epoll_ctl(events_, EPOLL_CTL_ADD, output->read_end_, &event) != 0)
+      return fail(ErrorCode::internal, "cannot wait for the output of a program", errno);
+    runs_ = runs_ || start_thread("output", false, [this] { run(); });
+    if (!runs_) return fail(ErrorCode::internal, "cannot start a thread for the output of programs");
+    all_.insert(output);
+    return {};
+  }
+
+  // It is not read any more after that.
+  void remove(Output* output) {
+    std::unique_lock lock(mutex_);
+    forget(output);
+    done_.wait(lock, [&] { return reading_ != output; });
+  }
+
+ private:
+  Reader() { inherit_priority(mutex_); }
+
+  void forget(Output* output) {
+    all_.erase(output);
+    epoll_ctl(events_, EPOLL_CTL_DEL, output->read_end_, nullptr);
+  }
+
+  [[noreturn]] void run() {
+    std::array<epoll_event, 64> ready{};
+    while (true) {
+      const int count = epoll_wait(events_, ready.data(), ready.size(), -1);
+      for (const epoll_event& event : std::span(ready.data(), static_cast<size_t>(std::max(count, 0)))) {
+        auto* output = static_cast<Output*>(event.data.ptr);
+        std::unique_lock lock(mutex_);
+        if (!all_.contains(output)) continue;
+        reading_ = output;
+        lock.unlock();
+        const bool open = output->read_some() != Read::end;
+        lock.lock();
+        if (!open) forget(output);
+        reading_ = nullptr;
+        done_.notify_all();
+      }
+    }
+  }
+
+  std::mutex mutex_;
+  std::condition_variable done_;
+  int events_ = -1;
+  bool runs_ = false;
+  std::set<Output*> all_;
+  Output* reading_ = nullptr;
+};
+
 Result<std::unique_ptr<Output>> Output::make(std::function<void(std::string)> line, size_t line_max) {
   int ends[2];
   if (pipe2(ends, O_CLOEXEC) != 0) return fail(ErrorCode::internal, "cannot make a pipe", errno);
-  return std::unique_ptr<Output>(new Output(ends[0], ends[1], std::move(line), line_max));
+  fcntl(ends[0], F_SETFL, O_NONBLOCK);
+  std::unique_ptr<Output> made(new Output(ends[0], ends[1], std::move(line), line_max));
+  HOLDFAST_CHECK(Reader::shared().add(made.get()));
+  return made;
 }
 
 Output::Output(int read_end, int write_end, std::function<void(std::string)> line, size_t line_max)
-    : read_end_(read_end),
-      write_end_(write_end),
-      stop_(eventfd(0, EFD_CLOEXEC)),
-      line_(std::move(line)),
-      line_max_(line_max),
-      thread_([this] { run(); }) {}
+    : read_end_(read_end), write_end_(write_end), line_(std::move(line)), line_max_(line_max) {}
 
 Output::~Output() {
   close_write_end();
-  eventfd_write(stop_, 1);
-  thread_.join();
+  Reader::shared().remove(this);
+  for (int chunk = 0; chunk < chunks_max && read_some() == Read::some;) ++chunk;  // who babbles never ends
   if (dropped_ > 0) line_(missing(dropped_));
   if (!unfinished_.empty() && line_) line_(unfinished_);
   close(read_end_);
-  close(stop_);
 }
 
 void Output::close_write_end() {
   if (write_end_ >= 0) close(std::exchange(write_end_, -1));
 }
 
-bool Output::read_some() {
+Output::Read Output::read_some() {
   std::vector<std::string> whole;
-  bool some = false;
+  Read got = Read::some;
   {
     std::lock_guard lock(mutex_);
     char chunk[4096];
     const ssize_t n = read(read_end_, chunk, sizeof chunk);
-    some = n > 0;
+    if (n <= 0) got = n == 0 ? Read::end : Read::nothing;
     for (ssize_t i = 0; i < n; ++i) {
       if (chunk[i] != '\n') unfinished_ += chunk[i];
       if (chunk[i] != '\n' && unfinished_.size() < line_max_) continue;
@@ -74,7 +139,7 @@ bool Output::read_some() {
   }
   if (line_)
     for (auto& text : whole) tell(std::move(text));
-  return some;
+  return got;
 }
 
 void Output::tell(std::string text) {
@@ -88,19 +153,6 @@ void Output::tell(std::string text) {
     line_(std::move(text));
   else
     ++dropped_;
-}
-
-void Output::run() {
-  fcntl(read_end_, F_SETFL, O_NONBLOCK);
-  for (bool stopping = false; !stopping;) {
-    pollfd p[2] = {{read_end_, POLLIN, 0}, {stop_, POLLIN, 0}};
-    if (poll(p, 2, -1) < 0) continue;
-    stopping = p[1].revents != 0;
-    bool some = false;
-    for (int chunk = 0; chunk < chunks_max && read_some(); ++chunk) some = true;  // who babbles never ends
-    // Nobody can write any more.
-    if (!some && (p[0].revents & (POLLHUP | POLLERR)) != 0) return;
-  }
 }
 
 std::vector<std::string> Output::last_lines() {

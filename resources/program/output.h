@@ -6,7 +6,6 @@
 #include <memory>
 #include <mutex>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "base/error.h"
@@ -16,8 +15,9 @@ namespace holdfast::program {
 
 class Output {
  public:
-  // `line` is called on a thread of its own, until the destructor has returned; it may be empty. Longer lines
-  // are cut into several; of who babbles some are dropped, and counted.
+  // `line` is called on another thread, which reads for all programs and must not be kept, until the
+  // destructor has returned; it may be empty. Longer lines are cut into several; of who babbles some are
+  // dropped, and counted.
   static Result<std::unique_ptr<Output>> make(std::function<void(std::string)> line, size_t line_max = 2000);
   // Reads what has arrived. Who writes later gets SIGPIPE.
   ~Output();
@@ -33,21 +33,21 @@ class Output {
   void forget_lines();
 
  private:
+  class Reader;
   Output(int read_end, int write_end, std::function<void(std::string)> line, size_t line_max);
-  void run();
-  bool read_some();  // false: there is nothing
+  enum class Read : uint8_t { some, nothing, end };
+  Read read_some();
   void tell(std::string text);
 
-  int read_end_, write_end_, stop_;
+  int read_end_, write_end_;
   std::function<void(std::string)> line_;
   const size_t line_max_;
   std::mutex mutex_;  // guards what follows, and that what was read is in it
   std::string unfinished_;
   std::deque<std::string> last_;
-  Instant period_;  // the thread's, as what follows
+  Instant period_;  // of whoever reads, as what follows
   int told_ = 0;
   uint64_t dropped_ = 0;
-  std::thread thread_;
 };
 
 }  // namespace holdfast::program

@@ -3,6 +3,10 @@
 #include <gtest/gtest.h>
 #include <unistd.h>
 
+#include <atomic>
+#include <future>
+#include <thread>
+
 namespace holdfast::program {
 namespace {
 
@@ -20,6 +24,21 @@ TEST(Output, CountsWhatItDropsOfABabbler) {
   ASSERT_EQ(told.size(), 1001U);
   EXPECT_EQ(told[999], "line 999");
   EXPECT_EQ(told[1000].find("500 lines are missing here"), 0U) << told[1000];
+}
+
+TEST(Output, OfOneThatNeverStopsKeepsNoOtherWaiting) {
+  auto babbler = Output::make({}).value();
+  std::atomic<bool> heard = false;
+  std::thread babbles([&] {
+    const std::string lines(4096, '\n');
+    while (!heard) ASSERT_GT(write(babbler->write_end(), lines.data(), lines.size()), 0);
+  });
+  std::promise<std::string> said;
+  auto other = Output::make([&](std::string line) { said.set_value(std::move(line)); }).value();
+  EXPECT_EQ(write(other->write_end(), "hello\n", 6), 6);
+  EXPECT_EQ(said.get_future().get(), "hello");
+  heard = true;
+  babbles.join();
 }
 
 }  // namespace
