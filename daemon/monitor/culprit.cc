@@ -1,10 +1,8 @@
 #include "monitor/culprit.h"
 
 #include <signal.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
-
-#include <array>
-#include <memory>
 
 #include "base/bytes.h"
 #include "base/utf8.h"
@@ -20,19 +18,19 @@ thread_local const std::string* marked = nullptr;
 
 // A stack that overflowed cannot run the handler: each thread has another one for it.
 struct HandlerStack {
-  // Not cleared: what is touched stays in memory.
-  std::unique_ptr<std::array<char, stack_bytes>> memory =
-      std::make_unique_for_overwrite<std::array<char, stack_bytes>>();
+  // Pages of its own, which take no memory until a crash.
+  void* const memory = mmap(nullptr, stack_bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
   HandlerStack() {
     stack_t stack{};
-    stack.ss_sp = memory->data();
+    stack.ss_sp = memory;
     stack.ss_size = stack_bytes;
-    sigaltstack(&stack, nullptr);
+    if (memory != MAP_FAILED) sigaltstack(&stack, nullptr);
   }
   ~HandlerStack() {
     stack_t none{};
     none.ss_flags = SS_DISABLE;
     sigaltstack(&none, nullptr);
+    if (memory != MAP_FAILED) munmap(memory, stack_bytes);
   }
 };
 

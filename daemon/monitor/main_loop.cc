@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <vector>
 
 #include "base/assert.h"
@@ -27,6 +28,8 @@ namespace holdfast::monitor {
 namespace {
 
 constexpr Duration reap_every = Duration::seconds(5);
+// Leases lapse when a machine is in trouble, which is no time to make threads.
+constexpr size_t urgent_spare = 16;
 
 }  // namespace
 
@@ -91,21 +94,13 @@ void MainLoop::look(Instant now) {
 }
 
 void MainLoop::wait_for_events() {
-  std::vector<pollfd> fds;
-  std::vector<std::shared_ptr<Resource>> watched;
-  short events = socket_.wants_write() ? POLLIN | POLLOUT : POLLIN;
-  fds.push_back({connected_ ? socket_.fd() : -1, events, 0});
-  fds.push_back({timer_fd_, POLLIN, 0});
-  fds.push_back({inbox_.fd(), POLLIN, 0});
-  fds.push_back({signal_fd_, POLLIN, 0});
-  fds.push_back({listener_ ? listener_->get() : -1, POLLIN, 0});
-  size_t fixed = fds.size();
-  if (monitor_)
-    for (const auto& [name, resource] : monitor_->resources())
-      if (int fd = resource->event_fd(); fd >= 0) {
-        fds.push_back({fd, POLLIN, 0});
-        watched.push_back(resource);
-      }
+  const short events = socket_.wants_write() ? POLLIN | POLLOUT : POLLIN;
+  std::array<pollfd, 6> fds{{{connected_ ? socket_.fd() : -1, events, 0},
+                             {timer_fd_, POLLIN, 0},
+                             {inbox_.fd(), POLLIN, 0},
+                             {signal_fd_, POLLIN, 0},
+                             {listener_ ? listener_->get() : -1, POLLIN, 0},
+                             {events_.fd(), POLLIN, 0}}};
   if (poll(fds.data(), fds.size(), -1) < 0) return;
   const Instant now = boottime_now();
   if (fds[0].revents != 0) receive(now);
@@ -119,9 +114,8 @@ void MainLoop::wait_for_events() {
     if (read(signal_fd_, &info, sizeof info) == sizeof info)
       end(exit_signal, "The monitor was told to end by signal " + std::to_string(info.ssi_signo) + ".", now);
   }
-  for (size_t i = fixed; i < fds.size(); ++i)
-    if (fds[i].revents != 0 && watched[i - fixed]->event_fd() == fds[i].fd)
-      watched[i - fixed]->event_fired(now);
+  if (fds[5].revents != 0)
+    for (const auto& resource : events_.fired()) monitor_->event_fired(resource, now);
   if (fds[2].revents != 0) inbox_.run(boottime_now() + work_slice);
   if (fds[4].revents != 0 && listener_) hand_over(now);
   if (monitor_) monitor_->begin_starts();
@@ -246,7 +240,9 @@ bool MainLoop::others_ended() {
 }
 
 std::unique_ptr<Lane> MainLoop::make_lane(const std::string& name, bool urgent) {
-  return std::make_unique<ThreadLane>(name, urgent);
+  if (!urgent) return std::make_unique<ThreadLane>(name, false);
+  if (!urgent_) urgent_.emplace("urgent", true, urgent_spare);
+  return urgent_->make_lane();
 }
 
 void MainLoop::arm_timer(Instant at) {

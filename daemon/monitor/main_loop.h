@@ -7,6 +7,8 @@
 #include <string>
 
 #include "base/local_socket.h"
+#include "base/thread_pool.h"
+#include "monitor/event_watch.h"
 #include "monitor/frames.h"
 #include "monitor/monitor.h"
 #include "monitor/watchdog.h"
@@ -40,6 +42,9 @@ class MainLoop final : private MonitorPorts {
   const Plugin* loaded_plugin(const std::string& type) override { return plugins_->loaded(type); }
   Result<const Plugin*> find_plugin(const std::string& type) override { return plugins_->find(type); }
   bool others_ended() override;
+  Status watch(const Resource& resource) override {
+    return events_.set(resource.name(), resource.online_number(), resource.event_fd());
+  }
 
   void arm_watchdog();
   void tell_unwatched();
@@ -60,6 +65,8 @@ class MainLoop final : private MonitorPorts {
   int lock_fd_ = -1;
   std::string state_dir_;
   EventInbox inbox_;
+  EventWatch events_;
+  std::optional<ThreadPool> urgent_;  // for terminate, hold and release of all resources
   std::unique_ptr<Ledger> ledger_;
   std::unique_ptr<PluginTable> plugins_;
   std::unique_ptr<Monitor> monitor_;  // from Hello on

@@ -211,25 +211,44 @@ void Monitor::check_time(Instant now) {
       end(exit_silence, "The service was silent for " + std::to_string((now - last_frame_).ms()) + " ms.",
           now);
   }
-  for (auto& [name, resource] : resources_) resource->tick(now);
-  if (!ending_) look_for_deadlock(now);
-  std::erase_if(resources_, [](const auto& item) { return item.second->closed(); });
+  for (const auto& name : around_.agenda.take_due(now)) tick(name, now);
   if (ending_) pump_ending(now);
 }
 
-// A thread that never returns cannot be taken back, only the process can.
-void Monitor::look_for_deadlock(Instant now) {
-  for (auto& [name, resource] : resources_) {
-    const char* call = resource->hanging_call(now);
-    if (call == nullptr) continue;
-    FromMonitor out;
-    out.mutable_culprit()->set_resource(name);
-    out.mutable_culprit()->set_call(call);
-    out.mutable_culprit()->set_hangs(true);
-    ports_.send(out);
-    return end(exit_deadlock,
-               "The plug-in of '" + name + "' does not return from " + call + " (DeadlockTimeout).", now);
+void Monitor::tick(const std::string& name, Instant now) {
+  const auto found = resources_.find(name);
+  if (found == resources_.end()) return;
+  Resource& resource = *found->second;
+  resource.tick(now);
+  if (!ending_) look_for_deadlock(resource, now);
+  if (const Status watched = ports_.watch(resource); !watched) {
+    if (watched.error().code == ErrorCode::invalid_argument)
+      resource.event_fired(now);
+    else
+      log(4, name, watched.error().text() + ": its next check tells of a failure");
   }
+  if (resource.closed())
+    resources_.erase(found);
+  else
+    around_.agenda.plan(name, resource.next_deadline());
+}
+
+void Monitor::event_fired(const std::string& resource, Instant now) {
+  const auto found = resources_.find(resource);
+  if (found != resources_.end() && found->second->event_fd() >= 0) found->second->event_fired(now);
+}
+
+// A thread that never returns cannot be taken back, only the process can.
+void Monitor::look_for_deadlock(Resource& resource, Instant now) {
+  const char* call = resource.hanging_call(now);
+  if (call == nullptr) return;
+  FromMonitor out;
+  out.mutable_culprit()->set_resource(resource.name());
+  out.mutable_culprit()->set_call(call);
+  out.mutable_culprit()->set_hangs(true);
+  ports_.send(out);
+  end(exit_deadlock,
+      "The plug-in of '" + resource.name() + "' does not return from " + call + " (DeadlockTimeout).", now);
 }
 
 void Monitor::end(Exit status, const std::string& why, Instant now) {
@@ -291,8 +310,7 @@ Instant Monitor::next_deadline(Instant now) const {
   // Stages are few: a look every 20 ms while ending is simpler than a timer for each. Some of the resources'
   // own deadlines are no concern of anybody then, and would be due for ever.
   if (ending_) return std::min(at, now + Duration::milliseconds(20));
-  for (const auto& [name, resource] : resources_) at = std::min(at, resource->next_deadline());
-  return at;
+  return std::min(at, std::max(now, around_.agenda.first()));
 }
 
 void Monitor::log(uint32_t priority, const std::string& resource, const std::string& text) {

@@ -37,6 +37,8 @@ class MonitorPorts {
   virtual ~MonitorPorts() = default;
   virtual void send(const FromMonitor& message) = 0;
   virtual std::unique_ptr<Lane> make_lane(const std::string& name, bool urgent) = 0;
+  // Its event descriptor may be another one, or none. Errors: those of EventWatch.
+  virtual Status watch(const Resource& resource) = 0;
   // The plug-in of a type; null: it has to be found first, which may take seconds and runs on a lane.
   virtual const Plugin* loaded_plugin(const std::string& type) = 0;
   virtual Result<const Plugin*> find_plugin(const std::string& type) = 0;
@@ -63,12 +65,13 @@ class Monitor {
   // At each wake-up, before anything is begun: the process may have been stopped for long.
   void check_time(Instant now);
   Instant next_deadline(Instant now) const;
+  // Its event descriptor is readable.
+  void event_fired(const std::string& resource, Instant now);
   // Ends all resources, and then the monitor.
   void end(Exit status, const std::string& why, Instant now);
   // Its exit status, when everything has ended or cannot be awaited any more.
   std::optional<int> result() const { return result_; }
 
-  const std::map<std::string, std::shared_ptr<Resource>>& resources() const { return resources_; }
   const Lease& lease() const { return lease_; }
 
  private:
@@ -80,7 +83,8 @@ class Monitor {
   void refuse(const Order& order, uint32_t error, const std::string& why);
   Instant alone_until() const;
   void pump_ending(Instant now);
-  void look_for_deadlock(Instant now);
+  void tick(const std::string& name, Instant now);
+  void look_for_deadlock(Resource& resource, Instant now);
   void log(uint32_t priority, const std::string& resource, const std::string& text);
 
   MonitorPorts& ports_;

@@ -117,6 +117,7 @@ bool Resource::due(const Order& order, Instant now) {
 }
 
 void Resource::order(const Order& order, Instant now) {
+  touch();
   if (order.action() == Order::TERMINATE) {
     if (!due(order, now)) return;
     generation_ = std::max<uint64_t>(generation_, order.generation());
@@ -141,6 +142,7 @@ void Resource::cancel_waiting(const std::string& why) {
 }
 
 void Resource::end(const std::string& why, Instant now) {
+  touch();
   cancel_waiting("the monitor ends");
   waiting_.clear();
   const bool told =
@@ -202,7 +204,10 @@ void Resource::make_lanes() {
   Inbox& inbox = around_.inbox;
   auto on_main = [weak, &inbox](auto what) {
     inbox.post([weak, what] {
-      if (auto self = weak.lock()) what(*self);
+      const auto self = weak.lock();
+      if (!self) return;
+      self->touch();
+      what(*self);
     });
   };
   glue_ = std::make_shared<HostGlue>(
@@ -349,6 +354,7 @@ void Resource::call(Step step, Instant now, Work work) {
 }
 
 void Resource::finished(uint64_t number, Outcome outcome) {
+  touch();
   if (!call_ || number != call_->number) return;
   const Instant now = boottime_now();
   const Call call = *std::exchange(call_, std::nullopt);
@@ -413,8 +419,8 @@ void Resource::finished_online(Outcome outcome, Instant now) {
   }
   Up up;
   up.event_fd = outcome.event_fd;
-  up.looks_alive_at = now + looks_alive_every_;
-  up.is_alive_at = now + is_alive_every_;
+  up.looks_alive_at = next_check(now, looks_alive_every_);
+  up.is_alive_at = next_check(now, is_alive_every_);
   up.said = outcome.text;
   up.published = glue_->published();
   life_ = std::move(up);
@@ -437,8 +443,8 @@ void Resource::finished_offline(const Outcome& outcome, Instant now) {
 void Resource::finished_check(Step step, const Outcome& outcome, Instant now) {
   auto* up = std::get_if<Up>(&life_);
   if (up == nullptr) return;
-  if (step == Step::is_alive) up->is_alive_at = now + is_alive_every_;
-  up->looks_alive_at = now + looks_alive_every_;
+  if (step == Step::is_alive) up->is_alive_at = next_check(now, is_alive_every_);
+  up->looks_alive_at = next_check(now, looks_alive_every_);
   if (outcome.code == HOLDFAST_OK && glue_->published() != up->published) {  // it has found something out
     up->published = glue_->published();
     report(0, State::ONLINE, 0, up->said);

@@ -18,6 +18,7 @@
 #include <variant>
 #include <vector>
 
+#include "monitor/agenda.h"
 #include "monitor/host_glue.h"
 #include "monitor/plugin.h"
 #include "monitor/threads.h"
@@ -45,6 +46,7 @@ struct Surroundings {
   std::function<void(const Report&)> report;
   std::function<void(int priority, const std::string& resource, const std::string& text)> log;
   bool ending = false;  // the monitor: nobody will release what is held
+  Agenda agenda = {};
 };
 
 constexpr uint32_t code_of(ErrorCode code) {
@@ -101,6 +103,7 @@ class Resource : private ResourceLife, public std::enable_shared_from_this<Resou
   // For a service that knows nothing of it (Handover). Nothing: it is closed, or about to be.
   std::optional<Report> describe() const;
 
+  // Whenever the agenda says so, on which it puts itself when something happens to it.
   void tick(Instant now);
   Instant next_deadline() const;
   // The lease lapsed or was renewed, or the monitor ends: holds it or lets it go.
@@ -152,6 +155,7 @@ class Resource : private ResourceLife, public std::enable_shared_from_this<Resou
   // What the plug-in was told last; between two of them `hold` or `release` runs.
   enum class Grip : uint8_t { free, holding, held, releasing };
 
+  void touch() { around_.agenda.touch(name_); }
   State state() const;
   Ending* ending() { return std::get_if<Ending>(&life_); }
   const Ending* ending() const { return std::get_if<Ending>(&life_); }
@@ -178,6 +182,7 @@ class Resource : private ResourceLife, public std::enable_shared_from_this<Resou
   void terminated(const Outcome& outcome, Instant now);
   void settle(Instant now);
   void give_up_call(Instant now);
+  static Instant next_check(Instant now, Duration every);
   void check(Instant now);
   void ask_for_reason(Instant now);
   bool must_be_held(Instant now) const;

@@ -66,6 +66,7 @@ void Resource::call_urgently(const char* name, int (*function)(void*, holdfast_a
     CallMark mark(self->name_, name);
     Outcome outcome = work();
     inbox.post([self, outcome, done] {
+      self->touch();
       // What waits behind it begins now; more than terminate cannot wait.
       if (--self->urgent_calls_ > 0) {
         self->urgent_patience_.begin(boottime_now() + self->deadlock_timeout_);
@@ -175,6 +176,12 @@ void Resource::give_up_call(Instant now) {
   }
 }
 
+// Up to a tenth early, together with others: to wake the monitor costs more than most checks.
+Instant Resource::next_check(Instant now, Duration every) {
+  const Instant due = now + every;
+  return due - Duration{due.ns % (every.ns / 10)};
+}
+
 void Resource::check(Instant now) {
   auto* up = std::get_if<Up>(&life_);
   if (up == nullptr) return;
@@ -213,6 +220,7 @@ int Resource::event_fd() const {
 }
 
 void Resource::event_fired(Instant now) {
+  touch();
   auto* up = std::get_if<Up>(&life_);
   if (up == nullptr) return;
   up->event = Up::Event::fired;
@@ -242,6 +250,7 @@ void Resource::grip(Instant now) {
   if (ending() != nullptr || instance_ == nullptr) return;
   const bool holds = grip_ == Grip::free && must_be_held(now);
   if (!holds && (grip_ != Grip::held || must_be_held(now) || !around_.lease.valid(now))) return;
+  touch();
   grip_ = holds ? Grip::holding : Grip::releasing;
   call_urgently(holds ? "hold" : "release", holds ? plugin_.table->hold : plugin_.table->release, now,
                 [this, holds](const Outcome& outcome) { gripped(holds, outcome, boottime_now()); });
@@ -270,8 +279,8 @@ void Resource::gripped(bool holds, const Outcome& outcome, Instant now) {
                  : "The lease was renewed: it is released. " + outcome.text);
   // Checks missed meanwhile are due one interval from now.
   if (auto* up = std::get_if<Up>(&life_)) {
-    up->is_alive_at = now + is_alive_every_;
-    up->looks_alive_at = now + looks_alive_every_;
+    up->is_alive_at = next_check(now, is_alive_every_);
+    up->looks_alive_at = next_check(now, looks_alive_every_);
   }
   grip(now);
 }

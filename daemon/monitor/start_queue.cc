@@ -23,14 +23,16 @@ std::vector<ToMonitor> StartQueue::add(ToMonitor message, Instant now) {
     return due;
   }
   auto [place, fresh] = places_.try_emplace(order.resource());
-  if (fresh) place->second = line_.insert(line_.end(), {now, {}});
+  const bool first = order.type() == "physical-disk" || order.type() == "ip-address";
+  if (fresh) place->second = line(first).insert(line(first).end(), {now, first, {}});
   place->second->orders.push_back(std::move(message));
   return {};
 }
 
 std::vector<ToMonitor> StartQueue::next(Instant now) {
-  if (line_.empty()) return {};
-  const Waiting& first = line_.front();
+  if (empty()) return {};
+  const bool overdue = !others_.empty() && now >= others_.front().since + wait_max;
+  const Waiting& first = line(!first_.empty() && !overdue).front();
   if (const Instant paid = std::max(paid_until_, now) + interval; paid <= now + interval * at_once_)
     paid_until_ = paid;
   else if (now < first.since + wait_max && !has_room_())
@@ -42,7 +44,7 @@ std::vector<ToMonitor> StartQueue::take(const std::string& resource) {
   const auto place = places_.find(resource);
   if (place == places_.end()) return {};
   auto orders = std::move(place->second->orders);
-  line_.erase(place->second);
+  line(place->second->first).erase(place->second);
   places_.erase(place);
   return orders;
 }

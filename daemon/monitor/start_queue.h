@@ -1,7 +1,8 @@
 // Orders that start resources wait here for their turn. Hundreds of them begun at once would keep the main
 // loop from the lease, and the processors from what runs already.
 //
-// A start never waits for another one to end, which may block: only for a processor.
+// A start never waits for another one to end, which may block: only for a processor. Disks and addresses go
+// first: they mostly wait for others, and the rest needs them.
 #pragma once
 
 #include <functional>
@@ -33,19 +34,21 @@ class StartQueue {
   std::vector<ToMonitor> add(ToMonitor message, Instant now);
   // The orders of the resource whose turn it is; none when it has to wait.
   std::vector<ToMonitor> next(Instant now);
-  bool empty() const { return line_.empty(); }
-  void clear() { line_.clear(), places_.clear(); }
+  bool empty() const { return places_.empty(); }
+  void clear() { first_.clear(), others_.clear(), places_.clear(); }
 
  private:
   struct Waiting {
     Instant since;
+    bool first;
     std::vector<ToMonitor> orders;
   };
+  std::list<Waiting>& line(bool first) { return first ? first_ : others_; }
   std::vector<ToMonitor> take(const std::string& resource);
 
   const std::function<bool()> has_room_;
   const int at_once_;
-  std::list<Waiting> line_;
+  std::list<Waiting> first_, others_;
   std::map<std::string, std::list<Waiting>::iterator> places_;
   Instant paid_until_;  // an interval for each start that was let through without room
 };

@@ -78,6 +78,7 @@ class Monitor final : public Process, private monitor::MonitorPorts, private mon
   const monitor::Plugin* loaded_plugin(const std::string& type) override;
   Result<const monitor::Plugin*> find_plugin(const std::string& type) override;
   bool others_ended() override { return true; }
+  Status watch(const monitor::Resource&) override { return {}; }  // its plug-ins tell by host->fail
   // Inbox
   void post(std::function<void()> work) override;
 

@@ -48,6 +48,34 @@ TEST_F(Program, RunsAndEnds) {
   EXPECT_FALSE(alive(pid));
 }
 
+TEST_F(Program, EachOfManyKeepsOneThreadAlsoAfterAllWereHeld) {
+  constexpr int count = 100, shared_max = 30;
+  MonitorProcess m({.grant = false});
+  const auto threads = [&] {
+    const std::filesystem::directory_iterator all("/proc/" + std::to_string(m.pid()) + "/task");
+    return std::distance(begin(all), end(all));
+  };
+  const auto all_say = [&](bool held) {
+    for (int i = 0; i < count; ++i)
+      ASSERT_TRUE(m.wait_report([&](const Report& r) { return r.order() == 0 && r.held() == held; }));
+  };
+  const auto prolong = [&](Duration time) {
+    ToMonitor message;
+    message.mutable_grant()->set_prolonged_until_ns(static_cast<uint64_t>((boottime_now() + time).ns));
+    m.send(message);
+  };
+  prolong(Duration::seconds(600));  // unlike a lease it can be taken back
+  for (int i = 0; i < count; ++i)
+    m.bring_up("p" + std::to_string(i), "generic-program", {{"CommandLine", "/bin/sleep 600"}});
+  prolong({});
+  all_say(true);
+  m.grant_for(Duration::seconds(600));
+  all_say(false);
+  EXPECT_TRUE(eventually([&] { return threads() <= count + shared_max; })) << threads();
+  for (int i = 0; i < count; ++i)
+    EXPECT_EQ(m.run(Order::OFFLINE, "p" + std::to_string(i)).state(), State::OFFLINE);
+}
+
 TEST_F(Program, GetsItsEnvironmentAndItsOutputIsLogged) {
   MonitorProcess m({});
   m.bring_up("p", "generic-program",

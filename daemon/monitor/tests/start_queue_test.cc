@@ -7,8 +7,10 @@ namespace {
 
 class Starts : public testing::Test {
  protected:
-  std::vector<ToMonitor> add(Order::Action action, const std::string& resource) {
+  std::vector<ToMonitor> add(Order::Action action, const std::string& resource,
+                             const std::string& type = "") {
     ToMonitor message;
+    message.mutable_order()->set_type(type);
     message.mutable_order()->set_action(action);
     message.mutable_order()->set_resource(resource);
     return queue_.add(message, now_);
@@ -49,6 +51,18 @@ TEST_F(Starts, AnEndWaitsForNoOtherResourceAndComesAfterItsOwnStart) {
   for (const auto& message : add(Order::TERMINATE, "499")) actions.push_back(message.order().action());
   EXPECT_EQ(actions, (std::vector{Order::OPEN, Order::ONLINE, Order::TERMINATE}));
   EXPECT_EQ(begun_after(StartQueue::wait_max), 499);
+}
+
+TEST_F(Starts, DisksAndAddressesGoFirstButNotForEver) {
+  const auto next = [&] { return queue_.next(now_).at(0).order().resource(); };
+  start(2);
+  add(Order::ONLINE, "disk", "physical-disk");
+  add(Order::ONLINE, "address", "ip-address");
+  for (const char* wanted : {"disk", "address", "0"}) EXPECT_EQ(next(), wanted);
+  now_ = now_ + StartQueue::wait_max;
+  add(Order::ONLINE, "late", "ip-address");
+  for (const char* wanted : {"1", "late"}) EXPECT_EQ(next(), wanted);
+  EXPECT_TRUE(queue_.empty());
 }
 
 TEST_F(Starts, AGrantOvertakesThem) {
