@@ -109,10 +109,14 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
     if (!active_ || held_) return {};
     const netaddr::Interface interface = interface_;
     const Settings settings = settings_;
+    // Then the next refresh puts it back; to list all addresses for each would take the square of their
+    // number.
+    const bool refreshed = settings.refresh_interval <= address_refresh_max &&
+                           boottime_now() - refreshed_at_ < address_refresh_max * 2;
     // The keeper refreshes nothing while this thread has the lock, and a busy machine may leave this thread
     // waiting for longer than the address lives.
     lock.unlock();
-    if (check_carrier(interface, settings) && is_there(interface, settings.address)) return {};
+    if (check_carrier(interface, settings) && (refreshed || is_there(interface, settings.address))) return {};
     lock.lock();
     if (!active_ || held_) return {};
     HOLDFAST_CHECK(check_carrier(interface_, settings_));
@@ -314,7 +318,10 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
     if (done && std::exchange(routes_changed_, false) && has_routes())
       done = netaddr::prefer_as_source(network_, settings_.address);
     if (done && !settings_.own_interface.empty()) done = netaddr::admit_packets(interface_.name);
-    if (!done) fail_locked(done.error().text());
+    if (done)
+      refreshed_at_ = boottime_now();
+    else
+      fail_locked(done.error().text());
     // This thread may have been stopped between the check and the call.
     if (!host_.lease_valid())
       (void)netaddr::delete_address(interface_.name, settings_.address, settings_.prefix);
@@ -345,7 +352,7 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
   bool routes_changed_ = false;
   std::unique_ptr<netaddr::Claims> claims_;
   int announcements_left_ = 0, probes_left_ = 0;
-  Instant refresh_at_, announce_at_, probe_at_, defended_at_;
+  Instant refresh_at_, refreshed_at_, announce_at_, probe_at_, defended_at_;
   std::string failure_;
 };
 

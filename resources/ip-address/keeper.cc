@@ -17,7 +17,7 @@
 namespace holdfast::ip {
 namespace {
 
-constexpr Duration busy_for = Duration::milliseconds(5);
+constexpr Duration busy_for = Duration::milliseconds(5), slice = Duration::milliseconds(1);
 
 Status watch(int events, int fd, uint32_t how, void* whose) {
   epoll_event event{EPOLLIN | how, {.ptr = whose}};
@@ -97,7 +97,7 @@ void Keeper::run() {
 Instant Keeper::keep_all(netaddr::Connection& kernel) {
   const bool links = links_->drain(), routes = routes_->drain();
   const Instant now = boottime_now();
-  Instant next = Instant::infinite();
+  Instant next = Instant::infinite(), yield_at = now + slice;
   for (Kept* kept : all_) {
     News& news = kept->news_;
     news.links = news.links || links;
@@ -106,7 +106,10 @@ Instant Keeper::keep_all(netaddr::Connection& kernel) {
       const auto due = kept->keep(news, kernel);
       if (due) news = {};
       kept->due_ = due.value_or(now + busy_for);
-      sched_yield();  // the monitor's main loop has the same priority
+      if (const Instant done = boottime_now(); done >= yield_at) {
+        sched_yield();  // the monitor's main loop has the same priority
+        yield_at = done + slice;
+      }
     }
     next = std::min(next, kept->due_);
   }
