@@ -290,7 +290,8 @@ void Membership::accept(const wire::Nomination& n, Instant now) {
 Duration Membership::manners(NodeSet set) const {
   const int before = static_cast<int>(view_.members.size());
   int steps = 2 * set.size() < before ? 2 : 0;
-  if (view_.owner != self_) {
+  // Whoever competes with a majority is a minority, and waits.
+  if (view_.owner != self_ && 2 * (set & view_.set()).size() <= before) {
     auto owner = peers_.find(view_.owner);
     const bool gone = owner != peers_.end() &&
                       (owner->second.going || owner->second.incarnation != view_.members.at(view_.owner));

@@ -112,7 +112,8 @@ inline constexpr Duration beacon_interval = Duration::milliseconds(200);
 inline constexpr Duration watch_interval = Duration::milliseconds(500);
 // A beacon that stood still for so long when it was read is no reason for manners.
 inline constexpr Duration beacon_stale_after = beacon_interval * 2;
-// A worse set lets the better one win: one step for lacking the holder, two for being a minority.
+// A worse set lets the better one win: one step for lacking the holder without being a majority, two for
+// being a minority.
 inline constexpr Duration manners_step = Duration::milliseconds(150);
 inline constexpr Duration manners_max = manners_step * 3;
 // A LUN that does not answer a contest for so long is unreachable: in a regroup, and when forming.
