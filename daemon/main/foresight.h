@@ -57,6 +57,10 @@ class Foresight {
   uint64_t fingerprint_ = 0;  // of the cluster's structure and its failures, when it was looked at
   bool looking_ = false;
   std::string trouble_;  // that was logged
+  struct {               // mostly the same tree comes again
+    std::weak_ptr<const core::Tree> tree;
+    uint64_t fingerprint = 0;
+  } newest_;
   ThreadLane lane_{"foresight", false};
 };
 

@@ -426,7 +426,8 @@ void Life::sample_load() {
   exchange_->select(journal_selection(core_->tree()));
   if (core_->takes_part() && core_->updates().ready()) {
     const NodeSet members = core_->membership().view().set();
-    names_.look(core_->tree(), config_.node, members);
+    if (const Sequence newest = core_->updates().committed(); std::exchange(names_as_of_, newest) != newest)
+      names_.look(core_->tree(), config_.node, members);
     const Instant now = boottime_now();
     authority_change_->look(core_->tree(), certificate_->in_use());
     authority_->look(core_->tree(), members, now);

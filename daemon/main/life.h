@@ -155,6 +155,7 @@ class Life : private TransportEvents, private OutputPorts {
   std::unique_ptr<OwnCertificate> certificate_;
   std::unique_ptr<AuthorityChange> authority_change_;
   NameKeeper names_;
+  Sequence names_as_of_;  // of the database when it last looked at all of it
   std::deque<core::Event> queue_;
   bool stepping_ = false;
   bool peers_stale_ = false;

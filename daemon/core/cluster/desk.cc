@@ -349,6 +349,7 @@ void Desk::order(Call call, Result<CommandPlan> plan) {
 
 void Desk::committed(Waiting waiting) {
   if (!judge_waiting(waiting)) waiting_.push_back(std::move(waiting));
+  judged_on_ = {};  // this may be the middle of an update
 }
 
 bool Desk::judge_waiting(const Waiting& w) {
@@ -387,8 +388,12 @@ bool Desk::judge_waiting(const Waiting& w) {
 }
 
 void Desk::on_time() {
+  // A verdict may look at all groups, and most steps change nothing that it rests on.
+  const Grounds grounds{around_.updates.committed(), around_.core.membership().view().epoch,
+                        around_.updates.ready()};
+  const bool same = std::exchange(judged_on_, grounds) == grounds && around_.updates.ready();
   for (auto it = waiting_.begin(); it != waiting_.end();)
-    it = judge_waiting(*it) ? waiting_.erase(it) : it + 1;
+    it = (!same || now_ >= it->call.deadline) && judge_waiting(*it) ? waiting_.erase(it) : it + 1;
 }
 
 Instant Desk::next_deadline() const {

@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "core/cluster/event.h"
@@ -93,6 +94,8 @@ class Desk {
   Instant now_;
   uint64_t wall_ms_ = 0;
   std::vector<Waiting> waiting_;
+  using Grounds = std::tuple<Sequence, Epoch, bool>;  // the database, the view, and whether it is ready
+  Grounds judged_on_;
   std::map<uint64_t, Call> being_planned_;  // by number
   uint64_t next_planning_ = 1;
 };

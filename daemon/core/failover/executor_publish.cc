@@ -140,8 +140,6 @@ void Executor::publish(const GroupFacts& group, const std::vector<std::string>& 
   std::for_each(resources.begin(), resources.end(), count);
   std::for_each(deleted_.begin(), deleted_.end(), count);  // they may still run
   Edit edit;
-  edit.require_equal(path, group::Owner, group.owner.value)
-      .require_equal(path, group::Generation, group.generation);
   std::string what;
   add_states(edit, what, group, resources);
   bool urgent = settled;
@@ -196,6 +194,8 @@ void Executor::publish(const GroupFacts& group, const std::vector<std::string>& 
     }
   }
   unpublished_since_.erase(group.name);
+  edit.require_equal(path, group::Owner, group.owner.value)
+      .require_equal(path, group::Generation, group.generation);
   busy_.insert(group.name);
   host_.propose(edit.done(), "state of " + what + " on node '" + node_name(tree, host_.self()) + "'",
                 [this, name = group.name](const Status&) {
