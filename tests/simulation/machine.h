@@ -57,6 +57,12 @@ class Machine {
   Instant resumed_at() const { return resumed_at_; }  // of the world
   std::function<void()> on_resume;
 
+  // How long it is until work of that length is done, after all that was given to the processor before.
+  Duration compute(Duration work) {
+    busy_until_ = std::max(busy_until_, clock()) + work;
+    return busy_until_ - clock();
+  }
+
   // Kernel addresses.
   void put_address(const std::string& address, Duration lifetime);
   void delete_address(const std::string& address);
@@ -98,6 +104,7 @@ class Machine {
   Instant anchor_world_, anchor_local_;
   int64_t drift_ppm_ = 0;
   Instant resumed_at_;
+  Instant busy_until_;                    // local
   Instant steered_since_, steered_from_;  // local, and what the kernel's clock showed then
   int64_t steered_permille_ = 0;
   Duration kernel_ahead_;  // at the boot

@@ -37,6 +37,7 @@ class Simulated : public sdk::Instance {
     return end();
   }
   Result<sdk::Ended> terminate() override {
+    await_turn();
     kill();
     // Who hangs is killed.
     sleep_for(std::min(operation(), Duration::milliseconds(500)));
@@ -65,6 +66,8 @@ class Simulated : public sdk::Instance {
     return Duration::microseconds(500 + static_cast<int64_t>(machine().random.below(20'000)));
   }
   void operate() { sleep_for(operation()); }
+  // All resources of a node are held or killed at once, and share the processor.
+  void await_turn() { sleep_for(machine().compute(Duration::microseconds(250))); }
   // Before it is brought up.
   Status begin() {
     operate();
@@ -235,6 +238,7 @@ class Address final : public Simulated {
     return std::string();
   }
   Status hold() override {
+    await_turn();
     held_ = true;
     machine().delete_address(address_);
     return {};
@@ -297,6 +301,7 @@ class Program final : public Simulated {
     return std::string();
   }
   Status hold() override {
+    await_turn();
     freeze(held_ = true);
     return {};
   }

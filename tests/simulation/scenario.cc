@@ -37,7 +37,7 @@ class Play {
       line.erase(line.find_last_not_of(" \t\r") + 1);
       if (line.empty()) continue;
       std::string why = obey(line);
-      if (why.empty() && world_) why = world_->failure();
+      if (world_ && !world_->failure().empty()) why = world_->failure();  // that ends every wait
       if (!why.empty()) return end("line " + std::to_string(number) + " (" + line + "): " + why);
     }
     if (!world_) return end("nothing happens in it");
@@ -80,6 +80,7 @@ class Play {
     if (!world_) world_ = std::make_unique<World>(config_);
     if (verb == "cluster") return cluster(words);
     if (verb == "group") return group(words);
+    if (verb == "programs") return programs(words);
     if (verb == "wait") {
       int64_t ms = 0;
       words >> ms;
@@ -151,7 +152,7 @@ class Play {
                : "they do not come together";
   }
 
-  // group NAME N disk|address|all [NODE]: with the disk N and the address N, online, on NODE.
+  // group NAME N disk|address|program|all [NODE]: with the disk N and the address N, online, on NODE.
   std::string group(std::istream& words) {
     std::string g, n, what, node;
     words >> g >> n >> what >> node;
@@ -160,23 +161,36 @@ class Play {
       return world_->act(at + line) && (world_->run(Duration::milliseconds(30)), true);
     };
     bool good = act("GROUP_CREATE " + g + " -");
-    if (what != "address") {
+    if (what == "disk" || what == "all") {
       good = good &&
              act("RESOURCE_CREATE disk" + n + " - Group=" + g + " Type=physical-disk Device=naa.600" + n);
       good = good && act("RESOURCE_CREATE fs" + n + " - Group=" + g + " Type=filesystem MountPoint=/srv/" +
                          n + " Dependencies=disk" + n);
     }
-    if (what != "disk")
+    if (what == "address" || what == "all")
       good = good && act("RESOURCE_CREATE ip" + n + " - Group=" + g + " Type=ip-address Address=10.0.9." + n +
                          " PrefixLength=24");
-    if (what == "all")
-      good = good && act("RESOURCE_CREATE app" + n + " - Group=" + g +
-                         " Type=generic-program CommandLine=/bin/app Dependencies=fs" + n + ",ip" + n);
+    if (what == "program" || what == "all")
+      good = good &&
+             act("RESOURCE_CREATE app" + n + " - Group=" + g + " Type=generic-program CommandLine=/bin/app" +
+                 (what == "all" ? " Dependencies=fs" + n + ",ip" + n : ""));
     good = good && act("GROUP_ONLINE " + g + " " + (node.empty() ? "-" : "n" + node));
     if (!good) return "the commands were not taken";
     return world_->run_until([&] { return state_is(g, core::GroupState::online); }, Duration::seconds(30))
                ? ""
                : "the group does not come online";
+  }
+
+  // programs COUNT NODE
+  std::string programs(std::istream& words) {
+    int count = 0;
+    std::string node;
+    words >> count >> node;
+    for (int i = 1; i <= count; ++i) {
+      std::istringstream one("p" + std::to_string(i) + " " + std::to_string(i) + " program " + node);
+      if (std::string error = group(one); !error.empty()) return error;
+    }
+    return {};
   }
 
   // expect WHAT [within MS]

@@ -397,7 +397,7 @@ void Core::continue_stopping() {
 }
 
 bool Core::guards_alone() const {
-  return membership_.view().members.size() == 1 && now_ < membership_.guard_until() &&
+  return membership_.view().members.size() == 1 && now_ < failover_.guard_until() &&
          !mutant(Mutant::ends_while_it_guards);
 }
 

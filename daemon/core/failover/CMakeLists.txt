@@ -1,6 +1,6 @@
 holdfast_library(holdfast_core_failover
   SOURCES facts.cc failover_time.cc group_state.cc left.cc local_monitors.cc node_maintenance.cc obstacles.cc parameters.cc placement.cc placement_text.cc survey.cc history.cc local_time.cc
-          director.cc director_failback.cc director_nodes.cc executor.cc executor_adoption.cc executor_monitors.cc executor_publish.cc executor_reports.cc executor_turn.cc
+          director.cc director_failback.cc director_nodes.cc executor.cc executor_adoption.cc executor_guard.cc executor_monitors.cc executor_publish.cc executor_reports.cc executor_turn.cc
           failover_manager.cc disks.cc
   LINK holdfast_core_database)
 foreach(name failover policy random disks)

@@ -77,6 +77,7 @@ void Executor::evaluate(Instant now) {
   // A copy: proposals may be committed at once and change the tree.
   const auto index = failover::index_groups(host_.database());
   groups_ = index.size();
+  allow_for_holds(index, now);
   for (const auto& [name, resources] : index) {
     if (name.empty()) continue;
     GroupFacts group = failover::read_group(host_.database(), name);
@@ -231,19 +232,6 @@ void Executor::watch_deadlines(const std::string& name, Local& local, Instant no
   send(name, local, monitor::Order::TERMINATE, now);
 }
 
-// R3. Once true it stays true in this generation, whoever is removed later: only owners run a resource. What
-// the last owner said counts for what was in the group by then.
-bool Executor::clear(const GroupFacts& group, const std::string& resource, Local& local, Instant now) {
-  if (local.clear_in == group.generation) return true;
-  const bool handed_over =
-      group.settled() && !mutant(Mutant::waits_for_nobody) &&
-      (mutant(Mutant::wait_lost_with_the_move) ||
-       host_.database().get(resource_path(resource), resource::StateGeneration) == group.settled_generation);
-  if (!handed_over && now < host_.guard_until()) return false;
-  local.clear_in = group.generation;
-  return true;
-}
-
 bool Executor::may_start(const GroupFacts& group, const ResourceFacts& resource, Local& local, Instant now) {
   if (local.exhausted) {
     if (local.retry_at.is_never()) return false;
@@ -265,7 +253,7 @@ bool Executor::may_start(const GroupFacts& group, const ResourceFacts& resource,
       return false;
     }
     if (!clear(group, resource.name, local, now) && !mutant(Mutant::guard_forgotten)) {  // R3
-      wake(host_.guard_until());
+      wake(guard_until());
       return false;
     }
     if (const NodeId other = failover::left_elsewhere(host_, resource.name); !other.is_none()) {  // R7

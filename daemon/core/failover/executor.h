@@ -57,6 +57,8 @@ class Executor {
   void excuse_departure() { excused_ = true; }
   // Its programs and addresses stand still, because the working lease of this node lapsed.
   std::vector<std::string> held() const;
+  // Removed nodes have no lease any more, and have had time to hold what they ran (R3).
+  Instant guard_until() const;
   Instant next_deadline() const { return wake_at_; }
   // Something waited for the working lease of this node, and it is there.
   bool got_lease() const { return awaits_lease_ && host_.has_lease(); }
@@ -122,7 +124,6 @@ class Executor {
                  Instant now);
   bool sound(const std::string& name, const failover::GroupFacts& group, const Resources& resources,
              bool may_run) const;
-  bool clear(const failover::GroupFacts& group, const std::string& resource, Local& local, Instant now);
   bool any_stuck(const std::vector<std::string>& resources) const;
   void keep_left(const std::vector<Left>& left);
   void renew_left(Edit& edit, uint64_t joins);
@@ -151,6 +152,9 @@ class Executor {
   bool needed(const std::string& name, const failover::GroupFacts& group, const Resources& resources,
               bool may_run) const;
   bool alternative_comes(const failover::ResourceFacts& resource) const;
+  // executor_guard.cc
+  void allow_for_holds(const failover::GroupIndex& index, Instant now);
+  bool clear(const failover::GroupFacts& group, const std::string& resource, Local& local, Instant now);
   // executor_turn.cc
   bool its_turn(const failover::GroupFacts& group, Instant now);
   void end_turn(const failover::GroupFacts& group);
@@ -181,6 +185,7 @@ class Executor {
   bool awaits_lease_ = false;
   std::string beside_owner_;
   uint64_t next_order_ = 1;
+  Instant all_held_at_;  // on the nodes that were removed
   Instant wake_at_ = Instant::infinite();
 };
 

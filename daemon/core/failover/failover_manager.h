@@ -39,6 +39,7 @@ class FailoverManager {
   bool owns_nothing() const { return executor_.owns_nothing(); }
   const std::string& beside_owner() const { return executor_.beside_owner(); }
   std::vector<std::string> held() const { return executor_.held(); }
+  Instant guard_until() const { return executor_.guard_until(); }
   void on_time(Instant now);
   Instant next_deadline() const;
   void check_invariants() const { executor_.check_invariants(); }

@@ -32,6 +32,8 @@ constexpr Duration lease(const Timing& t) {
 constexpr Duration takeover_wait(const Timing& t) {
   return with_drift(lease(t));
 }
+// And then for each resource that it had, until all are held. Twice what that takes on two cores.
+inline constexpr Duration hold_each = Duration::microseconds(500);
 // A shorter timing is not in force everywhere at once: so long the old lease counts on.
 constexpr Duration old_lease_kept(Duration old_lease) {
   return old_lease * 2;

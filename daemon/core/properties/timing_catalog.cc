@@ -130,6 +130,7 @@ constexpr FixedTime fixed[] = {
   {"ending_orderly.ladder", ending_orderly.ladder, "... until all are begun", "daemon/monitor/monitor.cc"},
   {"ending_orderly.end", ending_orderly.end, "... and the monitor exits", "daemon/monitor/monitor.cc"},
   {"sweep_wait_max", sweep_wait_max, "the next life waits for a monitor that is still ending", "daemon/monitor/sweep_folders.cc"},
+  {"hold_each", hold_each, "I3: added to takeover_wait for each resource of the removed node, which holds one after the other", "daemon/core/failover/executor_guard.cc"},
   {"address_lifetime_default", address_lifetime_default, "the kernel removes an address when service and monitor both hang (property ValidLifetime, whole seconds)", "daemon/core/properties/rows.inc resources/ip-address/settings.cc"},
   {"address_lifetime_slack", address_lifetime_slack, "how late the kernel does so: it looks once a second", ""},
   {"address_refresh_max", address_refresh_max, "time between two refreshes, a quarter of a shorter lifetime (RefreshInterval)", ""},

@@ -397,6 +397,23 @@ TEST_F(Case, ARestartedServiceSaysWhatItCouldNotEnd) {
   ASSERT_TRUE(c.run_until([&] { return c.online("g1"); }, soon)) << c.text();
 }
 
+TEST_F(Case, ARemovedNodeIsGivenTimeToHoldWhatItHad) {
+  constexpr int groups = 200;
+  FakeCluster c(2, 23);
+  form(c, 2, groups, false);
+  std::vector<std::string> its;
+  for (int i = 1; i <= groups; ++i)
+    if (owner(c, "g" + std::to_string(i)) == 1) its.push_back("ip" + std::to_string(i));
+  ASSERT_GT(its.size(), 50U);
+  c.kill(1);
+  FakeNode& heir = c.nodes.at(2);
+  const auto begun = [&](const std::string& name) { return heir.resources.contains(name); };
+  ASSERT_TRUE(c.run_until([&] { return std::any_of(its.begin(), its.end(), begun); }, soon)) << c.text();
+  const Instant held = heir.guard + hold_each * std::ssize(its);
+  EXPECT_GE(c.now, held);
+  EXPECT_LT(c.now, held + Duration::milliseconds(10)) << "its own resources do not count";
+}
+
 // A node that joins cannot know whom an earlier view removed. What a living owner has ended and handed over
 // it starts at once.
 TEST_F(Case, AMoveWaitsForNoLeaseThatWasOver) {
