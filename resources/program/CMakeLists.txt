@@ -3,4 +3,4 @@ holdfast_library(holdfast_program SOURCES action.cc command_line.cc command_note
   LINK holdfast_base Threads::Threads)
 # What the types that run programs are made of.
 holdfast_library(holdfast_service SOURCES orphans.cc outside.cc service.cc service_end.cc LINK holdfast_program holdfast_sdk_cxx holdfast_outside)
-holdfast_test(command_line_test SOURCES command_line_test.cc output_test.cc LINK holdfast_program)
+holdfast_test(command_line_test SOURCES command_line_test.cc output_test.cc spawn_test.cc LINK holdfast_program)

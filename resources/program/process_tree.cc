@@ -34,9 +34,8 @@ std::string read_file(const std::string& path) {
   return text.str();
 }
 
-// The directory of this process's own control group; empty when there is no version 2 or it is the root.
-std::string own_group() {
-  std::string mount, path;
+std::string hierarchy() {
+  std::string mount;
   std::ifstream mounts("/proc/self/mounts");
   for (std::string line; std::getline(mounts, line);) {
     std::stringstream fields(line);
@@ -44,6 +43,13 @@ std::string own_group() {
     fields >> source >> where >> type;
     if (type == "cgroup2") mount = where;
   }
+  return mount;
+}
+
+// The directory of this process's own control group; empty when there is no version 2 or it is the root.
+std::string own_group() {
+  static const std::string mount = hierarchy();  // each file system of a resource makes the list longer
+  std::string path;
   std::ifstream groups("/proc/self/cgroup");
   for (std::string line; std::getline(groups, line);)
     if (line.starts_with("0::")) path = line.substr(3);

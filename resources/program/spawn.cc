@@ -6,6 +6,7 @@
 #include <sched.h>
 #include <signal.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -15,7 +16,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <memory>
 #include <string_view>
 #include <thread>
 
@@ -130,24 +130,32 @@ void take_ordinary_limits() {
   lower(RLIMIT_CORE, 0, RLIM_INFINITY);
 }
 
+// The child begins with the monitor's own table of descriptors, and takes a copy of it only to empty that at
+// once. With a copy that waited for the word to go it would be the last to close what the monitor has closed
+// meanwhile, 20 ms for each packet socket; and while it is frozen, nobody would notice that the monitor died.
+void keep_own_descriptors(Birth& birth) {
+  if (close_range(std::max(birth.output_fd, birth.ends[1]) + 1, ~0U, CLOSE_RANGE_UNSHARE) != 0)
+    complain(birth, "cannot close the monitor's descriptors for");
+  dup2(birth.output_fd, STDOUT_FILENO);
+  dup2(birth.output_fd, STDERR_FILENO);
+  dup2(birth.ends[1], STDIN_FILENO);
+  close_range(3, ~0U, 0);
+}
+
 // Runs in the child: system calls only, and none whose wrapper speaks to the other threads, as that of setuid
 // does.
 int become(void* shared) {
   Birth& birth = *static_cast<Birth*>(shared);
-  close(birth.ends[0]);
+  keep_own_descriptors(birth);
   setsid();
   const auto pid = static_cast<pid_t>(syscall(SYS_getpid));
   char go = 0;
   // The monitor died, or thought better of it.
-  if (send(birth.ends[1], &pid, sizeof pid, MSG_NOSIGNAL) != sizeof pid || read(birth.ends[1], &go, 1) != 1)
+  if (send(STDIN_FILENO, &pid, sizeof pid, MSG_NOSIGNAL) != sizeof pid || read(STDIN_FILENO, &go, 1) != 1)
     _exit(127);
   become_ordinary();
   if (birth.account != nullptr) take_ordinary_limits();
-  int null = open("/dev/null", O_RDONLY);
-  dup2(null, 0);
-  dup2(birth.output_fd, 1);
-  dup2(birth.output_fd, 2);
-  syscall(SYS_close_range, 3, ~0U, 0);
+  dup2(open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO);
   if (birth.host_name != nullptr &&
       (unshare(CLONE_NEWUTS) != 0 || sethostname(birth.host_name, strlen(birth.host_name)) != 0))
     complain(birth, "cannot take the host name");
@@ -167,15 +175,18 @@ int become(void* shared) {
 pid_t give_birth(Birth& birth, size_t words) {
   // execvpe() keeps the words of a script on its stack.
   const size_t bytes = size_t{128} * 1024 + words * sizeof(char*);
-  const auto stack = std::make_unique_for_overwrite<char[]>(bytes);  // what is touched stays in memory
-  char* top = stack.get() + bytes;
+  // Not from the heap, whose pages are locked and never given back.
+  void* stack = mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_STACK, -1, 0);
+  if (stack == MAP_FAILED) return -1;
+  char* top = static_cast<char*>(stack) + bytes;
   top -= reinterpret_cast<uintptr_t>(top) % 16;
   sigset_t all, before;
   sigfillset(&all);
   pthread_sigmask(SIG_SETMASK, &all, &before);
-  const pid_t pid = clone(become, top, CLONE_VM | CLONE_VFORK | SIGCHLD, &birth);
+  const pid_t pid = clone(become, top, CLONE_VM | CLONE_VFORK | CLONE_FILES | SIGCHLD, &birth);
   const int error = errno;
   pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  munmap(stack, bytes);
   errno = error;
   return pid;
 }
