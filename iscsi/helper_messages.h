@@ -93,6 +93,25 @@ inline Error get_error(FrameReader& in) {
   return out;
 }
 
+inline void put(FrameWriter& out, const Attachment& a) {
+  out.number(static_cast<uint64_t>(a.kind)).number(a.port).number(a.lun).number(a.isid_qualifier);
+  out.number(a.is_one_of_several ? 1 : 0).number(a.persist_through_power_loss ? 1 : 0);
+  for (const std::string* field : {&a.host, &a.target, &a.user, &a.password, &a.device, &a.initiator_name})
+    out.text(*field);
+}
+inline Attachment get_attachment(FrameReader& in) {
+  Attachment a;
+  a.kind = static_cast<Attachment::Kind>(in.number());
+  a.port = static_cast<uint16_t>(in.number());
+  a.lun = static_cast<uint16_t>(in.number());
+  a.isid_qualifier = static_cast<uint32_t>(in.number());
+  a.is_one_of_several = in.number() != 0;
+  a.persist_through_power_loss = in.number() != 0;
+  for (std::string* field : {&a.host, &a.target, &a.user, &a.password, &a.device, &a.initiator_name})
+    *field = in.text();
+  return a;
+}
+
 inline void put(FrameWriter& out, const Capabilities& c) {
   out.number(c.block_size)
       .number(c.block_count)
@@ -126,7 +145,7 @@ inline Capabilities get_capabilities(FrameReader& in) {
 bool send_frame(int fd, const std::string& frame);
 bool receive_frame(int fd, std::string& frame);
 
-// Serves `lun` on `fd` until the other end closes. In helper_server.cc.
-void serve_helper(int fd, Lun& lun);
+// Serves the LUN that the first frame names, until the other end closes. In helper_server.cc.
+void serve_helper(int fd);
 
 }  // namespace holdfast::scsi

@@ -1,43 +1,23 @@
 #include "iscsi/helper_process.h"
 
 #include <poll.h>
-#include <signal.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
-#include <mutex>
+#include <utility>
 
 #include "iscsi/deadline.h"
 #include "iscsi/helper_messages.h"
+#include "iscsi/helper_spawner.h"
 
 namespace holdfast::scsi {
 namespace {
 
 // The helper keeps the deadline itself; waiting a little longer gets its report instead of ours.
 constexpr Duration grace = Duration::milliseconds(20);
-
-// Helpers that were killed but had not ended yet: one in D state ends when the kernel lets it.
-class Graveyard {
- public:
-  void bury(pid_t pid) {
-    std::lock_guard lock(mutex_);
-    pids_.push_back(pid);
-    std::erase_if(pids_, [](pid_t p) { return waitpid(p, nullptr, WNOHANG) != 0; });
-  }
-
- private:
-  std::mutex mutex_;
-  std::vector<pid_t> pids_;
-};
-Graveyard& graveyard() {
-  static Graveyard the_one;
-  return the_one;
-}
 
 struct Arguments {
   uint64_t n[4] = {};
@@ -96,7 +76,7 @@ class HelperLun : public Lun {
   }
 
  private:
-  Status start();
+  Result<Deadline> start(Duration limit);
   Result<std::string> call(HelperCall what, const Arguments& arguments, Duration limit);
   Status order(HelperCall what, const Arguments& arguments, Duration limit) {
     HOLDFAST_TRY([[maybe_unused]] std::string nothing, call(what, arguments, limit));
@@ -109,55 +89,43 @@ class HelperLun : public Lun {
   const Attachment attachment_;
   const std::string name_;
   int fd_ = -1;
-  pid_t helper_ = -1;
+  Descriptor helper_;  // its pidfd
   bool open_ = false;
   uint64_t size_bytes_ = 0;
   uint64_t unit_attentions_ = 0;
   bool stands_by_ = false;
 };
 
-[[noreturn]] void run_helper(int fd, const Attachment& attachment, pid_t parent) {
-  // The parent may have died before this took effect, hence the second look.
-  prctl(PR_SET_PDEATHSIG, SIGKILL);
-  if (getppid() != parent) _exit(1);
-  prctl(PR_SET_NAME, "holdfast-scsi");
-  int kept = dup2(fd, 3);
-  close_range(4, ~0U, 0);
-  sigset_t none;
-  sigemptyset(&none);
-  pthread_sigmask(SIG_SETMASK, &none, nullptr);
-  for (int s : {SIGTERM, SIGINT, SIGHUP, SIGUSR1, SIGUSR2, SIGCHLD}) signal(s, SIG_DFL);
-  std::unique_ptr<Lun> lun = make_lun(attachment);
-  serve_helper(kept, *lun);
-  _exit(0);
-}
-
-Status HelperLun::start() {
+// The limit counts from the order on: a first one may take longer than that to fork, and would each time.
+Result<Deadline> HelperLun::start(Duration limit) {
+  const auto not_started = [this](const Error& why) {
+    return fail(ErrorCode::unreachable,
+                "The helper process for LUN " + name_ + " does not start: " + why.text());
+  };
   int ends[2];
   if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
     return fail(ErrorCode::internal, "The helper process for LUN " + name_ + " gets no socket", errno);
-  pid_t parent = getpid();
-  pid_t pid = fork();
-  if (pid == 0) run_helper(ends[1], attachment_, parent);
-  int why = errno;
-  ::close(ends[1]);
-  if (pid < 0) {
-    ::close(ends[0]);
-    return fail(ErrorCode::unreachable, "The helper process for LUN " + name_ + " does not start", why);
-  }
   fd_ = ends[0];
-  helper_ = pid;
-  return {};
+  const Status ordered = order_helper(ends[1]);
+  ::close(ends[1]);
+  if (!ordered) return not_started(ordered.error());
+  const Deadline deadline(limit);
+  if (const auto came = receive_exactly(fd_, 1, now() + limit, &helper_); !came) {
+    replace_helper_spawner();
+    return not_started(came.error());
+  }
+  FrameWriter which;
+  put(which, attachment_);
+  if (std::string nothing; exchange(which.take(), nothing, deadline) != Moved::all)
+    return not_started({ErrorCode::timeout, 0, "it does not answer", ""});
+  return deadline;
 }
 
 void HelperLun::close() {
   open_ = false;
   if (fd_ >= 0) ::close(fd_);
   fd_ = -1;
-  if (helper_ <= 0) return;
-  kill(helper_, SIGKILL);
-  graveyard().bury(helper_);
-  helper_ = -1;
+  if (helper_.get() >= 0) kill_helper(std::exchange(helper_, Descriptor()));
 }
 
 HelperLun::Moved HelperLun::move(bool out, char* data, size_t size, const Deadline& deadline) {
@@ -215,8 +183,8 @@ Result<std::string> HelperLun::call(HelperCall what, const Arguments& arguments,
 
 Status HelperLun::open(Duration limit) {
   close();
-  HOLDFAST_CHECK(start());
-  Status done = order(HelperCall::open, {}, limit);
+  const Status done = start(limit).and_then(
+      [this](const Deadline& deadline) { return order(HelperCall::open, {}, deadline.left()); });
   if (done) return {};
   Error error = done.error();
   close();

@@ -137,8 +137,13 @@ bool receive_frame(int fd, std::string& frame) {
   return receive_all(fd, frame.data(), frame.size());
 }
 
-void serve_helper(int fd, Lun& lun) {
+void serve_helper(int fd) {
   std::string frame;
+  if (!receive_frame(fd, frame)) return;
+  FrameReader which(frame);
+  const std::unique_ptr<Lun> made = make_lun(get_attachment(which));
+  Lun& lun = *made;
+  if (!send_frame(fd, {})) return;
   while (receive_frame(fd, frame)) {
     FrameReader in(frame);
     auto call = static_cast<HelperCall>(in.number());

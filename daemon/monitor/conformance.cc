@@ -37,13 +37,19 @@ size_t entries_of(const char* folder) {
   return static_cast<size_t>(std::distance(std::filesystem::directory_iterator(folder, ignored), {}));
 }
 
+// What iscsi/helper_spawner.h keeps for the next disk.
+bool is_of_the_library(const ProcessInfo& process) {
+  return process.command == "holdfast-spawn" || (process.command == "holdfast-scsi" && process.state == 'Z');
+}
+
 Usage usage() {
   const auto memory = mallinfo2();
   Usage out{entries_of("/proc/self/fd"), entries_of("/proc/self/task"), memory.uordblks + memory.hblkhd, 0};
   std::error_code ignored;
   for (const auto& thread : std::filesystem::directory_iterator("/proc/self/task", ignored)) {
     std::ifstream children(thread.path() / "children");
-    for (pid_t pid; children >> pid;) ++out.processes;
+    for (pid_t pid; children >> pid;)
+      if (const auto child = read_process(pid); child && !is_of_the_library(*child)) ++out.processes;
   }
   return out;
 }

@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "base/process.h"
 #include "iscsi/helper_process.h"
 #include "iscsi/tests/conformance_fixture.h"
 
@@ -20,16 +21,27 @@ class HelperTest : public TgtdTest {
     lun_ = make_helper_lun(attach(target_->url(), 5));
     ASSERT_OK(lun_->open(soon));
   }
-  // Our children named like a helper: with this process's other helpers, the newest.
-  pid_t helper() const {
-    std::ifstream children("/proc/self/task/" + std::to_string(gettid()) + "/children");
-    pid_t pid = 0, found = 0;
-    while (children >> pid) {
-      std::string name;
-      std::getline(std::ifstream("/proc/" + std::to_string(pid) + "/comm"), name);
-      if (name == "holdfast-scsi") found = pid;
+  // Our children of that name, oldest first.
+  static std::vector<pid_t> children(const std::string& name) {
+    std::vector<pid_t> out;
+    for (const auto& thread : std::filesystem::directory_iterator("/proc/self/task")) {
+      std::ifstream list(thread.path() / "children");
+      for (pid_t pid = 0; list >> pid;)
+        if (const auto child = read_process(pid); child && child->command == name) out.push_back(pid);
     }
-    return found;
+    return out;
+  }
+  static pid_t newest(const std::string& name) {
+    const auto all = children(name);
+    return all.empty() ? 0 : all.back();
+  }
+  static pid_t helper() { return newest("holdfast-scsi"); }
+  static pid_t spawner() { return newest("holdfast-spawn"); }
+  // Until it has reached that state; a process that is gone has reached all.
+  static void signal_and_wait(pid_t pid, int number, char state) {
+    ASSERT_GT(pid, 0);
+    kill(pid, number);
+    for (auto seen = read_process(pid); seen && seen->state != state; seen = read_process(pid)) usleep(1000);
   }
   std::unique_ptr<Lun> lun_;
 };
@@ -69,6 +81,28 @@ TEST_F(HelperTest, DeadHelperIsALostConnection) {
   EXPECT_FAILS(ErrorCode::connection_lost, lun_->test_unit_ready(soon));
   EXPECT_FALSE(lun_->is_open());
   ASSERT_OK(lun_->open(soon));
+}
+
+TEST_F(HelperTest, AHelperOutlivesItsSpawnerAndTheNextOneGetsAnother) {
+  signal_and_wait(spawner(), SIGKILL, 'Z');
+  ASSERT_OK(lun_->test_unit_ready(soon));
+  ASSERT_OK(lun_->open(soon));
+}
+
+TEST_F(HelperTest, ASpawnerThatHangsCostsOneAttempt) {
+  const pid_t hanging = spawner();
+  signal_and_wait(hanging, SIGSTOP, 'T');
+  EXPECT_FAILS(ErrorCode::unreachable, lun_->open(Duration::milliseconds(100)));
+  ASSERT_OK(lun_->open(soon));
+  signal_and_wait(hanging, SIGCONT, 'Z');
+  ASSERT_OK(lun_->test_unit_ready(soon));
+}
+
+TEST_F(HelperTest, AllHelpersComeFromOneForkAndLeaveNoZombies) {
+  const pid_t first = spawner();
+  for (int i = 0; i < 30; ++i) ASSERT_OK(lun_->open(soon));
+  EXPECT_EQ(spawner(), first);
+  EXPECT_LT(children("holdfast-scsi").size(), 10U);
 }
 
 TEST_F(HelperTest, HelperKeepsNoDescriptorOfTheParent) {

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/lane.h"
 #include "iscsi/lun.h"
 
 namespace holdfast::disk {
@@ -16,15 +17,15 @@ using Luns = std::vector<std::unique_ptr<scsi::Lun>>;
 class LunWorker {
  public:
   // `attachments`: one for each path.
-  explicit LunWorker(std::vector<scsi::Attachment> attachments);
+  explicit LunWorker(const std::vector<scsi::Attachment>& attachments);
   ~LunWorker();
   // Runs `work` on the worker's thread; timeout when it takes longer than `limit` (it MAY have happened).
   Status run(std::function<Status(Luns&)> work, Duration limit);
   bool stuck() const { return stuck_; }
 
  private:
-  struct State;
-  std::shared_ptr<State> state_;
+  const std::shared_ptr<Luns> luns_ = std::make_shared<Luns>();  // used on the lane, and ended there
+  ThreadLane lane_{"lun", false};
   bool stuck_ = false;
 };
 
