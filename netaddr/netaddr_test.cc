@@ -82,6 +82,25 @@ TEST_F(Netns, PutsFindsDeletes) {
   EXPECT_TRUE(delete_address("nosuch0", address, 24));
 }
 
+TEST_F(Netns, ARenewalTellsItsOwnErrorAndNoOthers) {
+  const Interface there = find_interface("va").value();
+  Interface gone = there;
+  gone.index = 4711;
+  Descriptor socket;
+  for (const char* text : {"10.9.0.77", "fd00::77"}) {
+    const auto address = *Address::parse(text);
+    const Status refused = Renewal::make(gone, address, 24, 100, true)->send(socket);
+    ASSERT_FALSE(refused);
+    EXPECT_EQ(refused.error().os_errno, ENODEV) << refused.error().text();
+    const Renewal renewal = Renewal::make(there, address, 24, 100, true).value();
+    for (int i = 0; i < 2; ++i) {
+      ASSERT_TRUE(renewal.send(socket));
+      EXPECT_TRUE(has(address));
+      ASSERT_TRUE(delete_address("va", address, 24));
+    }
+  }
+}
+
 TEST(PrefixAround, FollowsTheMachinesOwnAddress) {
   const auto at = [](const char* text, unsigned prefix, int interface, uint32_t valid_s) {
     return InterfaceAddress{*Address::parse(text), prefix, interface, valid_s};

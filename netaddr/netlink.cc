@@ -172,27 +172,41 @@ Result<Interface> find_interface_of_subnet(const Address& address, unsigned pref
                                         "/" + std::to_string(prefix) + " (name one in the property Network)");
 }
 
-struct Connection::Socket {
-  Owned<nl_sock> handle;
-};
-Connection::Connection() : socket_(std::make_unique<Socket>()) {}
-Connection::~Connection() = default;
-
 Status put_address(const Interface& interface, const Address& address, unsigned prefix, uint32_t valid_s,
-                   bool as_source, Connection* over) {
-  // Not kept after an error: its answer may still come.
-  Owned<nl_sock> socket = over != nullptr ? std::move(over->socket_->handle) : nullptr;
-  if (!socket) {
-    HOLDFAST_TRY(socket, connect());
-  }
-  HOLDFAST_TRY(auto entry, make(interface.index, address, prefix));
+                   bool as_source) {
+  HOLDFAST_TRY(const auto once, Renewal::make(interface, address, prefix, valid_s, as_source));
+  Descriptor socket;
+  return once.send(socket);
+}
+
+Result<Renewal> Renewal::make(const Interface& interface, const Address& address, unsigned prefix,
+                              uint32_t valid_s, bool as_source) {
+  HOLDFAST_TRY(auto entry, netaddr::make(interface.index, address, prefix));
   rtnl_addr_set_valid_lifetime(entry.get(), valid_s);
   rtnl_addr_set_preferred_lifetime(entry.get(), as_source ? valid_s : 0);
   if (address.family == AF_INET6) rtnl_addr_set_flags(entry.get(), no_dad);
-  if (int e = rtnl_addr_add(socket.get(), entry.get(), NLM_F_REPLACE); e < 0)
-    return failed("cannot put address " + address.to_string() + " on " + interface.name, e);
-  if (over != nullptr) over->socket_->handle = std::move(socket);
-  return {};
+  Renewal out;
+  out.failure_ = "cannot put address " + address.to_string() + " on " + interface.name;
+  nl_msg* raw = nullptr;
+  if (int e = rtnl_addr_build_add_request(entry.get(), NLM_F_REQUEST | NLM_F_REPLACE, &raw); e < 0)
+    return failed(out.failure_, e);
+  const Owned<nl_msg> request(raw);
+  out.request_.assign(reinterpret_cast<const char*>(nlmsg_hdr(raw)), nlmsg_hdr(raw)->nlmsg_len);
+  return out;
+}
+
+// The kernel does it within send(), so an error is there by then.
+Status Renewal::send(Descriptor& socket) const {
+  if (socket.get() < 0) socket = Descriptor(::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE));
+  struct {
+    nlmsghdr head;
+    nlmsgerr body;
+  } answer{};
+  const bool sent = socket.get() >= 0 && ::send(socket.get(), request_.data(), request_.size(), 0) >= 0;
+  const bool answered = sent && recv(socket.get(), &answer, sizeof answer, MSG_DONTWAIT) >= 0;
+  const int error = answered ? -answer.body.error : errno;
+  if (sent && !answered && error == EAGAIN) return {};
+  return fail(error == EPERM ? ErrorCode::permission : ErrorCode::io, failure_, error);
 }
 
 Status delete_address(const std::string& name, const Address& address, unsigned prefix) {

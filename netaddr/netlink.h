@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "base/local_socket.h"
 #include "base/time.h"
 #include "netaddr/address.h"
 
@@ -37,23 +38,25 @@ Result<std::vector<InterfaceAddress>> list_addresses();
 // interface, or on any (0). Where none does, 24, and 64 for IPv6.
 unsigned prefix_around(const Address& address, const std::vector<InterfaceAddress>& own, int interface = 0);
 
-// A socket that is kept for many calls of one thread: to open one costs more than to renew an address.
-class Connection {
- public:
-  Connection();
-  ~Connection();
-
- private:
-  friend Status put_address(const Interface&, const Address&, unsigned, uint32_t, bool, Connection*);
-  struct Socket;
-  std::unique_ptr<Socket> socket_;
-};
-
 // Adds the address, or renews its lifetime. The kernel removes it by itself after `valid_s` seconds
 // (UINT32_MAX = never). No duplicate detection by the kernel: the caller has probed. `as_source`: programs
 // that connect to others may get it as their own address (IPv6; of IPv4 addresses see prefer_as_source).
 Status put_address(const Interface& interface, const Address& address, unsigned prefix, uint32_t valid_s,
-                   bool as_source = true, Connection* over = nullptr);
+                   bool as_source = true);
+
+// The same again and again, for a fraction of the work: the request is made once, and only an error is
+// answered.
+class Renewal {
+ public:
+  static Result<Renewal> make(const Interface& interface, const Address& address, unsigned prefix,
+                              uint32_t valid_s, bool as_source);
+  // `socket` is opened when it is none. One thread uses it, for all its renewals.
+  Status send(Descriptor& socket) const;
+
+ private:
+  std::string request_, failure_;
+};
+
 // When the address goes that is the first one of its subnet on the interface, the others stay: Linux would
 // remove them, and the node's own with them.
 Status keep_others_of_subnet(const Interface& interface);

@@ -121,7 +121,7 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
     if (!active_ || held_) return {};
     HOLDFAST_CHECK(check_carrier(interface_, settings_));
     // It has expired in a stall, or somebody has removed it: a failure only if it cannot be put back.
-    netaddr::Connection kernel;
+    Descriptor kernel;
     refresh_locked(kernel);
     return failure_.empty() ? Status{} : fail(ErrorCode::unreachable, failure_);
   }
@@ -215,12 +215,6 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
     return {};
   }
 
-  Status put_locked(netaddr::Connection* over = nullptr) {
-    const bool v4 = settings_.address.family == AF_INET;
-    return netaddr::put_address(interface_, settings_.address, settings_.prefix, settings_.valid_s,
-                                v4 || settings_.as_source, over);
-  }
-
   // Its routes go with the address, so they are made whenever it was put there anew.
   Status begin_locked() {
     announcements_left_ = settings_.announce_count;
@@ -228,7 +222,11 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
     if (settings_.address.family == AF_INET)
       if (auto kept = netaddr::keep_others_of_subnet(interface_); !kept)
         host_.warn(kept.error().text() + ", ignoring");
-    HOLDFAST_CHECK(put_locked());
+    HOLDFAST_TRY(renewal_,
+                 netaddr::Renewal::make(interface_, settings_.address, settings_.prefix, settings_.valid_s,
+                                        settings_.address.family == AF_INET || settings_.as_source));
+    Descriptor kernel;
+    HOLDFAST_CHECK(renewal_.send(kernel));
     return has_routes() ? netaddr::prefer_as_source(network_, settings_.address) : Status{};
   }
   bool has_routes() const { return settings_.as_source && settings_.address.family == AF_INET; }
@@ -250,7 +248,7 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
   }
 
   // Refreshes, announces, defends, watches the carrier.
-  std::optional<Instant> keep(Keeper::News news, netaddr::Connection& kernel) override {
+  std::optional<Instant> keep(Keeper::News news, Descriptor& kernel) override {
     const std::unique_lock lock(mutex_, std::try_to_lock);
     if (!lock) return std::nullopt;
     if (!kept_) return Instant::infinite();
@@ -310,11 +308,11 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
     announce_locked();
   }
 
-  void refresh_locked(netaddr::Connection& kernel) {
+  void refresh_locked(Descriptor& kernel) {
     if (held_ || !host_.lease_valid()) return;
     // Routes of its own go with an address that somebody removes, as a restart of networkd does.
     const bool anew = settings_.as_source && !is_there(interface_, settings_.address);
-    Status done = anew ? begin_locked() : put_locked(&kernel);
+    Status done = anew ? begin_locked() : renewal_.send(kernel);
     if (done && std::exchange(routes_changed_, false) && has_routes())
       done = netaddr::prefer_as_source(network_, settings_.address);
     if (done && !settings_.own_interface.empty()) done = netaddr::admit_packets(interface_.name);
@@ -350,6 +348,7 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
   bool kept_ = false;             // all of it is
   bool held_ = false;
   bool routes_changed_ = false;
+  netaddr::Renewal renewal_;
   std::unique_ptr<netaddr::Claims> claims_;
   int announcements_left_ = 0, probes_left_ = 0;
   Instant refresh_at_, refreshed_at_, announce_at_, probe_at_, defended_at_;

@@ -80,7 +80,7 @@ void Keeper::run() {
   pthread_setname_np(pthread_self(), "addresses");
   // With hundreds of addresses it needs more than its share of a busy machine.
   make_real_time();
-  netaddr::Connection kernel;
+  Descriptor kernel;
   std::array<epoll_event, 64> ready{};
   for (Instant next = Instant::infinite(); !stopping_;) {
     const int64_t wait_ms = std::clamp<int64_t>((next - boottime_now()).ms() + 1, 0, INT32_MAX);
@@ -94,7 +94,7 @@ void Keeper::run() {
   }
 }
 
-Instant Keeper::keep_all(netaddr::Connection& kernel) {
+Instant Keeper::keep_all(Descriptor& kernel) {
   const bool links = links_->drain(), routes = routes_->drain();
   const Instant now = boottime_now();
   Instant next = Instant::infinite(), yield_at = now + slice;

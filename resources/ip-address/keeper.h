@@ -24,7 +24,7 @@ class Keeper {
     virtual ~Kept() = default;
     // Does what is due, and returns when it is next. It waits for no other thread: nothing says that it is
     // busy, and it gets the same news again in a moment.
-    virtual std::optional<Instant> keep(News news, netaddr::Connection& kernel) = 0;
+    virtual std::optional<Instant> keep(News news, Descriptor& kernel) = 0;
 
    private:
     friend class Keeper;
@@ -48,7 +48,7 @@ class Keeper {
   Keeper() = default;
   Status start();
   void run();
-  Instant keep_all(netaddr::Connection& kernel);
+  Instant keep_all(Descriptor& kernel);
 
   Descriptor events_, wake_;
   std::unique_ptr<netaddr::Watcher> links_, routes_;

@@ -1,6 +1,7 @@
 #include "adapters/transport/link_watch.h"
 
 #include <ifaddrs.h>
+#include <linux/filter.h>
 #include <linux/netlink.h>
 #include <linux/rtnetlink.h>
 #include <net/if.h>
@@ -9,6 +10,7 @@
 
 #include <algorithm>
 #include <asio/post.hpp>
+#include <cstddef>
 #include <cstring>
 #include <utility>
 
@@ -64,6 +66,39 @@ bool concerns(const std::vector<asio::ip::address>& addresses, const char* bytes
   return false;
 }
 
+uint32_t last_word(const asio::ip::address_v6& address) {
+  const auto bytes = address.to_bytes();
+  return asio::ip::address_v4({bytes[12], bytes[13], bytes[14], bytes[15]}).to_uint();
+}
+
+// So that the kernel does not wake the heartbeats' thread for each of these renewals. It lets pass what is no
+// new address, and those whose last four bytes are those of one of `addresses`. Where it is refused,
+// concerns() alone does the job.
+void hear_no_renewals(int fd, const std::vector<asio::ip::address>& addresses) {
+  constexpr uint32_t family_at = NLMSG_HDRLEN, attributes_at = NLMSG_SPACE(sizeof(ifaddrmsg));
+  constexpr auto find_attribute = static_cast<uint32_t>(SKF_AD_OFF + SKF_AD_NLATTR);
+  constexpr sock_filter pass = BPF_STMT(BPF_RET | BPF_K, UINT32_MAX);
+  std::vector<sock_filter> program{BPF_STMT(BPF_LD | BPF_H | BPF_ABS, offsetof(nlmsghdr, nlmsg_type)),
+                                   BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, htons(RTM_NEWADDR), 1, 0), pass};
+  for (const auto& address : addresses) {
+    if (address.is_loopback()) return;
+    const bool v4 = address.is_v4();
+    const auto last = v4 ? address.to_v4().to_uint() : last_word(address.to_v6());
+    for (const uint32_t attribute : {IFA_LOCAL, IFA_ADDRESS})
+      program.insert(
+          program.end(),
+          {BPF_STMT(BPF_LD | BPF_B | BPF_ABS, family_at),
+           BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, static_cast<uint32_t>(v4 ? AF_INET : AF_INET6), 0, 7),
+           BPF_STMT(BPF_LD | BPF_IMM, attributes_at), BPF_STMT(BPF_LDX | BPF_IMM, attribute),
+           BPF_STMT(BPF_LD | BPF_W | BPF_ABS, find_attribute), BPF_STMT(BPF_MISC | BPF_TAX, 0),
+           BPF_STMT(BPF_LD | BPF_W | BPF_IND, NLA_HDRLEN + (v4 ? 0U : 12U)),
+           BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, last, 0, 1), pass});
+  }
+  program.push_back(BPF_STMT(BPF_RET | BPF_K, 0));
+  const sock_fprog filter{static_cast<uint16_t>(program.size()), program.data()};
+  setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof filter);
+}
+
 }  // namespace
 
 LinkWatch::LinkWatch(asio::io_context& io, std::vector<asio::ip::address> addresses, Changed changed)
@@ -80,6 +115,7 @@ void LinkWatch::start() {
   local.nl_family = AF_NETLINK;
   local.nl_groups = RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR;
   if (fd >= 0 && bind(fd, reinterpret_cast<sockaddr*>(&local), sizeof local) == 0) {
+    hear_no_renewals(fd, addresses_);
     asio::error_code error;
     netlink_.assign(fd, error);
     if (!error) wait();
