@@ -19,20 +19,20 @@
 
 namespace holdfast {
 
-// `Worker` has `int descriptor()` (-1: none) and `void work()`, which is called when that is readable, after
-// each task, and at least every `pause`. All of it runs on the thread.
+// `Worker` has `int descriptor()` (-1: none) and `milliseconds work()`, which is called when that is
+// readable, after each task, and at the latest after the time that it returned. All of it runs on the thread.
 template <typename Worker>
 class TaskQueue {
  public:
   using Task = std::function<void(Worker&)>;
 
-  TaskQueue(const char* name, std::chrono::milliseconds pause, std::function<std::unique_ptr<Worker>()> make)
+  TaskQueue(const char* name, std::function<std::unique_ptr<Worker>()> make)
       : state_(std::make_shared<State>()) {
-    std::thread([state = state_, name, pause, make = std::move(make)] {
+    std::thread([state = state_, name, make = std::move(make)] {
       pthread_setname_np(pthread_self(), name);
       auto worker = make();
       while (state->run(*worker)) {
-        worker->work();
+        const std::chrono::milliseconds pause = worker->work();
         pollfd descriptors[] = {{state->wake, POLLIN, 0}, {worker->descriptor(), POLLIN, 0}};
         poll(descriptors, worker->descriptor() >= 0 ? 2 : 1, static_cast<int>(pause.count()));
       }

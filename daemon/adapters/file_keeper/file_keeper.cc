@@ -89,7 +89,7 @@ class Worker {
     }
   }
 
-  void work() {
+  std::chrono::milliseconds work() {
     read_changes();
     const auto now = Clock::now();
     for (auto& [name, watched] : all_) {
@@ -100,6 +100,9 @@ class Worker {
       watch(watched);  // folders may be new
       capture(watched, false);
     }
+    const bool settles =
+        std::any_of(all_.begin(), all_.end(), [](const auto& one) { return one.second.changed; });
+    return settles ? settle / 2 : std::chrono::seconds(5);
   }
 
  private:
@@ -212,7 +215,7 @@ struct FileKeeper::State : TaskQueue<Worker> {
 
 FileKeeper::FileKeeper(const std::string& tls_dir, std::function<void(core::FilesCaptured)> captured,
                        std::function<void(core::FilesRestored)> restored)
-    : state_(std::make_unique<State>("files", std::chrono::milliseconds(100), [tls_dir, captured, restored] {
+    : state_(std::make_unique<State>("files", [tls_dir, captured, restored] {
         return std::make_unique<Worker>(tls_dir, captured, restored);
       })) {}
 FileKeeper::~FileKeeper() = default;

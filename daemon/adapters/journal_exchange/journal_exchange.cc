@@ -78,14 +78,17 @@ class Worker {
     }
   }
 
-  void work() {
+  std::chrono::milliseconds work() {
     reader_.changed();
-    if (!selection_.enabled) return;
+    std::chrono::milliseconds pause = std::chrono::seconds(2);
+    if (!selection_.enabled) return pause;
     const auto now = Clock::now();
     for (auto& [id, peer] : peers_) {
       if (peer.question && now >= read_at_) answer(id, peer, now);
       if (now >= peer.ask_at && find_position(peer)) ask(id, peer, now);
+      if (peer.question && peer.allowance < 1) pause = std::chrono::milliseconds(200);
     }
+    return pause;
   }
 
  private:
@@ -186,7 +189,7 @@ struct JournalExchange::State : TaskQueue<Worker> {
 
 JournalExchange::JournalExchange(std::function<void(NodeId, std::string)> send,
                                  std::function<void(const std::string&)> trouble)
-    : state_(std::make_unique<State>("journal", std::chrono::milliseconds(200),
+    : state_(std::make_unique<State>("journal",
                                      [send, trouble] { return std::make_unique<Worker>(send, trouble); })) {}
 JournalExchange::~JournalExchange() = default;
 
