@@ -80,9 +80,10 @@ std::string disk_called(const Tree& tree, const std::string& resource, const std
 }
 
 void DiskNames::on_committed(const std::vector<ChangeNotice>& notices) {
-  look_ = look_ || std::any_of(notices.begin(), notices.end(), [](const auto& n) {
-            return n.name == resource::Published || n.name == physical_disk::Device ||
-                   n.name.empty();  // a whole key
+  look_ = look_ || std::any_of(notices.begin(), notices.end(), [&](const auto& n) {
+            if (n.name == resource::Published)
+              return host_.database().get(n.key, resource::Type) == "physical-disk";
+            return n.name == physical_disk::Device || n.name.empty();  // a whole key
           });
 }
 

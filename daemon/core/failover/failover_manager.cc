@@ -65,11 +65,11 @@ void FailoverManager::on_time(Instant now) {
 // When hundreds of groups move there are thousands of reasons to look at all of them, and one look serves
 // many. The few of a single move wait for nothing.
 void FailoverManager::pace(Instant now) {
-  constexpr size_t groups_min = 32, groups_max = 1000;
+  constexpr size_t groups_min = 32, groups_max = 500;
   constexpr int64_t in_a_row = 8;
   if (executor_.groups() < groups_min) return;
   const Duration pause =
-      Duration::microseconds(150) * static_cast<int64_t>(std::min(executor_.groups(), groups_max));
+      Duration::microseconds(300) * static_cast<int64_t>(std::min(executor_.groups(), groups_max));
   paid_until_ = std::max(paid_until_, now) + pause;
   not_before_ = paid_until_ - pause * in_a_row;
 }
