@@ -5,7 +5,7 @@
 
 #include <cerrno>
 #include <condition_variable>
-#include <deque>
+#include <list>
 #include <mutex>
 
 #include "base/assert.h"
@@ -28,7 +28,7 @@ bool make_real_time(pthread_t thread) {
 struct ThreadLane::State {
   std::mutex mutex;
   std::condition_variable wake;
-  std::deque<std::function<void()>> queue;
+  std::list<std::function<void()>> queue;  // an empty deque takes 600 bytes, and there are many lanes
   bool closing = false;
 };
 

@@ -70,6 +70,7 @@ class Looks {
     auto out = std::make_shared<ProcessTable::Processes>();
     auto pids = all_processes();
     std::sort(pids.begin(), pids.end());
+    out->reserve(pids.size());
     const ProcessTable known(newest_);
     for (pid_t pid : pids) {
       auto process = read_process(pid);

@@ -84,7 +84,7 @@ void Readers::closed(uint64_t client) {
 }
 
 void Readers::look(std::function<void(std::shared_ptr<const core::Tree>)> look) {
-  lane_.post([model = model_, look = std::move(look)] { look(model->reads.snapshot().tree); });
+  lane_.post([model = model_, look = std::move(look)] { look(model->reads.tree_snapshot()); });
 }
 
 void Readers::ask(core::Output::Question question) {
@@ -103,8 +103,8 @@ void Readers::ask(core::Output::Question question) {
 void Readers::plan(core::Output::Planning planning, std::function<void(core::Planned)> done) {
   lane_.post([model = model_, pool = administrators_, results = results_, planning = std::move(planning),
               done = std::move(done)] {
-    pool->post("plans", [now = model->reads.snapshot(), results, planning, done] {
-      results.post([done, planned = planning(*now.tree)] { done(planned); });
+    pool->post("plans", [tree = model->reads.tree_snapshot(), results, planning, done] {
+      results.post([done, planned = planning(*tree)] { done(planned); });
     });
   });
 }

@@ -27,6 +27,35 @@ void add_member(std::string& object, const char* name, const std::string& value)
     object += nlohmann::json(value).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
+// `text`: room for it.
+Status write_through(std::string& text, const std::string& path, const std::vector<LedgerEntry>& entries) {
+  // Without a tree of JSON: it is written for each thing that starts, with all that run.
+  text = "{";
+  static const std::string boot = boot_id();
+  add_member(text, "boot_id", boot);
+  text += ",\"entries\":[";
+  for (const auto& e : entries) {
+    text += &e == entries.data() ? "\n{" : ",\n{";
+    add_member(text, "resource", e.resource);
+    add_member(text, "kind", e.kind);
+    add_member(text, "key", e.key);
+    add_member(text, "detail", e.detail);
+    if (!e.left.empty()) add_member(text, "left", e.left);
+    text += '}';
+  }
+  text += "]}\n";
+  std::string fresh = path + ".new";
+  // No fsync: the file serves against the death of a process, not of the machine.
+  int fd = open(fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+  if (fd < 0) return fail(ErrorCode::io, "cannot write " + fresh, errno);
+  bool whole = write(fd, text.data(), text.size()) == static_cast<ssize_t>(text.size());
+  int error = errno;
+  close(fd);
+  if (!whole) return fail(ErrorCode::io, "cannot write " + fresh, error);
+  if (rename(fresh.c_str(), path.c_str()) != 0) return fail(ErrorCode::io, "cannot replace " + path, errno);
+  return {};
+}
+
 }  // namespace
 
 Result<std::vector<LedgerEntry>> read_ledger(const std::string& path) {
@@ -57,44 +86,24 @@ Result<std::vector<LedgerEntry>> read_ledger(const std::string& path) {
 }
 
 Status write_ledger(const std::string& path, const std::vector<LedgerEntry>& entries) {
-  // Without a tree of JSON: it is written for each thing that starts, with all that run.
-  std::string text = "{";
-  add_member(text, "boot_id", boot_id());
-  text += ",\"entries\":[";
-  for (const auto& e : entries) {
-    text += &e == entries.data() ? "\n{" : ",\n{";
-    add_member(text, "resource", e.resource);
-    add_member(text, "kind", e.kind);
-    add_member(text, "key", e.key);
-    add_member(text, "detail", e.detail);
-    if (!e.left.empty()) add_member(text, "left", e.left);
-    text += '}';
-  }
-  text += "]}\n";
-  std::string fresh = path + ".new";
-  // No fsync: the file serves against the death of a process, not of the machine.
-  int fd = open(fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-  if (fd < 0) return fail(ErrorCode::io, "cannot write " + fresh, errno);
-  bool whole = write(fd, text.data(), text.size()) == static_cast<ssize_t>(text.size());
-  int error = errno;
-  close(fd);
-  if (!whole) return fail(ErrorCode::io, "cannot write " + fresh, error);
-  if (rename(fresh.c_str(), path.c_str()) != 0) return fail(ErrorCode::io, "cannot replace " + path, errno);
-  return {};
+  std::string text;
+  return write_through(text, path, entries);
 }
 
 Ledger::Ledger(const std::string& path)
     : Ledger(read_ledger(path).value_or(std::vector<LedgerEntry>{}),
-             [path](const std::vector<LedgerEntry>& entries) { return write_ledger(path, entries); }) {}
+             [path, text = std::string()](const std::vector<LedgerEntry>& entries) mutable {
+               return write_through(text, path, entries);
+             }) {}
 
 Status Ledger::keep_through(uint64_t change) {
   const std::lock_guard one_writer(keeping_);
   if (kept_ >= change) return {};
   std::unique_lock lock(mutex_);
-  const auto entries = entries_;
+  copy_ = entries_;
   const uint64_t changes = changes_;
   lock.unlock();
-  HOLDFAST_CHECK(keep_(entries));
+  HOLDFAST_CHECK(keep_(copy_));
   kept_ = changes;
   return {};
 }

@@ -46,8 +46,10 @@ class Ledger {
   Status keep_through(uint64_t change);
 
   const Keep keep_;
-  std::mutex keeping_;  // guards `kept_`; taken before `mutex_`
+  std::mutex keeping_;  // guards the next two; taken before `mutex_`
   uint64_t kept_ = 0;
+  // Used again and again: each thread that made a copy of its own would leave that much in its heap, locked.
+  std::vector<LedgerEntry> copy_;
   std::mutex mutex_;  // guards what follows
   std::vector<LedgerEntry> entries_;
   uint64_t changes_ = 0;

@@ -8,7 +8,6 @@
 //   --test FILE.so CYCLES LIMIT_MS [NAME=VALUE…]   does it keep to the contract? (conformance.h)
 #include <fcntl.h>
 #include <signal.h>
-#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <unistd.h>
 
@@ -18,6 +17,7 @@
 #include <string>
 #include <vector>
 
+#include "base/locked_memory.h"
 #include "monitor/conformance.h"
 #include "monitor/exercise_disk.h"
 #include "monitor/look.h"
@@ -96,8 +96,7 @@ int main(int argc, char** argv) {
   signal(SIGPIPE, SIG_IGN);
   prctl(PR_SET_CHILD_SUBREAPER, 1);
   // Without these rights it works all the same, only later under load or memory pressure.
-  if (mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT) != 0)
-    perror("holdfast-monitor: cannot lock its memory, ignoring");
+  if (!holdfast::lock_memory()) perror("holdfast-monitor: cannot lock its memory, ignoring");
   if (!holdfast::make_real_time()) perror("holdfast-monitor: cannot get real-time priority, ignoring");
   MainLoop loop(static_cast<int>(options.fd), std::move(options.watchdog));
   _exit(loop.run());  // threads may hang in plug-ins: no destructors

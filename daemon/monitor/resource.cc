@@ -130,7 +130,7 @@ void Resource::order(const Order& order, Instant now) {
 }
 
 void Resource::cancel_waiting(const std::string& why) {
-  std::deque<Order> kept;
+  std::list<Order> kept;
   for (const auto& o : waiting_) {
     if (o.action() == Order::CLOSE) {
       kept.push_back(o);

@@ -10,8 +10,8 @@
 //       whatever it is doing then. So is what could not be ended.
 #pragma once
 
-#include <deque>
 #include <functional>
+#include <list>
 #include <memory>
 #include <optional>
 #include <string>
@@ -210,7 +210,7 @@ class Resource : private ResourceLife, public std::enable_shared_from_this<Resou
   uint32_t progress_ = 0;
   std::string failure_;  // the last one that was reported
 
-  std::deque<Order> waiting_;
+  std::list<Order> waiting_;
   Order current_;
   std::optional<Call> call_;
   uint64_t calls_ = 0;

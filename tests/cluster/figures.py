@@ -31,8 +31,19 @@ def must(condition: bool, text: str) -> None:
         raise Failure(text)
 
 
+def page_frames(pid: int) -> set[int]:
+    """The pages of memory that a process has resident: proc_pid_pagemap(5)."""
+    frames: set[int] = set()
+    page = os.sysconf("SC_PAGE_SIZE")
+    with open(f"/proc/{pid}/pagemap", "rb", buffering=0) as pages:
+        for begin, end in re.findall(r"(?m)^(\w+)-(\w+) r", pathlib.Path(f"/proc/{pid}/maps").read_text()):
+            entries = os.pread(pages.fileno(), (int(end, 16) - int(begin, 16)) // page * 8, int(begin, 16) // page * 8)
+            frames.update(entry & (1 << 55) - 1 for entry in memoryview(entries).cast("Q") if entry >> 63)
+    return frames
+
+
 def idle_cost(c: Cluster, owner: Node, seconds: int) -> dict:
-    """CPU time and resident memory of service and monitors of a node."""
+    """CPU time and resident memory of service and monitors of a node. The sum of their RSS has the libraries twice, `distinct` each page once."""
     ticks = os.sysconf("SC_CLK_TCK")
 
     def used(pid: int) -> float:
@@ -47,6 +58,7 @@ def idle_cost(c: Cluster, owner: Node, seconds: int) -> dict:
     time.sleep(seconds)
     cpu = {name: (sum(used(p) for p in these) - before[name]) / seconds * 100 for name, these in pids.items()}
     memory = {name: sum(resident(p) for p in these) for name, these in pids.items()}
+    distinct = max(len(set().union(*map(page_frames, these))) for these in pids.values()) * os.sysconf("SC_PAGE_SIZE") / 2**20
     worst_cpu, worst_memory = max(cpu.values()), max(memory.values())
     return {"seconds": seconds, "owner_cpu_percent": round(cpu[owner.name], 2), "worst_cpu_percent": round(worst_cpu, 2),
-            "worst_rss_mib": round(worst_memory, 1), "held": worst_cpu < 0.5 and worst_memory < 40}
+            "worst_rss_mib": round(worst_memory, 1), "worst_distinct_mib": round(distinct, 1), "held": worst_cpu < 0.5 and worst_memory < 40}

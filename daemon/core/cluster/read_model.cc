@@ -101,10 +101,14 @@ void ReadModel::subscribe(Output::Subscription subscription) {
   subscriptions_[client] = std::move(subscription);
 }
 
-ReadModel::Snapshot ReadModel::snapshot() {
+std::shared_ptr<const Tree> ReadModel::tree_snapshot() {
   if (!snapshot_.tree) snapshot_.tree = std::make_shared<const Tree>(tree_);
+  return snapshot_.tree;
+}
+
+ReadModel::Snapshot ReadModel::snapshot() {
   if (!snapshot_.events) snapshot_.events = std::make_shared<const std::deque<api::Event>>(events_);
-  return snapshot_;
+  return {tree_snapshot(), snapshot_.events};
 }
 
 // Everybody hears that something changed, unless it is not for everybody; watchers get all of it.

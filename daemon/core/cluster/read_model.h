@@ -38,6 +38,7 @@ class ReadModel {
     std::shared_ptr<const std::deque<api::Event>> events;  // the newest 1000
   };
   Snapshot snapshot();
+  std::shared_ptr<const Tree> tree_snapshot();
   const Tree& tree() const { return tree_; }
 
  private:
