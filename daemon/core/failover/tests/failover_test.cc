@@ -405,7 +405,7 @@ TEST_F(Case, ARemovedNodeIsGivenTimeToHoldWhatItHad) {
   for (int i = 1; i <= groups; ++i)
     if (owner(c, "g" + std::to_string(i)) == 1) its.push_back("ip" + std::to_string(i));
   ASSERT_GT(its.size(), 50U);
-  c.kill(1);
+  c.cut_off(1);
   FakeNode& heir = c.nodes.at(2);
   const auto begun = [&](const std::string& name) { return heir.resources.contains(name); };
   ASSERT_TRUE(c.run_until([&] { return std::any_of(its.begin(), its.end(), begun); }, soon)) << c.text();
