@@ -252,7 +252,8 @@ class Node:
 
     def remove_control_groups(self) -> None:
         if self.cluster.control_groups:
-            wait_for("its control groups are empty", lambda: run("find", "/sys/fs/cgroup", "-depth", "-path", f"*/{self.ns}*", "-type", "d", "-delete"))
+            own = ["-regex", f".*/{self.ns}\\(/.*\\)?"]
+            wait_for("its control groups are empty", lambda: run("find", "/sys/fs/cgroup", "-depth", *own, "-type", "d", "-delete"))
 
     def power_on(self) -> None:
         self.remove_control_groups()
