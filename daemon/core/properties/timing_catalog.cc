@@ -72,10 +72,10 @@ constexpr Bound bounds[] = {
    "I4: the groups of a dead node have new owners, if the LUN answers and no more than one more node dies, in the regroup",
    "docs/protocols/failover.md"},
   {"takeover_unguarded_from", "I + L × 1.001", takeover_unguarded_from,
-   "from here on the lease of a dead node does not keep its addresses and programs from starting elsewhere",
+   "from here on the lease of a dead node does not keep its addresses and programs from starting elsewhere; hold_each comes on top",
    "docs/protocols/failover.md"},
   {"takeover_address_max", "max(3 × T + I + 1000 + 3 × U, I + L × 1.001) + 45", takeover_address_max,
-   "I4: an address of a dead node answers again, under the same suppositions",
+   "I4: an address of a dead node answers again, under the same suppositions; hold_each comes on top",
    "docs/protocols/failover.md"},
 };
 
