@@ -278,7 +278,7 @@ def test_only_nodes_of_the_cluster_read_the_files(tmp_path):
         assert lies_open(c, other)
         known = len(n1.json("checkpoint", "list", "other")[0]["versions"])
         away.rename(key)
-        wait_for("it starts", lambda: c.group_online("secret", n1) == "n3")
+        wait_for("it starts", lambda: c.group_online("secret", n1) == "n3", 10)
         assert has(late, "secret")
         # And what lay open is sealed from then on, though it has not changed.
         wait_for("it is sealed", lambda: len(n1.json("checkpoint", "list", "other")[0]["versions"]) > known, 60)

@@ -1,6 +1,7 @@
 #include "core/checkpoint/checkpoint_manager.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/crc32c.h"
 #include "core/failover/group_state.h"
@@ -55,10 +56,7 @@ bool CheckpointManager::may_start(const std::string& resource, Instant now) {
     if (local.version == versions.back().number) return true;
     local.files = Files::unknown;  // a person has chosen another one meanwhile
   }
-  if (local.files != Files::unknown || now < local.read_at) {
-    wake(std::max(now, local.read_at));
-    return false;
-  }
+  if (local.files != Files::unknown || now < local.read_at) return false;
   local.files = Files::reading;
   local.token = ++next_token_;
   local.version = versions.back().number;
@@ -202,6 +200,10 @@ void CheckpointManager::on_time(Instant now) {
   wake_at_ = Instant::infinite();
   for (auto& [resource, local] : locals_) {
     follow_paths(resource, local);
+    if (now < local.read_at)
+      wake(local.read_at);
+    else if (!std::exchange(local.read_at, {}).is_never())
+      host_.files_changed();
     if (local.unstored && is_named(*local.unstored)) {
       local.unstored.reset();
       local.problem.clear();

@@ -87,7 +87,8 @@ class CheckpointManager {
     bool capturing = false;          // the last capture after its end has not come
     Instant patience;                // for that capture, and until it is stored
     std::optional<wire::CheckpointPut> unstored;
-    Instant send_at, read_at;
+    Instant send_at;
+    Instant read_at;       // a restore has failed: when it is tried again
     std::string problem;   // told already
     std::string obstacle;  // its files could not be restored
   };

@@ -114,6 +114,23 @@ TEST_F(Checkpoints, FilesComeBackAsTheyWereLeft) {
   EXPECT_EQ(versions_of(host.tree, "app").size(), 2u) << "CheckpointKeep";
 }
 
+TEST_F(Checkpoints, ARestoreThatFailedIsTriedAgainWhenNothingElseHappens) {
+  run_once("first");
+  EXPECT_FALSE(manager.may_start("app", now));
+  host.work();
+  manager.on_restored({"app", host.orders.back().token, "there is no key here", ""}, now);
+  EXPECT_FALSE(manager.may_start("app", now));
+  const int changes = host.changes;
+  manager.look_again();  // an earlier reason to wake must not replace the later one
+  manager.on_time(now);
+  EXPECT_EQ(host.changes, changes);
+  ASSERT_EQ(manager.next_deadline(), now + Duration::seconds(1));
+  pass(Duration::seconds(1));
+  EXPECT_EQ(host.changes, changes + 1) << "the executor asks only when it is told to";
+  EXPECT_EQ(manager.next_deadline(), Instant::infinite());
+  EXPECT_EQ(start(), "first");
+}
+
 TEST_F(Checkpoints, PathsOfARunningResourceAreCapturedAtOnce) {
   const auto follow = [&](const std::vector<std::string>& paths) {
     host.commit(Edit().set("resources/app", "CheckpointFiles", paths));
