@@ -97,7 +97,11 @@ class Target:
         return f"iscsi://{self.address}:{self.port}/{self.iqn}/{number}"
 
     def remove_lun(self, number: int) -> None:
-        self.adm("--op", "delete", "--mode", "logicalunit", "--tid", "1", "--lun", str(number))
+        def removed() -> bool:
+            self.adm("--op", "delete", "--mode", "logicalunit", "--tid", "1", "--lun", str(number))
+            return True
+
+        wait_for("tgtd removes the LUN, which it refuses while a command for it is under way", removed)
 
     def stop(self) -> None:
         if self.process:
