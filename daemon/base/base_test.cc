@@ -113,6 +113,21 @@ TEST(Error, TellsUncertainty) {
   EXPECT_FALSE((Error{ErrorCode::conflict}.uncertain()));
 }
 
+TEST(FairPool, NoWorkIsLeftWaitingWhoeverGivesItWhen) {
+  FairPool pool("test", 3);
+  for (int round = 0; round < 2000; ++round) {
+    const int pieces = 1 + round % 7;
+    const auto left = std::make_shared<std::atomic<int>>(pieces);
+    const auto done = std::make_shared<std::promise<void>>();
+    auto all = done->get_future();
+    for (int piece = 0; piece < pieces; ++piece)
+      pool.post(std::to_string(piece % (1 + round % 5)), [left, done] {
+        if (--*left == 0) done->set_value();
+      });
+    ASSERT_EQ(all.wait_for(std::chrono::seconds(30)), std::future_status::ready) << round;
+  }
+}
+
 TEST(FairPool, NobodysLongWorkKeepsTheOthersWaiting) {
   FairPool pool("test", 2);
   std::promise<void> other, all;

@@ -1,18 +1,18 @@
 #include "base/fair_pool.h"
 
-#include <condition_variable>
 #include <deque>
 #include <map>
 #include <mutex>
 #include <set>
 
 #include "base/lane.h"
+#include "base/priority.h"
 
 namespace holdfast {
 
 struct FairPool::State {
   std::mutex mutex;
-  std::condition_variable wake;
+  WaitingRoom wake;
   std::map<std::string, std::deque<std::function<void()>>> waiting;  // by whom
   std::set<std::string> served;
   std::string last;
@@ -32,7 +32,7 @@ struct FairPool::State {
     std::unique_lock lock(mutex);
     for (;;) {
       auto it = waiting.end();
-      wake.wait(lock, [&] { return closing || (it = next()) != waiting.end(); });
+      while (!closing && (it = next()) == waiting.end()) wake.wait(lock);
       if (closing) return;
       last = it->first;
       served.insert(last);
@@ -45,12 +45,13 @@ struct FairPool::State {
       piece = nullptr;  // what it owns is not given back under the lock
       lock.lock();
       served.erase(whom);
-      wake.notify_all();
+      if (waiting.contains(whom)) wake.notify_one();  // this thread may take somebody else's next
     }
   }
 };
 
 FairPool::FairPool(const std::string& name, int threads) : state_(std::make_shared<State>()) {
+  inherit_priority(state_->mutex);
   for (int i = 0; i < threads; ++i) ThreadLane(name, false).post([state = state_] { state->work(); });
 }
 

@@ -8,11 +8,16 @@
 #include <memory>
 #include <mutex>
 
+#include "base/priority.h"
+
 namespace holdfast {
 
 class Postbox {
  public:
-  explicit Postbox(asio::io_context& io) : state_(std::make_shared<State>()) { state_->io = &io; }
+  explicit Postbox(asio::io_context& io) : state_(std::make_shared<State>()) {
+    inherit_priority(state_->mutex);
+    state_->io = &io;
+  }
   // From here on nothing is taken, and what is under way is not run.
   void close() {
     std::lock_guard lock(state_->mutex);

@@ -1,6 +1,5 @@
 #include "base/thread_pool.h"
 
-#include <condition_variable>
 #include <deque>
 #include <list>
 #include <mutex>
@@ -53,7 +52,7 @@ struct ThreadPool::State : std::enable_shared_from_this<State> {
   size_t spare = 0;
 
   std::mutex mutex;  // guards what follows
-  std::condition_variable wake;
+  WaitingRoom wake;
   std::deque<std::function<void()>> queue;
   size_t free = 0;  // threads without work, those that are being made among them
   bool closing = false;
