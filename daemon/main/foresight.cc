@@ -34,7 +34,9 @@ Result<Foresight::Obstacles> ask(const std::string& program, const monitor::Pref
   return core::parse_obstacles(reasons);
 }
 
-uint64_t fingerprint_of(const core::Tree& tree) {
+}  // namespace
+
+uint64_t Foresight::fingerprint_of(const core::Tree& tree) {
   uint64_t sum = tree.get("cluster", core::cluster::Structure);
   // A group that has just failed is tried again when what it lacks is back: that has to be missed first.
   tree.visit_children("groups", [&](std::string_view, const core::Tree::Key& group) {
@@ -42,8 +44,6 @@ uint64_t fingerprint_of(const core::Tree& tree) {
   });
   return sum;
 }
-
-}  // namespace
 
 Foresight::Foresight(asio::io_context& io, NodeConfig config, monitor::Hello hello)
     : results_(io), config_(std::move(config)), hello_(std::move(hello)) {}
@@ -106,9 +106,7 @@ void Foresight::look(std::shared_ptr<const core::Tree> tree, const api::Foresigh
 }
 
 Foresight::Obstacles Foresight::with(Obstacles known, const std::shared_ptr<const core::Tree>& tree,
-                                     Instant now) {
-  if (newest_.tree.lock() != tree) newest_ = {tree, fingerprint_of(*tree)};
-  const uint64_t fingerprint = newest_.fingerprint;
+                                     uint64_t fingerprint, Instant now) {
   const bool other = fingerprint != fingerprint_ && now >= looked_at_ + pause_min;
   if (!looking_ && (now >= next_ || other)) {
     looking_ = true;

@@ -29,7 +29,10 @@ class Foresight {
 
   // Of the last look, and `known` beside it; sorted. Begins another look when it is time to, or other
   // resources are there.
-  Obstacles with(Obstacles known, const std::shared_ptr<const core::Tree>& tree, Instant now);
+  Obstacles with(Obstacles known, const std::shared_ptr<const core::Tree>& tree, uint64_t fingerprint,
+                 Instant now);
+  // Another one when there is reason for another look. It reads all groups: for any thread.
+  static uint64_t fingerprint_of(const core::Tree& tree);
   // What the service itself has noticed of this node; empty: it is over.
   void notice(const std::string& topic, const std::string& why);
   // Looks now, at what is wanted.
@@ -57,10 +60,6 @@ class Foresight {
   uint64_t fingerprint_ = 0;  // of the cluster's structure and its failures, when it was looked at
   bool looking_ = false;
   std::string trouble_;  // that was logged
-  struct {               // mostly the same tree comes again
-    std::weak_ptr<const core::Tree> tree;
-    uint64_t fingerprint = 0;
-  } newest_;
   ThreadLane lane_{"foresight", false};
 };
 

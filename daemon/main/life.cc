@@ -19,6 +19,7 @@
 #include "core/properties/timing.h"
 #include "main/enrollment.h"
 #include "main/journal.h"
+#include "main/own_heap.h"
 #include "main/reach.h"
 
 namespace holdfast {
@@ -425,6 +426,7 @@ void Life::exercise(uint64_t client, const api::Request& request, const core::As
 void Life::sample_load() {
   exchange_->select(journal_selection(core_->tree()));
   if (core_->takes_part() && core_->updates().ready()) {
+    keep_large_blocks();
     const NodeSet members = core_->membership().view().set();
     if (const Sequence newest = core_->updates().committed(); std::exchange(names_as_of_, newest) != newest)
       names_.look(core_->tree(), config_.node, members);
@@ -434,20 +436,22 @@ void Life::sample_load() {
     certificate_->look(core_->tree(), members, now, static_cast<int64_t>(wall_ms() / 1000));
   }
   if (replica_->wants_all() && core_->updates().ready()) readers_->write_all(wall_ms());
-  readers_->look(
-      [this, load = load_, sampler = sampler_, samples = samples_](std::shared_ptr<const core::Tree> tree) {
-        sampler->post([this, load, samples, tree = std::move(tree)]() mutable {
-          auto missing = out_of_reach(*tree);
-          samples.post(
-              [this, tree = std::move(tree), now = load->sample(), missing = std::move(missing)]() mutable {
-                deliver(core::LoadSampled{now});
-                if (core_->takes_part())
-                  deliver(core::ObstaclesSeen{foresight_->with(std::move(missing), tree, boottime_now())});
-                sample_later();
-                sampler_->post([freed_there = std::move(tree)] {});  // that takes long of a large one
-              });
-        });
+  readers_->look([this, load = load_, sampler = sampler_,
+                  samples = samples_](std::shared_ptr<const core::Tree> tree) {
+    sampler->post([this, load, samples, tree = std::move(tree)]() mutable {
+      auto missing = out_of_reach(*tree);
+      const uint64_t fingerprint = Foresight::fingerprint_of(*tree);
+      samples.post([this, tree = std::move(tree), fingerprint, now = load->sample(),
+                    missing = std::move(missing)]() mutable {
+        deliver(core::LoadSampled{now});
+        if (core_->takes_part())
+          deliver(
+              core::ObstaclesSeen{foresight_->with(std::move(missing), tree, fingerprint, boottime_now())});
+        sample_later();
+        sampler_->post([freed_there = std::move(tree)] {});  // that takes long of a large one
       });
+    });
+  });
 }
 
 void Life::sample_later() {

@@ -1,5 +1,6 @@
 // holdfastd: the cluster service. One a node, started by systemd.
 #include <sched.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sysexits.h>
 #include <unistd.h>
@@ -11,7 +12,6 @@
 
 #include "adapters/journal_exchange/journal_process.h"
 #include "adapters/monitor_link/state_folders.h"
-#include "base/locked_memory.h"
 #include "base/version.h"
 #include "main/disk_guard.h"
 #include "main/journal.h"
@@ -106,7 +106,7 @@ int main(int argc, char** argv) {
     }
   keep_to_own_heap();
   // A cluster service that is paged out or starved accuses the healthy and is accused itself.
-  if (!lock_memory())
+  if (mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT) != 0)
     log(Priority::warning, std::string("memory cannot be locked: ") + strerror(errno) + ", ignoring");
   sched_param parameters{};
   parameters.sched_priority = 20;

@@ -16,6 +16,7 @@
 // Sanitizers have a heap and an operator delete of their own.
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
 void holdfast::keep_to_own_heap() {}
+void holdfast::keep_large_blocks() {}
 #else
 
 extern "C" char end;  // of the program's data, see end(3)
@@ -60,10 +61,19 @@ void release(void* object) {
 
 void keep_to_own_heap() {
   mallopt(M_ARENA_MAX, heaps_max);
+  // A heap cannot give locked pages back, and to read log and database takes large blocks only once.
+  mallopt(M_MMAP_THRESHOLD, 128 << 10);
   sem_init(&something_left, 0, 0);
   ThreadLane("free", true).post(free_what_is_left);
   is_main = true;
   apart = true;
+}
+
+void keep_large_blocks() {
+  static bool kept = false;
+  if (std::exchange(kept, true)) return;
+  mallopt(M_MMAP_THRESHOLD, 16 << 20);
+  mallopt(M_TRIM_THRESHOLD, 32 << 20);
 }
 
 }  // namespace holdfast

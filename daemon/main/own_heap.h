@@ -8,4 +8,8 @@ namespace holdfast {
 // it and them is freed by a thread of real-time priority, which no ordinary one puts aside.
 void keep_to_own_heap();
 
+// From now on large blocks come from the heaps too. mmap() and munmap() take a lock of the whole process,
+// which inherits no priority either: the heartbeats would wait for whoever makes a large answer.
+void keep_large_blocks();
+
 }  // namespace holdfast

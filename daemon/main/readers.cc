@@ -84,7 +84,7 @@ void Readers::closed(uint64_t client) {
 }
 
 void Readers::look(std::function<void(std::shared_ptr<const core::Tree>)> look) {
-  lane_.post([model = model_, look = std::move(look)] { look(model->reads.tree_snapshot()); });
+  lane_.post([model = model_, look = std::move(look)] { look(model->reads.snapshot().tree); });
 }
 
 void Readers::ask(core::Output::Question question) {
@@ -94,8 +94,10 @@ void Readers::ask(core::Output::Question question) {
   lane_.post([model = model_, pool = administrator ? administrators_ : others_, whom, results = results_,
               send = send_, question = std::move(question)] {
     pool->post(whom, [now = model->reads.snapshot(), results, send, question] {
-      const std::string bytes = question.answer(*now.tree, *now.events).SerializeAsString();
-      results.post([send, client = question.client, bytes] { send(client, bytes, false); });
+      results.post([send, client = question.client,
+                    bytes = question.answer(*now.tree, *now.events).SerializeAsString()]() mutable {
+        send(client, std::move(bytes), false);
+      });
     });
   });
 }
@@ -103,7 +105,7 @@ void Readers::ask(core::Output::Question question) {
 void Readers::plan(core::Output::Planning planning, std::function<void(core::Planned)> done) {
   lane_.post([model = model_, pool = administrators_, results = results_, planning = std::move(planning),
               done = std::move(done)] {
-    pool->post("plans", [tree = model->reads.tree_snapshot(), results, planning, done] {
+    pool->post("plans", [tree = model->reads.snapshot().tree, results, planning, done] {
       results.post([done, planned = planning(*tree)] { done(planned); });
     });
   });

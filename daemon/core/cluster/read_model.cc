@@ -18,6 +18,15 @@ std::string shortened(std::string value) {
   return to_utf8(value, value_bytes_max) + "… (" + std::to_string(value.size()) + " bytes)";
 }
 
+// Other threads may let go of their snapshots meanwhile. use_count() alone is not ordered after their last
+// reading; the end of another pointer is.
+template <typename T>
+T& unshared(std::shared_ptr<T>& object) {
+  const bool shared = std::shared_ptr<T>(object).use_count() > 2;
+  if (shared) object = std::make_shared<T>(*object);
+  return *object;
+}
+
 // Of any event but those that only watchers of keys are told.
 bool wants(const api::Subscribe& wanted, const api::Event& event) {
   const auto among = [](const auto& list, const std::string& item) {
@@ -60,19 +69,16 @@ class Secrets {
 }  // namespace
 
 void ReadModel::replace(Tree tree) {
-  tree_ = std::move(tree);
-  snapshot_.tree.reset();
+  tree_ = std::make_shared<Tree>(std::move(tree));
 }
 
 std::vector<ChangeNotice> ReadModel::apply(const Output::ReplicaWrite& write) {
-  snapshot_.tree.reset();
-  auto notices = tree_.apply(write.update->transaction(), Sequence{write.update->sequence()});
+  auto notices = unshared(tree_).apply(write.update->transaction(), Sequence{write.update->sequence()});
   if (write.news) tell_changes(notices, write);
   return notices;
 }
 
 void ReadModel::publish(api::Event event) {
-  snapshot_.events.reset();
   event.set_number(next_++);
   event.set_node(node_);
   event.set_old_value(shortened(std::move(*event.mutable_old_value())));
@@ -84,13 +90,14 @@ void ReadModel::publish(api::Event event) {
     if (!response.has_event()) *response.mutable_event() = event;
     ports_.tell(client, response);
   }
-  events_.push_back(std::move(event));
-  if (events_.size() > events_max) events_.pop_front();
+  auto& events = unshared(events_);
+  events.push_back(std::move(event));
+  if (events.size() > events_max) events.pop_front();
 }
 
 void ReadModel::subscribe(Output::Subscription subscription) {
   if (subscription.wanted.history())
-    for (const auto& old : events_) {
+    for (const auto& old : *events_) {
       if (!wants(subscription.wanted, old)) continue;
       api::Response response;
       response.set_id(subscription.request);
@@ -101,23 +108,13 @@ void ReadModel::subscribe(Output::Subscription subscription) {
   subscriptions_[client] = std::move(subscription);
 }
 
-std::shared_ptr<const Tree> ReadModel::tree_snapshot() {
-  if (!snapshot_.tree) snapshot_.tree = std::make_shared<const Tree>(tree_);
-  return snapshot_.tree;
-}
-
-ReadModel::Snapshot ReadModel::snapshot() {
-  if (!snapshot_.events) snapshot_.events = std::make_shared<const std::deque<api::Event>>(events_);
-  return {tree_snapshot(), snapshot_.events};
-}
-
 // Everybody hears that something changed, unless it is not for everybody; watchers get all of it.
 void ReadModel::tell_changes(const std::vector<ChangeNotice>& notices, const Output::ReplicaWrite& write) {
   using Kind = ChangeNotice::Kind;
-  const AccessBefore before(tree_, notices);
-  const Secrets secrets(tree_, notices);
+  const AccessBefore before(*tree_, notices);
+  const Secrets secrets(*tree_, notices);
   const auto readable = [&](const std::string& key, const Asker& who) {
-    return may_read(tree_, key, who) && before.may_read(key, who);
+    return may_read(*tree_, key, who) && before.may_read(key, who);
   };
   for (const auto& n : notices) {
     const bool value = n.kind == Kind::value_set || n.kind == Kind::value_deleted;

@@ -37,19 +37,18 @@ class ReadModel {
     std::shared_ptr<const Tree> tree;
     std::shared_ptr<const std::deque<api::Event>> events;  // the newest 1000
   };
-  Snapshot snapshot();
-  std::shared_ptr<const Tree> tree_snapshot();
-  const Tree& tree() const { return tree_; }
+  Snapshot snapshot() const { return {tree_, events_}; }
+  const Tree& tree() const { return *tree_; }
 
  private:
   void tell_changes(const std::vector<ChangeNotice>& notices, const Output::ReplicaWrite& write);
 
   std::string node_;
   Ports ports_;
-  Tree tree_;
-  std::deque<api::Event> events_;
+  // Shared with the snapshots, and copied on write.
+  std::shared_ptr<Tree> tree_ = std::make_shared<Tree>();
+  std::shared_ptr<std::deque<api::Event>> events_ = std::make_shared<std::deque<api::Event>>();
   std::map<uint64_t, Output::Subscription> subscriptions_;  // by client
-  Snapshot snapshot_;                                       // what is in it is as it is now
   uint64_t next_ = 1;
 };
 

@@ -120,6 +120,10 @@ TEST_F(Reads, FollowsTheTree) {
   update(Edit().set("a/new", "v", "x"));
   EXPECT_EQ(before.tree->digest(), tree.digest()) << "a snapshot stays as it was";
   EXPECT_TRUE(model_.snapshot().tree->exists("a/new"));
+  EXPECT_GT(model_.snapshot().events->size(), before.events->size());
+  const Tree* const unread = &model_.tree();
+  update(Edit().set("a/new", "v", "y"));
+  EXPECT_EQ(model_.snapshot().tree.get(), unread) << "what nobody reads is not copied";
 }
 
 }  // namespace
