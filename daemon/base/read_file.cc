@@ -20,7 +20,7 @@ Result<std::string> read_file(const std::string& path) {
   const std::unique_ptr<FILE, int (*)(FILE*)> file(fopen(path.c_str(), "re"), fclose);
   if (!file) return failed(path, errno);
   std::string text;
-  char part[16384];
+  char part[1024];  // a monitor has hundreds of threads, and their stacks are locked
   while (const size_t size = fread(part, 1, sizeof part, file.get())) text.append(part, size);
   if (ferror(file.get())) return failed(path, errno);  // a folder too
   return text;

@@ -44,7 +44,7 @@ HeartbeatSocket::HeartbeatSocket(Context& context, Receive receive)
     : context_(context),
       receive_(std::move(receive)),
       socket_(context.io),
-      buffer_(batch_max * datagram_buffer_bytes) {}
+      buffer_(std::make_unique_for_overwrite<uint8_t[]>(batch_max * datagram_buffer_bytes)) {}
 
 Status HeartbeatSocket::open(const asio::ip::address& local, uint16_t port) {
   asio::ip::udp::endpoint endpoint(local, port);
@@ -78,7 +78,7 @@ void HeartbeatSocket::receive_batch() {
   mmsghdr messages[batch_max] = {};
   iovec parts[batch_max];
   for (size_t i = 0; i < batch_max; ++i) {
-    parts[i] = {buffer_.data() + i * datagram_buffer_bytes, datagram_buffer_bytes};
+    parts[i] = {buffer_.get() + i * datagram_buffer_bytes, datagram_buffer_bytes};
     messages[i].msg_hdr.msg_iov = &parts[i];
     messages[i].msg_hdr.msg_iovlen = 1;
   }

@@ -6,7 +6,6 @@
 #include <functional>
 #include <memory>
 #include <string_view>
-#include <vector>
 
 #include "adapters/transport/context.h"
 
@@ -27,7 +26,7 @@ class HeartbeatSocket : public std::enable_shared_from_this<HeartbeatSocket> {
   Context& context_;
   Receive receive_;
   asio::ip::udp::socket socket_;
-  std::vector<uint8_t> buffer_;
+  const std::unique_ptr<uint8_t[]> buffer_;  // not filled: only the pages that datagrams reach are resident
   bool closed_ = false;
 };
 
