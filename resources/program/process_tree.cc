@@ -15,6 +15,7 @@
 #include "base/clock.h"
 #include "base/crc32c.h"
 #include "base/process_table.h"
+#include "units/control_group.h"
 
 namespace holdfast::program {
 namespace {
@@ -34,21 +35,9 @@ std::string read_file(const std::string& path) {
   return text.str();
 }
 
-std::string hierarchy() {
-  std::string mount;
-  std::ifstream mounts("/proc/self/mounts");
-  for (std::string line; std::getline(mounts, line);) {
-    std::stringstream fields(line);
-    std::string source, where, type;
-    fields >> source >> where >> type;
-    if (type == "cgroup2") mount = where;
-  }
-  return mount;
-}
-
 // The directory of this process's own control group; empty when there is no version 2 or it is the root.
 std::string own_group() {
-  static const std::string mount = hierarchy();  // each file system of a resource makes the list longer
+  const std::string& mount = units::ControlGroup::root();
   std::string path;
   std::ifstream groups("/proc/self/cgroup");
   for (std::string line; std::getline(groups, line);)
