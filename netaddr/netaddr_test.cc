@@ -24,6 +24,12 @@
 namespace holdfast::netaddr {
 namespace {
 
+Status put_address(const Interface& interface, const Address& address, unsigned prefix, uint32_t valid_s) {
+  HOLDFAST_TRY(const auto renewal, Renewal::make(interface, address, prefix, valid_s, true));
+  Descriptor socket;
+  return renewal.send(socket);
+}
+
 TEST(Address, ParsesAndCompares) {
   EXPECT_FALSE(Address::parse("10.0.0"));
   EXPECT_FALSE(Address::parse(""));

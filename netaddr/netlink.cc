@@ -172,13 +172,6 @@ Result<Interface> find_interface_of_subnet(const Address& address, unsigned pref
                                         "/" + std::to_string(prefix) + " (name one in the property Network)");
 }
 
-Status put_address(const Interface& interface, const Address& address, unsigned prefix, uint32_t valid_s,
-                   bool as_source) {
-  HOLDFAST_TRY(const auto once, Renewal::make(interface, address, prefix, valid_s, as_source));
-  Descriptor socket;
-  return once.send(socket);
-}
-
 Result<Renewal> Renewal::make(const Interface& interface, const Address& address, unsigned prefix,
                               uint32_t valid_s, bool as_source) {
   HOLDFAST_TRY(auto entry, netaddr::make(interface.index, address, prefix));

@@ -38,14 +38,10 @@ Result<std::vector<InterfaceAddress>> list_addresses();
 // interface, or on any (0). Where none does, 24, and 64 for IPv6.
 unsigned prefix_around(const Address& address, const std::vector<InterfaceAddress>& own, int interface = 0);
 
-// Adds the address, or renews its lifetime. The kernel removes it by itself after `valid_s` seconds
-// (UINT32_MAX = never). No duplicate detection by the kernel: the caller has probed. `as_source`: programs
-// that connect to others may get it as their own address (IPv6; of IPv4 addresses see prefer_as_source).
-Status put_address(const Interface& interface, const Address& address, unsigned prefix, uint32_t valid_s,
-                   bool as_source = true);
-
-// The same again and again, for a fraction of the work: the request is made once, and only an error is
-// answered.
+// Adds an address, or renews its lifetime: the request is made once, and only an error is answered. The
+// kernel removes the address by itself after `valid_s` seconds (UINT32_MAX = never). No duplicate detection
+// by the kernel: the caller has probed. `as_source`: programs that connect to others may get it as their own
+// address (IPv6; of IPv4 addresses see prefer_as_source).
 class Renewal {
  public:
   static Result<Renewal> make(const Interface& interface, const Address& address, unsigned prefix,
