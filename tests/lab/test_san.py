@@ -1,7 +1,7 @@
 """An array with two controllers on two fabrics: four paths to the data and to the quorum. As long as one of them works nothing happens.
 
 HOLDFAST_LAB_REPEAT=N: so many failures and returns, each of a kind that is drawn; HOLDFAST_LAB_SEED=N draws the same again.
-HOLDFAST_CUTS=N: so often the quorum's path is cut.
+HOLDFAST_CUTS=N: so often the quorum's path is cut. HOLDFAST_LAST_PATHS=N: so often only one of four is left to it.
 """
 
 from __future__ import annotations
@@ -15,11 +15,13 @@ import pytest
 from holdfast_lab.cluster import Client, LabCluster
 from holdfast_lab.config import patient
 from holdfast_lab.controller import PORT, Controllers
+from holdfast_lab.machine import Machine
 
 LAB = {"nodes": 3, "product": True, "nets": ("front", "back", "san", "fabric"), "storage_nets": ("san", "fabric"), "luns": (64, 256)}
 pytestmark = pytest.mark.services
 FAILURES = int(os.environ.get("HOLDFAST_LAB_REPEAT", "5"))
 CUTS = int(os.environ.get("HOLDFAST_CUTS", "5"))
+LAST_PATHS = int(os.environ.get("HOLDFAST_LAST_PATHS", "2"))
 SEED = int(os.environ.get("HOLDFAST_LAB_SEED", str(int(time.time()))))
 MULTIPATH = """defaults {
   find_multipaths no
@@ -54,6 +56,12 @@ class San(Controllers):
         node.check("modprobe dm-multipath && systemctl unmask --quiet multipathd.service multipathd.socket && systemctl start multipathd", timeout=60)
         node.wait("multipath has them", "test $(multipathd show paths format '%m' | grep -c mpath) = 4", 60)
 
+    def way_of(self, node, path: str) -> tuple[str, int]:
+        """The fabric and the controller that a disk of the node leads through."""
+        link = next(word for word in node.check(f"udevadm info -q symlink {path}").split() if word.startswith("disk/by-path/ip-"))
+        address, port = link.split("-")[2].split(":")
+        return next(net for net in self.storage.portal_nets if self.storage.ip(net) == address), 2 if int(port) == PORT else 1
+
     def whole(self, node) -> bool:
         """All paths are there and in use again."""
         lines = node.check("multipathd show paths format '%m %t %o'").splitlines()
@@ -71,13 +79,13 @@ class Failures:
         node.silent_loss(net)
         return f"{net} of {node.name}", lambda: node.silent_heal(net)
 
-    def controller(self):
-        number = self.dice.choice((1, 2))
+    def controller(self, number: int = 0):
+        number = number or self.dice.choice((1, 2))
         self.san.power(number, False)
         return f"controller {number}", lambda: self.san.power(number, True)
 
-    def switch(self):
-        net = self.dice.choice(("san", "fabric"))
+    def switch(self, net: str = ""):
+        net = net or self.dice.choice(("san", "fabric"))
         self.san.storage.silent_loss(net)
         return f"switch {net}", lambda: self.san.storage.silent_heal(net)
 
@@ -109,6 +117,17 @@ def quorum_paths(node) -> list[dict]:
     return json.loads(node.check("holdfast quorum status --json"))["paths"]
 
 
+def quorum_path(cluster) -> tuple[Machine, str]:
+    """Who owns the quorum, and the disk by which it writes there."""
+    owner = cluster.wait("somebody owns the quorum", lambda: next(
+        cluster.lab.machine(n["name"]) for n in cluster.status(cluster.nodes[0])["nodes"] if n["quorum_owner"]))
+    return owner, cluster.wait("a path is in use", lambda: next(p["name"] for p in quorum_paths(owner) if p["in_use"]))
+
+
+def lives(cluster) -> list[int]:
+    return [n["incarnation"] for n in cluster.status(cluster.nodes[0])["nodes"]]
+
+
 def touched(cluster, node) -> tuple[int, int]:
     """Changes whenever the group moves or something in it restarts."""
     status = cluster.status(node)
@@ -122,6 +141,7 @@ def test_the_quorum_knows_its_paths(cluster):
 
 
 def test_failures_and_returns(cluster, tmp_path, figures):
+    figures(f"HOLDFAST_LAB_SEED={SEED}")
     dice = random.Random(SEED)
     failures = Failures(cluster, cluster.san, dice)
     kinds = [failures.path, failures.controller, failures.switch, failures.node]
@@ -152,14 +172,31 @@ def test_failures_and_returns(cluster, tmp_path, figures):
             figures(f"{number + 1}: {what}{also and ' and '}{also}, for {took:.0f} s: records went on" + ("" if survived else ", on another node"))
 
 
+def test_the_quorum_finds_the_last_path(cluster, figures):
+    """The switch and the controller of its path fail together. Three paths hang, and the regroup must leave the processor to the search."""
+    first, failures = cluster.nodes[0], Failures(cluster, cluster.san, random.Random(SEED))
+    before = touched(cluster, first), lives(cluster)
+    for number in range(LAST_PATHS):
+        net, controller = cluster.san.way_of(*quorum_path(cluster))
+        mends = [failures.switch(net)[1], failures.controller(controller)[1]]
+        try:
+            begun = time.monotonic()
+            first.check(f"holdfast db set apps/lab Last={number}", timeout=60)
+            figures(f"switch {net} and controller {controller}: a change took {time.monotonic() - begun:.1f} s")
+            cluster.wait("a path is given up", lambda: not any(cluster.san.whole(n) for n in cluster.nodes), 90)
+        finally:
+            for mend in mends:
+                mend()
+        cluster.wait("all paths are back", lambda: all(cluster.san.whole(n) for n in cluster.nodes), 120)
+        assert (touched(cluster, first), lives(cluster)) == before, "the group was touched, or a node removed"
+
+
 def test_the_quorums_path_is_cut(cluster, figures):
     """Changes go on by another path; the key changes, and nothing else."""
     first, waits = cluster.nodes[0], []
-    before, lives = touched(cluster, first), [n["incarnation"] for n in cluster.status(first)["nodes"]]
+    before, lived = touched(cluster, first), lives(cluster)
     for number in range(CUTS):
-        owner = cluster.wait("somebody owns the quorum", lambda: next(
-            cluster.lab.machine(n["name"]) for n in cluster.status(first)["nodes"] if n["quorum_owner"]))
-        path = cluster.wait("a path is in use", lambda: next(p["name"] for p in quorum_paths(owner) if p["in_use"]))  # noqa: B023
+        owner, path = quorum_path(cluster)
         state = f"/sys/block/{path.removeprefix('/dev/')}/device/state"
         owner.check(f"echo offline >{state}")
         begun = time.monotonic()
@@ -169,5 +206,5 @@ def test_the_quorums_path_is_cut(cluster, figures):
         cluster.wait("all paths work", lambda: not any(p["error"] for p in quorum_paths(owner)))  # noqa: B023
     figures(f"the quorum's path was cut {CUTS} times: a change took {sorted(waits)[len(waits) // 2]:.2f} s (median), {max(waits):.2f} s (worst)")
     assert touched(cluster, first) == before, "the group was touched"
-    assert [n["incarnation"] for n in cluster.status(first)["nodes"]] == lives, "a node was removed"
+    assert lives(cluster) == lived, "a node was removed"
     assert sorted(waits)[len(waits) // 2] < patient(5)

@@ -537,12 +537,7 @@ void Membership::on_time(Instant now) {
   // the nodes fall into step, and each wakes less often.
   const Duration early = phase_ == Phase::member ? heartbeat_early(timing_) : Duration{};
   if (now >= next_heartbeat_ - early) {
-    // Each sends every row to each other: the work of a tick grows with the square of their number.
-    constexpr int nodes_a_tick = 4;
-    Duration pace = timing_.heartbeat_interval;
-    if (regroup_)
-      pace = std::max(regroup_tick, std::min(pace, regroup_tick * (participants().size() / nodes_a_tick)));
-    next_heartbeat_ = now + pace;
+    next_heartbeat_ = now + (regroup_ ? regroup_pace(now) : timing_.heartbeat_interval);
     broadcast(now);
   }
 }

@@ -193,6 +193,8 @@ class Membership {
     uint64_t arbitrating = 0;  // epoch this node is contesting
     Instant nominated_at;
     bool pruned = false;
+    uint64_t news = 0;  // changes with any row and with the nomination
+    Instant news_at;
   };
 
   // membership.cc
@@ -220,6 +222,8 @@ class Membership {
   void enter_as_guest(const wire::Heartbeat& heartbeat, Instant now);
   void heartbeat_in_regroup(NodeId from, const wire::Heartbeat& heartbeat, Instant now);
   void tick_regroup(Instant now);
+  void note_news(Instant now);
+  Duration regroup_pace(Instant now) const;
   void settle(Instant now);
   void note_reluctant(Instant now);
   void close_and_nominate(Instant now);

@@ -99,6 +99,8 @@ class Nodes {
   sim::ImmediateLun lun;
   NodeSet everybody, dead;
   NodeSet side;  // cut off from the others
+  bool lun_hangs = false;
+  int datagrams = 0;
   std::vector<std::unique_ptr<Node>> nodes;
   std::vector<Sent> sent;
   std::map<uint64_t, std::string> views;  // by epoch
@@ -118,7 +120,7 @@ Node::Node(Nodes& all, int number)
 void Node::pass(Duration) {
   lane.set_now(all.now);
   quorum.set_now(all.now);
-  while (!orders.empty()) {
+  while (!orders.empty() && !all.lun_hangs) {
     const LunOp op = std::move(orders.front());
     orders.pop_front();
     lane.on_result(all.lun.execute(static_cast<int>(id.value), op), all.now);
@@ -133,6 +135,7 @@ void Node::on_arbitrated(const ArbitrationResult& result) {
 }
 void Node::send_heartbeat(NodeId to, const wire::Heartbeat& heartbeat) {
   all.sent.push_back({id, to, heartbeat});
+  ++all.datagrams;
 }
 NodeSet Node::configured() const {
   return all.everybody;
@@ -215,6 +218,34 @@ TEST(Membership, TheQuorumMovesToAnotherMember) {
   nodes.run(second);
   EXPECT_TRUE(nodes.agree(set({1, 2, 3})));
   EXPECT_TRUE(nodes[3].membership.is_owner());
+}
+
+TEST(Membership, ARegroupThatWaitsForTheLunLeavesTheProcessorToOthers) {
+  Nodes nodes(3);
+  nodes.run(second * 10);
+  nodes.lun_hangs = true;
+  nodes[1].membership.move_quorum(NodeId{3}, nodes.now);
+  nodes.run(second);
+  nodes.datagrams = 0;
+  nodes.run(second);
+  ASSERT_EQ(nodes[2].membership.phase(), Phase::regroup);
+  EXPECT_LE(nodes.datagrams, 3 * 2 * (second.ns / regroup_slow_tick.ns));
+  nodes.lun_hangs = false;
+  nodes.run(second);
+  EXPECT_TRUE(nodes.agree(set({1, 2, 3})));
+}
+
+TEST(Membership, ADeathInARegroupThatWaitsIsAgreedUponQuickly) {
+  Nodes nodes(4);
+  nodes.run(second * 10);
+  nodes.lun_hangs = true;
+  nodes[1].membership.move_quorum(NodeId{3}, nodes.now);
+  nodes.run(second);
+  nodes.dead.add(NodeId{4});
+  nodes.run(Timing{}.heartbeat_timeout + regroup_slow_tick + regroup_tick * 5);
+  nodes.lun_hangs = false;
+  nodes.run(regroup_tick * 5);
+  EXPECT_TRUE(nodes.agree(set({1, 2, 3})));
 }
 
 }  // namespace

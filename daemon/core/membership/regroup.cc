@@ -2,6 +2,7 @@
 // complete), Pruning (largest connected set), nomination and arbitration, and the installation of the view
 // that won.
 #include <algorithm>
+#include <utility>
 
 #include "base/mutant.h"
 #include "core/membership/clique.h"
@@ -167,6 +168,24 @@ void Membership::tick_regroup(Instant now) {
   }
   if (regroup_->nomination) accept(*regroup_->nomination, now);
   if (regroup_) contest_if_all_accepted(now);
+  if (regroup_) note_news(now);
+}
+
+void Membership::note_news(Instant now) {
+  uint64_t news = regroup_->nomination ? regroup_->nomination->view().epoch() : 0;
+  for (const auto& [id, row] : regroup_->rows) news += row.version;
+  if (std::exchange(regroup_->news, news) == news) return;
+  regroup_->news_at = now;
+  next_heartbeat_ = std::min(next_heartbeat_, now + regroup_pace(now));
+}
+
+Duration Membership::regroup_pace(Instant now) const {
+  // Each sends every row to each other: the work of a tick grows with the square of their number.
+  constexpr int nodes_a_tick = 4;
+  Duration pace = regroup_tick * (participants().size() / nodes_a_tick);
+  const bool decided = regroup_->nomination && regroup_->accepted == regroup_->nomination->view().epoch();
+  if (decided && now - regroup_->news_at >= regroup_slow_tick) pace = regroup_slow_tick;
+  return std::max(regroup_tick, std::min(pace, timing_.heartbeat_interval));
 }
 
 // A joining node that does not accept within its patience must not hold up the members: this view goes

@@ -74,6 +74,9 @@ constexpr Duration listening_time(const Timing& t) {
 
 // Pace of datagrams in a regroup.
 inline constexpr Duration regroup_tick = Duration::milliseconds(10);
+// ... and when a nomination is accepted and nobody has said anything new for so long. The contest may take
+// seconds, and needs the processor for threads and daemons that rank below the heartbeats.
+inline constexpr Duration regroup_slow_tick = Duration::milliseconds(100);
 // How long a joining node is waited for in a regroup: it must not hold up the members.
 inline constexpr Duration joiner_patience = Duration::milliseconds(200);
 // After a view that left somebody out who wanted to join, the next attempt waits so long.

@@ -81,7 +81,8 @@ constexpr Bound bounds[] = {
 
 constexpr FixedTime fixed[] = {
   {"lateness_noticed", lateness_noticed, "a core that ran later than this looks whether it was starved", "daemon/core/cluster/core.cc"},
-  {"regroup_tick", regroup_tick, "pace of datagrams in a regroup, for each full four nodes, up to the interval", "daemon/core/membership/membership.cc daemon/core/membership/regroup.cc"},
+  {"regroup_tick", regroup_tick, "pace of datagrams in a regroup, for each full four nodes, up to the interval", "daemon/core/membership/regroup.cc"},
+  {"regroup_slow_tick", regroup_slow_tick, "their pace, up to the interval, once a regroup has waited so long for nothing but the contest", "daemon/core/membership/regroup.cc"},
   {"joiner_patience", joiner_patience, "a joining node does not hold up the members in a regroup", "daemon/core/membership/regroup.cc"},
   {"join_pause", join_pause, "after a view that left out who wanted to join", "daemon/core/membership/membership.cc"},
   {"arbitration_allowance", arbitration_allowance, "what a contest takes when the LUN answers, manners included", ""},
@@ -187,8 +188,8 @@ constexpr Relation relations[] = {
 };
 
 constexpr Relation between_fixed[] = {
-  {"manners_max + 10 × regroup_tick < arbitration_allowance", "courtesy and the exchange of opinions leave time for the contest",
-   [](const Timing&) { return manners_max + regroup_tick * 10 < arbitration_allowance; }},
+  {"manners_max + 10 × regroup_tick + regroup_slow_tick < arbitration_allowance", "courtesy and the exchange of opinions leave time for the contest",
+   [](const Timing&) { return manners_max + regroup_tick * 10 + regroup_slow_tick < arbitration_allowance; }},
   {"beacon_stale_after > beacon_interval", "a beacon that moves is not taken for a stale one",
    [](const Timing&) { return beacon_stale_after > beacon_interval; }},
   {"watch_interval > beacon_interval", "who looks twice sees a living beacon move",
