@@ -1,6 +1,5 @@
 #include "resources/program/process_tree.h"
 
-#include <fcntl.h>
 #include <signal.h>
 #include <sys/random.h>
 #include <sys/stat.h>
@@ -15,25 +14,11 @@
 #include "base/clock.h"
 #include "base/crc32c.h"
 #include "base/process_table.h"
+#include "base/read_file.h"
 #include "units/control_group.h"
 
 namespace holdfast::program {
 namespace {
-
-bool write_file(const std::string& path, const std::string& text) {
-  int fd = open(path.c_str(), O_WRONLY | O_CLOEXEC);
-  if (fd < 0) return false;
-  bool done = write(fd, text.data(), text.size()) == static_cast<ssize_t>(text.size());
-  close(fd);
-  return done;
-}
-
-std::string read_file(const std::string& path) {
-  std::ifstream file(path);
-  std::stringstream text;
-  text << file.rdbuf();
-  return text.str();
-}
 
 // The directory of this process's own control group; empty when there is no version 2 or it is the root.
 std::string own_group() {
@@ -82,36 +67,31 @@ ControlGroup ControlGroup::make(const std::string& setting, const std::string& r
 }
 
 bool ControlGroup::add(pid_t pid) const {
-  return write_file(path_ + "/cgroup.procs", std::to_string(pid));
+  return units::ControlGroup::at(path_).add(pid);
 }
 
 bool ControlGroup::freeze(bool frozen) const {
-  return write_file(path_ + "/cgroup.freeze", frozen ? "1" : "0");
+  return units::ControlGroup::at(path_).freeze(frozen).has_value();
 }
 
 void ControlGroup::kill_all() const {
-  if (write_file(path_ + "/cgroup.kill", "1")) return;
-  for (pid_t pid : members()) kill(pid, SIGKILL);  // before Linux 5.14
+  units::ControlGroup::at(path_).kill_all();
 }
 
 std::vector<pid_t> ControlGroup::members() const {
-  std::vector<pid_t> out;
-  if (path_.empty()) return out;
-  std::stringstream pids(read_file(path_ + "/cgroup.procs"));
-  for (pid_t pid; pids >> pid;) out.push_back(pid);
-  return out;
+  return path_.empty() ? std::vector<pid_t>() : units::ControlGroup::at(path_).members();
 }
 
 bool ControlGroup::contains(pid_t pid) const {
   if (path_.empty()) return false;
-  std::stringstream groups(read_file("/proc/" + std::to_string(pid) + "/cgroup"));
+  std::stringstream groups(read_file("/proc/" + std::to_string(pid) + "/cgroup").value_or(""));
   for (std::string line; std::getline(groups, line);)
     if (line.starts_with("0::/") && line.size() > 4 && path_.ends_with(line.substr(3))) return true;
   return false;
 }
 
 bool ControlGroup::populated() const {
-  return read_file(path_ + "/cgroup.events").find("populated 1") != std::string::npos;
+  return units::ControlGroup::at(path_).populated();
 }
 
 void ControlGroup::remove() {
