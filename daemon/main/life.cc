@@ -439,19 +439,19 @@ void Life::sample_load() {
   readers_->look([this, load = load_, sampler = sampler_,
                   samples = samples_](std::shared_ptr<const core::Tree> tree) {
     sampler->post([this, load, samples, tree = std::move(tree)]() mutable {
-      auto missing = out_of_reach(*tree);
-      const uint64_t fingerprint = Foresight::fingerprint_of(*tree);
-      samples.post([this, tree = std::move(tree), fingerprint, now = load->sample(),
-                    missing = std::move(missing)]() mutable {
-        deliver(core::LoadSampled{now});
-        if (core_->takes_part())
-          deliver(
-              core::ObstaclesSeen{foresight_->with(std::move(missing), tree, fingerprint, boottime_now())});
-        sample_later();
-        sampler_->post([freed_there = std::move(tree)] {});  // that takes long of a large one
-      });
+      Sample sample{load->sample(), out_of_reach(*tree), Foresight::fingerprint_of(*tree), std::move(tree)};
+      samples.post([this, sample = std::move(sample)]() mutable { take_sample(std::move(sample)); });
     });
   });
+}
+
+void Life::take_sample(Sample sample) {
+  deliver(core::LoadSampled{sample.load});
+  if (core_->takes_part())
+    deliver(core::ObstaclesSeen{
+        foresight_->with(std::move(sample.missing), sample.tree, sample.fingerprint, boottime_now())});
+  sample_later();
+  sampler_->post([freed_there = std::move(sample.tree)] {});  // that takes long of a large one
 }
 
 void Life::sample_later() {

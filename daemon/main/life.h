@@ -65,6 +65,14 @@ class Life : private TransportEvents, private OutputPorts {
   bool healthy(Instant now) const;
 
  private:
+  // What the sampler's thread finds.
+  struct Sample {
+    core::Load load;
+    Foresight::Obstacles missing;
+    uint64_t fingerprint;
+    std::shared_ptr<const core::Tree> tree;
+  };
+
   void deliver(core::Event event);
   void load_replica();
   Result<std::unique_ptr<gates::Grant>> open_grant();
@@ -75,6 +83,7 @@ class Life : private TransportEvents, private OutputPorts {
   void refresh_peers();
   void finish();
   void sample_load();
+  void take_sample(Sample sample);
   void sample_later();
   Status believe(const std::string& authority_pem);
   void enroll_with(const std::optional<pki::KeyPair>& authority);
