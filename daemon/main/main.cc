@@ -1,6 +1,5 @@
 // holdfastd: the cluster service. One a node, started by systemd.
 #include <sched.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sysexits.h>
 #include <unistd.h>
@@ -12,6 +11,7 @@
 
 #include "adapters/journal_exchange/journal_process.h"
 #include "adapters/monitor_link/state_folders.h"
+#include "base/locked_memory.h"
 #include "base/version.h"
 #include "main/disk_guard.h"
 #include "main/journal.h"
@@ -105,9 +105,9 @@ int main(int argc, char** argv) {
       return EXIT_FAILURE;
     }
   keep_to_own_heap();
-  // A cluster service that is paged out or starved accuses the healthy and is accused itself.
-  if (mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT) != 0)
-    log(Priority::warning, std::string("memory cannot be locked: ") + strerror(errno) + ", ignoring");
+  if (const Status locked = lock_memory(); !locked)
+    log(Priority::warning, locked.error().text() + ", ignoring");
+  // A cluster service that is starved accuses the healthy and is accused itself.
   sched_param parameters{};
   parameters.sched_priority = 20;
   if (sched_setscheduler(0, SCHED_RR | SCHED_RESET_ON_FORK, &parameters) != 0)

@@ -61,8 +61,6 @@ void release(void* object) {
 
 void keep_to_own_heap() {
   mallopt(M_ARENA_MAX, heaps_max);
-  // A heap cannot give locked pages back, and to read log and database takes large blocks only once.
-  mallopt(M_MMAP_THRESHOLD, 128 << 10);
   sem_init(&something_left, 0, 0);
   ThreadLane("free", true).post(free_what_is_left);
   is_main = true;

@@ -9,7 +9,6 @@
 #include <fcntl.h>
 #include <malloc.h>
 #include <signal.h>
-#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <unistd.h>
 
@@ -19,6 +18,7 @@
 #include <string>
 #include <vector>
 
+#include "base/locked_memory.h"
 #include "monitor/conformance.h"
 #include "monitor/exercise_disk.h"
 #include "monitor/look.h"
@@ -96,13 +96,10 @@ int main(int argc, char** argv) {
   setsid();
   signal(SIGPIPE, SIG_IGN);
   prctl(PR_SET_CHILD_SUBREAPER, 1);
-  // A heap cannot give locked pages back, so what is large gets a mapping of its own. Left to itself glibc
-  // raises this limit to the size of each such block that is freed.
-  mallopt(M_MMAP_THRESHOLD, 128 << 10);
   mallopt(M_TRIM_THRESHOLD, 1 << 20);
   // Without these rights it works all the same, only later under load or memory pressure.
-  if (mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT) != 0)
-    perror("holdfast-monitor: cannot lock its memory, ignoring");
+  if (const auto locked = holdfast::lock_memory(); !locked)
+    fprintf(stderr, "holdfast-monitor: %s, ignoring\n", locked.error().text().c_str());
   if (!holdfast::make_real_time()) perror("holdfast-monitor: cannot get real-time priority, ignoring");
   MainLoop loop(static_cast<int>(options.fd), std::move(options.watchdog));
   _exit(loop.run());  // threads may hang in plug-ins: no destructors

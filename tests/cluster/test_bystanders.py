@@ -4,6 +4,7 @@ from __future__ import annotations
 import json
 import os
 import pathlib
+import re
 import select
 import signal
 import subprocess
@@ -31,6 +32,13 @@ def as_user(node: Node, *argv: str, **kw) -> subprocess.Popen:
                              "--socket", str(node.socket), *argv], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True, **kw)
 
 
+def waits_of_heartbeats(log: str) -> list[str]:
+    """All for computing; others from a heartbeat interval on. The service cannot tell a short wait from the time that a hypervisor
+    takes away from whoever has the lock, and what these tests put in its way lasts for seconds."""
+    said = re.finditer(r"heartbeats waited (\d+) ms for: .* \((\d+) ms of it computing\)", log)
+    return [wait[0] for wait in said if int(wait[1]) >= 100 or int(wait[2]) >= 20]
+
+
 class Undisturbed:
     """While something is asked no node is removed, no resource touched, and no heartbeat waits."""
 
@@ -44,7 +52,8 @@ class Undisturbed:
     def __exit__(self, kind, *_) -> None:
         for node in self.cluster.nodes if kind is None else ():
             assert node.status()["epoch"] == self.epoch, "a node was removed"
-            late = [line for line in node.log.read_bytes()[self.read[node]:].decode().splitlines() if "heartbeats waited" in line or "RESOURCE_STATE" in line]
+            log = node.log.read_bytes()[self.read[node]:].decode()
+            late = waits_of_heartbeats(log) + [line for line in log.splitlines() if "RESOURCE_STATE" in line]
             assert not late, late
 
 
@@ -74,7 +83,17 @@ def test_a_journal_that_stands_still(monkeypatch, queue):
             os.kill(owner.journald.pid, signal.SIGCONT)
         wait_for("nothing is lost that it had room for", lambda: f"apps/shop:Number: {queue + 98} -> {queue + 99}" in
                  owner.exec("journalctl", "--no-pager", "-o", "cat").stdout)  # fmt: skip
-        assert "heartbeats waited" not in owner.exec("journalctl", "--no-pager", "-o", "cat").stdout
+        assert not waits_of_heartbeats(owner.exec("journalctl", "--no-pager", "-o", "cat").stdout)
+
+
+def test_code_that_has_never_run_needs_no_disk():
+    with Cluster(1) as c:
+        node = c.nodes[0]
+        make_group(c, "web", 100)
+        for pid in (node.process.pid, *node.monitor_pids()):
+            program = re.escape(os.readlink(f"/proc/{pid}/exe"))
+            parts = re.findall(rf" r-.p .* {program}\nSize: +(\d+) kB\n(?:.*\n)*?Rss: +(\d+) kB", pathlib.Path(f"/proc/{pid}/smaps").read_text())
+            assert parts and all(size == resident for size, resident in parts), (program, parts)
 
 
 def test_names_that_take_long(tmp_path, monkeypatch):
