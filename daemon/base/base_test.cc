@@ -6,7 +6,9 @@
 #include <algorithm>
 #include <atomic>
 #include <chrono>
+#include <condition_variable>
 #include <future>
+#include <mutex>
 #include <thread>
 #include <vector>
 
@@ -16,6 +18,7 @@
 #include "base/error.h"
 #include "base/fair_pool.h"
 #include "base/ids.h"
+#include "base/priority.h"
 #include "base/process.h"
 #include "base/process_table.h"
 #include "base/read_file.h"
@@ -111,6 +114,31 @@ TEST(Version, NeighboursMeetAndStrangersDoNot) {
 TEST(Error, TellsUncertainty) {
   EXPECT_TRUE((Error{ErrorCode::timeout}.uncertain()));
   EXPECT_FALSE((Error{ErrorCode::conflict}.uncertain()));
+}
+
+TEST(WaitingRoom, WhoCameLastIsCalledFirst) {
+  std::mutex mutex;
+  std::condition_variable changed;
+  WaitingRoom room;
+  std::vector<int> steps;
+  std::vector<std::jthread> threads;
+  std::unique_lock lock(mutex);
+  for (const int number : {1, 2, 3}) {
+    threads.emplace_back([&, number] {
+      std::unique_lock own(mutex);
+      steps.push_back(number);
+      changed.notify_all();
+      room.wait(own);
+      steps.push_back(number);
+      changed.notify_all();
+    });
+    changed.wait(lock, [&] { return steps.size() == threads.size(); });
+  }
+  for (size_t called = 1; called <= threads.size(); ++called) {
+    room.notify_one();
+    changed.wait(lock, [&] { return steps.size() == threads.size() + called; });
+  }
+  EXPECT_EQ(steps, (std::vector{1, 2, 3, 3, 2, 1}));
 }
 
 TEST(FairPool, NoWorkIsLeftWaitingWhoeverGivesItWhen) {

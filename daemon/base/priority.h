@@ -5,8 +5,8 @@
 #include <pthread.h>
 #include <semaphore.h>
 
-#include <cstddef>
 #include <mutex>
+#include <vector>
 
 namespace holdfast {
 
@@ -27,31 +27,29 @@ inline void inherit_priority(std::mutex& mutex) {
 
 // A condition variable for several threads that wait for the same thing. Whoever notifies one of glibc may
 // wait until a thread that was notified before has had a processor. All calls are made with the lock held.
+// Who came last is called first: light work stays with one thread, and the heaps of the others stay small.
 class WaitingRoom {
  public:
-  WaitingRoom() { sem_init(&called_, 0, 0); }
-  ~WaitingRoom() { sem_destroy(&called_); }
-  WaitingRoom(const WaitingRoom&) = delete;
-  WaitingRoom& operator=(const WaitingRoom&) = delete;
-
   void wait(std::unique_lock<std::mutex>& lock) {
-    ++waiting_;
+    sem_t called;
+    sem_init(&called, 0, 0);
+    waiting_.push_back(&called);
     lock.unlock();
-    while (sem_wait(&called_) != 0) continue;  // a signal
+    while (sem_wait(&called) != 0) continue;  // a signal
     lock.lock();
+    sem_destroy(&called);
   }
   void notify_one() {
-    if (waiting_ == 0) return;
-    --waiting_;
-    sem_post(&called_);
+    if (waiting_.empty()) return;
+    sem_post(waiting_.back());
+    waiting_.pop_back();
   }
   void notify_all() {
-    while (waiting_ > 0) notify_one();
+    while (!waiting_.empty()) notify_one();
   }
 
  private:
-  sem_t called_{};
-  size_t waiting_ = 0;
+  std::vector<sem_t*> waiting_;
 };
 
 }  // namespace holdfast
