@@ -35,7 +35,7 @@ class Chore::Schedule {
  private:
   static constexpr size_t spare_threads = 4;
   // Of a step before the next that is due: hundreds at once would each get a thread.
-  static constexpr std::chrono::milliseconds head_start{1};
+  static constexpr Duration head_start = Duration::milliseconds(1);
 
   Schedule() {
     inherit_priority(mutex_);
@@ -48,20 +48,36 @@ class Chore::Schedule {
     waiting_.erase({chore->due_, chore});
     chore->due_ = std::min(chore->due_, at);
     if (chore->runs_ || chore->due_ >= Instant::infinite()) return;
-    if (chore->due_ <= boottime_now()) return begin(chore);
+    if (chore->due_ <= boottime_now()) return begin(take(chore));
     const auto place = waiting_.emplace(chore->due_, chore).first;
     if (place == waiting_.begin()) earlier_.notify_one();
   }
 
-  void begin(Chore* chore) {
+  static Chore* take(Chore* chore) {
     chore->due_ = Instant::infinite();
     chore->runs_ = true;
-    pool_.post([this, chore] {
-      const Instant next = chore->step_();
-      const std::lock_guard lock(mutex_);
-      chore->runs_ = false;
-      plan(chore, next);
-      stepped_.notify_all();
+    return chore;
+  }
+
+  // Null: none is due.
+  Chore* take_due() {
+    const Instant now = boottime_now();
+    if (waiting_.empty() || waiting_.begin()->first > now) return nullptr;
+    taken_at_ = now;
+    return take(waiting_.extract(waiting_.begin()).value().second);
+  }
+
+  // A thread goes on with the next that is due: to wake another one costs more than most steps.
+  void begin(Chore* first) {
+    pool_.post([this, first] {
+      for (Chore* chore = first; chore != nullptr;) {
+        const Instant next = chore->step_();
+        const std::lock_guard lock(mutex_);
+        chore->runs_ = false;
+        plan(chore, next);
+        stepped_.notify_all();
+        chore = take_due();
+      }
     });
   }
 
@@ -69,12 +85,11 @@ class Chore::Schedule {
     std::unique_lock lock(mutex_);
     while (true) {
       earlier_.wait(lock, [this] { return !waiting_.empty(); });
-      if (const Duration left = waiting_.begin()->first - boottime_now(); left.ns > 0) {
+      const Duration left = std::max(waiting_.begin()->first, taken_at_ + head_start) - boottime_now();
+      if (left.ns > 0)
         earlier_.wait_for(lock, std::chrono::nanoseconds(left.ns));
-        continue;
-      }
-      begin(waiting_.extract(waiting_.begin()).value().second);
-      stepped_.wait_for(lock, head_start);
+      else
+        begin(take_due());
     }
   }
 
@@ -82,6 +97,7 @@ class Chore::Schedule {
   std::mutex mutex_;
   std::condition_variable earlier_, stepped_;
   std::set<std::pair<Instant, Chore*>> waiting_;
+  Instant taken_at_;  // the last one of those
 };
 
 void Chore::wake(Instant at) {

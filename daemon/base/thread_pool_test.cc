@@ -5,6 +5,7 @@
 #include <atomic>
 #include <filesystem>
 #include <future>
+#include <list>
 #include <numeric>
 #include <vector>
 
@@ -69,6 +70,25 @@ TEST(Chore, ComesAgainWhenItSaidSoThoughAnotherOneBlocks) {
   counts.wake();
   EXPECT_TRUE(comes_true([&] { return steps == 5; }));
   let_go.set_value();
+}
+
+TEST(Chore, OfManyThatAreDueTogetherNoneWaitsForThoseThatBlock) {
+  std::promise<void> let_go;
+  const auto gate = let_go.get_future().share();
+  std::atomic<int> begun = 0;
+  std::list<Chore> chores;
+  for (int i = 0; i < 200; ++i)
+    chores.emplace_back([&begun, gate, blocks = i % 10 == 3] {
+      ++begun;
+      if (blocks) gate.wait();
+      return Instant::infinite();
+    });
+  const Instant due = boottime_now() + Duration::milliseconds(20);
+  for (Chore& chore : chores) chore.wake(due);
+  EXPECT_TRUE(comes_true([&] { return begun == 200; }));
+  let_go.set_value();
+  chores.clear();
+  EXPECT_EQ(begun, 200);
 }
 
 TEST(Chore, MissesNoWakeDuringAStepAndIsWaitedFor) {
