@@ -9,6 +9,9 @@ if(TARGET holdfast_core AND TARGET holdfast_transport AND TARGET holdfast_quorum
   target_link_options(holdfastd_objects INTERFACE LINKER:--wrap=epoll_wait,--wrap=pthread_mutex_init)
   holdfast_test(stall_watch_test THREADED SOURCES stall_watch.cc tests/stall_watch_test.cc LINK holdfast_base)
   target_link_options(stall_watch_test PRIVATE LINKER:--wrap=epoll_wait)
+  if(NOT HOLDFAST_SANITIZE)
+    holdfast_test(own_heap_test SOURCES own_heap.cc tests/own_heap_test.cc LINK holdfast_base)
+  endif()
   holdfast_test(crash_pause_test SOURCES crash_pause.cc tests/crash_pause_test.cc LINK holdfast_base)
   holdfast_test(renewal_test THREADED
     SOURCES authority_key.cc journal.cc openssl_at_exit.cc own_certificate.cc renewal.cc tests/renewal_test.cc

@@ -26,12 +26,15 @@ namespace {
 
 constexpr int heaps_max = 64;  // more than there are threads; glibc would go by the number of processors
 constexpr Duration collect_for = Duration::milliseconds(10);
+// Every beacon leaves something, and to wake a thread costs more than to keep it for a while.
+constexpr size_t worth_freeing_bytes = 64 << 10;
 
 // In the place of the object, for which malloc() never gives less.
 struct Freed {
   Freed* next;
 };
 std::atomic<Freed*> left = nullptr;
+std::atomic<size_t> left_bytes = 0;
 sem_t something_left;
 std::atomic<bool> apart = false;
 thread_local bool is_main = false;
@@ -44,15 +47,18 @@ bool is_of_main_heap(const void* object) {
 
 void release(void* object) {
   if (!apart || object == nullptr || is_main == is_of_main_heap(object)) return free(object);
+  const size_t bytes = malloc_usable_size(object);  // takes no lock
   Freed* next = left.load();
   while (!left.compare_exchange_weak(next, new (object) Freed{next})) continue;
-  if (next == nullptr) sem_post(&something_left);
+  const size_t before = left_bytes.fetch_add(bytes);
+  if (before < worth_freeing_bytes && before + bytes >= worth_freeing_bytes) sem_post(&something_left);
 }
 
 [[noreturn]] void free_what_is_left() {
   while (true) {
     sem_wait(&something_left);
     sleep_for(collect_for);
+    left_bytes = 0;
     for (Freed* one = left.exchange(nullptr); one != nullptr;) free(std::exchange(one, one->next));
   }
 }
