@@ -67,6 +67,7 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
       // One that was handed over is not kept waiting for the answer of a machine that took it as well.
       refresh_at_ = {};
       kept_ = true;
+      carrier_known_ = false;
       probes_left_ = context.handed_over() ? settings.probe.count : 0;
     }
     keeper_->wake(this);
@@ -113,10 +114,12 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
     // number.
     const bool refreshed = settings.refresh_interval <= address_refresh_max &&
                            boottime_now() - refreshed_at_ < address_refresh_max * 2;
+    if (refreshed && carrier_known_) return {};
     // The keeper refreshes nothing while this thread has the lock, and a busy machine may leave this thread
     // waiting for longer than the address lives.
     lock.unlock();
-    if (check_carrier(interface, settings) && (refreshed || is_there(interface, settings.address))) return {};
+    carrier_known_ = check_carrier(interface, settings).has_value();
+    if (carrier_known_ && (refreshed || is_there(interface, settings.address))) return {};
     lock.lock();
     if (!active_ || held_) return {};
     HOLDFAST_CHECK(check_carrier(interface_, settings_));
@@ -338,6 +341,8 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
   sdk::Host host_;
   const std::shared_ptr<Keeper> keeper_;
   const int event_fd_;  // the monitor's: failed
+  // The keeper hears of every change of the link, but of none during online: the first check looks.
+  bool carrier_known_ = false;
 
   std::mutex mutex_;  // guards what follows
   Settings settings_;
