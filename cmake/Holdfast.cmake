@@ -26,6 +26,10 @@ elseif(HOLDFAST_SANITIZE STREQUAL "thread")
   # Asio's fences are invisible to the sanitizer, which the compiler warns about; its mutexes order what matters.
   target_compile_options(holdfast_flags INTERFACE -fsanitize=thread -fno-omit-frame-pointer -Wno-tsan)
   target_link_options(holdfast_flags INTERFACE -fsanitize=thread)
+else()
+  # Service and monitor are locked in memory as a whole, so they carry no function that they never call.
+  target_compile_options(holdfast_flags INTERFACE $<$<CONFIG:RelWithDebInfo>:-ffunction-sections>)
+  target_link_options(holdfast_flags INTERFACE $<$<CONFIG:RelWithDebInfo>:LINKER:--gc-sections>)
 endif()
 
 # The standard headers that nearly every source includes are compiled once, which saves about a second for each. They are no reason to
@@ -89,6 +93,8 @@ function(holdfast_program name)
   add_library(${name}_objects OBJECT ${ARG_SOURCES})
   target_link_libraries(${name}_objects PUBLIC holdfast_flags ${ARG_LINK})
   target_precompile_headers(${name}_objects REUSE_FROM holdfast_headers)
+  # Bound at the start: no first call, which may come in a failover, reads the symbol tables of libraries from the disk.
+  target_link_options(${name}_objects INTERFACE LINKER:-z,now)
   add_executable(${name})
   target_link_libraries(${name} PRIVATE ${name}_objects)
   add_dependencies(end_to_end ${name})

@@ -41,7 +41,7 @@ Clients engine_clients(const EngineSockets& engines) {
   question.what.sdiag_family = AF_UNIX;
   question.what.udiag_states = established;
   question.what.udiag_show = UDIAG_SHOW_NAME | UDIAG_SHOW_PEER;
-  std::vector<char> answer(1 << 16);
+  std::vector<char> answer(8192);  // enough for any part of a dump: netlink(7)
   for (bool more = send(fd, &question, sizeof question, 0) > 0; more;) {
     const ssize_t size = recv(fd, answer.data(), answer.size(), 0);
     auto left = static_cast<uint32_t>(std::max<ssize_t>(size, 0));

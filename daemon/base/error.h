@@ -61,11 +61,12 @@ template <typename T>
 using Result = tl::expected<T, Error>;
 using Status = Result<void>;
 
-inline tl::unexpected<Error> fail(ErrorCode code, std::string message, int os_errno = 0,
-                                  std::string hint = {}) {
+// Cold, so that all that leads here is compiled small and lies apart: the programs are locked in memory.
+[[gnu::cold, gnu::noinline]] inline tl::unexpected<Error> fail(ErrorCode code, std::string message,
+                                                               int os_errno = 0, std::string hint = {}) {
   return tl::unexpected<Error>(Error{code, os_errno, std::move(message), std::move(hint)});
 }
-inline tl::unexpected<Error> fail(Error error) {
+[[gnu::cold, gnu::noinline]] inline tl::unexpected<Error> fail(Error error) {
   return tl::unexpected<Error>(std::move(error));
 }
 
@@ -77,9 +78,9 @@ inline tl::unexpected<Error> fail(Error error) {
 #define HOLDFAST_TRY(decl, expr)                                                 \
   auto HOLDFAST_CONCAT(try_, __LINE__) = (expr);                                 \
   if (!HOLDFAST_CONCAT(try_, __LINE__))                                          \
-    return ::tl::unexpected(std::move(HOLDFAST_CONCAT(try_, __LINE__).error())); \
+    return ::holdfast::fail(std::move(HOLDFAST_CONCAT(try_, __LINE__).error())); \
   decl = std::move(*HOLDFAST_CONCAT(try_, __LINE__))
 // The same for a Status.
 #define HOLDFAST_CHECK(expr)                                                           \
   if (auto HOLDFAST_CONCAT(chk_, __LINE__) = (expr); !HOLDFAST_CONCAT(chk_, __LINE__)) \
-  return ::tl::unexpected(std::move(HOLDFAST_CONCAT(chk_, __LINE__).error()))
+  return ::holdfast::fail(std::move(HOLDFAST_CONCAT(chk_, __LINE__).error()))

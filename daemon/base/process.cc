@@ -18,7 +18,7 @@ std::optional<std::string> read_small(const std::string& path, size_t limit) {
   int fd = open(path.c_str(), O_RDONLY | O_CLOEXEC);
   if (fd < 0) return std::nullopt;
   std::string out;
-  char chunk[4096];
+  char chunk[1024];  // a monitor has hundreds of threads, and their stacks are locked
   while (out.size() < limit) {
     ssize_t n = read(fd, chunk, sizeof chunk);
     if (n <= 0) break;
