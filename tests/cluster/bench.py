@@ -1,7 +1,7 @@
 """The figures of the release, measured in network namespaces: `./run bench [SECTION …] [--rounds N] [--json FILE]`.
 
 Sections: move powerloss groups smallest arbitration join killed hung partition frozen forgot locker away garbage idle updates keys files stress
-groups500 drain idle100 hasty hasty-stress sixteen scrape.
+groups500 drain idle100 floor hasty hasty-stress sixteen scrape.
 Without a section: all but `smallest`, `stress` and `hasty-stress` (half an hour each). Every section prints its figure and fails loudly;
 the exit status is the number of sections that failed. Run it on a machine that does nothing else.
 """
@@ -20,8 +20,8 @@ import sys
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-from bench_groups import drain, groups, groups500, idle100, scrape  # noqa: E402
-from figures import FIGURES, idle_cost, must, report, spread  # noqa: E402
+from bench_groups import drain, floor, groups, groups500, idle100, scrape  # noqa: E402
+from figures import FIGURES, idle_cost, must, report, spare_lun, spread  # noqa: E402
 from hfcluster import Cluster, Failure, Node, Prober, boot_now, run, wait_for  # noqa: E402
 from scenario import PORT, make_group, never_twice, online_on  # noqa: E402
 
@@ -332,13 +332,9 @@ def updates(seconds: int) -> None:
     with Cluster(3) as c:
         node = settled_locker(c)
         node.cli("cluster", "set", "ClusterLogLevel=3")  # as stock; these nodes write down every value otherwise
-        image = c.folder / "other.img"
-        with open(image, "wb") as f:
-            f.truncate(64 << 20)
-        c.target.adm("--op", "new", "--mode", "logicalunit", "--tid", "1", "--lun", "2", "-b", str(image))
         many = load(node, node.socket, 32, seconds, 200)
         one = load(node, node.socket, 1, seconds, 200)
-        write = load(node, "lun", c.target.url.removesuffix("/1") + "/2", 2000)
+        write = load(node, "lun", spare_lun(c), 2000)
         report("updates", per_s_32_clients=many["per_second"], p50_us_32=many["p50_us"], p99_us_32=many["p99_us"],
                p50_us_1=one["p50_us"], p99_us_1=one["p99_us"], lun_p50_us=write["p50_us"], lun_p99_us=write["p99_us"], bar_per_s=5000,
                held=many["per_second"] >= 5000)
@@ -611,7 +607,7 @@ ALL = {"move": (move, 20), "powerloss": (powerloss, 20), "groups": (groups, 10),
        "partition": (partition, 5), "frozen": (frozen, 20), "forgot": (forgot, 20), "locker": (locker, 50), "away": (away, 1000), "garbage": (garbage, 100_000),
        "idle": (idle, 60), "updates": (updates, 10), "keys": (keys, 100_000), "files": (files, 10_000), "smallest": (smallest, 20), "stress": (stress, 1800),
        "groups500": (groups500, 10), "drain": (drain, 10), "idle100": (idle100, 60), "hasty": (hasty, 20), "sixteen": (sixteen, 10), "scrape": (scrape, 21),
-       "hasty-stress": (hasty_stress, 1800)}
+       "floor": (floor, 60), "hasty-stress": (hasty_stress, 1800)}
 LONG = ("smallest", "stress", "hasty-stress")
 
 

@@ -7,7 +7,7 @@ import subprocess
 import time
 from collections.abc import Callable, Iterator
 
-from figures import idle_cost, must, report, spread
+from figures import idle_cost, must, report, spare_lun, spread
 from hfcluster import BUILD, Cluster, boot_now, wait_for
 from scenario import PORT
 
@@ -98,6 +98,19 @@ def idle100(seconds: int) -> None:
     with many(100) as m:
         time.sleep(65)  # in its first minute a program is looked at more often
         report("idle100", **idle_cost(m.cluster, m.first, seconds))
+
+
+def floor(seconds: int) -> None:
+    """What the heartbeats, beacons and renewals of `idle100` cost when a bare loop sends them."""
+    with Cluster(3) as c:
+        for node in c.nodes:
+            node.kill_all()
+        duties = ([spare_lun(c), "100"], [], [])
+        loops = [subprocess.Popen([*node.inside, str(BUILD / "tests/idle_floor"), str(node.number), str(seconds), *duty], stdout=subprocess.PIPE)
+                 for node, duty in zip(c.nodes, duties)]
+        told = [loop.communicate(timeout=seconds * 2 + 30)[0] for loop in loops]
+        must(all(loop.returncode == 0 for loop in loops), "idle_floor failed")
+        report("floor", seconds=seconds, owner_cpu_percent=float(told[0]), heartbeats_cpu_percent=float(told[1]))
 
 
 def scrape(rounds: int) -> None:
