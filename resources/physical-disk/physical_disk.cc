@@ -242,12 +242,15 @@ class PhysicalDisk : public sdk::Instance {
   // A path that is away now may not write when it comes back, until it is registered. dm-multipath would use
   // it at once, and the file system would get the error.
   void keep_to_registered_paths(const Device& device) {
+    map_is_behind_ = false;
     if (device.multipath.empty()) return;
     for (const auto& path : device.paths) {
       const bool may_write = joined_.contains(path);
       if (may_write == is_path_of(device.multipath, path)) continue;
       const Status done = may_write ? take_in_path(path, gate_limit) : leave_out_path(path, gate_limit);
-      if (!done) host_.warn(done.error().text());
+      if (done) continue;
+      host_.warn(done.error().text() + "; trying again");
+      map_is_behind_ = true;
     }
   }
 
@@ -348,7 +351,7 @@ class PhysicalDisk : public sdk::Instance {
       one_more = true;
       host_.info("Path " + path + " leads to the disk again.");
     }
-    if (one_more) keep_to_registered_paths(*now);
+    if (one_more || map_is_behind_) keep_to_registered_paths(*now);
   }
 
   // What dependents use: the write gate where the kernel has one, else the disk itself.
@@ -411,6 +414,7 @@ class PhysicalDisk : public sdk::Instance {
   std::string initiator_;
   int64_t isid_qualifier_ = 1;
   std::set<std::string> joined_;  // paths that are registered
+  bool map_is_behind_ = false;    // multipathd has not done what it was told about one
   std::string resource_, gate_device_;
   uint64_t token_ = 0, generation_ = 0;  // of the write gate
 
