@@ -21,7 +21,7 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
 from bench_groups import drain, floor, groups, groups500, idle100, scrape  # noqa: E402
-from figures import FIGURES, idle_cost, must, report, spare_lun, spread  # noqa: E402
+from figures import FIGURES, idle_cost, must, report, spread  # noqa: E402
 from hfcluster import Cluster, Failure, Node, Prober, boot_now, run, wait_for  # noqa: E402
 from scenario import PORT, make_group, never_twice, online_on  # noqa: E402
 
@@ -334,7 +334,7 @@ def updates(seconds: int) -> None:
         node.cli("cluster", "set", "ClusterLogLevel=3")  # as stock; these nodes write down every value otherwise
         many = load(node, node.socket, 32, seconds, 200)
         one = load(node, node.socket, 1, seconds, 200)
-        write = load(node, "lun", spare_lun(c), 2000)
+        write = load(node, "lun", c.target.add_lun(2, 64), 2000)
         report("updates", per_s_32_clients=many["per_second"], p50_us_32=many["p50_us"], p99_us_32=many["p99_us"],
                p50_us_1=one["p50_us"], p99_us_1=one["p99_us"], lun_p50_us=write["p50_us"], lun_p99_us=write["p99_us"], bar_per_s=5000,
                held=many["per_second"] >= 5000)

@@ -7,7 +7,7 @@ import subprocess
 import time
 from collections.abc import Callable, Iterator
 
-from figures import idle_cost, must, report, spare_lun, spread
+from figures import idle_cost, must, report, spread
 from hfcluster import BUILD, Cluster, boot_now, wait_for
 from scenario import PORT
 
@@ -105,7 +105,7 @@ def floor(seconds: int) -> None:
     with Cluster(3) as c:
         for node in c.nodes:
             node.kill_all()
-        duties = ([spare_lun(c), "100"], [], [])
+        duties = ([c.target.add_lun(2, 64), "100"], [], [])
         loops = [subprocess.Popen([*node.inside, str(BUILD / "tests/idle_floor"), str(node.number), str(seconds), *duty], stdout=subprocess.PIPE)
                  for node, duty in zip(c.nodes, duties)]
         told = [loop.communicate(timeout=seconds * 2 + 30)[0] for loop in loops]

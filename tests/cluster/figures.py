@@ -31,15 +31,6 @@ def must(condition: bool, text: str) -> None:
         raise Failure(text)
 
 
-def spare_lun(c: Cluster) -> str:
-    """Makes a LUN beside the quorum's, to compare with; its URL."""
-    image = c.folder / "other.img"
-    with open(image, "wb") as f:
-        f.truncate(64 << 20)
-    c.target.adm("--op", "new", "--mode", "logicalunit", "--tid", "1", "--lun", "2", "-b", str(image))
-    return c.target.url.removesuffix("/1") + "/2"
-
-
 def page_frames(pid: int) -> set[int]:
     """The pages of memory that a process has resident: proc_pid_pagemap(5)."""
     frames: set[int] = set()
