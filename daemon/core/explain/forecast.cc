@@ -40,6 +40,7 @@ class ImaginedCluster : public FailoverHost {
   void play(Director& director) {
     for (int turn = 0; turn < turns_max; ++turn) {
       const uint64_t before = sequence_;
+      director.look_again();
       director.evaluate(now_);
       obey();
       if (sequence_ != before) continue;

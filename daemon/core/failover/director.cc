@@ -30,6 +30,7 @@ void rely_on(Edit& edit, const Tree& tree, const std::string& path, std::string_
 
 // Proposals of before may have been lost, or come late: their preconditions take care of those.
 void Director::on_view(NodeSet previous, NodeSet removed, NodeSet members, Instant now) {
+  look_again();
   busy_.clear();
   planned_.clear();
   remarks_.clear();
@@ -52,12 +53,12 @@ void Director::on_view(NodeSet previous, NodeSet removed, NodeSet members, Insta
   returned_seen_.clear();
 }
 
-void Director::evaluate(Instant now) {
+size_t Director::evaluate(Instant now) {
   wake_at_ = Instant::infinite();
-  if (!host_.ready() || !host_.is_locker()) return;
+  if (!host_.ready() || !host_.is_locker()) return 0;
   count_departures();
   obey_cold_start();
-  const auto index = failover::index_groups(host_.database());
+  const auto index = agenda_.take(host_.database());
   // Names first: a proposal may be committed at once and change the tree under us.
   std::vector<std::pair<uint64_t, std::string>> groups;  // by priority
   for (const auto& [group, resources] : index)
@@ -65,10 +66,10 @@ void Director::evaluate(Instant now) {
       groups.emplace_back(key->get(group::Priority), group);
   std::stable_sort(groups.begin(), groups.end(),
                    [](const auto& a, const auto& b) { return a.first > b.first; });
-  groups_ = groups.size();
   for (const auto& [priority, group] : groups)
     evaluate_group(group, failover::resources_in(index, group), now);
   survey_.reset();
+  return groups.size();
 }
 
 Survey& Director::survey() {
@@ -128,7 +129,7 @@ void Director::change_owner(const GroupFacts& group, NodeId to, const std::strin
   add_to_history(&edit, tree, group.name,
                  {group.generation + 1, host_.wall_time_ms(), group.owner, to, reason,
                   question_.empty() ? tree.get(path, group::MoveQuestion) : question_},
-                 groups_);
+                 agenda_.groups().size());
   for (const auto name :
        Names{group::MoveTo, group::MoveReason, group::MoveQuestion, group::FailoverRequested,
              group::ReleasedGeneration, group::FailbackTo, group::StuckGeneration})
@@ -180,7 +181,7 @@ void Director::start_move(const GroupFacts& group, NodeId to, const std::string&
 }
 
 void Director::evaluate_group(const std::string& name, const Resources& resources, Instant now) {
-  if (busy_.count(name)) return;
+  if (busy_.count(name)) return agenda_.add(name);
   const Tree& tree = host_.database();
   const GroupFacts group = failover::read_group(tree, name);
   question_.clear();
@@ -193,8 +194,8 @@ void Director::evaluate_group(const std::string& name, const Resources& resource
       (tree.get(node_path(group.owner), node::Stopping) && tree.get("cluster", cluster::DrainOnShutdown));
 
   if (group.owner.is_none()) {
-    if ((wanted && !resources.empty()) || !group.move_to.is_none())
-      evaluate_without_owner(group, resources, now);
+    if ((!wanted || resources.empty()) && group.move_to.is_none()) return;  // at rest
+    evaluate_without_owner(group, resources, now);
   } else if (!host_.members().contains(group.owner)) {
     if (!in_maintenance(tree, group.owner) || mutant(Mutant::maintenance_ignored))
       evaluate_without_owner(group, resources, now);
@@ -211,9 +212,12 @@ void Director::evaluate_group(const std::string& name, const Resources& resource
                  "node '" + node_name(tree, group.owner) + "' is being emptied; " + placement.text());
   } else if (group.failed) {
     if (wanted && !group.stuck()) evaluate_failed(group, resources, now);
-  } else {
+  } else if (thinks_of_failback(name, now)) {
     evaluate_failback(group, resources, now);
+  } else {
+    return;  // at rest
   }
+  agenda_.add(name);
 }
 
 void Director::evaluate_without_owner(const GroupFacts& group, const Resources& resources, Instant now) {

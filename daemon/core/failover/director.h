@@ -16,6 +16,7 @@
 #include <string>
 #include <vector>
 
+#include "core/failover/agenda.h"
 #include "core/failover/facts.h"
 #include "core/failover/failover_host.h"
 #include "core/failover/placement.h"
@@ -27,8 +28,12 @@ class Director {
  public:
   explicit Director(FailoverHost& host) : host_(host) {}
 
-  // Looks at every group. Call when ready and locker, after each change.
-  void evaluate(Instant now);
+  // Looks at the groups on its agenda, and returns how many. Call when ready and locker, after each change.
+  size_t evaluate(Instant now);
+  void look_again() { agenda_.add_all(); }
+  void on_committed(const std::vector<ChangeNotice>& notices) {
+    agenda_.add_changed(host_.database(), notices);
+  }
   // A view change or a new locker: proposals of before may have been lost. `previous` does not contain this
   // node when it was in no view before.
   void on_view(NodeSet previous, NodeSet removed, NodeSet members, Instant now);
@@ -57,6 +62,8 @@ class Director {
 
   // director_failback.cc
   void evaluate_failback(const failover::GroupFacts& group, const Resources& resources, Instant now);
+  bool thinks_of_failback(const std::string& group, Instant now) const;
+  bool returns_are_new(const std::string& group, Instant now) const;
   bool may_fail_back(const std::string& group, NodeId to, const Resources& resources, Instant now);
   bool in_failback_window(const std::string& path, Instant now);
   // director_nodes.cc
@@ -69,10 +76,10 @@ class Director {
   bool returns_to_reach(const failover::GroupFacts& group, const Resources& resources);
 
   FailoverHost& host_;
+  failover::Agenda agenda_;
   std::set<std::string> busy_;              // R1
   std::map<std::string, NodeId> planned_;   // decided, not committed: the next placement counts them
   std::optional<Survey> survey_;            // made when a group is placed, for one evaluation
-  size_t groups_ = 0;                       // at the last evaluation
   std::string question_;                    // that choose() answered for the group being looked at
   std::map<NodeId, Instant> member_since_;  // as this node saw it
   struct Departure {

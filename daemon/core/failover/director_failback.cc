@@ -63,13 +63,21 @@ bool Director::may_fail_back(const std::string& group, NodeId to, const Resource
   return false;
 }
 
+bool Director::returns_are_new(const std::string& group, Instant now) const {
+  return now < returned_until_ && !returned_seen_.contains(group);
+}
+
+bool Director::thinks_of_failback(const std::string& group, Instant now) const {
+  const Tree::Key& key = host_.database().key(group_path(group));
+  return key.get(group::AutoFailbackType) == 1 &&
+         (!NodeId{key.get(group::FailbackTo)}.is_none() || returns_are_new(group, now));
+}
+
 void Director::evaluate_failback(const GroupFacts& group, const Resources& resources, Instant now) {
   const Tree& tree = host_.database();
   const std::string path = group_path(group.name);
   const NodeId remembered{tree.get(path, group::FailbackTo)};
-  const bool fresh = now < returned_until_ && !returned_seen_.count(group.name);
-  if (remembered.is_none() && !fresh) return;
-  if (tree.get(path, group::AutoFailbackType) != 1) return;
+  const bool fresh = returns_are_new(group.name, now);
 
   NodeId to;  // the most preferred one of those that returned, if it is preferred to the owner
   for (const auto& name : tree.get(path, group::PreferredOwners)) {
@@ -91,7 +99,7 @@ void Director::evaluate_failback(const GroupFacts& group, const Resources& resou
   if (count >= failback_attempts_max) return;
 
   // What is on its way is let arrive first.
-  const GroupState state = derive_group_state(tree, group.name, host_.members());
+  const GroupState state = derive_group_state(tree, group.name, host_.members(), resources);
   const bool at_rest = group.persistent ? state == GroupState::online : state == GroupState::offline;
   const std::string name = node_name(tree, to);
   Edit edit;

@@ -62,38 +62,38 @@ void Executor::excuse(Edit& edit, const std::string& node) const {
   }
 }
 
-void Executor::evaluate(Instant now) {
+size_t Executor::evaluate(Instant now) {
   wake_at_ = Instant::infinite();
   awaits_lease_ = false;
   reported_.clear();
   if (lost_) {
     for (auto& [name, local] : locals_) watch_deadlines(name, local, now);
-    return;
+    return 0;
   }
-  if (!host_.ready()) return;
+  if (!host_.ready()) return 0;
   announced();
-  drop_deleted(now);
+  if (!deleted_.empty()) agenda_.add_all();
+  if (agenda_.has_all()) drop_deleted(now);
   beside_owner_.clear();
-  // A copy: proposals may be committed at once and change the tree.
-  const auto index = failover::index_groups(host_.database());
-  groups_ = index.size();
-  allow_for_holds(index, now);
-  for (const auto& [name, resources] : index) {
+  const auto due = agenda_.take(host_.database());
+  allow_for_holds(agenda_.groups(), now);
+  for (const auto& [name, resources] : due) {
     if (name.empty()) continue;
     GroupFacts group = failover::read_group(host_.database(), name);
     if (group.exists) evaluate_group(group, resources, now);
   }
   tell_left();
   end_idle_monitors();
+  return due.size();
 }
 
-// With hundreds of groups that start at once there are as many reports, and each would look at all groups.
+// With hundreds of groups that start at once there are as many reports, and each would look at all of them.
 void Executor::evaluate_reported(Instant now) {
   const auto reported = std::exchange(reported_, {});
-  if (lost_ || !host_.ready() || !announced_ || !beside_owner_.empty()) return evaluate(now);
+  if (lost_ || !host_.ready() || !announced_ || !beside_owner_.empty()) return (void)evaluate(now);
   for (const auto& name : reported) {
     const GroupFacts group = failover::read_group(host_.database(), name);
-    if (!group.exists) return evaluate(now);
+    if (!group.exists) return (void)evaluate(now);
     std::vector<std::string> resources;
     for (const auto& [resource, local] : locals_)
       if (local.group == name) resources.push_back(resource);
@@ -155,6 +155,7 @@ void Executor::evaluate_group(const GroupFacts& group, const std::vector<std::st
       auto it = locals_.find(name);
       if (it == locals_.end()) continue;
       it->second.wanted = false;
+      if (active(it->second)) agenda_.add(group.name);
       if (std::exchange(it->second.uses_files, false)) host_.files_lost(name);
       if (it->second.left && host_.members().contains(group.owner) &&
           !failover::guarded(host_.database(), failover::read_resource(host_.database(), name)))
@@ -191,6 +192,18 @@ void Executor::evaluate_group(const GroupFacts& group, const std::vector<std::st
     if (local.uses_files != active(local)) host_.files_used(resource.name, local.uses_files = active(local));
   }
   publish(group, names, now);
+  if (!may_run || !at_rest(group, names)) agenda_.add(group.name);
+}
+
+// Of a group that may run here: everything is as it is wanted, and the database says so.
+bool Executor::at_rest(const GroupFacts& group, const std::vector<std::string>& resources) const {
+  if (busy_.contains(group.name) || unpublished_since_.contains(group.name)) return false;
+  return std::all_of(resources.begin(), resources.end(), [&](const std::string& name) {
+    const Local& local = locals_.at(name);
+    const bool as_wanted = local.wanted ? local.phase == Phase::online : !active(local);
+    return as_wanted && !local.exhausted && !local.play_failure && !local.count_failure &&
+           local.clear_in == group.generation && host_.files_kept(name);
+  });
 }
 
 // Derived anew each time: a failover that came to nothing (its target died) is asked for again.

@@ -20,6 +20,7 @@
 #include <set>
 #include <string>
 
+#include "core/failover/agenda.h"
 #include "core/failover/facts.h"
 #include "core/failover/failover_host.h"
 #include "core/failover/local_monitors.h"
@@ -30,10 +31,11 @@ class Executor {
  public:
   explicit Executor(FailoverHost& host) : host_(host) {}
 
-  void evaluate(Instant now);
+  // Looks at the groups on its agenda, and returns how many.
+  size_t evaluate(Instant now);
+  void look_again() { agenda_.add_all(); }
   // Only the groups whose resources the monitor has spoken of: all that has changed since.
   void evaluate_reported(Instant now);
-  size_t groups() const { return groups_; }  // that evaluate() has looked at
   bool has_reports() const { return !reported_.empty(); }
   void on_report(const monitor::Report& report, Instant now);
   void on_committed(const std::vector<ChangeNotice>& notices);
@@ -117,6 +119,7 @@ class Executor {
 
   void evaluate_group(const failover::GroupFacts& group, const std::vector<std::string>& names, Instant now);
   bool group_may_run(const failover::GroupFacts& group) const;
+  bool at_rest(const failover::GroupFacts& group, const std::vector<std::string>& resources) const;
   bool announced();
   void ask_for_failover(const failover::GroupFacts& group, const Resources& resources);
   void watch_deadlines(const std::string& name, Local& local, Instant now);
@@ -170,7 +173,7 @@ class Executor {
   FailoverHost& host_;
   std::map<std::string, Local> locals_;
   std::vector<std::string> deleted_;  // of those, what the database has no more and has not ended yet
-  size_t groups_ = 0;
+  failover::Agenda agenda_;
   std::set<std::string> reported_;                     // groups
   std::set<std::string> busy_;                         // groups with a state proposal under way
   std::map<std::string, std::string> failover_asked_;  // group -> why this node gave it up

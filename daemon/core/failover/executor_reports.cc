@@ -41,6 +41,7 @@ void Executor::on_report(const monitor::Report& report, Instant now) {
   if (it == locals_.end()) return;
   Local& local = it->second;
   reported_.insert(local.group);
+  agenda_.add(local.group);
   // Reports about an order that was followed by a newer one say nothing any more.
   if (local.left || (report.order() != 0 && report.order() != local.order)) return;
   if (report.held() != local.held) {
@@ -221,6 +222,7 @@ void Executor::start_anew(Local& local) {
 
 void Executor::on_committed(const std::vector<ChangeNotice>& notices) {
   using Kind = ChangeNotice::Kind;
+  agenda_.add_changed(host_.database(), notices);
   if (locals_.empty()) return;
   std::map<std::string_view, bool> anew;  // groups, and whether in another generation
   for (const auto& n : notices) {

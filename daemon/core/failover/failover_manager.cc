@@ -7,18 +7,31 @@ namespace holdfast::core {
 void FailoverManager::on_view(NodeSet previous, NodeSet removed, NodeSet members, Instant now) {
   director_.on_view(previous, removed, members, now);
   executor_.reset_proposals();
+  executor_.look_again();
   disks_.look_again();
 }
 
 void FailoverManager::on_ready(Instant) {
   director_.on_ready();
   disks_.look_again();
+  look_again();
+}
+
+void FailoverManager::look_again() {
+  director_.look_again();
+  executor_.look_again();
   changed_ = true;
+}
+
+void FailoverManager::adopt(const monitor::Handover& handover, Instant now) {
+  executor_.adopt(handover, now);
+  executor_.look_again();
 }
 
 void FailoverManager::on_committed(const std::vector<ChangeNotice>& notices, Instant) {
   const auto of_applications = [](const ChangeNotice& notice) { return is_application_key(notice.key); };
   if (!notices.empty() && std::all_of(notices.begin(), notices.end(), of_applications)) return;
+  director_.on_committed(notices);
   executor_.on_committed(notices);
   disks_.on_committed(notices);
   changed_ = true;
@@ -30,17 +43,17 @@ void FailoverManager::on_report(const monitor::Report& report, Instant now) {
 
 void FailoverManager::on_monitor_started(const MonitorStarted& started) {
   executor_.monitor_started(started);
-  changed_ = true;
+  look_again();
 }
 
 void FailoverManager::on_monitor_died(const MonitorDied& death, Instant now) {
   executor_.monitor_died(death, now);
-  changed_ = true;
+  look_again();
 }
 
 void FailoverManager::on_left_swept(const LeftSwept& swept) {
   executor_.left_swept(swept);
-  changed_ = true;
+  look_again();
 }
 
 void FailoverManager::on_lost_membership(Instant now) {
@@ -57,19 +70,17 @@ void FailoverManager::on_time(Instant now) {
   if (now < not_before_) return;
   changed_ = false;
   disks_.evaluate();
-  director_.evaluate(now);
-  executor_.evaluate(now);
-  pace(now);
+  const size_t directed = director_.evaluate(now);
+  pace(std::max(directed, executor_.evaluate(now)), now);
 }
 
 // When hundreds of groups move there are thousands of reasons to look at all of them, and one look serves
 // many. The few of a single move wait for nothing.
-void FailoverManager::pace(Instant now) {
+void FailoverManager::pace(size_t groups, Instant now) {
   constexpr size_t groups_min = 32, groups_max = 500;
   constexpr int64_t in_a_row = 8;
-  if (executor_.groups() < groups_min) return;
-  const Duration pause =
-      Duration::microseconds(300) * static_cast<int64_t>(std::min(executor_.groups(), groups_max));
+  if (groups < groups_min) return;
+  const Duration pause = Duration::microseconds(300) * static_cast<int64_t>(std::min(groups, groups_max));
   paid_until_ = std::max(paid_until_, now) + pause;
   not_before_ = paid_until_ - pause * in_a_row;
 }

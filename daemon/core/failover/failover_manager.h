@@ -21,7 +21,7 @@ class FailoverManager {
   void on_committed(const std::vector<ChangeNotice>& notices, Instant now);
   void on_report(const monitor::Report& report, Instant now);
   void on_monitor_started(const MonitorStarted& started);
-  void adopt(const monitor::Handover& handover, Instant now) { executor_.adopt(handover, now); }
+  void adopt(const monitor::Handover& handover, Instant now);
   bool on_probation() const { return executor_.on_probation(); }
   void on_monitor_died(const MonitorDied& death, Instant now);
   void on_left_swept(const LeftSwept& swept);
@@ -33,8 +33,8 @@ class FailoverManager {
   void on_lost_membership(Instant now);
   // This step has had work enough: decisions are made in the next.
   void defer(Instant now) { not_before_ = std::max(not_before_, now + Duration{1}); }
-  void look_again() { changed_ = true; }
-  void begin_drain(Instant now) { changed_ = true, (void)now; }  // node flag Stopping is in the database
+  void look_again();                           // at all groups
+  void begin_drain(Instant) { look_again(); }  // node flag Stopping is in the database
   bool local_all_offline() const { return executor_.all_offline(); }
   bool owns_nothing() const { return executor_.owns_nothing(); }
   const std::string& beside_owner() const { return executor_.beside_owner(); }
@@ -45,13 +45,13 @@ class FailoverManager {
   void check_invariants() const { executor_.check_invariants(); }
 
  private:
-  void pace(Instant now);
+  void pace(size_t groups, Instant now);
 
   Director director_;
   Executor executor_;
   DiskNames disks_;
   bool changed_ = false;
-  Instant not_before_;  // the next look at all groups
+  Instant not_before_;  // the next look
   Instant paid_until_;  // the looks so far, had each been followed by its pause
 };
 

@@ -8,6 +8,7 @@
 #include <chrono>
 
 #include "core/failover/director.h"
+#include "core/failover/executor.h"
 
 namespace holdfast::core {
 namespace {
@@ -35,6 +36,9 @@ class Host : public FailoverHost {
     }
     tree_.apply(edit.done(), Sequence{1});
   }
+  std::vector<ChangeNotice> commit(const Edit& edit) {
+    return tree_.apply(edit.done(), Sequence{++sequence_});
+  }
   void lose(uint64_t count) {
     for (uint64_t id = 1; id <= count; ++id) members_ = members_ - NodeSet::of(NodeId{id * nodes_ / count});
   }
@@ -58,7 +62,7 @@ class Host : public FailoverHost {
   uint64_t proposals = 0;
 
  private:
-  uint64_t nodes_;
+  uint64_t nodes_, sequence_ = 1;
   Tree tree_;
   NodeSet members_{nodes_ == 64 ? ~uint64_t{0} : (uint64_t{1} << nodes_) - 1};
 };
@@ -86,6 +90,24 @@ void measure(uint64_t groups, uint64_t nodes, uint64_t lost, double bar_ms) {
 #ifndef __SANITIZE_ADDRESS__
   EXPECT_LT(took[took.size() / 2], 10 * bar_ms);
 #endif
+}
+
+TEST(Scale, GroupsAtRestAreNotLookedAt) {
+  Host host(3, 500);
+  const auto looks = [&](auto half) {
+    const Instant now{1'000'000};
+    host.commit(Edit().set("cluster", cluster::Maintenance, uint64_t{1}));  // nothing is started
+    EXPECT_EQ(half.evaluate(now), 500u);
+    EXPECT_EQ(half.evaluate(now), 0u);
+    half.on_committed(host.commit(Edit().set("resources/app7", resource::Message, "news")));
+    EXPECT_EQ(half.evaluate(now), 1u);
+    half.on_committed(host.commit(
+        Edit().unset("resources/app7", resource::Message).unset("cluster", cluster::Maintenance)));
+    EXPECT_EQ(half.evaluate(now), 500u);
+    return half.evaluate(now);
+  };
+  EXPECT_EQ(looks(Director(host)), 0u) << "each has its owner";
+  EXPECT_EQ(looks(Executor(host)), 167u) << "those of this node wait for their start";
 }
 
 TEST(Scale, FiveThousandGroupsOnSixtyFourNodes) {
