@@ -127,8 +127,9 @@ std::vector<pid_t> Outside::members(Duration age, const std::set<pid_t>& execute
   std::vector<pid_t> out;
   const std::string mark = owner_.mark();
   if (mark.empty()) return out;
-  for (const auto& process : look_at_processes({}, executed.contains(0) ? Duration{} : age))
-    if (process.has(mark) && is_client(process.command)) out.push_back(process.pid);
+  const ProcessTable table = look_at_processes({}, executed.contains(0) ? Duration{} : age);
+  for (const SeenProcess* process : table.marked(mark))
+    if (is_client(process->command)) out.push_back(process->pid);
   for (const pid_t pid : executed)
     if (has_environment(pid, mark)) out.push_back(pid);
   return out;
@@ -220,15 +221,13 @@ void Outside::follow(const ProcessTable& table) {
   if (const std::string mark = owner_.mark(); !mark.empty()) mark_ = mark;
   std::set<pid_t> ours, marked;
   for (const auto& [pid, start] : seen_) ours.insert(pid);
-  for (const auto& process : table)
-    if (process.has(mark_)) marked.insert(process.pid);
+  for (const SeenProcess* process : table.marked(mark_)) marked.insert(process->pid);
   ours.insert(marked.begin(), marked.end());
   ours.erase(getpid());
-  for (size_t before = 0; before != ours.size();) {
-    before = ours.size();
-    for (const auto& process : table)
-      if (ours.contains(process.parent)) ours.insert(process.pid);
-  }
+  std::vector<pid_t> parents(ours.begin(), ours.end());
+  for (size_t next = 0; next < parents.size(); ++next)
+    for (const SeenProcess* child : table.children(parents[next]))
+      if (ours.insert(child->pid).second) parents.push_back(child->pid);
   for (pid_t pid : ours) {
     const SeenProcess* process = table.find_living(pid);
     if (process == nullptr) continue;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <condition_variable>
+#include <ctime>
 #include <mutex>
 #include <utility>
 
@@ -28,11 +29,34 @@ std::vector<std::string> marks_in(std::string_view environment) {
   return out;
 }
 
+const SeenProcess* living(const ProcessTable::Processes& all, pid_t pid) {
+  const auto it =
+      std::partition_point(all.begin(), all.end(), [&](const auto& process) { return process.pid < pid; });
+  return it != all.end() && it->pid == pid && !it->ended() ? &*it : nullptr;
+}
+
+// In nanoseconds, and much cheaper than any file of /proc.
+Duration cpu_time_of(pid_t pid) {
+  clockid_t clock = 0;
+  timespec used{};
+  if (clock_getcpuclockid(pid, &clock) != 0 || clock_gettime(clock, &used) != 0) return {};
+  return Duration::seconds(used.tv_sec) + Duration{used.tv_nsec};
+}
+
+// A sleeper has to run in order to stop, end or become another program. The kernel counts that when it
+// leaves the processor, or at the next tick. Where the scheduler has no finer clock than the tick, a short
+// run is not counted at all.
+bool has_slept(const SeenProcess& before, Duration cpu_time) {
+  timespec tick{};
+  const bool fine = clock_getres(CLOCK_MONOTONIC_COARSE, &tick) == 0 && cpu_time.ns % tick.tv_nsec != 0;
+  return (before.state == 'S' || before.state == 'I') && fine && cpu_time == before.cpu_time;
+}
+
 class Looks {
  public:
   ProcessTable next(const std::function<void()>& meanwhile, Duration age) {
     std::unique_lock lock(mutex_);
-    if (age.ns > 0 && done_ > 0 && boottime_now() - newest_at_ <= age) return ProcessTable(newest_);
+    if (age.ns > 0 && done_ > 0 && boottime_now() - newest_at_ <= age) return newest_;
     const Instant asked = boottime_now();
     // The present one may have passed by what the caller wants to see.
     const uint64_t wanted = age.ns > 0 && looking_ ? begun_ : begun_ + 1;
@@ -61,39 +85,49 @@ class Looks {
       looking_ = false;
       changed_.notify_all();
     }
-    return ProcessTable(newest_);
+    return newest_;
   }
 
  private:
   // By one thread at a time.
-  std::shared_ptr<const ProcessTable::Processes> look(const std::function<void()>& meanwhile) {
-    auto out = std::make_shared<ProcessTable::Processes>();
+  ProcessTable look(const std::function<void()>& meanwhile) {
+    ProcessTable::Processes out;
     auto pids = all_processes();
     std::sort(pids.begin(), pids.end());
-    out->reserve(pids.size());
-    const ProcessTable known(newest_);
+    out.reserve(pids.size());
     for (pid_t pid : pids) {
+      const SeenProcess* before = newest_.find_living(pid);
+      const Duration cpu_time = cpu_time_of(pid);
+      if (before != nullptr && has_slept(*before, cpu_time) && has_its_parent(*before, out)) {
+        out.push_back(*before);
+        continue;
+      }
       auto process = read_process(pid);
       if (!process) continue;
-      SeenProcess seen{std::move(*process), {}};
+      SeenProcess seen{std::move(*process), {}, cpu_time};
       // Each program that it executes gets another environment, at another place; where addresses are not
       // randomized that may be the same one.
-      const SeenProcess* before = known.find_living(pid);
       const bool same = before != nullptr && seen.environment_at != 0 && before->command == seen.command &&
                         before->start_ticks == seen.start_ticks &&
                         before->environment_at == seen.environment_at;
       if (!seen.ended()) seen.marks = same ? before->marks : marks_in(environment_of(pid));
-      out->push_back(std::move(seen));
+      out.push_back(std::move(seen));
       if (meanwhile) meanwhile();
     }
-    return out;
+    return ProcessTable(std::move(out));
+  }
+
+  // An orphan gets another one in its sleep, and the number of the first may be given out again.
+  bool has_its_parent(const SeenProcess& process, const ProcessTable::Processes& present) const {
+    const SeenProcess *before = newest_.find_living(process.parent), *now = living(present, process.parent);
+    return before != nullptr && now != nullptr && before->start_ticks == now->start_ticks;
   }
 
   std::mutex mutex_;
   std::condition_variable changed_;
   bool looking_ = false;
   uint64_t begun_ = 0, done_ = 0;
-  std::shared_ptr<const ProcessTable::Processes> newest_ = std::make_shared<ProcessTable::Processes>();
+  ProcessTable newest_;
   Instant newest_at_;
 };
 
@@ -103,10 +137,38 @@ bool SeenProcess::has(const std::string& mark) const {
   return std::find(marks.begin(), marks.end(), mark) != marks.end();
 }
 
+ProcessTable::ProcessTable(Processes processes) {
+  auto made = std::make_shared<Shared>();
+  made->processes = std::move(processes);
+  for (const SeenProcess& process : made->processes) {
+    made->by_parent.emplace_back(process.parent, &process);
+    for (const auto& mark : process.marks)
+      made->by_hash_of_mark.emplace_back(std::hash<std::string>()(mark), &process);
+  }
+  for (Index* index : {&made->by_parent, &made->by_hash_of_mark}) std::sort(index->begin(), index->end());
+  shared_ = std::move(made);
+}
+
 const SeenProcess* ProcessTable::find_living(pid_t pid) const {
-  const auto it =
-      std::partition_point(begin(), end(), [&](const auto& process) { return process.pid < pid; });
-  return it != end() && it->pid == pid && !it->ended() ? &*it : nullptr;
+  return living(shared_->processes, pid);
+}
+
+ProcessTable::Some ProcessTable::find(const Index& index, size_t key) {
+  Some out;
+  auto it =
+      std::partition_point(index.begin(), index.end(), [&](const auto& one) { return one.first < key; });
+  for (; it != index.end() && it->first == key; ++it) out.push_back(it->second);
+  return out;
+}
+
+ProcessTable::Some ProcessTable::marked(const std::string& mark) const {
+  Some out = find(shared_->by_hash_of_mark, std::hash<std::string>()(mark));
+  std::erase_if(out, [&](const SeenProcess* process) { return !process->has(mark); });
+  return out;
+}
+
+ProcessTable::Some ProcessTable::children(pid_t parent) const {
+  return find(shared_->by_parent, static_cast<size_t>(parent));
 }
 
 ProcessTable look_at_processes(const std::function<void()>& meanwhile, Duration age) {

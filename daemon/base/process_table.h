@@ -14,6 +14,7 @@ namespace holdfast {
 
 struct SeenProcess : ProcessInfo {
   std::vector<std::string> marks;  // "HOLDFAST_...=..." and "INVOCATION_ID=..." of its environment
+  Duration cpu_time;               // just before it was read; 0: not known
   bool has(const std::string& mark) const;
   bool ended() const { return state == 'Z' || state == 'X'; }
 };
@@ -21,17 +22,27 @@ struct SeenProcess : ProcessInfo {
 class ProcessTable {
  public:
   using Processes = std::vector<SeenProcess>;  // by pid
-  explicit ProcessTable(std::shared_ptr<const Processes> processes) : processes_(std::move(processes)) {}
-  Processes::const_iterator begin() const { return processes_->begin(); }
-  Processes::const_iterator end() const { return processes_->end(); }
+  using Some = std::vector<const SeenProcess*>;
+  explicit ProcessTable(Processes processes = {});
+  Processes::const_iterator begin() const { return shared_->processes.begin(); }
+  Processes::const_iterator end() const { return shared_->processes.end(); }
   const SeenProcess* find_living(pid_t pid) const;  // or null
+  Some marked(const std::string& mark) const;       // living
+  Some children(pid_t parent) const;
 
  private:
-  std::shared_ptr<const Processes> processes_;
+  using Index = std::vector<std::pair<size_t, const SeenProcess*>>;  // sorted
+  struct Shared {
+    Processes processes;
+    Index by_parent, by_hash_of_mark;
+  };
+  static Some find(const Index& index, size_t key);
+
+  std::shared_ptr<const Shared> shared_;
 };
 
 // As they are after the call has begun, or were at most `age` before. `meanwhile` is called again and again
-// until it is known.
+// until it is known. One that has woken since the scheduler's last tick may be shown as it slept.
 ProcessTable look_at_processes(const std::function<void()>& meanwhile = {}, Duration age = {});
 
 }  // namespace holdfast

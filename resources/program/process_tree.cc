@@ -104,7 +104,7 @@ std::vector<ProcessInfo> ProcessTree::processes() const {
   std::vector<ProcessInfo> out;
   for (const auto& process : look_at_processes()) {
     const bool member = std::find(members.begin(), members.end(), process.pid) != members.end();
-    if ((member || process.has(mark)) && !process.ended()) out.push_back(process);
+    if ((member || process.has(mark)) && runs(process.pid, process.start_ticks)) out.push_back(process);
   }
   return out;
 }
@@ -124,10 +124,12 @@ void ProcessTree::stop_marked(bool stopped) const {
   for (int pass = 0; pass < 5; ++pass) {
     bool found = false;
     const std::vector<pid_t> members = control_group.members();
-    for (const auto& process : look_at_processes()) {
-      if (std::find(members.begin(), members.end(), process.pid) != members.end()) continue;
-      if (process.ended() || (process.state == 'T') == stopped || !process.has(mark)) continue;
-      found = send(process, stopped ? SIGSTOP : SIGCONT) || found;
+    const ProcessTable table = look_at_processes();
+    for (const SeenProcess* process : table.marked(mark)) {
+      if (std::find(members.begin(), members.end(), process->pid) != members.end()) continue;
+      const auto now = read_process(process->pid);  // the table may lag by a tick
+      if (!now || (now->state == 'T') == stopped) continue;
+      found = send(*process, stopped ? SIGSTOP : SIGCONT) || found;
     }
     if (!found) return;
   }
@@ -144,8 +146,8 @@ bool ProcessTree::reap() const {
 bool ProcessTree::kill_marked() const {
   bool found = false;
   if (mark.empty()) return found;
-  for (const auto& process : look_at_processes())
-    if (!process.ended() && process.has(mark)) found = send(process, SIGKILL) || found;
+  const ProcessTable table = look_at_processes();
+  for (const SeenProcess* process : table.marked(mark)) found = send(*process, SIGKILL) || found;
   return found;
 }
 
