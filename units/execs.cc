@@ -14,6 +14,7 @@
 #include <array>
 #include <cerrno>
 #include <cstring>
+#include <map>
 #include <mutex>
 #include <optional>
 #include <set>
@@ -107,13 +108,15 @@ class ExecWatch::Listener {
 
   void add(const ExecWatch* watch) {
     const std::lock_guard lock(mutex_);
-    watches_.insert(watch);
+    watches_[watch->group_].insert(watch);
     if (!watch->group_.empty()) young_until_ = boottime_now() + young;
     if (newborn_) looking_.wake(boottime_now() + pause());
   }
   void remove(const ExecWatch* watch) {
     const std::lock_guard lock(mutex_);
-    watches_.erase(watch);
+    auto& same_group = watches_[watch->group_];
+    same_group.erase(watch);
+    if (same_group.empty()) watches_.erase(watch->group_);
   }
 
  private:
@@ -137,12 +140,19 @@ class ExecWatch::Listener {
   void tell(const ProcessInfo& process) {
     const std::string group = process.pid == 0 ? "" : group_of(process.pid);
     const std::lock_guard lock(mutex_);
-    for (const ExecWatch* watch : watches_)
-      if (process.pid == 0 || watch->group_.empty() || lies_in(group, watch->group_)) watch->told_(process);
+    const auto tell_all = [&](const auto& of_group) {
+      for (const ExecWatch* watch : of_group.second) watch->told_(process);
+    };
+    if (process.pid == 0) return (void)std::for_each(watches_.begin(), watches_.end(), tell_all);
+    // Its own group and each above it. The path is absolute, so the last one is "", the machine.
+    for (std::string_view above = group;; above = above.substr(0, above.rfind('/'))) {
+      if (const auto found = watches_.find(above); found != watches_.end()) tell_all(*found);
+      if (!above.starts_with('/')) return;
+    }
   }
 
-  std::mutex mutex_;  // guards the next two
-  std::set<const ExecWatch*> watches_;
+  std::mutex mutex_;                                                        // guards the next two
+  std::map<std::string, std::set<const ExecWatch*>, std::less<>> watches_;  // by group
   Instant young_until_;
 
   const Descriptor connector_{socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_CONNECTOR)};
