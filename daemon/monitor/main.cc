@@ -67,6 +67,14 @@ int sweep_main(std::vector<std::string> words) {
   return monitor::sweep_folders(words, patience);
 }
 
+// Since Linux 6.17 a process has a table of futexes of its own, as small as 16 slots, and each wake-up walks
+// past all sleepers of its slot: here one for each resource. Older kernels refuse, and need nothing.
+void widen_futex_hash() {
+  constexpr int futex_hash = 78;  // PR_FUTEX_HASH, which older headers lack
+  constexpr unsigned long set_slots = 1, slots = 1024;
+  prctl(futex_hash, set_slots, slots, 0UL, 0UL);
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -96,6 +104,7 @@ int main(int argc, char** argv) {
   setsid();
   signal(SIGPIPE, SIG_IGN);
   prctl(PR_SET_CHILD_SUBREAPER, 1);
+  widen_futex_hash();
   mallopt(M_TRIM_THRESHOLD, 1 << 20);
   // Without these rights it works all the same, only later under load or memory pressure.
   if (const auto locked = holdfast::lock_memory(); !locked)
