@@ -8,6 +8,8 @@
 #include "cli/service.h"
 #include "cli/slips.h"
 #include "cli/time_zone.h"
+#include "core/database/tree.h"
+#include "core/properties/fields.h"
 #include "core/properties/property.h"
 #include "gates/disk_name.h"
 
@@ -66,20 +68,30 @@ Status add_from_file(Context& context, const std::string& given, std::vector<api
   return {};
 }
 
+// Not out of a status, which takes the longer the more groups there are.
+template <core::Field F>
+auto read_field(client::Client& client, const std::string& path, const F& field) {
+  return client.read_tree(path, service_timeout, 1).map([&](const tree::Tree& read) {
+    core::Tree::Key found;
+    for (const auto& key : read.keys())
+      if (key.path() == path) found.values.insert(key.values().begin(), key.values().end());
+    return found.get(field);
+  });
+}
+
 // " on n2": where a group is.
 Remark place_of(const std::string& group, const char* word = " on ") {
-  return [group, word](const api::Status& status) {
-    for (const auto& g : status.groups())
-      if (g.name() == group && !g.owner().empty()) return word + g.owner();
-    return std::string();
+  return [group, word](client::Client& client) -> Result<std::string> {
+    HOLDFAST_TRY(const auto owner, read_field(client, core::group_path(group), core::group::Owner));
+    HOLDFAST_TRY(const auto name, read_field(client, core::node_path(NodeId{owner}), core::node::Name));
+    return name.empty() ? name : word + name;
   };
 }
 // The same for the group of a resource.
 Remark place_of_resource(const std::string& resource) {
-  return [resource](const api::Status& status) {
-    for (const auto& r : status.resources())
-      if (r.name() == resource) return place_of(r.group())(status);
-    return std::string();
+  return [resource](client::Client& client) -> Result<std::string> {
+    HOLDFAST_TRY(const auto group, read_field(client, core::resource_path(resource), core::resource::Group));
+    return place_of(group)(client);
   };
 }
 
@@ -87,12 +99,13 @@ Remark place_of_resource(const std::string& resource) {
 Remark fate_of_groups(Context& context, const std::string& node) {
   if (context.json || context.wait_seconds == 0) return {};
   auto client = connect(context);
-  auto before = client ? client->status(service_timeout) : Result<api::Status>(fail(client.error()));
+  auto before = client ? client->overview(service_timeout) : Result<api::Status>(fail(client.error()));
   if (!before) return {};  // the command itself will say so
   std::vector<std::string> had;
   for (const auto& group : before->groups())
     if (group.owner() == node) had.push_back(group.name());
-  return [had, node](const api::Status& status) {
+  return [had, node](client::Client& after) -> Result<std::string> {
+    HOLDFAST_TRY(const auto status, after.overview(service_timeout));
     std::string out;
     for (const auto& group : status.groups()) {
       if (std::find(had.begin(), had.end(), group.name()) == had.end()) continue;

@@ -147,7 +147,7 @@ int run_command(Context& context, api::Command command, bool waits, const std::s
   if (asked_only) context.out << ": ordered, not waited for";
   // A node that was stopped may have been the one that answered; then it has been said all the same.
   if (where && !asked_only)
-    if (auto status = client->status(service_timeout)) context.out << one_line(where(*status));
+    if (const auto remark = where(*client)) context.out << one_line(*remark);
   context.out << "\n";
   if (!response->message().empty()) context.out << "  " << response->message() << "\n";
   return exit_ok;

@@ -29,8 +29,8 @@ int report_service(Context& context, const Error& error);
 Result<std::vector<api::Property>> parse_properties(const std::vector<std::string>& given,
                                                     const std::vector<std::string>& unset = {});
 
-// What a status adds to the words for a person.
-using Remark = std::function<std::string(const api::Status&)>;
+// What the service adds to the words for a person.
+using Remark = std::function<Result<std::string>(client::Client&)>;
 // Sends it, waits for its effect up to --wait when `waits`, prints `done` (or JSON). `where` is asked when
 // the effect was waited for.
 int run_command(Context& context, api::Command command, bool waits, const std::string& done,
