@@ -55,6 +55,8 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
       settings_ = settings;
       interface_ = network_ = interface;
       if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
+      // It may have gone during the probes. From here on the keeper hears of every change.
+      HOLDFAST_CHECK(check_carrier(network_, settings_));
       active_ = true;
       if (!settings.own_interface.empty()) HOLDFAST_CHECK(make_interface_locked());
       key_ = interface_.name + " " + settings_.address.to_string() + "/" + std::to_string(settings_.prefix);
@@ -67,7 +69,6 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
       // One that was handed over is not kept waiting for the answer of a machine that took it as well.
       refresh_at_ = {};
       kept_ = true;
-      carrier_known_ = false;
       probes_left_ = context.handed_over() ? settings.probe.count : 0;
     }
     keeper_->wake(this);
@@ -108,18 +109,17 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
     HOLDFAST_CHECK(looks_alive());
     std::unique_lock lock(mutex_);
     if (!active_ || held_) return {};
-    const netaddr::Interface interface = interface_;
-    const Settings settings = settings_;
     // Then the next refresh puts it back; to list all addresses for each would take the square of their
     // number.
-    const bool refreshed = settings.refresh_interval <= address_refresh_max &&
-                           boottime_now() - refreshed_at_ < address_refresh_max * 2;
-    if (refreshed && carrier_known_) return {};
+    if (settings_.refresh_interval <= address_refresh_max &&
+        boottime_now() - refreshed_at_ < address_refresh_max * 2)
+      return {};
+    const netaddr::Interface interface = interface_;
+    const Settings settings = settings_;
     // The keeper refreshes nothing while this thread has the lock, and a busy machine may leave this thread
     // waiting for longer than the address lives.
     lock.unlock();
-    carrier_known_ = check_carrier(interface, settings).has_value();
-    if (carrier_known_ && (refreshed || is_there(interface, settings.address))) return {};
+    if (check_carrier(interface, settings) && is_there(interface, settings.address)) return {};
     lock.lock();
     if (!active_ || held_) return {};
     HOLDFAST_CHECK(check_carrier(interface_, settings_));
@@ -341,8 +341,6 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
   sdk::Host host_;
   const std::shared_ptr<Keeper> keeper_;
   const int event_fd_;  // the monitor's: failed
-  // The keeper hears of every change of the link, but of none during online: the first check looks.
-  bool carrier_known_ = false;
 
   std::mutex mutex_;  // guards what follows
   Settings settings_;

@@ -165,6 +165,22 @@ TEST_F(Address, CarrierLossIsAFailureAtOnce) {
   EXPECT_NE(again.message().find("no carrier"), std::string::npos) << again.message();
 }
 
+TEST_F(Address, DoesNotComeOnlineWhenTheCarrierWentWhileItWaited) {
+  run("ip -n " + peer_ + " addr add 10.7.0.77/24 dev c0");
+  MonitorProcess m(options());
+  auto p = vip;
+  p.push_back({"AwaitConflict", "60000"});
+  m.run(Order::OPEN, "ip", "ip-address", p);
+  const uint64_t order = m.order(Order::ONLINE, "ip", "", p);
+  ASSERT_TRUE(m.wait_report(
+      [](const Report& r) { return r.message().find("still answered for by") != std::string::npos; }));
+  run("ip -n " + peer_ + " link set c0 down");
+  const auto result = m.result_of(order);
+  ASSERT_TRUE(result);
+  EXPECT_EQ(result->state(), State::FAILED);
+  EXPECT_FALSE(has(node_, "10.7.0.77"));
+}
+
 TEST_F(Address, AnnouncesItself) {
   // The peer remembers another MAC for the address; an announcement corrects it.
   run("ip -n " + peer_ + " neigh replace 10.7.0.77 lladdr 02:00:00:00:00:99 nud stale dev c0");
