@@ -7,7 +7,7 @@ import subprocess
 import time
 from collections.abc import Callable, Iterator
 
-from figures import idle_cost, must, report, spread
+from figures import cpu_time, idle_cost, must, report, spread
 from hfcluster import BUILD, Cluster, boot_now, wait_for
 from scenario import PORT
 
@@ -94,6 +94,24 @@ def drain(rounds: int) -> None:
     report("drain", count=100, **spread("online", took, 1000))
 
 
+def one_among(rounds: int) -> None:
+    """One group is ended and started by the CLI, alone and beside others: how long it takes, and what the node computes meanwhile."""
+    for count in (1, 500):
+        with many(count) as m:
+            time.sleep(15)  # programs that have just started are looked at more often
+            pids = [m.first.process.pid, *m.first.monitor_pids()]
+            took: dict[str, list[float]] = {"offline": [], "online": [], "cpu": []}
+            for _ in range(rounds):
+                before = cpu_time(pids)
+                for verb in ("offline", "online"):
+                    since = boot_now()
+                    m.first.cli("group", verb, "g0")
+                    took[verb].append(boot_now() - since)
+                took["cpu"].append(cpu_time(pids) - before)
+            for name, seconds in took.items():
+                report(f"among{count}", **spread(name, seconds))
+
+
 def idle100(seconds: int) -> None:
     with many(100) as m:
         time.sleep(65)  # in its first minute a program is looked at more often
@@ -101,16 +119,18 @@ def idle100(seconds: int) -> None:
 
 
 def floor(seconds: int) -> None:
-    """What the heartbeats, beacons and renewals of `idle100` cost when a bare loop sends them."""
+    """What the heartbeats, beacons and renewals of `idle100` cost when a bare loop sends them, and when bare threads do."""
     with Cluster(3) as c:
         for node in c.nodes:
             node.kill_all()
-        duties = ([c.target.add_lun(2, 64), "100"], [], [])
-        loops = [subprocess.Popen([*node.inside, str(BUILD / "tests/idle_floor"), str(node.number), str(seconds), *duty], stdout=subprocess.PIPE)
-                 for node, duty in zip(c.nodes, duties)]
-        told = [loop.communicate(timeout=seconds * 2 + 30)[0] for loop in loops]
-        must(all(loop.returncode == 0 for loop in loops), "idle_floor failed")
-        report("floor", seconds=seconds, owner_cpu_percent=float(told[0]), heartbeats_cpu_percent=float(told[1]))
+        lun = c.target.add_lun(2, 64)
+        for name, how in (("floor", []), ("floor-apart", ["apart"])):
+            duties = ([lun, "100", *how], [], [])
+            loops = [subprocess.Popen([*node.inside, str(BUILD / "tests/idle_floor"), str(node.number), str(seconds), *duty], stdout=subprocess.PIPE)
+                     for node, duty in zip(c.nodes, duties)]
+            told = [loop.communicate(timeout=seconds * 2 + 30)[0] for loop in loops]
+            must(all(loop.returncode == 0 for loop in loops), "idle_floor failed")
+            report(name, seconds=seconds, owner_cpu_percent=float(told[0]), heartbeats_cpu_percent=float(told[1]))
 
 
 def scrape(rounds: int) -> None:

@@ -42,21 +42,20 @@ def page_frames(pid: int) -> set[int]:
     return frames
 
 
+def cpu_time(pids: list[int]) -> float:
+    """Seconds that these processes have computed, by the clocks of clock_getcpuclockid(3), which Python lacks."""
+    return sum(time.clock_gettime(~pid << 3 | 2) for pid in pids)
+
+
 def idle_cost(c: Cluster, owner: Node, seconds: int) -> dict:
     """CPU time and resident memory of service and monitors of a node. The sum of their RSS has the libraries twice, `distinct` each page once."""
-    ticks = os.sysconf("SC_CLK_TCK")
-
-    def used(pid: int) -> float:
-        fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
-        return (int(fields[11]) + int(fields[12])) / ticks
-
     def resident(pid: int) -> float:
         return int(re.search(r"VmRSS:\s+(\d+)", pathlib.Path(f"/proc/{pid}/status").read_text())[1]) / 1024
 
     pids = {n.name: [n.process.pid, *n.monitor_pids()] for n in c.nodes}
-    before = {name: sum(used(p) for p in these) for name, these in pids.items()}
+    before = {name: cpu_time(these) for name, these in pids.items()}
     time.sleep(seconds)
-    cpu = {name: (sum(used(p) for p in these) - before[name]) / seconds * 100 for name, these in pids.items()}
+    cpu = {name: (cpu_time(these) - before[name]) / seconds * 100 for name, these in pids.items()}
     memory = {name: sum(resident(p) for p in these) for name, these in pids.items()}
     distinct = max(len(set().union(*map(page_frames, these))) for these in pids.values()) * os.sysconf("SC_PAGE_SIZE") / 2**20
     worst_cpu, worst_memory = max(cpu.values()), max(memory.values())

@@ -1,6 +1,8 @@
 // What this machine charges for the traffic of an idle node at stock settings, without any of Holdfast's own
 // work: one thread, one wake-up a heartbeat, nothing sealed, decoded, decided or checked.
-//   idle_floor NODE SECONDS [LUN_URL ADDRESSES]   one of the benchmark's three nodes; prints % of a core
+//   idle_floor NODE SECONDS [LUN_URL ADDRESSES [apart]]   one of three nodes; prints % of a core
+// `apart`: what must not keep the heartbeats or one another waiting has a thread of its own, as in a node:
+// the LUN, the addresses, the monitor's loop, each resource. The last two kinds only wake.
 #include <arpa/inet.h>
 #include <sys/socket.h>
 
@@ -9,11 +11,14 @@
 #include <cstdio>
 #include <cstdlib>
 #include <ctime>
+#include <functional>
+#include <future>
 #include <vector>
 
 #include "base/clock.h"
 #include "base/lifetimes.h"
 #include "core/properties/bounds.h"
+#include "core/properties/fields.h"
 #include "iscsi/lun.h"
 #include "netaddr/netlink.h"
 
@@ -74,33 +79,68 @@ struct Owner {
     return lun->open(limit);
   }
 
-  Status work(Duration passed) {
-    if (passed.ns % address_refresh_max.ns == 0)
-      for (const auto& address : addresses) HOLDFAST_CHECK(address.send(kernel));
-    if (passed.ns % core::beacon_interval.ns != 0) return {};
+  Status renew() {
+    for (const auto& address : addresses) HOLDFAST_CHECK(address.send(kernel));
+    return {};
+  }
+
+  Status write_beacon() const {
     static const std::array<char, 4096> beacon{};
     HOLDFAST_CHECK(lun->write(0, beacon.data(), beacon.size(), limit));
     return lun->read_reservation(limit).map([](const auto&) {});
   }
 };
 
+struct Duty {
+  Duration period;
+  std::function<Status()> work;
+};
+using Duties = std::vector<Duty>;  // of one thread; the period of the first divides those of the others
+
+// All threads of all nodes in step, which is the cheapest.
+Status serve(const Duties& duties, Instant until) {
+  const Duration step = duties.front().period;
+  for (Duration passed; boottime_now() < until; passed = passed + step) {
+    sleep_for(step - Duration{boottime_now().ns % step.ns});
+    for (const Duty& duty : duties)
+      if (passed.ns % duty.period.ns == 0) HOLDFAST_CHECK(duty.work());
+  }
+  return {};
+}
+
+void add_duties(Owner& owner, bool apart, std::vector<Duties>& threads) {
+  for (const Duty& duty : Duties{{address_refresh_max, [&] { return owner.renew(); }},
+                                 {core::beacon_interval, [&] { return owner.write_beacon(); }}})
+    (apart ? threads.emplace_back() : threads.front()).push_back(duty);
+  if (!apart) return;
+  const auto nothing = [] { return Status(); };
+  const auto check = Duration::milliseconds(core::resource::LooksAlivePollInterval.fallback);
+  threads.push_back({{core::beacon_interval, nothing}});  // a grant follows each beacon
+  threads.insert(threads.end(), owner.addresses.size() * 2, {{check, nothing}});
+}
+
 Status measure(const std::vector<std::string>& words) {
   std::array<Network, networks> all;
-  for (int i = 0; i < networks; ++i) HOLDFAST_CHECK(all[i].open(i + 1, std::stoi(words[0])));
+  std::vector<Duties> threads(1);
+  for (int i = 0; i < networks; ++i) {
+    HOLDFAST_CHECK(all[i].open(i + 1, std::stoi(words[0])));
+    threads.front().push_back({core::Timing().heartbeat_interval, [&all, i] { return all[i].beat(); }});
+  }
   Owner owner;
   if (words.size() > 2) {
     HOLDFAST_CHECK(owner.open(words[2], std::stoi(words[3])));
-    HOLDFAST_CHECK(owner.work({}));  // to add an address costs more than to renew it
+    add_duties(owner, words.back() == "apart", threads);
   }
-  const int seconds = std::stoi(words[1]);
-  const Duration interval = core::Timing().heartbeat_interval;
+  // To begin and end threads, and to add addresses, is not counted.
+  const int seconds = std::stoi(words[1]), margin = 1;
+  const Instant until = boottime_now() + Duration::seconds(margin + seconds + margin);
+  std::vector<std::future<Status>> served;
+  for (const Duties& duties : threads) served.push_back(std::async(std::launch::async, serve, duties, until));
+  sleep_for(Duration::seconds(margin));
   const clock_t before = clock();
-  for (Duration passed; passed < Duration::seconds(seconds); passed = passed + interval) {
-    sleep_for(interval - Duration{boottime_now().ns % interval.ns});  // in step, as the nodes are
-    for (const Network& network : all) HOLDFAST_CHECK(network.beat());
-    if (owner.lun) HOLDFAST_CHECK(owner.work(passed));
-  }
+  sleep_for(Duration::seconds(seconds));
   printf("%.2f\n", 100.0 * static_cast<double>(clock() - before) / CLOCKS_PER_SEC / seconds);
+  for (auto& one : served) HOLDFAST_CHECK(one.get());
   return {};
 }
 
@@ -108,7 +148,7 @@ Status measure(const std::vector<std::string>& words) {
 }  // namespace holdfast
 
 int main(int argc, char** argv) {
-  if (argc != 3 && argc != 5) return 2;
+  if (argc != 3 && argc != 5 && argc != 6) return 2;
   const auto done = holdfast::measure({argv + 1, argv + argc});
   if (!done) fprintf(stderr, "idle_floor: %s\n", done.error().text().c_str());
   return done ? EXIT_SUCCESS : EXIT_FAILURE;
