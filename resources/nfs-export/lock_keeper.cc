@@ -30,6 +30,16 @@ constexpr Duration address_poll = Duration::milliseconds(100);
 // A client that was told finds its connection broken, and makes a new one after 3 s, then after 6 s more. An
 // address that has not come by then either is that of another group.
 constexpr Duration reclaim_time = Duration::seconds(15);
+// statd notes a client once: that one which it knows has connected shows in the table of sockets alone, which
+// takes milliseconds to read.
+constexpr Duration first_server_poll = Duration::seconds(1), further_server_poll = Duration::seconds(5);
+
+// -1: until statd notes a client.
+int pause_ms(const LockHolders& holders, bool recovering) {
+  if (recovering) return static_cast<int>(address_poll.ms());
+  if (holders.clients.empty()) return -1;
+  return static_cast<int>((holders.servers.empty() ? first_server_poll : further_server_poll).ms());
+}
 
 // The tool of nfs-utils tells the kernel which state it announced. Locks that this node has elsewhere, as a
 // client, would count as those of an earlier boot then. And it refuses an address without a name.
@@ -143,7 +153,8 @@ void LockKeeper::run() {
       server = to_tell.erase(server);
       until = boottime_now() + reclaim_time;
     }
-    if (recovering && boottime_now() >= until) {
+    const bool recovered = recovering && boottime_now() >= until;
+    if (recovered) {
       recovering = false;
       to_tell.clear();
       grace_.reset();
@@ -151,13 +162,14 @@ void LockKeeper::run() {
     LockHolders now = find_lock_holders();
     // Those of before count until they had their time: this node may fail, too.
     if (recovering) now.clients.insert(earlier_.clients.begin(), earlier_.clients.end());
-    // A client that does nothing for some minutes has no connection, and its locks all the same.
+    // A client that does nothing for some minutes has no connection, and its locks all the same. An
+    // address that goes later on stays on record: it does so before its export at every move.
     if (!now.clients.empty())
       for (const auto& server : kept_.servers)
-        if (recovering || is_local(server)) now.servers.insert(server);
+        if (!recovered || is_local(server)) now.servers.insert(server);
     keep(now);
     std::array<pollfd, 2> wake{{{stop_fd_, POLLIN, 0}, {changes, POLLIN, 0}}};
-    poll(wake.data(), wake.size(), recovering ? static_cast<int>(address_poll.ms()) : -1);
+    poll(wake.data(), wake.size(), pause_ms(now, recovering));
     std::array<char, 4096> ignored;
     while (read(changes, ignored.data(), ignored.size()) > 0) continue;
   }

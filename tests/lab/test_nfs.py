@@ -105,6 +105,21 @@ def test_locks_of_version_3_move_too(cluster):
     cluster.nodes[2].check("systemctl stop locker; umount /mnt/locks", timeout=60)
 
 
+def test_a_client_that_statd_knows_from_before_is_put_on_record(cluster):
+    """As when the group comes back from a node where nobody had a lock: statd notes nothing anew then."""
+    owner, other = cluster.owner_and_other(GROUP)
+    hold_the_lock(cluster)
+    cluster.nodes[2].check("systemctl stop locker; umount /mnt/locks", timeout=60)
+    owner.check("for r in export export4; do holdfast --wait 90 resource offline $r || exit; done; rm /srv/nas/.holdfast-nfs-locks-*", timeout=200)
+    owner.wait("no client is connected", "ss -K sport = :2049; ! ss -Ht state established sport = :2049 | grep .")
+    owner.check(f"holdfast --wait 90 group online {GROUP}", timeout=120)
+    hold_the_lock(cluster)
+    owner.wait("the client is on record", "grep -q ^server /srv/nas/.holdfast-nfs-locks-*")
+    other.check(f"holdfast --wait 90 group move {GROUP} {other.name}", timeout=120)
+    assert is_refused(cluster, owner), "two clients have the same lock"
+    cluster.nodes[2].check("systemctl stop locker; umount /mnt/locks", timeout=60)
+
+
 def test_somebody_changes_other_exports(cluster):
     """Nothing that an administrator does to exports of his own ends those of the cluster, not even for a moment."""
     owner, other = cluster.owner_and_other(GROUP)
