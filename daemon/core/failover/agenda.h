@@ -1,4 +1,4 @@
-// Agenda: the groups that the next evaluation looks at, so that one among hundreds costs what it costs alone.
+// Agenda: the groups that the next evaluation looks at, so that a change of one does not read hundreds.
 // Whoever evaluates puts each group back that is not at rest. One at rest waits for no time and for no other
 // group: it comes back when its own keys change, or together with all.
 #pragma once
