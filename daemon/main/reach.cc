@@ -116,7 +116,7 @@ std::vector<core::Obstacle> out_of_reach(const core::Tree& tree) {
 std::vector<core::Obstacle> addresses_in_use(const core::Tree& tree, const std::string& group) {
   Reach reach;
   std::vector<core::Obstacle> out;
-  for (const auto& name : core::failover::resources_with(tree, core::resource::Group, group)) {
+  for (const auto& name : tree.resources_of(group)) {
     if (tree.get(core::resource_path(name), core::resource::Type) != "ip-address" ||
         core::resource_state(tree, name) != core::ResourceState::offline)
       continue;

@@ -526,7 +526,7 @@ TEST(Commands, MovingResourcesBetweenGroups) {
   for (const char* r : {"resources/disk", "resources/fs", "resources/ip"})
     apply(tree, Edit().set(r, "State", uint64_t{3}).done());
   ASSERT_TRUE(run(tree, Asked(C::RESOURCE_MOVE, "fs", "db").force()));
-  EXPECT_THAT(objects::resources_of(tree, "db"), ElementsAre("dbd", "disk", "fs", "ip"));
+  EXPECT_THAT(tree.resources_of("db"), ElementsAre("dbd", "disk", "fs", "ip"));
   EXPECT_EQ(tree.find_value("resources/disk", "StateGeneration"), nullptr);
   EXPECT_TRUE(check_schema(tree));
 }

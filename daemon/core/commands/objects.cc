@@ -62,10 +62,6 @@ std::optional<NodeRecord> find_node(const Tree& tree, std::string_view name_or_i
   return std::nullopt;
 }
 
-std::vector<std::string> resources_of(const Tree& tree, std::string_view group) {
-  return failover::resources_with(tree, resource::Group, group);
-}
-
 bool wanted_online(const Tree& tree, std::string_view resource) {
   std::string key = resource_path(resource);
   return tree.number(key, resource::PersistentState,
@@ -80,7 +76,7 @@ NodeSet nodes_of_list(const Tree& tree, const std::vector<std::string>& names) {
 }
 
 NodeSet possible_owners(const Tree& tree, std::string_view group) {
-  return possible_owners(tree, resources_of(tree, group));
+  return possible_owners(tree, tree.resources_of(group));
 }
 
 NodeSet possible_owners(const Tree& tree, const std::vector<std::string>& resources) {

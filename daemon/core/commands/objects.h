@@ -24,7 +24,6 @@ constexpr size_t object_name_bytes_max = 64;  // fits a certificate's common nam
 
 // By name, else by id in decimal.
 std::optional<NodeRecord> find_node(const Tree& tree, std::string_view name_or_id);
-std::vector<std::string> resources_of(const Tree& tree, std::string_view group);
 
 inline ResourceState effective_resource_state(const Tree& tree, NodeSet members, std::string_view resource) {
   return resource_state(tree, resource, members);

@@ -49,7 +49,7 @@ Status Planner::group_delete() {
   HOLDFAST_CHECK(only_properties({}));
   HOLDFAST_CHECK(need_group(object_));
   std::string key = group_path(object_);
-  auto resources = resources_of(tree_, object_);
+  auto resources = tree_.resources_of(object_);
   if (!resources.empty() && !command_.force())
     return refuse(ErrorCode::busy, "it still has the resources " + quoted_list(resources),
                   "delete them first, or use --force to delete all");
@@ -109,7 +109,7 @@ Status Planner::group_set() {
 Status Planner::start_move(const std::string& group, const NodeRecord& target) {
   std::string key = group_path(group);
   const Survey known = survey(context_.members);
-  const auto resources = resources_of(tree_, group);
+  const auto resources = tree_.resources_of(group);
   if (const Fitness fitness = known.fitness(target.id, resources); !fitness.ok()) {
     const auto able = known.able(resources);
     return refuse(ErrorCode::busy, "node '" + target.name + "' " + fitness.text(),
@@ -144,7 +144,7 @@ Status Planner::group_online() {
     HOLDFAST_TRY(NodeRecord target, need_node(command_.target()));
     if (target.id != owner) HOLDFAST_CHECK(start_move(object_, target));
   } else if (!context_.members.contains(owner) &&
-             survey(context_.members).able(resources_of(tree_, object_)).empty()) {
+             survey(context_.members).able(tree_.resources_of(object_)).empty()) {
     if (!command_.force())
       return refuse(ErrorCode::busy, "no node that is up can own it now",
                     "check its PossibleOwners and paused nodes; with --force it starts as soon as one can");
@@ -153,7 +153,7 @@ Status Planner::group_online() {
   put(key, group::PersistentState, 1);
   for (const auto name : Names{group::Failed, group::FailoverCount, group::FailoverSince, group::Reason})
     drop(key, name);
-  auto resources = resources_of(tree_, object_);
+  auto resources = tree_.resources_of(object_);
   for (const auto& resource : resources) {
     edit_.require_key(resource_path(resource));
     drop(resource_path(resource), resource::PersistentState);
@@ -177,7 +177,7 @@ Status Planner::group_offline() {
   put(key, group::PersistentState, 0);
   drop(key, group::MoveTo);
   drop(key, group::Failed);
-  for (const auto& resource : resources_of(tree_, object_)) {
+  for (const auto& resource : tree_.resources_of(object_)) {
     edit_.require_key(resource_path(resource));
     drop(resource_path(resource), resource::PersistentState);
   }
@@ -194,7 +194,7 @@ Status Planner::group_move() {
   if (command_.target().empty()) {
     const auto placement = place(
         survey(context_.members)
-            .question(object_, resources_of(tree_, object_), PlacementCause::manual, NodeSet::of(owner)));
+            .question(object_, tree_.resources_of(object_), PlacementCause::manual, NodeSet::of(owner)));
     to = placement.chosen;
     if (to.is_none())
       return refuse(ErrorCode::busy, placement.text(), "'holdfast why group " + object_ + "' tells more");

@@ -180,7 +180,7 @@ Status Planner::check_drain(const NodeRecord& node) {
   const Survey known = survey(others);
   for (const auto& group : tree_.children("groups")) {
     if (tree_.get(group_path(group), group::Owner) != node.id.value) continue;
-    if (known.able(resources_of(tree_, group)).empty())
+    if (known.able(tree_.resources_of(group)).empty())
       return refuse(ErrorCode::busy, "group '" + group + "' has no other node to go to",
                     "make another node fit, take the group offline, or use --force to leave it");
   }
@@ -335,7 +335,7 @@ Status Planner::node_evict() {
     return refuse(ErrorCode::busy, "it still owns " + quoted_list(owned),
                   "move them: 'holdfast group move " + owned.front() + "'");
   for (const auto& group : owned)
-    for (const auto& resource : resources_of(tree_, group))
+    for (const auto& resource : tree_.resources_of(group))
       if (tree_.exists(failover::left_path(resource, node.id)) && !command_.force())
         return refuse(ErrorCode::busy,
                       "it could not end resource '" + resource + "', which starts elsewhere then",

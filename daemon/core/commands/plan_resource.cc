@@ -39,7 +39,7 @@ Status Planner::set_possible_owners(const std::string& resource, const std::stri
   NodeSet left;
   for (const auto& node : all_nodes(tree_)) left.add(node.id);
   if (!names.empty()) left = nodes_of_list(tree_, names);
-  for (const auto& other : resources_of(tree_, group)) {
+  for (const auto& other : tree_.resources_of(group)) {
     auto theirs = tree_.get(resource_path(other), resource::PossibleOwners);
     if (other == resource || theirs.empty()) continue;
     if ((left & nodes_of_list(tree_, theirs)).empty())

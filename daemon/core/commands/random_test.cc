@@ -140,7 +140,7 @@ void play_the_rest(Tree& tree, Random& random, NodeSet members) {
                         .done());
     }
     if (random.below(16) == 0) apply(tree, Edit().set(key, "Failed", uint64_t{1}).done());
-    for (const auto& resource : objects::resources_of(tree, group)) {
+    for (const auto& resource : tree.resources_of(group)) {
       if (random.below(3)) continue;
       constexpr uint64_t states[] = {2, 3, 3, 3, 4, 129, 130};
       uint64_t state = objects::wanted_online(tree, resource) ? states[random.below(std::size(states))] : 3;

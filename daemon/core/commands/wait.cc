@@ -71,7 +71,7 @@ WaitVerdict group_online(const Tree& tree, NodeSet members, const std::string& n
   if (tree.get(key, group::Failed))
     return failed(with_reason("group '" + name + "' failed", tree.get(key, group::Reason)));
   auto out = reached();
-  for (const auto& resource : resources_of(tree, name)) {
+  for (const auto& resource : tree.resources_of(name)) {
     if (!wanted_online(tree, resource)) continue;
     auto verdict = resource_online(tree, members, resource);
     // What waits for one that failed for good is pending for ever.
@@ -88,7 +88,7 @@ WaitVerdict group_offline(const Tree& tree, NodeSet members, const std::string& 
   if (!tree.exists(group_path(name))) return reached();
   if (tree.number(group_path(name), group::PersistentState))
     return failed("group '" + name + "' was brought online by another command");
-  for (const auto& resource : resources_of(tree, name)) {
+  for (const auto& resource : tree.resources_of(name)) {
     auto verdict = resource_offline(tree, members, resource);
     if (verdict.kind != WaitVerdict::Kind::reached) return verdict;
   }

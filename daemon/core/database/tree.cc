@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <charconv>
 #include <iterator>
+#include <optional>
 #include <set>
 #include <utility>
 
@@ -79,6 +80,16 @@ void append_field(std::string& to, uint32_t number, std::string_view bytes) {
 std::string_view parent_of(std::string_view path) {
   const size_t slash = path.rfind('/');
   return path.substr(0, slash == std::string_view::npos ? 0 : slash);
+}
+
+constexpr std::string_view resources_root = "resources", group_name = "Group";
+
+// What the index has of a key.
+std::optional<std::pair<std::string, std::string>> indexed(std::string_view path, const Tree::Key& key) {
+  if (parent_of(path) != resources_root) return std::nullopt;
+  std::string group = key.text(group_name);
+  if (group.empty()) return std::nullopt;
+  return std::pair{std::move(group), std::string(path.substr(resources_root.size() + 1))};
 }
 
 // Parameters of a resource are kept as text, since plug-ins get them so.
@@ -229,6 +240,21 @@ std::vector<std::string> Tree::children(std::string_view path) const {
   return out;
 }
 
+std::vector<std::string> Tree::resources_of(std::string_view group) const {
+  std::vector<std::string> out;
+  for (auto it = index_.lower_bound({std::string(group), {}}); it != index_.end() && it->first == group; ++it)
+    out.push_back(it->second);
+  return out;
+}
+
+void Tree::index(const Keys::value_type& key) {
+  if (auto entry = indexed(key.first, key.second)) index_.insert(std::move(*entry));
+}
+
+void Tree::unindex(const Keys::value_type& key) {
+  if (const auto entry = indexed(key.first, key.second)) index_.erase(*entry);
+}
+
 Status Tree::check(const Transaction& t) const {
   const auto hold = [](int count, size_t most, const char* what) -> Status {
     if (static_cast<size_t>(count) <= most) return {};
@@ -375,6 +401,7 @@ void Tree::erase(const std::string& path, Applying& update) {
   const auto root = keys_.find(path);
   if (root == keys_.end()) return;
   const auto remove = [&, &bytes = bytes_of(path)](Keys::iterator at) {
+    unindex(*at);
     auto key = keys_.extract(at);
     bytes -= written_bytes(key.key());
     for (const auto& [name, value] : key.mapped().values) bytes -= written_bytes(name, value);
@@ -438,6 +465,7 @@ std::vector<ChangeNotice> Tree::apply(const Transaction& t, Sequence sequence, T
 void Tree::set_value(Keys::iterator key, const Change& c, Applying& update) {
   auto [it, fresh] = key->second.values.try_emplace(c.name());
   if (!fresh && same_value(it->second, c.value())) return;
+  if (c.name() == group_name) unindex(*key);
   size_t& bytes = bytes_of(c.key());
   if (!fresh) bytes -= written_bytes(c.name(), it->second);
   if (update.tell != Tell::nothing) {
@@ -449,6 +477,7 @@ void Tree::set_value(Keys::iterator key, const Change& c, Applying& update) {
     if (update.tell == Tell::everything) notice.new_value = c.value();
   }
   it->second = c.value();
+  if (c.name() == group_name) index(*key);
   bytes += written_bytes(c.name(), c.value());
   touch(key, update.sequence);
 }
@@ -458,6 +487,7 @@ void Tree::delete_value(const Change& c, Applying& update) {
   if (k == keys_.end()) return;
   auto it = k->second.values.find(c.name());
   if (it == k->second.values.end()) return;
+  if (c.name() == group_name) unindex(*k);
   bytes_of(c.key()) -= written_bytes(it->first, it->second);
   Value old_value = std::move(it->second);
   k->second.values.erase(it);
@@ -526,6 +556,7 @@ Status Tree::load(const tree::Tree& proto) {
     fresh.keys_.find(k.path())->second.changed_at = k.changed_at();
     fresh.mark_above(k.path(), k.changed_at());
   }
+  for (const auto& key : fresh.keys_) fresh.index(key);
   *this = std::move(fresh);
   return {};
 }
@@ -546,7 +577,12 @@ uint32_t Tree::digest() const {
 void Tree::check_invariants() const {
   // Siblings stand together in the order of the keys: one look for all of them.
   std::string_view found;
+  size_t in_groups = 0;
   for (const auto& [path, key] : keys_) {
+    if (const auto entry = indexed(path, key)) {
+      HOLDFAST_ASSERT(index_.contains(*entry));  // R3
+      ++in_groups;
+    }
     const size_t slash = path.rfind('/');
     if (slash == std::string::npos) continue;
     const std::string_view parent = std::string_view(path).substr(0, slash);
@@ -554,6 +590,7 @@ void Tree::check_invariants() const {
     HOLDFAST_ASSERT(keys_.count(parent));  // R1
     found = parent;
   }
+  HOLDFAST_ASSERT(in_groups == index_.size());  // R3
 }
 
 Value text_value(std::string text) {

@@ -8,13 +8,16 @@
 //   R1  every key's parent exists.
 //   R2  changed_at of a key is the sequence of the last transaction that touched it or created or deleted a
 //   child; newest_below is the same of the key and everything below it.
+//   R3  the index has each resource that names a group, and nothing else.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/error.h"
@@ -105,6 +108,8 @@ class Tree {
   // The same with their keys, which nobody has to look up then.
   void visit_children(std::string_view path,
                       const std::function<void(std::string_view name, const Key&)>& each) const;
+  // Of the children of "resources" those that name this group, in byte order, without a look at the others.
+  std::vector<std::string> resources_of(std::string_view group) const;
   // All keys at or below `path`, in order.
   std::vector<std::string> subtree(std::string_view path) const;
   // The same for a look at each, without copies, until `each` returns false.
@@ -134,7 +139,7 @@ class Tree {
   size_t bytes() const { return cluster_bytes_ + application_bytes_; }
   size_t key_count() const { return keys_.size(); }
 
-  // Aborts when R1 does not hold.
+  // Aborts when R1 or R3 does not hold.
   void check_invariants() const;
 
  private:
@@ -148,6 +153,8 @@ class Tree {
   void delete_value(const tree::Change& change, Applying& update);
   Keys::iterator create(std::string_view path, Applying& update);  // or finds it
   void erase(const std::string& path, Applying& update);
+  void index(const Keys::value_type& key);
+  void unindex(const Keys::value_type& key);
   void touch(Keys::iterator key, Sequence sequence);
   void mark_above(std::string_view path, uint64_t sequence);
   Status check_precondition(const tree::Precondition& precondition) const;
@@ -156,7 +163,8 @@ class Tree {
   Status check_growth(const Transaction& transaction) const;
   size_t& bytes_of(std::string_view path);
   Keys keys_;
-  uint64_t newest_ = 0;  // newest_below of the root, which is no key
+  std::set<std::pair<std::string, std::string>> index_;  // group, resource
+  uint64_t newest_ = 0;                                  // newest_below of the root, which is no key
   size_t cluster_bytes_ = 0, application_bytes_ = 0;
 };
 

@@ -2,6 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include <random>
+
+#include "core/properties/fields.h"
 #include "proto/disk.pb.h"
 
 namespace holdfast::core {
@@ -163,6 +166,31 @@ TEST(Tree, AKeyThatIsThereTwiceCountsOnce) {
   ASSERT_TRUE(twice.load(proto));
   EXPECT_EQ(twice.digest(), once.digest());
   EXPECT_EQ(twice.bytes(), once.bytes());
+}
+
+TEST(Tree, KnowsTheResourcesOfAGroupAfterAnyChange) {
+  const std::vector<std::string> keys = {"resources",     "resources/a",
+                                         "resources/a-b", "resources/a/Parameters",
+                                         "resources/c",   "other/a"},
+                                 groups = {"g", "g2", "h"};
+  std::mt19937 random(1);
+  Tree tree;
+  for (uint64_t step = 1; step < 3000; ++step) {
+    const std::string &key = keys[random() % keys.size()], &group = groups[random() % groups.size()];
+    const Edit edits[] = {
+        Edit().set(key, resource::Group, group), Edit().remove(key).set(key, resource::Group, group),
+        Edit().set(key, resource::Type, group),  Edit().set(key, "Group", step),
+        Edit().unset(key, resource::Group),      Edit().remove(key)};
+    tree.apply(edits[random() % std::size(edits)].done(), Sequence{step});
+    if (step % 50 == 0) {
+      ASSERT_TRUE(tree.load(tree.to_proto()));
+    }
+    tree.check_invariants();
+    auto expected = tree.children("resources");
+    std::erase_if(expected,
+                  [&](const auto& name) { return tree.get(resource_path(name), resource::Group) != group; });
+    ASSERT_EQ(tree.resources_of(group), expected) << "step " << step;
+  }
 }
 
 }  // namespace

@@ -105,7 +105,7 @@ void fill_nodes(const Surroundings& around, const std::string& group, api::Expla
   const NodeId owner{around.tree.get(group_path(group), group::Owner)};
   const bool up = around.members.contains(owner);
   const Survey survey(around.tree, around.members, around.wall_ms, around.load_of);
-  const auto placement = place(survey.question(group, resources_of(around.tree, group),
+  const auto placement = place(survey.question(group, around.tree.resources_of(group),
                                                up ? PlacementCause::manual : PlacementCause::node_failure,
                                                up ? NodeSet::of(owner) : NodeSet()));
   for (const bool chosen : {true, false})  // the one that it would go to comes first
@@ -181,7 +181,7 @@ Result<api::Explanation> explain(const Surroundings& around, const api::WhyReque
   const NodeId owner{tree.get(group_path(group), group::Owner)};
   out.set_owner(owner.is_none() ? "" : node_name(tree, owner));
   out.set_reason(tree.get(group_path(group), group::Reason));
-  const auto resources = resources_of(tree, group);
+  const auto resources = tree.resources_of(group);
   bool online;
   if (resource.empty()) {
     const auto state = effective_group_state(tree, around.members, group);

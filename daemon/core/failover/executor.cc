@@ -90,14 +90,12 @@ size_t Executor::evaluate(Instant now) {
 // With hundreds of groups that start at once there are as many reports, and each would look at all of them.
 void Executor::evaluate_reported(Instant now) {
   const auto reported = std::exchange(reported_, {});
-  if (lost_ || !host_.ready() || !announced_ || !beside_owner_.empty()) return (void)evaluate(now);
+  if (lost_ || !host_.ready() || !announced_ || !beside_owner_.empty() || !deleted_.empty())
+    return (void)evaluate(now);
   for (const auto& name : reported) {
     const GroupFacts group = failover::read_group(host_.database(), name);
     if (!group.exists) return (void)evaluate(now);
-    std::vector<std::string> resources;
-    for (const auto& [resource, local] : locals_)
-      if (local.group == name) resources.push_back(resource);
-    evaluate_group(group, resources, now);
+    evaluate_group(group, host_.database().resources_of(name), now);
   }
   tell_left();
   end_idle_monitors();

@@ -30,7 +30,7 @@ ResourceState resource_state(const Tree& tree, std::string_view resource) {
 }
 
 GroupState derive_group_state(const Tree& tree, std::string_view group, NodeSet members) {
-  return derive_group_state(tree, group, members, failover::resources_with(tree, resource::Group, group));
+  return derive_group_state(tree, group, members, tree.resources_of(group));
 }
 
 GroupState derive_group_state(const Tree& tree, std::string_view group, NodeSet members,
