@@ -69,7 +69,11 @@ Status ArpSocket::hear_only(const Address& address, bool or_asks) {
       BPF_STMT(BPF_LD | BPF_W | BPF_ABS, sender),   BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, wanted, 2, otherwise),
       BPF_STMT(BPF_LD | BPF_W | BPF_ABS, target),   BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, wanted, 0, 1),
       BPF_STMT(BPF_RET | BPF_K, sizeof(ether_arp)), BPF_STMT(BPF_RET | BPF_K, 0)};
-  const sock_fprog program{sizeof code / sizeof *code, code};
+  return filter(code);
+}
+
+Status ArpSocket::filter(std::span<sock_filter> code) {
+  const sock_fprog program{static_cast<uint16_t>(code.size()), code.data()};
   if (setsockopt(fd_, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof program) != 0)
     return fail(ErrorCode::io, "cannot filter ARP packets", errno);
   return {};

@@ -1,6 +1,9 @@
-// A packet socket that speaks ARP on one interface.
+// A packet socket that speaks ARP on one interface, or with index 0 on all.
 #pragma once
 
+#include <linux/filter.h>
+
+#include <span>
 #include <utility>
 
 #include "netaddr/netlink.h"
@@ -24,6 +27,7 @@ class ArpSocket {
   int fd() const { return fd_; }
   // Only packets whose sender has the address, or that ask for it as well.
   Status hear_only(const Address& address, bool or_asks);
+  Status filter(std::span<sock_filter> code);
   // Broadcasts a request; without a sender it is a probe, with sender = target an announcement.
   Status request(const Interface& interface, const Address* sender, const Address& target);
 

@@ -1,11 +1,12 @@
 // Hears other machines say that an address is theirs, and says that it is this one's.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 
-#include "netaddr/arp_socket.h"
+#include "netaddr/netlink.h"
 
 namespace holdfast::netaddr {
 
@@ -13,9 +14,17 @@ namespace holdfast::netaddr {
 // kernel.
 class Claims {
  public:
-  static Result<std::unique_ptr<Claims>> open(const Interface& interface, const Address& address);
-  int fd() const { return socket_.fd(); }  // readable when there may be one
-  // The MAC of one that claimed it since the last call. Reads all that is waiting.
+  // `heard`: next() has something to tell. Called within receive() of any address; it must not block.
+  static Result<std::unique_ptr<Claims>> open(const Interface& interface, const Address& address,
+                                              std::function<void()> heard);
+  ~Claims();
+  Claims(const Claims&) = delete;
+  Claims& operator=(const Claims&) = delete;
+
+  // Several addresses may have the same. When it is readable, one of them has to receive().
+  int fd() const;
+  void receive();
+  // The MAC of one that claimed it since the last call.
   std::optional<std::string> next();
   // As netaddr::announce(), without another socket.
   Status announce();
@@ -23,12 +32,16 @@ class Claims {
   Status probe();
 
  private:
-  Claims(ArpSocket socket, const Interface& interface, const Address& address)
-      : socket_(std::move(socket)), interface_(interface), address_(address) {}
+  class Socket;
+  Claims(const Interface& interface, const Address& address, std::function<void()> heard)
+      : interface_(interface), address_(address), heard_(std::move(heard)) {}
   bool speaks_arp() const;
-  ArpSocket socket_;  // or one of ICMPv6
-  Interface interface_;
-  Address address_;
+
+  const Interface interface_;
+  const Address address_;
+  const std::function<void()> heard_;
+  std::shared_ptr<Socket> socket_;
+  std::optional<std::string> claimant_;  // the socket guards it
 };
 
 }  // namespace holdfast::netaddr

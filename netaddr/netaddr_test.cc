@@ -12,11 +12,13 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <set>
 #include <thread>
 
 #include "base/assert.h"
 #include "base/clock.h"
 #include "netaddr/arp.h"
+#include "netaddr/claims.h"
 #include "netaddr/frame.h"
 #include "netaddr/ping.h"
 #include "netaddr/try_ports.h"
@@ -104,6 +106,33 @@ TEST_F(Netns, ARenewalTellsItsOwnErrorAndNoOthers) {
       EXPECT_TRUE(has(address));
       ASSERT_TRUE(delete_address("va", address, 24));
     }
+  }
+}
+
+TEST_F(Netns, ManyAddressesShareFewSocketsAndEachHearsItsOwnClaims) {
+  const Interface here = find_interface("va").value(), there = find_interface("vb").value();
+  const auto address = [](size_t n) { return *Address::parse("192.168.200." + std::to_string(n + 1)); };
+  std::vector<size_t> heard;
+  std::vector<std::unique_ptr<Claims>> all;
+  std::set<int> sockets;
+  for (size_t n = 0; n < 200; ++n) {
+    all.push_back(Claims::open(here, address(n), [&heard, n] { heard.push_back(n); }).value());
+    sockets.insert(all.back()->fd());
+  }
+  EXPECT_EQ(sockets.size(), 4u);
+  all[1].reset();
+  Interface stranger = here;  // what it sends arrives on the other interface
+  stranger.mac[5] ^= 1;
+  for (const size_t n : {0u, 63u, 64u, 199u}) {
+    ASSERT_TRUE(announce(there, address(1)));
+    ASSERT_TRUE(announce(stranger, address(2)));
+    ASSERT_TRUE(announce(there, address(n)));
+    pollfd socket{all[n]->fd(), POLLIN, 0};
+    ASSERT_EQ(poll(&socket, 1, 10000), 1);
+    all[n / 64 * 64]->receive();
+    EXPECT_EQ(std::exchange(heard, {}), std::vector{n});
+    EXPECT_TRUE(all[n]->next());
+    EXPECT_FALSE(all[n]->next());
   }
 }
 

@@ -197,7 +197,7 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
 
   void listen_locked() {
     claims_.reset();
-    auto claims = netaddr::Claims::open(interface_, settings_.address);
+    auto claims = netaddr::Claims::open(interface_, settings_.address, [this] { keeper_->wake(this); });
     const Status listens = claims ? keeper_->listen(this, (*claims)->fd()) : fail(claims.error());
     if (listens)
       claims_ = std::move(*claims);
@@ -261,7 +261,8 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
       watch_locked();
       follow_mac_locked();
     }
-    if (news.claims && claims_) defend_locked(claims_->next());
+    if (news.claims && claims_) claims_->receive();
+    if (claims_) defend_locked(claims_->next());
     if (now >= refresh_at_) {
       // At the same moments as all others.
       refresh_at_ = Instant{(now.ns / settings_.refresh_interval.ns + 1) * settings_.refresh_interval.ns};

@@ -19,9 +19,9 @@ namespace {
 
 constexpr Duration busy_for = Duration::milliseconds(5), slice = Duration::milliseconds(1);
 
-Status watch(int events, int fd, uint32_t how, void* whose) {
-  epoll_event event{EPOLLIN | how, {.ptr = whose}};
-  if (fd >= 0 && epoll_ctl(events, EPOLL_CTL_ADD, fd, &event) == 0) return {};
+Status watch(int events, int fd, uint32_t how) {
+  epoll_event event{EPOLLIN | how, {.fd = fd}};
+  if (fd >= 0 && (epoll_ctl(events, EPOLL_CTL_ADD, fd, &event) == 0 || errno == EEXIST)) return {};
   return fail(ErrorCode::io, "cannot wait for events of the network", errno);
 }
 
@@ -42,10 +42,10 @@ Status Keeper::start() {
   inherit_priority(mutex_);
   events_ = Descriptor(epoll_create1(EPOLL_CLOEXEC));
   wake_ = Descriptor(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
-  HOLDFAST_CHECK(watch(events_.get(), wake_.get(), 0, nullptr));
+  HOLDFAST_CHECK(watch(events_.get(), wake_.get(), 0));
   HOLDFAST_TRY(links_, netaddr::Watcher::open(netaddr::Watcher::Of::links));
   HOLDFAST_TRY(routes_, netaddr::Watcher::open(netaddr::Watcher::Of::routes));  // they wait for a refresh
-  HOLDFAST_CHECK(watch(events_.get(), links_->fd(), 0, nullptr));
+  HOLDFAST_CHECK(watch(events_.get(), links_->fd(), 0));
   thread_ = std::thread([this] { run(); });
   return {};
 }
@@ -73,7 +73,8 @@ void Keeper::wake(Kept* kept) {
 }
 
 Status Keeper::listen(Kept* kept, int claims) {
-  return watch(events_.get(), claims, EPOLLET, kept);
+  kept->claims_fd_ = claims;
+  return watch(events_.get(), claims, EPOLLET);
 }
 
 void Keeper::run() {
@@ -89,7 +90,8 @@ void Keeper::run() {
     eventfd_read(wake_.get(), &ignored);
     const std::lock_guard lock(mutex_);
     for (const epoll_event& event : std::span(ready.data(), static_cast<size_t>(std::max(count, 0))))
-      if (auto* kept = static_cast<Kept*>(event.data.ptr); all_.contains(kept)) kept->news_.claims = true;
+      if (event.data.fd != wake_.get())
+        for (Kept* kept : all_) kept->news_.claims |= kept->claims_fd_ == event.data.fd;
     next = keep_all(kernel);
   }
 }

@@ -29,6 +29,7 @@ class Keeper {
    private:
     friend class Keeper;
     std::atomic<bool> woken_ = false;
+    std::atomic<int> claims_fd_ = -1;
     News news_;  // the keeper's thread has these two
     Instant due_ = Instant::infinite();
   };
@@ -40,7 +41,8 @@ class Keeper {
   void add(Kept* kept);
   // It is not called any more after that.
   void remove(Kept* kept);
-  // These two wait for nothing. `claims`: a socket of which it gets news, until that is closed.
+  // These two wait for nothing. `claims`: a socket of which it gets news, until that is closed; others may
+  // have the same.
   void wake(Kept* kept);
   Status listen(Kept* kept, int claims);
 
