@@ -128,6 +128,7 @@ Result<ActionEnd> Service::run(Verb verb, const Call& call, Output& output, cons
   hooks.admit = [&](pid_t child) { return admit(direct = child, verb); };
   hooks.meanwhile = [&] { orphans_->tend(tree_, direct); };
   hooks.leave = [&] {
+    orphans_->tend(tree_, direct);  // a quick verb has ended before anybody waited for it
     std::lock_guard lock(mutex_);
     action_ = 0;
   };

@@ -1,5 +1,6 @@
 // script and ocf-agent: a service that an executable starts, stops and checks by verbs, in all that can go
 // wrong with it. The executable is a shell script that notes what it was asked for.
+#include <sched.h>
 #include <signal.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -87,6 +88,29 @@ TEST_F(Service, TheEndOfItsDaemonIsNoticedWithoutPolling) {
   EXPECT_NE(failed->message().find("status returned 3, the service does not run: nobody is there"),
             std::string::npos)
       << failed->message();
+}
+
+// With one processor and nobody to preempt it, each verb has ended before the monitor first looks at it.
+TEST_F(Service, TheDaemonOfQuickVerbsIsWatchedToo) {
+  write("quick", "#!/bin/sh\nf=" + dir_.file("pid") + R"(
+case $1 in
+start) sleep 1000 & echo $! >$f ;;
+status) [ -f $f ] && read pid <$f && kill -0 $pid || exit 3 ;;
+esac
+)",
+        0755);
+  MonitorProcess m({});
+  const Parameters quick = {{"Script", dir_.file("quick")}};
+  m.run(Order::OPEN, "s", "script", quick);
+  const std::string monitor = " " + std::to_string(m.pid());
+  if (system(("taskset -apc " + std::to_string(sched_getcpu()) + monitor + " >/dev/null && chrt -afp 1" +
+              monitor)
+                 .c_str()) != 0)
+    GTEST_SKIP() << "needs real-time priority";
+  ASSERT_EQ(m.run(Order::ONLINE, "s", "", quick).state(), State::ONLINE);
+  ASSERT_GT(daemon(), 0);
+  kill(daemon(), SIGKILL);
+  EXPECT_TRUE(m.wait_state("s", State::FAILED, 5000));
 }
 
 TEST_F(Service, StartMayReturnBeforeItRuns) {
