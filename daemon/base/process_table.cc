@@ -19,11 +19,11 @@ bool is_mark(std::string_view entry) {
 
 constexpr std::chrono::milliseconds meanwhile_every{2};
 
-std::vector<std::string> marks_in(std::string_view environment) {
-  std::vector<std::string> out;
+std::shared_ptr<const SeenProcess::Marks> marks_in(std::string_view environment) {
+  auto out = std::make_shared<SeenProcess::Marks>();
   while (!environment.empty()) {
     const std::string_view entry = environment.substr(0, environment.find('\0'));
-    if (is_mark(entry)) out.emplace_back(entry);
+    if (is_mark(entry)) out->emplace_back(entry);
     environment.remove_prefix(std::min(entry.size() + 1, environment.size()));
   }
   return out;
@@ -35,11 +35,15 @@ const SeenProcess* living(const ProcessTable::Processes& all, pid_t pid) {
   return it != all.end() && it->pid == pid && !it->ended() ? &*it : nullptr;
 }
 
-// In nanoseconds, and much cheaper than any file of /proc.
-Duration cpu_time_of(pid_t pid) {
+std::optional<clockid_t> cpu_clock_of(pid_t pid) {
   clockid_t clock = 0;
+  return clock_getcpuclockid(pid, &clock) == 0 ? std::optional(clock) : std::nullopt;
+}
+
+// In nanoseconds, and much cheaper than any file of /proc.
+Duration read_clock(std::optional<clockid_t> clock) {
   timespec used{};
-  if (clock_getcpuclockid(pid, &clock) != 0 || clock_gettime(clock, &used) != 0) return {};
+  if (!clock || clock_gettime(*clock, &used) != 0) return {};
   return Duration::seconds(used.tv_sec) + Duration{used.tv_nsec};
 }
 
@@ -47,8 +51,11 @@ Duration cpu_time_of(pid_t pid) {
 // leaves the processor, or at the next tick. Where the scheduler has no finer clock than the tick, a short
 // run is not counted at all.
 bool has_slept(const SeenProcess& before, Duration cpu_time) {
-  timespec tick{};
-  const bool fine = clock_getres(CLOCK_MONOTONIC_COARSE, &tick) == 0 && cpu_time.ns % tick.tv_nsec != 0;
+  static const int64_t tick_ns = [] {
+    timespec tick{};
+    return clock_getres(CLOCK_MONOTONIC_COARSE, &tick) == 0 ? tick.tv_nsec : 1;
+  }();
+  const bool fine = cpu_time.ns % tick_ns != 0;
   return (before.state == 'S' || before.state == 'I') && fine && cpu_time == before.cpu_time;
 }
 
@@ -97,14 +104,15 @@ class Looks {
     out.reserve(pids.size());
     for (pid_t pid : pids) {
       const SeenProcess* before = newest_.find_living(pid);
-      const Duration cpu_time = cpu_time_of(pid);
+      const auto clock = before != nullptr ? before->cpu_clock : cpu_clock_of(pid);
+      const Duration cpu_time = read_clock(clock);
       if (before != nullptr && has_slept(*before, cpu_time) && has_its_parent(*before, out)) {
         out.push_back(*before);
         continue;
       }
       auto process = read_process(pid);
       if (!process) continue;
-      SeenProcess seen{std::move(*process), {}, cpu_time};
+      SeenProcess seen{std::move(*process), {}, clock, cpu_time};
       // Each program that it executes gets another environment, at another place; where addresses are not
       // randomized that may be the same one.
       const bool same = before != nullptr && seen.environment_at != 0 && before->command == seen.command &&
@@ -134,7 +142,7 @@ class Looks {
 }  // namespace
 
 bool SeenProcess::has(const std::string& mark) const {
-  return std::find(marks.begin(), marks.end(), mark) != marks.end();
+  return marks && std::find(marks->begin(), marks->end(), mark) != marks->end();
 }
 
 ProcessTable::ProcessTable(Processes processes) {
@@ -142,7 +150,8 @@ ProcessTable::ProcessTable(Processes processes) {
   made->processes = std::move(processes);
   for (const SeenProcess& process : made->processes) {
     made->by_parent.emplace_back(process.parent, &process);
-    for (const auto& mark : process.marks)
+    if (!process.marks) continue;
+    for (const auto& mark : *process.marks)
       made->by_hash_of_mark.emplace_back(std::hash<std::string>()(mark), &process);
   }
   for (Index* index : {&made->by_parent, &made->by_hash_of_mark}) std::sort(index->begin(), index->end());

@@ -2,8 +2,10 @@
 // end side by side share their looks.
 #pragma once
 
+#include <ctime>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,8 +15,10 @@
 namespace holdfast {
 
 struct SeenProcess : ProcessInfo {
-  std::vector<std::string> marks;  // "HOLDFAST_...=..." and "INVOCATION_ID=..." of its environment
-  Duration cpu_time;               // just before it was read; 0: not known
+  using Marks = std::vector<std::string>;  // "HOLDFAST_...=..." and "INVOCATION_ID=..." of its environment
+  std::shared_ptr<const Marks> marks;      // one table hands them on to the next; null: it has ended
+  std::optional<clockid_t> cpu_clock;      // of whoever has its number
+  Duration cpu_time;                       // just before it was read; 0: not known
   bool has(const std::string& mark) const;
   bool ended() const { return state == 'Z' || state == 'X'; }
 };

@@ -20,6 +20,9 @@
 namespace holdfast::program {
 namespace {
 
+// Who ends a resource looks first for what it runs outside. That look serves for the first kill as well.
+constexpr Duration just_looked = Duration::milliseconds(20);
+
 // The directory of this process's own control group; empty when there is no version 2 or it is the root.
 std::string own_group() {
   const std::string& mount = units::ControlGroup::root();
@@ -43,6 +46,10 @@ std::string fresh_mark(const std::string& name) {
   char text[20];
   snprintf(text, sizeof text, "%016llx", static_cast<unsigned long long>(number));
   return name + "=" + text;
+}
+
+void let_killed_end(Instant killed) {
+  sleep_for(std::clamp(boottime_now() - killed, Duration::microseconds(500), Duration::milliseconds(100)));
 }
 
 std::string file_name(const std::string& resource) {
@@ -143,30 +150,30 @@ bool ProcessTree::reap() const {
   return kill(-leader, 0) != 0 && errno == ESRCH;
 }
 
-bool ProcessTree::kill_marked() const {
+bool ProcessTree::kill_marked(Duration age) const {
   bool found = false;
   if (mark.empty()) return found;
-  const ProcessTable table = look_at_processes();
+  const ProcessTable table = look_at_processes({}, age);
   for (const SeenProcess* process : table.marked(mark)) found = send(*process, SIGKILL) || found;
   return found;
 }
 
 bool ProcessTree::kill_and_wait(Duration limit) const {
   if (empty()) return true;
-  Instant until = boottime_now() + limit;
+  const Instant begun = boottime_now(), until = begun + limit;
   if (leader != 0) {
     kill(leader, SIGKILL);  // it may not have made its group yet
     kill(-leader, SIGKILL);
   }
   if (!control_group.path().empty()) control_group.kill_all();
-  kill_marked();
+  kill_marked(just_looked);
   // Only now: what is held must not run again on its way out.
   if (!control_group.path().empty()) control_group.freeze(false);
   while (true) {
     // Once more at the end: what was being forked may have been missed.
-    bool gone = reap() && (control_group.path().empty() || !control_group.populated()) && !kill_marked();
+    bool gone = (control_group.path().empty() || !control_group.populated()) && reap() && !kill_marked();
     if (gone || boottime_now() >= until) return gone;
-    usleep(1000);
+    let_killed_end(begun);
   }
 }
 

@@ -16,6 +16,10 @@ namespace holdfast::program {
 // An environment entry that nothing else has: NAME=<64 random bits>.
 std::string fresh_mark(const std::string& name = "HOLDFAST_MARK");
 
+// The pause between two looks at processes that were killed then. It grows: they need a processor to end, and
+// hundreds of threads of real-time priority may be waiting for theirs.
+void let_killed_end(Instant killed);
+
 // The name of a resource as part of a file name: of letters, digits, '-', '_' and '.', and still another one
 // than that of any other resource.
 std::string file_name(const std::string& resource);
@@ -56,8 +60,9 @@ struct ProcessTree {
   bool kill_and_wait(Duration limit) const;
 
  private:
-  bool reap() const;         // true when the process group is empty
-  bool kill_marked() const;  // true when there was any
+  bool reap() const;  // true when the process group is empty
+  // True when there was any. `age`: as of look_at_processes().
+  bool kill_marked(Duration age = {}) const;
   void stop_marked(bool stopped) const;
 };
 
