@@ -13,6 +13,8 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <chrono>
+#include <condition_variable>
 #include <cstring>
 #include <map>
 #include <mutex>
@@ -21,7 +23,6 @@
 #include <thread>
 #include <utility>
 
-#include "base/chore.h"
 #include "base/clock.h"
 #include "base/local_socket.h"
 #include "units/control_group.h"
@@ -95,13 +96,16 @@ class ExecWatch::Listener {
     if (connector_.get() >= 0 && stop_.get() >= 0 && subscribe(connector_.get()))
       thread_ = std::thread([this] { listen(); });
     else
-      newborn_.emplace();
+      thread_ = std::thread([this, newborn = Newborn()]() mutable { look(newborn); });
   }
   ~Listener() {
-    if (newborn_) return;
+    {
+      const std::lock_guard lock(mutex_);
+      stopping_ = true;
+    }
+    changed_.notify_one();
     eventfd_write(stop_.get(), 1);
     thread_.join();
-    ask(connector_.get(), PROC_CN_MCAST_IGNORE);
   }
   Listener(const Listener&) = delete;
   Listener& operator=(const Listener&) = delete;
@@ -109,8 +113,9 @@ class ExecWatch::Listener {
   void add(const ExecWatch* watch) {
     const std::lock_guard lock(mutex_);
     watches_[watch->group_].insert(watch);
-    if (!watch->group_.empty()) young_until_ = boottime_now() + young;
-    if (newborn_) looking_.wake(boottime_now() + pause());
+    if (watch->group_.empty()) return;
+    if (pause() == look_seldom) changed_.notify_one();
+    young_until_ = boottime_now() + young;
   }
   void remove(const ExecWatch* watch) {
     const std::lock_guard lock(mutex_);
@@ -128,12 +133,18 @@ class ExecWatch::Listener {
       if (!event || event->what != event_exec) continue;
       if (const auto process = read_process(event->event_data.exec.process_tgid)) tell(*process);
     }
+    ask(connector_.get(), PROC_CN_MCAST_IGNORE);
   }
 
-  Instant look() {
-    for (const auto& process : newborn_->changed(boottime_now())) tell(process);
-    const std::lock_guard lock(mutex_);
-    return boottime_now() + pause();
+  void look(Newborn& newborn) {
+    while (rest())
+      for (const auto& process : newborn.changed(boottime_now())) tell(process);
+  }
+  // False: it is to end.
+  bool rest() {
+    std::unique_lock lock(mutex_);
+    if (!stopping_) changed_.wait_for(lock, std::chrono::nanoseconds(pause().ns));
+    return !stopping_;
   }
   Duration pause() const { return boottime_now() < young_until_ ? look_often : look_seldom; }
 
@@ -151,16 +162,15 @@ class ExecWatch::Listener {
     }
   }
 
-  std::mutex mutex_;                                                        // guards the next two
+  std::mutex mutex_;                                                        // guards the next three
   std::map<std::string, std::set<const ExecWatch*>, std::less<>> watches_;  // by group
   Instant young_until_;
+  bool stopping_ = false;
+  std::condition_variable changed_;
 
   const Descriptor connector_{socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_CONNECTOR)};
   const Descriptor stop_{eventfd(0, EFD_CLOEXEC)};
   std::thread thread_;
-
-  std::optional<Newborn> newborn_;  // instead of those
-  Chore looking_{[this] { return look(); }};
 };
 
 ExecWatch::ExecWatch(std::string group, Told told)
