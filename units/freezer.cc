@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 
 #include "base/assert.h"
 #include "units/starting.h"
@@ -12,9 +13,12 @@
 namespace holdfast::units {
 namespace {
 
-// How long somebody whom systemd starts in a frozen unit may run.
-constexpr int look_every_ms = 5;
+// How long somebody whom systemd starts in a frozen unit may run. Longer when many are frozen: their threads
+// would fill the processors.
+constexpr int look_every_ms = 5, looks_a_millisecond = 4;
 constexpr int passes_max = 20;  // until nobody is left who came while others were moved
+
+std::atomic<int> watches = 0;
 
 bool is_started_now(pid_t pid) {
   const auto process = read_process(pid);
@@ -72,11 +76,13 @@ void Freezer::watch() {
   // Commands of a unit that has groups of its own are started in this one.
   const ControlGroup control = ControlGroup::at(group_.path() + "/.control");
   pollfd stopped = {stopped_, POLLIN, 0};
-  while (poll(&stopped, 1, look_every_ms) == 0) {
+  ++watches;
+  while (poll(&stopped, 1, std::max(look_every_ms, watches / looks_a_millisecond)) == 0) {
     if (const bool moved = move(group_); moved == group_.frozen()) (void)group_.freeze(!moved);
     (void)move(control);
     freeze_below();
   }
+  --watches;
 }
 
 void Freezer::freeze_below() {
