@@ -3,7 +3,6 @@
 // after the monitor was killed.
 #pragma once
 
-#include <cstdint>
 #include <functional>
 #include <mutex>
 #include <string>
@@ -24,16 +23,16 @@ inline bool same_thing(const LedgerEntry& a, const LedgerEntry& b) {
   return a.resource == b.resource && a.kind == b.kind && a.key == b.key;
 }
 
-// The entries of a file; empty when there is none or it was written before the last boot (nothing survived
-// that).
-Result<std::vector<LedgerEntry>> read_ledger(const std::string& path);
-Status write_ledger(const std::string& path, const std::vector<LedgerEntry>& entries);
+struct LedgerChange {
+  const LedgerEntry* entry = nullptr;  // the only one that differs; null: any may
+  bool gone = false;                   // otherwise it is the last one now
+};
 
 // Safe from any thread.
 class Ledger {
  public:
-  // Called with all entries when they have changed: once for all who changed them during the last call.
-  using Keep = std::function<Status(const std::vector<LedgerEntry>&)>;
+  // Called with all entries after each change.
+  using Keep = std::function<Status(const std::vector<LedgerEntry>&, LedgerChange)>;
   Ledger(std::vector<LedgerEntry> entries, Keep keep)
       : keep_(std::move(keep)), entries_(std::move(entries)) {}
   // In a file; keeps what an unswept one already says.
@@ -43,16 +42,11 @@ class Ledger {
   void forget(const std::string& resource, const std::string& kind, const std::string& key);
 
  private:
-  Status keep_through(uint64_t change);
+  bool erase(const LedgerEntry& entry);
 
-  const Keep keep_;
-  std::mutex keeping_;  // guards the next two; taken before `mutex_`
-  uint64_t kept_ = 0;
-  // Used again and again: each thread that made a copy of its own would leave that much in its heap, locked.
-  std::vector<LedgerEntry> copy_;
   std::mutex mutex_;  // guards what follows
+  Keep keep_;
   std::vector<LedgerEntry> entries_;
-  uint64_t changes_ = 0;
 };
 
 }  // namespace holdfast::monitor

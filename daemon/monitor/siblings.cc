@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "monitor/ledger.h"
+#include "monitor/sweep_file.h"
 
 namespace holdfast::monitor {
 namespace {

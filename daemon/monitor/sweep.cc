@@ -45,7 +45,7 @@ bool sweep(std::vector<LedgerToSweep>& ledgers, const EntryEnds& ends) {
       noted->left = ended.error().text();
       all = false;
     }
-    ledger->keep(ledger->entries);
+    ledger->keep(ledger->entries, ended ? LedgerChange{.entry = &entry, .gone = true} : LedgerChange{});
   }
   return all;
 }

@@ -15,7 +15,7 @@ namespace holdfast::monitor {
 struct LedgerToSweep {
   std::vector<LedgerEntry> entries;  // in the order in which they came up; afterwards what is left
   // Notes what is left, after each entry that was dealt with.
-  std::function<void(const std::vector<LedgerEntry>&)> keep;
+  std::function<void(const std::vector<LedgerEntry>&, LedgerChange)> keep;
 };
 
 // By kind. An entry of a kind that is not in it is for people only, and forgotten.

@@ -2,27 +2,25 @@
 #include "monitor/sweep_folders.h"
 
 #include <fcntl.h>
-#include <signal.h>
 #include <string.h>
 #include <sys/file.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
-#include <fstream>
 #include <sstream>
 #include <vector>
 
 #include "base/clock.h"
 #include "base/doomed.h"
 #include "base/lifetimes.h"
-#include "base/process.h"
 #include "fs-hooks/dismount.h"
 #include "fs-hooks/exports.h"
 #include "gates/gate.h"
 #include "monitor/monitor.h"
 #include "monitor/sweep.h"
+#include "monitor/sweep_file.h"
+#include "monitor/sweep_processes.h"
 #include "netaddr/macvlan.h"
 #include "netaddr/netlink.h"
 #include "resources/iscsi-target/lio.h"
@@ -30,12 +28,12 @@
 #include "resources/program/command_note.h"
 #include "resources/volume-group/volumes.h"
 #include "units/end.h"
+#include "units/freezer.h"
 #include "units/outside.h"
 
 namespace holdfast::monitor {
 namespace {
 
-constexpr Duration kill_patience = Duration::milliseconds(1000);
 constexpr Duration unmount_patience = Duration::milliseconds(3000);
 constexpr Duration unit_patience = Duration::milliseconds(3000);
 constexpr Duration volumes_patience = Duration::milliseconds(2500);
@@ -43,7 +41,6 @@ constexpr Duration target_patience = Duration::milliseconds(5000);
 constexpr Duration export_patience = Duration::milliseconds(2500);
 constexpr Duration engine_patience = Duration::milliseconds(8000);
 constexpr Duration gate_patience = Duration::milliseconds(1000);
-constexpr Duration look_every = Duration::milliseconds(5);
 constexpr Duration lock_look_every = Duration::milliseconds(10);
 // A monitor that was killed has ended within this, but for threads in the kernel.
 constexpr Duration lock_patience = Duration::seconds(1);
@@ -65,63 +62,6 @@ Status sweep_interface(const LedgerEntry& entry) {
   if (space == std::string::npos)
     return fail(ErrorCode::corrupt, "the sweep file has an interface without a MAC: " + entry.key);
   return netaddr::delete_macvlan(entry.key.substr(0, space), entry.key.substr(space + 1));
-}
-
-// Every process that is surely the resource's: the leader by pid and start time, members of its group while
-// it lives, and whatever carries the mark.
-std::vector<ProcessInfo> processes_of(const LedgerEntry& entry) {
-  std::stringstream fields(entry.key);
-  pid_t leader = 0;
-  uint64_t start = 0;
-  fields >> leader >> start;
-  auto info = read_process(leader);
-  bool leader_known = info && info->start_ticks == start;
-  std::vector<ProcessInfo> out;
-  for (pid_t pid : all_processes()) {
-    auto process = read_process(pid);
-    if (!process || process->state == 'Z' || process->state == 'X' || pid == getpid()) continue;
-    bool in_group = leader_known && process->group == leader;
-    if (in_group || (!entry.detail.empty() && has_environment(pid, entry.detail))) out.push_back(*process);
-  }
-  return out;
-}
-
-Status sweep_processes(const LedgerEntry& entry) {
-  Instant until = boottime_now() + kill_patience;
-  while (true) {
-    auto left = processes_of(entry);
-    if (left.empty()) return {};
-    // The leader last: while it exists its group cannot be another's.
-    std::sort(left.begin(), left.end(), [](auto& a, auto& b) { return a.pid > b.pid; });
-    for (const auto& process : left) kill(process.pid, SIGKILL);
-    if (boottime_now() < until) {
-      sleep_for(look_every);
-      continue;
-    }
-    // One that was killed and waits in the kernel for its disk runs no code any more.
-    const auto alive =
-        std::find_if(left.begin(), left.end(), [](const ProcessInfo& p) { return can_act(p.pid); });
-    if (alive == left.end()) return {};
-    return fail(ErrorCode::busy, describe(*alive) + " of '" + entry.resource + "' does not die");
-  }
-}
-
-Status sweep_cgroup(const LedgerEntry& entry) {
-  for (const char* file : {"/cgroup.kill", "/cgroup.freeze"}) {
-    int fd = open((entry.key + file).c_str(), O_WRONLY | O_CLOEXEC);
-    if (fd < 0) continue;
-    (void)!write(fd, file == std::string("/cgroup.kill") ? "1" : "0", 1);
-    close(fd);
-  }
-  Instant until = boottime_now() + kill_patience;
-  while (rmdir(entry.key.c_str()) != 0 && errno == EBUSY && boottime_now() < until) sleep_for(look_every);
-  if (access(entry.key.c_str(), F_OK) != 0) return {};
-  std::ifstream processes(entry.key + "/cgroup.procs");
-  for (pid_t pid; processes >> pid;)
-    if (can_act(pid))
-      return fail(ErrorCode::busy, "pid " + std::to_string(pid) + " of '" + entry.resource +
-                                       "' in control group " + entry.key + " does not die");
-  return {};
 }
 
 // What ends that which is no process, such as "stop" of an agent.
@@ -154,6 +94,19 @@ Status sweep_gate(const LedgerEntry& entry) {
   return gates::close_gate(entry.key, gate_patience);
 }
 
+// systemd takes milliseconds to end a unit, and the lease may be over before the last one's turn. Killed at
+// once instead, a unit would be started again by its Restart=.
+void freeze_units(const std::vector<LedgerToSweep>& ledgers) {
+  for (const auto& ledger : ledgers)
+    for (const auto& entry : ledger.entries) {
+      if (entry.kind != "unit") continue;
+      const Status frozen = entry.key.ends_with(".service") ? units::Freezer(entry.detail).freeze()
+                                                            : units::ControlGroup(entry.detail).freeze(true);
+      if (!frozen && frozen.error().code != ErrorCode::not_found)
+        fprintf(stderr, "holdfast-monitor: %s, ignoring\n", frozen.error().text().c_str());
+    }
+}
+
 Status sweep_unit(const LedgerEntry& entry) {
   return units::end_at_once(entry.key, entry.detail, unit_patience);
 }
@@ -182,11 +135,11 @@ class Requests {
   std::map<std::string, Result<std::unique_ptr<units::Outside>>> open_;  // by note
 };
 
-EntryEnds real_ends(Duration command_patience, Requests& requests) {
+EntryEnds real_ends(Duration command_patience, ProcessSweep& processes, Requests& requests) {
   return {{"address", sweep_address},
           {"interface", sweep_interface},
-          {"process", sweep_processes},
-          {"cgroup", sweep_cgroup},
+          {"process", [&processes](const LedgerEntry& entry) { return processes.end_processes(entry); }},
+          {"cgroup", [&processes](const LedgerEntry& entry) { return processes.end_control_group(entry); }},
           {"unit", sweep_unit},
           {"request", [&requests](const LedgerEntry& entry) { return requests.end(entry); }},
           {"command", [=](const LedgerEntry& entry) { return sweep_command(entry, command_patience); }},
@@ -239,8 +192,8 @@ int take(const std::string& state_dir, Instant until, LedgerToSweep* out) {
   // Also what was written before this machine started.
   if (entries->empty()) unlink(path.c_str());
   out->entries = std::move(*entries);
-  out->keep = [path](const std::vector<LedgerEntry>& left) {
-    if (auto written = write_ledger(path, left); !written)
+  out->keep = [file = SweepFile(path)](const std::vector<LedgerEntry>& left, LedgerChange change) mutable {
+    if (auto written = file(left, change); !written)
       fprintf(stderr, "holdfast-monitor: %s, ignoring\n", written.error().text().c_str());
   };
   return exit_orderly;
@@ -273,8 +226,10 @@ int sweep_folders(const std::vector<std::string>& state_dirs, Duration command_p
   if (auto ended = fs::end_exports_of_earlier_boots(export_patience); !ended)
     fprintf(stderr, "holdfast-monitor: NFS exports of before the last boot: %s, ignoring\n",
             ended.error().text().c_str());
+  freeze_units(ledgers);
+  ProcessSweep processes(ledgers);
   Requests requests(ledgers);
-  const bool all = sweep(ledgers, told(real_ends(command_patience, requests)));
+  const bool all = sweep(ledgers, told(real_ends(command_patience, processes, requests)));
   return all || status != exit_orderly ? status : exit_incomplete;
 }
 

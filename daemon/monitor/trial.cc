@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/utf8.h"
 #include "monitor/context.h"
+#include "monitor/sweep_file.h"
 
 namespace holdfast::monitor {
 namespace {

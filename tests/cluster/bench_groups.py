@@ -2,13 +2,16 @@
 from __future__ import annotations
 
 import contextlib
+import os
 import re
+import select
+import signal
 import subprocess
 import time
 from collections.abc import Callable, Iterator
 
 from figures import cpu_time, idle_cost, must, report, spread
-from hfcluster import BUILD, Cluster, boot_now, wait_for
+from hfcluster import BUILD, Cluster, boot_now, run, wait_for
 from scenario import PORT
 
 
@@ -27,7 +30,12 @@ class Many:
         return text
 
     def until_online(self, action: Callable[[], object]) -> float:
-        """Seconds from its beginning until each program has come online, as the nodes log it."""
+        """Seconds from its beginning until each program has come online."""
+        since = boot_now()
+        return max(self.when_online(action)) - since
+
+    def when_online(self, action: Callable[[], object]) -> list[float]:
+        """When each program has come online after it, as the nodes log it."""
         read = {node: node.log.stat().st_size for node in self.cluster.nodes}
         online: dict[bytes, float] = {}
 
@@ -40,10 +48,9 @@ class Many:
                 online.update((name, float(when)) for when, name in re.findall(rb"(?m)^([\d.]+) <\d> RESOURCE_STATE (srv\d+): Online", lines))
             return len(online) == self.count
 
-        since = boot_now()
         action()
         wait_for("all are online", all_are, 120, 0.2)
-        return max(online.values()) - since
+        return list(online.values())
 
     def gather(self) -> None:
         self.until_online(lambda: [self.first.cli("--wait", "0", "group", "move", f"g{i}", self.first.name) for i in range(self.count)])
@@ -92,6 +99,49 @@ def drain(rounds: int) -> None:
             m.first.cli("node", "resume", m.first.name)
             m.gather()
     report("drain", count=100, **spread("online", took, 1000))
+
+
+def until_ended(m: Many, action: Callable[[], object]) -> float:
+    """Seconds from its beginning until no program of the first node is left."""
+    with contextlib.ExitStack() as stack:
+        programs = select.poll()
+        pids = run("pgrep", "-x", "greeter", "-P", str(m.first.monitor_pids()[0])).stdout.split()
+        must(len(pids) == m.count, f"{len(pids)} programs run")
+        for pid in pids:
+            program = os.pidfd_open(int(pid))
+            stack.callback(os.close, program)
+            programs.register(program, select.POLLIN)
+        since = boot_now()
+        action()
+        wait_for("all have ended", lambda: len(programs.poll(0)) == m.count, 60, 0.01)
+        return boot_now() - since
+
+
+def crash(count: int) -> tuple[float, float]:
+    """Service and monitor are killed and swept, as systemd has it done: seconds until their last program has ended, and until the first one
+    is online elsewhere."""
+    with many(count) as m, contextlib.ExitStack() as stack:
+        pids = [m.first.process.pid, *m.first.monitor_pids()]
+        began = []
+
+        def kill_and_sweep() -> None:
+            began.append(boot_now())
+            for number in (signal.SIGSTOP, signal.SIGKILL):  # neither learns of the other's end
+                for pid in pids:
+                    os.kill(pid, number)
+            sweep = ["env", "SERVICE_RESULT=signal", str(BUILD / "bin/holdfastd"), "--config", str(m.first.config), "--sweep"]
+            stack.enter_context(subprocess.Popen([*m.first.inside, *sweep], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
+
+        ended = []
+        online = m.when_online(lambda: ended.append(until_ended(m, kill_and_sweep)))
+        return ended[0], min(online) - began[0]
+
+
+def sweep(rounds: int) -> None:
+    for count in (1, 100, 500):
+        ended, elsewhere = zip(*(crash(count) for _ in range(rounds)))
+        report(f"sweep{count}", **spread("ended", list(ended)) | spread("elsewhere", list(elsewhere)))
+        must(all(end < start for end, start in zip(ended, elsewhere)), "programs ran beside their next owner")
 
 
 def one_among(rounds: int) -> None:

@@ -7,7 +7,7 @@
 
 #include "fs-hooks/mounts.h"
 #include "input.h"
-#include "monitor/ledger.h"
+#include "monitor/sweep_file.h"
 #include "target.h"
 
 using namespace holdfast;

@@ -42,7 +42,7 @@ Monitor::Monitor(Scheduler& time, Machine& machine, Surroundings& around, const 
       say_(std::move(say)),
       ended_(std::move(ended)),
       ledger_({},
-              [file = std::move(file)](const LedgerFile& entries) -> Status {
+              [file = std::move(file)](const LedgerFile& entries, monitor::LedgerChange) -> Status {
                 *file = entries;
                 return {};
               }),

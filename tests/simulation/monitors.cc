@@ -339,7 +339,7 @@ LeftByFolder Monitors::sweep_folders(const std::vector<std::string>& folders) {
   std::vector<monitor::LedgerToSweep> ledgers;
   for (const auto& path : folders) {
     const auto file = folders_[path].ledger;
-    ledgers.push_back({*file, [file](const LedgerFile& entries) { *file = entries; }});
+    ledgers.push_back({*file, [file](const LedgerFile& entries, monitor::LedgerChange) { *file = entries; }});
   }
   (void)monitor::sweep(ledgers, ends);  // what is left is in the ledgers
   LeftByFolder out;

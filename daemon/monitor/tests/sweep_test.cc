@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "harness.h"
+#include "monitor/sweep_file.h"
 
 namespace holdfast::monitor {
 namespace {
@@ -24,7 +25,8 @@ struct Played {
   bool run(std::vector<std::vector<LedgerEntry>> ledgers) {
     all.clear();
     for (auto& entries : ledgers)
-      all.push_back({std::move(entries), [this](const auto& left) { kept.push_back(left.size()); }});
+      all.push_back(
+          {std::move(entries), [this](const auto& left, LedgerChange) { kept.push_back(left.size()); }});
     EntryEnds ends;
     for (const char* kind : {"address", "process", "command", "mount"})
       ends[kind] = [this](const LedgerEntry& entry) -> Status {

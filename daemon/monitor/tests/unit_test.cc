@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <fstream>
+#include <future>
 
 #include "base/process.h"
 #include "harness.h"
@@ -62,6 +63,7 @@ class SystemdUnit : public ::testing::Test {
     const std::string living = "while :; do echo >>/run/life; sleep 0.01; done'\n";
     write_unit("living.service",
                "[Service]\nExecStart=/bin/sh -c '" + living + "ExecReload=/bin/sleep 0.2\n");
+    write_unit("numbered@.service", "[Service]\nExecStart=/bin/sleep 1000\n");
     write_unit("scoped.service",
                "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sh -c 'systemd-run -q --scope "
                "--unit=apart /bin/sh -c \"while :; do echo >>/run/life; sleep 0.01; done\" & sleep 0.3'\n");
@@ -368,6 +370,24 @@ TEST_F(SystemdUnit, TheSweepFindsWhatAKilledMonitorLeft) {
   EXPECT_EQ(state("returning"), "inactive");
   EXPECT_EQ(output_of("systemctl list-units --no-legend --type=slice 'holdfast-*'"), "");
   EXPECT_EQ(run_sweep(state_dir.path()), 0) << "idempotent";
+}
+
+TEST_F(SystemdUnit, TheSweepHoldsAllBeforeItWaitsForOne) {
+  ScratchDir state_dir;
+  {
+    MonitorProcess m({.state_dir = state_dir.path()});
+    m.bring_up("first", "systemd-unit", {{"Unit", "living"}});
+    for (int n = 0; n < 100; ++n)
+      m.bring_up(std::to_string(n), "systemd-unit", {{"Unit", "numbered@" + std::to_string(n)}});
+    m.signal(SIGKILL);
+    m.wait_exit();
+  }
+  ASSERT_TRUE(lives());
+  auto sweep = std::async(std::launch::async, [&] { return run_sweep(state_dir.path()); });
+  EXPECT_TRUE(eventually([] { return state("numbered@99") != "active"; }));
+  EXPECT_FALSE(lives()) << "its turn is the last";
+  EXPECT_EQ(sweep.get(), 0);
+  EXPECT_EQ(state("living"), "inactive");
 }
 
 TEST_F(SystemdUnit, TheSystemBusDoesWhereSystemdsOwnSocketIsMissing) {

@@ -9,7 +9,7 @@
 
 #include "adapters/monitor_link/monitor_processes.h"
 #include "adapters/monitor_link/state_folders.h"
-#include "monitor/ledger.h"
+#include "monitor/sweep_file.h"
 
 namespace holdfast {
 namespace {

@@ -1,0 +1,106 @@
+#include "monitor/sweep_processes.h"
+
+#include <signal.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <map>
+#include <sstream>
+#include <utility>
+
+#include "base/clock.h"
+#include "base/doomed.h"
+#include "units/control_group.h"
+
+namespace holdfast::monitor {
+namespace {
+
+constexpr Duration kill_patience = Duration::milliseconds(1000);
+constexpr Duration look_every = Duration::milliseconds(5);
+
+// 0: it is gone, and its number may be another's.
+pid_t leader_of(const LedgerEntry& entry) {
+  std::stringstream fields(entry.key);
+  pid_t leader = 0;
+  uint64_t start = 0;
+  fields >> leader >> start;
+  const auto process = read_process(leader);
+  return process && process->start_ticks == start ? leader : 0;
+}
+
+}  // namespace
+
+ProcessSweep::ProcessSweep(const std::vector<LedgerToSweep>& ledgers) {
+  for (const auto& ledger : ledgers)
+    for (const auto& entry : ledger.entries) {
+      if (entry.kind == "process") programs_.push_back(entry);
+      if (entry.kind == "cgroup") control_groups_.push_back(entry.key);
+    }
+}
+
+// Every process that is surely a resource's: the members of a leader's group while that lives, and whatever
+// carries a mark. A plug-in may have chosen any entry of the environment for that.
+std::vector<ProcessSweep::Found> ProcessSweep::find_all() const {
+  std::multimap<pid_t, const LedgerEntry*> by_leader;
+  std::multimap<std::string_view, const LedgerEntry*> by_mark;
+  for (const auto& entry : programs_) {
+    if (const pid_t leader = leader_of(entry)) by_leader.emplace(leader, &entry);
+    if (!entry.detail.empty()) by_mark.emplace(entry.detail, &entry);
+  }
+  std::vector<Found> out;
+  for (const pid_t pid : all_processes()) {
+    const auto process = read_process(pid);
+    if (!process || process->state == 'Z' || process->state == 'X' || pid == getpid()) continue;
+    const auto take = [&](auto range) {
+      for (; range.first != range.second; ++range.first) out.push_back({*process, range.first->second});
+    };
+    take(by_leader.equal_range(process->group));
+    std::stringstream environment(by_mark.empty() ? "" : environment_of(pid));
+    for (std::string variable; std::getline(environment, variable, '\0');)
+      take(by_mark.equal_range(variable));
+  }
+  return out;
+}
+
+void ProcessSweep::kill_all() {
+  if (std::exchange(killed_, true)) return;
+  const auto kill_left = [this] {
+    // The leader last: while it exists its group cannot be another's.
+    std::sort(left_.begin(), left_.end(), [](auto& a, auto& b) { return a.process.pid > b.process.pid; });
+    for (const auto& found : left_) kill(found.process.pid, SIGKILL);
+  };
+  left_ = find_all();  // while the leaders live
+  kill_left();
+  for (const auto& path : control_groups_) units::ControlGroup::at(path).kill_all();
+  for (const Instant until = boottime_now() + kill_patience; !left_.empty() && boottime_now() < until;) {
+    sleep_for(look_every);
+    left_ = find_all();
+    kill_left();
+  }
+}
+
+Status ProcessSweep::end_processes(const LedgerEntry& entry) {
+  kill_all();
+  // One that was killed and waits in the kernel for its disk runs no code any more.
+  for (const auto& found : left_)
+    if (same_thing(*found.entry, entry) && can_act(found.process.pid))
+      return fail(ErrorCode::busy, describe(found.process) + " of '" + entry.resource + "' does not die");
+  return {};
+}
+
+Status ProcessSweep::end_control_group(const LedgerEntry& entry) {
+  kill_all();
+  const auto group = units::ControlGroup::at(entry.key);
+  group.kill_all();           // before Linux 5.14 a fork may escape one kill
+  (void)group.freeze(false);  // it may be gone; what counts is who is left
+  const Instant until = boottime_now() + kill_patience;
+  while (rmdir(entry.key.c_str()) != 0 && errno == EBUSY && boottime_now() < until) sleep_for(look_every);
+  for (const pid_t pid : group.members())
+    if (can_act(pid))
+      return fail(ErrorCode::busy, "pid " + std::to_string(pid) + " of '" + entry.resource +
+                                       "' in control group " + entry.key + " does not die");
+  return {};
+}
+
+}  // namespace holdfast::monitor
