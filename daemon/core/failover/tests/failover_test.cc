@@ -761,8 +761,8 @@ TEST_F(Case, DeletedResourceIsEnded) {
   int first = owner(c);
   c.command(std::move(Edit().remove("resources/app1")));
   ASSERT_TRUE(c.run_until([&] { return !c.nodes.at(first).resources["app1"].live; }, soon)) << c.text();
-  EXPECT_FALSE(c.run_until([&] { return c.nodes.at(first).resources["app1"].live; }, soon))
-      << "it was started again";
+  c.run(soon);
+  EXPECT_EQ(c.failure, "") << "it must not be started again";
 }
 
 }  // namespace
