@@ -37,18 +37,11 @@ bool FailoverCount::look(const api::Status& status, Instant now) {
     const auto had = owners_.find(name);
     auto move = moves_.find(name);
     if (had != owners_.end() && (!online || group.owner() != had->second)) {
-      const bool lost = is_down(status, had->second);
-      const bool failed = group.reason().find("failed") != std::string::npos;
-      const Instant begun = lost ? stirred_at_ - silence(status) : stirred_at_;
-      move = moves_
-                 .insert_or_assign(name, Move{begun,
-                                              lost     ? "node"
-                                              : failed ? "resource"
-                                                       : "planned",
-                                              had->second})
-                 .first;
+      const Duration unheard = is_down(status, had->second) ? silence(status) : Duration{};
+      move = moves_.insert_or_assign(name, Move{stirred_at_, unheard, had->second}).first;
       owners_.erase(had);
     }
+    if (move != moves_.end()) follow(group, move->second);
     if (!online) continue;
     if (move != moves_.end()) {
       if (move->second.from != group.owner()) count(move->second, now);
@@ -58,6 +51,19 @@ bool FailoverCount::look(const api::Status& status, Instant now) {
   }
   std::erase_if(moves_, [&](const auto& item) { return now - item.second.begun > move_max; });
   return !moves_.empty();
+}
+
+// Only the reason that comes with the next owner tells the cause: a node may die while it restarts a
+// resource, and one that has given its groups away is down a moment later.
+void FailoverCount::follow(const api::GroupStatus& group, Move& move) {
+  if (!move.cause.empty() || group.owner().empty() || group.owner() == move.from) return;
+  const std::string& reason = group.reason();
+  if (reason.starts_with("node '" + move.from + "' left") || reason.starts_with("its node was evicted")) {
+    move.cause = "node";
+    move.begun = move.begun - move.unheard;
+  } else {
+    move.cause = reason.find("failed") != std::string::npos ? "resource" : "planned";
+  }
 }
 
 void FailoverCount::count(const Move& move, Instant now) {

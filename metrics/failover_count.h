@@ -29,8 +29,11 @@ class FailoverCount {
  private:
   struct Move {
     Instant begun;
-    std::string cause, from;
+    Duration unheard;  // before that, if its node was gone at the first sign
+    std::string from;
+    std::string cause = {};  // empty until it has another owner
   };
+  static void follow(const api::GroupStatus& group, Move& move);
   void count(const Move& move, Instant now);
 
   std::map<std::string, std::string> owners_;  // of groups that are online

@@ -60,25 +60,38 @@ TEST(Metrics, TellWhatAStatusHas) {
   EXPECT_THAT(silence(), HasSubstr("holdfast_up 0\n"));
 }
 
-TEST(Metrics, CountAFailoverOnceItHasEnded) {
+// The group is online on n1.
+class Failovers : public ::testing::Test {
+ protected:
+  static constexpr const char* n1_left = "node 'n1' left the cluster; n2: least loaded";
+
+  Failovers() {
+    now.add_nodes()->set_name("n2");
+    auto* timeout = now.add_cluster_properties();
+    timeout->set_name("HeartbeatTimeoutMs");
+    timeout->set_value("1000");
+    count.look(now, at(0));
+  }
+  static Instant at(int64_t ms) { return Instant{} + Duration::seconds(100) + Duration::milliseconds(ms); }
+  bool see(int64_t ms, const char* state, const char* owner, const char* reason = "") {
+    now.mutable_groups(0)->set_state_text(state);
+    now.mutable_groups(0)->set_owner(owner);
+    now.mutable_groups(0)->set_reason(reason);
+    return count.look(now, at(ms));
+  }
+  void n1_is(const char* state) { now.mutable_nodes(0)->set_state_text(state); }
+
   FailoverCount count;
   api::Status now = status();
-  now.add_nodes()->set_name("n2");
-  auto* timeout = now.add_cluster_properties();
-  timeout->set_name("HeartbeatTimeoutMs");
-  timeout->set_value("1000");
-  const auto at = [](int64_t ms) { return Instant{} + Duration::seconds(100) + Duration::milliseconds(ms); };
-  EXPECT_FALSE(count.look(now, at(0)));
+};
+
+TEST_F(Failovers, OneIsCountedOnceItHasEnded) {
   count.heard(at(60'000));
-  now.mutable_nodes(0)->set_state_text("Down");
-  now.mutable_groups(0)->set_state_text("Offline");
-  EXPECT_TRUE(count.look(now, at(60'100)));
-  now.mutable_groups(0)->set_owner("n2");
-  now.mutable_groups(0)->set_state_text("Pending");
-  EXPECT_TRUE(count.look(now, at(60'300)));
+  n1_is("Down");
+  EXPECT_TRUE(see(60'100, "Offline", "n1"));
+  EXPECT_TRUE(see(60'300, "Pending", "n2", n1_left));
   EXPECT_EQ(count.causes().at("node").count, 0u) << "it is under way";
-  now.mutable_groups(0)->set_state_text("Online");
-  EXPECT_FALSE(count.look(now, at(60'700)));
+  EXPECT_FALSE(see(60'700, "Online", "n2", n1_left));
   const auto& node = count.causes().at("node");
   EXPECT_EQ(node.count, 1u);
   EXPECT_DOUBLE_EQ(node.seconds, 1.7) << "with the silence before";
@@ -86,11 +99,34 @@ TEST(Metrics, CountAFailoverOnceItHasEnded) {
   EXPECT_EQ(node.within.at(3), 1u);
   EXPECT_THAT(families(now, count.causes()),
               HasSubstr("holdfast_failover_duration_seconds_bucket{cause=\"node\",le=\"2\"} 1\n"));
-  now.mutable_groups(0)->set_owner("n1");
-  now.mutable_nodes(0)->set_state_text("Up");
+  n1_is("Up");
   count.heard(at(90'000));
-  EXPECT_FALSE(count.look(now, at(90'100)));
+  EXPECT_FALSE(see(90'100, "Online", "n1", "moved as an administrator asked"));
   EXPECT_EQ(count.causes().at("planned").count, 1u);
+}
+
+TEST_F(Failovers, ANodeThatDiesWhileItRestartsAResourceIsTheCause) {
+  count.heard(at(60'000));
+  see(60'100, "Pending", "n1");
+  n1_is("Down");
+  see(61'500, "Online", "n2", n1_left);
+  EXPECT_EQ(count.causes().at("node").count, 1u);
+  EXPECT_DOUBLE_EQ(count.causes().at("node").seconds, 1.5) << "the silence lies within that";
+}
+
+TEST_F(Failovers, ANodeThatGivesItsGroupsAwayAndStopsWasNotLost) {
+  count.heard(at(60'000));
+  n1_is("Down");
+  see(60'200, "Online", "n2", "node 'n1' is being emptied; n2: least loaded");
+  EXPECT_EQ(count.causes().at("planned").count, 1u);
+  EXPECT_DOUBLE_EQ(count.causes().at("planned").seconds, 0.2);
+}
+
+TEST_F(Failovers, AResourceThatIsRestartedInVainIsTheCause) {
+  count.heard(at(60'000));
+  see(60'100, "Pending", "n1");
+  see(62'000, "Online", "n2", "resource 'app' failed on 'n1'; n2: least loaded");
+  EXPECT_EQ(count.causes().at("resource").count, 1u);
 }
 
 }  // namespace

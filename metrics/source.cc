@@ -1,5 +1,6 @@
 #include "metrics/source.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/clock.h"
@@ -44,7 +45,8 @@ void Source::listen() {
       continue;
     }
     for (bool look = true; !stop_;) {
-      const auto event = events->next_event(look ? look_again : look_for_end);
+      const Duration until_look = std::max(looked_at_ + look_again - boottime_now(), Duration{});
+      const auto event = events->next_event(look ? until_look : look_for_end);
       if (!event && event.error().code != ErrorCode::timeout) break;
       const Instant now = boottime_now();
       if (event) {
