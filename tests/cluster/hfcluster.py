@@ -248,6 +248,8 @@ class Node:
 
     def power_loss(self) -> None:
         """Switch ports down and every process dead; the addresses it had are gone with it."""
+        if self.process:  # it would tell the others on one network that its addresses have failed on another
+            self.signal_service(signal.SIGSTOP)
         for net in NETS:
             self.port(net, False)
         self.kill_all()
