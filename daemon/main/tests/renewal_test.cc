@@ -26,6 +26,14 @@ const NodeId n1{1}, n2{2};
 const NodeSet both(3);
 constexpr int over = -1;  // days that a certificate has left: it is due for renewal
 
+bool a_lane_lives() {
+  for (const auto& thread : std::filesystem::directory_iterator("/proc/self/task")) {
+    const auto name = read_file(thread.path() / "comm");
+    if (name && (*name == "certificate\n" || *name == "authority\n")) return true;
+  }
+  return false;
+}
+
 struct Machine {
   NodeConfig config;
   pki::KeyPair in_use;
@@ -46,7 +54,7 @@ struct Renewal : testing::Test {
     for (const NodeId id : {n1, n2}) install(id);
   }
   ~Renewal() override {
-    for (auto& machine : machines) machine = {};
+    stop_both();
     std::filesystem::remove_all(folder);
   }
 
@@ -99,6 +107,12 @@ struct Renewal : testing::Test {
                                at(to).authority->take(sealed);
                            },
                            [&machine](const auto& key) { machine.signs = key.has_value(); }});
+  }
+
+  // A lane outlives its owner until it has done what was posted, and these write to the nodes' folders.
+  void stop_both() {
+    for (auto& machine : machines) machine = {};
+    EXPECT_TRUE(run_until([] { return !a_lane_lives(); }));
   }
 
   // Both look at the database until `done`.
@@ -190,8 +204,7 @@ TEST_F(Renewal, ASecondNodeKeepsTheKeySealedAndSignsWithIt) {
   EXPECT_EQ(*read_file(file(n1, "authority.key")), authority.private_key_pem);
 
   ASSERT_TRUE(run_until([&] { return is_renewed(n1) && is_renewed(n2); }));
-  at(n1) = {};
-  at(n2) = {};
+  stop_both();
   install(n2);
   write(n2, "authority.key", kept);
   start(n2);
