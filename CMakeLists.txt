@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(holdfast VERSION 0.2.0 LANGUAGES C CXX)
+project(holdfast VERSION 0.3.0 LANGUAGES C CXX)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -30,21 +30,28 @@ if(HOLDFAST_MUTANTS)
   add_compile_definitions(HOLDFAST_MUTANTS)
 endif()
 set(HOLDFAST_SANITIZE "" CACHE STRING "empty, address, thread or fuzzer")
-include(GNUInstallDirs)
-include(cmake/Holdfast.cmake)
+option(BUILD_TESTING "Build the tests, which need GoogleTest and Boost.Context" ON)
+option(CMAKE_UNITY_BUILD "Compile the sources of each target together, which makes a clean build much faster" ON)
 
 find_package(PkgConfig REQUIRED)
 find_package(Protobuf REQUIRED)
 find_package(OpenSSL REQUIRED)
 find_package(Threads REQUIRED)
+if(BUILD_TESTING)
+  find_package(GTest REQUIRED)
+  enable_testing()
+endif()
 
-enable_testing()
+include(cmake/Directories.cmake)
+include(cmake/Flags.cmake)
+include(cmake/Targets.cmake)
 
 # Layers, lowest first: base <- proto, config, pki <- core <- host <- adapters <- main. tests/tidy/layers.py fails on an
 # include that points upwards.
 foreach(part daemon/base proto daemon/config daemon/pki iscsi netaddr fs-hooks gates units daemon/core daemon/host daemon/adapters daemon/monitor
-        resources daemon/main client alerts cli dbus metrics cockpit tests packaging)
-  if(EXISTS ${CMAKE_SOURCE_DIR}/${part}/CMakeLists.txt)
-    add_subdirectory(${part})
-  endif()
+        resources daemon/main client alerts cli dbus metrics cockpit packaging)
+  add_subdirectory(${part})
 endforeach()
+if(BUILD_TESTING)
+  add_subdirectory(tests)
+endif()

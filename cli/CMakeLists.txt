@@ -7,15 +7,17 @@ holdfast_library(holdfast_cli LIGHT
           new_node.cc node_add.cc patch.cc patch_record.cc patch_run.cc postmortem.cc postmortem_verb.cc quorum_device.cc quorum_verify.cc read.cc redact.cc remote.cc report.cc
           report_nodes.cc report_parts.cc resource_type.cc run.cc screen.cc service.cc show.cc slips.cc takeover_time.cc template.cc text.cc text_diff.cc time_zone.cc
           verbs_alerts.cc verbs_cluster.cc verbs_database.cc verbs_objects.cc verbs_other.cc verbs_types.cc watch.cc watch_view.cc
-  LINK ncursesw tinfo holdfast_alerts holdfast_client holdfast_config holdfast_pki holdfast_iscsi holdfast_fs_hooks holdfast_gates holdfast_names holdfast_core_log holdfast_core_configuration holdfast_file_archive holdfast_file_seal)
-if(TARGET holdfast_quorum_disk)
-  target_link_libraries(holdfast_cli PUBLIC holdfast_quorum_disk holdfast_replica holdfast_core_quorum)
-else()
-  target_sources(holdfast_cli PRIVATE format_missing.cc)
-endif()
+  LINK ncursesw tinfo holdfast_alerts holdfast_client holdfast_config holdfast_pki holdfast_iscsi holdfast_fs_hooks holdfast_gates holdfast_names holdfast_core_log holdfast_core_configuration holdfast_file_archive holdfast_file_seal
+       holdfast_quorum_disk holdfast_replica holdfast_core_quorum)
+# Four unity sources of similar cost. Only the sources of "parser" include CLI11.
+holdfast_unity_groups(holdfast_cli
+  parser "^(verbs_|complete|manual|run)"
+  checks "^(check[._]|cluster_check|host_|judge_|foresight|drill|takeover)"
+  setup "^(authority|backup|checkpoint|cluster_|disk_|new_node|node_add|quorum_|patch|remote)")
 add_executable(holdfast-manual manual_main.cc)  # runs when the manual page is built, and is not installed
 target_link_libraries(holdfast-manual PRIVATE holdfast_cli)
-holdfast_program(holdfast SOURCES main.cc LINK holdfast_cli)
-if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/tests/CMakeLists.txt)
+holdfast_compile_as(holdfast-manual LIGHT)
+holdfast_program(holdfast LIGHT SOURCES main.cc LINK holdfast_cli)
+if(BUILD_TESTING)
   add_subdirectory(tests)
 endif()

@@ -17,7 +17,7 @@ namespace holdfast::cli {
 namespace {
 
 constexpr uint64_t level_of_replacement = 3;
-constexpr Duration look_every = Duration::milliseconds(500);
+constexpr Duration ca_poll_interval = Duration::milliseconds(500);
 
 struct State {
   bool replacing = false;
@@ -73,7 +73,8 @@ Status begin_replacement(const Context& c, client::Client& client) {
 
 Result<State> replace(const Context& c, client::Client& client) {
   HOLDFAST_CHECK(begin_replacement(c, client));
-  for (const Instant until = boottime_now() + Duration::seconds(c.wait_seconds);; sleep_for(look_every)) {
+  for (const Instant until = boottime_now() + Duration::seconds(c.wait_seconds);;
+       sleep_for(ca_poll_interval)) {
     HOLDFAST_TRY(State state, read_state(client));
     if (!state.replacing || c.wait_seconds == 0) return state;
     if (boottime_now() >= until)

@@ -19,7 +19,7 @@
 namespace holdfast::cli {
 namespace {
 
-namespace fs = std::filesystem;
+namespace files = std::filesystem;
 
 // A node whose system disk is full cannot take a group.
 constexpr uint64_t spare_bytes = 256 << 20;
@@ -36,18 +36,18 @@ std::string time_in_name(int64_t unix_time) {
 
 // Only what this node of this cluster has written so: the folder may be shared. `newest` stays whatever the
 // clock says.
-Status drop_oldest(const fs::path& newest, uint64_t keep) {
+Status drop_oldest(const files::path& newest, uint64_t keep) {
   const std::string ending = newest.filename().string().substr(time_like.size());
-  std::vector<fs::path> older;
+  std::vector<files::path> older;
   std::error_code error;
-  for (fs::directory_iterator it(newest.parent_path(), error), end; !error && it != end;
+  for (files::directory_iterator it(newest.parent_path(), error), end; !error && it != end;
        it.increment(error)) {
     const std::string name = it->path().filename();
     if (it->path() != newest && name.size() == time_like.size() + ending.size() && name.ends_with(ending))
       older.push_back(it->path());
   }
   std::sort(older.rbegin(), older.rend());
-  for (size_t i = keep - 1; !error && i < older.size(); ++i) fs::remove(older[i], error);
+  for (size_t i = keep - 1; !error && i < older.size(); ++i) files::remove(older[i], error);
   if (error)
     return fail(ErrorCode::io, "old backups in " + newest.parent_path().string() + " cannot be removed",
                 error.value());
@@ -55,18 +55,18 @@ Status drop_oldest(const fs::path& newest, uint64_t keep) {
 }
 
 Result<std::string> back_up(Context& c, client::Client& client, const api::Status& status,
-                            const fs::path& folder, uint64_t keep) {
+                            const files::path& folder, uint64_t keep) {
   if (!folder.is_absolute())
     return fail(ErrorCode::invalid_argument, "BackupFolder '" + folder.string() + "' does not begin with /");
   HOLDFAST_TRY(const auto backup, read_cluster(c, client, true));
   const std::string bytes = core::encode_backup(backup);
   if (!exists(folder)) HOLDFAST_CHECK(make_dir(folder, 0700));
   std::error_code unknown;  // then the write says what is wrong
-  if (fs::space(folder, unknown).available < bytes.size() + spare_bytes)
+  if (files::space(folder, unknown).available < bytes.size() + spare_bytes)
     return fail(ErrorCode::full, "less than 256 MiB would be left in " + folder.string(), 0,
                 "make room, or set BackupFolder");
-  const fs::path file = folder / (time_in_name(c.environment.unix_time()) + "-" + status.cluster_id() + "-" +
-                                  std::to_string(status.node_id()) + ".backup");
+  const files::path file = folder / (time_in_name(c.environment.unix_time()) + "-" + status.cluster_id() +
+                                     "-" + std::to_string(status.node_id()) + ".backup");
   HOLDFAST_CHECK(write_config_file(bytes, file));
   HOLDFAST_CHECK(drop_oldest(file, keep));
   return file.string();

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "build_config.h"
 #include "cli/context.h"
 #include "cli/output.h"
 
@@ -23,7 +24,7 @@ constexpr const char* mend_clock = "there: timedatectl set-ntp true, or: apt ins
 constexpr const char* mend_release = "the same package everywhere: apt install ./holdfast_*.deb";
 constexpr const char* mend_module =
     "there: apt install dkms linux-headers-amd64; dpkg-reconfigure holdfast; "
-    "see /usr/share/doc/holdfast/runbooks/kernel-module.md";
+    "see " HOLDFAST_DOC_DIR "/runbooks/kernel-module.md";
 
 struct Finding {
   std::string node, item, text, remedy;

@@ -19,7 +19,7 @@
 namespace holdfast::cli {
 namespace {
 
-constexpr Duration deadline = Duration::seconds(10);
+constexpr Duration release_timeout = Duration::seconds(10);
 constexpr uint32_t release_isid = 0x4d01;  // a nexus of its own: never the one of a running service
 
 std::string owner_of(ReservationKey key, uint16_t tag) {
@@ -87,7 +87,7 @@ int disk_release(Context& context, const ReleaseOptions& o) {
   if (initiator.empty()) initiator = "iqn.2026-11.io.holdfast:probe";
   auto lun = make_unit_lun(o.device, initiator, release_isid);
   if (!lun) return refuse(lun.error());
-  if (auto opened = (*lun)->open(deadline); !opened) return refuse(opened.error());
+  if (auto opened = (*lun)->open(release_timeout); !opened) return refuse(opened.error());
   const scsi::ProbeReport disk = scsi::probe(**lun);
   if (disk.error) return refuse(*disk.error);
   const bool free = disk.registered.keys.empty() && !disk.reservation.held();
@@ -99,12 +99,13 @@ int disk_release(Context& context, const ReleaseOptions& o) {
     if (int no = confirm(context, "This ends the reservation of " + shown + " by " + owner_of(holder, tag) +
                                       "; a machine that still has it mounted can write to it afterwards"))
       return no;
-    if (auto done = scsi::clear_all(**lun, deadline); !done) return refuse(done.error());
+    if (auto done = scsi::clear_all(**lun, release_timeout); !done) return refuse(done.error());
   }
   // A disk of the cluster is read-only where it is offline.
   const auto identity = disk::identify(o.device);
   if (auto found = identity.and_then([](const auto& id) { return disk::find_device(id); }); found)
-    if (auto opened = disk::set_read_only(*found, false, deadline); !opened) return refuse(opened.error());
+    if (auto opened = disk::set_read_only(*found, false, release_timeout); !opened)
+      return refuse(opened.error());
   if (context.json)
     print_json(context.out, Json{{"device", shown}, {"was_reserved", !free}});
   else

@@ -39,7 +39,7 @@ Json to_json(const std::optional<TakeoverTime>& time) {
   return {{"expected_ms", time->expected.ms()}, {"failovers", time->failovers}, {"moves", time->moves}};
 }
 
-std::string text_of(const TakeoverTime& time) {
+std::string takeover_text(const TakeoverTime& time) {
   const auto count = [](size_t n, const char* what) {
     return std::to_string(n) + " " + what + (n == 1 ? "" : "s");
   };
@@ -59,7 +59,7 @@ Json to_json(const std::string& group, const std::vector<Verdict>& verdicts,
 
 void print(std::ostream& out, const std::string& group, const std::vector<Verdict>& verdicts,
            const std::optional<TakeoverTime>& time) {
-  out << "group " << one_line(group) << (time ? ": " + text_of(*time) : "") << "\n";
+  out << "group " << one_line(group) << (time ? ": " + takeover_text(*time) : "") << "\n";
   Table table({"NODE", "COULD TAKE IT"});
   for (const auto& v : verdicts) {
     if (v.ready) table.row({v.node, v.owner ? "has it" : "yes"});

@@ -35,7 +35,7 @@ std::vector<std::string> local_addresses() {
 
 // Programs of the report may hang on a sick host (lsblk with a dead disk): each has a deadline, and one that
 // cannot even be killed is left behind.
-ProgramResult run(const std::vector<std::string>& argv, Duration limit) {
+ProgramResult run_external(const std::vector<std::string>& argv, Duration limit) {
   ProgramResult result;
   const ProgramEnd end = run_to(argv, limit, [&](std::string_view part) {
     if (result.output.size() < output_bytes_max) result.output.append(part);
@@ -52,7 +52,7 @@ Environment real_environment() {
   e.is_root = [] { return geteuid() == 0; };
   e.local_addresses = local_addresses;
   e.has_systemd = [] { return exists("/run/systemd/system"); };
-  e.run = run;
+  e.run = run_external;
   e.inspect_quorum = inspect_quorum;
   e.format_quorum = format_quorum;
   e.wipe_quorum = wipe_quorum;

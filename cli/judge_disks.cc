@@ -18,11 +18,6 @@ std::string size_text(uint64_t bytes) {
   return std::to_string(bytes >> 20) + " MiB";
 }
 
-std::string lower(std::string text) {
-  std::transform(text.begin(), text.end(), text.begin(), lower_ascii);
-  return text;
-}
-
 // "naa.", "eui.": names of one kind can be compared. Of a URL there may be another one on each node.
 std::string kind_of(const std::string& identity) {
   return is_lun_url(identity) ? "" : identity.substr(0, identity.find('.'));
@@ -39,7 +34,7 @@ auto usual(const std::vector<Seen>& all, Of of) {
 
 // `what`: "the disk of 'db'", "the quorum LUN".
 void compare(const std::string& what, const std::vector<Seen>& all, CheckReport* report) {
-  const auto identity = usual(all, [](const auto& disk) { return lower(disk.identity()); });
+  const auto identity = usual(all, [](const auto& disk) { return to_lower_ascii(disk.identity()); });
   const auto size = usual(all, [](const auto& disk) { return disk.size_bytes(); });
   uint32_t paths = 0;
   for (const Seen& seen : all) paths = std::max(paths, seen.disk->paths());
@@ -55,7 +50,7 @@ void compare(const std::string& what, const std::vector<Seen>& all, CheckReport*
             "session --rescan");
       continue;
     }
-    const std::string own = lower(disk->identity());
+    const std::string own = to_lower_ascii(disk->identity());
     if (own != identity && !kind_of(own).empty() && kind_of(own) == kind_of(identity))
       add(what + " is " + disk->identity() + " there, and " + identity + " on the others",
           "let the storage show all nodes the same LUN" +

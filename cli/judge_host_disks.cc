@@ -8,31 +8,26 @@
 namespace holdfast::cli {
 namespace {
 
-struct Seen {
+struct SeenHostDisk {
   std::string host;
   const HostDisk* disk;
 };
-using Disks = std::map<std::string, std::vector<Seen>>;  // by identity
-
-std::string lower(std::string text) {
-  std::transform(text.begin(), text.end(), text.begin(), lower_ascii);
-  return text;
-}
+using Disks = std::map<std::string, std::vector<SeenHostDisk>>;  // by identity
 
 std::string size_text(const HostDisk& disk) {
   return std::to_string(disk.size_bytes >> 20) + " MiB";
 }
 
 // Disks inside of virtual machines may have the same name in each: those that all of them use are their own.
-bool is_shared(const std::vector<Seen>& all) {
-  return all.size() > 1 &&
-         std::any_of(all.begin(), all.end(), [](const Seen& seen) { return seen.disk->in_use.empty(); });
+bool is_shared(const std::vector<SeenHostDisk>& all) {
+  return all.size() > 1 && std::any_of(all.begin(), all.end(),
+                                       [](const SeenHostDisk& seen) { return seen.disk->in_use.empty(); });
 }
 
-void judge_disk(const std::string& identity, const std::vector<Seen>& all, CheckReport* report) {
+void judge_disk(const std::string& identity, const std::vector<SeenHostDisk>& all, CheckReport* report) {
   std::vector<uint64_t> sizes;
   uint32_t paths = 0;
-  for (const Seen& seen : all) {
+  for (const SeenHostDisk& seen : all) {
     sizes.push_back(seen.disk->size_bytes);
     paths = std::max(paths, seen.disk->working_paths);
   }
@@ -65,7 +60,8 @@ void judge_host_disks(const std::vector<CheckedHost>& hosts, CheckReport* report
   for (const CheckedHost& host : hosts) {
     if (!host.trouble.empty()) continue;
     answering.push_back(host.name);
-    for (const HostDisk& disk : host.facts.disks) disks[lower(disk.identity)].push_back({host.name, &disk});
+    for (const HostDisk& disk : host.facts.disks)
+      disks[to_lower_ascii(disk.identity)].push_back({host.name, &disk});
   }
   if (answering.size() < 2) return;
   bool one_for_all = false;
@@ -78,7 +74,7 @@ void judge_host_disks(const std::vector<CheckedHost>& hosts, CheckReport* report
     judge_disk(identity, all, report);
     one_for_all = one_for_all || all.size() == answering.size();
     for (const auto& host : answering)
-      if (std::none_of(all.begin(), all.end(), [&](const Seen& seen) { return seen.host == host; }))
+      if (std::none_of(all.begin(), all.end(), [&](const SeenHostDisk& seen) { return seen.host == host; }))
         report->add(host, "disks", "it does not see disk " + identity + ", which others have",
                     "let the storage show it the LUN, then there: iscsiadm -m node --login");
   }

@@ -8,15 +8,15 @@
 namespace holdfast::cli {
 namespace {
 
-struct Others {
+struct OtherHosts {
   std::string release;
   int64_t clock_ahead_ms = 0;  // the median
   bool module = false;
   std::map<std::string, std::string> initiators;  // and who has each first
 };
 
-Others look_at_all(const std::vector<CheckedHost>& hosts) {
-  Others out;
+OtherHosts look_at_all(const std::vector<CheckedHost>& hosts) {
+  OtherHosts out;
   std::vector<std::string> releases;
   std::vector<int64_t> clocks;
   for (const CheckedHost& host : hosts) {
@@ -31,7 +31,7 @@ Others look_at_all(const std::vector<CheckedHost>& hosts) {
   return out;
 }
 
-void judge_clock(const CheckedHost& host, const Others& others, CheckReport* report) {
+void judge_clock(const CheckedHost& host, const OtherHosts& others, CheckReport* report) {
   const int64_t apart = host.clock_ahead_ms - others.clock_ahead_ms;
   if (std::abs(apart) > clocks_apart_ms)
     report->add(host.name, "clock",
@@ -40,7 +40,7 @@ void judge_clock(const CheckedHost& host, const Others& others, CheckReport* rep
     report->add(host.name, "clock", "nothing keeps its clock right", mend_clock);
 }
 
-void judge_one(const CheckedHost& host, const Others& others, CheckReport* report) {
+void judge_one(const CheckedHost& host, const OtherHosts& others, CheckReport* report) {
   const HostFacts& facts = host.facts;
   for (const char* item : {"service", "release", "clock", "space", "protection"})
     report->looked(host.name, item);
@@ -72,7 +72,7 @@ void judge_one(const CheckedHost& host, const Others& others, CheckReport* repor
 CheckReport judge_hosts(const std::vector<CheckedHost>& hosts) {
   CheckReport out;
   out.items = {"service", "release", "networks", "clock", "disks", "space", "protection"};
-  const Others others = look_at_all(hosts);
+  const OtherHosts others = look_at_all(hosts);
   for (const CheckedHost& host : hosts) {
     out.nodes.push_back(host.name);
     if (host.trouble.empty())

@@ -1,6 +1,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "build_config.h"
 #include "cli/check_node.h"
 #include "cli/foresight.h"
 #include "cli/most_frequent.h"
@@ -79,7 +80,7 @@ void judge_obstacle(const CheckedNode& node, api::Obstacle obstacle, CheckReport
 void judge_one(const CheckedNode& node, const Others& others, CheckReport* report) {
   if (node.status.software() != others.software)
     report->add(node.name, "release", "it runs " + node.status.software() + ", most nodes " + others.software,
-                std::string(mend_release) + "; see /usr/share/doc/holdfast/runbooks/upgrade.md");
+                std::string(mend_release) + "; see " HOLDFAST_DOC_DIR "/runbooks/upgrade.md");
   const int64_t apart = node.clock_ahead_ms - others.clock_ahead_ms;
   if (std::abs(apart) > clocks_apart_ms)
     report->add(node.name, "clock",

@@ -5,6 +5,7 @@
 
 #include "base/nearest.h"
 #include "base/version.h"
+#include "build_config.h"
 #include "cli/complete.h"
 #include "cli/time_option.h"
 #include "cli/verbs.h"
@@ -71,7 +72,7 @@ void declare(CLI::App& app, Registry& registry) {
   app.require_subcommand(1);
   app.fallthrough();  // --json and the like may stand anywhere in the line
   app.set_version_flag("--version", "holdfast " + version_text());
-  app.add_flag("--json", context.json, "JSON with stable field names (/usr/share/doc/holdfast/cli.md)");
+  app.add_flag("--json", context.json, "JSON with stable field names (" HOLDFAST_DOC_DIR "/cli.md)");
   app.add_flag("-y,--yes", context.yes, "do not ask");
   takes_time(app.add_option("--wait", context.wait_seconds,
                             "seconds to wait for online, offline, move, stop, join, or 5m; 0: only order it")
@@ -88,7 +89,7 @@ void declare(CLI::App& app, Registry& registry) {
       "happen).\n"
       "Start with 'holdfast cluster create --help' or 'holdfast cluster status'. Manual: holdfast(8), and "
       "the "
-      "pages in /usr/share/doc/holdfast: first-hour.md leads from bare machines to a group that moves.");
+      "pages in " HOLDFAST_DOC_DIR ": first-hour.md leads from bare machines to a group that moves.");
   add_cluster_verbs(&app, registry);
   add_host_verbs(&app, registry);
   add_node_verbs(&app, registry);

@@ -28,10 +28,6 @@ size_t character_bytes(char first) {
   const auto byte = static_cast<unsigned char>(first);
   return byte < 0xc0 ? 1 : byte < 0xe0 ? 2 : byte < 0xf0 ? 3 : 4;
 }
-bool continues(char c) {
-  return (static_cast<unsigned char>(c) & 0xc0) == 0x80;
-}
-
 }  // namespace
 
 Screen::Screen(std::ostream& stream, int descriptor) : stream_(stream) {
@@ -50,7 +46,7 @@ Screen::~Screen() {
 int Screen::overflow(int c) {
   if (c == traits_type::eof()) return sync() == 0 ? 0 : traits_type::eof();
   const char byte = traits_type::to_char_type(c);
-  if (!continues(byte) && !show()) return traits_type::eof();  // the one before was cut off
+  if (!is_utf8_continuation(byte) && !show()) return traits_type::eof();  // the one before was cut off
   begun_ += byte;
   return begun_.size() < character_bytes(begun_[0]) || show() ? c : traits_type::eof();
 }

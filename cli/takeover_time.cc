@@ -5,7 +5,7 @@
 namespace holdfast::cli {
 namespace {
 
-Duration median(std::vector<int64_t> all_us) {
+Duration median_duration(std::vector<int64_t> all_us) {
   const auto middle = all_us.begin() + static_cast<ptrdiff_t>(all_us.size() / 2);
   std::nth_element(all_us.begin(), middle, all_us.end());
   return Duration::microseconds(*middle);
@@ -28,8 +28,8 @@ std::optional<TakeoverTime> expected_takeover(const std::string& group, const st
                                      [](const Step& step) { return step.name == "placement"; });
     if (placed != f.steps.end()) starts.push_back(f.ended_us - placed->ended_us);
   }
-  if (!whole.empty()) return TakeoverTime{median(whole), whole.size(), 0};
-  if (!starts.empty()) return TakeoverTime{until_start + median(starts), 0, starts.size()};
+  if (!whole.empty()) return TakeoverTime{median_duration(whole), whole.size(), 0};
+  if (!starts.empty()) return TakeoverTime{until_start + median_duration(starts), 0, starts.size()};
   return std::nullopt;
 }
 

@@ -8,6 +8,7 @@
 #include <sstream>
 
 #include "base/read_file.h"
+#include "build_config.h"
 #include "cli/configuration_file.h"
 #include "config/toml.h"
 #include "config/toml_text.h"
@@ -22,7 +23,8 @@ constexpr const char* table_of_parameters = "[parameters]";
 std::vector<files::path> folders() {
   std::error_code ignored;
   const files::path program = files::read_symlink("/proc/self/exe", ignored);
-  return {"/etc/holdfast/templates", program.parent_path().parent_path() / "share/holdfast/templates"};
+  return {"/etc/holdfast/templates",
+          (program.parent_path() / HOLDFAST_TEMPLATES_FROM_BINDIR).lexically_normal()};
 }
 
 std::string comment_at_the_head(const std::string& text) {

@@ -6,15 +6,14 @@
 #include "cli/output.h"
 #include "core/database/tree.h"
 
+#include "base/utf8.h"
+
 namespace holdfast::cli {
 namespace {
 
-bool continues(char c) {
-  return (static_cast<unsigned char>(c) & 0xc0) == 0x80;
-}  // inside a UTF-8 character
-
 size_t width(const std::string& text) {
-  return static_cast<size_t>(std::count_if(text.begin(), text.end(), [](char c) { return !continues(c); }));
+  return static_cast<size_t>(
+      std::count_if(text.begin(), text.end(), [](char c) { return !is_utf8_continuation(c); }));
 }
 
 template <typename Repeated>
@@ -87,7 +86,7 @@ std::string cut(const std::string& text, size_t limit) {
   if (limit == 0) return "";
   size_t end = 0;
   for (size_t seen = 0; end < text.size(); ++end)
-    if (!continues(text[end]) && ++seen == limit) break;
+    if (!is_utf8_continuation(text[end]) && ++seen == limit) break;
   return text.substr(0, end) + "…";
 }
 

@@ -13,11 +13,11 @@ constexpr size_t context_lines = 3;
 // square.
 constexpr int edits_max = 2000;
 
-using Lines = std::vector<std::string_view>;
+using TextLines = std::vector<std::string_view>;
 
 // Each with its newline, which the last one may lack.
-Lines lines_of(std::string_view text) {
-  Lines out;
+TextLines lines_of(std::string_view text) {
+  TextLines out;
   while (!text.empty()) {
     const size_t end = std::min(text.find('\n'), text.size() - 1) + 1;
     out.push_back(text.substr(0, end));
@@ -28,7 +28,7 @@ Lines lines_of(std::string_view text) {
 
 // The fewest edits that lead from `a` to `b`, a sign a line: ' ' is in both, '-' only in a, '+' only in b.
 // E. Myers, "An O(ND) Difference Algorithm and Its Variations".
-std::string edits(const Lines& a, const Lines& b) {
+std::string edits(const TextLines& a, const TextLines& b) {
   const int n = static_cast<int>(a.size()), m = static_cast<int>(b.size());
   const int limit = std::min(n + m, edits_max), middle = limit + 1;
   std::vector<int> reached(static_cast<size_t>(2 * limit + 3), 0);  // x, by diagonal x - y
@@ -77,14 +77,14 @@ std::string range(size_t first, size_t count) {
 }  // namespace
 
 std::string text_diff(const std::string& before, const std::string& after) {
-  Lines a = lines_of(before), b = lines_of(after);
+  TextLines a = lines_of(before), b = lines_of(after);
   const size_t shorter = std::min(a.size(), b.size());
   size_t head = 0, tail = 0;
   while (head < shorter && a[head] == b[head]) ++head;
   while (tail < shorter - head && a[a.size() - 1 - tail] == b[b.size() - 1 - tail]) ++tail;
-  const auto part = [&](const Lines& all) {
-    return Lines(all.begin() + static_cast<std::ptrdiff_t>(head),
-                 all.end() - static_cast<std::ptrdiff_t>(tail));
+  const auto part = [&](const TextLines& all) {
+    return TextLines(all.begin() + static_cast<std::ptrdiff_t>(head),
+                     all.end() - static_cast<std::ptrdiff_t>(tail));
   };
   const std::string signs = std::string(head, ' ') + edits(part(a), part(b)) + std::string(tail, ' ');
 

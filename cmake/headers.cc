@@ -1,1 +1,1 @@
-// Nothing: what is compiled with it are the headers that CMake puts in front (Holdfast.cmake).
+// Empty: Targets.cmake needs a source file for each set of precompiled headers.

@@ -9,7 +9,7 @@
 namespace holdfast::dbus {
 namespace {
 
-constexpr Duration answer_max = Duration::seconds(5);
+constexpr Duration feed_timeout = Duration::seconds(5);
 // Some of the state changes without an event.
 constexpr Duration refresh = Duration::seconds(5);
 // Several events make one state: a move has twenty, and the state of a large cluster has megabytes.
@@ -21,15 +21,15 @@ constexpr size_t events_max = 1000;
 News follow_once(const std::function<void(News)>& tell, Position& at) {
   const bool again = at.boottime_ns != 0;
   if (!again) at.boottime_ns = static_cast<uint64_t>(boottime_now().ns);
-  auto stream = client::Client::connect(client::default_socket(), answer_max, "D-Bus");
+  auto stream = client::Client::connect(client::default_socket(), feed_timeout, "D-Bus");
   if (!stream) return {fail(stream.error()), {}};
-  auto service = client::Client::connect(client::default_socket(), answer_max, "D-Bus");
+  auto service = client::Client::connect(client::default_socket(), feed_timeout, "D-Bus");
   if (!service) return {fail(service.error()), {}};
-  if (auto sent = stream->subscribe(again, answer_max); !sent) return {fail(sent.error()), {}};
+  if (auto sent = stream->subscribe(again, feed_timeout); !sent) return {fail(sent.error()), {}};
   bool resumed = true;
   News news;
   while (true) {
-    news.status = service->status(answer_max);
+    news.status = service->status(feed_timeout);
     if (!news.status) return news;
     tell(std::move(news));
     news = {};
@@ -67,7 +67,7 @@ void follow(const std::function<void(News)>& tell) {
     News last = follow_once(tell, at);
     // People want to read that it is not there, rather than how that was noticed.
     if (last.status.error().code == ErrorCode::connection_lost)
-      if (auto there = client::Client::connect(client::default_socket(), answer_max, "D-Bus"); !there)
+      if (auto there = client::Client::connect(client::default_socket(), feed_timeout, "D-Bus"); !there)
         last.status = fail(there.error());
     tell(std::move(last));
     std::this_thread::sleep_for(retry);

@@ -15,14 +15,9 @@ namespace {
 
 namespace files = std::filesystem;
 
-std::string lower(std::string text) {
-  std::transform(text.begin(), text.end(), text.begin(), lower_ascii);
-  return text;
-}
-
 // "wwn-0x6001…", "scsi-36001…", "36001…": udev and multipath spell identities so. Empty: it is none.
 std::string spelled_otherwise(const std::string& text) {
-  std::string digits = lower(text);
+  std::string digits = to_lower_ascii(text);
   if (digits.starts_with("wwn-0x")) digits.replace(0, 6, "3");
   for (const char* prefix : {"scsi-", "dm-uuid-mpath-", "mpath-"})
     if (digits.starts_with(prefix)) digits.erase(0, std::string(prefix).size());
@@ -40,7 +35,7 @@ std::string in_its_letters(const std::string& identity, const std::string& sys) 
   std::error_code ignored;
   for (const auto& entry : files::directory_iterator(sys + "/block", ignored))
     if (auto own = identity_of(sys, entry.path().filename()); same_letters(own, identity)) return own;
-  const std::string small = lower(identity);
+  const std::string small = to_lower_ascii(identity);
   return small.starts_with("t10.") ? "t10." + identity.substr(4) : small;
 }
 

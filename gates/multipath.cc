@@ -11,7 +11,7 @@
 namespace holdfast::disk {
 namespace {
 
-std::string kernel_name(const std::string& node) {
+std::string kernel_name_of_node(const std::string& node) {
   return std::filesystem::path(node).filename();
 }
 
@@ -33,15 +33,15 @@ Status ask_multipathd(const std::vector<std::string>& words, Duration limit) {
 
 bool is_path_of(const std::string& device, const std::string& path) {
   std::error_code ignored;
-  return std::filesystem::exists(block_folder(path) + "/holders/" + kernel_name(device), ignored);
+  return std::filesystem::exists(block_folder(path) + "/holders/" + kernel_name_of_node(device), ignored);
 }
 
 Status leave_out_path(const std::string& path, Duration limit) {
-  return ask_multipathd({"del", "path", kernel_name(path)}, limit);
+  return ask_multipathd({"del", "path", kernel_name_of_node(path)}, limit);
 }
 
 Status take_in_path(const std::string& path, Duration limit) {
-  return ask_multipathd({"add", "path", kernel_name(path)}, limit);
+  return ask_multipathd({"add", "path", kernel_name_of_node(path)}, limit);
 }
 
 Status enlarge_multipath(const std::string& device, Duration limit) {

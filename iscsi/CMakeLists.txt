@@ -7,4 +7,6 @@ holdfast_library(holdfast_iscsi
           probe_print.cc scsi_lun.cc sense.cc sg_transport.cc signatures.cc
   LINK holdfast_base PkgConfig::LIBISCSI PkgConfig::LIBURING)
 
-add_subdirectory(tests)
+if(BUILD_TESTING)
+  add_subdirectory(tests)
+endif()

@@ -5,7 +5,6 @@
 #include <string>
 #include <utility>
 
-#define ZLIB_CONST
 #include <zlib.h>
 
 namespace holdfast::metrics {

@@ -15,7 +15,7 @@ constexpr uint8_t made_by_us = 74;  // `ip route` shows it as "proto 74"
 
 using Routes = std::vector<rtnl_route*>;
 
-int keep_route(nl_msg* answer, void* to) {
+int keep_source_route(nl_msg* answer, void* to) {
   rtnl_route* route = nullptr;
   if (rtnl_route_parse(nlmsg_hdr(answer), &route) >= 0)
     static_cast<std::vector<Owned<rtnl_route>>*>(to)->emplace_back(route);
@@ -27,7 +27,7 @@ int keep_route(nl_msg* answer, void* to) {
 Result<std::vector<Owned<rtnl_route>>> list_routes() {
   HOLDFAST_TRY(auto socket, connect());
   std::vector<Owned<rtnl_route>> out;
-  nl_socket_modify_cb(socket.get(), NL_CB_VALID, NL_CB_CUSTOM, keep_route, &out);
+  nl_socket_modify_cb(socket.get(), NL_CB_VALID, NL_CB_CUSTOM, keep_source_route, &out);
   rtmsg all{};
   all.rtm_family = AF_INET;
   int e = nl_send_simple(socket.get(), RTM_GETROUTE, NLM_F_DUMP, &all, sizeof all);

@@ -7,5 +7,4 @@ holdfast_library(holdfast_outside SOURCES containers.cc control_group.cc engine_
   LINK holdfast_base Threads::Threads)
 holdfast_test(hold_test SOURCES hold_test.cc execs_test.cc LINK holdfast_outside)
 holdfast_test(words_test SOURCES words_test.cc LINK holdfast_units)
-holdfast_test(outside_test SOURCES outside_test.cc LINK holdfast_outside)
-set_tests_properties(outside_test PROPERTIES LABELS "unit;long")
+holdfast_test(outside_test SLOW SOURCES outside_test.cc LINK holdfast_outside)

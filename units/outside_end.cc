@@ -14,7 +14,7 @@ namespace holdfast::units {
 namespace {
 
 constexpr Duration systemd_patience = Duration::milliseconds(4000);
-constexpr Duration engine_patience = Duration::seconds(20);  // on a machine that has much to end
+constexpr Duration engine_stop_timeout = Duration::seconds(20);  // on a machine that has much to end
 constexpr Duration unclear_after = Duration::seconds(8);
 constexpr Duration between_looks = Duration::milliseconds(20);
 
@@ -205,7 +205,7 @@ void Outside::tell_makers() {
           run_program({"systemctl", "stop", "--no-block", "--job-mode=ignore-dependencies", base_name(path)},
                       systemd_patience)
               .has_value();
-    if (!end_command.empty()) told = run_program(until_done(end_command), engine_patience).has_value();
+    if (!end_command.empty()) told = run_program(until_done(end_command), engine_stop_timeout).has_value();
     std::lock_guard lock(mutex_);
     if (auto it = groups_.find(path); it != groups_.end()) it->second.maker_knows = told;
   }

@@ -17,8 +17,8 @@ using testing::CliRun;
 using ::testing::HasSubstr;
 
 // Two nodes, of which the other one cannot be asked.
-struct PlayedCluster {
-  PlayedCluster() {
+struct DrillCluster {
+  DrillCluster() {
     EXPECT_EQ(cli.create(), exit_ok) << cli.err.str();
     heard = cli.folder + "/heard";
     const std::string agent = cli.folder + "/agent";
@@ -67,7 +67,7 @@ struct PlayedCluster {
 };
 
 TEST(ScheduledDrill, OnlyTheOwnerOfTheQuorumSpeaks) {
-  PlayedCluster c;
+  DrillCluster c;
   const std::vector<std::string> line{"group", "drill", "--scheduled", "--socket", c.service.path()};
   c.owner = 2;
   EXPECT_EQ(c.cli(line), exit_ok);
@@ -83,7 +83,7 @@ TEST(ScheduledDrill, OnlyTheOwnerOfTheQuorumSpeaks) {
 }
 
 TEST(ScheduledDrill, ANodeThatIsKeptFromAGroupIsNoNews) {
-  PlayedCluster c;
+  DrillCluster c;
   c.barred = true;
   EXPECT_EQ(c.cli({"group", "drill", "--scheduled", "--socket", c.service.path()}), exit_ok);
   EXPECT_EQ(c.cli.out.str().find("node n2"), std::string::npos);
@@ -91,7 +91,7 @@ TEST(ScheduledDrill, ANodeThatIsKeptFromAGroupIsNoNews) {
 }
 
 TEST(ScheduledDrill, IsQuietWithoutAServiceAndSaysWhoWasNotTold) {
-  PlayedCluster c;
+  DrillCluster c;
   EXPECT_EQ(c.cli({"group", "drill", "--scheduled"}), exit_ok);
   EXPECT_EQ(c.cli.out.str() + c.cli.err.str(), "");
   core::Edit edit;

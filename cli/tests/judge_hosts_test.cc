@@ -43,19 +43,19 @@ HostFacts facts_of(int number) {
   return out;
 }
 
-Hosts sound() {
+Hosts sound_hosts() {
   Hosts out;
   for (int i = 1; i <= 3; ++i) out.push_back({"root@n" + std::to_string(i), "", "", facts_of(i), i * 300});
   return out;
 }
 
-struct Fault {
+struct HostFault {
   const char* name;
   std::function<void(CheckedHost&)> plant;
   const char *item, *text, *remedy;
 };
 
-const std::vector<Fault> faults = {
+const std::vector<HostFault> host_faults = {
     {"Silent",
      [](auto& h) {
        h.trouble = "ssh does not get there";
@@ -99,7 +99,7 @@ const std::vector<Fault> faults = {
 };
 
 TEST(JudgeHosts, HasNothingToSayOfGoodMachines) {
-  const CheckReport report = judge_hosts(sound());
+  const CheckReport report = judge_hosts(sound_hosts());
   EXPECT_TRUE(report.findings.empty())
       << report.findings.front().node << ": " << report.findings.front().text;
   ASSERT_EQ(report.remarks.size(), 1u);
@@ -108,10 +108,10 @@ TEST(JudgeHosts, HasNothingToSayOfGoodMachines) {
     for (const auto& item : report.items) EXPECT_EQ(report.verdict(node, item), "ok") << node << " " << item;
 }
 
-class PlantedHost : public ::testing::TestWithParam<Fault> {};
+class PlantedHost : public ::testing::TestWithParam<HostFault> {};
 
 TEST_P(PlantedHost, IsNamedWithWhatMendsIt) {
-  Hosts hosts = sound();
+  Hosts hosts = sound_hosts();
   GetParam().plant(hosts[1]);
   const CheckReport report = judge_hosts(hosts);
   const auto found = std::find_if(report.findings.begin(), report.findings.end(), [](const Finding& f) {
@@ -124,7 +124,7 @@ TEST_P(PlantedHost, IsNamedWithWhatMendsIt) {
   for (const Finding& f : report.findings)
     EXPECT_TRUE(f.node == "root@n2" || f.text == "there is no disk that all machines see") << f.text;
 }
-INSTANTIATE_TEST_SUITE_P(JudgeHosts, PlantedHost, ::testing::ValuesIn(faults),
+INSTANTIATE_TEST_SUITE_P(JudgeHosts, PlantedHost, ::testing::ValuesIn(host_faults),
                          [](const auto& fault) { return std::string(fault.param.name); });
 
 TEST(HostFacts, TravelThroughWhatLoginsSay) {

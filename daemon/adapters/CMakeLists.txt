@@ -1,6 +1,4 @@
 # Adapters: what turns the core's orders into I/O and completions into events. One folder each.
 foreach(part transport quorum_disk monitor_link api_socket replica journal_exchange file_keeper)
-  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${part}/CMakeLists.txt)
-    add_subdirectory(${part})
-  endif()
+  add_subdirectory(${part})
 endforeach()

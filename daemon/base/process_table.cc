@@ -41,7 +41,7 @@ std::optional<clockid_t> cpu_clock_of(pid_t pid) {
 }
 
 // In nanoseconds, and much cheaper than any file of /proc.
-Duration read_clock(std::optional<clockid_t> clock) {
+Duration read_cpu_clock(std::optional<clockid_t> clock) {
   timespec used{};
   if (!clock || clock_gettime(*clock, &used) != 0) return {};
   return Duration::seconds(used.tv_sec) + Duration{used.tv_nsec};
@@ -105,7 +105,7 @@ class Looks {
     for (pid_t pid : pids) {
       const SeenProcess* before = newest_.find_living(pid);
       const auto clock = before != nullptr ? before->cpu_clock : cpu_clock_of(pid);
-      const Duration cpu_time = read_clock(clock);
+      const Duration cpu_time = read_cpu_clock(clock);
       if (before != nullptr && has_slept(*before, cpu_time) && has_its_parent(*before, out)) {
         out.push_back(*before);
         continue;

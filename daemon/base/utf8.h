@@ -8,6 +8,11 @@
 
 namespace holdfast {
 
+// Whether `c` is the second or a later byte of a UTF-8 character.
+constexpr bool is_utf8_continuation(char c) {
+  return (static_cast<unsigned char>(c) & 0xc0) == 0x80;
+}
+
 // `text` as UTF-8 of at most `bytes_max` bytes, cut between characters. What is no UTF-8 becomes '?', byte by
 // byte.
 std::string to_utf8(std::string_view text, size_t bytes_max = std::string_view::npos);

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "build_config.h"
+
 // Set only for the programs that play "the next release" in upgrade tests.
 #ifndef HOLDFAST_VERSION_OFFSET
 #define HOLDFAST_VERSION_OFFSET 0
@@ -26,7 +28,7 @@ bool understands_client(uint32_t their_min, uint32_t their_max) {
 }
 
 std::string version_text() {
-  return "0.2.0 (protocol " + std::to_string(protocol_version_min) + "-" +
+  return HOLDFAST_RELEASE " (protocol " + std::to_string(protocol_version_min) + "-" +
          std::to_string(protocol_version_max) + ")";
 }
 

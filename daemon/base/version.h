@@ -21,7 +21,7 @@ extern const uint32_t functional_level_min;
 uint32_t common_version(uint32_t their_min, uint32_t their_max);
 bool understands_client(uint32_t their_min, uint32_t their_max);
 
-// "0.2.0 (protocol 2-3)".
+// "0.3.0 (protocol 2-3)".
 std::string version_text();
 
 }  // namespace holdfast

@@ -11,6 +11,7 @@
 
 #include "base/error.h"
 #include "base/ids.h"
+#include "build_config.h"
 
 namespace holdfast {
 
@@ -53,8 +54,8 @@ struct NodeConfig {
   std::string tls_dir = "/etc/holdfast/tls";
   std::string state_dir = "/var/lib/holdfast";
   std::string runtime_dir = "/run/holdfast";
-  std::vector<std::string> plugin_dirs = {"/usr/lib/holdfast/resources"};
-  std::string monitor_program = "/usr/lib/holdfast/holdfast-monitor";
+  std::vector<std::string> plugin_dirs = {HOLDFAST_PLUGIN_DIR};
+  std::string monitor_program = HOLDFAST_HELPER_DIR "/holdfast-monitor";
   std::string log_level = "info";  // trace, debug, info, warning, error
 
   std::string socket_path() const { return runtime_dir + "/holdfast.sock"; }

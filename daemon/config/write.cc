@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <cstdio>
 
+#include "build_config.h"
 #include "config/node_config.h"
 #include "config/toml_text.h"
 
@@ -39,7 +40,7 @@ std::string to_toml(const std::vector<NodeConfig::Peer>& peers) {
 
 std::string to_toml(const NodeConfig& c) {
   std::string out =
-      "# This node of the Holdfast cluster. Every option: /usr/share/doc/holdfast/holdfast.toml.sample\n\n";
+      "# This node of the Holdfast cluster. Every option: " HOLDFAST_DOC_DIR "/holdfast.toml.sample\n\n";
   out += "[cluster]\n" + line("id", quoted(c.cluster_id)) + line("name", quoted(c.cluster_name));
   out += "\n[node]\n" + line("name", quoted(c.node_name)) + line("id", std::to_string(c.node.value));
   for (const auto& n : c.networks)

@@ -3,7 +3,5 @@ holdfast_library(holdfast_core_database SOURCES database/tree.cc database/nodes.
 holdfast_test(core_database_test SOURCES database/tree_test.cc database/access_test.cc LINK holdfast_core_database)
 
 foreach(part properties failover commands configuration explain status membership quorum update log checkpoint cluster)
-  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${part}/CMakeLists.txt)
-    add_subdirectory(${part})
-  endif()
+  add_subdirectory(${part})
 endforeach()

@@ -1,3 +1,1 @@
-if(TARGET holdfast_core)
-  holdfast_library(holdfast_host SOURCES last_words.cc output_runner.cc LINK holdfast_core)
-endif()
+holdfast_library(holdfast_host SOURCES last_words.cc output_runner.cc LINK holdfast_core)

@@ -4,6 +4,7 @@
 
 #include "adapters/file_keeper/file_seal.h"
 #include "base/read_file.h"
+#include "build_config.h"
 #include "config/node_config.h"
 #include "core/database/nodes.h"
 #include "core/properties/fields.h"
@@ -193,7 +194,7 @@ void AuthorityKey::give_copy(const core::Tree& tree, NodeSet members) {
           if (trouble.empty()) return ways_.give(to, *sealed);
           if (trouble != std::exchange(not_given_, trouble))
             log(Priority::warning, "no other node gets a copy of the authority's key: " + trouble +
-                                       " (/usr/share/doc/holdfast/runbooks/checkpoint-key.md)");
+                                       " (" HOLDFAST_DOC_DIR "/runbooks/checkpoint-key.md)");
         });
       });
 }

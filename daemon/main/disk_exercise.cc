@@ -10,8 +10,8 @@
 namespace holdfast {
 namespace {
 
-constexpr uint32_t own_session = 903;               // always the same: a registration belongs to it
-constexpr Duration limit = Duration::seconds(110);  // five waits of 20 s, and a moment
+constexpr uint32_t fencing_test_session = 903;  // always the same: a registration belongs to it
+constexpr Duration fencing_test_timeout = Duration::seconds(110);  // five waits of 20 s, and a moment
 
 // Whoever may own it, and whatever state it is in.
 void add_taken(const core::Tree& tree, const NodeConfig& config, monitor::Exercise* out) {
@@ -40,7 +40,7 @@ Result<monitor::Exercise> question(const core::Tree& tree, const NodeConfig& con
   monitor::Exercise out;
   out.mutable_disk()->set_disk(wanted.disk());
   out.mutable_disk()->set_initiator(disk_initiator(config, ""));
-  out.mutable_disk()->set_session(own_session);
+  out.mutable_disk()->set_session(fencing_test_session);
   out.set_part(static_cast<uint32_t>(wanted.part()));
   out.set_cluster_tag(cluster_tag(config.cluster_id));
   out.set_node(static_cast<uint32_t>(config.node.value));
@@ -52,7 +52,7 @@ Result<monitor::Exercise> question(const core::Tree& tree, const NodeConfig& con
 Result<api::Exercise> ask(const core::Tree& tree, const NodeConfig& config,
                           const api::ExerciseRequest& wanted) {
   HOLDFAST_TRY(const auto asked, question(tree, config, wanted));
-  const auto answer = ask_monitor(config.monitor_program, "--exercise", asked, limit);
+  const auto answer = ask_monitor(config.monitor_program, "--exercise", asked, fencing_test_timeout);
   HOLDFAST_CHECK(answer.ended);
   api::Exercise out;
   if (answer.text.empty() || !out.ParseFromString(answer.text))

@@ -13,13 +13,13 @@ namespace holdfast {
 namespace {
 
 // Of its own: the session of a resource that runs goes on.
-constexpr uint32_t own_session = 901;
+constexpr uint32_t finder_session = 901;
 constexpr Duration answer_max = Duration::seconds(3), request_max = Duration::seconds(5);
 
 // A LUN that is given as an iscsi:// URL may be a disk that another resource has by its identity. Empty: the
 // LUN does not answer.
 std::string identity_of_lun(const std::string& url, const std::string& initiator_name) {
-  auto lun = make_unit_lun(url, initiator_name, own_session);
+  auto lun = make_unit_lun(url, initiator_name, finder_session);
   if (!lun || !(*lun)->open(answer_max)) return {};
   const auto told = (*lun)->capabilities(answer_max);
   return told && !told->identities.empty() ? told->identities.front() : std::string();

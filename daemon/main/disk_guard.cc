@@ -11,13 +11,13 @@
 namespace holdfast {
 namespace {
 
-constexpr Duration limit = Duration::seconds(2);
+constexpr Duration guard_timeout = Duration::seconds(2);
 
 void join(const NodeConfig& config, const std::string& path, const std::string& resource) {
   auto attachment = scsi::Attachment::parse(path);
   if (!attachment) return;
-  auto joined =
-      scsi::join_own(*scsi::make_lun(*attachment), cluster_tag(config.cluster_id), config.node, limit);
+  auto joined = scsi::join_own(*scsi::make_lun(*attachment), cluster_tag(config.cluster_id), config.node,
+                               guard_timeout);
   if (!joined)
     log(Priority::warning,
         "resource " + resource + ": path " + path + " cannot be registered: " + joined.error().text());
@@ -43,7 +43,7 @@ void guard(const NodeConfig& config, const std::string& only) {
       device->paths = {only};
     }
     if (disk::in_use(*device)) continue;
-    if (auto done = disk::set_read_only(*device, true, limit); !done)
+    if (auto done = disk::set_read_only(*device, true, guard_timeout); !done)
       log(Priority::warning, "resource " + name + ": " + done.error().text());
   }
 }

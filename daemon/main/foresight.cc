@@ -19,14 +19,14 @@ namespace {
 
 // Whoever mends something wants to see it soon; what is well is looked at less often.
 constexpr Duration every = Duration::seconds(300), every_with_obstacles = Duration::seconds(20);
-constexpr Duration pause_min = Duration::seconds(5);
-constexpr Duration limit = Duration::seconds(60);
+constexpr Duration preflight_pause_min = Duration::seconds(5);
+constexpr Duration preflight_timeout = Duration::seconds(60);
 // A client waits for 70 s. With a plug-in that hangs nothing else is looked at.
 constexpr Duration both_limit = Duration::seconds(65), close_limit = Duration::seconds(30),
                    close_limit_min = Duration::seconds(5);
 
 Result<Foresight::Obstacles> ask(const std::string& program, const monitor::Preflight& question) {
-  const auto answer = ask_monitor(program, "--preflight", question, limit);
+  const auto answer = ask_monitor(program, "--preflight", question, preflight_timeout);
   HOLDFAST_CHECK(answer.ended);
   std::istringstream lines(answer.text);
   std::vector<std::string> reasons;
@@ -107,7 +107,7 @@ void Foresight::look(std::shared_ptr<const core::Tree> tree, const api::Foresigh
 
 Foresight::Obstacles Foresight::with(Obstacles known, const std::shared_ptr<const core::Tree>& tree,
                                      uint64_t fingerprint, Instant now) {
-  const bool other = fingerprint != fingerprint_ && now >= looked_at_ + pause_min;
+  const bool other = fingerprint != fingerprint_ && now >= looked_at_ + preflight_pause_min;
   if (!looking_ && (now >= next_ || other)) {
     looking_ = true;
     looked_at_ = now;

@@ -1,6 +1,5 @@
 #include "main/journal.h"
 
-#define SD_JOURNAL_SUPPRESS_LOCATION
 #include <systemd/sd-journal.h>
 #include <systemd/sd-login.h>
 #include <time.h>

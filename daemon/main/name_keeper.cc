@@ -15,14 +15,14 @@ namespace {
 
 using core::ChangeNotice;
 
-constexpr Duration limit = Duration::seconds(10);
+constexpr Duration dns_timeout = Duration::seconds(10);
 constexpr char name_type[] = "network-name";
 
 void withdraw(const names::Registration& former, bool name_is_used) {
   const names::Records& records = former.records;
   const netaddr::Address& address = records.addresses.front();
   const auto tell = [&](const std::string& script) {
-    if (auto done = names::tell_server(script, former.key_file, limit, records.name); !done)
+    if (auto done = names::tell_server(script, former.key_file, dns_timeout, records.name); !done)
       log(Priority::warning, "the name server may still have " + records.name + " for " +
                                  address.to_string() +
                                  ", which no resource stands for any more: " + done.error().text());

@@ -9,6 +9,6 @@ holdfast_library(holdfast_monitor_lib
 target_link_libraries(holdfast_monitor_lib PUBLIC ${CMAKE_DL_LIBS})
 holdfast_program(holdfast-monitor SOURCES main.cc LINK holdfast_monitor_lib)
 
-if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/tests/CMakeLists.txt)
+if(BUILD_TESTING)
   add_subdirectory(tests)
 endif()

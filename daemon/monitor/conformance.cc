@@ -23,7 +23,7 @@ namespace {
 // What resource.h asks for.
 constexpr int64_t looks_alive_us = 5'000, is_alive_us = 300'000, terminate_us = 1'000'000;
 // A call that ran beside terminate is given up after this (resource_end.cc).
-constexpr Duration settle_grace = Duration::milliseconds(500);
+constexpr Duration settle_timeout = Duration::milliseconds(500);
 constexpr Duration cycles_max = Duration::seconds(60);
 constexpr int warm_up = 10;
 constexpr size_t heap_noise = 32;  // bytes a cycle
@@ -149,7 +149,7 @@ class Conformance {
     for (int ms : {0, 1, 5, 20}) {
       const auto race = trial_.terminate_beside_online(Duration::milliseconds(ms));
       expect(race.terminate);
-      if (race.online_took > Duration::milliseconds(ms) + settle_grace)
+      if (race.online_took > Duration::milliseconds(ms) + settle_timeout)
         f_.noted("online went on for " + std::to_string(race.online_took.ms()) +
                  " ms: let it look at host->cancelled");
     }

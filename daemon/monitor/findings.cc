@@ -37,7 +37,7 @@ void last_line(const char* what) {
   put("\"}\n");
 }
 
-void on_crash(int signal) {
+void report_crash(int signal) {
   last_line("crashes");
   raise(signal);
 }
@@ -60,7 +60,7 @@ Findings::Findings(Duration limit) {
   dup2(null, 2);
   close(null);
   struct sigaction action {};
-  action.sa_handler = on_crash;
+  action.sa_handler = report_crash;
   action.sa_flags = static_cast<int>(SA_RESETHAND);
   for (int signal : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGABRT, SIGSYS}) sigaction(signal, &action, nullptr);
   std::thread([limit] { watch(limit); }).detach();

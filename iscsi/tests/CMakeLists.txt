@@ -5,7 +5,6 @@ holdfast_library(holdfast_tgtd_target SOURCES tgtd_target.cc)
 holdfast_test(iscsi_conformance THREADED
   SOURCES answers_test.cc block_queue_test.cc block_test.cc decode_test.cc helper_test.cc race_test.cc reservation_test.cc session_test.cc
   LINK holdfast_iscsi holdfast_tgtd_target TIMEOUT 120)
-add_dependencies(end_to_end iscsi_conformance)
 add_test(NAME iscsi_conformance_helper COMMAND iscsi_conformance)
 set_tests_properties(iscsi_conformance_helper PROPERTIES
   TIMEOUT 120 LABELS unit ENVIRONMENT HOLDFAST_TEST_HELPER=1)

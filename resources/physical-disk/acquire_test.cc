@@ -7,7 +7,7 @@
 namespace holdfast::disk {
 namespace {
 
-constexpr Duration second = Duration::seconds(1);
+constexpr Duration one_second = Duration::seconds(1);
 
 // A path of which every command ends in the same way.
 class BrokenPath : public scsi::Transport {
@@ -30,7 +30,7 @@ ErrorCode error_of(const std::vector<Status>& paths) {
   for (const auto& opened : paths)
     luns.push_back(std::make_unique<scsi::ScsiLun>(scsi::Attachment{}, std::make_unique<BrokenPath>(opened)));
   Taken taken;
-  const Status done = acquire(luns, {ReservationKey{1}, {}, "", second, nullptr}, &taken);
+  const Status done = acquire(luns, {ReservationKey{1}, {}, "", one_second, nullptr}, &taken);
   return done ? ErrorCode::ok : done.error().code;
 }
 

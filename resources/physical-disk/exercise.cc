@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/clock.h"
+#include "build_config.h"
 #include "iscsi/signatures.h"
 #include "patience.h"
 
@@ -205,7 +206,7 @@ class Exercise {
       if (!done) return done;
       return fail(ErrorCode::conflict, "the storage takes writes of a node that has not reserved the disk", 0,
                   "a node that was removed could write to such a disk: keep no data there "
-                  "(/usr/share/doc/holdfast/storage.md)");
+                  "(" HOLDFAST_DOC_DIR "/storage.md)");
     };
     for (int again = 0; again < 3; ++again) {
       HOLDFAST_CHECK(refused(serving()));

@@ -3,7 +3,7 @@
 namespace holdfast::program {
 namespace {
 
-constexpr Duration settle_max = Duration::seconds(30);
+constexpr Duration external_settle_max = Duration::seconds(30);
 
 }  // namespace
 
@@ -17,7 +17,7 @@ std::shared_ptr<units::Outside> look_outside(const sdk::Host& host, const Proces
 }
 
 void settle_outside(const sdk::Host& host, units::Outside& outside, OutsideWarning& warning) {
-  outside.settle(settle_max, host.pending("Waiting for what it has others start."));
+  outside.settle(external_settle_max, host.pending("Waiting for what it has others start."));
   warning.start_anew();
   warning.tell(host, outside);
 }

@@ -6,6 +6,7 @@ add_library(holdfast_resource_parsers STATIC EXCLUDE_FROM_ALL
   ${CMAKE_SOURCE_DIR}/resources/filesystem/mount_options.cc ${CMAKE_SOURCE_DIR}/resources/program/command_line.cc
   ${CMAKE_SOURCE_DIR}/resources/ip-address/settings.cc)
 target_link_libraries(holdfast_resource_parsers PUBLIC holdfast_flags holdfast_sdk_cxx holdfast_netaddr)
+holdfast_compile_as(holdfast_resource_parsers FULL)
 
 # What every target needs besides itself: its corpus, and the start of a fuzzer or the replay.
 add_library(holdfast_fuzz_start OBJECT EXCLUDE_FROM_ALL corpus.cc)
@@ -32,6 +33,7 @@ function(fuzz_target name)
     add_dependencies(fuzzers ${program})
   else()
     set_target_properties(${program} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+    holdfast_compile_as(${program} TEST)
     add_test(NAME ${program} COMMAND ${program})
     set_tests_properties(${program} PROPERTIES TIMEOUT 60 LABELS unit)
   endif()

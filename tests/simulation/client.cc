@@ -11,13 +11,13 @@ using api::Command;
 
 namespace {
 
-std::string number(uint64_t n) {
+std::string unsigned_text(uint64_t n) {
   return std::to_string(n);
 }
 
-class Author {
+class CommandAuthor {
  public:
-  Author(Random& random, const core::Tree& tree) : random_(random), tree_(tree) {}
+  CommandAuthor(Random& random, const core::Tree& tree) : random_(random), tree_(tree) {}
 
   api::Request write() {
     api::Request q;
@@ -52,9 +52,11 @@ class Author {
   T one_of(const T (&items)[N]) {
     return items[random_.below(N)];
   }
-  std::string own_group() { return random_.chance(8) ? word() : "odd" + number(1 + random_.below(3)); }
-  std::string own_resource() { return random_.chance(8) ? word() : "oddr" + number(1 + random_.below(6)); }
-  std::string node() { return random_.chance(8) ? word() : "n" + number(1 + random_.below(6)); }
+  std::string own_group() { return random_.chance(8) ? word() : "odd" + unsigned_text(1 + random_.below(3)); }
+  std::string own_resource() {
+    return random_.chance(8) ? word() : "oddr" + unsigned_text(1 + random_.below(6));
+  }
+  std::string node() { return random_.chance(8) ? word() : "n" + unsigned_text(1 + random_.below(6)); }
   // Nothing that exists, but for the case of its letters.
   std::string word() {
     static const char* words[] = {"",        "ODD1",     "oDDR2", "a/b",    "odd such", " x",
@@ -78,7 +80,7 @@ class Author {
         }
         const uint64_t any[] = {p.min, p.max, p.default_number, p.min + random_.below(100), p.max + 1};
         static const char* units[] = {"", "", "", "ms", "s", "min", " h", "d", "x"};
-        return number(one_of(any)) + one_of(units);
+        return unsigned_text(one_of(any)) + one_of(units);
       }
       case core::PropertyType::list:
         return node() + (random_.chance(50) ? "" : "," + node()) + (random_.chance(10) ? "," : "");
@@ -172,7 +174,7 @@ class Author {
       case 5:
         c->set_verb(Command::CLUSTER_MAINTENANCE);
         c->set_object(random_.chance(50) ? "group:" + own_group() : "resource:" + own_resource());
-        return set(c, random_.chance(95) ? "Maintenance" : "Maintenancex", number(random_.below(2)));
+        return set(c, random_.chance(95) ? "Maintenance" : "Maintenancex", unsigned_text(random_.below(2)));
       default:
         c->set_verb(one_of(of_groups));
         c->set_object(own_group());
@@ -250,7 +252,7 @@ class Author {
       case 8:  // taken back when everything is healed
         c->set_verb(Command::CLUSTER_MAINTENANCE);
         c->set_object(random_.chance(60) ? "" : word());
-        return set(c, "Maintenance", number(random_.below(2)));
+        return set(c, "Maintenance", unsigned_text(random_.below(2)));
       default:
         c->set_verb(static_cast<Command::Verb>(90));
     }
@@ -301,7 +303,7 @@ class Author {
   void fill(api::Transact* t) {
     if (random_.chance(50)) t->set_cause("because");
     core::Edit edit;
-    const std::string key = "odd/" + number(random_.below(5));
+    const std::string key = "odd/" + unsigned_text(random_.below(5));
     if (random_.chance(30)) edit.require_key(key);
     if (random_.chance(20)) edit.require_absent(key);
     if (random_.chance(20)) edit.require_unset(key, "a");
@@ -370,7 +372,7 @@ class Author {
 }  // namespace
 
 api::Request random_request(Random& random, const core::Tree& tree) {
-  return Author(random, tree).write();
+  return CommandAuthor(random, tree).write();
 }
 
 bool is_odd(const std::string& name) {

@@ -3,6 +3,7 @@
 #include "base/read_file.h"
 #include "base/saved_text.h"
 #include "base/shell_word.h"
+#include "build_config.h"
 
 namespace holdfast {
 
@@ -41,7 +42,7 @@ Result<std::string> FileSeal::open(const std::string& stored) const {
   Error error = archive.error();
   if (!usable_) error.message += "; " + usable_.error().message;
   error.hint = "from a node that can open them: scp -p NODE:" + shell_word(path_) + " " + shell_word(path_) +
-               "; see /usr/share/doc/holdfast/runbooks/checkpoint-key.md";
+               "; see " HOLDFAST_DOC_DIR "/runbooks/checkpoint-key.md";
   return fail(std::move(error));
 }
 

@@ -1,4 +1,3 @@
-#define SD_JOURNAL_SUPPRESS_LOCATION  // where this code stands says nothing about the entry
 #include "adapters/journal_exchange/journal_file.h"
 
 #include <fcntl.h>

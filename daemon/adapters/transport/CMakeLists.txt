@@ -5,10 +5,7 @@ holdfast_library(holdfast_transport
   LINK holdfast_base holdfast_pki)
 target_link_libraries(holdfast_transport PRIVATE holdfast_proto OpenSSL::SSL Threads::Threads)
 
-holdfast_test(transport_parts_test THREADED SOURCES tests/channel_test.cc tests/datagram_test.cc tests/link_watch_test.cc LINK holdfast_transport OpenSSL::Crypto)
 holdfast_test(transport_test THREADED
-  SOURCES tests/harness.cc tests/session_test.cc tests/refusal_test.cc tests/failover_test.cc tests/enroll_test.cc
-          tests/flood_test.cc tests/garbage_test.cc
-  LINK holdfast_transport holdfast_proto OpenSSL::SSL TIMEOUT 300)
-holdfast_test(transport_api_test THREADED SOURCES tests/harness.cc tests/api_test.cc
-  LINK holdfast_transport holdfast_api_socket holdfast_client OpenSSL::SSL)
+  SOURCES tests/api_test.cc tests/channel_test.cc tests/datagram_test.cc tests/enroll_test.cc tests/failover_test.cc tests/flood_test.cc
+          tests/garbage_test.cc tests/harness.cc tests/link_watch_test.cc tests/refusal_test.cc tests/session_test.cc
+  LINK holdfast_transport holdfast_api_socket holdfast_client holdfast_proto OpenSSL::SSL)

@@ -34,7 +34,8 @@ class Random {
 constexpr const char* nodes[] = {"n1", "n2", "n3", "n4", "n5", "", "3", "nope"};
 constexpr const char* groups[] = {"web", "db", "g3", "g4", "WEB", "", "a/b"};
 constexpr const char* resources[] = {"disk", "fs", "ip", "dbd", "r1", "r2", "r3", "r4", "Disk", ""};
-constexpr const char* types[] = {"physical-disk", "filesystem", "ip-address", "generic-program", "mine", ""};
+constexpr const char* type_names[] = {"physical-disk",   "filesystem", "ip-address",
+                                      "generic-program", "mine",       ""};
 constexpr const char* names[] = {"Dependencies",
                                  "PossibleOwners",
                                  "PreferredOwners",
@@ -100,7 +101,7 @@ api::Command random_command(Random& random) {
   if (verb == C::NODE_ADD && random.below(2))
     given["Fingerprint"] = std::string(64, static_cast<char>('0' + random.below(10)));
   if (verb == C::RESOURCE_CREATE) {
-    given["Group"] = random.pick(groups), given["Type"] = random.pick(types);
+    given["Group"] = random.pick(groups), given["Type"] = random.pick(type_names);
     given["MountPoint"] = "/x";
     if (given["Type"] != "filesystem") given.erase("MountPoint");
     if (given["Type"] == "ip-address") given["Address"] = "192.0.2.8";

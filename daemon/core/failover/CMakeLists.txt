@@ -3,11 +3,8 @@ holdfast_library(holdfast_core_failover
           director.cc director_failback.cc director_nodes.cc executor.cc executor_adoption.cc executor_guard.cc executor_monitors.cc executor_publish.cc executor_reports.cc executor_turn.cc
           failover_manager.cc disks.cc
   LINK holdfast_core_database)
-foreach(name failover policy random disks)
-  holdfast_test(core_failover_${name}_test SOURCES tests/${name}_test.cc tests/fake_cluster.cc LINK holdfast_core_failover)
-endforeach()
-set_tests_properties(core_failover_random_test PROPERTIES LABELS "unit;long")
-holdfast_test(core_failover_placement_test SOURCES tests/placement_test.cc tests/local_time_test.cc LINK holdfast_core_failover)
-target_compile_definitions(core_failover_placement_test PRIVATE
-  HOLDFAST_PLACEMENT_CASES="${CMAKE_CURRENT_SOURCE_DIR}/tests/placement_cases.txt")
-holdfast_test(core_failover_scale_test SOURCES tests/scale_test.cc tests/agenda_test.cc LINK holdfast_core_failover)
+holdfast_test(core_failover_test
+  SOURCES tests/agenda_test.cc tests/disks_test.cc tests/failover_test.cc tests/fake_cluster.cc tests/local_time_test.cc tests/placement_test.cc
+          tests/policy_test.cc tests/random_test.cc tests/scale_test.cc
+  LINK holdfast_core_failover
+  DEFINE HOLDFAST_PLACEMENT_CASES="${CMAKE_CURRENT_SOURCE_DIR}/tests/placement_cases.txt")

@@ -17,7 +17,6 @@ namespace holdfast::core {
 using failover::GroupFacts;
 
 namespace {
-constexpr uint64_t hour_ms = 3'600'000;
 
 // The value must be what the database says now, or absent as it is now.
 void rely_on(Edit& edit, const Tree& tree, const std::string& path, std::string_view name) {

@@ -24,6 +24,8 @@
 
 namespace holdfast::core {
 
+constexpr uint64_t hour_ms = 3'600'000;
+
 class Director {
  public:
   explicit Director(FailoverHost& host) : host_(host) {}

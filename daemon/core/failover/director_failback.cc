@@ -12,7 +12,6 @@ namespace holdfast::core {
 using failover::GroupFacts;
 
 namespace {
-constexpr uint64_t hour_ms = 3'600'000;
 constexpr uint64_t quarter_ms = hour_ms / 4;  // local hours begin at a quarter of an hour everywhere
 // A node that comes and goes must not drag its groups along for ever.
 constexpr uint64_t failback_attempts_max = 3;

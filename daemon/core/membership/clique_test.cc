@@ -5,7 +5,7 @@
 namespace holdfast::core {
 namespace {
 
-NodeSet set(std::initializer_list<uint64_t> ids) {
+NodeSet node_set(std::initializer_list<uint64_t> ids) {
   NodeSet s;
   for (auto id : ids) s.add(NodeId{id});
   return s;
@@ -27,18 +27,20 @@ TEST(Clique, BrokenLinkPrunesOneEnd) {
   Links links{};
   link(links, 1, 2);
   link(links, 2, 3);  // 1 and 3 do not hear each other
-  EXPECT_EQ(largest_connected_set(set({1, 2, 3}), links, set({1, 2, 3}), NodeId{3}), set({2, 3}))
+  EXPECT_EQ(largest_connected_set(node_set({1, 2, 3}), links, node_set({1, 2, 3}), NodeId{3}),
+            node_set({2, 3}))
       << "the owner's side";
-  EXPECT_EQ(largest_connected_set(set({1, 2, 3}), links, set({1}), NodeId{3}), set({1, 2}))
+  EXPECT_EQ(largest_connected_set(node_set({1, 2, 3}), links, node_set({1}), NodeId{3}), node_set({1, 2}))
       << "the side that reaches the LUN";
-  EXPECT_EQ(largest_connected_set(set({1, 2, 3}), links, {}, NodeId{2}), set({1, 2})) << "the lowest ids";
+  EXPECT_EQ(largest_connected_set(node_set({1, 2, 3}), links, {}, NodeId{2}), node_set({1, 2}))
+      << "the lowest ids";
 }
 
 TEST(Clique, OneDirectionIsNoLink) {
   Links links{};
   link(links, 1, 2);
   links[0].add(NodeId{3});
-  EXPECT_EQ(largest_connected_set(set({1, 2, 3}), links, {}, NodeId{3}), set({1, 2}));
+  EXPECT_EQ(largest_connected_set(node_set({1, 2, 3}), links, {}, NodeId{3}), node_set({1, 2}));
 }
 
 // Against brute force on small random graphs.

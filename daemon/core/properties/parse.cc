@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/nearest.h"
 #include "base/time_units.h"
+#include "build_config.h"
 #include "core/properties/fields.h"
 #include "core/properties/property.h"
 
@@ -167,7 +168,7 @@ Result<Value> parse_property(Scope scope, std::string_view type, std::string_vie
   std::string hint = !near.empty() ? "did you mean " + std::string(near) + "?"
                      : of_resource && is_builtin_type(type)
                          ? "'holdfast resource-type show " + std::string(type) + " --all' lists all"
-                         : "/usr/share/doc/holdfast/properties.md lists all";
+                         : HOLDFAST_DOC_DIR "/properties.md lists all";
   if (of_resource && !is_builtin_type(type)) {
     // What is almost a common property is a misspelling of it, not a parameter of the plug-in.
     bool misspelt = !near.empty() && letters_between(near, name) <= 2;

@@ -5,6 +5,8 @@
 #include <optional>
 #include <string>
 
+#include "build_config.h"
+
 namespace holdfast::core {
 namespace {
 
@@ -62,7 +64,7 @@ std::string advice(const Timing& t) {
   const std::string raise = way(t, Direction::raise), lower = way(t, Direction::lower);
   if (raise.empty() && lower.empty())
     return "change both in one command: what is too short up, the other down "
-           "(/usr/share/doc/holdfast/TIMING.md)";
+           "(" HOLDFAST_DOC_DIR "/TIMING.md)";
   return "set " + raise + (raise.empty() || lower.empty() ? "" : ", or ") + lower;
 }
 

@@ -7,7 +7,7 @@
 namespace holdfast::core {
 namespace {
 
-std::string ms(Duration d) {
+std::string ms_cell(Duration d) {
   std::string out = std::to_string(d.ms());
   if (const int64_t rest = d.us() % 1000; rest != 0) {
     char digits[8];
@@ -70,8 +70,9 @@ std::string timing_markdown() {
   out += head({"", "property", "default", "range", "what it is"});
   for (const auto& p : timing_properties) {
     const Property* property = find_property(Scope::cluster, {}, p.name);
-    out += row({std::string(p.letter), code(p.name), ms(Timing{}.*p.member),
-                ms(timing_least.*p.member) + " – " + ms(timing_most.*p.member), std::string(property->help)});
+    out += row({std::string(p.letter), code(p.name), ms_cell(Timing{}.*p.member),
+                ms_cell(timing_least.*p.member) + " – " + ms_cell(timing_most.*p.member),
+                std::string(property->help)});
   }
   out +=
       "\n## Rules\n"
@@ -85,8 +86,8 @@ std::string timing_markdown() {
       "Bounds whose place is a document are promises; the others are used in the code.\n\n";
   out += head({"bound", "formula", "default", "smallest", "what it is for", "where"});
   for (const auto& b : timing_bounds())
-    out += row({code(b.name), std::string(b.formula), ms(b.value(Timing{})), ms(b.value(timing_least)),
-                std::string(b.protects), links(b.where)});
+    out += row({code(b.name), std::string(b.formula), ms_cell(b.value(Timing{})),
+                ms_cell(b.value(timing_least)), std::string(b.protects), links(b.where)});
   out += "\n## Relations\nThey hold for every legal setting.\n\n";
   out += table_of(timing_relations(), "why");
   out +=
@@ -98,7 +99,7 @@ std::string timing_markdown() {
   out += "\n## Fixed times\nWhat nobody may set.\n\n";
   out += head({"time", "value", "what it is for", "where"});
   for (const auto& f : fixed_times())
-    out += row({code(f.name), ms(f.value), std::string(f.protects), links(f.where)});
+    out += row({code(f.name), ms_cell(f.value), std::string(f.protects), links(f.where)});
   out += "\n" + table_of(fixed_relations(), "why");
   return out;
 }

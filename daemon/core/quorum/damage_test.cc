@@ -113,15 +113,16 @@ struct History {
   }
 };
 
-struct Outcome {
+struct DamageOutcome {
   Status status;
   uint64_t sequence = 0;
 };
-Outcome recover(const std::string& bytes, std::shared_ptr<const disk::Checkpoint> archive, uint64_t logged) {
+DamageOutcome recover(const std::string& bytes, std::shared_ptr<const disk::Checkpoint> archive,
+                      uint64_t logged) {
   Lun lun;
   lun.bytes = bytes;
   LogManager log(lun.lane);
-  Outcome out{fail(ErrorCode::internal, "no answer")};
+  DamageOutcome out{fail(ErrorCode::internal, "no answer")};
   log.recover(layout(), {true, std::move(archive), logged}, [&](const RecoveredLog& found) {
     out.status = found.status;
     out.sequence = found.checkpoint.sequence();

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "build_config.h"
 #include "core/commands/objects.h"
 #include "core/failover/disks.h"
 #include "core/failover/facts.h"
@@ -249,7 +250,7 @@ void warn_of_missing_gates(const Tree& tree, api::Status* status) {
   }
   if (has_one && !without.empty())
     status->add_warnings("the kernel module is missing on " + quoted_list(without) +
-                         ", other nodes have it: /usr/share/doc/holdfast/runbooks/kernel-module.md");
+                         ", other nodes have it: " HOLDFAST_DOC_DIR "/runbooks/kernel-module.md");
 }
 
 // Whatever else a resource runs the kernel ends when its node loses the cluster. What only its own `stop` can

@@ -19,35 +19,26 @@ test_plugin(hangs bad_plugin.c BAD_HANG)
 test_plugin(wrong-name bad_plugin.c BAD_NAME)
 
 add_library(holdfast_monitor_harness STATIC harness.cc)
+holdfast_compile_as(holdfast_monitor_harness TEST)
 target_link_libraries(holdfast_monitor_harness PUBLIC holdfast_monitor_frames holdfast_proto gtest)
 target_compile_definitions(holdfast_monitor_harness PUBLIC
   MONITOR_PROGRAM="$<TARGET_FILE:holdfast-monitor>" TEST_PLUGINS="${test_plugins}"
   REAL_PLUGINS="${HOLDFAST_PLUGIN_OUTPUT_DIRECTORY}")
 
-holdfast_test(monitor_test THREADED SOURCES monitor_test.cc lease_test.cc ending_test.cc deadlock_test.cc plugin_test.cc start_queue_test.cc sweep_file_test.cc sweep_test.cc LINK holdfast_monitor_harness holdfast_monitor_sweep TIMEOUT 120)
-add_dependencies(monitor_test holdfast-monitor ${test_plugin_targets})
+holdfast_test(monitor_test THREADED SOURCES monitor_test.cc lease_test.cc ending_test.cc deadlock_test.cc plugin_test.cc start_queue_test.cc sweep_file_test.cc sweep_test.cc LINK holdfast_monitor_harness holdfast_monitor_sweep TIMEOUT 120
+  DEPENDS holdfast-monitor ${test_plugin_targets})
 add_library(no-address-delete MODULE no_address_delete.c)
 set_target_properties(no-address-delete PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${test_plugins}/preload)
-holdfast_test(resources_test THREADED SOURCES program_test.cc service_test.cc address_test.cc LINK holdfast_monitor_harness holdfast_netaddr TIMEOUT 180)
-target_compile_definitions(resources_test PRIVATE NO_ADDRESS_DELETE="$<TARGET_FILE:no-address-delete>")
-add_dependencies(resources_test holdfast-monitor no-address-delete resource-generic-program resource-ip-address resource-ocf-agent resource-script)
-if(TARGET resource-filesystem OR EXISTS ${CMAKE_SOURCE_DIR}/resources/filesystem/CMakeLists.txt)
-  holdfast_test(filesystem_test SOURCES filesystem_test.cc LINK holdfast_monitor_harness holdfast_fs_hooks holdfast_gates TIMEOUT 180)
-  add_dependencies(filesystem_test holdfast-monitor resource-filesystem resource-generic-program)
-endif()
-holdfast_test(nfs_export_test SOURCES nfs_export_test.cc LINK holdfast_monitor_harness TIMEOUT 180)
-set_tests_properties(nfs_export_test PROPERTIES LABELS "unit;long")
-add_dependencies(nfs_export_test holdfast-monitor resource-nfs-export)
-if(TARGET holdfast_iscsi AND EXISTS ${CMAKE_SOURCE_DIR}/resources/physical-disk/CMakeLists.txt)
-  holdfast_test(physical_disk_test SOURCES physical_disk_test.cc LINK holdfast_monitor_harness holdfast_tgtd_target holdfast_iscsi TIMEOUT 180)
-  add_dependencies(physical_disk_test holdfast-monitor resource-physical-disk)
-endif()
+holdfast_test(resources_test THREADED SOURCES program_test.cc service_test.cc address_test.cc LINK holdfast_monitor_harness holdfast_netaddr TIMEOUT 180
+  DEFINE NO_ADDRESS_DELETE="$<TARGET_FILE:no-address-delete>"
+  DEPENDS holdfast-monitor no-address-delete resource-generic-program resource-ip-address resource-ocf-agent resource-script)
+holdfast_test(filesystem_test SOURCES filesystem_test.cc LINK holdfast_monitor_harness holdfast_fs_hooks holdfast_gates TIMEOUT 180
+  DEPENDS holdfast-monitor resource-filesystem resource-generic-program)
+holdfast_test(nfs_export_test SLOW SOURCES nfs_export_test.cc LINK holdfast_monitor_harness TIMEOUT 180
+  DEPENDS holdfast-monitor resource-nfs-export)
+holdfast_test(physical_disk_test SOURCES physical_disk_test.cc LINK holdfast_monitor_harness holdfast_tgtd_target holdfast_iscsi TIMEOUT 180
+  DEPENDS holdfast-monitor resource-physical-disk)
 # Beside a systemd of its own, so it is not run directly.
-add_executable(unit_test unit_test.cc)
-target_link_libraries(unit_test PRIVATE holdfast_flags holdfast_monitor_harness gtest gtest_main Threads::Threads)
-target_precompile_headers(unit_test REUSE_FROM holdfast_test_headers)
-target_compile_options(unit_test PRIVATE ${HOLDFAST_LIGHT_OPTIONS})
-set_target_properties(unit_test PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-add_dependencies(unit_test holdfast-monitor resource-systemd-unit)
-add_test(NAME unit_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/in_systemd.sh $<TARGET_FILE:unit_test>)
-set_tests_properties(unit_test PROPERTIES LABELS "unit;long" TIMEOUT 300 SKIP_RETURN_CODE 77)
+holdfast_test(unit_test SLOW SOURCES unit_test.cc LINK holdfast_monitor_harness LAUNCHER ${CMAKE_CURRENT_SOURCE_DIR}/in_systemd.sh
+  DEPENDS holdfast-monitor resource-systemd-unit)
+set_tests_properties(unit_test PROPERTIES SKIP_RETURN_CODE 77)

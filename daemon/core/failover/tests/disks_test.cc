@@ -11,7 +11,6 @@ namespace {
 using testing::FakeCluster;
 using testing::make_groups;
 
-constexpr Duration soon = Duration::seconds(3);
 constexpr const char* parameters = "resources/disk1/Parameters";
 
 struct Disks : ::testing::Test {

@@ -12,8 +12,6 @@ using testing::FakeCluster;
 using testing::FakeNode;
 using testing::make_groups;
 
-constexpr Duration soon = Duration::seconds(3);
-
 struct Case : ::testing::Test {
   void form(FakeCluster& c, int count, int groups, bool with_disk = true) {
     for (int id = 1; id <= count; ++id) c.start(id);

@@ -15,6 +15,10 @@
 #include "base/tests/random.h"
 #include "core/failover/failover_manager.h"
 
+namespace holdfast::core {
+constexpr Duration soon = Duration::seconds(3);
+}  // namespace holdfast::core
+
 namespace holdfast::core::testing {
 
 // How the fake monitors treat a resource.

@@ -32,14 +32,14 @@ std::string answer_to(const PlacementQuestion& question) {
   return out;
 }
 
-struct Case {
+struct PlacementCase {
   std::string comments, question, answer;
   int line = 0;
 };
 
-std::vector<Case> read_cases() {
+std::vector<PlacementCase> read_cases() {
   std::ifstream file(cases_path);
-  std::vector<Case> cases;
+  std::vector<PlacementCase> cases;
   bool open = false;
   int number = 0;
   for (std::string line; std::getline(file, line);) {
@@ -63,7 +63,7 @@ TEST(Placement, EveryCaseHasTheRecordedAnswer) {
   std::string rewritten;
   std::set<std::string> questions;
   size_t count = 0;
-  for (const Case& c : read_cases()) {
+  for (const PlacementCase& c : read_cases()) {
     rewritten += (rewritten.empty() ? "" : "\n") + c.comments;
     if (c.question.empty()) continue;  // a heading
     ++count;

@@ -12,9 +12,8 @@ namespace {
 using testing::FakeCluster;
 using testing::make_groups;
 
-constexpr Duration soon = Duration::seconds(3);
 constexpr uint64_t minute_ms = 60'000, hour_ms = 60 * minute_ms, day_ms = 24 * hour_ms;
-using Names = std::vector<std::string>;
+using NameList = std::vector<std::string>;
 
 struct Policy : ::testing::Test {
   static void form(FakeCluster& c, int count) {
@@ -32,7 +31,7 @@ struct Policy : ::testing::Test {
     c.command(std::move(Edit().set(key, name, value)));
     c.run(Duration::milliseconds(10));
   }
-  static void prefer(FakeCluster& c, Names names) {
+  static void prefer(FakeCluster& c, NameList names) {
     c.command(std::move(Edit()
                             .set("groups/g1", "PreferredOwners", std::move(names))
                             .set("groups/g1", "AutoFailbackType", uint64_t{1})));
@@ -165,7 +164,7 @@ TEST_F(Policy, FailedGroupIsTriedWhereWhatItLackedIsBack) {
   const auto reaches = [&](int id, bool all) {
     const std::string node = "nodes/" + std::to_string(id);
     c.command(all ? std::move(Edit().unset(node, "Unreachable"))
-                  : std::move(Edit().set(node, "Unreachable", Names{"app1"})));
+                  : std::move(Edit().set(node, "Unreachable", NameList{"app1"})));
     c.run(Duration::milliseconds(10));
   };
   for (int back : {3 - first, 3 - first, first}) {
@@ -256,7 +255,7 @@ TEST_F(Policy, FailbackOnlyToANodeThatIsHeardEverywhere) {
 struct Window {
   const char* what;
   uint64_t start, end;  // hours; 24: none
-  Names days;
+  NameList days;
   uint64_t from, opens;
 };
 
@@ -335,7 +334,7 @@ TEST_F(Policy, OneOfTwoAlternativesIsEnough) {
   c.command(std::move(Edit()
                           .set("resources/other", "Group", "g1")
                           .set("resources/other", "Type", "ip-address")
-                          .set("resources/app1", "Dependencies", Names{"fs1", "ip1|other"})));
+                          .set("resources/app1", "Dependencies", NameList{"fs1", "ip1|other"})));
   ASSERT_TRUE(c.run_until([&] { return run_state("other") == monitor::ONLINE; }, soon)) << c.text();
   const auto started = c.nodes.at(1).resources["app1"].last_online.order();
 
@@ -362,7 +361,7 @@ TEST_F(Policy, GroupsStartInTheirOrder) {
   ASSERT_TRUE(c.run_until([&] { return !c.online("g1") && !c.online("g2"); }, soon));
   c.run(soon);
   c.command(std::move(Edit()
-                          .set("groups/g1", "Dependencies", Names{"g2"})
+                          .set("groups/g1", "Dependencies", NameList{"g2"})
                           .set("groups/g1", "PersistentState", uint64_t{1})
                           .set("groups/g2", "PersistentState", uint64_t{1})));
   ASSERT_TRUE(c.run_until(

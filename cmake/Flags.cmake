@@ -1,0 +1,39 @@
+# Compiler and linker flags that all targets share. The presets add -Werror.
+
+add_library(holdfast_flags INTERFACE)
+target_compile_options(holdfast_flags INTERFACE -Wall -Wextra -fno-strict-aliasing
+  $<$<COMPILE_LANGUAGE:CXX>:-Wno-missing-field-initializers>
+  # gcc 12 sees ghosts in std::string operator+ (its bug 105651); clang, which builds the fuzzers, looks for the same errors.
+  "$<$<COMPILE_LANG_AND_ID:CXX,GNU>:-Wno-array-bounds;-Wno-restrict;-Wno-stringop-overflow;-Wno-stringop-overread>")
+if(CMAKE_UNITY_BUILD)
+  # GCC takes the included sources for headers, and would warn about each member of a file-local type.
+  target_compile_options(holdfast_flags INTERFACE $<$<COMPILE_LANG_AND_ID:CXX,GNU>:-Wno-subobject-linkage>)
+endif()
+# Asio picks aligned_alloc or operator new by what was included before it: without this, sources of one program disagree
+# and free what the other kind allocated.
+target_compile_definitions(holdfast_flags INTERFACE $<$<COMPILE_LANGUAGE:CXX>:ASIO_DISABLE_STD_ALIGNED_ALLOC>)
+# A macro that configures a header belongs here: in a unity build, an earlier source may already have included the header.
+target_compile_definitions(holdfast_flags INTERFACE SD_JOURNAL_SUPPRESS_LOCATION ZLIB_CONST)
+target_include_directories(holdfast_flags INTERFACE ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/daemon ${CMAKE_BINARY_DIR}/generated)
+if(CMAKE_CXX_COMPILER_ID STREQUAL Clang AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 17)
+  # It has coroutines, but does not set the macro that GCC's header asks for.
+  target_compile_definitions(holdfast_flags INTERFACE $<$<COMPILE_LANGUAGE:CXX>:__cpp_impl_coroutine=201902L>)
+endif()
+if(HOLDFAST_SANITIZE STREQUAL "address")
+  target_compile_options(holdfast_flags INTERFACE -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer
+    -Wno-maybe-uninitialized)  # gcc 12 sees ghosts in <regex> when it instruments
+  target_link_options(holdfast_flags INTERFACE -fsanitize=address,undefined)
+elseif(HOLDFAST_SANITIZE STREQUAL "fuzzer")
+  # clang; every library counts its edges, and only the fuzzers (tests/fuzz) link libFuzzer's main.
+  target_compile_options(holdfast_flags INTERFACE -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all
+    -fno-omit-frame-pointer)
+  target_link_options(holdfast_flags INTERFACE -fsanitize=address,undefined)
+elseif(HOLDFAST_SANITIZE STREQUAL "thread")
+  # Asio's fences are invisible to the sanitizer, which the compiler warns about; its mutexes order what matters.
+  target_compile_options(holdfast_flags INTERFACE -fsanitize=thread -fno-omit-frame-pointer -Wno-tsan)
+  target_link_options(holdfast_flags INTERFACE -fsanitize=thread)
+else()
+  # Service and monitor are locked in memory as a whole, so they carry no function that they never call.
+  target_compile_options(holdfast_flags INTERFACE $<$<CONFIG:RelWithDebInfo>:-ffunction-sections>)
+  target_link_options(holdfast_flags INTERFACE $<$<CONFIG:RelWithDebInfo>:LINKER:--gc-sections>)
+endif()
