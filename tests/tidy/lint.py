@@ -1,58 +1,60 @@
 #!/usr/bin/python3
-"""clang-tidy (.clang-tidy says what for), from the build's compile_commands.json: over the base and the core, and of the rest over what the last
-commits have changed. --all: over everything, which takes a processor an hour.
-"""
+"""Run clang-tidy on each C and C++ file that exempt.txt does not list. `./run lint` prepares build/dev and then runs this program."""
+import argparse
 import concurrent.futures
 import json
 import os
-import pathlib
 import re
 import shlex
-import subprocess
 import sys
+import time
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-BUILD = ROOT / "build/release"
-ALWAYS = ("daemon/base/", "daemon/core/")
-COMMITS = 12
-#: That of Debian 12. Others have other checks, and find other things.
-RELEASE = "14."
+import clang_tidy
+from lint_scope import ROOT, exempt_files, project_files
 
-
-def changed() -> set[str]:
-    """Sources that the last commits, or nobody's commit yet, have touched."""
-    def git(*argv: str) -> list[str]:
-        return subprocess.run(["git", *argv], cwd=ROOT, capture_output=True, text=True, check=False).stdout.splitlines()
-    return set(git("log", f"-{COMMITS}", "--name-only", "--format=")) | set(git("diff", "--name-only", "HEAD"))
+BUILD = ROOT / "build/dev"
 
 
-def lint(entry: dict) -> str:
-    """What is wrong with one file, or nothing."""
-    words = shlex.split(entry["command"])
-    # GCC's own options mean nothing to clang, and its coroutines header asks for a macro that clang does not set.
-    keep = [w for before, w in zip([""] + words, words) if re.match(r"-(D|I|std=|isystem|O\d|fPIC)", w) or before == "-isystem"]
-    out = subprocess.run(["clang-tidy", "--quiet", entry["file"], "--", *keep, "-D__cpp_impl_coroutine=201902L", "-Wno-everything"],
-                         cwd=entry["directory"], capture_output=True, text=True)
-    return "" if out.returncode == 0 else f"{entry['file']}: clang-tidy ended with {out.returncode}\n{out.stdout}{out.stderr}"
+def flags_for(name: str, commands: dict[str, str]) -> list[str]:
+    """Translates GCC's command for clang. A file without a command, such as a header, uses the command of the nearest source."""
+    if name == str(clang_tidy.PLUGIN_SOURCE):
+        return clang_tidy.PLUGIN_FLAGS
+    words = shlex.split(commands[max(commands, key=lambda source: len(os.path.commonprefix([source, name])))])
+    flags = [word for before, word in zip(["", *words], words) if re.match(r"-(D|I|isystem)", word) or before == "-isystem"]
+    # GCC's coroutine header needs a macro that clang 14 does not define.
+    language = ["-xc"] if name.endswith(".c") else ["-xc++", "-std=c++20", "-D__cpp_impl_coroutine=201902L"]
+    return [*language, *flags, "-isystem", str(BUILD / "generated"), "-Wno-everything"]
+
+
+def check_files(tidy: clang_tidy.ClangTidy, names: set[str], commands: dict[str, str]) -> list[clang_tidy.Result]:
+    results, started = [], time.monotonic()
+    with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
+        for result in pool.map(lambda name: tidy.check(name, flags_for(name, commands)), sorted(names)):
+            results.append(result)
+            if result.findings:
+                print(result.findings, flush=True)
+            if len(results) % 25 == 0:
+                print(f"[{len(results)}/{len(names)}, {time.monotonic() - started:.0f} s] clang-tidy", flush=True)
+    return results
 
 
 def main() -> int:
-    version = subprocess.run(["clang-tidy", "--version"], capture_output=True, text=True, check=True).stdout.split("version ")[1].split()[0]
-    if not version.startswith(RELEASE):
-        print(f"lint: not looked at, since the tree is judged by clang-tidy {RELEASE}x and this is {version}")
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--all", action="store_true", help="Check the exempt files too")
+    exempt = set() if parser.parse_args().all else exempt_files()
+    if not clang_tidy.version().startswith(clang_tidy.RELEASE + "."):
+        print(f"lint: skipped, because the rules are for clang-tidy {clang_tidy.RELEASE} and this is {clang_tidy.version()}")
         return 0
-    entries = {e["file"]: e for e in json.loads((BUILD / "compile_commands.json").read_text())}
-    fresh = changed()
-    mine = [e for f, e in sorted(entries.items())
-            if not (rel := os.path.relpath(f, ROOT)).startswith("..") and not rel.endswith("_test.cc") and "tests/" not in rel and "build/" not in rel
-            and (rel.startswith(ALWAYS) or rel in fresh or "--all" in sys.argv)]
-    if not mine:
-        print("lint: no file of the project in build/release/compile_commands.json: build first", file=sys.stderr)
-        return 2
-    with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        problems = [p for p in pool.map(lint, mine) if p]
-    print("\n".join(problems) if problems else f"lint: {len(mine)} files are clean")
-    return 1 if problems else 0
+    commands = {entry["file"]: entry["command"] for entry in json.loads((BUILD / "compile_commands.json").read_text())}
+    # The kernel module needs a kernel's build system. The lab checks the module with sparse.
+    covered = {str(ROOT / name) for name in project_files("*.c", "*.cc", "*.h", "*.hpp", ":!kmod") if name not in exempt}
+    tidy = clang_tidy.ClangTidy(ROOT, covered)
+    results = check_files(tidy, {name for name in covered if name.endswith((".c", ".cc"))}, commands)
+    unchecked_headers = covered.difference(*(result.inputs for result in results))
+    results += check_files(tidy, unchecked_headers, commands)
+    failed = sum(bool(result.findings) for result in results)
+    print(f"lint: {len(covered)} files in {len(results)} runs, {sum(result.cached for result in results)} cached, {failed} failed")
+    return int(failed > 0)
 
 
 if __name__ == "__main__":

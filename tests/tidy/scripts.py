@@ -2,12 +2,12 @@
 """flake8 over all Python, shellcheck over all shell scripts. Exit status 1: something is wrong."""
 from __future__ import annotations
 
-import pathlib
 import re
 import subprocess
 import sys
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+from lint_scope import ROOT, project_files
+
 SHELL = re.compile(rb"#!.*\b(sh|bash|dash)\b")
 #: The formatter of the newer files puts a space before the colon of a slice.
 FLAKE8 = ["flake8", "--max-line-length=160", "--extend-ignore=E203"]
@@ -16,8 +16,8 @@ FLAKE8 = ["flake8", "--max-line-length=160", "--extend-ignore=E203"]
 def scripts() -> tuple[list[str], list[str]]:
     """Every script of the tree, as Python and as shell."""
     python, shell = [], []
-    for path in sorted(p for top in ROOT.iterdir() if not top.name.startswith((".git", "build")) for p in (top.rglob("*") if top.is_dir() else [top])):
-        name = str(path.relative_to(ROOT))
+    for name in project_files():
+        path = ROOT / name
         if path.is_symlink() or not path.is_file():
             continue
         with path.open("rb") as file:
