@@ -1,7 +1,7 @@
 """What released versions stored and wrote opens whole, and their nodes join this one's.
 
-`released/` has clusters that they stored. Their programs are too large for here: $HOLDFAST_RELEASED names a package of one
-(`holdfast_VERSION_amd64.deb`) for the test that needs it.
+`released/` has a cluster stored by each release. The packages are too large for the repository: set HOLDFAST_RELEASED to a directory
+that contains them (`holdfast_VERSION*.deb`), or to a single package.
 """
 from __future__ import annotations
 
@@ -54,13 +54,17 @@ def test_a_stored_cluster_opens_whole(stored):
         assert sorted(g["name"] for g in n1.status()["groups"]) == expected["groups"]
 
 
-@pytest.fixture
-def released(tmp_path) -> pathlib.Path:
+@pytest.fixture(params=[path.name.removeprefix("state-").removesuffix(".tar.xz") for path in STORED])
+def released(request, tmp_path) -> pathlib.Path:
     """Programs of a release, laid out as a build."""
-    package = os.environ.get("HOLDFAST_RELEASED")
-    if not package:
-        pytest.skip("no package of a release ($HOLDFAST_RELEASED)")
-    run("dpkg-deb", "-x", package, str(tmp_path / "package"))
+    if not os.environ.get("HOLDFAST_RELEASED"):
+        pytest.skip("HOLDFAST_RELEASED is not set")
+    given, pattern = pathlib.Path(os.environ["HOLDFAST_RELEASED"]), f"holdfast_{request.param}*.deb"
+    if given.is_file() and not given.match(pattern):
+        pytest.skip(f"HOLDFAST_RELEASED does not match {pattern}")
+    packages = [given] if given.is_file() else sorted(given.glob(pattern))
+    assert packages, f"{given} has no {pattern}"
+    run("dpkg-deb", "-x", str(packages[0]), str(tmp_path / "package"))
     usr, build = tmp_path / "package/usr", tmp_path / "build"
     (build / "bin").mkdir(parents=True)
     for program in (usr / "bin/holdfast", usr / "sbin/holdfastd", usr / "lib/holdfast/holdfast-monitor"):
