@@ -7,12 +7,11 @@ from holdfast_lab import kernel_module
 from holdfast_lab.cluster import LabCluster
 
 LAB = {"nodes": 2, "product": True, "luns": (64, 256, 256)}
-pytestmark = pytest.mark.services
 GROUP = "shop"
 
 
 @pytest.fixture(scope="module")
-def cluster(lab):
+def formed(lab):
     made = LabCluster.formed(lab, module=True)
     first = made.nodes[0]
     disks = lab.attach_data()[first.name]
@@ -24,9 +23,30 @@ def cluster(lab):
     make = f"holdfast resource create %s --group {GROUP} --type %s %s"
     for number in 1, 2:
         first.check(make % (f"disk{number}", "physical-disk", f"Device=naa.{lab.storage.luns[number].naa.removeprefix('naa.')}"))
-    first.check(make % ("volumes", "volume-group", f"VolumeGroup={GROUP} Dependencies=disk1"))
+    first.check(make % ("volumes", "volume-group", f"VolumeGroup={GROUP} Dependencies=disk1,disk2"))
     first.check(make % ("files", "filesystem", "MountPoint=/srv/shop Dependencies=volumes"))
     return made
+
+
+@pytest.fixture
+def cluster(formed):
+    """Each test starts with both nodes up and the group online."""
+    formed.wait_all()
+    formed.nodes[0].check(f"holdfast --wait 120 group online {GROUP}", timeout=150)
+    return formed
+
+
+@pytest.fixture
+def extra_volumes(cluster):
+    """Removes the volumes and the LVM settings that the test adds."""
+    for node in cluster.nodes:
+        node.check("cp /etc/lvm/lvmlocal.conf /run/lvmlocal.conf")
+    yield
+    owner = cluster.wait_owner(cluster.nodes[0], GROUP)
+    owner.check(f"lvremove -qy --select 'lv_name != data' {GROUP} && holdfast resource set files --unset Device", timeout=180)
+    owner.check(f"holdfast --wait 120 group offline {GROUP}", timeout=150)
+    for node in cluster.nodes:
+        node.check("cp /run/lvmlocal.conf /etc/lvm/lvmlocal.conf")
 
 
 def message(cluster, resource: str) -> str:
@@ -39,11 +59,14 @@ def volumes_of(node) -> str:
 
 def test_a_disk_that_it_does_not_depend_on_is_missed(cluster):
     first = cluster.nodes[0]
-    first.check("holdfast resource set volumes RestartAction=0")
-    first.run(f"holdfast group online {GROUP}", timeout=60)
-    cluster.wait("it says what is missing", lambda: "1 more disks than the resource depends on" in message(cluster, "volumes"), 60)
     first.check(f"holdfast --wait 60 group offline {GROUP}", timeout=90)
-    first.check("holdfast resource set volumes Dependencies=disk1,disk2 --unset RestartAction")
+    first.check("holdfast resource set volumes Dependencies=disk1 RestartAction=0")
+    try:
+        first.run(f"holdfast group online {GROUP}", timeout=60)
+        cluster.wait("it says what is missing", lambda: "1 more disks than the resource depends on" in message(cluster, "volumes"), 60)
+    finally:
+        first.check(f"holdfast --wait 60 group offline {GROUP}", timeout=90)
+        first.check("holdfast resource set volumes Dependencies=disk1,disk2 --unset RestartAction")
     first.check(f"holdfast --wait 120 group online {GROUP}", timeout=150)
 
 
@@ -66,7 +89,7 @@ def test_one_of_its_disks_grows(cluster, lab):
     assert f"the space of volume group {GROUP} has grown" in said, said
 
 
-def test_thin_volumes_and_snapshots(cluster):
+def test_thin_volumes_and_snapshots(cluster, extra_volumes):
     """They lie on one another; and whoever owns the group can change it, though LVM sees each disk twice."""
     owner, other = cluster.owner_and_other(GROUP)
     assert "allow_changes_with_duplicate_pvs" in owner.check("holdfast cluster status")
@@ -80,10 +103,11 @@ def test_thin_volumes_and_snapshots(cluster):
     owner.check("echo more >/srv/shop/more")
     # Set-ups of old, where lvm.conf says which groups a boot may activate.
     other.check("printf 'activation {\n  volume_list = [ \"other\" ]\n}\n' >>/etc/lvm/lvmlocal.conf")
+    earlier = other.check("holdfast log -n 20").splitlines()
     other.check(f"holdfast --wait 60 group move {GROUP} {other.name}", timeout=90)
     assert volumes_of(owner) == ""
     other.check(f"for volume in thin mirrored cached; do dd if=/dev/zero of=/dev/{GROUP}/$volume count=8 conv=fsync,nocreat || exit; done")
-    assert "force" not in other.check("holdfast log -n 20")
+    assert not [line for line in other.check("holdfast log -n 20").splitlines() if "force" in line and line not in earlier]
     other.check(f"grep -q more /srv/shop/more && lvextend -q -L +8M {GROUP}/pool && lvremove -qy {GROUP}/before {GROUP}/picture", timeout=90)
     assert "allow_changes_with_duplicate_pvs" not in other.check("holdfast cluster status")
 
