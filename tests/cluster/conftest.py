@@ -12,7 +12,8 @@ REPEAT = int(os.environ.get("HOLDFAST_REPEAT", "1"))
 
 
 def pytest_configure(config):
-    config.addinivalue_line("markers", 'services: takes minutes; "./run services" runs it')
+    config.addinivalue_line("markers", 'long: runs only in "./run test --long"')
+    config.addinivalue_line("markers", "serial: loads every core or compares times, so no other test may run beside it")
     if os.geteuid() != 0:
         pytest.exit("the cluster tests make network namespaces: run them as root", 2)
     if not (BUILD / "bin/holdfastd").exists():

@@ -61,7 +61,9 @@ class Target:
         """`second`: another address at which it listens."""
         self.ns, self.address, self.folder = ns, address, folder
         self.portals = [address, second] if second else [address]
-        self.port, self.control = 3260, 100 + secrets.randbelow(30000)
+        self.port = 3260
+        # A private control socket lets the targets of several tests run at once.
+        self.inside = ["ip", "netns", "exec", ns, "env", f"TGT_IPC_SOCKET={folder}/tgtd.socket"]
         self.iqn = "iqn.2026-11.org.holdfast.test:quorum"
         self.image = folder / "quorum.img"
         with open(self.image, "wb") as f:
@@ -73,16 +75,15 @@ class Target:
         return f"iscsi://{','.join(f'{portal}:{self.port}' for portal in self.portals)}/{self.iqn}/1"
 
     def adm(self, *argv: str) -> None:
-        run("ip", "netns", "exec", self.ns, "tgtadm", "-C", str(self.control), "--lld", "iscsi", *argv)
+        run(*self.inside, "tgtadm", "--lld", "iscsi", *argv)
 
     def start(self) -> None:
         os.makedirs("/run/tgtd", exist_ok=True)
         self.process = subprocess.Popen(
-            ["ip", "netns", "exec", self.ns, "tgtd", "-f", "-C", str(self.control), "-p", str(self.folder / "tgtd.pid"),
+            [*self.inside, "tgtd", "-f", "-p", str(self.folder / "tgtd.pid"),
              "--iscsi", ",".join(f"portal={portal}:{self.port}" for portal in self.portals)],
             stdout=subprocess.DEVNULL, stderr=open(self.folder / "tgtd.log", "a"))
-        wait_for("tgtd answers", lambda: run("ip", "netns", "exec", self.ns, "tgtadm", "-C", str(self.control), "--op", "show",
-                                             "--mode", "system", check=False).returncode == 0)
+        wait_for("tgtd answers", lambda: run(*self.inside, "tgtadm", "--op", "show", "--mode", "system", check=False).returncode == 0)
         self.adm("--op", "new", "--mode", "target", "--tid", "1", "-T", self.iqn)
         self.adm("--op", "new", "--mode", "logicalunit", "--tid", "1", "--lun", "1", "-b", str(self.image))
         self.adm("--op", "bind", "--mode", "target", "--tid", "1", "-I", "ALL")
@@ -109,7 +110,7 @@ class Target:
             self.process.kill()  # it ignores SIGTERM while a target exists
             self.process.wait()
             self.process = None
-        for leftover in pathlib.Path("/run/tgtd").glob(f"socket.{self.control}*"):
+        for leftover in self.folder.glob("tgtd.socket*"):
             leftover.unlink(missing_ok=True)
 
     def restart(self) -> None:
@@ -201,6 +202,11 @@ class Node:
         groups = ["sh", "-c", CONTROL_GROUP, self.ns] if self.cluster.control_groups else []
         self.process = subprocess.Popen([*self.inside, *groups, str(self.build / "bin/holdfastd"), "--config", str(self.config)],
                                         stdout=open(self.log, "a"), stderr=subprocess.STDOUT, start_new_session=True)
+
+    def runs(self, program: pathlib.Path) -> bool:
+        """Whether a process of this node has `program` in its command line."""
+        pids = run("ip", "netns", "pids", self.ns).stdout.split()
+        return bool(pids) and str(program) in run("ps", "-ww", "-o", "args=", "-p", ",".join(pids), check=False).stdout
 
     def monitor_pids(self) -> list[int]:
         """The resource monitors of this node: processes of its namespace by that name."""
@@ -354,7 +360,7 @@ class Cluster:
                  control_groups: bool = False, journals: bool = False, second_portal: bool = False):
         """`plugins`: folders of resource types beside those of the build. `control_groups`: each service has its own, as on a real machine.
         `journals`: each node has its own, and its own /srv. `second_portal`: the quorum LUN is reached on network b as well."""
-        self.prefix = f"hf{secrets.token_hex(2)}"
+        self.prefix = f"hf{secrets.token_hex(4)}"
         self.switch = f"{self.prefix}-sw"
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="holdfast-cluster-"))
         self.nodes: list[Node] = []

@@ -10,7 +10,7 @@ import pytest
 from hfcluster import ROOT, Cluster
 from machines import Machines
 
-pytestmark = pytest.mark.services
+pytestmark = pytest.mark.long
 PLAYBOOK = [{"hosts": "all", "gather_facts": False, "roles": ["holdfast"]}]
 
 

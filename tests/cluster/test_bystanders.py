@@ -15,6 +15,8 @@ from connections import KEY_OF_THE_CLUSTER, OVERVIEW, STATUS, Connection, connec
 from hfcluster import PATIENCE, Cluster, Node, run, wait_for
 from scenario import make_group, online_on
 
+pytestmark = pytest.mark.serial
+
 #: A directory service that is slow for whoever is not in /etc/passwd: several heartbeat timeouts, but well within the 10 s that
 #: the CLI waits for an answer.
 NAMES = """
@@ -163,7 +165,7 @@ def large():
         yield c
 
 
-@pytest.mark.services
+@pytest.mark.long
 def test_two_hundred_readers_and_a_what_if(large):
     n1 = large.nodes[0]
     with Undisturbed(large), greedy(n1, {0: 12} | {USER + number: 47 for number in range(1, 5)}, OVERVIEW) as sizes:

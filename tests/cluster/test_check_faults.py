@@ -10,7 +10,7 @@ import pytest
 from hfcluster import BUILD, Cluster, Target, ip_in, wait_for
 from standby import DROP, FAULTS, planted, shop
 
-pytestmark = pytest.mark.services
+pytestmark = pytest.mark.long
 UNFILTER = "nft delete table inet f"
 INPUT = "nft 'add table inet f; add chain inet f in { type filter hook input priority 0; }; add rule inet f in %s'"
 DATA = "10.99.3.253"

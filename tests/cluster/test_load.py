@@ -9,8 +9,11 @@ import re
 import subprocess
 import time
 
+import pytest
 from conftest import REPEAT
 from hfcluster import BUILD, PATIENCE, Cluster, Node, wait_for
+
+pytestmark = pytest.mark.serial
 
 CLIENTS = 16
 # Two hundred connections, each with all events. The first half reads, the others never do.

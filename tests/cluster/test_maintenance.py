@@ -168,7 +168,7 @@ def test_a_dead_node_keeps_its_groups_until_a_person_knows_better(web):
     wait_for("the other node has it", lambda: web.group_online("web", second) == "n2")
 
 
-@pytest.mark.services
+@pytest.mark.long
 def test_a_node_that_is_alone_keeps_its_resources():
     with Cluster(1) as cluster:
         node = cluster.nodes[0]

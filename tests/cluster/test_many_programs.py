@@ -5,6 +5,8 @@ import signal
 import pytest
 from hfcluster import Cluster, wait_for
 
+pytestmark = pytest.mark.serial
+
 # Each looks at its predecessor first. One that is frozen or killed does not sleep on.
 PROGRAM = """#!/bin/sh
 read -r before <"$1"
@@ -15,7 +17,7 @@ exec sleep 1000
 FAULTS = {"cut_off": lambda c: c.partition(c.nodes[:1], c.nodes[1:]), "hangs": lambda c: c.nodes[0].signal_service(signal.SIGSTOP)}
 
 
-@pytest.mark.parametrize("count", [100, pytest.param(500, marks=pytest.mark.services)])
+@pytest.mark.parametrize("count", [100, pytest.param(500, marks=pytest.mark.long)])
 @pytest.mark.parametrize("fault", FAULTS)
 def test_none_starts_before_its_predecessor_is_held(fault, count):
     with Cluster(3, control_groups=True) as c:

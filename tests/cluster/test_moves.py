@@ -91,7 +91,7 @@ def test_a_program_that_is_slow_to_stop_runs_on_one_node_only(nets):
         for net in nets:
             first.port(net, False)
         wait_for("it runs elsewhere", lambda: set(seen()) - {first.name}, 60)
-        time.sleep(21)  # however late it was asked, it has stopped by now
+        wait_for("the program has exited on the isolated node", lambda: not first.runs(program), 30)
         runs = seen()
         assert runs[first.name][-1] <= min(runs[n][0] for n in runs if n != first.name), "it ran on two nodes at once"
 

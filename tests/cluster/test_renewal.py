@@ -9,7 +9,7 @@ import pytest
 from conftest import REPEAT
 from hfcluster import Node, Writer, run, wait_for
 
-pytestmark = pytest.mark.services
+pytestmark = pytest.mark.long
 
 
 def certificate(node: Node) -> str:

@@ -94,7 +94,7 @@ def test_a_group_is_back_soon_after_its_network():
         online_on(c, "web", c.nodes[0], 20)
 
 
-@pytest.mark.services
+@pytest.mark.long
 def test_a_group_is_back_soon_after_its_target():
     """Of a LUN that is given by its address no kernel knows whether it is there."""
     with Cluster(2, second_portal=True) as c:

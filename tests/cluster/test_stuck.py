@@ -177,7 +177,7 @@ def test_nobody_waits_for_a_monitor_that_hangs_in_the_kernel(frozen):
             assert pathlib.Path(f"/proc/{before.split('=')[1]}").exists(), "the old one is still there"
 
 
-@pytest.mark.services
+@pytest.mark.long
 def test_a_monitor_that_hangs_while_it_starts_is_replaced():
     with Cluster(1) as c:
         (n1,) = c.nodes

@@ -1,6 +1,6 @@
 """Versions: the next release joins this one, the one after it is refused with the reason, and a cluster is upgraded node by node.
 
-The next releases are the same objects with other versions compiled in (`holdfast_program` in cmake/Holdfast.cmake).
+The next releases are the same objects with other versions compiled in (`next_releases` in tests/CMakeLists.txt).
 """
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ NEXT_NEXT = BUILD / "next-2"
 
 
 def need(build: pathlib.Path) -> None:
-    assert (build / "bin/holdfastd").exists(), f"no holdfastd in {build}/bin: './run build' first"
+    assert (build / "bin/holdfastd").exists(), f"no holdfastd in {build}/bin: run './run build release next_releases'"
 
 
 @pytest.fixture(autouse=True)

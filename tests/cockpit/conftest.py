@@ -16,12 +16,12 @@ from scenario import two_with_web  # noqa: E402
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    config.addinivalue_line("markers", 'services: another test shows the page as a whole for every change; "./run cockpit" runs these too')
+    config.addinivalue_line("markers", 'long: runs only in "./run test --long"')
     if os.geteuid() != 0:
         pytest.exit("the tests of the page make network namespaces: run them as root", 2)
     for program in (str(BUILD / "bin/holdfast-dbus"), WS, "cockpit-bridge", "chromium"):
         if not shutil.which(program):
-            pytest.exit(f"there is no {program}: './run cockpit' builds and installs what is needed", 2)
+            pytest.exit(f"there is no {program}: './run test cockpit' builds and installs what is needed", 2)
 
 
 @pytest.fixture(scope="module")

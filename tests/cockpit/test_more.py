@@ -10,7 +10,7 @@ from desk import Desk
 from hfcluster import BUILD, Cluster, run, wait_for
 from scenario import make_group, online_on
 
-pytestmark = pytest.mark.services
+pytestmark = pytest.mark.long
 
 
 def test_many_groups(two, desk, pictures):

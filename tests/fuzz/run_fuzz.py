@@ -125,7 +125,7 @@ def main() -> int:
     known = sorted(p.name.removeprefix("fuzz_") for p in PROGRAMS.glob("fuzz_*") if os.access(p, os.X_OK))
     names = given.target or known
     if not names or set(names) - set(known):
-        print(f"run_fuzz: unknown target; built are: {' '.join(known) or 'none (./run fuzz builds them)'}", file=sys.stderr)
+        print(f"run_fuzz: unknown target; built are: {' '.join(known) or 'none (./run test fuzz builds them)'}", file=sys.stderr)
         return 2
     seed = given.seed or secrets.randbelow(2**32 - 1) + 1
     print(f"fuzz: seed {seed} (again: --seed {seed})", flush=True)

@@ -13,7 +13,6 @@ from holdfast_lab import config
 from holdfast_lab.cluster import LabCluster
 
 LAB = {"nodes": 1, "product": True, "luns": (64,)}
-pytestmark = pytest.mark.services
 
 
 @dataclass(frozen=True)

@@ -90,7 +90,6 @@ def test_sg_io(node, disks, helper, figures):
     figures(f"conformance, SG_IO{', helper' if helper else ''}: {len(done['passed'])} passed")
 
 
-@pytest.mark.services
 def test_the_fence_on_a_slow_medium(lab, node, disks):
     """On a quick one the victim's write has nearly always landed before the reset comes."""
     name = "ReservationTest.NothingOfTheVictimLandsAfterItsPreemption"

@@ -12,7 +12,6 @@ import pytest
 from holdfast_lab.cluster import LabCluster
 
 LAB = {"nodes": 2, "product": True, "node_memory": 1024}
-pytestmark = pytest.mark.services
 DOCKER = '{"bridge": "none", "iptables": false, "storage-driver": "vfs"}'
 STARTS = 600.0  # seconds: Docker is slow to start several at once on an emulated machine that is busy
 PODMAN = '[storage]\ndriver = "vfs"\nrunroot = "/run/containers/storage"\ngraphroot = "/srv/podman"\n'

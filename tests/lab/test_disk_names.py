@@ -8,7 +8,6 @@ import pytest
 from holdfast_lab.cluster import LabCluster
 
 LAB = {"nodes": 2, "product": True, "luns": (64, 128, 128, 128)}
-pytestmark = pytest.mark.services
 GROUPS = {"shop": 1, "mail": 2}
 
 

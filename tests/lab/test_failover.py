@@ -94,7 +94,7 @@ def test_paused_owner_writes_nothing_after_the_takeover(cluster, tmp_path, figur
         cluster.fsck()
 
 
-@pytest.mark.services
+@pytest.mark.long
 def test_reboot_of_the_owner_is_orderly(cluster, tmp_path, figures):
     for round_ in range(REBOOTS):
         cluster.wait_all()

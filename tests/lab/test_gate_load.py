@@ -13,7 +13,6 @@ from holdfast_lab.cluster import GateScribbler, LabCluster
 from holdfast_lab.gate_log import GateLog
 
 LAB = {"nodes": 2, "product": True}
-pytestmark = pytest.mark.services
 TIMEOUT_MS = 4000
 REPEAT = int(os.environ.get("HOLDFAST_LAB_REPEAT", "1").split(",")[0])
 

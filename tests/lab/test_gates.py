@@ -76,7 +76,6 @@ def test_a_hung_service_writes_nothing_after_its_lease(cluster, figures):
     cluster.fsck()
 
 
-@pytest.mark.services
 def test_in_maintenance_systemd_restarts_the_service_under_a_writer(cluster, figures, tmp_path):
     """HOLDFAST_LAB_REPEAT=N: so many restarts, and so many crashes."""
     node = cluster.nodes[0]

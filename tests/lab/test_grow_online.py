@@ -4,11 +4,9 @@ from __future__ import annotations
 
 import time
 
-import pytest
 from holdfast_lab.cluster import LabCluster
 
 LAB = {"nodes": 2, "product": True, "luns": (64, 256)}
-pytestmark = pytest.mark.services
 WRITER = "while dd if=/dev/zero of=/srv/db/written bs=4096 count=1 conv=fsync status=none; do echo; done >/run/written; touch /run/refused"
 
 

@@ -127,11 +127,7 @@ def _try_process(node, disk, holder: str) -> tuple[str, float]:
     return DETACHED if not said["free"] else LIVES if lives else ENDS, took
 
 
-def _one_of_each(kinds, *every_change):
-    return [pytest.param(k, marks=() if k in every_change else pytest.mark.services) for k in kinds]
-
-
-@pytest.mark.parametrize("holder", _one_of_each(PROCESSES, "write", "mapping", "hung"))
+@pytest.mark.parametrize("holder", PROCESSES)
 def test_a_process_that_holds_it(node, disk, holder, figures):
     kind, way, _ = disk
     what, *outcomes = PROCESSES[holder]
@@ -147,7 +143,7 @@ def test_a_process_that_holds_it(node, disk, holder, figures):
     assert took < WITHIN_S
 
 
-@pytest.mark.parametrize("thing", _one_of_each(THINGS, "file system on a loop device"))
+@pytest.mark.parametrize("thing", THINGS)
 def test_a_thing_that_lies_on_it(node, disk, thing, figures):
     kind, way, device = disk
     make, remove = THINGS[thing]
@@ -190,7 +186,7 @@ def test_nothing_acknowledged_is_lost(node, disk, figures):
 
 def _write_table(kernel: str) -> None:
     lines = ["# Who holds a file system, and what a dismount does about it", "",
-             "Made by `HOLDFAST_LAB_HOLDERS=all ./run lab tests/lab/test_holders.py`: `holdfast disk dismount` of a file system in use, on",
+             "Made by `HOLDFAST_LAB_HOLDERS=all ./run test lab tests/lab/test_holders.py`: `holdfast disk dismount` of a file system in use, on",
              f"emulated machines with Linux {kernel}. Each holder ignores SIGTERM, for which it is given one second. The time is the longer one",
              "of ext4 and XFS, with the command itself; afterwards `fsck.ext4 -fn` or `xfs_repair -n` found nothing wrong. *Shut down and",
              "detached*: the file system can write nothing any more, and the disk is free when that process ends; with a write gate, at once.", "",

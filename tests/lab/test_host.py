@@ -6,7 +6,6 @@ import pytest
 from holdfast_lab.cluster import LabCluster
 
 LAB = {"nodes": 2, "product": True}
-pytestmark = pytest.mark.services
 #: What is done to the standby, what the status says of it, and what mends it. $disk: the kernel's name of the group's.
 FAULTS = {
     "mount-point": ("echo 'none /mnt/records tmpfs defaults' >/etc/fstab", "line 1 of /etc/fstab mounts something", ": >/etc/fstab"),

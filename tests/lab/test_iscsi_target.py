@@ -8,7 +8,6 @@ import pytest
 from holdfast_lab.cluster import LabCluster
 
 LAB = {"nodes": 3, "product": True, "luns": (64, 256)}
-pytestmark = pytest.mark.services
 GROUP = "san"
 TARGET = "iqn.2026-12.test.cluster:shop"
 PROGRAM = "/usr/local/lib/acked_lines.py"

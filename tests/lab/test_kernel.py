@@ -131,7 +131,6 @@ HOLDERS = {  # what each says when its files are gone
 }  # fmt: skip
 
 
-@pytest.mark.services
 def test_a_file_system_is_taken_from_those_who_hold_it(node, grant):
     slow = int(config.patient(1))  # or the gate holds what the test waits for
     assert grant.ask(f"renew {600000 * slow} {900000 * slow}") == "ok"

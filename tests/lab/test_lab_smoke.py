@@ -19,7 +19,6 @@ from holdfast_lab import lab as lab_module
 from holdfast_lab.config import wait_for
 from holdfast_lab.machine import host_load
 
-pytestmark = pytest.mark.services  # they belong to changes of the lab
 HERE = Path(__file__).resolve().parent
 KEYS = {"node1": "0x1111", "node2": "0x2222"}
 

@@ -6,7 +6,6 @@ import pytest
 from holdfast_lab.cluster import LabCluster
 
 LAB = {"nodes": 2, "product": True, "luns": (64, 256)}
-pytestmark = pytest.mark.services
 GROUP = "data"
 CONFIG = "defaults {\n  find_multipaths no\n  user_friendly_names yes\n  polling_interval 2\n  no_path_retry fail\n}\n"
 #: A second login of the same initiator to the same target, as by another cable.

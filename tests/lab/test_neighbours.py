@@ -6,7 +6,6 @@ import pytest
 from holdfast_lab.cluster import Client, LabCluster
 
 LAB = {"nodes": 2, "product": True}
-pytestmark = pytest.mark.services
 #: Which takes over the interface of the clients, with the node's own address and nothing else.
 NETWORKD = "[Match]\nName=front\n[Network]\nAddress=%s/24\nLinkLocalAddressing=no\nIPv6AcceptRA=no\n"
 MULTIPATH = 'defaults {\n  find_multipaths no\n  user_friendly_names yes\n}\nblacklist {\n  devnode "^vd"\n}\n'

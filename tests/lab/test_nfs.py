@@ -10,7 +10,6 @@ from holdfast_lab import kernel_module
 from holdfast_lab.cluster import LabCluster
 
 LAB = {"nodes": 3, "product": True, "luns": (64, 256)}
-pytestmark = pytest.mark.services
 GROUP = "nas"
 PROGRAM = "/usr/local/lib/acked_lines.py"
 OPTIONS = "rw,sync,no_subtree_check,no_root_squash"

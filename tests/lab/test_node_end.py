@@ -19,7 +19,7 @@ def cluster(lab):
     return LabCluster.ready(lab, TIMEOUT_MS, module=True)
 
 
-@pytest.mark.parametrize("crash_kernel", [False, pytest.param(True, marks=pytest.mark.services)])
+@pytest.mark.parametrize("crash_kernel", [False, True])
 def test_a_panic_is_no_silence(cluster, figures, crash_kernel):
     if crash_kernel and config.KERNEL == "debug":
         pytest.skip("it would need most of the memory")
@@ -87,7 +87,6 @@ case $1 in start) touch /run/stubborn;; stop) [ ! -e /run/stuck ] && rm -f /run/
 """
 
 
-@pytest.mark.services
 def test_a_removed_node_that_cannot_end_something_is_reset(cluster, figures):
     """It is cut off for good, so nobody tells it that its group runs elsewhere."""
     owner = cluster.wait_owner(cluster.nodes[0])

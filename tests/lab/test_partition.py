@@ -4,11 +4,9 @@ import struct
 import uuid
 import zlib
 
-import pytest
 from holdfast_lab.cluster import LabCluster
 
 LAB = {"nodes": 2, "product": True, "luns": (64, 256)}
-pytestmark = pytest.mark.services
 
 
 def gpt(sectors: int) -> bytes:

@@ -12,7 +12,6 @@ from holdfast_lab import config
 from holdfast_lab.cluster import Client, LabCluster
 
 LAB = {"nodes": 2, "product": True, "luns": (64, 512)}
-pytestmark = pytest.mark.services
 CUTS = int(os.environ.get("HOLDFAST_LAB_REPEAT", "1").split(",")[0])
 VERSION = config.POSTGRESQL
 GROUP, UNIT, PORT = "db", f"postgresql@{VERSION}-main", 5432

@@ -18,7 +18,6 @@ from holdfast_lab.controller import PORT, Controllers
 from holdfast_lab.machine import Machine
 
 LAB = {"nodes": 3, "product": True, "nets": ("front", "back", "san", "fabric"), "storage_nets": ("san", "fabric"), "luns": (64, 256)}
-pytestmark = pytest.mark.services
 FAILURES = int(os.environ.get("HOLDFAST_LAB_REPEAT", "5"))
 CUTS = int(os.environ.get("HOLDFAST_CUTS", "5"))
 LAST_PATHS = int(os.environ.get("HOLDFAST_LAST_PATHS", "2"))

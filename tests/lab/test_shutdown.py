@@ -15,7 +15,6 @@ from holdfast_lab.cluster import LabCluster
 from test_containers import PODMAN
 
 LAB = {"nodes": 2, "product": True, "node_memory": 768}
-pytestmark = pytest.mark.services
 SHUTDOWNS = int(os.environ.get("HOLDFAST_LAB_REPEAT", "2"))
 SLEEP = "/bin/sleep infinity"
 #: Says at the end of a unit whether what it needs is there.

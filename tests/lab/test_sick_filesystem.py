@@ -6,7 +6,6 @@ import pytest
 from holdfast_lab.cluster import LabCluster
 
 LAB = {"nodes": 2, "product": True, "luns": (64, 128, 512)}
-pytestmark = pytest.mark.services
 #: How each type is made to stop, as it does by itself when its disk answers with errors or its data make no sense.
 BREAK = {"ext4": "d=$(basename $(readlink -f $(findmnt -no SOURCE /srv/ext4))); echo test >/sys/fs/ext4/$d/trigger_fs_error",
          "xfs": "xfs_io -x -c shutdown /srv/xfs"}

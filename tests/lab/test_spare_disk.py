@@ -9,7 +9,6 @@ import pytest
 from holdfast_lab.cluster import LabCluster
 
 LAB = {"nodes": 2, "product": True, "luns": (64, 128, 128)}
-pytestmark = pytest.mark.services
 SPARE, USED = 1, 2
 
 

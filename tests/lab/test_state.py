@@ -15,7 +15,6 @@ from holdfast_lab.cluster import HERE, LabCluster
 from holdfast_lab.machine import Machine
 
 LAB = {"nodes": 2, "product": True}
-pytestmark = pytest.mark.services
 ROUNDS = int(os.environ.get("HOLDFAST_LAB_REPEAT", "2").split(",")[0])
 PROGRAM = "/usr/local/lib/holdfast-demo/state_writer.py"
 FOLDER = "/srv/app"

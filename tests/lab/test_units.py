@@ -9,7 +9,6 @@ import pytest
 from holdfast_lab.cluster import LabCluster
 
 LAB = {"nodes": 2, "product": True}
-pytestmark = pytest.mark.services
 UNITS = {
     "demo": "[Unit]\nDescription=Demo\n[Service]\nExecStart=/bin/sleep infinity\nRestart=always\nRestartSec=0\n",
     "broken": "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sh -c 'echo no such database; exit 3'\n",

@@ -27,7 +27,7 @@ cp /etc/resolv.conf "$root/etc/resolv.conf"
 
 if [ $# = 0 ]; then
   # Scripts of packages would set parameters of the kernel, which is this machine's.
-  set -- sh -ec './run unit all; ./run package
+  set -- sh -ec 'rm -f build/release/*.deb; ./run test unit; ./run package
     exec unshare --mount sh -ec "mount --bind -o ro /sys /sys; mount --bind -o ro /proc/sys /proc/sys
       exec tests/packaging/install.sh build/release/holdfast_*.deb"'
 else

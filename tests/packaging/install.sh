@@ -2,7 +2,7 @@
 # install.sh PACKAGE: installs, upgrades and removes it in a Debian that is there for it (debian13.sh). A kernel waits there for the next start,
 # which has to have the kernel module, and another that it cannot be built for, which may not hold up dpkg.
 set -eu
-[ ! -d /run/systemd/system ] || { echo "install.sh: this would remove the cluster of this machine: ./run debian13" >&2; exit 2; }
+[ ! -d /run/systemd/system ] || { echo "install.sh: this would remove the cluster of this machine: ./run test debian13" >&2; exit 2; }
 package=$(readlink -f "$1")
 export DEBIAN_FRONTEND=noninteractive
 broken=/lib/modules/0-broken
@@ -15,7 +15,7 @@ check() {  # KERNELS-WITH-THE-MODULE STEP
   [ -z "$(dpkg --audit)" ] || fail "after $2 dpkg is not content: $(dpkg --audit)"
 }
 
-apt-get install -y -qq --no-install-recommends linux-headers-cloud-amd64
+apt-get install -y -qq --no-install-recommends dkms pahole linux-headers-cloud-amd64
 kernels=$(find /lib/modules -mindepth 2 -maxdepth 2 -name build | wc -l)  # more than one after an upgrade of this Debian
 trap 'rm -rf $broken' EXIT
 mkdir -p $broken/build/include

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """A node dies after its first order, after its second, and so on: after each write to the quorum LUN, and everything between them.
 
-    every_order.py [--build DIR]        `./run orders`
+    every_order.py [--build DIR]        `./run test crash-points`
 
 Orders are what the core tells others to do: commands on the LUN, messages, answers. Each story is played once for every order that
 its node gives; afterwards nothing acknowledged may be missing, and the cluster comes back by itself.

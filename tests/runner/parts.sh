@@ -1,0 +1,178 @@
+#!/usr/bin/env bash
+# Sourced by ./run: one function for each test part. Each part installs and builds its own prerequisites.
+# shellcheck disable=SC2034,SC2120  # tiers.sh reads the tables and passes the arguments
+
+STANDARD_PARTS="\
+style         Check layers, formatting, scripts and JavaScript
+build         Build the programs and their tests
+lint          Run clang-tidy
+unit          Run the unit tests, the scenarios and the fuzzing corpus
+simulation    Simulate 500 cluster histories from fixed seeds
+cluster       Test real daemons in network namespaces
+browser       Test the main views of the Cockpit page
+failover      Move a service, then cut the power of its owner, in virtual machines"
+
+LONG_PARTS="\
+seeds         Simulate histories from new seeds: seeds [SECONDS [FIRST-SEED]]
+crash-points  Simulate a crash after each output of the core
+mutants       Check that the simulation catches each deliberate bug: mutants [NAME...]
+coverage      Check how much of the core the simulation reaches
+model         Check the protocol model with Spin: model [--quick|--full|--mutants]
+fuzz          Fuzz each decoder and the core: fuzz [SECONDS]
+asan          Run the unit tests with the address and undefined-behaviour sanitizers
+tsan          Run the tests of threaded code with the thread sanitizer
+cluster-long  Run the slow tests in network namespaces
+cockpit       Run all tests of the Cockpit page
+lab           Run all tests in virtual machines
+debian13      Build, test and install the package on Debian 13: debian13 [VERB]"
+
+EXTRA_PARTS="\
+campaign      Simulate histories on every core for hours: campaign [--histories N]"
+
+# Most tests wait for timers, so more of them run at once than there are cores.
+TEST_JOBS="${HOLDFAST_TEST_JOBS:-$((2 * $(nproc)))}"
+
+# run_ctest PRESET [ARGUMENTS]
+run_ctest() {
+  say "Running unit tests ($1)"
+  ctest --test-dir "build/$1" --output-on-failure --no-tests=error -j "$TEST_JOBS" "${@:2}"
+}
+
+# run_pytest DIRECTORY [ARGUMENTS]: runs the tests of DIRECTORY, or only the test files that the arguments name.
+run_pytest() {
+  [[ " ${*:2}" != *" $1/"* ]] || shift
+  say "Running pytest $*"
+  PYTHONHASHSEED=0 /usr/bin/python3 -u -m pytest -q -ra --durations=5 "$@"
+}
+
+part_style() {
+  local check
+  install_packages "${PACKAGES_LINT[@]}"
+  for check in layers format property_tests plugin_defaults scripts lint_scope javascript; do
+    /usr/bin/python3 "tests/tidy/$check.py"
+  done
+}
+
+part_build() { build release all end_to_end; }
+
+part_lint() {
+  install_packages "${PACKAGES_LINT[@]}"
+  build dev holdfast_proto_sources
+  say "Running clang-tidy"
+  /usr/bin/python3 tests/tidy/lint.py "$@"
+  [ $# -gt 0 ] || run_pytest tests/tidy
+}
+
+part_unit() {
+  install_packages "${PACKAGES_UNIT[@]}"
+  build release
+  run_ctest release "$@"
+}
+
+part_simulation() {
+  build release holdfast-sim
+  build/release/bin/holdfast-sim --seed 1000 --count 500
+}
+
+# Tests marked "serial" load every core or compare times, so they run after the other tests.
+run_cluster_tests() {
+  local status=0
+  run_pytest tests/cluster -m "$1 and not serial" -n "$TEST_JOBS" --dist loadfile || status=$?
+  run_pytest tests/cluster -m "$1 and serial" || status=$?
+  return "$status"
+}
+
+part_cluster() {
+  prepare_end_to_end
+  if [ $# = 0 ]; then run_cluster_tests "not long"; else run_pytest tests/cluster "$@"; fi
+}
+
+part_cluster_long() {
+  prepare_end_to_end
+  if [ $# = 0 ]; then run_cluster_tests long; else run_pytest tests/cluster -m long "$@"; fi
+}
+
+part_cockpit() {
+  prepare_end_to_end
+  run_pytest tests/cockpit "$@"
+}
+
+part_browser() { part_cockpit -m "not long" "$@"; }
+
+part_lab() {
+  prepare_end_to_end
+  build_lab_images
+  run_pytest tests/lab -v "$@"
+}
+
+part_failover() { part_lab tests/lab/test_failover.py -m "not long" "$@"; }
+
+part_seeds() {
+  local seconds="${1:-60}" seed="${2:-$(date +%s)000}"
+  build release holdfast-sim
+  build/release/bin/holdfast-sim --scenario tests/simulation/scenarios
+  say "Simulating histories from seed $seed for $seconds s"
+  build/release/bin/holdfast-sim --seed "$seed" --count 1000000 --seconds "$seconds"
+}
+
+part_crash_points() {
+  build release holdfast-sim
+  /usr/bin/python3 -u tests/simulation/every_order.py "$@"
+}
+
+part_mutants() {
+  build mutants
+  /usr/bin/python3 -u tests/simulation/teeth.py "$@"
+}
+
+part_coverage() {
+  install_packages "${PACKAGES_LONG[@]}"
+  build coverage
+  /usr/bin/python3 -u tests/simulation/coverage.py "$@"
+}
+
+part_model() {
+  install_packages python3 build-essential spin
+  /usr/bin/python3 -u tests/model/run_model.py "${@:---full}"
+  [ $# -gt 0 ] || part_model --mutants
+}
+
+part_fuzz() {
+  install_packages "${PACKAGES_LONG[@]}"
+  build fuzz
+  [[ ${1:-} != [0-9]* ]] || set -- --seconds "$@"
+  /usr/bin/python3 -u tests/fuzz/run_fuzz.py "$@"
+}
+
+part_asan() {
+  install_packages "${PACKAGES_UNIT[@]}"
+  build asan
+  run_ctest asan -j "$(nproc)" "$@"
+}
+
+part_tsan() {
+  install_packages "${PACKAGES_UNIT[@]}"
+  build tsan tsan_tests
+  run_ctest tsan -j "$(nproc)" -L adapters "$@"
+}
+
+part_debian13() {
+  need_root
+  install_packages mmdebstrap
+  tests/packaging/debian13.sh "$@"
+}
+
+# Profile-guided optimization makes the simulator a quarter faster. To record a new profile, remove build/campaign.
+part_campaign() {
+  local optimized="-O2 -fprofile-use -fprofile-correction -Wno-missing-profile -Wno-coverage-mismatch -flto=auto -fno-fat-lto-objects"
+  install_packages "${PACKAGES_BUILD[@]}" "${PACKAGES_BUILD_TESTS[@]}"
+  if [ ! -f build/campaign/profiled ]; then
+    cmake --preset campaign -DCMAKE_CXX_FLAGS_RELEASE="-O2 -fprofile-generate -fprofile-update=single" >/dev/null
+    compile campaign
+    build/campaign/bin/holdfast-sim --seed 1 --count 200 --no-shrink
+    touch build/campaign/profiled
+  fi
+  cmake --preset campaign -DCMAKE_CXX_FLAGS_RELEASE="$optimized" >/dev/null
+  compile campaign
+  /usr/bin/python3 -u tests/simulation/campaign.py "$@"
+}
