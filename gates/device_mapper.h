@@ -47,12 +47,16 @@ class Command {
     strncpy(buffer_.data + sizeof(uint64_t), text, sizeof buffer_.data - sizeof(uint64_t) - 1);
   }
   int send(int control, unsigned long request) { return ioctl(control, request, &buffer_) == 0 ? 0 : errno; }
+  void want_table() { buffer_.head.flags |= DM_STATUS_TABLE_FLAG; }
+  // After DM_TABLE_STATUS: the first target, and its parameters.
+  const dm_target_spec* target() const { return reinterpret_cast<const dm_target_spec*>(buffer_.data); }
+  const char* parameters() const { return buffer_.data + sizeof(dm_target_spec); }
   uint64_t device() const { return buffer_.head.dev; }
 
  private:
   struct Buffer {
     dm_ioctl head;
-    char data[1024];
+    char data[4096];
   } buffer_;
 };
 

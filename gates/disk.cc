@@ -64,7 +64,7 @@ Result<std::string> multipath_over(const std::string& sys, const std::string& na
       HOLDFAST_CHECK(multipath_over(sys, device).map([](auto&&) {}));
       continue;
     }
-    // A write gate of an earlier life that somebody still uses: it is closed.
+    // A write gate of an earlier ownership: see drain.h.
     if (gates::is_gate_name(mapped)) continue;
     if (uuid.starts_with("LVM-"))
       return fail(ErrorCode::foreign,
@@ -136,6 +136,11 @@ Status set_read_only(const Device& device, bool read_only, Duration limit) {
   // Nobody gets at paths that dm-multipath has; but before it had them they were protected one by one.
   std::vector<std::string> nodes;
   if (device.multipath.empty() || !read_only) nodes = device.paths;
+  // The kernel gives the name of a removed path to the next disk that appears.
+  std::erase_if(nodes, [&](const std::string& path) {
+    const std::string identity = identity_of("/sys", files::path(path).filename());
+    return !identity.empty() && !same_disk(identity, device.identity);
+  });
   if (!device.multipath.empty()) nodes.push_back(device.multipath);
   HOLDFAST_TRY(const int error, run_in_helper(
                                     [&] {

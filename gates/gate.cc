@@ -76,6 +76,19 @@ Status close_gate(const std::string& name, Duration limit) {
   });
 }
 
+Status disconnect_gate(const std::string& name, Duration limit) {
+  HOLDFAST_CHECK(send_message(name, "close", limit));
+  HOLDFAST_CHECK(drain_gate(name, limit));
+  remove_parts_later(name, limit);
+  // The gate does not count SG_IO commands, but device mapper waits for them before it changes the table.
+  HOLDFAST_CHECK(ask_device_mapper("disconnecting the write gate " + name, limit, [&](int control) {
+    Command status(name.c_str());
+    if (const int error = status.send(control, DM_TABLE_STATUS); error != 0) return error;
+    return reload_map(control, name.c_str(), "error", status.target()->length, "");
+  }));
+  return remove_map_later(name, limit);
+}
+
 Status remove_gate(const std::string& name, Duration limit) {
   HOLDFAST_CHECK(remove_parts(name, limit));
   return remove_map(name, limit);

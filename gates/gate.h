@@ -26,6 +26,9 @@ Status grow_gate(const std::string& name, const std::string& disk, uint64_t toke
 Status drain_gate(const std::string& name, Duration limit);
 // From now on every request fails, for good; gate and partitions go when nobody has them open any more.
 Status close_gate(const std::string& name, Duration limit);
+// Closes the gate, waits for each request that has passed it, and releases its disk. After success, programs
+// that still have the gate open cannot reach the disk.
+Status disconnect_gate(const std::string& name, Duration limit);
 // With its partitions. busy: somebody uses it. A gate that is not there is no error.
 Status remove_gate(const std::string& name, Duration limit);
 

@@ -73,6 +73,20 @@ std::vector<std::string> maps_below(const std::string& start, const std::string&
   return out;
 }
 
+Result<bool> table_contains(const std::string& map, const char* text, Duration limit) {
+  const std::string what = "reading the table of " + map;
+  const SharedWithHelper<bool> found;
+  if (!found) return fail(ErrorCode::internal, what, errno);
+  HOLDFAST_CHECK(ask_device_mapper(what, limit, [&](int control) {
+    Command status(map.c_str());
+    status.want_table();
+    const int error = status.send(control, DM_TABLE_STATUS);
+    *found.get() = strstr(status.parameters(), text) != nullptr;
+    return error;
+  }));
+  return *found.get();
+}
+
 Status send_message(const std::string& map, const std::string& text, Duration limit) {
   return ask_device_mapper("telling " + map + " '" + text + "'", limit, [&](int control) {
     Command message(map.c_str());

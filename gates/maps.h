@@ -22,6 +22,8 @@ Status remove_map(const std::string& name, Duration limit);
 // It goes when nobody has it open any more.
 Status remove_map_later(const std::string& name, Duration limit);
 Status send_message(const std::string& map, const std::string& text, Duration limit);
+// Whether the parameters of the first target of the map contain `text`.
+Result<bool> table_contains(const std::string& map, const char* text, Duration limit);
 // Names of all maps that begin like this. `sys` is /sys, or a copy in tests.
 std::vector<std::string> maps_below(const std::string& start, const std::string& sys = "/sys");
 

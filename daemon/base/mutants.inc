@@ -64,3 +64,4 @@ HOLDFAST_MUTANT(waits_for_nobody, "a node that has just joined waits for leases 
 HOLDFAST_MUTANT(maintenance_ignored, "groups are taken from a node that is away in maintenance")
 HOLDFAST_MUTANT(maintenance_ends_unconfirmed, "a node says that its maintenance is over before its monitors know")
 HOLDFAST_MUTANT(maintenance_without_end, "a monitor that has outlived its service keeps its lease after the maintenance")
+HOLDFAST_MUTANT(registers_before_drain, "a node registers on a disk while writes of its earlier ownership are still queued")

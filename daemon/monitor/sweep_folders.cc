@@ -16,6 +16,7 @@
 #include "base/lifetimes.h"
 #include "fs-hooks/dismount.h"
 #include "fs-hooks/exports.h"
+#include "gates/drain.h"
 #include "gates/gate.h"
 #include "monitor/monitor.h"
 #include "monitor/sweep.h"
@@ -94,6 +95,14 @@ Status sweep_gate(const LedgerEntry& entry) {
   return gates::close_gate(entry.key, gate_patience);
 }
 
+// Fails the writes in a multipath queue. An error is harmless: the next online of the disk drains it again.
+Status sweep_device(const LedgerEntry& entry) {
+  if (const auto device = disk::find_device(entry.key); device && !device->multipath.empty())
+    if (const Status drained = disk::drain_writes(*device, Duration::milliseconds(300)); !drained)
+      fprintf(stderr, "holdfast-monitor: %s, ignoring\n", drained.error().text().c_str());
+  return {};
+}
+
 // systemd takes milliseconds to end a unit, and the lease may be over before the last one's turn. Killed at
 // once instead, a unit would be started again by its Restart=.
 void freeze_units(const std::vector<LedgerToSweep>& ledgers) {
@@ -148,7 +157,8 @@ EntryEnds real_ends(Duration command_patience, ProcessSweep& processes, Requests
           {"mount", sweep_mount},
           {"volumes",
            [](const LedgerEntry& entry) { return volumes::cut_off_volumes(entry.key, volumes_patience); }},
-          {"gate", sweep_gate}};
+          {"gate", sweep_gate},
+          {"device", sweep_device}};
 }
 
 // Locked as long as this process runs. A monitor that still ends its resources is waited for; one that does

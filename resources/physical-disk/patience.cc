@@ -1,6 +1,7 @@
 #include "patience.h"
 
 #include "base/clock.h"
+#include "base/mutant.h"
 
 namespace holdfast::disk {
 namespace {
@@ -20,6 +21,21 @@ int likelihood(const Error& error) {
 
 bool is_likelier_to_pass(const Error& one, const Error& other) {
   return likelihood(one) > likelihood(other);
+}
+
+Status wait_for_earlier_writes(const std::string& disk, const std::function<Status()>& drain,
+                               const GoOn& go_on) {
+  if (mutant(Mutant::registers_before_drain)) return {};
+  for (const Instant until = boottime_now() + Duration::seconds(10);; sleep_for(between)) {
+    const Status drained = drain();
+    if (drained) return {};
+    if (!go_on()) return fail(ErrorCode::cancelled, "terminate overtook online");
+    if (boottime_now() >= until)
+      return fail(ErrorCode::busy,
+                  "Cannot reserve disk " + disk +
+                      ": earlier writes of this node may still be pending: " + drained.error().text(),
+                  0, "Stop the programs that use the disk, and check its paths: multipath -ll");
+  }
 }
 
 Status take_patiently(const Attempt& attempt, Duration limit, const GoOn& go_on) {

@@ -19,6 +19,11 @@ using Attempt = std::function<Status(Duration limit, bool* answered)>;
 // may do so on another node.
 Status take_patiently(const Attempt& attempt, Duration limit, const GoOn& go_on);
 
+// Calls `drain` until it reports that this node has no pending write for the disk, for at most 10 s. The node
+// must not register before this succeeds (invariant W1 of docs/protocols/reservations.md).
+Status wait_for_earlier_writes(const std::string& disk, const std::function<Status()>& drain,
+                               const GoOn& go_on);
+
 // Of two paths to one disk that both fail: true when `one` is likelier to pass by itself than `other`.
 // Whoever tells one error for all paths tells the likeliest, or nobody waits for a path that only needs time.
 bool is_likelier_to_pass(const Error& one, const Error& other);

@@ -12,6 +12,7 @@
 #include "gates/disk.h"
 #include "gates/disk_name.h"
 #include "gates/disk_size.h"
+#include "gates/drain.h"
 #include "gates/gate.h"
 #include "gates/multipath.h"
 #include "gates/partitions.h"
@@ -76,6 +77,13 @@ class PhysicalDisk : public sdk::Instance {
     // typed.
     HOLDFAST_TRY(const std::string identity, identify(text_));
     HOLDFAST_TRY(Device device, find_device(identity));
+    HOLDFAST_CHECK(end_left_mounts(device, host_, gate_limit));
+    const auto drain = [&]() -> Status {
+      HOLDFAST_TRY(device, find_device(identity));  // paths can fail or return during the wait
+      return drain_writes(device, gate_limit);
+    };
+    HOLDFAST_CHECK(
+        wait_for_earlier_writes(std::string(device.identity), drain, [this] { return !host_.cancelled(); }));
     initiator_ = initiator_of(context);
     HOLDFAST_TRY(isid_qualifier_, context.number("IsidQualifier", 1, 0, 65535));
     const std::vector<std::string> working(
@@ -101,7 +109,6 @@ class PhysicalDisk : public sdk::Instance {
       device_ = device;
     }
     keep_to_registered_paths(device);
-    HOLDFAST_CHECK(end_left_mounts(device, host_, gate_limit));
     HOLDFAST_CHECK(set_read_only(device, false, gate_limit));
     // It may have grown while another node had it; a file system that is larger than its disk is not mounted.
     if (auto grown = grow(*worker, device, ""); !grown) host_.warn(grown.error().text());
@@ -159,6 +166,9 @@ class PhysicalDisk : public sdk::Instance {
       if (left.empty() && !gates::remove_gate(gate, gate_again))
         left = "Its write gate " + gate + " is still in use, and closed.";
     }
+    // Writes in the multipath queue would block their processes until a path returns.
+    if (!device.multipath.empty())
+      if (auto drained = drain_writes(device, gate_again); !drained) host_.warn(drained.error().text());
     protect(device);
     forget();
     if (!left.empty()) return sdk::Ended{left, true};

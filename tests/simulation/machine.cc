@@ -106,6 +106,7 @@ void Machine::power_off() {
   addresses_.clear();
   programs_.clear();
   mounts_.clear();
+  queues_.clear();
   disks_.clear();
 }
 
@@ -226,13 +227,30 @@ void Machine::write_on(Target& target, uint64_t token) {
   }
   // The kernel repeats what met a unit attention or a target that is busy, whatever that says of
   // reservations.
-  session.send(write_request(random.below(16) * block, written_,
-                             std::to_string(id) + " " + std::to_string(it->second.generation)),
-               write_limit, [again](const Reply& r) {
-                 const bool repeats = r.answered && r.answer.status != scsi::status_good &&
-                                      r.answer.status != scsi::status_reservation_conflict;
-                 again(repeats ? Duration::microseconds(100) : write_pace);
-               });
+  const auto done = [again](const Reply& r) {
+    const bool repeats = r.answered && r.answer.status != scsi::status_good &&
+                         r.answer.status != scsi::status_reservation_conflict;
+    again(repeats ? Duration::microseconds(100) : write_pace);
+  };
+  Request write = write_request(random.below(16) * block, written_,
+                                std::to_string(id) + " " + std::to_string(it->second.generation));
+  Queue& queue = queues_[&target];
+  if (time_.now() >= queue.stalled_until) return session.send(std::move(write), write_limit, done);
+  ++queue.writes;
+  send_queued(target, write, done);
+}
+
+// The session keeps the order of commands, so a later registration cannot overtake a write that left the
+// queue.
+void Machine::send_queued(Target& target, const Request& write, const Session::Done& done) {
+  time_.after(Duration::milliseconds(100), [this, &target, write, done, cycles = power_cycles_] {
+    if (cycles != power_cycles_) return;
+    Queue& queue = queues_[&target];
+    if (paused_ || time_.now() < queue.stalled_until) return send_queued(target, write, done);
+    --queue.writes;
+    if (!disk(target)->is_open()) return done({});
+    disk(target)->send(write, write_limit, done);
+  });
 }
 
 }  // namespace holdfast::sim

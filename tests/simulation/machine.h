@@ -85,8 +85,16 @@ class Machine {
   bool mounted(Target& target) const;
   enum class Writes : uint8_t { none, pass, wait, refused };
   Writes writes(Target& target) const;
+  // For `time`, file system writes wait in the initiator's queue, below the gate. Reservation commands bypass
+  // that queue, as they bypass dm-multipath.
+  void stall_writes(Target& target, Duration time) { queues_[&target].stalled_until = time_.now() + time; }
+  bool has_queued_writes(Target& target) { return queues_[&target].writes > 0; }
 
  private:
+  struct Queue {
+    Instant stalled_until;  // in the world's time
+    int writes = 0;
+  };
   struct Mount {
     uint64_t generation = 0;
     uint64_t token = 0;
@@ -96,6 +104,7 @@ class Machine {
   void watch_address(const std::string& address);
   void tell_all(bool active);
   void write_on(Target& target, uint64_t token);
+  void send_queued(Target& target, const Request& write, const Session::Done& done);
 
   Scheduler& time_;
   Witness& witness_;
@@ -116,6 +125,7 @@ class Machine {
   std::map<std::string, bool> programs_;                                    // is it frozen?
   std::map<std::pair<Target*, uint32_t>, std::shared_ptr<Session>> disks_;  // by path
   std::map<Target*, Mount> mounts_;
+  std::map<Target*, Queue> queues_;
   uint64_t next_token_ = 1, power_cycles_ = 0;
 };
 

@@ -130,6 +130,11 @@ class Disk final : public Simulated {
     const std::string device = context.text("Device");
     target_ = monitor_.around().find_disk(device, machine().id);
     if (target_ == nullptr) return fail(ErrorCode::not_found, "there is no such disk");
+    const auto drain = [this]() -> Status {
+      if (machine().has_queued_writes(*target_)) return fail(ErrorCode::busy, "a write is queued");
+      return {};
+    };
+    HOLDFAST_CHECK(disk::wait_for_earlier_writes(device, drain, [this] { return !host_.cancelled(); }));
     own_ = {context.reservation_key()};
     luns_.clear();
     luns_.push_back(std::make_unique<scsi::ScsiLun>(

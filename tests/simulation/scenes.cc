@@ -12,7 +12,9 @@ class Scenes {
 
   void play() {
     const int who = any(), other = who % n_ + 1;
-    switch (random_.below(25)) {
+    switch (random_.below(26)) {
+      case 25:
+        return returns_with_queued_writes(who, other);
       case 24:
         return maintenance_called_off(who, other);
       case 23:
@@ -91,6 +93,19 @@ class Scenes {
       add("cut " + node(id) + " " + node(who) + " all", late);
     }
     add("heal-network", late + 3000 + within(4000));
+  }
+
+  // A group leaves a node and returns while a write of the first ownership is still queued there.
+  void returns_with_queued_writes(int who, int other) {
+    const std::string move = "command " + node(other) + " GROUP_MOVE g1 n";
+    add(move + node(who));
+    add("stall-writes 1 " + node(who) + " " + std::to_string(4000 + within(14000)), 1000);
+    add(move + node(other), 2000);
+    if (random_.chance(30)) {
+      add("kill " + node(who), 2000 + within(100));
+      add("start " + node(who), 2500);
+    }
+    add(move + node(who), 3000 + within(3000));
   }
 
   // A node joins just after another was removed, and gets what that one may still run.

@@ -556,9 +556,9 @@ bool World::act_on_disk(const std::string& verb, std::istream& words) {
         resource_faults_.hang_permille >> resource_faults_.lie_permille;
     return true;
   }
-  static const std::set<std::string> verbs = {"freeze",   "remember",  "restart-target", "lun-cut",
-                                              "lun-mend", "path-cut",  "path-mend",      "lun-faults",
-                                              "damage",   "lose-reset"};
+  static const std::set<std::string> verbs = {"freeze",   "remember",   "restart-target", "lun-cut",
+                                              "lun-mend", "path-cut",   "path-mend",      "lun-faults",
+                                              "damage",   "lose-reset", "stall-writes"};
   if (!verbs.count(verb)) return false;
   std::string name;
   words >> name;
@@ -599,6 +599,11 @@ bool World::act_on_disk(const std::string& verb, std::istream& words) {
       else
         t->cut_paths.erase({node, path});
     }
+  } else if (verb == "stall-writes") {  // TARGET NODE MS
+    int node = 0, stall_ms = 0;
+    words >> node >> stall_ms;
+    if (!valid(node)) return false;
+    machine(node).stall_writes(*t, Duration::milliseconds(stall_ms));
   } else if (verb == "lose-reset") {  // TARGET: the answer to the next one
     t->faults.lose_reset = true;
   } else if (verb == "damage") {  // TARGET rot|lose|misdirect: once, and to one write
