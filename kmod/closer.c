@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Forced close: a process goes on without the files that it has open on one file system, so that
- * this can be unmounted. Its descriptors then answer EIO, its mappings SIGBUS, and its working
- * directory is "/".
+ * this can be unmounted. Its descriptors and its working directory then fail with EIO, and its
+ * mappings raise SIGBUS (revoked.h).
  *
  * The process is stopped first. That alone would not be enough, since somebody may continue it at
  * any moment, and a call that is under way uses a file without a reference of its own (fdget() of
@@ -11,7 +11,6 @@
  */
 #include "closer.h"
 
-#include <linux/anon_inodes.h>
 #include <linux/delay.h>
 #include <linux/fdtable.h>
 #include <linux/file.h>
@@ -21,9 +20,7 @@
 #include <linux/mm.h>
 #include <linux/mman.h>
 #include <linux/module.h>
-#include <linux/namei.h>
 #include <linux/pid.h>
-#include <linux/poll.h>
 #include <linux/sched/mm.h>
 #include <linux/sched/signal.h>
 #include <linux/sched/task.h>
@@ -31,77 +28,7 @@
 #include <linux/workqueue.h>
 
 #include "queued.h"
-
-/* --- The file that is nothing any more --- */
-
-static ssize_t dead_transfer(struct kiocb *request, struct iov_iter *data)
-{
-	return -EIO;
-}
-
-static loff_t dead_seek(struct file *file, loff_t offset, int whence)
-{
-	return -EIO;
-}
-
-static int dead_sync(struct file *file, loff_t start, loff_t end, int datasync)
-{
-	return -EIO;
-}
-
-/* Without this one a flock() that was waiting would succeed. */
-static int dead_lock(struct file *file, int command, struct file_lock *lock)
-{
-	return -EIO;
-}
-
-static long dead_ioctl(struct file *file, unsigned int command, unsigned long argument)
-{
-	return -EIO;
-}
-
-static __poll_t dead_poll(struct file *file, poll_table *wait)
-{
-	return EPOLLERR | EPOLLHUP | EPOLLIN | EPOLLOUT;
-}
-
-static vm_fault_t dead_fault(struct vm_fault *fault)
-{
-	return VM_FAULT_SIGBUS;
-}
-
-static const struct vm_operations_struct dead_mapping = {
-	.fault = dead_fault,
-};
-
-static int dead_mmap(struct file *file, struct vm_area_struct *area)
-{
-	area->vm_ops = &dead_mapping;
-	return 0;
-}
-
-static const struct file_operations dead_operations = {
-	.owner = THIS_MODULE,
-	.read_iter = dead_transfer,
-	.write_iter = dead_transfer,
-	.llseek = dead_seek,
-	.fsync = dead_sync,
-	.flock = dead_lock,
-	.lock = dead_lock,
-	.unlocked_ioctl = dead_ioctl,
-	.poll = dead_poll,
-	.mmap = dead_mmap,
-};
-
-static struct file *make_dead_file(void)
-{
-	struct file *file = anon_inode_getfile("[holdfast: taken]", &dead_operations, NULL, O_RDWR);
-
-	/* Else pread() and pwrite() would answer ESPIPE. */
-	if (!IS_ERR(file))
-		file->f_mode |= FMODE_LSEEK | FMODE_PREAD | FMODE_PWRITE;
-	return file;
-}
+#include "revoked.h"
 
 /* --- A process at rest --- */
 
@@ -286,8 +213,8 @@ static unsigned int exchange_all_queued(struct task_struct *leader, dev_t device
 #endif
 
 /*
- * One working directory there becomes "/"; false when there is none. A root cannot be replaced:
- * that would let the process out.
+ * Replaces one working directory on the device; false when there is none. A process whose root is
+ * on the device could open no file afterwards, so the caller is asked to kill it.
  */
 static bool exchange_directory(struct task_struct *leader, dev_t device, const struct path *instead,
 			       struct path *old, struct holdfast_take *take)
@@ -326,13 +253,14 @@ struct remapping {
 	struct mm_struct *mm;
 	struct file *dead;
 	dev_t device;
+	u64 until;
 	unsigned int count;
 	int result;
 };
 
 /*
- * The first mapping of a file of this file system; its protection and flags for the one that
- * replaces it.
+ * Finds the first mapping of this file system at or after *start, and returns the protection and
+ * flags for its replacement.
  */
 static bool find_mapping(struct remapping *r, unsigned long *start, unsigned long *size,
 			 unsigned long *protection, unsigned long *flags)
@@ -342,7 +270,7 @@ static bool find_mapping(struct remapping *r, unsigned long *start, unsigned lon
 
 	mmap_read_lock(r->mm);
 	{
-		VMA_ITERATOR(all, r->mm, 0);
+		VMA_ITERATOR(all, r->mm, *start);
 
 		for_each_vma(all, area) {
 			if (!area->vm_file || !lies_on(&area->vm_file->f_path, r->device))
@@ -365,15 +293,18 @@ static bool find_mapping(struct remapping *r, unsigned long *start, unsigned lon
 static void exchange_mappings(struct work_struct *work)
 {
 	struct remapping *r = container_of(work, struct remapping, work);
-	unsigned long start, size, protection, flags, now;
+	unsigned long start = 0, size, protection, flags, now;
 
 	kthread_use_mm(r->mm);
-	while (!r->result && find_mapping(r, &start, &size, &protection, &flags)) {
+	while (!r->result && ktime_get_boottime_ns() < r->until &&
+	       find_mapping(r, &start, &size, &protection, &flags)) {
 		now = vm_mmap(r->dead, start, size, protection, flags, 0);
 		if (IS_ERR_VALUE(now))
 			r->result = (int)now;
 		else
 			r->count++;
+		start += size;
+		cond_resched();
 	}
 	kthread_unuse_mm(r->mm);
 }
@@ -395,9 +326,10 @@ static bool runs_from(struct mm_struct *mm, dev_t device)
 static int take_from(struct task_struct *leader, dev_t device, u64 until,
 		     struct holdfast_take *take)
 {
-	struct remapping r = {.device = device};
+	struct remapping r = {.device = device, .until = until};
 	struct taken *taken = NULL;
-	struct path instead = {}, old;
+	struct revoked revoked;
+	struct path old;
 	bool complete;
 	int result;
 
@@ -409,11 +341,13 @@ static int take_from(struct task_struct *leader, dev_t device, u64 until,
 		mmput(r.mm);
 		return 0;
 	}
-	r.dead = make_dead_file();
-	result = IS_ERR(r.dead) ? PTR_ERR(r.dead) : kern_path("/", LOOKUP_DIRECTORY, &instead);
-	if (result)
-		goto done;
-	while (exchange_directory(leader, device, &instead, &old, take)) {
+	result = revoked_create(&revoked);
+	if (result) {
+		mmput(r.mm);
+		return result;
+	}
+	r.dead = revoked.file;
+	while (exchange_directory(leader, device, &revoked.directory, &old, take)) {
 		take->directories++;
 		path_put(&old);
 	}
@@ -437,7 +371,7 @@ static int take_from(struct task_struct *leader, dev_t device, u64 until,
 		}
 		let_go(taken);
 		kfree(taken);
-	} while (!complete);
+	} while (!complete && ktime_get_boottime_ns() < until);
 	take->descriptors += exchange_all_queued(leader, device, r.dead, until);
 
 	INIT_WORK_ONSTACK(&r.work, exchange_mappings);
@@ -447,10 +381,7 @@ static int take_from(struct task_struct *leader, dev_t device, u64 until,
 	take->mappings = r.count;
 	result = r.result;
 done:
-	if (instead.mnt)
-		path_put(&instead);
-	if (!IS_ERR_OR_NULL(r.dead))
-		fput(r.dead);
+	revoked_put(&revoked);
 	mmput(r.mm);
 	return result;
 }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * The device-mapper target "holdfast-gate": a shared disk as its owner sees it. Writes pass while
- * the grant is open, wait while it is held, and fail once it is closed. What has passed can no
- * longer be called back: the successor's PREEMPT AND ABORT takes care of that at the target.
+ * the grant is open, wait while it is held, and fail once it is closed. A write that has
+ * passed cannot be recalled: see invariant W1 in docs/protocols/reservations.md.
  *
  * Table: START LENGTH holdfast-gate DEVICE OFFSET TOKEN GENERATION
  * Messages: "close" ends this gate alone, for good; "drain MS" waits until nothing that passed is
@@ -10,11 +10,16 @@
  */
 #include "gate.h"
 
+#include <linux/cdrom.h>
 #include <linux/delay.h>
 #include <linux/device-mapper.h>
+#include <linux/fd.h>
 #include <linux/module.h>
 #include <linux/percpu.h>
+#include <linux/sched/task_stack.h>
 #include <linux/slab.h>
+
+#include <asm/syscall.h>
 
 #include "grant.h"
 
@@ -24,16 +29,17 @@ struct gate {
 	u64 generation;
 	struct grant *grant;
 	bool closed;			/* this one alone; under the lock of the grant */
+	struct list_head sibling;	/* in grant->gate_list; under the same lock */
+	struct bio_list waiting;	/* held writes; under the same lock */
+	struct work_struct release;	/* submits them, and may sleep on a stalled disk */
 	u64 __percpu *passed;		/* writes that went down */
 	u64 __percpu *ended;		/* and came back, on whatever processor */
 	atomic64_t refused;
 };
 
-/* Of each request: whose it is, and what became of it. */
+/* The state of each request. */
 struct gate_io {
-	struct gate *gate;
 	bool counted;
-	bool has_waited;
 };
 
 static struct gate_io *io_of(struct bio *bio)
@@ -45,6 +51,12 @@ static void count_passed(struct gate *gate, struct gate_io *io)
 {
 	io->counted = true;
 	this_cpu_inc(*gate->passed);
+}
+
+/* Call it under the lock of the grant. */
+static enum holdfast_gate_state gate_state(struct gate *gate)
+{
+	return gate->closed ? HOLDFAST_CLOSED : grant_look(gate->grant);
 }
 
 static int refuse(struct gate *gate)
@@ -66,14 +78,15 @@ static int judge(struct gate *gate, struct bio *bio)
 	unsigned long flags;
 
 	spin_lock_irqsave(&grant->lock, flags);
-	state = gate->closed ? HOLDFAST_CLOSED : grant_look(grant);
+	state = gate_state(gate);
 	if (state == HOLDFAST_OPEN) {
 		count_passed(gate, io);
 	} else if (state == HOLDFAST_HELD) {
-		bio_list_add(&grant->waiting, bio);
+		/* A worker submits this write later, and io_uring would not retry its EAGAIN. */
+		bio->bi_opf &= ~REQ_NOWAIT;
+		bio_list_add(&gate->waiting, bio);
 		grant->waiting_count++;
-		grant->held_count += !io->has_waited;
-		io->has_waited = true;
+		grant->held_count++;
 	}
 	spin_unlock_irqrestore(&grant->lock, flags);
 	switch (state) {
@@ -86,16 +99,51 @@ static int judge(struct gate *gate, struct bio *bio)
 	}
 }
 
-void gate_judge_again(struct bio *bio)
+/* Removes the oldest held write if the gate is in `state`. Call it under the lock of the grant. */
+static struct bio *pop_waiting(struct gate *gate, enum holdfast_gate_state state)
 {
-	switch (judge(io_of(bio)->gate, bio)) {
-	case DM_MAPIO_REMAPPED:
+	struct bio *bio = gate_state(gate) == state ? bio_list_pop(&gate->waiting) : NULL;
+
+	if (bio)
+		gate->grant->waiting_count--;
+	return bio;
+}
+
+/* Takes one write at a time, so that the other writes can still fail while the disk stalls. */
+static void submit_waiting(struct work_struct *work)
+{
+	struct gate *gate = container_of(work, struct gate, release);
+	struct bio *bio;
+
+	spin_lock_irq(&gate->grant->lock);
+	while ((bio = pop_waiting(gate, HOLDFAST_OPEN))) {
+		count_passed(gate, io_of(bio));
+		spin_unlock_irq(&gate->grant->lock);
 		dm_submit_bio_remap(bio, NULL);
-		break;
-	case DM_MAPIO_KILL:
-		bio_io_error(bio);
-		break;
+		cond_resched();
+		spin_lock_irq(&gate->grant->lock);
 	}
+	spin_unlock_irq(&gate->grant->lock);
+}
+
+void gates_release(struct grant *grant, struct workqueue_struct *queue)
+{
+	struct bio_list refused = BIO_EMPTY_LIST;
+	struct gate *gate;
+	struct bio *bio;
+
+	spin_lock_irq(&grant->lock);
+	list_for_each_entry(gate, &grant->gate_list, sibling) {
+		while ((bio = pop_waiting(gate, HOLDFAST_CLOSED))) {
+			refuse(gate);
+			bio_list_add(&refused, bio);
+		}
+		if (!bio_list_empty(&gate->waiting))
+			queue_work(queue, &gate->release);
+	}
+	spin_unlock_irq(&grant->lock);
+	while ((bio = bio_list_pop(&refused)))
+		bio_io_error(bio);
 }
 
 static int gate_map(struct dm_target *target, struct bio *bio)
@@ -104,9 +152,7 @@ static int gate_map(struct dm_target *target, struct bio *bio)
 	struct gate_io *io = io_of(bio);
 	bool open;
 
-	io->gate = gate;
 	io->counted = false;
-	io->has_waited = false;
 	bio_set_dev(bio, gate->device->bdev);
 	bio->bi_iter.bi_sector = gate->offset + dm_target_offset(target, bio->bi_iter.bi_sector);
 
@@ -196,7 +242,9 @@ static void gate_destroy(struct dm_target *target)
 	if (gate->grant) {
 		spin_lock_irq(&gate->grant->lock);
 		gate->grant->gates--;
+		list_del(&gate->sibling);
 		spin_unlock_irq(&gate->grant->lock);
+		cancel_work_sync(&gate->release);
 		grant_put(gate->grant);
 	}
 	if (gate->device)
@@ -223,6 +271,7 @@ static int gate_create(struct dm_target *target, unsigned int argc, char **argv)
 		return -ENOMEM;
 	}
 	target->private = gate;
+	INIT_WORK(&gate->release, submit_waiting);
 	gate->offset = offset;
 	gate->generation = generation;
 	result = -ENOMEM;
@@ -242,6 +291,7 @@ static int gate_create(struct dm_target *target, unsigned int argc, char **argv)
 		goto failed;
 	spin_lock_irq(&gate->grant->lock);
 	gate->grant->gates++;
+	list_add(&gate->sibling, &gate->grant->gate_list);
 	result = grant_arm(gate->grant) == HOLDFAST_CLOSED ? -ESTALE : 0;
 	spin_unlock_irq(&gate->grant->lock);
 	target->error = "the grant has ended";
@@ -275,7 +325,7 @@ static void gate_status(struct dm_target *target, status_type_t type, unsigned i
 	switch (type) {
 	case STATUSTYPE_INFO:
 		spin_lock_irq(&gate->grant->lock);
-		state = gate->closed ? HOLDFAST_CLOSED : grant_look(gate->grant);
+		state = gate_state(gate);
 		spin_unlock_irq(&gate->grant->lock);
 		DMEMIT("%s generation %llu under_way %llu refused %lld", state_names[state],
 		       gate->generation, under_way(gate), atomic64_read(&gate->refused));
@@ -290,6 +340,24 @@ static void gate_status(struct dm_target *target, status_type_t type, unsigned i
 	}
 }
 
+#ifndef HOLDFAST_PREPARE_IOCTL_COMMAND
+/* Older kernels do not pass the command to the target. It is the second argument of ioctl(2). */
+static unsigned int current_ioctl(void)
+{
+	unsigned long arguments[6] = {};
+
+	if (!(current->flags & PF_KTHREAD))
+		syscall_get_arguments(current, task_pt_regs(current), arguments);
+	return arguments[1];
+}
+#endif
+
+/* libblkid sends these before it reads a device, and a held gate must not delay readers. */
+static bool is_media_probe(unsigned int command)
+{
+	return command == CDROM_GET_CAPABILITY || command == FDGETFDCSTAT;
+}
+
 /* Commands go to the disk below while the gate is open, and only when it is the whole disk. */
 static int gate_prepare_ioctl(struct dm_target *target, struct block_device **bdev
 #ifdef HOLDFAST_PREPARE_IOCTL_COMMAND
@@ -298,13 +366,19 @@ static int gate_prepare_ioctl(struct dm_target *target, struct block_device **bd
 )
 {
 	struct gate *gate = target->private;
-	bool closed;
+	enum holdfast_gate_state state;
+#ifndef HOLDFAST_PREPARE_IOCTL_COMMAND
+	const unsigned int command = current_ioctl();
+#endif
 
 	spin_lock_irq(&gate->grant->lock);
-	closed = gate->closed || grant_look(gate->grant) == HOLDFAST_CLOSED;
+	state = gate_state(gate);
 	spin_unlock_irq(&gate->grant->lock);
-	if (closed)
+	if (state == HOLDFAST_CLOSED)
 		return -EIO;
+	/* SG_IO can write. After ENOTCONN, device mapper sleeps and calls this function again. */
+	if (state == HOLDFAST_HELD && !is_media_probe(command))
+		return -ENOTCONN;
 	*bdev = gate->device->bdev;
 	return gate->offset || target->len != bdev_nr_sectors(*bdev);
 }

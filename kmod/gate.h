@@ -2,10 +2,11 @@
 #ifndef HOLDFAST_GATE_H
 #define HOLDFAST_GATE_H
 
-#include <linux/bio.h>
+struct grant;
+struct workqueue_struct;
 
-/* A write that waited goes on, fails, or waits again. */
-void gate_judge_again(struct bio *bio);
+/* Fails the held writes of closed gates, and has `queue` submit the held writes of open gates. */
+void gates_release(struct grant *grant, struct workqueue_struct *queue);
 
 int gate_init(void);
 void gate_exit(void);

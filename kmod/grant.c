@@ -68,18 +68,11 @@ static enum hrtimer_restart grant_timer(struct hrtimer *timer)
 static void grant_work(struct work_struct *work)
 {
 	struct grant *grant = container_of(work, struct grant, work);
-	struct bio_list ready;
-	struct bio *bio;
 
 	spin_lock_irq(&grant->lock);
 	grant_arm(grant);
-	ready = grant->waiting;
-	bio_list_init(&grant->waiting);
-	grant->waiting_count = 0;
 	spin_unlock_irq(&grant->lock);
-	/* Each is judged anew, by its gate too: what still has to wait goes back to the list. */
-	while ((bio = bio_list_pop(&ready)))
-		gate_judge_again(bio);
+	gates_release(grant, release_queue);
 }
 
 void grant_look_again(struct grant *grant)
@@ -95,7 +88,7 @@ static struct grant *grant_make(void)
 		return NULL;
 	kref_init(&grant->references);
 	spin_lock_init(&grant->lock);
-	bio_list_init(&grant->waiting);
+	INIT_LIST_HEAD(&grant->gate_list);
 	init_waitqueue_head(&grant->changed);
 	INIT_WORK(&grant->work, grant_work);
 #ifdef HOLDFAST_HRTIMER_SETUP
@@ -208,7 +201,7 @@ static long device_ioctl(struct file *file, unsigned int command, unsigned long 
 	struct holdfast_hello hello = {
 		.abi = HOLDFAST_ABI,
 		.features = HOLDFAST_CAN_GATE | HOLDFAST_CAN_TAKE | HOLDFAST_CAN_GASP |
-			    HOLDFAST_CAN_NFS_GRACE |
+			    HOLDFAST_CAN_NFS_GRACE | HOLDFAST_CAN_REVOKE |
 #ifdef HOLDFAST_UNIX_MESSAGES
 			    HOLDFAST_CAN_TAKE_QUEUED |
 #endif

@@ -34,7 +34,7 @@ struct grant {
 	u32 changes;		/* of the state */
 	u32 changes_seen;	/* by HOLDFAST_STATUS */
 	u32 gates;
-	struct bio_list waiting;
+	struct list_head gate_list;
 	u64 waiting_count;
 	u64 held_count;
 

@@ -26,6 +26,7 @@ struct holdfast_hello {
 #define HOLDFAST_CAN_GASP 4
 #define HOLDFAST_CAN_TAKE_QUEUED 8	/* and descriptors that were sent and not yet received */
 #define HOLDFAST_CAN_NFS_GRACE 16
+#define HOLDFAST_CAN_REVOKE 32	/* without it, HOLDFAST_TAKE_FILES moves the process to "/" */
 
 /*
  * Writes pass before open_until, wait before close_at; then the gates of the grant are closed, for

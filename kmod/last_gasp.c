@@ -70,6 +70,11 @@ static int on_restart(struct notifier_block *block, unsigned long event, void *c
 static struct notifier_block panic_block = {.notifier_call = on_panic, .priority = INT_MAX};
 static struct notifier_block restart_block = {.notifier_call = on_restart, .priority = INT_MAX};
 
+static int is_bridge(struct net_device *device, struct netdev_nested_priv *unused)
+{
+	return netif_is_bridge_master(device);
+}
+
 static struct speaker *speaker_of(int interface)
 {
 	struct net_device *device = __dev_get_by_index(current->nsproxy->net_ns, interface);
@@ -81,6 +86,9 @@ static struct speaker *speaker_of(int interface)
 		return ERR_PTR(-ENODEV);
 	if (!(device->flags & IFF_UP))
 		return ERR_PTR(-ENETDOWN);
+	/* A bridge with netpoll refuses each new port without netpoll, such as a container's veth. */
+	if (is_bridge(device, NULL) || netdev_walk_all_lower_dev(device, is_bridge, NULL))
+		return ERR_PTR(-EOPNOTSUPP);
 	list_for_each_entry(speaker, &speakers, all)
 		if (speaker->netpoll.dev == device)
 			return speaker;

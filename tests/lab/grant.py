@@ -11,6 +11,7 @@ docs/formats/kernel-module.md describes the interface.
 
 from __future__ import annotations
 
+import ctypes
 import fcntl
 import json
 import os
@@ -23,6 +24,7 @@ HELLO = 0x80106801  # _IOR('h', 1, 16 bytes)
 RENEW = 0x40106802  # _IOW('h', 2, 16 bytes)
 STATUS = 0x80306803  # _IOR('h', 3, 48 bytes)
 TAKE = 0xC0206804  # _IOWR('h', 4, 32 bytes)
+LAST_GASP = 0x40186805  # _IOW('h', 5, 24 bytes)
 STATES = {1: "open", 2: "held", 3: "closed"}
 
 
@@ -41,9 +43,16 @@ def answer(fd: int, words: list[str]) -> str:
         names = ("state", "gates", "open_until", "close_at", "held", "refused", "waiting")
         status = dict(zip(names, struct.unpack("IIQQQQQ", fcntl.ioctl(fd, STATUS, bytes(48))), strict=True))
         return json.dumps(status | {"state": STATES[status["state"]]})
+    if words[0] == "gasp":
+        frame = ctypes.create_string_buffer(60)
+        try:
+            fcntl.ioctl(fd, LAST_GASP, struct.pack("IIIIQ", 0, 1, socket.if_nametoindex(words[1]), len(frame), ctypes.addressof(frame)))
+            return "ok"
+        except OSError as error:
+            return error.strerror
     if words[0] == "take":
         device = os.stat(words[2]).st_dev
-        take = struct.pack("iIIIIIII", int(words[1]), os.major(device), os.minor(device), 2000, 0, 0, 0, 0)
+        take = struct.pack("iIIIIIII", int(words[1]), os.major(device), os.minor(device), int(words[3]) if words[3:] else 2000, 0, 0, 0, 0)
         try:
             names = ("descriptors", "mappings", "directories", "left")
             return json.dumps(dict(zip(names, struct.unpack("iIIIIIII", fcntl.ioctl(fd, TAKE, take))[4:], strict=True)))

@@ -83,9 +83,19 @@ def hold(kind: str, directory: str, say) -> None:
         os.mkdir(path)
         os.chdir(path)
         say("holds")
-        while os.getcwd() == path:
+        while any(os.access(name, os.F_OK) for name in (".", "..", "../..", "/proc/self/cwd/..")):
             time.sleep(0.02)
-        say(f"is in {os.getcwd()}")
+        os.open("saved", create)
+    elif kind == "saver":
+        fd = os.open(os.path.join(directory, "saved"), create)
+        signal.signal(signal.SIGTERM, lambda *_: os.write(fd, b"last save") and os._exit(0))
+        say("holds")
+    elif kind == "many-mappings":
+        fd = os.open(path, create)
+        libc = ctypes.CDLL(None)
+        for _ in range(20000):
+            libc.mmap(None, 4096, mmap.PROT_READ, mmap.MAP_SHARED, fd, ctypes.c_long(0))
+        say("holds")
     elif kind == "lock":
         first, second = os.open(path, create), os.open(path, create)
         fcntl.flock(first, fcntl.LOCK_EX)

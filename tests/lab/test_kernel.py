@@ -13,7 +13,7 @@ from holdfast_lab import config, kernel_module
 from holdfast_lab.config import wait_for
 from holdfast_lab.lab import lost_memory
 
-LAB = {"nodes": 1, "nets": ("san",), "luns": (64, 384)}
+LAB = {"nodes": 1, "nets": ("san",), "luns": (64, 384, 64)}
 TIMES = 10 * int(os.environ.get("HOLDFAST_LAB_REPEAT", "1").split(",")[0])
 
 
@@ -95,6 +95,65 @@ def test_writes_pass_wait_and_go_on(node, grant):
     node.check(f"dmsetup message {gate} 0 drain 1000")
 
 
+def start(node, name, command):
+    """Runs a command in the background. /run/NAME.status gets its exit status."""
+    node.put(f"/run/{name}.sh", f"{command}\necho $? >/run/{name}.status\n")
+    node.check(f"rm -f /run/{name}.status; systemd-run --quiet --collect --unit holder-{name} sh /run/{name}.sh")
+
+
+def exit_status(node, name):
+    return int(node.wait(f"{name} has finished", f"grep . /run/{name}.status", 60))
+
+
+FIO = "fio --name=load --direct=1 --rw=write --invalidate=0 --thread"
+
+
+def test_a_held_gate_only_delays_io_uring_and_sg_io(lab, node, grant):
+    assert grant.ask("renew 0 900000") == "ok"
+    gate = grant.gate()
+    node.check(f"echo 64 >/sys/block/{grant.disk[5:]}/queue/max_sectors_kb; yes marker | head -c 512 >/run/sector")  # the disk must split writes
+    start(node, "scsi", f"sg_raw -s 512 -i /run/sector {gate} 2a 00 00 00 00 00 00 00 01 00")  # WRITE(10) of sector 0
+    start(node, "ring", f"{FIO} --filename={gate} --ioengine=io_uring --bs=256k --iodepth=8 --offset=100m --size=2m")
+    node.wait("the SCSI command waits", "grep -q dm_blk_ioctl /proc/$(pidof sg_raw)/stack", 60)
+    wait_for("the writes wait", lambda: grant.status()["waiting"] >= 8, 60)
+    assert node.run(f"blkid -p {gate}", timeout=20).rc in (0, 2), "a reader must not wait"
+    with open(lab.storage.lun_image(1), "rb") as lun:
+        assert os.pread(lun.fileno(), 6, 0) != b"marker"
+        assert grant.ask("renew 600000 900000") == "ok"
+        assert (exit_status(node, "scsi"), exit_status(node, "ring")) == (0, 0)
+        assert os.pread(lun.fileno(), 6, 0) == b"marker"
+
+
+def test_a_stalled_disk_does_not_delay_another_gate(lab, node, grant):
+    assert grant.ask("renew 0 900000") == "ok"
+    healthy = grant.gate()
+    grant.disk = lab.attach_data(replacement_timeout=120)["node1"][2]
+    stalled = grant.gate("stalled")
+    node.check(f"udevadm settle; cd /sys/block/{grant.disk[5:]}/queue && echo mq-deadline >scheduler && echo 4 >nr_requests && echo 2 >nomerges")
+    start(node, "burst", f"{FIO} --filename={stalled} --ioengine=libaio --bs=4k --iodepth=512 --size=2m")
+    wait_for("the burst waits", lambda: grant.status()["waiting"] >= 512, 60)
+    start(node, "single", WRITE.format(gate=healthy, at=1))
+    wait_for("the single write waits behind the burst", lambda: grant.status()["waiting"] >= 513, 60)
+    lab.storage.throttle(2, 1)
+    try:
+        assert grant.ask("renew 600000 900000") == "ok"
+        assert exit_status(node, "single") == 0
+        assert grant.status()["waiting"] > 0
+        node.check("dmsetup message stalled 0 close")
+        wait_for("the rest of the burst fails", lambda: grant.status()["waiting"] == 0, 20)
+    finally:
+        lab.storage.throttle(2, 0)
+    assert exit_status(node, "burst") != 0
+
+
+def test_a_bridge_gets_no_panic_notification(node, grant):
+    if node.run("modprobe -a bridge 8021q").rc != 0:
+        pytest.skip("this kernel has no bridges or VLANs")
+    node.check("ip link add bridge0 up type bridge && ip link add vlan0 link bridge0 up type vlan id 5")
+    assert [grant.ask(f"gasp {name}") for name in ("bridge0", "vlan0", "san")] == ["Operation not supported"] * 2 + ["ok"]
+    node.check("ip link del bridge0")
+
+
 def test_closed_is_for_good(node, grant):
     assert grant.ask("renew 60000 90000") == "ok"
     gate = grant.gate()
@@ -126,8 +185,8 @@ def test_death_of_the_holder_holds_then_closes(node, grant):
 
 
 HOLDERS = {  # what each says when its files are gone
-    "write": "OSError 5", "direct": "OSError 5", "threads": "OSError 5", "directory": "is in /", "lock": "OSError 5",
-    "fifo": "OSError 5", "mapping": None,
+    "write": "OSError 5", "direct": "OSError 5", "threads": "OSError 5", "directory": "OSError 5", "lock": "OSError 5",
+    "fifo": "OSError 5", "mapping": None, "many-mappings": None,
 }  # fmt: skip
 
 
@@ -146,7 +205,7 @@ def test_a_file_system_is_taken_from_those_who_hold_it(node, grant):
     assert node.run("umount /mnt").rc != 0
     for name in HOLDERS:
         pid = node.check(f"systemctl show -p MainPID --value holder-{name}").strip()
-        taken = json.loads(grant.ask(f"take {pid} /mnt"))
+        taken = json.loads(grant.ask(f"take {pid} /mnt {15000 * slow}"))
         assert "error" not in taken and taken["left"] == 0, (name, taken)
         assert taken["descriptors"] + taken["mappings"] + taken["directories"] >= 1, (name, taken)
     node.check("umount /mnt")
