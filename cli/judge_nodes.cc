@@ -55,6 +55,11 @@ void judge_quorum(const CheckedNode& node, CheckReport* report) {
 void judge_protection(const CheckedNode& node, const Others& others, CheckReport* report) {
   if (others.gate && !has_gate(node))
     report->add(node.name, "protection", "it has no kernel module, others have", mend_module);
+  if (protection_of(node).find("outdated kernel module") != std::string::npos)
+    report->add(node.name, "protection",
+                "The loaded kernel module is older than 0.3.0 and lacks safety fixes",
+                "Drain the node, then run there: systemctl stop holdfastd && rmmod holdfast && systemctl "
+                "start holdfastd");
   if (protection_of(node).find("watchdog missing") != std::string::npos)
     report->add(node.name, "protection", "there is no such watchdog as its configuration names",
                 "load its driver, such as: modprobe ipmi_watchdog; or correct [watchdog] in "

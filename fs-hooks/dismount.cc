@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/loop.h>
-#include <sched.h>
 #include <signal.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
@@ -13,12 +12,16 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdio>
 #include <fstream>
+#include <set>
 
 #include "base/clock.h"
 #include "fs-hooks/above.h"
 #include "fs-hooks/exports.h"
 #include "fs-hooks/hidden.h"
+#include "fs-hooks/mount_calls.h"
+#include "fs-hooks/place.h"
 #include "fs-hooks/take.h"
 
 namespace holdfast::fs {
@@ -27,77 +30,20 @@ namespace {
 // What has just been let go of ends by itself within this.
 constexpr Duration last_moments = Duration::milliseconds(200);
 
-std::vector<Mount> mounts_of(dev_t device) {
-  std::vector<Mount> out;
-  for (auto& mount : read_mounts())
-    if (mount.device == device) out.push_back(mount);
-  // The last one mounted is on top.
-  std::reverse(out.begin(), out.end());
-  return out;
+// Adds the holders that `list` does not have yet.
+void add_holders(std::vector<Holder>& list, const std::vector<Holder>& holders) {
+  std::set<pid_t> known;
+  for (const auto& holder : list) known.insert(holder.process.pid);
+  for (const auto& holder : holders)
+    if (!holder.untouchable && known.insert(holder.process.pid).second) list.push_back(holder);
 }
 
-void flush(dev_t device, Duration limit, const GoOn& go_on) {
-  auto mounts = mounts_of(device);
-  if (mounts.empty()) return;
-  std::string point = mounts.front().mount_point;
-  (void)run_in_helper(
-      [&] {
-        int fd = open(point.c_str(), O_RDONLY | O_DIRECTORY);
-        return fd >= 0 && syncfs(fd) == 0 ? 0 : 1;
-      },
-      limit, "flushing " + point, go_on);
-}
-
-// One pass over all mounts. busy = somebody holds it; other errors are the kernel's or the helper's.
-Status unmount_all(dev_t device, int flags, Duration limit, const GoOn& go_on = {}) {
-  for (const auto& mount : mounts_of(device)) {
-    const char* point = mount.mount_point.c_str();
-    HOLDFAST_TRY(int error,
-                 run_in_helper([&] { return umount2(point, flags | UMOUNT_NOFOLLOW) == 0 ? 0 : errno; },
-                               limit, "unmounting " + mount.mount_point, go_on));
-    if (error == EBUSY) return fail(ErrorCode::busy, mount.mount_point + " is busy");
-    if (error != 0 && error != EINVAL)
-      return fail(ErrorCode::io, "cannot unmount " + mount.mount_point, error);
-  }
-  for (const auto& foreign : find_foreign_mounts(device)) {
-    std::string space = "/proc/" + std::to_string(foreign.pid) + "/ns/mnt";
-    const char* point = foreign.mount.mount_point.c_str();
-    HOLDFAST_TRY(int error,
-                 run_in_helper(
-                     [&] {
-                       int fd = open(space.c_str(), O_RDONLY);
-                       if (fd < 0) return errno == ENOENT ? 0 : errno;
-                       if (setns(fd, CLONE_NEWNS) != 0) return errno;
-                       return umount2(point, flags | UMOUNT_NOFOLLOW) == 0 ? 0 : errno;
-                     },
-                     limit, "unmounting in the mount namespace of pid " + std::to_string(foreign.pid)));
-    if (error == EBUSY)
-      return fail(ErrorCode::busy, foreign.mount.mount_point + " in the mount namespace of pid " +
-                                       std::to_string(foreign.pid) + " is busy");
-    if (error != 0 && error != EINVAL)
-      return fail(ErrorCode::io,
-                  "cannot unmount in the mount namespace of pid " + std::to_string(foreign.pid), error);
-  }
-  return {};
-}
-
-// Ends the file system itself, for good: everybody who still uses it gets EIO, nothing is written any more,
-// and what was flushed stays. ext4 and XFS know it (XFS_IOC_GOINGDOWN).
-bool shut_down(dev_t device, Duration limit) {
-  constexpr unsigned long going_down = _IOR('X', 125, uint32_t);
-  std::string point;
-  if (const auto mounts = mounts_of(device); !mounts.empty())
-    point = mounts.front().mount_point;
-  else if (const auto foreign = find_foreign_mounts(device); !foreign.empty())
-    point = "/proc/" + std::to_string(foreign.front().pid) + "/root" + foreign.front().mount.mount_point;
-  auto error = run_in_helper(
-      [&] {
-        uint32_t after_the_log = 1;
-        const int fd = open(point.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        return fd >= 0 && ioctl(fd, going_down, &after_the_log) == 0 ? 0 : errno;
-      },
-      limit, "shutting down the file system on " + point);
-  return error && *error == 0;
+// Returns false after a timeout. Other errors are only reported, because the dismount must continue.
+bool flush_in_time(dev_t device, const DismountSettings& settings) {
+  const Status flushed = sync_file_system(device, settings.flush, settings.go_on);
+  if (flushed || flushed.error().code == ErrorCode::not_found) return true;
+  settings.progress(flushed.error().text());
+  return flushed.error().code != ErrorCode::timeout;
 }
 
 std::string device_node(dev_t device) {
@@ -141,13 +87,6 @@ Status insist(dev_t device, const char* doing, const Action& action, Duration ti
   }
 }
 
-void ask(const std::vector<Holder>& holders, bool first) {
-  if (first) signal_holders(holders, SIGTERM);
-}
-void kill_all(const std::vector<Holder>& holders, bool) {  // newcomers too
-  signal_holders(holders, SIGKILL);
-}
-
 // Until nobody has anything left that can be taken, or the time is up. Those who lost something are in
 // `taken`.
 Status take_all(dev_t device, const DismountSettings& settings, std::vector<Holder>* taken) {
@@ -161,8 +100,7 @@ Status take_all(dev_t device, const DismountSettings& settings, std::vector<Hold
       auto done = take_files(holder.process.pid, device, left);
       if (!done || done->descriptors + done->mappings + done->directories == 0) continue;
       took = true;
-      auto known = [&](const Holder& h) { return h.process.pid == holder.process.pid; };
-      if (std::none_of(taken->begin(), taken->end(), known)) taken->push_back(holder);
+      add_holders(*taken, {holder});
     }
     Status unmounted = take_off(device, settings);
     if (unmounted || unmounted.error().code != ErrorCode::busy || !took) return unmounted;
@@ -172,6 +110,43 @@ Status take_all(dev_t device, const DismountSettings& settings, std::vector<Hold
 void add_sentence(std::string& text, const std::string& more) {
   text += (text.empty() ? "" : " ") + more;
 }
+
+// These two run in a helper process and return an errno. They do nothing if the name now leads elsewhere.
+int stop_swap(const std::string& file, const Place& place) {
+  const int fd = open(file.c_str(), O_PATH | O_CLOEXEC);
+  if (fd < 0) return errno;
+  char verified[32];
+  snprintf(verified, sizeof verified, "/proc/self/fd/%d", fd);
+  return !place.has(fd) || swapoff(verified) == 0 ? 0 : errno;
+}
+
+int detach_loop(const std::string& node, dev_t backing_device) {
+  const int fd = open(node.c_str(), O_RDONLY | O_CLOEXEC);
+  loop_info64 info{};
+  if (fd < 0 || ioctl(fd, LOOP_GET_STATUS64, &info) != 0) return errno == ENXIO ? 0 : errno;
+  return info.lo_device != backing_device || ioctl(fd, LOOP_CLR_FD) == 0 ? 0 : errno;
+}
+
+// The processes that each step of a dismount has acted on.
+struct Affected {
+  std::vector<Holder> asked, revoked, killed;
+
+  void report(std::string& text) const {
+    std::vector<Holder> all = killed, stopped = killed, running;
+    add_holders(all, revoked);
+    const size_t revoked_end = all.size();
+    add_holders(all, asked);
+    for (size_t i = killed.size(); i < all.size(); ++i) {
+      if (!runs(all[i].process.pid, all[i].process.start_ticks))
+        stopped.push_back(all[i]);
+      else if (i < revoked_end)
+        running.push_back(all[i]);
+    }
+    if (!stopped.empty()) add_sentence(text, "Stopped or killed: " + describe(stopped) + ".");
+    if (!running.empty())
+      add_sentence(text, "Still running, with access revoked: " + describe(running) + ".");
+  }
+};
 
 // Loop devices, swap files, overlays and exports on it. What lies on them again ends with their own dismount,
 // which says what became of those who held that.
@@ -190,13 +165,14 @@ std::string end_above(dev_t device, const std::vector<Above>& all, DismountSetti
       if (auto ended = dismount(above.device, settings); ended && !ended->text.empty())
         add_sentence(said, "Of the " + above.text() + ": " + ended->text);
     if (above.kind == Above::Kind::overlay) continue;
-    (void)run_in_helper(
-        [&] {
-          if (swap) return swapoff(above.name.c_str()) == 0 ? 0 : errno;
-          const int fd = open(above.name.c_str(), O_RDONLY | O_CLOEXEC);
-          return fd >= 0 && ioctl(fd, LOOP_CLR_FD) == 0 ? 0 : errno;
-        },
-        settings.flush, "ending the " + above.text(), settings.go_on);
+    const Place place(device);
+    const auto error =
+        run_in_helper([&] { return swap ? stop_swap(above.name, place) : detach_loop(above.name, device); },
+                      settings.flush, "stopping the " + above.text(), settings.go_on);
+    if (!error)
+      settings.progress(error.error().text());
+    else if (*error != 0)
+      settings.progress(Error{ErrorCode::io, *error, "Cannot stop the " + above.text(), ""}.text());
   }
   return said;
 }
@@ -204,7 +180,9 @@ std::string end_above(dev_t device, const std::vector<Above>& all, DismountSetti
 }  // namespace
 
 bool is_gone(dev_t device) {
-  if (!mounts_of(device).empty() || !find_foreign_mounts(device).empty()) return false;
+  for (const auto& mount : read_mounts())
+    if (mount.device == device) return false;
+  if (!find_foreign_mounts(device).empty()) return false;
   std::string node = device_node(device);
   if (node.empty()) return true;  // no block device: tmpfs and the like
   int fd = open(node.c_str(), O_RDWR | O_EXCL | O_CLOEXEC);
@@ -222,34 +200,55 @@ bool wait_until_gone(dev_t device, Duration limit) {
 Result<DismountOutcome> dismount(dev_t device, const DismountSettings& settings) {
   DismountOutcome outcome;
   std::string said;
+  if (auto uncovered = uncover(device, settings.flush); !uncovered)
+    settings.progress(uncovered.error().text());
   // An overlay does not make it busy, but lives on when the rest is unmounted.
   if (const auto above = find_above(device); !above.empty()) {
     outcome.forced = true;
     said = end_above(device, above, settings);
   }
-  flush(device, settings.flush, settings.go_on);
+  const bool disk_responds = flush_in_time(device, settings);
   auto done = take_off(device, settings);
   auto busy = [&] { return !done && done.error().code == ErrorCode::busy; };
   std::string names;
+  Affected affected;
+  const auto ask = [&](const std::vector<Holder>& holders, bool first) {
+    if (!first) return;
+    signal_holders(holders, SIGTERM);
+    add_holders(affected.asked, holders);
+  };
+  const auto kill_all = [&](const std::vector<Holder>& holders, bool) {
+    signal_holders(holders, SIGKILL);
+    add_holders(affected.killed, holders);
+  };
   if (busy() && settings.ask.ns > 0) {
     outcome.forced = true;
     done = insist(device, "Asking to end: ", ask, settings.ask, settings, &names);
   }
-  std::vector<Holder> taken;
   if (busy() && settings.take.ns > 0) {
     outcome.forced = true;
-    done = take_all(device, settings, &taken);
+    done = take_all(device, settings, &affected.revoked);
   }
   if (busy() && settings.kill.ns > 0) {
     outcome.forced = true;
     done = insist(device, "Killing: ", kill_all, settings.kill, settings, &names);
-    if (done) taken.clear();  // whoever held it has ended
+    if (busy() && !affected.revoked.empty()) {
+      // One of these processes may have a further reference that /proc does not show.
+      kill_all(affected.revoked, true);
+      done = insist(device, "Killing: ", kill_all, settings.kill, settings, &names);
+    }
   }
+  affected.report(said);
   if (!done && done.error().code == ErrorCode::cancelled) return fail(done.error());
   if (!done && settings.detach) {
-    outcome.shut_down = shut_down(device, settings.flush);
+    // The shutdown discards dirty pages, including the files that programs have just saved on SIGTERM.
+    if (disk_responds) flush_in_time(device, settings);
+    const Status stopped = shut_down(device, settings.flush);
+    if (!stopped) settings.progress(stopped.error().text());
+    outcome.shut_down = stopped.has_value();
     auto detached = unmount_all(device, MNT_DETACH, settings.flush);
-    if (!detached) return fail(detached.error());
+    // A hidden mount cannot be detached, but it is harmless after the shutdown.
+    if (!detached && !(stopped && detached.error().code == ErrorCode::busy)) return fail(detached.error());
     outcome.detached = true;
     add_sentence(
         said, "It was detached while still in use (" + (names.empty() ? done.error().text() : names) + ")" +
@@ -260,12 +259,9 @@ Result<DismountOutcome> dismount(dev_t device, const DismountSettings& settings)
   if (!done) {
     Error error = done.error();
     if (!names.empty()) error.message += "; held by " + names;
+    if (!said.empty()) error.message += ". " + said;
     return fail(error);
   }
-  if (!taken.empty())
-    add_sentence(said, "These hold it no more, and go on without it: " + describe(taken) + ".");
-  else if (outcome.forced && !names.empty())
-    add_sentence(said, "These were ended because they held it: " + names + ".");
   outcome.text = said;
   return outcome;
 }

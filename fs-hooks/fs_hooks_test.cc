@@ -8,6 +8,8 @@
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -16,12 +18,14 @@
 #include <filesystem>
 #include <fstream>
 #include <functional>
+#include <thread>
 
 #include "base/clock.h"
 #include "fs-hooks/dismount.h"
 #include "fs-hooks/exports.h"
 #include "fs-hooks/fstab.h"
 #include "fs-hooks/hidden.h"
+#include "fs-hooks/mount_calls.h"
 #include "fs-hooks/superblock.h"
 
 namespace holdfast::fs {
@@ -229,12 +233,20 @@ TEST_F(Tmpfs, TakesFilesFromThoseWhoLiveOn) {
     while (pwrite(fd, "x", 1, 0) == 1) usleep(100);
     say(errno == EBADF || errno == EIO ? "w" : "?");
   });
-  stubborn([&](int) {
-    (void)!chdir(point_.c_str());
-    char at[100];
-    while (strcmp(getcwd(at, sizeof at), "/") != 0) usleep(100);
-    say("d");
-  });
+  int directory = -1;
+  holder(
+      [&] {
+        signal(SIGTERM, SIG_IGN);
+        directory = open(point_.c_str(), O_RDONLY | O_DIRECTORY);
+      },
+      [&] {
+        while (fsync(directory) == 0) usleep(100);
+        const std::string link = "/proc/self/fd/" + std::to_string(directory);
+        const bool leads_nowhere = openat(directory, ".", O_RDONLY) < 0 &&
+                                   openat(directory, "..", O_RDONLY) < 0 && fchdir(directory) < 0 &&
+                                   open(link.c_str(), O_RDONLY) < 0;
+        say(leads_nowhere ? "d" : "?");
+      });
   static int bus_pipe;
   bus_pipe = said[1];
   stubborn([&](int fd) {
@@ -251,7 +263,7 @@ TEST_F(Tmpfs, TakesFilesFromThoseWhoLiveOn) {
   auto outcome = dismount(device_, settings);
   ASSERT_TRUE(outcome) << outcome.error().text();
   EXPECT_TRUE(is_gone(device_));
-  EXPECT_NE(outcome->text.find("go on without it"), std::string::npos) << outcome->text;
+  EXPECT_NE(outcome->text.find("access revoked"), std::string::npos) << outcome->text;
   close(said[1]);
   std::string heard;
   pollfd ready{said[0], POLLIN, 0};
@@ -259,6 +271,53 @@ TEST_F(Tmpfs, TakesFilesFromThoseWhoLiveOn) {
   std::sort(heard.begin(), heard.end());
   EXPECT_EQ(heard, "bdw");
   for (pid_t pid : children_) EXPECT_EQ(waitpid(pid, nullptr, WNOHANG), 0) << "it is alive";
+}
+
+TEST_F(Tmpfs, NeverMovesAWorkingDirectoryToAnotherPlace) {
+  const pid_t pid = holder([&] {
+    signal(SIGTERM, SIG_IGN);
+    (void)!chdir(point_.c_str());
+  });
+  const auto outcome = dismount(device_, {.ask = {}});
+  ASSERT_TRUE(outcome) << outcome.error().text();
+  EXPECT_NE(access(("/proc/" + std::to_string(pid) + "/cwd/.").c_str(), F_OK), 0);
+  EXPECT_NE(outcome->text.find("pid " + std::to_string(pid)), std::string::npos) << outcome->text;
+}
+
+TEST_F(Tmpfs, FindsABoundSocket) {
+  holder([&] {
+    sockaddr_un address{AF_UNIX, ""};
+    (point_ + "/socket").copy(address.sun_path, sizeof address.sun_path - 1);
+    if (bind(socket(AF_UNIX, SOCK_STREAM, 0), reinterpret_cast<sockaddr*>(&address), sizeof address) != 0)
+      _exit(1);
+  });
+  const auto outcome = dismount(device_, {});
+  ASSERT_TRUE(outcome) << outcome.error().text();
+  EXPECT_NE(outcome->text.find("bound socket"), std::string::npos) << outcome->text;
+}
+
+TEST_F(Tmpfs, FindsAThreadWithItsOwnDirectoryAfterTheMainThreadExited) {
+  const pid_t pid = holder(
+      [&] {
+        (void)!chdir(point_.c_str());
+        std::thread(pause).detach();
+        if (unshare(CLONE_FS) != 0 || chdir("/") != 0) _exit(1);
+      },
+      [] { syscall(SYS_exit, 0); });
+  while (read_process(pid)->state != 'Z') usleep(1000);
+  EXPECT_EQ(find_holders(device_).size(), 1u);
+  const auto outcome = dismount(device_, {});
+  EXPECT_TRUE(outcome) << outcome.error().text();
+}
+
+TEST_F(Tmpfs, DoesNotActOnAnotherFileSystemAtItsMountPoint) {
+  ASSERT_EQ(mount("tmpfs", point_.c_str(), "tmpfs", 0, "size=1m"), 0);
+  std::ofstream(point_ + "/other") << "x";
+  const Duration limit = Duration::seconds(10);
+  EXPECT_FALSE(unmount_all(device_, MNT_DETACH, limit));
+  EXPECT_TRUE(std::filesystem::exists(point_ + "/other"));
+  ASSERT_TRUE(dismount(device_, {}));
+  EXPECT_TRUE(is_gone(device_));
 }
 
 TEST_F(Tmpfs, AsksThenKills) {

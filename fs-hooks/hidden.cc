@@ -1,8 +1,10 @@
 #include "fs-hooks/hidden.h"
 
 #include <dirent.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include <cstdio>
@@ -12,6 +14,7 @@
 #include <memory>
 #include <string>
 
+#include "base/local_socket.h"
 #include "fs-hooks/mounts.h"
 #include "fs-hooks/place.h"
 
@@ -52,6 +55,19 @@ bool carries(int socket, const Place& place) {
     }
   }
   return found;
+}
+
+// A Unix socket that is bound to a name keeps the file system of that name busy.
+bool is_bound_on(pid_t pid, const std::string& process, int fd, const Place& place) {
+  char protocol[32] = "";
+  const std::string link = process + "/fd/" + std::to_string(fd);
+  if (getxattr(link.c_str(), "system.sockprotoname", protocol, sizeof protocol) < 0 ||
+      strncmp(protocol, "UNIX", 4) != 0)
+    return false;
+  constexpr unsigned long open_bound_file = SIOCPROTOPRIVATE;  // SIOCUNIXFILE; linux/un.h clashes with libc
+  const Descriptor socket(copy_descriptor(pid, fd));
+  const Descriptor file(ioctl(socket.get(), open_bound_file));
+  return file.get() >= 0 && place.has(file.get());
 }
 
 enum class Found { no, perhaps, yes };
@@ -99,18 +115,21 @@ std::vector<Holder> find_hidden_holders(dev_t device) {
     const std::string process = "/proc/" + std::to_string(pid);
     std::unique_ptr<DIR, int (*)(DIR*)> descriptors(opendir((process + "/fd").c_str()), closedir);
     Found found = Found::no;
-    bool ring = false;
+    const char* how = "";
     while (const dirent* entry = descriptors ? readdir(descriptors.get()) : nullptr) {
       char target[64] = "";
       if (readlinkat(dirfd(descriptors.get()), entry->d_name, target, sizeof target - 1) <= 0) continue;
-      const Found now = look_into(pid, process, atoi(entry->d_name), target, place);
+      const int fd = atoi(entry->d_name);
+      const bool bound = strncmp(target, "socket:", 7) == 0 && is_bound_on(pid, process, fd, place);
+      const Found now = bound ? Found::yes : look_into(pid, process, fd, target, place);
       if (now <= found) continue;
       found = now;
-      ring = target[0] == 'a';
+      how = bound              ? "bound socket"
+            : target[0] == 'a' ? "file registered with io_uring"
+                               : "descriptor in a socket";
     }
     if (found != Found::no)
-      if (auto holder =
-              describe_holder(pid, ring ? "file registered with io_uring" : "descriptor in a socket")) {
+      if (auto holder = describe_holder(pid, how)) {
         if (found == Found::perhaps) {
           holder->how = "perhaps a " + holder->how;
           holder->untouchable = true;

@@ -1,5 +1,5 @@
 // Who keeps a file system busy although no descriptor, mapping or directory of any process shows it:
-// descriptors under way in a Unix socket, and files registered with io_uring.
+// bound Unix sockets, descriptors under way in a Unix socket, and files registered with io_uring.
 #pragma once
 
 #include <sys/types.h>

@@ -1,11 +1,14 @@
 #include "fs-hooks/holders.h"
 
 #include <dirent.h>
+#include <linux/kcmp.h>
 #include <signal.h>
+#include <sys/syscall.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include <cstdio>
+#include <cstdlib>
 #include <fstream>
 #include <memory>
 #include <sstream>
@@ -34,12 +37,30 @@ bool mapping_on(const std::string& process, dev_t device) {
   return false;
 }
 
-const char* how_it_holds(const std::string& process, const Place& place) {
-  if (descriptor_on(process, place)) return "open file";
-  if (place.has(process + "/cwd")) return "current directory";
-  if (place.has(process + "/root")) return "root directory";
-  if (place.has(process + "/exe")) return "executable";
-  if (mapping_on(process, place.device())) return "mapping";
+// Checks every thread: a thread can have its own directories and descriptors, and can outlive the main
+// thread.
+const char* how_it_holds(pid_t pid, const Place& place) {
+  const std::string tasks = "/proc/" + std::to_string(pid) + "/task/";
+  std::unique_ptr<DIR, int (*)(DIR*)> dir(opendir(tasks.c_str()), closedir);
+  pid_t previous = 0;
+  while (const dirent* entry = dir ? readdir(dir.get()) : nullptr) {
+    const pid_t tid = atoi(entry->d_name);
+    if (tid == 0) continue;
+    const std::string thread = tasks + entry->d_name;
+    const auto has_own = [&](int kind) {
+      return previous == 0 || syscall(SYS_kcmp, previous, tid, kind, 0, 0) != 0;
+    };
+    if (has_own(KCMP_FILES) && descriptor_on(thread, place)) return "open file";
+    if (has_own(KCMP_FS)) {
+      if (place.has(thread + "/cwd")) return "current directory";
+      if (place.has(thread + "/root")) return "root directory";
+    }
+    if (has_own(KCMP_VM)) {
+      if (place.has(thread + "/exe")) return "executable";
+      if (mapping_on(thread, place.device())) return "mapping";
+    }
+    previous = tid;
+  }
   return nullptr;
 }
 
@@ -59,7 +80,7 @@ std::string unit_of(const std::string& process) {
 
 std::optional<Holder> describe_holder(pid_t pid, const std::string& how) {
   auto info = read_process(pid);
-  if (!info || info->state == 'Z') return {};
+  if (!info) return {};
   const auto self = read_process(getpid());
   const bool sibling = self && info->parent == self->parent && info->command == self->command;
   bool untouchable =
@@ -71,7 +92,7 @@ std::vector<Holder> find_holders(dev_t device) {
   const Place place(device);
   std::vector<Holder> out;
   for (pid_t pid : all_processes()) {
-    const char* how = how_it_holds("/proc/" + std::to_string(pid), place);
+    const char* how = how_it_holds(pid, place);
     if (how == nullptr) continue;
     if (auto holder = describe_holder(pid, how)) out.push_back(std::move(*holder));
   }
@@ -90,8 +111,10 @@ std::string describe(const std::vector<Holder>& holders, size_t most) {
 }
 
 void signal_holders(const std::vector<Holder>& holders, int signal) {
-  for (const auto& h : holders)
-    if (!h.untouchable && runs(h.process.pid, h.process.start_ticks)) kill(h.process.pid, signal);
+  for (const auto& h : holders) {
+    const auto now = read_process(h.process.pid);  // a zombie counts: its other threads may still run
+    if (!h.untouchable && now && now->start_ticks == h.process.start_ticks) kill(h.process.pid, signal);
+  }
 }
 
 }  // namespace holdfast::fs

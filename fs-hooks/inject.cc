@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <sys/mman.h>
 #include <sys/ptrace.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/sysmacros.h>
@@ -157,7 +158,8 @@ class Tracee {
     int status = 0;
     if (ptrace(PTRACE_SETREGS, tid, 0, &regs) == 0 && ptrace(PTRACE_SINGLESTEP, tid, 0, 0) == 0 &&
         waitpid(tid, &status, __WALL) == tid && WIFSTOPPED(status) &&
-        ptrace(PTRACE_GETREGS, tid, 0, &regs) == 0)
+        ptrace(PTRACE_GETREGS, tid, 0, &regs) == 0 &&
+        regs.rip != syscall_at_)  // a signal can stop the thread before the call
       result = static_cast<long>(regs.rax);
     ptrace(PTRACE_SETREGS, tid, 0, &before);
     return result;
@@ -230,36 +232,47 @@ bool may_make_any_call(pid_t pid) {
   return seccomp == nullptr || strtol(seccomp + 9, nullptr, 10) == 0;
 }
 
-bool link_on(pid_t pid, const char* name, dev_t device) {
+// Has the tracee open an O_PATH descriptor of a closed socket, and returns its number or -1. The descriptor
+// cannot transfer data, start a path lookup or be opened again.
+long open_revoked(Tracee& tracee, pid_t pid) {
+  const long socket = tracee.call(SYS_socket, AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC);
+  if (socket < 0) return -1;
   char path[64];
-  snprintf(path, sizeof path, "/proc/%d/%s", pid, name);
-  struct stat s {};
-  return stat(path, &s) == 0 && s.st_dev == device;
+  snprintf(path, sizeof path, "/proc/self/fd/%ld", socket);
+  const long revoked =
+      tracee.call(SYS_openat, AT_FDCWD, static_cast<long>(tracee.write(path)), O_PATH | O_CLOEXEC);
+  tracee.call(SYS_close, socket);
+  if (revoked < 0) return -1;
+  // In a chroot, /proc can be any directory.
+  snprintf(path, sizeof path, "/proc/%d/fd/%ld", pid, revoked);
+  if (struct stat s{}; stat(path, &s) == 0 && S_ISSOCK(s.st_mode)) return revoked;
+  tracee.call(SYS_close, revoked);
+  return -1;
 }
 
-// With "/" opened as a place only, every use of the number fails, and nothing else gets it.
-int replace_descriptors(Tracee& tracee, pid_t pid, dev_t device, long root, Injected* done) {
+int replace_descriptors(Tracee& tracee, pid_t pid, dev_t device, long revoked, int64_t until,
+                        Injected* done) {
   char path[64], name[24];
   snprintf(path, sizeof path, "/proc/%d/fd", pid);
   Numbers descriptors(path);
-  for (long fd = 0; descriptors.next(&fd);) {
+  for (long fd = 0; now_ms() < until && descriptors.next(&fd);) {
     struct stat s {};
     snprintf(name, sizeof name, "%ld", fd);
-    if (fd == root || fstatat(descriptors.fd(), name, &s, 0) != 0 || s.st_dev != device) continue;
+    if (fstatat(descriptors.fd(), name, &s, 0) != 0 || s.st_dev != device) continue;
     const long flags = tracee.call(SYS_fcntl, fd, F_GETFD);
-    if (tracee.call(SYS_dup3, root, fd, flags > 0 ? O_CLOEXEC : 0) < 0) return EIO;
+    if (tracee.call(SYS_dup3, revoked, fd, flags > 0 ? O_CLOEXEC : 0) < 0) return EIO;
     ++done->descriptors;
   }
   return 0;
 }
 
 // An empty file: every touch lies behind its end.
-int replace_mappings(Tracee& tracee, pid_t pid, dev_t device, Injected* done) {
+int replace_mappings(Tracee& tracee, pid_t pid, dev_t device, int64_t until, Injected* done) {
   const unsigned long name = tracee.write("taken");
   long empty = -1;
   int error = 0;
   Mappings mappings(pid);
-  for (Mapping m; error == 0 && mappings.next(&m);) {
+  for (Mapping m; error == 0 && now_ms() < until && mappings.next(&m);) {
     if (m.device != device || m.name[0] != '/') continue;
     if (empty < 0) empty = tracee.call(SYS_memfd_create, static_cast<long>(name), MFD_CLOEXEC);
     if (empty < 0) return EIO;
@@ -279,19 +292,13 @@ int replace_mappings(Tracee& tracee, pid_t pid, dev_t device, Injected* done) {
 int inject_close(pid_t pid, dev_t device, int limit_ms, Injected* done) {
   if (!may_make_any_call(pid)) return EPERM;
   Tracee tracee(pid);
-  if (int error = tracee.stop(now_ms() + limit_ms); error != 0) return error;
-  const unsigned long slash = tracee.write("/");
-  if (slash == 0) return EIO;
-  const long root =
-      tracee.call(SYS_openat, AT_FDCWD, static_cast<long>(slash), O_PATH | O_DIRECTORY | O_CLOEXEC);
-  if (root < 0) return EIO;
-  int error = replace_descriptors(tracee, pid, device, root, done);
-  if (error == 0 && link_on(pid, "cwd", device)) {
-    if (tracee.call(SYS_fchdir, root) < 0) error = EIO;
-    ++done->directories;
-  }
-  tracee.call(SYS_close, root);
-  return error == 0 ? replace_mappings(tracee, pid, device, done) : error;
+  const int64_t until = now_ms() + limit_ms;
+  if (int error = tracee.stop(until); error != 0) return error;
+  const long revoked = open_revoked(tracee, pid);
+  if (revoked < 0) return EIO;
+  const int error = replace_descriptors(tracee, pid, device, revoked, until, done);
+  tracee.call(SYS_close, revoked);
+  return error == 0 ? replace_mappings(tracee, pid, device, until, done) : error;
 }
 
 }  // namespace holdfast::fs

@@ -49,9 +49,9 @@ std::vector<Mount> parse_mountinfo(const std::string& text) {
     size_t dash = line.find(" - ");
     if (dash == std::string::npos) continue;
     std::stringstream front(line.substr(0, dash)), back(line.substr(dash + 3));
-    std::string parent, device, root, point, super_options;
+    std::string device, root, point, super_options;
     Mount mount;
-    if (!(front >> mount.id >> parent >> device >> root >> point) ||
+    if (!(front >> mount.id >> mount.parent >> device >> root >> point) ||
         !(back >> mount.type >> mount.source >> super_options))
       continue;
     auto number = parse_device_number(device);

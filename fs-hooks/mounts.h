@@ -13,6 +13,7 @@ namespace holdfast::fs {
 
 struct Mount {
   uint64_t id = 0;
+  uint64_t parent = 0;  // id of the mount that contains the mount point
   dev_t device = 0;
   std::string mount_point;
   std::string root;  // which part of the file system; "/" unless it is a bind mount

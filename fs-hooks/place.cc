@@ -8,6 +8,25 @@
 #include "fs-hooks/mounts.h"
 
 namespace holdfast::fs {
+namespace {
+
+// The kernel reports the mount even when the handle does not fit, and does not need a working file system.
+uint64_t mount_id_by_handle(int directory, const char* path, int flags) {
+  struct file_handle handle {};
+  int mount = -1;
+  const int follow = flags == 0 ? AT_SYMLINK_FOLLOW : flags;
+  const bool known = name_to_handle_at(directory, path, &handle, &mount, follow) == 0 || errno == EOVERFLOW;
+  return known ? static_cast<uint64_t>(mount) : no_mount;
+}
+
+}  // namespace
+
+uint64_t mount_id_of(int descriptor) {
+  struct statx s {};
+  const bool known = statx(descriptor, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_MNT_ID, &s) == 0 &&
+                     (s.stx_mask & STATX_MNT_ID) != 0;
+  return known ? s.stx_mnt_id : mount_id_by_handle(descriptor, "", AT_EMPTY_PATH);
+}
 
 Place::Place(dev_t device) : device_(device) {
   for (const auto& mount : read_mounts())
@@ -20,13 +39,7 @@ bool Place::has(int directory, const char* path, int flags) const {
   if (statx(directory, path, flags | AT_STATX_DONT_SYNC, STATX_BASIC_STATS | STATX_MNT_ID, &s) == 0)
     return makedev(s.stx_dev_major, s.stx_dev_minor) == device_ ||
            ((s.stx_mask & STATX_MNT_ID) != 0 && mounts_.contains(s.stx_mnt_id));
-  if (errno != EIO) return false;
-  // The kernel tells the mount even where it has no room for the handle, and asks no file system for it.
-  struct file_handle handle {};
-  int mount = -1;
-  const int follow = flags == 0 ? AT_SYMLINK_FOLLOW : flags;
-  const bool told = name_to_handle_at(directory, path, &handle, &mount, follow) == 0 || errno == EOVERFLOW;
-  return told && mounts_.contains(static_cast<uint64_t>(mount));
+  return errno == EIO && mounts_.contains(mount_id_by_handle(directory, path, flags));
 }
 
 }  // namespace holdfast::fs

@@ -10,6 +10,10 @@
 
 namespace holdfast::fs {
 
+constexpr uint64_t no_mount = UINT64_MAX;
+// Returns the Mount::id of an open file, or no_mount. Makes system calls only.
+uint64_t mount_id_of(int descriptor);
+
 // An overlay gives a file the device of the layer on which it lies, and an XFS that has shut itself down
 // refuses even stat(): in both cases its mount tells where it was opened.
 class Place {

@@ -31,7 +31,9 @@ Result<int> by_the_module(pid_t pid, dev_t device, Duration limit, const std::st
   auto error = run_in_helper(
       [take] {
         const int fd = open(HOLDFAST_DEVICE, O_RDWR | O_CLOEXEC);
-        if (fd < 0) return ENOSYS;
+        holdfast_hello hello{};
+        if (fd < 0 || ioctl(fd, HOLDFAST_HELLO, &hello) != 0 || (hello.features & HOLDFAST_CAN_REVOKE) == 0)
+          return ENOSYS;
         return ioctl(fd, HOLDFAST_TAKE_FILES, take) == 0 ? 0 : errno;
       },
       limit + Duration::milliseconds(500), what);
@@ -40,7 +42,8 @@ Result<int> by_the_module(pid_t pid, dev_t device, Duration limit, const std::st
 }
 
 Result<int> from_user_space(pid_t pid, dev_t device, Duration limit, const std::string& what, Taken* taken) {
-  taken->must_end = is_on(pid, "exe", device) || is_on(pid, "root", device);
+  // Only the module can replace a working directory with a directory that leads nowhere.
+  taken->must_end = is_on(pid, "exe", device) || is_on(pid, "cwd", device) || is_on(pid, "root", device);
   if (taken->must_end) return 0;
   const SharedWithHelper<Injected> shared;
   if (!shared) return fail(ErrorCode::internal, what, errno);
@@ -48,7 +51,7 @@ Result<int> from_user_space(pid_t pid, dev_t device, Duration limit, const std::
   auto error = run_in_helper(
       [=, limit_ms = static_cast<int>(limit.ms())] { return inject_close(pid, device, limit_ms, injected); },
       limit + Duration::milliseconds(500), what);
-  *taken = {injected->descriptors, injected->mappings, injected->directories, false};
+  *taken = {injected->descriptors, injected->mappings, 0, false};
   return error;
 }
 

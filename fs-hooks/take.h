@@ -11,7 +11,7 @@ namespace holdfast::fs {
 
 struct Taken {
   uint32_t descriptors = 0, mappings = 0, directories = 0;
-  bool must_end = false;  // it runs a program of that file system, or has its root there: nothing was taken
+  bool must_end = false;  // the process has a reference that cannot be revoked
 };
 
 // busy: the process hangs in the kernel, nothing was changed. timeout: it did not come to rest; it stays

@@ -24,7 +24,7 @@ Result<std::unique_ptr<Grant>> Grant::adopt(int fd) {
   holdfast_hello hello{};
   const bool answered = ioctl(fd, HOLDFAST_HELLO, &hello) == 0;
   if (answered && hello.abi == HOLDFAST_ABI && (hello.features & HOLDFAST_CAN_GATE) != 0)
-    return std::unique_ptr<Grant>(new Grant(fd, hello.token));
+    return std::unique_ptr<Grant>(new Grant(fd, hello.token, (hello.features & HOLDFAST_CAN_REVOKE) == 0));
   close(fd);
   return fail(ErrorCode::unsupported,
               "the kernel module holdfast speaks version " + (answered ? std::to_string(hello.abi) : "?") +

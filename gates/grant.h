@@ -35,13 +35,16 @@ class Grant {
   Status begin_nfs_grace();
   // Names it in the table of a gate; never 0.
   uint64_t token() const { return token_; }
+  // Whether the loaded module is older than 0.3.0, so that its forced close is unsafe.
+  bool module_is_outdated() const { return outdated_; }
   // For a process that shall hold the grant too.
   int descriptor() const { return fd_; }
 
  private:
-  Grant(int fd, uint64_t token) : fd_(fd), token_(token) {}
+  Grant(int fd, uint64_t token, bool outdated) : fd_(fd), token_(token), outdated_(outdated) {}
   int fd_;
   uint64_t token_;
+  bool outdated_;
 };
 
 }  // namespace holdfast::gates

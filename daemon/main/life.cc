@@ -139,9 +139,11 @@ std::vector<monitor::Handover> Life::start_monitors() {
 }
 
 std::string Life::protection() const {
-  return std::string("reservations and leases, ") +
-         (grant_ ? "write gate, forced close and last gasp by the kernel" : "forced close through ptrace") +
-         watchdog_state(config_.watchdog.device);
+  std::string kernel = "forced close through ptrace";
+  if (grant_)
+    kernel = grant_->module_is_outdated() ? "write gate and last gasp by an outdated kernel module, " + kernel
+                                          : "write gate, forced close and last gasp by the kernel";
+  return "reservations and leases, " + kernel + watchdog_state(config_.watchdog.device);
 }
 
 Life::~Life() {

@@ -1,14 +1,10 @@
 #include "left_mounts.h"
 
-#include <errno.h>
-#include <sys/mount.h>
-
 #include <filesystem>
 #include <set>
 
-#include "base/process.h"
 #include "fs-hooks/fstab.h"
-#include "fs-hooks/mounts.h"
+#include "fs-hooks/mount_calls.h"
 #include "gates/disk_name.h"
 
 namespace holdfast::disk {
@@ -54,10 +50,8 @@ Status end_left_mounts(const Device& device, const sdk::Host& host, Duration lim
                              ", which is not the cluster's doing";
     const std::string hint = "unmount it, and take it out of /etc/fstab";
     if (!mount->read_only) return fail(ErrorCode::busy, what, 0, hint);
-    HOLDFAST_TRY(const int error,
-                 run_in_helper([&] { return umount2(point.c_str(), UMOUNT_NOFOLLOW) == 0 ? 0 : errno; },
-                               limit, "unmounting " + point));
-    if (error != 0) return fail(ErrorCode::busy, what, error, hint);
+    if (auto unmounted = fs::unmount(0, *mount, 0, limit); !unmounted)
+      return fail(ErrorCode::busy, what + ": " + unmounted.error().text(), 0, hint);
     host.warn(what + "; it was unmounted. " + "Take it out of /etc/fstab, or the next boot does it again.");
   }
   return {};

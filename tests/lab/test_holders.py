@@ -25,7 +25,7 @@ PROCESSES = {
     "direct": ("writes past the page cache", LIVES, LIVES, ENDS),
     "threads": ("threads that share a descriptor", LIVES, LIVES, ENDS),
     "mapping": ("writes to a shared mapping", ENDS, ENDS, ENDS),
-    "directory": ("its working directory is there", LIVES, LIVES, ENDS),
+    "directory": ("its working directory is there", LIVES, ENDS, ENDS),
     "lock": ("waits for flock()", LIVES, LIVES, ENDS),
     "record-lock": ("waits for fcntl(F_SETLKW)", LIVES, LIVES, ENDS),
     "fifo": ("reads an empty FIFO", LIVES, LIVES, ENDS),
@@ -120,7 +120,7 @@ def _try_process(node, disk, holder: str) -> tuple[str, float]:
     said, took = _dismount(node, device, way)
     lives = node.run(f"systemctl is-active holder-{holder}").rc == 0 and node.check(f"cat {status}") != "ended"
     if said["free"] and lives and holder != "debugger":
-        node.wait("it notices", f"grep -Eq 'OSError|is in /' {status}", 20)
+        node.wait("it notices", f"grep -q OSError {status}", 20)
     node.run(f"dmsetup resume hung; systemctl kill -s KILL holder-{holder}")
     _check(node, kind, device, not said["free"])
     node.run("dmsetup suspend hung")
@@ -159,6 +159,22 @@ def test_a_thing_that_lies_on_it(node, disk, thing, figures):
         assert "pid " in said["text"], f"nobody says which program was ended: {said}"
     _note(kind, way, thing, TAKEN_DOWN, took, figures)
     assert took < WITHIN_S
+
+
+def test_the_shutdown_keeps_last_saves_and_spares_a_covering_file_system(node, disk):
+    kind, way, device = disk
+    node.check(f"mount {device} /mnt; rm -f /run/holder-*")
+    for holder in "hung", "saver":
+        node.check(f"systemd-run --quiet --collect --unit holder-{holder} /root/holder.py {holder} /mnt /run/holder-{holder}")
+        node.wait("the file is open", f"grep -q holds /run/holder-{holder}", 30)
+    node.check("mount --bind /persist /mnt && systemd-run --quiet --collect --unit holder-cover -p Type=exec -p WorkingDirectory=/mnt sleep 1000")
+    said, _ = _dismount(node, device, way)
+    node.run("dmsetup resume hung; systemctl kill -s KILL 'holder-*'")
+    _check(node, kind, device, True)
+    node.run("dmsetup suspend hung")
+    assert "is shut down" in said["text"], said
+    node.check("echo works >/persist/probe && sync /persist/probe")
+    assert node.check(f"mount {device} /mnt && cat /mnt/saved && umount /mnt") == "last save"
 
 
 def test_nothing_acknowledged_is_lost(node, disk, figures):

@@ -68,11 +68,11 @@ def headers(version: str) -> Path:
 _IN_ROOT = ("unshare", "--mount", "sh", "-ec", 'mount -t proc proc "$0/proc"; exec chroot "$0" "$@"')
 
 
-def _make(kernel: Path, root: Path = Path("/")) -> bytes:
+def _make(kernel: Path, root: Path = Path("/"), sources: Path = config.REPOSITORY / "kmod") -> bytes:
     """The module for the kernel with these headers, built below `root`; a warning is an error, be it the compiler's or sparse's."""
     with tempfile.TemporaryDirectory(prefix="holdfast-kmod-", dir=root / "tmp") as work:
         source = Path(work) / "kmod"
-        shutil.copytree(config.REPOSITORY / "kmod", source)
+        shutil.copytree(sources, source)
         there = Path("/") / source.relative_to(root)
         said = _output(*_IN_ROOT, root, "make", "-C", there, f"KERNEL={kernel}", "W=1", "C=1", "modules")
         complaints = [line for line in said.splitlines() if re.search("warning:|error:", line) and "compiler differs" not in line]
@@ -84,6 +84,14 @@ def _make(kernel: Path, root: Path = Path("/")) -> bytes:
 def build(version: str) -> bytes:
     """The module for this kernel, built by this machine's compiler unless that is older than the kernel wants."""
     return _build_for_suite("trixie-backports")[1] if config.KERNEL == "backports" else _make(headers(version))
+
+
+def build_released(version: str, commit: str) -> bytes:
+    """Builds the module of an earlier commit for this kernel."""
+    with tempfile.TemporaryDirectory() as work:
+        _output("git", "archive", "-o", f"{work}/kmod.tar", commit, "kmod", cwd=config.REPOSITORY)
+        _output("tar", "-xf", "kmod.tar", cwd=Path(work))
+        return _make(headers(version), sources=Path(work) / "kmod")
 
 
 def _suite_root(suite: str) -> Path:
