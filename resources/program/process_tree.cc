@@ -135,7 +135,8 @@ void ProcessTree::stop_marked(bool stopped) const {
     for (const SeenProcess* process : table.marked(mark)) {
       if (std::find(members.begin(), members.end(), process->pid) != members.end()) continue;
       const auto now = read_process(process->pid);  // the table may lag by a tick
-      if (!now || (now->state == 'T') == stopped) continue;
+      // SIGSTOP can still be pending, as for the parent of a vfork(), so each process gets one SIGCONT.
+      if (!now || ((now->state == 'T') == stopped && (stopped || pass > 0))) continue;
       found = send(*process, stopped ? SIGSTOP : SIGCONT) || found;
     }
     if (!found) return;

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstring>
 #include <filesystem>
 #include <fstream>
 
@@ -203,7 +204,8 @@ TEST_F(Service, ItsDaemonsAreFrozenWhenTheLeaseLapses) {
   m.grant_for(Duration::seconds(2));
   m.bring_up("s", "script", parameters());
   ASSERT_TRUE(m.wait_report([](const Report& r) { return r.held(); }));
-  EXPECT_TRUE(eventually([&] { return read_process(daemon())->state == 'T'; }));
+  // A shell stays in state D if the child of its vfork() has stopped first.
+  EXPECT_TRUE(eventually([&] { return strchr("TD", read_process(daemon())->state) != nullptr; }));
   m.grant_for(Duration::seconds(60));
   ASSERT_TRUE(m.wait_report([](const Report& r) { return !r.held(); }));
   EXPECT_TRUE(eventually([&] { return read_process(daemon())->state != 'T'; }));
