@@ -12,8 +12,6 @@
 #include <cerrno>
 #include <utility>
 
-extern char** environ;
-
 namespace holdfast::cli {
 namespace {
 

@@ -290,6 +290,8 @@ TEST_F(Netns, WatcherSeesCarrierLoss) {
 void tells_the_way(const std::string& ours, const std::string& theirs, const std::string& nobody) {
   ASSERT_EQ(system("ip link set vb mtu 1400"), 0);
   Station station(theirs);
+  // The kernel can take a second to activate a new link.
+  ASSERT_EQ(system(("ping -q -c 1 -i 0.2 -w 20 " + theirs + " >/dev/null").c_str()), 0);
   const Address from = *Address::parse(ours), to = *Address::parse(theirs), none = *Address::parse(nobody);
   const auto pings = ping(from, find_interface("va")->mtu, {to, none});
   ASSERT_TRUE(pings) << pings.error().text();

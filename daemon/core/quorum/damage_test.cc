@@ -104,7 +104,7 @@ struct History {
       update->set_cause(std::string(random() % 9000, 'c'));
     }
     before_last = lun.bytes;
-    log.append(epoch, std::move(batch), [](const Status& status) { ASSERT_TRUE(status); });
+    log.append(epoch, batch, [](const Status& status) { ASSERT_TRUE(status); });
     lun.work();
     if (!log.wants_checkpoint()) return;
     log.checkpoint(checkpoint_now(), [](const Status& status) { ASSERT_TRUE(status); });
@@ -205,7 +205,7 @@ TEST(Damage, ARecordLongerThanOneReadIsSeenBehindABrokenOne) {
     update->set_sequence(++history.sequence);
     update->set_epoch(1);
     update->set_cause(std::string(size, 'c'));
-    history.log.append(1, std::move(batch), [](const Status& status) { ASSERT_TRUE(status); });
+    history.log.append(1, batch, [](const Status& status) { ASSERT_TRUE(status); });
     history.lun.work();
   }
   ASSERT_EQ(recover(history.lun.bytes, nullptr, 0).sequence, 3U);

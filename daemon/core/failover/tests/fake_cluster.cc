@@ -395,9 +395,10 @@ void FakeCluster::fail(const std::string& name) {
     r.set_error(18);
     r.set_message("it failed");
     // In order after the first.
-    after(delay_max + Duration::milliseconds(1), [this, &n, r, same = n.same_monitor(it->second.monitor)] {
-      if (same() && n.manager) n.manager->on_report(r, now);
-    });
+    after(delay_max + Duration::milliseconds(1),
+          [this, &n = n, r, same = n.same_monitor(it->second.monitor)] {
+            if (same() && n.manager) n.manager->on_report(r, now);
+          });
   }
 }
 
