@@ -27,7 +27,7 @@ CheckedNode ask_node(const Context& c, const std::string& name) {
   // Without the quorum it reads none, and that is told already.
   const std::string& quorum = out.status.quorum().state();
   if (!out.takes_part() || quorum == "unreachable" || quorum == "degraded") return out;
-  const auto with_files = resources_with_files(*client, "resources");
+  const auto with_files = resources_with_files(*client);
   if (!with_files) return give_up(with_files.error());
   for (auto& obstacle : try_files(*client, *with_files)) *out.foresight.add_obstacles() = std::move(obstacle);
   return out;

@@ -1,6 +1,5 @@
 #include "cli/files.h"
 
-#include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -24,29 +23,10 @@ Status make_dir(const std::string& path, mode_t mode, bool* created) {
     }
     if (last) break;
   }
-  if (chmod(path.c_str(), mode) != 0)
+  HOLDFAST_TRY(const auto names, list_directory(path));
+  if (names.empty() && chmod(path.c_str(), mode) != 0)
     return fail(ErrorCode::io, "cannot set the permissions of " + path, errno);
   return {};
-}
-
-Status write_new_file(const std::string& path, const std::string& content, mode_t mode) {
-  int fd = open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
-  if (fd < 0)
-    return fail(errno == EEXIST ? ErrorCode::already_exists : ErrorCode::io, "cannot create " + path, errno);
-  Status result;
-  for (size_t done = 0; result && done < content.size();) {
-    ssize_t n = write(fd, content.data() + done, content.size() - done);
-    if (n > 0)
-      done += static_cast<size_t>(n);
-    else if (errno != EINTR)
-      result = fail(ErrorCode::io, "cannot write " + path, errno);
-  }
-  // The umask may have taken bits away.
-  if (result && (fchmod(fd, mode) != 0 || fsync(fd) != 0))
-    result = fail(ErrorCode::io, "cannot write " + path, errno);
-  close(fd);
-  if (!result) unlink(path.c_str());
-  return result;
 }
 
 std::vector<std::string> Undo::run() {

@@ -8,15 +8,14 @@
 #include <vector>
 
 #include "base/error.h"
+#include "base/file_io.h"
 
 namespace holdfast::cli {
 
 bool exists(const std::string& path);
-// With parents (0755); the last part gets `mode`. `created` (may be null) says whether it was not there
-// before.
+// With parents (0755); the last part gets `mode`, unless it already contains files. `created` (may be null)
+// says whether it was not there before.
 Status make_dir(const std::string& path, mode_t mode, bool* created = nullptr);
-// A new file with exactly this mode, synced; never overwrites.
-Status write_new_file(const std::string& path, const std::string& content, mode_t mode);
 
 // Steps to take back when a later one fails, last first. What was undone (or could not be) is told.
 class Undo {

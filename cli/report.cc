@@ -11,6 +11,7 @@
 #include <ostream>
 #include <sstream>
 
+#include "base/file_io.h"
 #include "base/version.h"
 #include "cli/files.h"
 #include "cli/output.h"
@@ -121,8 +122,8 @@ int collect_report(Context& context, const CollectOptions& o) {
   const auto packed = context.environment.run(
       {"tar", "-C", scratch, "-czf", std::filesystem::absolute(output).string(), name},
       Duration::seconds(120));
-  std::error_code ignored;
-  std::filesystem::remove_all(scratch, ignored);
+  if (const Status removed = remove_tree(scratch); !removed)
+    context.err << "holdfast: " << removed.error().text() << "\n";
   if (!made) return refuse(made.error());
   if (packed.exit_code != 0)
     return refuse({ErrorCode::io, 0, "cannot write " + output + ": " + packed.output, ""});

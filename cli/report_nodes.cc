@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "base/file_io.h"
 #include "base/shell_word.h"
 #include "cli/files.h"
 #include "cli/foresight.h"
@@ -49,8 +50,8 @@ std::vector<std::string> files_in(const std::string& folder) {
 
 // Of a report that is of no use.
 void empty(const std::string& folder) {
-  std::error_code ignored;  // what stays is in the way of its successor, which says so
-  for (const auto& name : files_in(folder)) std::filesystem::remove_all(folder + "/" + name, ignored);
+  // The next report fails with an error if a file stays in its way.
+  for (const auto& name : files_in(folder)) (void)remove_tree(folder + "/" + name);
 }
 
 }  // namespace

@@ -24,6 +24,8 @@ class Descriptor {
     if (fd_ >= 0) close(fd_);
   }
   int get() const { return fd_; }
+  // A name that leads to the open file, for calls that take no descriptor.
+  std::string path() const { return "/proc/self/fd/" + std::to_string(fd_); }
   int release() { return std::exchange(fd_, -1); }
 
  private:

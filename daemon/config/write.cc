@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <cstdio>
 
+#include "base/file_io.h"
 #include "build_config.h"
 #include "config/node_config.h"
 #include "config/toml_text.h"
@@ -15,17 +16,6 @@ using toml_text::quoted;
 
 std::string line(const char* name, const std::string& value) {
   return std::string(name) + " = " + value + "\n";
-}
-
-Status write_and_sync(int fd, const std::string& text, const std::string& path) {
-  for (size_t done = 0; done < text.size();) {
-    ssize_t n = ::write(fd, text.data() + done, text.size() - done);
-    if (n < 0 && errno == EINTR) continue;
-    if (n <= 0) return fail(ErrorCode::io, "cannot write " + path, errno);
-    done += static_cast<size_t>(n);
-  }
-  if (fsync(fd) != 0) return fail(ErrorCode::io, "cannot write " + path + " to the disk", errno);
-  return {};
 }
 
 }  // namespace
@@ -65,27 +55,9 @@ Status save_node_config(const NodeConfig& config, const std::string& path) {
 }
 
 Status write_config_file(const std::string& text, const std::string& path) {
-  std::string beside = path + ".new";
-  unlink(beside.c_str());  // left by a crash
-  int fd = open(beside.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-  if (fd < 0)
-    return fail(errno == EACCES ? ErrorCode::permission : ErrorCode::io, "cannot create " + beside, errno,
-                errno == EACCES ? "run it as root" : "");
-  Status written = write_and_sync(fd, text, beside);
-  close(fd);
-  if (written && rename(beside.c_str(), path.c_str()) != 0)
-    written = fail(ErrorCode::io, "cannot put " + path + " in place", errno);
-  if (!written) {
-    unlink(beside.c_str());
-    return written;
-  }
-  // The rename itself must survive a power cut.
-  std::string dir = path.find('/') == std::string::npos ? "." : path.substr(0, path.rfind('/') + 1);
-  if (int dir_fd = open(dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC); dir_fd >= 0) {
-    fsync(dir_fd);
-    close(dir_fd);
-  }
-  return {};
+  Status written = replace_file(path, text, 0600);
+  if (!written && written.error().code == ErrorCode::permission) written.error().hint = "run it as root";
+  return written;
 }
 
 }  // namespace holdfast

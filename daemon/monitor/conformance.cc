@@ -13,6 +13,7 @@
 #include <fstream>
 
 #include "base/clock.h"
+#include "base/file_io.h"
 #include "base/process.h"
 #include "monitor/monitor.h"
 #include "monitor/trial.h"
@@ -235,8 +236,8 @@ int conformance_main(const std::vector<std::string>& arguments) {
     if (!plugin) findings.failed(plugin.error().text());
   });
   if (plugin) Conformance(*plugin, findings, parameters, state_dir).run(cycles);
-  std::error_code ignored;
-  std::filesystem::remove_all(state_dir, ignored);
+  if (const Status removed = remove_tree(state_dir); !removed)
+    fprintf(stderr, "%s\n", removed.error().text().c_str());
   _exit(findings.good() ? 0 : 1);  // no destructors of the plug-in
 }
 

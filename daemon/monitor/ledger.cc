@@ -4,8 +4,15 @@
 
 namespace holdfast::monitor {
 
-Ledger::Ledger(const std::string& path)
-    : Ledger(read_ledger(path).value_or(std::vector<LedgerEntry>{}), SweepFile(path)) {}
+Ledger::Ledger(const std::string& path) : keep_(SweepFile(path)) {
+  auto entries = read_ledger(path);
+  if (entries) entries_ = std::move(*entries);
+  // After a read error, a new record would overwrite the records that are in the file.
+  if (!entries && entries.error().code != ErrorCode::corrupt)
+    keep_ = [error = entries.error()](const std::vector<LedgerEntry>&, LedgerChange) -> Status {
+      return fail(error);
+    };
+}
 
 bool Ledger::erase(const LedgerEntry& entry) {
   return std::erase_if(entries_, [&](const LedgerEntry& e) { return same_thing(e, entry); }) > 0;

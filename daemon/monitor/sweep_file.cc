@@ -9,7 +9,9 @@
 #include <nlohmann/json.hpp>
 #include <sstream>
 
+#include "base/file_io.h"
 #include "base/local_socket.h"
+#include "base/read_file.h"
 
 namespace holdfast::monitor {
 namespace {
@@ -59,11 +61,10 @@ bool write_at(int fd, size_t at, const std::string& text) {
 }  // namespace
 
 Result<std::vector<LedgerEntry>> read_ledger(const std::string& path) {
-  std::ifstream file(path);
-  if (!file) return std::vector<LedgerEntry>{};
-  std::stringstream text;
-  text << file.rdbuf();
-  auto json = nlohmann::json::parse(text.str(), nullptr, false);
+  const auto text = read_file(path);
+  if (!text && text.error().code == ErrorCode::not_found) return std::vector<LedgerEntry>{};
+  if (!text) return fail(text.error());
+  auto json = nlohmann::json::parse(*text, nullptr, false);
   auto damaged = [&] {
     return fail(ErrorCode::corrupt, "the sweep file " + path + " is damaged: look by hand what is left");
   };

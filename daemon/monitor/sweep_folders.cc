@@ -80,8 +80,7 @@ Status sweep_command(const LedgerEntry& entry, Duration patience) {
 }
 
 Status sweep_export(const LedgerEntry& entry) {
-  HOLDFAST_TRY(auto device, fs::parse_device_number(entry.detail));
-  return fs::end_exports_of(entry.key, device, export_patience);
+  return fs::end_exports_of(entry.key, entry.detail, export_patience);
 }
 
 Status sweep_mount(const LedgerEntry& entry) {

@@ -9,6 +9,7 @@
 #include <set>
 #include <sstream>
 
+#include "base/file_io.h"
 #include "base/read_file.h"
 
 namespace holdfast::names {
@@ -37,13 +38,12 @@ Status replace(const std::string& path, const std::string& text) {
   std::string fresh = path + ".XXXXXX";
   const int fd = mkostemp(fresh.data(), O_CLOEXEC);
   if (fd < 0) return fail(ErrorCode::io, "cannot make a file beside " + path, errno);
-  const bool written = write(fd, text.data(), text.size()) == static_cast<ssize_t>(text.size()) &&
-                       fchmod(fd, now.st_mode & 07777) == 0 && fchown(fd, now.st_uid, now.st_gid) == 0 &&
-                       fsync(fd) == 0;
+  const bool written = write_all(fd, text, path) && fchmod(fd, now.st_mode & 07777) == 0 &&
+                       fchown(fd, now.st_uid, now.st_gid) == 0 && fsync(fd) == 0;
   const bool done = written && rename(fresh.c_str(), path.c_str()) == 0;
   const int why = errno;
   close(fd);
-  if (done) return {};
+  if (done) return sync_parent(path);
   unlink(fresh.c_str());
   return fail(ErrorCode::io, "cannot write " + path, why);
 }

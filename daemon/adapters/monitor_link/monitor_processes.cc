@@ -22,6 +22,7 @@
 #include "base/bytes.h"
 #include "base/clock.h"
 #include "base/doomed.h"
+#include "base/file_io.h"
 
 namespace holdfast {
 namespace {
@@ -279,8 +280,7 @@ Pending MonitorProcesses::sweep(const std::vector<std::string>& folders, Duratio
 }
 
 void MonitorProcesses::forget(const std::string& folder) {
-  std::error_code ignored;
-  std::filesystem::remove_all(folder, ignored);
+  (void)remove_tree(folder);  // the next start of the service tries again
 }
 
 }  // namespace holdfast

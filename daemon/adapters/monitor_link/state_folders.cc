@@ -15,6 +15,7 @@
 
 #include "adapters/monitor_link/spawn.h"
 #include "base/doomed.h"
+#include "base/file_io.h"
 
 namespace holdfast {
 namespace {
@@ -118,9 +119,9 @@ Result<LeftByFolder> clear_below(const std::string& program, const std::string& 
   std::erase_if(folders, [&](const auto& folder) { return spared.contains(folder); });
   if (folders.empty()) return LeftByFolder();
   HOLDFAST_TRY(auto left, clear_folders(program, folders, folders_of_others(state_dir)));
-  std::error_code ignored;
+  // A directory that stays lists no resources, and the next start tries again.
   for (const auto& folder : folders)
-    if (folder != state_dir && !left.count(folder)) std::filesystem::remove_all(folder, ignored);
+    if (folder != state_dir && !left.count(folder)) (void)remove_tree(folder);
   return left;
 }
 

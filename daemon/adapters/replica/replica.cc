@@ -1,5 +1,7 @@
 #include "adapters/replica/replica.h"
 
+#include <sys/stat.h>
+
 #include <unistd.h>
 
 #include <cerrno>
@@ -14,6 +16,7 @@
 #include <thread>
 
 #include "adapters/replica/replica_file.h"
+#include "base/file_io.h"
 #include "base/priority.h"
 
 namespace holdfast {
@@ -50,6 +53,8 @@ class Copy {
  private:
   Status open_and(const std::function<Status(ReplicaFile&)>& work) {
     if (!file_) {
+      // The database holds secrets, and SQLite would create a file that every user can read.
+      if (mknod(path_.c_str(), S_IFREG | 0600, 0) != 0 && errno != EEXIST) return file_error("create", path_);
       auto file = std::make_unique<ReplicaFile>();
       HOLDFAST_CHECK(file->open(path_));
       file_ = std::move(file);

@@ -209,12 +209,12 @@ TEST(NodeConfig, SavesAtomicallyForRootOnly) {
   std::string path = std::string(dir) + "/holdfast.toml";
   auto c = parse_node_config(good, "f");
   ASSERT_TRUE(c);
-  std::ofstream(path + ".new") << "left by a crash";
+  std::ofstream(path + ".holdfast-new") << "left by a crash";
   ASSERT_TRUE(save_node_config(*c, path));
   struct stat st {};
   ASSERT_EQ(stat(path.c_str(), &st), 0);
   EXPECT_EQ(st.st_mode & 0777, 0600u);
-  EXPECT_NE(access((path + ".new").c_str(), F_OK), 0);
+  EXPECT_NE(access((path + ".holdfast-new").c_str(), F_OK), 0);
   auto again = load_node_config(path);
   ASSERT_TRUE(again);
   // What could not be read back is not written, and the old file stays.

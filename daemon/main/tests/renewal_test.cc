@@ -234,7 +234,7 @@ TEST_F(Renewal, GarbageIsNoKeyOfTheAuthority) {
 
 TEST_F(Renewal, AFileThatCannotBeWrittenLeavesTheOldOneInUse) {
   const std::string before = *read_file(file(n2, "node.key"));
-  std::filesystem::create_directories(file(n2, "node.key.new") + "/in the way");
+  std::filesystem::create_directories(file(n2, "node.key.holdfast-new") + "/in the way");
   start(n1);
   start(n2);
   ASSERT_TRUE(run_until([&] { return !tree.get("nodes/2", core::node::Certificate).empty(); }));
@@ -242,7 +242,7 @@ TEST_F(Renewal, AFileThatCannotBeWrittenLeavesTheOldOneInUse) {
   EXPECT_EQ(*read_file(file(n2, "node.key")), before);
   EXPECT_TRUE(at(n2).in_use.certificate_pem.empty());
   const std::string issued = tree.get("nodes/2", core::node::Certificate);
-  std::filesystem::remove_all(file(n2, "node.key.new"));
+  std::filesystem::remove_all(file(n2, "node.key.holdfast-new"));
   ASSERT_TRUE(run_until([&] { return is_renewed(n2); }));
   EXPECT_EQ(at(n2).in_use.certificate_pem, issued) << "it was not signed again";
 }
