@@ -23,6 +23,7 @@ function(holdfast_plugin type)
 endfunction()
 
 add_subdirectory(program)
+add_subdirectory(storage)
 foreach(type generic-program ip-address network-name nfs-export iscsi-target physical-disk volume-group filesystem systemd-unit ocf-agent script)
   add_subdirectory(${type})
 endforeach()

@@ -16,6 +16,7 @@
 #include "health.h"
 #include "mount_options.h"
 #include "prepare.h"
+#include "resources/storage/provided_device.h"
 #include "sdk/plugin.h"
 #include "sdk/preflight.h"
 
@@ -71,13 +72,16 @@ class Filesystem : public sdk::Instance {
 
   Result<std::string> online(const sdk::Context& context, int*) override {
     HOLDFAST_TRY(Settings settings, Settings::read(context));
-    HOLDFAST_TRY(std::string node, device_of(settings, context));
+    HOLDFAST_TRY(const std::string named, device_of(settings, context));
+    HOLDFAST_TRY(const auto provided, storage::provided_device(context, named));
+    const std::string& node = provided.node;
     HOLDFAST_TRY(dev_t device, fs::block_device_number(node));
     HOLDFAST_CHECK(refuse_when_mounted(device, node, settings.mount_point));
     HOLDFAST_TRY(std::string type, decide_type(node, settings.type));
     if (settings.check && !settings.options.read_only())
       HOLDFAST_CHECK(
           check_file_system(node, type, settings.check_limit, host_.pending("Checking " + node + ".")));
+    HOLDFAST_CHECK(refuse_to_hide_mounts(settings.mount_point));  // after the check, which can take minutes
     std::error_code error;
     std::filesystem::create_directories(settings.mount_point, error);
     if (error) return fail(ErrorCode::io, "cannot make the directory " + settings.mount_point, error.value());
@@ -107,6 +111,7 @@ class Filesystem : public sdk::Instance {
       host_.warn("There are no quotas on " + settings.mount_point + ": " + why);
     host_.publish("MountPoint", settings.mount_point);
     host_.publish("Device", node);
+    if (!provided.warning.empty()) host_.publish("Warning", provided.warning);
     host_.publish("FileSystemType", type);
     return node + " (" + type + ") is mounted on " + settings.mount_point + ".";
   }
@@ -123,6 +128,7 @@ class Filesystem : public sdk::Instance {
       if (mount.mount_point == point)
         return fail(ErrorCode::busy, mount.source + " is mounted on " + point + " already", 0,
                     "umount " + shell_word(point));
+    HOLDFAST_CHECK(refuse_to_hide_mounts(point));
     if (access((point + "/").c_str(), F_OK) != 0 && errno == ENOTDIR)
       return fail(ErrorCode::busy, "a file is in the way of the mount point " + point, 0,
                   "move it away; this shows it: namei -l " + shell_word(point));
@@ -172,7 +178,8 @@ class Filesystem : public sdk::Instance {
 
   Status is_alive() override {
     HOLDFAST_CHECK(looks_alive());
-    return answers(current().settings.mount_point, statfs_limit);
+    const Current now = current();
+    return answers(now.settings.mount_point, now.device, statfs_limit);
   }
 
   Result<std::string> control(const std::string& verb) override {
@@ -206,14 +213,6 @@ class Filesystem : public sdk::Instance {
     HOLDFAST_TRY(node, fs::find_tagged_device(node));
     if (!node.starts_with("/"))
       return fail(ErrorCode::unsupported, node + " is not a block device of this node and cannot be mounted");
-    // The kernel's name of a partition leads past the write gate of its disk.
-    const auto disks = context.all_provided("Identity", "physical-disk"),
-               parts = context.all_provided("Partitions", "physical-disk");
-    for (size_t i = 0; i < std::min(disks.size(), parts.size()); ++i) {
-      const auto partitions = disk::read_partitions(parts[i]);
-      const auto meant = partitions.find(disk::partition_meant(node, disks[i]));
-      if (meant != partitions.end()) return meant->second;
-    }
     return node;
   }
 

@@ -30,18 +30,21 @@ namespace {
 Status look(const std::string& mount_point, Duration limit, const std::function<int()>& call) {
   HOLDFAST_TRY(const int error, run_in_helper(call, limit, "looking at the file system on " + mount_point));
   if (error == 0) return {};
+  if (error == EXDEV || error == ENOENT)
+    return fail(ErrorCode::foreign, "Another mount hides the file system on " + mount_point);
   return fail(ErrorCode::io, "The file system on " + mount_point + " has stopped working after an error",
               error);
 }
 
 }  // namespace
 
-Status answers(const std::string& mount_point, Duration limit) {
+Status answers(const std::string& mount_point, dev_t device, Duration limit) {
   return look(mount_point, limit, [&] {
     struct statvfs space {};
     struct stat root {};  // an XFS that has shut itself down refuses this one only
     const char* point = mount_point.c_str();
-    return statvfs(point, &space) == 0 && stat(point, &root) == 0 ? 0 : errno;
+    if (statvfs(point, &space) != 0 || stat(point, &root) != 0) return errno;
+    return root.st_dev == device ? 0 : EXDEV;
   });
 }
 

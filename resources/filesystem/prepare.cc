@@ -67,6 +67,15 @@ Status refuse_when_mounted(dev_t device, const std::string& node, const std::str
   return {};
 }
 
+Status refuse_to_hide_mounts(const std::string& mount_point) {
+  for (const auto& mount : fs::read_mounts())
+    if (mount.mount_point.starts_with(mount_point + "/"))
+      return fail(ErrorCode::busy,
+                  "Cannot mount on " + mount_point + ": that would hide the mount on " + mount.mount_point, 0,
+                  "Put both file systems into one group, or unmount the inner file system");
+  return {};
+}
+
 Result<std::string> choose_partition(const std::string& disk, const disk::Partitions& partitions) {
   std::string found, listed;
   for (const auto& [number, device] : partitions) {

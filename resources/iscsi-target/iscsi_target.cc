@@ -7,6 +7,7 @@
 
 #include "base/process.h"
 #include "lio.h"
+#include "resources/storage/provided_device.h"
 #include "sdk/plugin.h"
 #include "sdk/preflight.h"
 #include "units.h"
@@ -64,6 +65,11 @@ class IscsiTarget : public sdk::Instance {
     if (target.units.empty())
       return fail(ErrorCode::invalid_argument,
                   "'" + context.resource() + "' has no LogicalUnits and depends on no disk");
+    for (auto& unit : settings.target.units) {
+      HOLDFAST_TRY(const auto provided, storage::provided_device(context, unit.device));
+      unit.device = provided.node;
+      if (!provided.warning.empty()) host_.publish("Warning", provided.warning);
+    }
     // Of an attempt that ended half way.
     HOLDFAST_CHECK(end_target(target.name, left_over_limit, host_.pending("Removing what is left of it.")));
     HOLDFAST_CHECK(host_.record("target", target.name));

@@ -72,6 +72,9 @@ start() {
 }
 
 end() {
+  for lun in "$target"/tpgt_*/lun/lun_*; do
+    [ -d "$store" ] || [ ! -d "$lun" ] || refuse "another program already serves a target with this name"
+  done
   for portal in "$group"/np/*; do [ ! -d "$portal" ] || rmdir "$portal"; done
   [ ! -d "$group" ] || echo 0 >"$group/enable"
   for lun in "$group"/acls/*/lun_* "$group"/lun/lun_*; do

@@ -71,6 +71,8 @@ def main() -> int:
                     problems.append(f"{where}: the core is pure, but this is {line.strip()}")
                 if re.search(r"\b(if|while) \([^;]*co_await[^;]*\{$|(&&|\|\||\?) co_await", line):
                     problems.append(f"{where}: GCC 12 makes wrong code of an await in a condition: give its result a name")
+                if "remove_all(" in line:
+                    problems.append(f"{where}: remove_all() crosses mount points. Use remove_tree() of base/file_io.h")
                 if part == "daemon/core" and CALLS.search(line):
                     problems.append(f"{where}: the core is pure, but calls {line.strip()}")
     print("\n".join(problems) if problems else "layers: no include points upwards, and the core is pure")

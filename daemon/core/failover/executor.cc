@@ -7,6 +7,7 @@
 #include "base/mutant.h"
 #include "core/failover/disks.h"
 #include "core/failover/left.h"
+#include "core/failover/storage_stack.h"
 #include "core/failover/survey.h"
 #include "core/properties/bounds.h"
 #include "core/properties/fields.h"
@@ -173,6 +174,9 @@ void Executor::evaluate_group(const GroupFacts& group, const std::vector<std::st
     locals_[name].group = group.name;
     resources.push_back(failover::read_resource(host_.database(), name));
   }
+  failover::order_nested_mounts(host_.database(), resources, [&](const ResourceFacts& outer) {
+    return outer.persistent.value_or(group.persistent) || active(locals_[outer.name]);
+  });
   ask_for_failover(group, resources);
   const bool may_run = group_may_run(group) && !any_stuck(names);
   if (!may_run || !failover::wanted_online(host_.database(), group, names)) end_turn(group);
@@ -273,6 +277,11 @@ bool Executor::may_start(const GroupFacts& group, const ResourceFacts& resource,
       wake(now + terminate_again_after);  // its heartbeats may say otherwise by then
       return false;
     }
+  }
+  if (host_.take_files_failure(resource.name)) {
+    fail_resource(resource.name, local, host_.files_obstacle(resource.name), now);
+    wake(now + resource.restart_delay);
+    return false;
   }
   if (host_.files_ready(resource.name)) return true;
   if (auto obstacle = host_.files_obstacle(resource.name); !obstacle.empty())

@@ -46,6 +46,8 @@ inline constexpr NumberField MaintenanceAsked{"MaintenanceAsked"}, MaintenanceSe
 inline constexpr NumberField AuthorityStep{"AuthorityStep"}, BackupTime{"BackupTime"};
 inline constexpr TextField BackupProblem{"BackupProblem"};
 inline constexpr FlagField Draining{"Draining"}, Stopping{"Stopping"}, HasAuthorityKey{"HasAuthorityKey"};
+// Hash of the used token and its certificate request. It lets an interrupted `cluster join` ask again.
+inline constexpr TextField EnrollmentRepeat{"EnrollmentRepeat"};
 inline constexpr TextField EnrollmentHash{"EnrollmentHash"}, CertificateRequest{"CertificateRequest"},
     Certificate{"Certificate"};
 inline constexpr ListField Unreachable{"Unreachable"}, Obstacles{"Obstacles"},
@@ -83,6 +85,11 @@ inline constexpr NumberField OnlineMs{"OnlineMs"};
 inline constexpr TextField LunIdentity{"LunIdentity"};
 inline constexpr TextField Message{"Message"};
 inline constexpr ListField Published{"Published"}, GivenDisk{"GivenDisk"};
+// The owner's report of its last capture of CheckpointFiles. It is valid only in the generation that it
+// names.
+inline constexpr NumberField CaptureGeneration{"CaptureGeneration"};
+inline constexpr ListField CapturePaths{"CapturePaths"};
+inline constexpr TextField CaptureProblem{"CaptureProblem"};
 }  // namespace resource
 
 namespace feedback {

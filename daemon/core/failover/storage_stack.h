@@ -1,0 +1,20 @@
+// Relations between storage resources that their direct dependencies do not state.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "core/failover/facts.h"
+
+namespace holdfast::core::failover {
+
+// Returns the physical disks that `resource` depends on only through other resources.
+std::vector<std::string> indirect_disks(const Tree& tree, const ResourceFacts& resource);
+
+// Makes each file system of a group need the nearest file system above its mount point for which `counts` is
+// true. Adds no need that would close a cycle.
+void order_nested_mounts(const Tree& tree, std::vector<ResourceFacts>& resources,
+                         const std::function<bool(const ResourceFacts&)>& counts);
+
+}  // namespace holdfast::core::failover

@@ -1,0 +1,21 @@
+// Verifies that a configured device is on the disks that its resource depends on. A name such as /dev/sdb1
+// can lead to a different disk on each node.
+#pragma once
+
+#include <string>
+
+#include "base/error.h"
+#include "sdk/context.h"
+
+namespace holdfast::storage {
+
+struct ProvidedDevice {
+  std::string node;     // the device to open: the disk's write gate or multipath device, where one exists
+  std::string warning;  // may be empty
+};
+
+// Fails with `foreign` if any part of the device is on another disk. Returns `configured` unchanged if the
+// resource depends on no disk.
+Result<ProvidedDevice> provided_device(const sdk::Context& context, const std::string& configured);
+
+}  // namespace holdfast::storage
