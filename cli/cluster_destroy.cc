@@ -3,11 +3,12 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <filesystem>
 #include <nlohmann/json.hpp>
 #include <ostream>
 
 #include "adapters/file_keeper/file_seal.h"
+#include "adapters/file_keeper/resource_files.h"
+#include "adapters/file_keeper/saved_files.h"
 #include "adapters/replica/replica.h"
 #include "cli/actions.h"
 #include "cli/files.h"
@@ -47,12 +48,6 @@ std::string left_elsewhere(const Context& context, const NodeConfig& c) {
   return others ? "The other nodes still know '" + c.node_name + "': " + evict + "." : "";
 }
 
-// A mistake in the configuration must not delete a system folder.
-bool safe_to_remove(const std::string& path) {
-  return path.rfind("/", 0) == 0 && path.find("..") == std::string::npos &&
-         std::count(path.begin(), path.end(), '/') >= 3 && path.back() != '/';
-}
-
 // Names of the cluster in hosts files of this machine, as far as its copy of the database knows them.
 void forget_names(const NodeConfig& c, std::vector<std::string>* removed, std::vector<std::string>* left) {
   const auto tree = Replica::load_tree(c.state_dir + "/replica.db", "resources");
@@ -68,15 +63,41 @@ void forget_names(const NodeConfig& c, std::vector<std::string>* removed, std::v
   }
 }
 
-void remove_tree(const std::string& path, std::vector<std::string>* removed, std::vector<std::string>* left) {
-  std::error_code error;
-  if (!exists(path)) return;
-  if (!safe_to_remove(path)) {
-    left->push_back(path + " (remove it yourself)");
-    return;
+// Removes Holdfast's own files by name. Saved copies and the files of other programs stay, and are listed in
+// `kept`.
+void remove_state(const NodeConfig& c, std::vector<std::string>* removed, std::vector<std::string>* left,
+                  std::vector<std::string>* kept) {
+  if (!exists(c.state_dir)) return;
+  std::vector<std::string> gone;
+  const auto remove = [&](const std::string& path, Status (*how)(const std::string&)) {
+    if (!exists(path)) return;
+    const Status done = how(path);
+    done ? gone.push_back(path) : left->push_back(path + " (" + done.error().text() + ")");
+  };
+  for (const char* name :
+       {"replica.db", "replica.db-wal", "replica.db-shm", "replica.db-journal", "replica.db.damaged",
+        "replica.db.damaged-wal", "peers.toml", "peers.toml.holdfast-new"})
+    remove(c.state_dir + "/" + name, remove_file);
+  remove(file_records_dir(c.state_dir), remove_tree);
+  if (c.quorum.kind == "local" && c.quorum.device.starts_with(c.state_dir + "/"))
+    remove(c.quorum.device, remove_file);
+  // Release 0.1.0 kept the records of its monitors here.
+  const std::string monitors = c.state_dir + "/monitors/";
+  const auto remove_records = [&](const std::string& directory) {
+    for (const char* name : {"/resources.json", "/monitor.lock"}) remove(directory + name, remove_file);
+  };
+  remove_records(c.state_dir);
+  for (const auto& name : list_directory(monitors).value_or(std::vector<std::string>{})) {
+    if (!exists(monitors + name + "/monitor.lock")) continue;
+    remove_records(monitors + name);
+    rmdir((monitors + name).c_str());
   }
-  std::filesystem::remove_all(path, error);
-  error ? left->push_back(path + " (" + error.message() + ")") : removed->push_back(path);
+  for (const auto& directory : {monitors, saved_files_dir(c.state_dir)})
+    rmdir(directory.c_str());  // only if empty
+  if (rmdir(c.state_dir.c_str()) == 0) return removed->push_back(c.state_dir);
+  removed->insert(removed->end(), gone.begin(), gone.end());
+  for (const auto& name : list_directory(c.state_dir).value_or(std::vector<std::string>{""}))
+    kept->push_back(to_utf8(c.state_dir + "/" + name));
 }
 
 }  // namespace
@@ -99,7 +120,7 @@ int cluster_destroy(Context& context, const DestroyOptions& o) {
   if (o.wipe_quorum)
     if (auto wiped = context.environment.wipe_quorum(*c); !wiped) return refuse(wiped.error());
 
-  std::vector<std::string> removed, left;
+  std::vector<std::string> removed, left, kept;
   for (const char* name : {"authority.pem", "node.pem", "node.key", "authority.key",
                            pki::next_authority_key_file, checkpoint_key_file}) {
     std::string path = c->tls_dir + "/" + name;
@@ -108,15 +129,18 @@ int cluster_destroy(Context& context, const DestroyOptions& o) {
   }
   rmdir(c->tls_dir.c_str());
   forget_names(*c, &removed, &left);
-  remove_tree(c->state_dir, &removed, &left);
+  remove_state(*c, &removed, &left, &kept);
   unlink(context.config_path.c_str()) == 0 ? removed.push_back(context.config_path)
                                            : left.push_back(context.config_path);
   if (context.json) {
-    print_json(
-        context.out,
-        Json{{"done", left.empty()}, {"removed", removed}, {"left", left}, {"quorum_wiped", o.wipe_quorum}});
+    print_json(context.out, Json{{"done", left.empty()},
+                                 {"removed", removed},
+                                 {"left", left},
+                                 {"kept", kept},
+                                 {"quorum_wiped", o.wipe_quorum}});
   } else {
     for (const auto& path : removed) context.out << "removed " << path << "\n";
+    for (const auto& path : kept) context.out << "kept    " << one_line(path) << "\n";
     for (const auto& path : left) context.err << "holdfast: not removed: " << path << "\n";
     if (o.wipe_quorum)
       context.out << "wiped   " << redact(c->quorum.device) << "\n";

@@ -210,6 +210,10 @@ Result<DismountOutcome> dismount(dev_t device, const DismountSettings& settings)
   const bool disk_responds = flush_in_time(device, settings);
   auto done = take_off(device, settings);
   auto busy = [&] { return !done && done.error().code == ErrorCode::busy; };
+  if (busy() && release_nfs_locks(device)) {
+    outcome.forced = true;
+    done = take_off(device, settings);
+  }
   std::string names;
   Affected affected;
   const auto ask = [&](const std::vector<Holder>& holders, bool first) {

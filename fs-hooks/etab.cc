@@ -147,8 +147,9 @@ Status keep_exported(const Export& exported, const std::string& options, const s
   return replace_link(link_of(exported), target_of(exported));
 }
 
-std::vector<Export> exports_of(const std::string& path) {
+std::vector<Export> exports_of(const std::string& path, const std::vector<std::string>& foreign_clients) {
   auto out = exported_now();
+  for (const auto& client : foreign_clients) std::erase(out, Export{path, client});
   for (const auto& file : kept_files(targets))
     for (auto& exported : parse_exports(read_file(file).value_or("")))
       if (std::find(out.begin(), out.end(), exported) == out.end()) out.push_back(std::move(exported));
@@ -175,7 +176,9 @@ Status withdraw(const Export& exported, Duration limit) {
   if (!lock.held())
     return fail(ErrorCode::busy, "the table of NFS exports is locked", 0,
                 "see who has " + std::string(table_lock) + " open");
-  std::istringstream lines(read_file(table).value_or(""));
+  const auto text = read_file(table);
+  if (!text && text.error().code != ErrorCode::not_found) return fail(text.error());
+  std::istringstream lines(text.value_or(""));
   std::string left;
   bool found = false;
   for (std::string line; std::getline(lines, line);) {

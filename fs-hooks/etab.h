@@ -27,7 +27,8 @@ std::vector<Export> exported_now();
 Status keep_exported(const Export& exported, const std::string& options, const std::string& mounted);
 
 // To whom a directory is given, or would be again by what is kept for `exportfs -r`.
-std::vector<Export> exports_of(const std::string& path);
+// Leaves out `foreign_clients`, unless Holdfast has exported the directory to them.
+std::vector<Export> exports_of(const std::string& path, const std::vector<std::string>& foreign_clients);
 
 // Takes an export out of table and file. `exportfs -u` would ask a name server about the client first, and
 // leave the export where that does not answer. The kernel holds it until `exportfs -f`.

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/lifetimes.h"
 #include "keeper.h"
 #include "netaddr/claims.h"
 #include "sdk/plugin.h"
@@ -45,7 +46,8 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
     if (!interface.up || (settings.fail_on_carrier_loss && !interface.carrier))
       return fail(ErrorCode::unreachable,
                   "network interface " + interface.name + (interface.up ? " has no carrier" : " is down"));
-    HOLDFAST_CHECK(refuse_static(settings));
+    // The last stop or the cleanup has removed our own address, unless that address is about to expire.
+    HOLDFAST_CHECK(refuse_foreign(settings, address_lifetime_default.ms() / 1000));
     std::string remark;
     if (!context.handed_over()) {
       HOLDFAST_TRY(remark, wait_until_free(interface, settings));
@@ -80,7 +82,7 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
 
   static Status preflight(const sdk::Context& context) {
     HOLDFAST_TRY(const Settings settings, Settings::read(context));
-    return refuse_static(settings);
+    return refuse_foreign(settings, settings.valid_s);  // the resource may have just started here
   }
 
   Result<sdk::Ended> offline() override { return terminate(); }
@@ -162,11 +164,11 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
     keeper_->add(this);
   }
 
-  // An address that somebody configured for good on this node is not ours to move.
-  static Status refuse_static(const Settings& settings) {
+  // Fails if this node has the address for longer than `own_lifetime_s`: statically, or from DHCP or SLAAC.
+  static Status refuse_foreign(const Settings& settings, int64_t own_lifetime_s) {
     HOLDFAST_TRY(auto all, netaddr::list_addresses());
     for (const auto& item : all)
-      if (item.address == settings.address && item.valid_s == UINT32_MAX)
+      if (item.address == settings.address && item.valid_s > own_lifetime_s)
         return fail(
             ErrorCode::already_exists,
             "address " + settings.address.to_string() + " is configured on this node without Holdfast", 0,

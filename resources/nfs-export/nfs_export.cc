@@ -82,7 +82,8 @@ class NfsExport : public sdk::Instance {
       settings_ = settings;
       device_ = directory.st_dev;
     }
-    HOLDFAST_CHECK(host_.record("export", settings.directory, fs::device_number_text(directory.st_dev)));
+    const std::string note = fs::export_note(settings.directory, directory.st_dev);
+    HOLDFAST_CHECK(host_.record("export", settings.directory, note));
     for (const auto& client : settings.clients) HOLDFAST_CHECK(export_to(client, settings));
     if (keeper) {
       std::lock_guard lock(mutex_);
@@ -91,7 +92,7 @@ class NfsExport : public sdk::Instance {
     }
     if (host_.cancelled()) {
       // The terminate that ran beside this may have found nothing yet; the next one must look again.
-      (void)host_.record("export", settings.directory, fs::device_number_text(directory.st_dev));
+      (void)host_.record("export", settings.directory, note);
       return fail(ErrorCode::cancelled, "terminate overtook online");
     }
     host_.publish("Directory", settings.directory);

@@ -104,6 +104,18 @@ def test_locks_of_version_3_move_too(cluster):
     cluster.nodes[2].check("systemctl stop locker; umount /mnt/locks", timeout=60)
 
 
+def test_stopping_one_export_keeps_the_locks_of_the_others(cluster):
+    owner, other = cluster.owner_and_other(GROUP)
+    owner.check(f"mkdir -p /srv/nas/extra && holdfast resource create extra --group {GROUP} --type nfs-export Clients=10.77.0.0/16 "
+                "Directory=/srv/nas/extra Dependencies=files && holdfast --wait 90 resource online extra", timeout=120)
+    hold_the_lock(cluster)
+    owner.check("holdfast --wait 90 resource offline extra && holdfast --yes resource delete extra", timeout=120)
+    assert is_refused(cluster, other), "two clients have the same lock"
+    owner.check("echo /srv/nas/extra >/proc/fs/nfsd/unlock_filesystem")
+    assert not is_refused(cluster, other), "the kernel unlocks a whole file system, so Holdfast must not ask for that"
+    cluster.nodes[2].check("systemctl stop locker; umount /mnt/locks", timeout=60)
+
+
 def test_a_client_that_statd_knows_from_before_is_put_on_record(cluster):
     """As when the group comes back from a node where nobody had a lock: statd notes nothing anew then."""
     owner, other = cluster.owner_and_other(GROUP)

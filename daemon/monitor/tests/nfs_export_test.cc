@@ -139,6 +139,17 @@ TEST_F(NfsExport, TheSweepTakesBackWhatAKilledMonitorLeft) {
   EXPECT_TRUE(std::filesystem::is_empty("/etc/exports.d"));
 }
 
+TEST_F(NfsExport, TheCleanupKeepsTheAdministratorsExportOfTheSameDirectory) {
+  write_file(table, "/srv\t198.51.100.7(ro)\n");
+  ScratchDir state;
+  MonitorProcess m({.state_dir = state.path()});
+  EXPECT_EQ(online(m, {"192.0.2.0/24"}).state(), State::ONLINE);
+  m.signal(SIGKILL);
+  m.wait_exit();
+  EXPECT_EQ(run_sweep(state.path()), 0);
+  EXPECT_EQ(read_text(table), "/srv\t198.51.100.7(ro)\n");
+}
+
 // What rpc.statd notes of a client.
 constexpr char noted[] = "0100007f 000186b5 00000003 00000010 0123456789abcdef0123456789abcdef 192.0.2.5 old";
 
