@@ -67,7 +67,6 @@ Status build(Context& context, const CreateOptions& o, const NodeConfig& c, cons
                pki::issue_node(authority, c.node_name, c.node, c.cluster_id, node_certificate_days));
   NodeFiles files{authority.certificate_pem, node.certificate_pem, node.private_key_pem,
                   authority.private_key_pem, pki::make_box_key()};
-  HOLDFAST_CHECK(install_files(c, o.dir, files, undo));
   FormatOptions format;
   format.force = o.force;
   format.cluster_id = c.cluster_id;
@@ -77,11 +76,12 @@ Status build(Context& context, const CreateOptions& o, const NodeConfig& c, cons
   format.fingerprint = pki::fingerprint(node.certificate_pem);
   format.port = o.port;
   format.time_zone = time_zone_rule({});  // of this host
-  HOLDFAST_CHECK(context.environment.format_quorum(c, format));
-  auto wipe = context.environment.wipe_quorum;
-  undo.on_failure(
-      "quorum device " + redact(c.quorum.device) + (content.blank ? "" : " (what was on it before is lost)"),
-      [wipe, c] { return wipe(c); });
+  HOLDFAST_CHECK(install_files(c, o.dir, files, undo, [&] {
+    undo.on_failure("quorum device " + redact(c.quorum.device) +
+                        (content.blank ? "" : " (what was on it before is lost)"),
+                    [&context, c] { return wipe_new_quorum(context, c); });
+    return context.environment.format_quorum(c, format);
+  }));
   HOLDFAST_TRY(*started, start_service(context, o.dir, !o.no_start, &undo));
   if (*started == Started::yes) HOLDFAST_CHECK(wait_until_member(context, c));
   undo.keep();

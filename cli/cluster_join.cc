@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <ostream>
 
+#include "base/read_file.h"
 #include "cli/actions.h"
 #include "cli/new_node.h"
 #include "cli/output.h"
@@ -53,6 +54,26 @@ Status check_answer(const pki::Token& token, const pki::EnrollAnswer& answer, co
   return {};
 }
 
+struct JoinRequest {
+  std::string key, csr;
+};
+
+// The request is saved before it is sent. The cluster accepts a used token again only with the same request.
+Result<JoinRequest> saved_request(const std::string& path, const std::string& node_name) {
+  auto text = read_file(path);
+  if (!text && text.error().code != ErrorCode::not_found) return fail(text.error());
+  if (!text) {
+    HOLDFAST_TRY(const auto key, pki::make_private_key());
+    HOLDFAST_TRY(const auto csr, pki::make_csr(key, node_name));
+    text = key + csr;
+    HOLDFAST_CHECK(write_new_file(path, *text, 0600));
+  }
+  const size_t csr = text->find("-----BEGIN CERTIFICATE REQUEST");
+  if (csr == std::string::npos)
+    return fail(ErrorCode::corrupt, path + " is damaged", 0, "Remove the file, and repeat the command");
+  return JoinRequest{text->substr(0, csr), text->substr(csr)};
+}
+
 }  // namespace
 
 int cluster_join(Context& context, const JoinOptions& o) {
@@ -72,27 +93,37 @@ int cluster_join(Context& context, const JoinOptions& o) {
   auto given = check_addresses(context, o.addresses);
   if (!given) return refuse(given.error());
 
-  auto key = pki::make_private_key();
-  if (!key) return refuse(key.error());
-  auto request = pki::make_csr(*key, token->node_name);
+  const std::string request_path = o.dir + "/join-request.pem";
+  const auto discard_request = [&] {
+    if (const Status removed = remove_file(request_path); !removed)
+      context.err << "holdfast: " << removed.error().text() << "\n";
+  };
+  if (auto made = make_setup_dir(o.dir, 0755, undo); !made) return refuse(made.error());
+  const auto request = saved_request(request_path, token->node_name);
   if (!request) return refuse(request.error());
-  auto answer =
-      context.environment.enroll(*token, *request, Duration::seconds(std::max(10u, context.wait_seconds)));
+  auto answer = context.environment.enroll(*token, request->csr,
+                                           Duration::seconds(std::max(10u, context.wait_seconds)));
+  if (!answer && answer.error().code == ErrorCode::permission) discard_request();
   if (!answer) return refuse(answer.error());
 
   std::string used_up = "the token is used up: 'holdfast node evict " + token->node_name +
                         "' and 'node add' there, then join again";
   auto refuse_late = [&](Error error) {
+    discard_request();
     error.hint += (error.hint.empty() ? "" : "; ") + used_up;
     return refuse(error);
   };
-  if (auto good = check_answer(*token, *answer, *key); !good) return refuse_late(good.error());
+  if (auto good = check_answer(*token, *answer, request->key); !good) return refuse_late(good.error());
   auto c = local_config(o, *token, answer->config_text);
   if (!c) return refuse_late(c.error());
   if (auto agree = check_addresses_agree(context, *c, *given); !agree) return refuse_late(agree.error());
-  NodeFiles files{answer->authority_pem, answer->certificate_pem, *key, "", answer->checkpoint_key};
-  if (auto done = install_files(*c, o.dir, files, undo); !done) return refuse_late(done.error());
+  NodeFiles files{answer->authority_pem, answer->certificate_pem, request->key, "", answer->checkpoint_key};
+  if (auto done = install_files(*c, o.dir, files, undo); !done) {
+    done.error().hint = "Fix the cause, and repeat the command with the same token";
+    return refuse(done.error());
+  }
   undo.keep();
+  discard_request();
 
   auto started = start_service(context, o.dir, !o.no_start, nullptr);
   if (!started) {

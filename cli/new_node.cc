@@ -1,7 +1,9 @@
 #include "cli/new_node.h"
 
 #include <dirent.h>
+#include <fcntl.h>
 #include <poll.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -10,15 +12,63 @@
 #include <set>
 
 #include "adapters/file_keeper/file_seal.h"
+#include "base/local_socket.h"
 #include "cli/service.h"
 
 namespace holdfast::cli {
+namespace {
+
+constexpr const char* tls_files[] = {"authority.pem", "node.pem", "node.key", "authority.key",
+                                     checkpoint_key_file};
+
+std::string pending_config(const std::string& dir) {
+  return dir + "/holdfast.toml.pending";
+}
+
+// The lock is released when the command exits.
+Result<Descriptor> lock_setup(const std::string& dir) {
+  Descriptor lock(open(dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (lock.get() < 0) return file_error("open", dir);
+  if (flock(lock.get(), LOCK_EX | LOCK_NB) != 0)
+    return fail(ErrorCode::busy, "another command is setting up " + dir, errno);
+  return lock;
+}
+
+// The pending configuration is written first and renamed last. While it exists, no service has used the keys.
+Status undo_interrupted_setup(const Context& context, const std::string& dir) {
+  if (!exists(pending_config(dir))) return {};
+  HOLDFAST_TRY(const Descriptor lock, lock_setup(dir));
+  if (access((dir + "/holdfast.toml").c_str(), F_OK) == 0 || errno != ENOENT) return {};
+  HOLDFAST_TRY(const auto config, load_node_config(pending_config(dir)));
+  if (config.peers.empty()) HOLDFAST_CHECK(wipe_new_quorum(context, config));  // a joining node has peers
+  for (const char* name : tls_files) HOLDFAST_CHECK(remove_file(config.tls_dir + "/" + name));
+  return remove_file(pending_config(dir));
+}
+
+}  // namespace
+
+Status wipe_new_quorum(const Context& context, const NodeConfig& config) {
+  HOLDFAST_TRY(const auto content, context.environment.inspect_quorum(config));
+  return content.cluster_id == config.cluster_id ? context.environment.wipe_quorum(config) : Status{};
+}
+
+Status make_setup_dir(const std::string& path, mode_t mode, Undo& undo) {
+  bool created = false;
+  const Status made = make_dir(path, mode, &created);
+  if (!created) return made;
+  undo.on_failure("directory " + path, [path]() -> Status {
+    if (rmdir(path.c_str()) != 0 && errno != ENOENT && errno != ENOTEMPTY) return file_error("remove", path);
+    return {};
+  });
+  return made ? sync_parent(path) : made;
+}
 
 Status check_host_is_free(const Context& context, const std::string& dir) {
   if (!context.environment.is_root())
     return fail(ErrorCode::permission, "this changes the host", 0, "run it as root");
   if (dir.empty() || dir[0] != '/')
     return fail(ErrorCode::invalid_argument, "'" + dir + "' is no absolute path", 0, "give --dir as /…");
+  HOLDFAST_CHECK(undo_interrupted_setup(context, dir));
   for (const char* name : {"/holdfast.toml", "/tls/node.key", "/tls/authority.key"})
     if (exists(dir + name))
       return fail(ErrorCode::already_exists,
@@ -55,46 +105,35 @@ Result<std::vector<NetworkAddress>> check_addresses(const Context& context,
   return out;
 }
 
-Status install_files(const NodeConfig& config, const std::string& dir, const NodeFiles& files, Undo& undo) {
-  auto folder = [&](const std::string& path, mode_t mode) -> Status {
-    bool created = false;
-    HOLDFAST_CHECK(make_dir(path, mode, &created));
-    if (created)
-      undo.on_failure("folder " + path, [path]() -> Status {
-        if (rmdir(path.c_str()) != 0 && errno != ENOENT && errno != ENOTEMPTY)
-          return fail(ErrorCode::io, "cannot remove it", errno);
-        return {};
-      });
-    return {};
+Status install_files(const NodeConfig& config, const std::string& dir, const NodeFiles& files, Undo& undo,
+                     const std::function<Status()>& before_commit) {
+  const auto remove_later = [&](const std::string& path) {
+    undo.on_failure("file " + path, [path] { return remove_file(path); });
   };
-  auto remove_later = [&](const std::string& path) {
-    undo.on_failure("file " + path, [path]() -> Status {
-      if (unlink(path.c_str()) != 0 && errno != ENOENT) return fail(ErrorCode::io, "cannot remove it", errno);
-      return {};
-    });
-  };
-  HOLDFAST_CHECK(folder(dir, 0755));
-  HOLDFAST_CHECK(folder(config.tls_dir, 0700));
-  HOLDFAST_CHECK(folder(config.state_dir, 0700));
-  struct {
-    const char* name;
-    const std::string& content;
-    mode_t mode;
-  } wanted[] = {{"authority.pem", files.authority_pem, 0644},
-                {"node.pem", files.certificate_pem, 0644},
-                {"node.key", files.private_key_pem, 0600},
-                {"authority.key", files.authority_key_pem, 0600},
-                {checkpoint_key_file, files.checkpoint_key, 0600}};
-  for (const auto& [name, content, mode] : wanted) {
-    if (content.empty()) continue;
-    std::string path = config.tls_dir + "/" + name;
-    HOLDFAST_CHECK(write_new_file(path, content, mode));
-    remove_later(path);
+  const std::string pending = pending_config(dir), path = dir + "/holdfast.toml";
+  HOLDFAST_CHECK(make_setup_dir(dir, 0755, undo));
+  HOLDFAST_TRY(const Descriptor lock, lock_setup(dir));
+  HOLDFAST_CHECK(make_setup_dir(config.tls_dir, 0700, undo));
+  HOLDFAST_CHECK(make_setup_dir(config.state_dir, 0700, undo));
+  // The next attempt removes these files, so they must be ours.
+  for (const char* name : tls_files)
+    if (exists(config.tls_dir + "/" + name))
+      return fail(ErrorCode::already_exists, config.tls_dir + "/" + name + " already exists");
+  remove_later(pending);
+  HOLDFAST_CHECK(save_node_config(config, pending));
+  const std::string* contents[std::size(tls_files)] = {&files.authority_pem, &files.certificate_pem,
+                                                       &files.private_key_pem, &files.authority_key_pem,
+                                                       &files.checkpoint_key};
+  for (size_t i = 0; i < std::size(tls_files); ++i) {
+    if (contents[i]->empty()) continue;
+    const std::string file = config.tls_dir + "/" + tls_files[i];
+    HOLDFAST_CHECK(write_new_file(file, *contents[i], file.ends_with(".pem") ? 0644 : 0600));
+    remove_later(file);
   }
-  std::string path = dir + "/holdfast.toml";
-  HOLDFAST_CHECK(save_node_config(config, path));
+  if (before_commit) HOLDFAST_CHECK(before_commit());
+  if (rename(pending.c_str(), path.c_str()) != 0) return file_error("create", path);
   remove_later(path);
-  return {};
+  return sync_parent(path);
 }
 
 Result<Started> start_service(const Context& context, const std::string& dir, bool wanted, Undo* undo) {

@@ -14,7 +14,7 @@ constexpr char service_unit[] = "holdfastd.service";
 constexpr int authority_days = 7300;
 constexpr int node_certificate_days = 3650;  // its service renews it as CertificateLife says
 
-// Root, and nothing configured below `dir` yet.
+// Root, and nothing configured below `dir` yet. Removes the files of an interrupted create or join first.
 Status check_host_is_free(const Context& context, const std::string& dir);
 // Reads the --address options: one each network, all of them addresses of this host.
 Result<std::vector<NetworkAddress>> check_addresses(const Context& context,
@@ -27,7 +27,13 @@ struct NodeFiles {
   std::string checkpoint_key;     // "": the cluster has none
 };
 // tls (0700, keys 0600), state folder, configuration. Each step is entered into `undo`.
-Status install_files(const NodeConfig& config, const std::string& dir, const NodeFiles& files, Undo& undo);
+// The host counts as configured only after `before_commit` has succeeded.
+Status install_files(const NodeConfig& config, const std::string& dir, const NodeFiles& files, Undo& undo,
+                     const std::function<Status()>& before_commit = {});
+// Creates a directory unless it exists, and enters its removal into `undo`.
+Status make_setup_dir(const std::string& path, mode_t mode, Undo& undo);
+// Wipes the quorum device only if it already has the cluster that `config` was about to create.
+Status wipe_new_quorum(const Context& context, const NodeConfig& config);
 
 enum class Started { yes, no_systemd, not_wanted, other_dir };
 // systemctl enable --now, when that is the way here.

@@ -119,6 +119,14 @@ Result<std::vector<api::Property>> parse_properties(const std::vector<std::strin
   return out;
 }
 
+client::Json command_json(const std::string& object, const api::Response& response) {
+  return {{"done", true},
+          {"object", object},
+          {"message", response.message()},
+          {"text", response.text()},
+          {"sequence", response.sequence()}};
+}
+
 int run_command(Context& context, api::Command command, bool waits, const std::string& done,
                 const Remark& where) {
   auto client = connect(context);
@@ -135,11 +143,7 @@ int run_command(Context& context, api::Command command, bool waits, const std::s
                   answered && error.code != ErrorCode::timeout ? exit_failed : exit_code_of(error));
   }
   if (context.json) {
-    print_json(context.out, Json{{"done", true},
-                                 {"object", command.object()},
-                                 {"message", response->message()},
-                                 {"text", response->text()},
-                                 {"sequence", response->sequence()}});
+    print_json(context.out, command_json(command.object(), *response));
     return exit_ok;
   }
   bool asked_only = waits && context.wait_seconds == 0;

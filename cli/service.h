@@ -2,6 +2,7 @@
 #pragma once
 
 #include "cli/context.h"
+#include "holdfast/api_json.h"
 #include "holdfast/client.h"
 
 namespace holdfast::cli {
@@ -28,6 +29,9 @@ int report_service(Context& context, const Error& error);
 // knows which properties are lists.
 Result<std::vector<api::Property>> parse_properties(const std::vector<std::string>& given,
                                                     const std::vector<std::string>& unset = {});
+
+// The --json output of a command that succeeded.
+client::Json command_json(const std::string& object, const api::Response& response);
 
 // What the service adds to the words for a person.
 using Remark = std::function<Result<std::string>(client::Client&)>;

@@ -36,13 +36,17 @@ Result<EnrollmentPlan> plan_enrollment(const pki::EnrollAsk& ask, const core::Tr
                                        int64_t now_unix) {
   const std::string key = "nodes/" + std::to_string(ask.node.value);
   const std::string hash = tree.get(key, core::node::EnrollmentHash);
+  // Until the node has run for the first time, the host that used the token can repeat the identical request.
+  const std::string request_hash = pki::hash_secret(ask.secret + ask.csr_pem);
+  const bool repeated = !tree.find_value(key, core::node::Joins) &&
+                        same_secret(tree.get(key, core::node::EnrollmentRepeat), request_hash);
   // One answer for all wrong tokens: whoever guesses learns nothing.
   if (!tree.exists(key) || tree.get(key, core::node::Name) != ask.node_name ||
-      !same_secret(hash, pki::hash_secret(ask.secret)))
+      !(repeated || same_secret(hash, pki::hash_secret(ask.secret))))
     return fail(ErrorCode::permission,
                 "the token is not valid: unknown, used already, or replaced by a newer one", 0,
                 "make a new one: 'holdfast node evict " + ask.node_name + "', then 'holdfast node add'");
-  if (static_cast<int64_t>(tree.get(key, core::node::EnrollmentExpires)) < now_unix * 1000)
+  if (!repeated && static_cast<int64_t>(tree.get(key, core::node::EnrollmentExpires)) < now_unix * 1000)
     return fail(ErrorCode::permission, "the token for node '" + ask.node_name + "' has expired", 0,
                 "make a new one: 'holdfast node evict " + ask.node_name + "', then 'holdfast node add'");
 
@@ -82,8 +86,12 @@ Result<EnrollmentPlan> plan_enrollment(const pki::EnrollAsk& ask, const core::Tr
                 "create the cluster on a shared LUN");
   plan.answer.config_text = to_toml(config);
 
-  plan.transaction = core::Edit()
-                         .require_equal(key, core::node::EnrollmentHash, hash)
+  core::Edit edit;
+  if (repeated)
+    edit.require_equal(key, core::node::EnrollmentRepeat, request_hash).require_unset(key, core::node::Joins);
+  else
+    edit.require_equal(key, core::node::EnrollmentHash, hash);
+  plan.transaction = edit.set(key, core::node::EnrollmentRepeat, request_hash)
                          .require_unset("cluster", core::cluster::NextAuthority)
                          .unset(key, core::node::EnrollmentHash)
                          .unset(key, core::node::EnrollmentExpires)
