@@ -155,14 +155,16 @@ int rollback(Context&, const RollbackOptions&);
 struct CheckpointOptions {
   std::string resource, file;
   std::vector<std::string> paths;
-  uint64_t version = 0;  // 0: the newest
-  uint64_t other = 0;    // to compare with; 0: the files of this node
+  std::vector<std::string> remove;  // names of saved copies
+  uint64_t version = 0;             // 0: the newest
+  uint64_t other = 0;               // to compare with; 0: the files of this node
 };
 int checkpoint_add(Context&, const CheckpointOptions&);
 int checkpoint_remove(Context&, const CheckpointOptions&);
 int checkpoint_list(Context&, const CheckpointOptions&);
 int checkpoint_show(Context&, const CheckpointOptions&);
 int checkpoint_diff(Context&, const CheckpointOptions&);
+int checkpoint_copies(Context&, const CheckpointOptions&);
 int checkpoint_save(Context&, const CheckpointOptions&);
 int checkpoint_restore(Context&, const CheckpointOptions&);
 

@@ -1,8 +1,11 @@
 // `holdfast checkpoint`: files that follow a resource from node to node.
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <iostream>
 #include <nlohmann/json.hpp>
 
+#include "adapters/file_keeper/saved_files.h"
 #include "cli/actions.h"
 #include "cli/checkpoint_files.h"
 #include "cli/files.h"
@@ -11,46 +14,6 @@
 #include "cli/service.h"
 
 namespace holdfast::cli {
-namespace {
-
-// Adds paths to those that follow the resource, or takes them away.
-int change_paths(Context& c, const CheckpointOptions& o, bool add) {
-  auto client = connect(c);
-  if (!client) return report_service(c, client.error());
-  auto tree = read_database(*client, "resources");
-  if (!tree) return report_service(c, tree.error());
-  auto paths = core::paths_of(*tree, o.resource);
-  for (const auto& given : o.paths) {
-    if (given.empty() || given[0] != '/')
-      return report(c, {ErrorCode::invalid_argument, 0, "'" + given + "' is no absolute path", ""},
-                    exit_usage);
-    const std::string path = core::plain_path(given);
-    const bool known = std::erase(paths, path) != 0;
-    if (!add && !known)
-      return report(c, {ErrorCode::not_found, 0, path + " does not follow resource '" + o.resource + "'",
-                        "'holdfast checkpoint list' shows what does"});
-    if (add) paths.push_back(path);
-  }
-  api::Command command;
-  command.set_verb(api::Command::RESOURCE_SET);
-  command.set_object(o.resource);
-  auto* p = command.add_properties();
-  p->set_name("CheckpointFiles");
-  p->set_is_list(true);
-  for (auto& path : paths) p->add_list(std::move(path));
-  return run_command(c, command, false,
-                     (add ? "they follow resource '" : "they no longer follow resource '") + o.resource +
-                         "'" + (add ? ": captured now if it runs, else when it starts" : ""));
-}
-
-}  // namespace
-
-int checkpoint_add(Context& c, const CheckpointOptions& o) {
-  return change_paths(c, o, true);
-}
-int checkpoint_remove(Context& c, const CheckpointOptions& o) {
-  return change_paths(c, o, false);
-}
 
 int checkpoint_list(Context& c, const CheckpointOptions& o) {
   auto client = connect(c);
@@ -90,6 +53,42 @@ int checkpoint_list(Context& c, const CheckpointOptions& o) {
     c.out << "no files follow a resource: 'holdfast checkpoint add --help'\n";
   else if (!table.empty())
     table.print(c.out);
+  return exit_ok;
+}
+
+int checkpoint_copies(Context& c, const CheckpointOptions& o) {
+  const auto config = load_node_config(c.config_path);
+  const auto names = config ? list_saved_files(config->state_dir) : fail(config.error());
+  if (!names) return report(c, names.error());
+  for (const auto& name : o.remove)
+    if (std::find(names->begin(), names->end(), name) == names->end())
+      return report(c, {ErrorCode::not_found, 0, "Cannot remove '" + name + "': this node has no such copy",
+                        "List the copies: holdfast checkpoint copies"});
+  const std::string root = saved_files_dir(config->state_dir) + "/";
+  if (!o.remove.empty())
+    if (const int no = confirm(c, "This permanently deletes saved files that no stored version contains"))
+      return no;
+  Json copies = Json::array();
+  for (const auto& name : o.remove.empty() ? *names : o.remove) {
+    const auto scan = scan_files({root + name});
+    if (!scan) return report(c, scan.error());
+    if (const Status removed = o.remove.empty() ? Status{} : remove_tree(root + name); !removed)
+      return report(c, removed.error());
+    if (!c.json)
+      c.out << (o.remove.empty() ? "" : "Removed ") << one_line(name) << " in " << one_line(root) << "\n";
+    Json files = Json::array();
+    for (const auto& [path, stamp] : scan->files) {
+      if (stamp.type == S_IFDIR) continue;
+      const std::string original = path.substr(root.size() + name.size());
+      files.push_back({{"path", to_utf8(original)}, {"bytes", stamp.size}});
+      if (!c.json) c.out << "  " << one_line(original) << " (" << stamp.size << " bytes)\n";
+    }
+    copies.push_back({{"name", to_utf8(name)}, {"directory", to_utf8(root + name)}, {"files", files}});
+  }
+  if (c.json)
+    print_json(c.out, copies);
+  else if (copies.empty())
+    c.out << "This node has no saved copies.\n";
   return exit_ok;
 }
 

@@ -3,7 +3,9 @@
 #include <future>
 
 #include "cli/foresight.h"
+#include "cli/read.h"
 #include "cli/service.h"
+#include "core/checkpoint/store.h"
 #include "core/database/paths.h"
 
 namespace holdfast::cli {
@@ -35,10 +37,13 @@ Result<std::vector<Verdict>> drill(const Context& c, client::Client& client, con
   api::WhyRequest about;
   about.set_group(group.name());
   HOLDFAST_TRY(const auto explanation, client.why(about, service_timeout));
-  std::vector<std::string> resources;
+  std::vector<std::string> resources, unsaved;
   for (const auto& name : group.resources()) {
-    HOLDFAST_TRY(const auto found, resources_with_files(client, core::resource_path(name)));
-    resources.insert(resources.end(), found.begin(), found.end());
+    HOLDFAST_TRY(const auto tree, read_database(client, core::resource_path(name)));
+    if (core::paths_of(tree, name).empty()) continue;
+    if (core::version_of(tree, name, 0)) resources.push_back(name);
+    if (auto warning = core::unsaved_warning(tree, name, group.generation()); !warning.empty())
+      unsaved.push_back(std::move(warning));
   }
   std::vector<std::future<Verdict>> answers;
   for (const auto& node : explanation.nodes())
@@ -48,6 +53,11 @@ Result<std::vector<Verdict>> drill(const Context& c, client::Client& client, con
   std::vector<Verdict> out;
   out.reserve(answers.size());
   for (auto& answer : answers) out.push_back(answer.get());
+  for (auto& verdict : out) {
+    if (verdict.owner || unsaved.empty()) continue;
+    verdict.ready = false;
+    verdict.why.insert(verdict.why.end(), unsaved.begin(), unsaved.end());
+  }
   return out;
 }
 

@@ -30,8 +30,8 @@ Result<api::Foresight> foresee(client::Client& client, const std::string& node, 
   return std::move(*response.mutable_foresight());
 }
 
-Result<std::vector<std::string>> resources_with_files(client::Client& client, const std::string& key) {
-  HOLDFAST_TRY(const auto tree, read_database(client, key));
+Result<std::vector<std::string>> resources_with_files(client::Client& client) {
+  HOLDFAST_TRY(const auto tree, read_database(client, "resources"));
   std::vector<std::string> names;
   for (const auto& name : tree.children("resources"))
     if (!core::paths_of(tree, name).empty() && !core::versions_of(tree, name).empty()) names.push_back(name);

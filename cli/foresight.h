@@ -11,8 +11,8 @@ Result<client::Client> connect_to(const Context& context, const std::string& nod
 // `group`: only what belongs to it; empty: everything. `closely`: its shared disks and networks too.
 Result<api::Foresight> foresee(client::Client& client, const std::string& node, const std::string& group,
                                bool closely = false);
-// Those at or below this key of the database of which the quorum LUN keeps files.
-Result<std::vector<std::string>> resources_with_files(client::Client& client, const std::string& key);
+// Returns the resources that have a version on the quorum LUN.
+Result<std::vector<std::string>> resources_with_files(client::Client& client);
 // Has the node read the newest files of each, by its own paths and key.
 std::vector<api::Obstacle> try_files(client::Client& client, const std::vector<std::string>& resources);
 // What is in the way, with the resource that it is about.

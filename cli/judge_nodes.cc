@@ -1,6 +1,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "base/utf8.h"
 #include "build_config.h"
 #include "cli/check_node.h"
 #include "cli/foresight.h"
@@ -95,6 +96,8 @@ void judge_one(const CheckedNode& node, const Others& others, CheckReport* repor
   for (const auto& obstacle : node.foresight.obstacles()) judge_obstacle(node, obstacle, report);
   for (const char* item : {"service", "release", "clock", "quorum", "protection", "takeover"})
     report->looked(node.name, item);
+  for (const auto& path : node.foresight.file_copies())
+    report->remarks.push_back(node.name + " has a copy from before a restore: " + in_one_line(path));
   if (!node.looked_closely()) return;
   report->looked(node.name, "space");
   if (node.foresight.free_bytes() < free_bytes_min)

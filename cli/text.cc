@@ -288,6 +288,7 @@ void print_forecast(std::ostream& out, const api::Forecast& f) {
     moves.row(
         {m.group(), m.from().empty() ? "-" : m.from(), m.to().empty() ? "nowhere" : m.to(), m.reason()});
   if (!moves.empty()) moves.print(out);
+  for (const auto& warning : f.warnings()) out << "Warning: " << one_line(warning) << "\n";
   if (f.unchanged_size() != 0) out << "Unchanged: " << join(f.unchanged()) << "\n";
   out << "Nothing was changed: this is a forecast.\n";
 }

@@ -147,6 +147,15 @@ void add_checkpoints(CLI::App* root, Registry& r) {
     v->add_option("OTHER", o->other, "another version; default the files of this node as they are now");
   }
   {
+    auto [v, o] =
+        verb("copies", "List or remove the files that restores have saved on this node",
+             "  holdfast checkpoint copies\n  holdfast checkpoint copies --remove 20261224T030000Z-shop",
+             checkpoint_copies);
+    r.here(v);
+    v->add_option("--remove", o->remove, "Remove the copy with this name; may be repeated")
+        ->allow_extra_args(false);
+  }
+  {
     auto [v, o] = verb("save", "write a version to a file: tar, compressed with zstd",
                        "  holdfast checkpoint save shop /tmp/shop.tar.zst --version 3", checkpoint_save);
     v->add_option("RESOURCE", o->resource, "the resource")->required();

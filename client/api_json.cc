@@ -136,6 +136,7 @@ Json to_json(const api::ResourceStatus& r) {
           {"published", list(r.published())},
           {"restarts", r.restarts()},
           {"held", r.held()},
+          {"unsaved_files", r.unsaved_files()},
           {"maintenance", r.maintenance()}};
 }
 
@@ -285,7 +286,10 @@ Json to_json(const api::Forecast& f) {
   Json moves = Json::array();
   for (const auto& m : f.moves())
     moves.push_back({{"group", m.group()}, {"from", m.from()}, {"to", m.to()}, {"reason", m.reason()}});
-  return {{"wall_time_ms", f.wall_time_ms()}, {"moves", moves}, {"unchanged", list(f.unchanged())}};
+  return {{"wall_time_ms", f.wall_time_ms()},
+          {"moves", moves},
+          {"unchanged", list(f.unchanged())},
+          {"warnings", list(f.warnings())}};
 }
 
 Json to_json(const tree::PastChange& change) {

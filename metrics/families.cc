@@ -1,5 +1,7 @@
 #include "metrics/families.h"
 
+#include <map>
+
 #include "base/disk_identity.h"
 #include "metrics/exposition.h"
 
@@ -60,6 +62,11 @@ void add_groups(const api::Status& s, Exposition& out) {
                   {"Online", "Offline", "Failed", "OnlinePending", "OfflinePending"}, r.state_text());
   out.gauge("holdfast_resource_restarts", "Restarts of the resource on its node, within RestartPeriod.");
   for (const auto& r : s.resources()) out.add({{"resource", r.name()}, {"group", r.group()}}, r.restarts());
+  out.gauge("holdfast_group_unsaved_files",
+            "Resources of the group whose checkpointed files have changes that cannot be stored.");
+  std::map<std::string, int> unsaved;
+  for (const auto& r : s.resources()) unsaved[r.group()] += r.unsaved_files();
+  for (const auto& [group, count] : unsaved) out.add({{"group", group}}, count);
   out.gauge("holdfast_left_behind", "Resources that could not be ended on a node and may still run there.");
   out.add({}, s.left_size());
 }

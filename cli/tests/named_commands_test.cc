@@ -218,7 +218,7 @@ TEST(NamedCommands, ThePageOfTheCommandHasEveryVerb) {
 }
 
 TEST(NamedPages, AreInThePackageWhereMessagesSay) {
-  const std::regex page("/usr/share/doc/holdfast/([A-Za-z0-9_./-]+\\.md)");
+  const std::regex page("HOLDFAST_DOC_DIR\\s+\"/([A-Za-z0-9_./-]+\\.md)");
   int found = 0;
   for (const char* folder : {"cli", "client", "daemon", "resources"})
     for (const auto& entry : std::filesystem::recursive_directory_iterator(root / folder)) {

@@ -17,7 +17,7 @@ function moveItem(move) {
 
 // `rest`: what happens to groups that stay where they are, as a list of texts.
 function forecastView(forecast, rest) {
-    const items = [...forecast.moves.map(moveItem), ...rest.map(text => el("li", {}, text))];
+    const items = [...forecast.moves.map(moveItem), ...rest.concat(forecast.warnings ?? []).map(text => el("li", {}, text))];
     return [
         el("h3", {}, "What will happen"),
         el("ul", { class: "forecast" }, items),

@@ -1,6 +1,9 @@
 #include "main/closer_look.h"
 
+#include "adapters/file_keeper/saved_files.h"
 #include "base/disk_identity.h"
+#include "base/utf8.h"
+#include "core/checkpoint/store.h"
 #include "core/database/nodes.h"
 #include "core/failover/disks.h"
 #include "core/failover/group_state.h"
@@ -48,6 +51,19 @@ void add_links(const core::Tree& tree, const NodeConfig& config, monitor::Look* 
   }
 }
 
+void add_file_copies(const core::Tree& tree, const NodeConfig& config, api::Foresight* out) {
+  constexpr int listed_max = 1000;
+  const auto add = [&](const std::string& path) {
+    if (out->file_copies_size() < listed_max) out->add_file_copies(to_utf8(path));
+  };
+  const auto ignore = [](const Error& error) { log(Priority::warning, error.text() + ", ignoring"); };
+  for (const auto& resource : tree.children("resources"))
+    if (const auto scan = scan_files(core::paths_of(tree, resource)).or_else(ignore))
+      for (const auto& path : scan->old_copies) add(path);
+  if (const auto names = list_saved_files(config.state_dir).or_else(ignore))
+    for (const auto& name : *names) add(saved_files_dir(config.state_dir) + "/" + name);
+}
+
 }  // namespace
 
 std::string disk_initiator(const NodeConfig& config, const std::string& given) {
@@ -82,6 +98,7 @@ api::Foresight look_closely(const core::Tree& tree, const NodeConfig& config, Du
   api::Foresight seen;
   if (!answer.ended) log(Priority::warning, "looking closely: " + answer.ended.error().text() + ", ignoring");
   if (!seen.ParseFromString(answer.text)) seen.Clear();
+  add_file_copies(tree, config, &seen);
   return seen;
 }
 

@@ -198,7 +198,7 @@ Status Life::start(LeftByFolder left, bool stood_still) {
     });
   };
   files_ = std::make_unique<FileKeeper>(
-      config_.tls_dir, [tell](core::FilesCaptured captured) { tell(std::move(captured)); },
+      config_.state_dir, config_.tls_dir, [tell](core::FilesCaptured captured) { tell(std::move(captured)); },
       [tell](core::FilesRestored restored) { tell(std::move(restored)); });
   transport_ = std::make_unique<Transport>(io_, t, static_cast<TransportEvents&>(*this));
   HOLDFAST_CHECK(transport_->start());

@@ -56,6 +56,13 @@ groups:
         annotations:
           summary: "The certificate of {{ $labels.instance }} ends in less than three weeks"
           description: "See /usr/share/doc/holdfast/runbooks/replace-a-node.md"
+      - alert: HoldfastUnsavedFiles
+        expr: max by (job, group) (holdfast_group_unsaved_files) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Checkpointed files of group {{ $labels.group }} have unsaved changes"
+          description: "A failover would start with older files. See: holdfast cluster status"
       - alert: HoldfastBackupOld
         expr: time() - max by (job) (holdfast_backup_timestamp_seconds) > 3 * 86400
         labels: {severity: warning}

@@ -196,6 +196,9 @@ class Node:
     def exec(self, *argv: str, **kw) -> subprocess.CompletedProcess:
         return run(*self.inside, *argv, **kw)
 
+    def sh(self, script: str) -> str:
+        return self.exec("sh", "-ec", script).stdout.strip()
+
     def start(self) -> None:
         assert self.process is None
         (self.folder / "run/starts").unlink(missing_ok=True)  # whom a test kills does not crash again and again

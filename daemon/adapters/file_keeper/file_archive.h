@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "adapters/file_keeper/file_scan.h"
 #include "base/error.h"
 
 namespace holdfast {
@@ -13,6 +14,7 @@ namespace holdfast {
 struct FileArchive {
   std::string data;
   uint32_t files = 0;
+  FileScan scan;  // the state of the disk that was packed
 };
 
 constexpr size_t archive_bytes_max = 16 << 20;           // compressed
@@ -21,14 +23,10 @@ constexpr size_t archive_content_bytes_max = 256 << 20;  // as they are
 // All of them in one state: when one changes meanwhile, it begins again, up to ten times. The same state
 // gives the same bytes. Paths that do not exist are left out. full: they are too large; busy: they never
 // stand still.
-Result<FileArchive> pack_files(const std::vector<std::string>& paths);
-
-// Makes the files at and below `paths` what the archive says, and touches no others. All are written beside
-// their places first, so a full disk changes nothing; then each is exchanged as a whole. What was there and
-// is another is kept beside, as NAME.before-restore, unless it is `known` to be an older version and nobody's
-// work. Returns a remark about that, or "".
-Result<std::string> unpack_files(const std::string& data, const std::vector<std::string>& paths,
-                                 bool known = false);
+// The files below `carried_paths` come from the archive `previous` instead of from the disk.
+Result<FileArchive> pack_files(const std::vector<std::string>& paths,
+                               const std::vector<std::string>& carried_paths = {},
+                               const std::string& previous = {});
 
 // What an archive says of one file.
 struct ArchivedFile {
@@ -44,8 +42,5 @@ struct ArchivedFile {
 };
 // In the order of their paths. corrupt: it is no archive, not whole, or larger than pack_files() makes one.
 Result<std::vector<ArchivedFile>> read_archive(const std::string& data);
-
-// One that this module leaves behind, and never captures.
-bool is_left_behind(const std::string& name);
 
 }  // namespace holdfast

@@ -6,9 +6,10 @@
 #include <chrono>
 #include <filesystem>
 #include <map>
+#include <optional>
 
-#include "adapters/file_keeper/file_archive.h"
 #include "adapters/file_keeper/file_seal.h"
+#include "adapters/file_keeper/resource_files.h"
 #include "base/crc32c.h"
 #include "base/task_queue.h"
 
@@ -35,20 +36,23 @@ Note note_of(const std::string& archive) {
 }
 
 struct Watched {
+  ResourceFiles files;
   FileOrder order;
   Note last;        // capture, or restore
   std::string key;  // with which that is sealed; "": with none
   Clock::time_point changed_at, due_at, look_at;
-  bool changed = false;
+  bool watching = false, changed = false;
   std::vector<int> watches;
-  std::string error;  // told already
+  std::optional<std::string> reported;  // the error of the last report; none: the next capture is reported
 };
 
 class Worker {
  public:
-  Worker(const std::string& tls_dir, std::function<void(core::FilesCaptured)> captured,
-         std::function<void(core::FilesRestored)> restored)
-      : seal_(tls_dir),
+  Worker(const std::string& state_dir, const std::string& tls_dir,
+         std::function<void(core::FilesCaptured)> captured, std::function<void(core::FilesRestored)> restored)
+      : state_dir_(state_dir),
+        tls_dir_(tls_dir),
+        seal_(tls_dir),
         captured_(std::move(captured)),
         restored_(std::move(restored)),
         inotify_(inotify_init1(IN_CLOEXEC | IN_NONBLOCK)) {}
@@ -57,34 +61,34 @@ class Worker {
   }
   int descriptor() const { return inotify_; }
 
-  void execute(FileOrder order) {
-    const std::string name = order.resource;
-    auto known = all_.find(name);
+  void execute(const FileOrder& order) {
+    Watched& watched =
+        all_.try_emplace(order.resource, Watched{{state_dir_, tls_dir_, order.resource}}).first->second;
     switch (order.kind) {
-      case FileOrder::Kind::restore: {
-        auto done = restore(order);
-        restored_({name, order.token, done ? "" : done.error().text(), done ? *done : ""});
-        return;
-      }
-      case FileOrder::Kind::watch: {
-        Watched& watched = all_[name];
-        watched.order = std::move(order);
+      case FileOrder::Kind::restore:
+        return restore(watched, order);
+      case FileOrder::Kind::watch:
+        watched.order = order;
+        watched.reported.reset();
         watch(watched);
         touch(watched);  // it may never have been captured
-        return;
-      }
-      case FileOrder::Kind::end: {
-        Watched& watched = all_[name];
-        watched.order = std::move(order);
+        return report_record_error(order, watched.files.started(order.covered));
+      case FileOrder::Kind::end:
+        watched.order = order;
         unwatch(watched);
-        watched.changed = false;
         capture(watched, true);
-        return;
-      }
+        return report_record_error(order, watched.files.stopped(order.paths));
+      case FileOrder::Kind::stored:
+        return report_record_error(order, seal_.open(order.data).and_then([&](const std::string& archive) {
+          return watched.files.stored(archive);
+        }));
+      case FileOrder::Kind::not_stored:
+        watched.last = {};
+        return report_record_error(order, watched.files.not_stored(order.version));
       case FileOrder::Kind::forget:
-        if (known == all_.end()) return;
-        unwatch(known->second);
-        all_.erase(known);
+        unwatch(watched);
+        watched.last = {};
+        if (order.paths.empty()) all_.erase(order.resource);
         return;
     }
   }
@@ -93,10 +97,9 @@ class Worker {
     read_changes();
     const auto now = Clock::now();
     for (auto& [name, watched] : all_) {
-      if (watched.watches.empty()) continue;
+      if (!watched.watching) continue;
       if (now >= watched.look_at) touch(watched);
       if (!watched.changed || now < std::min(watched.changed_at + settle, watched.due_at)) continue;
-      watched.changed = false;
       watch(watched);  // folders may be new
       capture(watched, false);
     }
@@ -106,21 +109,28 @@ class Worker {
   }
 
  private:
-  Result<std::string> restore(const FileOrder& order) {
+  void restore(Watched& watched, const FileOrder& order) {
     // What is wrong with the keys is part of the error when the right one is missing.
     (void)seal_.refresh();
-    HOLDFAST_TRY(const auto archive, seal_.open(order.data));
-    // As this node left them when the resource went away: nobody has worked on them since.
-    const auto known = all_.find(order.resource);
-    const auto now = pack_files(order.paths);
-    const bool same = known != all_.end() && now && note_of(now->data) == known->second.last;
-    HOLDFAST_TRY(auto remark, unpack_files(archive, order.paths, same));
-    Watched& watched = all_[order.resource];
-    watched.last = note_of(archive);
+    const auto archive = seal_.open(order.data);
+    if (!archive) return restored_({order.resource, order.token, archive.error().text()});
+    const auto remark = watched.files.restore(*archive, order.version, order.paths);
+    if (!remark)
+      return restored_({.resource = order.resource,
+                        .token = order.token,
+                        .error = remark.error().text(),
+                        .fails_start = true});
+    watched.last = note_of(watched.files.baseline());
     watched.key = pki::box_key_name(order.data);
-    return remark;
+    restored_({order.resource, order.token, "", *remark});
+  }
+  // A record that cannot be written costs extra copies, but no data.
+  void report_record_error(const FileOrder& order, const Status& recorded) {
+    if (!recorded)
+      captured_({.resource = order.resource, .token = order.token, .error = recorded.error().text()});
   }
   static void touch(Watched& watched) {
+    if (!watched.watching) return;
     const auto now = Clock::now();
     if (!watched.changed) watched.due_at = now + settle_max;
     watched.changed = true;
@@ -132,45 +142,50 @@ class Worker {
     core::FilesCaptured out{watched.order.resource, watched.order.token, last, "", 0, ""};
     // With the keys of before nothing is lost; it has to be told all the same.
     if (auto fresh = seal_.refresh(); !fresh) out.error = fresh.error().text();
-    auto changed = changed_files(watched);
-    if (changed) {
-      out.data = std::move(changed->data);
-      out.files = changed->files;
-    } else {
-      out.error = changed.error().text();
-    }
-    const bool told = out.error == watched.error;
-    if (!last && out.data.empty() && told) return;
-    watched.error = out.error;
-    if (told && !out.data.empty()) out.error.clear();
+    if (const Status packed = pack_changes(watched, &out); !packed) out.unsaved = packed.error().text();
+    if (!out.unsaved->empty()) out.error = *out.unsaved;
+    const bool reported = out.error == watched.reported;
+    if (!last && out.data.empty() && reported) return;
+    watched.reported = out.error;
+    if (reported && !out.data.empty()) out.error.clear();
     captured_(std::move(out));
   }
-  // Sealed. Empty: they are as at the last capture, and the key is the same; another one seals them anew.
-  Result<FileArchive> changed_files(Watched& watched) {
-    HOLDFAST_TRY(auto packed, pack_files(watched.order.paths));
-    const Note now = note_of(packed.data);
-    if (now == watched.last && seal_.key_name() == watched.key) return FileArchive{};
-    HOLDFAST_TRY(packed.data, seal_.seal(packed.data));
+  // Leaves `out->data` empty if neither the files nor the key have changed since the last capture.
+  Status pack_changes(Watched& watched, core::FilesCaptured* out) {
+    HOLDFAST_TRY(Capture capture, watched.files.capture(watched.order.paths));
+    out->unsaved = std::move(capture.problem);
+    const Note now = note_of(capture.archive);
+    if (capture.covered.empty() || (now == watched.last && seal_.key_name() == watched.key)) return {};
+    HOLDFAST_TRY(out->data, seal_.seal(capture.archive));
+    out->files = capture.files;
+    out->covered = std::move(capture.covered);
     watched.last = now;
     watched.key = seal_.key_name();
-    return packed;
+    return {};
   }
 
   void unwatch(Watched& watched) {
     for (int id : watched.watches) {
+      std::erase(owners_[id], watched.order.resource);
+      if (!owners_[id].empty()) continue;
       inotify_rm_watch(inotify_, id);
       owners_.erase(id);
     }
     watched.watches.clear();
+    watched.watching = watched.changed = false;
   }
   void watch(Watched& watched) {
     unwatch(watched);
-    for (const auto& path : watched.order.paths) {
-      // The folder too: many programs exchange a file instead of writing it.
-      add(watched, std::filesystem::path(path).parent_path());
+    watched.watching = true;
+    for (const auto& path : watched.files.allowed(watched.order.paths)) {
+      // The nearest existing parent reports when the program creates or replaces the path.
       std::error_code error;
+      auto parent = std::filesystem::path(path).parent_path();
+      while (parent.has_relative_path() && !std::filesystem::is_directory(parent, error))
+        parent = parent.parent_path();
+      add(watched, parent / ".");
       add(watched, path);
-      if (!std::filesystem::is_directory(path, error)) continue;
+      if (!std::filesystem::is_directory(std::filesystem::symlink_status(path, error))) continue;
       for (std::filesystem::recursive_directory_iterator at(path, error), end; !error && at != end;
            at.increment(error))
         if (at->is_directory(error) && !at->is_symlink(error)) add(watched, at->path());
@@ -199,6 +214,7 @@ class Worker {
       }
   }
 
+  const std::string state_dir_, tls_dir_;
   FileSeal seal_;
   std::function<void(core::FilesCaptured)> captured_;
   std::function<void(core::FilesRestored)> restored_;
@@ -213,10 +229,11 @@ struct FileKeeper::State : TaskQueue<Worker> {
   using TaskQueue::TaskQueue;
 };
 
-FileKeeper::FileKeeper(const std::string& tls_dir, std::function<void(core::FilesCaptured)> captured,
+FileKeeper::FileKeeper(const std::string& state_dir, const std::string& tls_dir,
+                       std::function<void(core::FilesCaptured)> captured,
                        std::function<void(core::FilesRestored)> restored)
-    : state_(std::make_unique<State>("files", [tls_dir, captured, restored] {
-        return std::make_unique<Worker>(tls_dir, captured, restored);
+    : state_(std::make_unique<State>("files", [state_dir, tls_dir, captured, restored] {
+        return std::make_unique<Worker>(state_dir, tls_dir, captured, restored);
       })) {}
 FileKeeper::~FileKeeper() = default;
 

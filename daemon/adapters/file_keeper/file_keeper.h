@@ -14,7 +14,8 @@ namespace holdfast {
 class FileKeeper {
  public:
   // Both are called on the keeper's thread. The key lies in `tls_dir`.
-  FileKeeper(const std::string& tls_dir, std::function<void(core::FilesCaptured)> captured,
+  FileKeeper(const std::string& state_dir, const std::string& tls_dir,
+             std::function<void(core::FilesCaptured)> captured,
              std::function<void(core::FilesRestored)> restored);
   ~FileKeeper();
   void execute(core::FileOrder order);

@@ -18,7 +18,9 @@
 
 #include "adapters/file_keeper/file_archive.h"
 #include "adapters/file_keeper/file_flags.h"
+#include "adapters/file_keeper/file_restore.h"
 #include "adapters/file_keeper/file_seal.h"
+#include "adapters/file_keeper/saved_files.h"
 
 namespace holdfast {
 namespace {
@@ -49,6 +51,15 @@ class Files : public testing::Test {
     paths = {root / "conf", root / "single", root / "absent"};
   }
   void TearDown() override { fs::remove_all(root); }
+  // `stored`: the present files are in a stored version.
+  Result<std::string> unpack_files(const std::string& archive, const std::vector<std::string>& roots,
+                                   bool stored = false) {
+    return restore_files(archive, roots,
+                         {root, "app", stored ? *digests_of(pack_files(roots)->data) : FileDigests{}, {}});
+  }
+  std::string saved(const fs::path& path) {
+    return read(saved_files_dir(root) + "/" + list_saved_files(root)->at(0) + path.string());
+  }
   const char* folder = "/tmp";
   fs::path root;
   std::vector<std::string> paths;
@@ -163,7 +174,7 @@ TEST_F(Files, AnArchiveTellsWhatItHolds) {
   }
 }
 
-TEST_F(Files, WhatWasChangedOfflineIsKeptBeside) {
+TEST_F(Files, WhatWasChangedOfflineIsSaved) {
   auto packed = pack_files(paths);
   ASSERT_TRUE(packed);
   write(root / "conf/a", "edited");
@@ -172,9 +183,9 @@ TEST_F(Files, WhatWasChangedOfflineIsKeptBeside) {
   ASSERT_TRUE(restored);
   EXPECT_NE(restored->find("2 files"), std::string::npos) << *restored;
   EXPECT_EQ(read(root / "conf/a"), "one");
-  EXPECT_EQ(read(root / "conf/a.before-restore"), "edited");
-  EXPECT_EQ(read(root / "conf/new.before-restore"), "made");
-  EXPECT_EQ(pack_files(paths)->data, packed->data) << "what lies beside is no part of it";
+  EXPECT_EQ(saved(root / "conf/a"), "edited");
+  EXPECT_EQ(saved(root / "conf/new"), "made");
+  EXPECT_EQ(pack_files(paths)->data, packed->data);
 }
 
 TEST_F(Files, AnOlderVersionThatNobodyTouchedIsNotKept) {
@@ -187,7 +198,7 @@ TEST_F(Files, AnOlderVersionThatNobodyTouchedIsNotKept) {
   ASSERT_TRUE(restored);
   EXPECT_EQ(*restored, "");
   EXPECT_EQ(read(root / "conf/a"), "newer");
-  EXPECT_FALSE(fs::exists(root / "conf/a.before-restore"));
+  EXPECT_TRUE(list_saved_files(root)->empty());
   EXPECT_FALSE(fs::is_symlink(root / "conf/link"));
 }
 
@@ -219,10 +230,11 @@ TEST_F(FilesInMemory, ARestoreThatIsKilledAnywhereLeavesWholeFiles) {
   write(root / "single", "two");
   const auto newer = pack_files(paths);
   ASSERT_TRUE(older && newer);
+  const RestoreOptions options{root, "app", *digests_of(older->data), {}};
   int deaths = 0;
   for (bool alive = true; alive; deaths += alive) {
     ASSERT_TRUE(unpack_files(older->data, paths, true));
-    alive = killed_before(deaths + 1, [&] { (void)unpack_files(newer->data, paths, true); });
+    alive = killed_before(deaths + 1, [&] { (void)restore_files(newer->data, paths, options); });
     const std::string large = read(root / "conf/deep/b"), small = read(root / "single");
     ASSERT_TRUE(large == before || large == after)
         << "after " << deaths << " calls: " << large.size() << " bytes";
@@ -273,7 +285,7 @@ class Said {
 TEST_F(Files, ChangesAreNoticed) {
   Said<core::FilesCaptured> captures;
   FileKeeper keeper(
-      root / "tls", [&](core::FilesCaptured captured) { captures(std::move(captured)); },
+      root, root / "tls", [&](core::FilesCaptured captured) { captures(std::move(captured)); },
       [](const core::FilesRestored&) {});
   const auto next = [&] { return captures.next(); };
   keeper.execute({core::FileOrder::Kind::watch, "app", 1, paths, ""});
@@ -302,7 +314,7 @@ TEST_F(Files, AreSealedWithTheKeyThatTheClusterHas) {
   const fs::path tls = root / "tls", key_file = tls / checkpoint_key_file;
   fs::create_directories(tls);
   FileKeeper keeper(
-      tls, [&](core::FilesCaptured captured) { captures(std::move(captured)); },
+      root, tls, [&](core::FilesCaptured captured) { captures(std::move(captured)); },
       [&](core::FilesRestored restored) { restores(std::move(restored)); });
   const auto captured = [&] {
     keeper.execute({core::FileOrder::Kind::end, "app", 1, paths, ""});

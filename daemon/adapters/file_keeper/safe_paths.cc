@@ -8,6 +8,8 @@
 #include <cerrno>
 #include <filesystem>
 
+#include "base/file_io.h"
+
 namespace holdfast {
 namespace {
 
@@ -19,57 +21,52 @@ bool is_ours(const struct stat& s) {
          ((s.st_mode & (S_IWGRP | S_IWOTH)) == 0 || (s.st_mode & S_ISVTX) != 0);
 }
 
-tl::unexpected<Error> no_folder(const std::string& path, int error) {
-  return fail(error == ENOENT ? ErrorCode::not_found : ErrorCode::io, "cannot open the folder " + path,
-              error);
+// Opens the subdirectory `at`. The name "/" leads to the root directory.
+Result<Descriptor> enter(Location at, const std::string& path, const CreateParent& create, int* links) {
+  const auto open_name = [&] {
+    return Descriptor(openat(at.directory.get(), at.name.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
+  };
+  Descriptor found = open_name();
+  if (found.get() < 0 && errno == ENOENT && create) {
+    HOLDFAST_CHECK(create(at, path));
+    found = open_name();
+  }
+  struct stat s {};
+  if (found.get() < 0 || fstat(found.get(), &s) != 0) return file_error("open", path);
+  if (S_ISDIR(s.st_mode)) return found;
+  if (!S_ISLNK(s.st_mode)) return fail(ErrorCode::io, "Cannot open " + path, ENOTDIR);
+  if (++*links > links_max) return fail(ErrorCode::io, "Cannot open " + path, ELOOP);
+  struct stat parent {};
+  char target[PATH_MAX] = "";
+  if (fstat(at.directory.get(), &parent) != 0 || readlinkat(found.get(), "", target, sizeof target - 1) < 0)
+    return file_error("read the link", path);
+  if (!is_ours(parent) || (s.st_uid != 0 && s.st_uid != geteuid()))
+    return fail(ErrorCode::permission, path + " is a link that a user other than root can change", 0,
+                "Use the path that the link leads to");
+  for (const auto& part : std::filesystem::path(target)) {
+    if (part.empty()) continue;
+    HOLDFAST_TRY(at.directory, enter({std::move(at.directory), part}, path, create, links));
+  }
+  return std::move(at.directory);
 }
 
 }  // namespace
 
-SafePaths::~SafePaths() {
-  for (const auto& [path, folder] : open_) close(folder);
+Result<Location> locate(const std::string& path, const CreateParent& create) {
+  if (!path.starts_with('/')) return fail(ErrorCode::invalid_argument, path + " is not an absolute path");
+  const std::filesystem::path whole(path);
+  std::filesystem::path walked;
+  Descriptor directory;
+  int links = 0;
+  for (const auto& part : whole.parent_path()) {
+    walked /= part;
+    HOLDFAST_TRY(directory, enter({std::move(directory), part}, walked, create, &links));
+  }
+  return Location{std::move(directory), whole.filename()};
 }
 
-Result<std::string> SafePaths::place(const std::string& path, bool make_folders) {
-  const std::filesystem::path whole(path);
-  HOLDFAST_TRY(const int in, folder(whole.parent_path(), make_folders, 0));
-  return "/proc/self/fd/" + std::to_string(in) + "/" + whole.filename().string();
-}
-
-Result<int> SafePaths::folder(const std::string& path, bool make, int links) {
-  if (const auto known = open_.find(path); known != open_.end()) return known->second;
-  if (links > links_max) return no_folder(path, ELOOP);
-  const std::filesystem::path whole(path);
-  if (whole == whole.root_path()) {
-    const int root = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
-    if (root < 0) return no_folder(path, errno);
-    return open_[path] = root;
-  }
-  HOLDFAST_TRY(const int above, folder(whole.parent_path(), make, links));
-  const std::string name = whole.filename();
-  int found = openat(above, name.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC);
-  if (found < 0 && errno == ENOENT && make) {
-    if (mkdirat(above, name.c_str(), 0755) != 0 && errno != EEXIST) return no_folder(path, errno);
-    found = openat(above, name.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC);
-  }
-  if (found < 0) return no_folder(path, errno);
-  struct stat s {
-  }, around{};
-  if (fstat(found, &s) != 0 || fstat(above, &around) != 0 || S_ISDIR(s.st_mode)) return open_[path] = found;
-  char target[PATH_MAX] = "";
-  const bool link = S_ISLNK(s.st_mode) && readlinkat(found, "", target, sizeof target - 1) > 0;
-  close(found);
-  if (!link) return no_folder(path, ENOTDIR);
-  if (!is_ours(around) || (s.st_uid != 0 && s.st_uid != geteuid()))
-    return fail(ErrorCode::permission,
-                path + " is a link that uid " + std::to_string(is_ours(around) ? s.st_uid : around.st_uid) +
-                    " can change: nothing is written or read behind it",
-                0, "name the folder to which it leads");
-  const std::filesystem::path leads = whole.parent_path() / target;  // an absolute one counts alone
-  HOLDFAST_TRY(const int behind, folder(leads.lexically_normal(), make, links + 1));
-  const int own = fcntl(behind, F_DUPFD_CLOEXEC, 0);
-  if (own < 0) return no_folder(path, errno);
-  return open_[path] = own;
+bool is_within(const std::string& path, const std::string& root) {
+  return root == "/" || (path.starts_with(root) && (path.size() == root.size() || path[root.size()] == '/'));
 }
 
 }  // namespace holdfast

@@ -1,30 +1,38 @@
-// SafePaths: names of files that lead where they seem to. Who may write a folder could put a link in the
-// place of another one, and root would write, or read, behind it.
+// Path lookup that another user cannot redirect. A user who can write to a directory could replace a
+// subdirectory with a link, and root would then read or write the target of that link.
 #pragma once
 
-#include <map>
+#include <algorithm>
+#include <functional>
 #include <string>
 
 #include "base/error.h"
+#include "base/local_socket.h"
 
 namespace holdfast {
 
-class SafePaths {
- public:
-  SafePaths() = default;
-  ~SafePaths();
-  SafePaths(const SafePaths&) = delete;
-  SafePaths& operator=(const SafePaths&) = delete;
+// A name in an open directory.
+struct Location {
+  Descriptor directory;
+  std::string name;
 
-  // A name for the file at `path`, whose folder nobody can exchange any more; valid as long as this lives.
-  // Links on the way count only where root alone may change them. Folders that are missing are made if asked
-  // for. permission: somebody else could lead it elsewhere; not_found.
-  Result<std::string> place(const std::string& path, bool make_folders = false);
-
- private:
-  Result<int> folder(const std::string& path, bool make, int links);
-
-  std::map<std::string, int> open_;  // by path
+  // Valid while this object exists. Pass it only to calls that do not follow a final link.
+  std::string path() const { return directory.path() + "/" + name; }
 };
+
+// Creates the missing directory `at`, which the original path calls `path`.
+using CreateParent = std::function<Status(const Location& at, const std::string& path)>;
+
+// Opens the parent directory of an absolute path. Follows only links that no user except root can change.
+// Errors: `permission` for any other link, and `not_found` if a directory is missing and `create` is empty.
+Result<Location> locate(const std::string& path, const CreateParent& create = {});
+
+// Whether `path` is `root` or below it. Compares only the text.
+bool is_within(const std::string& path, const std::string& root);
+
+template <typename Roots>
+bool is_within_any(const std::string& path, const Roots& roots) {
+  return std::any_of(roots.begin(), roots.end(), [&](const auto& root) { return is_within(path, root); });
+}
 
 }  // namespace holdfast

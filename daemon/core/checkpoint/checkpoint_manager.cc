@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/crc32c.h"
+#include "base/utf8.h"
 #include "core/failover/group_state.h"
 #include "core/log/layout.h"
 #include "core/properties/fields.h"
@@ -12,12 +13,17 @@
 namespace holdfast::core {
 namespace {
 
-constexpr uint64_t chunk_bytes = 256 * 1024;  // the log and the beacon go between two of them
 constexpr Duration try_again = Duration::seconds(1);
 constexpr Duration send_again = Duration::seconds(5);
 // A quorum LUN that does not answer must not keep a group from moving for ever: then its newest changes are
 // lost.
 constexpr Duration patience = Duration::seconds(20);
+constexpr Duration overdue_after = Duration::seconds(8);
+
+// The number alone can repeat after the database was restored.
+std::string version_id(const FileVersion& version) {
+  return std::to_string(version.number) + "/" + std::to_string(version.token);
+}
 
 }  // namespace
 
@@ -37,13 +43,18 @@ void CheckpointManager::cannot_restore(const std::string& resource, Local& local
   local.files = Files::unknown;
   local.read_at = now + try_again;
   wake(local.read_at);
-  local.obstacle = "its files cannot be restored, so it does not start: " + why;
+  local.obstacle = "Cannot restore the checkpointed files: " + to_utf8(why);
   complain(resource, local, local.obstacle);
 }
 
 std::string CheckpointManager::obstacle(const std::string& resource) const {
   auto it = locals_.find(resource);
   return it == locals_.end() ? std::string() : it->second.obstacle;
+}
+
+bool CheckpointManager::take_start_failure(const std::string& resource) {
+  auto it = locals_.find(resource);
+  return it != locals_.end() && std::exchange(it->second.start_failed, false);
 }
 
 bool CheckpointManager::may_start(const std::string& resource, Instant now) {
@@ -78,13 +89,23 @@ void CheckpointManager::used(const std::string& resource, bool runs, Instant now
   local.files = Files::unknown;
   local.watched = runs ? 0 : local.token;
   local.token = ++next_token_;
-  local.capturing = !runs && !paths.empty();
+  local.stopping = local.capturing = !runs && !paths.empty();
   local.paths = paths;
   if (local.capturing) {
     local.patience = now + patience;
     wake(local.patience);
   }
-  host_.order_files({runs ? FileOrder::Kind::watch : FileOrder::Kind::end, resource, local.token, paths, {}});
+  if (runs) return watch(resource, local);
+  host_.order_files({FileOrder::Kind::end, resource, local.token, paths, {}});
+}
+
+void CheckpointManager::watch(const std::string& resource, Local& local) {
+  FileOrder order{FileOrder::Kind::watch, resource, local.token, local.paths};
+  if (const auto newest = version_of(host_.database(), resource, 0))
+    order.covered = paths_covered(*newest, local.paths);
+  local.capture_problem.reset();
+  local.store_problem.clear();
+  host_.order_files(std::move(order));
 }
 
 // They were changed while it runs: what follows it from now on is captured at once. The file keeper forgets
@@ -94,8 +115,10 @@ void CheckpointManager::follow_paths(const std::string& resource, Local& local) 
   if (!local.runs || paths == local.paths) return;
   local.paths = paths;
   local.token = ++next_token_;
-  host_.order_files({FileOrder::Kind::forget, resource, local.token, {}, {}});
-  if (!paths.empty()) host_.order_files({FileOrder::Kind::watch, resource, local.token, paths, {}});
+  host_.order_files({FileOrder::Kind::forget, resource, local.token, paths, {}});
+  local.unstored.reset();
+  local.capture_problem = local.store_problem = "";
+  if (!paths.empty()) watch(resource, local);
 }
 
 void CheckpointManager::lost(const std::string& resource) {
@@ -113,7 +136,8 @@ void CheckpointManager::on_captured(FilesCaptured captured, Instant now) {
   const bool just_before = local.capturing && captured.token == local.watched;
   if (captured.token != local.token && !just_before) return;
   if (captured.last) local.capturing = false;
-  if (!captured.error.empty()) complain(captured.resource, local, captured.error);
+  if (!captured.error.empty()) complain(captured.resource, local, to_utf8(captured.error));
+  if (captured.unsaved) local.capture_problem = to_utf8(*captured.unsaved, 4096);
   if (!captured.data.empty()) {
     wire::CheckpointPut put;
     put.set_resource(captured.resource);
@@ -121,13 +145,91 @@ void CheckpointManager::on_captured(FilesCaptured captured, Instant now) {
     put.set_token(++next_token_);
     put.set_files(captured.files);
     put.set_data(std::move(captured.data));
-    *put.mutable_paths() = {local.paths.begin(), local.paths.end()};
+    *put.mutable_paths() = {captured.covered.begin(), captured.covered.end()};
+    if (!local.unstored) local.overdue_at = now + overdue_after;
     local.unstored = std::move(put);
     local.patience = now + patience;
     wake(local.patience);
     send(*local.unstored, &local.send_at, now);
   }
+  follow_capture(captured.resource, local, now);
   host_.files_changed();
+}
+
+// A node that has never opened the quorum LUN does not know its size, and assumes that the capture fits.
+bool CheckpointManager::can_fit(const wire::CheckpointPut& put) const {
+  const Extent region = host_.file_region();
+  return region.size_bytes == 0 || find_room(host_.database(), {}, region, put.resource(), put.data().size());
+}
+
+// Follows the last capture until it is stored, or until a stopped resource must no longer wait for it.
+void CheckpointManager::follow_capture(const std::string& resource, Local& local, Instant now) {
+  if (local.unstored && is_named(*local.unstored)) {
+    host_.order_files(
+        {FileOrder::Kind::stored, resource, local.token, {}, std::move(*local.unstored->mutable_data())});
+    local.unstored.reset();
+    local.problem.clear();
+    local.store_problem.clear();
+    host_.files_changed();
+  }
+  if (!local.unstored && !local.stopping) return publish_capture(resource, local, now);
+  const FileVersion newest = version_of(host_.database(), resource, 0).value_or(FileVersion{});
+  // Files that change often always have a capture under way, so each new version counts as progress.
+  if (std::exchange(local.newest, newest.number) != newest.number) {
+    local.overdue_at = now + overdue_after;
+    local.store_problem.clear();
+  }
+  // Only the locker knows the current size of the LUN.
+  const bool refused = local.unstored && host_.is_locker() && !can_fit(*local.unstored);
+  if (refused || (local.unstored && now >= local.overdue_at))
+    local.store_problem = can_fit(*local.unstored) ? "the quorum LUN is full or does not respond" : no_room;
+  const bool settled = !local.capturing && (!local.unstored || refused);
+  if (local.stopping && (settled || now >= local.patience)) {
+    if (local.capturing) local.capture_problem = "the last capture did not finish within 20 s";
+    if (local.unstored || !local.capture_problem.value_or("").empty()) {
+      complain(resource, local,
+               "The last changes were not stored. They stay on this node, and another node starts with the "
+               "last stored version");
+      host_.order_files({FileOrder::Kind::not_stored, resource, local.token, {}, {}, version_id(newest)});
+    }
+    local.unstored.reset();
+    local.stopping = local.capturing = false;
+    host_.files_changed();
+  }
+  if (local.stopping) wake(local.patience);
+  if (local.unstored) {
+    if (now >= local.send_at) send(*local.unstored, &local.send_at, now);
+    wake(now < local.overdue_at ? std::min(local.overdue_at, local.send_at) : local.send_at);
+  }
+  publish_capture(resource, local, now);
+}
+
+// Writes the result of the last capture to the database, for the status and for `checkpoint add`.
+void CheckpointManager::publish_capture(const std::string& resource, Local& local, Instant now) {
+  if (!local.capture_problem) return;
+  const Tree& tree = host_.database();
+  const std::string problem = local.capture_problem->empty() ? local.store_problem : *local.capture_problem;
+  if (capture_report(tree, resource, local.generation) == problem) {
+    local.publish_at = {};
+    return;
+  }
+  const std::string key = resource_path(resource), group = group_path(tree.get(key, resource::Group));
+  const bool undecided = problem.empty() && local.unstored;
+  if (undecided || tree.get(group, group::Owner) != host_.self().value ||
+      generation_of(resource) != local.generation || local.paths != paths_of(resource))
+    return;
+  if (now < local.publish_at) return wake(local.publish_at);
+  local.publish_at = now + try_again;
+  wake(local.publish_at);  // repeats the report if the update fails
+  if (!host_.ready()) return;
+  Edit edit;
+  edit.require_key(key)
+      .require_equal(group, group::Generation, local.generation)
+      .set(key, resource::CaptureGeneration, local.generation)
+      .set(key, resource::CapturePaths, local.paths)
+      .set(key, resource::CaptureProblem, problem);
+  host_.propose(edit.done(), "result of capturing the files of resource '" + resource + "'",
+                [this](const Status&) { look_again(); });
 }
 
 void CheckpointManager::send(const wire::CheckpointPut& put, Instant* again, Instant now) {
@@ -153,16 +255,15 @@ bool CheckpointManager::is_free(const std::string& resource) const {
 
 void CheckpointManager::give(wire::CheckpointPut put, Instant now, std::function<void(const Status&)> done) {
   const std::string name = "resource '" + put.resource() + "'";
-  const Extent region = host_.file_region();
   if (!host_.database().exists(resource_path(put.resource())))
     return done(fail(ErrorCode::not_found, "there is no " + name));
   if (put.data().empty()) return done(fail(ErrorCode::invalid_argument, "no files are given to " + name));
   if (!is_free(put.resource()))
     return done(fail(ErrorCode::busy, name + " uses its files", 0,
                      "take it offline first: 'holdfast resource offline " + put.resource() + "'"));
-  if (region.size_bytes > 0 && !find_space(host_.database(), {}, region, put.data().size()))
+  if (!can_fit(put))
     return done(fail(ErrorCode::full, "the quorum LUN has no room for the files of " + name, 0,
-                     "CheckpointKeep says how many versions are kept"));
+                     "Enlarge the quorum LUN, or checkpoint fewer files"));
   put.set_token(++next_token_);
   given_.push_back({std::move(put), now + patience, {}, std::move(done)});
   follow_gifts(now);
@@ -190,6 +291,7 @@ void CheckpointManager::follow_gifts(Instant now) {
 void CheckpointManager::on_view() {
   ++life_;
   taken_.clear();
+  queued_.clear();
   for (auto& [resource, local] : locals_) local.send_at = {};
   for (auto& given : given_) given.send_at = {};
   wake(Instant{1});
@@ -204,23 +306,7 @@ void CheckpointManager::on_time(Instant now) {
       wake(local.read_at);
     else if (!std::exchange(local.read_at, {}).is_never())
       host_.files_changed();
-    if (local.unstored && is_named(*local.unstored)) {
-      local.unstored.reset();
-      local.problem.clear();
-      host_.files_changed();
-    }
-    if (!local.unstored && !local.capturing) continue;
-    if (!local.runs && now >= local.patience) {
-      complain(resource, local,
-               "what it changed last was not stored in time: the next start has an older state");
-      local.unstored.reset();
-      local.capturing = false;
-      host_.files_changed();
-      continue;
-    }
-    if (!local.runs) wake(local.patience);
-    if (local.unstored && now >= local.send_at) send(*local.unstored, &local.send_at, now);
-    if (local.unstored) wake(local.send_at);
+    follow_capture(resource, local, now);
   }
   follow_gifts(now);
 }
@@ -290,7 +376,8 @@ void CheckpointManager::read_done(Reading& reading, const std::string& problem) 
   }
   local->files = Files::restoring;
   host_.order_files({FileOrder::Kind::restore, reading.resource, reading.token,
-                     paths_covered(reading.version, paths_of(reading.resource)), std::move(reading.data)});
+                     paths_covered(reading.version, paths_of(reading.resource)), std::move(reading.data),
+                     version_id(reading.version)});
 }
 
 void CheckpointManager::on_restored(const FilesRestored& restored, Instant now) {
@@ -302,107 +389,14 @@ void CheckpointManager::on_restored(const FilesRestored& restored, Instant now) 
     local.files = Files::right;
     local.problem.clear();
     local.obstacle.clear();
+    local.start_failed = false;
     if (!restored.remark.empty())
-      host_.event("CHECKPOINT", restored.resource, "", "restored", restored.remark);
+      host_.event("CHECKPOINT", restored.resource, "", "restored", to_utf8(restored.remark));
   } else {
+    local.start_failed = restored.fails_start;
     cannot_restore(restored.resource, local, restored.error, now);
   }
   host_.files_changed();
-}
-
-// --- writing: the locker ---
-
-bool CheckpointManager::may_store(NodeId from, const wire::CheckpointPut& put) const {
-  const Tree& tree = host_.database();
-  if (!put.given_by().empty()) return tree.exists(resource_path(put.resource())) && is_free(put.resource());
-  const std::string group = group_path(tree.get(resource_path(put.resource()), resource::Group));
-  return tree.get(group, group::Owner) == from.value &&
-         tree.get(group, group::Generation) == put.generation();
-}
-
-void CheckpointManager::on_put(NodeId from, wire::CheckpointPut put) {
-  const Tree& tree = host_.database();
-  // Of a node that does not own it any more, or repeated.
-  if (!host_.is_locker() || !may_store(from, put) || taken_.count(put.token()) || is_named(put)) return;
-  std::vector<Extent> taken;
-  for (const auto& [token, extent] : taken_) taken.push_back(extent);
-  const auto place = find_space(tree, taken, host_.file_region(), put.data().size());
-  if (!place) {
-    host_.event("CHECKPOINT", put.resource(), "", "trouble",
-                "the quorum LUN has no room for " + std::to_string(put.data().size() >> 10) +
-                    " KiB more; CheckpointKeep says how many versions are kept");
-    return;
-  }
-  taken_[put.token()] = {*place, put.data().size()};
-  write_on(std::make_shared<Writing>(Writing{from, std::move(put), *place, 0}));
-}
-
-void CheckpointManager::forget(uint64_t token) {
-  taken_.erase(token);
-}
-
-void CheckpointManager::write_on(std::shared_ptr<Writing> writing) {
-  lane_.push([this, writing] { return write_job(writing); });
-}
-
-Task<void> CheckpointManager::write_job(std::shared_ptr<Writing> writing) {
-  const uint64_t life = life_;
-  if (!taken_.count(writing->put.token())) co_return;
-  if (!host_.may_write_lun()) {
-    forget(writing->put.token());
-    co_return;
-  }
-  LunOp op;
-  op.kind = LunOp::Kind::write;
-  op.offset_bytes = writing->offset_bytes + writing->done_bytes;
-  op.data = writing->put.data().substr(writing->done_bytes, chunk_bytes);
-  op.data.resize(round_up_block(op.data.size()), '\0');
-  op.deadline = lun_command_max;
-  auto result = co_await lane_.run(std::move(op));
-  if (life != life_) co_return;
-  if (!result.ok()) {
-    forget(writing->put.token());  // its owner sends it again
-    co_return;
-  }
-  writing->done_bytes += chunk_bytes;
-  if (writing->done_bytes < writing->put.data().size())
-    write_on(writing);
-  else
-    name(*writing);
-}
-
-// From this update on it is the newest version.
-void CheckpointManager::name(const Writing& writing) {
-  const Tree& tree = host_.database();
-  const auto& put = writing.put;
-  const std::string key = resource_path(put.resource()), group = group_path(tree.get(key, resource::Group));
-  if (!may_store(writing.from, put)) return forget(put.token());
-  Edit edit;
-  edit.require_key(key);
-  if (put.given_by().empty()) {
-    edit.require_equal(group, group::Owner, writing.from.value)
-        .require_equal(group, group::Generation, put.generation());
-  } else {  // it must not have started meanwhile
-    for (const auto name : Names{resource::State, resource::StateGeneration})
-      if (const Value* value = tree.find_value(key, name))
-        edit.require_equal(key, name, *value);
-      else
-        edit.require_unset(key, name);
-  }
-  FileVersion version;
-  version.place = {writing.offset_bytes, put.data().size()};
-  version.crc = crc32c(put.data().data(), put.data().size());
-  version.token = put.token();
-  version.node = writing.from;
-  version.wall_time_ms = host_.wall_time_ms();
-  version.files = put.files();
-  version.paths = {put.paths().begin(), put.paths().end()};
-  add_version(tree, put.resource(), version, tree.get(key, resource::CheckpointKeep), &edit);
-  const std::string given = put.given_by().empty() ? "" : ", given by " + put.given_by();
-  host_.propose(edit.done(), "files of resource '" + put.resource() + "' are kept" + given,
-                [this, token = put.token(), life = life_](const Status&) {
-                  if (life == life_) forget(token);
-                });
 }
 
 }  // namespace holdfast::core

@@ -4,7 +4,8 @@
 // more; before it starts, they become what was captured last, wherever that was. On the locker: each capture
 // is written to the quorum LUN, and the update that names it makes it a version. So no version is ever half,
 // and one that was lost on the way is sent again. docs/protocols/checkpoints.md. Pure. Invariants:
-//   R1  a resource starts only on files of its newest version, and after its last capture here was stored.
+//   R1  a resource starts only on files of its newest version, or on that version with the changes that it
+//       left unstored on this node.
 //   R2  what a version names on the LUN is not written again while the database names it.
 #pragma once
 
@@ -52,6 +53,8 @@ class CheckpointManager {
   bool may_start(const std::string& resource, Instant now);
   // Why it may not start, when that does not pass by itself; "".
   std::string obstacle(const std::string& resource) const;
+  // Returns true once after a restore has failed in a way that counts as a failed start.
+  bool take_start_failure(const std::string& resource);
   bool may_leave(const std::string& resource) const;
   void used(const std::string& resource, bool runs, Instant now);
   void lost(const std::string& resource);
@@ -75,6 +78,8 @@ class CheckpointManager {
   Instant next_deadline() const { return wake_at_; }
 
  private:
+  static constexpr char no_room[] = "the quorum LUN has no room for them";
+  static constexpr uint64_t chunk_bytes = 256 * 1024;  // the log and the beacon go between two of them
   enum class Files : uint8_t { unknown, reading, restoring, right };
   struct Local {
     Files files = Files::unknown;
@@ -91,6 +96,17 @@ class CheckpointManager {
     Instant read_at;       // a restore has failed: when it is tried again
     std::string problem;   // told already
     std::string obstacle;  // its files could not be restored
+    bool start_failed = false;
+    std::optional<std::string> capture_problem;  // of the last capture; none before the first capture
+    std::string store_problem;                   // why the last capture is not stored
+    uint64_t newest = 0;                         // the newest version when `overdue_at` was set
+    Instant overdue_at;                          // when a missing new version becomes a store_problem
+    Instant publish_at;                          // the earliest time of the next report to the database
+    bool stopping = false;  // the resource has stopped, and its files are not settled yet
+  };
+  struct Taken {
+    Extent place;
+    std::string resource;
   };
   struct Given {
     wire::CheckpointPut put;
@@ -115,6 +131,11 @@ class CheckpointManager {
   }
   uint64_t generation_of(const std::string& resource) const;
   void follow_paths(const std::string& resource, Local& local);
+  void watch(const std::string& resource, Local& local);
+  void follow_capture(const std::string& resource, Local& local, Instant now);
+  void publish_capture(const std::string& resource, Local& local, Instant now);
+  bool can_fit(const wire::CheckpointPut& put) const;
+  void drop_versions(const Room& room, std::shared_ptr<Writing> writing);
   void cannot_restore(const std::string& resource, Local& local, const std::string& why, Instant now);
   void complain(const std::string& resource, Local& local, const std::string& problem);
   void send(const wire::CheckpointPut& put, Instant* again, Instant now);
@@ -138,7 +159,8 @@ class CheckpointManager {
   uint64_t life_ = 1;  // grows with each view: writes of an earlier one are nobody's
   std::map<std::string, Local> locals_;
   std::vector<Given> given_;
-  std::map<uint64_t, Extent> taken_;  // on the locker: written, and not named yet, by token
+  std::map<std::string, Writing> queued_;  // on the locker: the next capture of a resource that is in taken_
+  std::map<uint64_t, Taken> taken_;        // on the locker: written, and not named yet, by token
   Instant wake_at_ = Instant::infinite();
 };
 

@@ -79,7 +79,7 @@ class Checkpoints : public testing::Test {
   void run_once(const std::string& content) {
     manager.used("app", true, now);
     manager.used("app", false, now);
-    manager.on_captured({"app", host.orders.back().token, true, content, 1, ""}, now);
+    manager.on_captured({"app", host.orders.back().token, true, content, 1, "", {"/etc/app"}, ""}, now);
     host.work();
     pass(Duration::seconds(6));
   }
@@ -149,7 +149,8 @@ TEST_F(Checkpoints, PathsOfARunningResourceAreCapturedAtOnce) {
   follow({"/etc/app", "/etc/more"});
   // What was under way says nothing of the new path: a version of it would lose that file.
   manager.on_captured({"app", before, false, "old", 1, ""}, now);
-  manager.on_captured({"app", host.orders.back().token, false, "both", 2, ""}, now);
+  manager.on_captured({"app", host.orders.back().token, false, "both", 2, "", {"/etc/app", "/etc/more"}},
+                      now);
   pass(Duration::seconds(6));
   const auto versions = versions_of(host.tree, "app");
   ASSERT_EQ(versions.size(), 1u);
@@ -220,6 +221,47 @@ TEST_F(Checkpoints, WhatCannotBeRestoredSaysWhyUntilItIs) {
   EXPECT_TRUE(manager.may_start("app", now));
   EXPECT_EQ(manager.obstacle("app"), "");
   EXPECT_EQ(host.trouble.size(), 1u);
+}
+
+TEST_F(Checkpoints, OlderVersionsMakeRoomButTheNewestStays) {
+  host.commit(Edit().set("resources/app", "CheckpointKeep", uint64_t{5}));
+  for (const char content : {'a', 'b', 'c', 'd'}) run_once(std::string(region_size * 2 / 5, content));
+  EXPECT_EQ(start().front(), 'd');
+  EXPECT_EQ(unsaved_warning(host.tree, "app", 3), "");
+  run_once(std::string(region_size * 4 / 5, 'e'));
+  EXPECT_TRUE(manager.may_leave("app"));
+  const FileOrder kept = host.orders.back();
+  EXPECT_EQ(kept.kind, FileOrder::Kind::not_stored);
+  EXPECT_NE(unsaved_warning(host.tree, "app", 3).find("no room"), std::string::npos);
+  EXPECT_EQ(versions_of(host.tree, "app").size(), 2u) << "nothing is dropped in vain";
+  EXPECT_EQ(start().front(), 'd');
+  EXPECT_EQ(host.orders.back().version, kept.version);
+  run_once("small");
+  EXPECT_EQ(unsaved_warning(host.tree, "app", 3), "");
+}
+
+TEST_F(Checkpoints, ASmallCaptureDoesNotOvertakeAnOlderLargeCapture) {
+  manager.used("app", true, now);
+  const uint64_t token = host.orders.back().token;
+  manager.on_captured({"app", token, false, std::string(800'000, 'x'), 1, ""}, now);
+  manager.on_captured({"app", token, false, "newer", 1, ""}, now);
+  pass(Duration::seconds(1));
+  EXPECT_EQ(version_of(host.tree, "app", 0)->place.size_bytes, 5u);
+}
+
+TEST(FileStore, AResourceGivesUpItsOwnVersionsFirst) {
+  Tree tree;
+  uint64_t offset = 0;
+  for (const char* resource : {"other", "own", "own", "other"}) {
+    Edit edit;
+    add_version(tree, resource, {.place = {offset, 4096}}, 5, &edit);
+    tree.apply(edit.done(), Sequence{1});
+    offset += 4096;
+  }
+  const Extent region{0, offset};
+  EXPECT_EQ(find_room(tree, {}, region, "own", 4096)->dropped_keys, std::vector{version_key("own", 1)});
+  EXPECT_EQ(find_room(tree, {}, region, "own", 8192)->dropped_keys.size(), 2u);
+  EXPECT_FALSE(find_room(tree, {}, region, "own", 8193));
 }
 
 TEST_F(Checkpoints, DamageIsNeverRestored) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -9,16 +10,20 @@ namespace holdfast::core {
 
 struct FileOrder {
   enum class Kind : uint8_t {
-    watch,    // the resource runs: capture the files whenever they change
-    end,      // it has ended: capture them once more, and stop watching
-    restore,  // before it starts: make them what `data` says
-    forget,   // another node has it: stop watching
+    watch,       // the resource runs: capture the files whenever they change
+    end,         // it has ended: capture them once more, and stop watching
+    restore,     // before it starts: make them what `data` says
+    forget,      // stop watching: another node has the resource, or it now has other `paths`
+    stored,      // the capture in `data` has become a version
+    not_stored,  // the resource has stopped with changes that the newest version lacks
   };
   Kind kind = Kind::watch;
   std::string resource;
   uint64_t token = 0;  // answers name it
   std::vector<std::string> paths;
   std::string data;
+  std::string version;               // restore, not_stored: identifies the newest version
+  std::vector<std::string> covered;  // watch: the paths that the newest version describes
 };
 
 // In one moment, all files of a resource as one archive.
@@ -28,13 +33,22 @@ struct FilesCaptured {
   bool last = false;   // the answer to `end`
   std::string data;    // empty: nothing has changed since the capture before
   uint32_t files = 0;
-  std::string error;
+  std::string error;                 // for the event log
+  std::vector<std::string> covered;  // the paths that `data` describes
+  // Why the capture lacks changes; empty if it is complete. None if this event only reports an error.
+  std::optional<std::string> unsaved;
 };
 struct FilesRestored {
   std::string resource;
   uint64_t token = 0;
   std::string error;
-  std::string remark;  // what was kept beside
+  std::string remark;        // for the event log
+  bool fails_start = false;  // the error came from this node's file systems, so another node may succeed
 };
+
+// How the report of a capture starts the description of a path that cannot be checkpointed.
+inline std::string unusable_path(const std::string& path) {
+  return "Cannot checkpoint " + path + ": ";
+}
 
 }  // namespace holdfast::core

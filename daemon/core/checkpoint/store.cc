@@ -14,6 +14,18 @@ std::string versions_key(const std::string& resource) {
   return resource_path(resource) + "/Checkpoints";
 }
 
+std::optional<uint64_t> first_gap(std::vector<Extent> used, Extent region, uint64_t size_bytes) {
+  std::sort(used.begin(), used.end(),
+            [](const auto& a, const auto& b) { return a.offset_bytes < b.offset_bytes; });
+  const uint64_t wanted = round_up_block(size_bytes), end = region.offset_bytes + region.size_bytes;
+  uint64_t at = region.offset_bytes;
+  for (const auto& extent : used) {
+    if (extent.offset_bytes >= at + wanted) break;
+    at = std::max(at, round_up_block(extent.offset_bytes + extent.size_bytes));
+  }
+  return at + wanted <= end ? std::optional(at) : std::nullopt;
+}
+
 }  // namespace
 
 Extent file_region(const disk::Superblock& superblock, uint64_t lun_bytes) {
@@ -76,15 +88,58 @@ std::optional<uint64_t> find_space(const Tree& tree, const std::vector<Extent>& 
   std::vector<Extent> used = taken;
   for (const auto& resource : tree.children("resources"))
     for (const auto& version : versions_of(tree, resource)) used.push_back(version.place);
-  std::sort(used.begin(), used.end(),
-            [](const auto& a, const auto& b) { return a.offset_bytes < b.offset_bytes; });
-  const uint64_t wanted = round_up_block(size_bytes), end = region.offset_bytes + region.size_bytes;
-  uint64_t at = region.offset_bytes;
-  for (const auto& extent : used) {
-    if (extent.offset_bytes >= at + wanted) break;
-    at = std::max(at, round_up_block(extent.offset_bytes + extent.size_bytes));
+  return first_gap(std::move(used), region, size_bytes);
+}
+
+std::string version_key(const std::string& resource, uint64_t number) {
+  return versions_key(resource) + "/" + std::to_string(number);
+}
+
+std::optional<Room> find_room(const Tree& tree, std::vector<Extent> taken, Extent region,
+                              const std::string& resource, uint64_t size_bytes) {
+  if (const auto free = find_space(tree, taken, region, size_bytes)) return Room{*free, {}};
+  std::vector<Relocation> older;
+  for (const auto& name : tree.children("resources")) {
+    const auto versions = versions_of(tree, name);
+    if (!versions.empty()) taken.push_back(versions.back().place);
+    for (size_t i = 0; i + 1 < versions.size(); ++i) older.push_back({name, versions[i]});
   }
-  return at + wanted <= end ? std::optional(at) : std::nullopt;
+  const auto rank = [&](const Relocation& old) {
+    return std::pair(old.resource != resource, old.version.wall_time_ms);
+  };
+  std::stable_sort(older.begin(), older.end(),
+                   [&](const auto& a, const auto& b) { return rank(a) < rank(b); });
+  const auto gap_after_dropping = [&](const Relocation& last) {
+    std::vector<Extent> used = taken;
+    for (const Relocation* kept = &last + 1; kept != older.data() + older.size(); ++kept)
+      used.push_back(kept->version.place);
+    return first_gap(std::move(used), region, size_bytes);
+  };
+  const auto last = std::partition_point(older.begin(), older.end(),
+                                         [&](const Relocation& old) { return !gap_after_dropping(old); });
+  if (last == older.end()) return std::nullopt;
+  Room room{*gap_after_dropping(*last), {}};
+  for (const auto& [name, version] : older)
+    if (version.place.offset_bytes < room.offset_bytes + round_up_block(size_bytes) &&
+        room.offset_bytes < version.place.offset_bytes + version.place.size_bytes)
+      room.dropped_keys.push_back(version_key(name, version.number));
+  return room;
+}
+
+std::optional<std::string> capture_report(const Tree& tree, const std::string& resource,
+                                          uint64_t generation) {
+  const Tree::Key& key = tree.key(resource_path(resource));
+  if (!key.find(resource::CaptureGeneration) || key.get(resource::CaptureGeneration) != generation ||
+      key.get(resource::CapturePaths) != paths_of(tree, resource))
+    return std::nullopt;
+  return key.get(resource::CaptureProblem);
+}
+
+std::string unsaved_warning(const Tree& tree, const std::string& resource, uint64_t generation) {
+  const std::string problem = capture_report(tree, resource, generation).value_or("");
+  return problem.empty()
+             ? ""
+             : "The checkpointed files of resource '" + resource + "' have unsaved changes: " + problem;
 }
 
 void add_version(const Tree& tree, const std::string& resource, FileVersion version, uint64_t keep,
@@ -110,7 +165,7 @@ void add_version(const Tree& tree, const std::string& resource, FileVersion vers
 
 void name_content(const std::string& resource, const FileVersion& version, const std::string& content,
                   Sequence now, Tree* tree) {
-  const std::string key = versions_key(resource) + "/" + std::to_string(version.number);
+  const std::string key = version_key(resource, version.number);
   Edit edit;
   edit.set(key, checkpoint::Size, uint64_t{content.size()})
       .set(key, checkpoint::Crc, uint64_t{crc32c(content.data(), content.size())});
@@ -124,7 +179,7 @@ std::vector<Relocation> relocate_versions(
   std::vector<Relocation> out, homeless;
   Edit removed;
   const auto key = [](const std::string& resource, const FileVersion& version) {
-    return versions_key(resource) + "/" + std::to_string(version.number);
+    return version_key(resource, version.number);
   };
   for (const auto& resource : tree->children("resources"))
     for (const auto& version : versions_of(*tree, resource)) {

@@ -46,6 +46,23 @@ std::vector<std::string> paths_covered(const FileVersion& version, const std::ve
 // piece.
 std::optional<uint64_t> find_space(const Tree& tree, const std::vector<Extent>& taken, Extent region,
                                    uint64_t size_bytes);
+// Space for a new version, and the older versions that must be dropped first.
+struct Room {
+  uint64_t offset_bytes = 0;
+  std::vector<std::string> dropped_keys;
+};
+// Prefers free space, then older versions of `resource`, then those of other resources, oldest first. Never
+// drops the newest version of a resource. Returns none if the version cannot fit.
+std::optional<Room> find_room(const Tree& tree, std::vector<Extent> taken, Extent region,
+                              const std::string& resource, uint64_t size_bytes);
+std::string version_key(const std::string& resource, uint64_t number);
+
+// Returns the report of the owner in `generation` on the current paths: why changes are not stored, or an
+// empty string. Returns none if there is no such report.
+std::optional<std::string> capture_report(const Tree& tree, const std::string& resource, uint64_t generation);
+// Returns a warning if that report names a problem, and an empty string otherwise.
+std::string unsaved_warning(const Tree& tree, const std::string& resource, uint64_t generation);
+
 // Writes it down as the newest version, and forgets those beyond `keep`.
 void add_version(const Tree& tree, const std::string& resource, FileVersion version, uint64_t keep,
                  Edit* edit);

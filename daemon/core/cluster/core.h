@@ -179,6 +179,9 @@ class Core : private QuorumEvents,
   void order(monitor::Order order) override;
   bool files_ready(const std::string& resource) override { return checkpoints_.may_start(resource, now_); }
   std::string files_obstacle(const std::string& resource) override { return checkpoints_.obstacle(resource); }
+  bool take_files_failure(const std::string& resource) override {
+    return checkpoints_.take_start_failure(resource);
+  }
   bool files_kept(const std::string& resource) override { return checkpoints_.may_leave(resource); }
   void files_used(const std::string& resource, bool runs) override {
     checkpoints_.used(resource, runs, now_);

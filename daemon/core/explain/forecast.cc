@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/version.h"
+#include "core/checkpoint/store.h"
 #include "core/commands/objects.h"
 #include "core/commands/plan.h"
 #include "core/failover/director.h"
@@ -145,6 +146,10 @@ Result<api::Forecast> forecast(const Surroundings& around, const api::WhatIf& su
       out.add_unchanged(group);
       continue;
     }
+    for (const auto& resource : around.tree.resources_of(group))
+      if (auto unsaved = unsaved_warning(around.tree, resource, around.tree.get(key, group::Generation));
+          !unsaved.empty())
+        out.add_warnings(std::move(unsaved));
     auto* move = out.add_moves();
     move->set_group(group);
     move->set_from(from.is_none() ? "" : node_name(now, from));

@@ -6,6 +6,7 @@
 #include "core/failover/executor.h"
 #include "core/failover/group_state.h"
 #include "core/failover/parameters.h"
+#include "core/failover/storage_stack.h"
 #include "core/properties/bounds.h"
 #include "core/properties/fields.h"
 
@@ -35,14 +36,19 @@ void Executor::fill_online(monitor::Order& order, const std::string& name) const
   if (!group.previous_owner.is_none() && group.generation > 1)
     order.set_victim_key(ReservationKey::make(host_.cluster_tag(), counter - 1, group.previous_owner).value);
   add_parameters(tree, name, &order);
-  for (const auto& provider : facts.dependencies) {
+  const auto add_provider = [&](const std::string& provider, const std::string& prefix) {
     auto it = locals_.find(provider);
-    if (it == locals_.end()) continue;
+    if (it == locals_.end()) return;
     auto* p = order.add_providers();
     p->set_name(provider);
     p->set_value(tree.get(resource_path(provider), resource::Type));
-    for (const auto& item : it->second.published) p->add_list(item);
-  }
+    for (const auto& item : it->second.published) p->add_list(prefix + item);
+  };
+  for (const auto& provider : facts.dependencies) add_provider(provider, "");
+  // These types verify that their device is on one of their disks. The prefix keeps an indirect disk from
+  // becoming their default device.
+  if (facts.type == "filesystem" || facts.type == "iscsi-target")
+    for (const auto& disk : failover::indirect_disks(tree, facts)) add_provider(disk, "Indirect");
 }
 
 uint64_t Executor::published_state(const Local& local) {

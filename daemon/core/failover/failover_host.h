@@ -47,6 +47,7 @@ class FailoverHost {
   // stored; and whether it runs now.
   virtual bool files_ready(const std::string&) { return true; }
   virtual std::string files_obstacle(const std::string&) { return {}; }  // why not, when it does not pass
+  virtual bool take_files_failure(const std::string&) { return false; }  // true once for each failed restore
   virtual bool files_kept(const std::string&) { return true; }
   virtual void files_used(const std::string&, bool /*runs*/) {}
   virtual void files_lost(const std::string&) {}  // its group has another owner: what is here counts no more

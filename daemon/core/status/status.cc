@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "build_config.h"
+#include "core/checkpoint/store.h"
 #include "core/commands/objects.h"
 #include "core/failover/disks.h"
 #include "core/failover/facts.h"
@@ -196,8 +197,9 @@ void fill_resources(const Tree& tree, NodeSet members, bool properties, api::Sta
     out->set_group(group);
     out->set_state(static_cast<int32_t>(state));
     out->set_state_text(std::string(to_string(state)));
+    const uint64_t generation = tree.get(group_path(group), group::Generation);
     // A report of an earlier ownership explains nothing about the present one.
-    if (tree.get(key, resource::StateGeneration) == tree.get(group_path(group), group::Generation)) {
+    if (tree.get(key, resource::StateGeneration) == generation) {
       out->set_message(tree.get(key, resource::Message));
       out->set_restarts(static_cast<uint32_t>(tree.get(key, resource::Restarts)));
     }
@@ -215,6 +217,10 @@ void fill_resources(const Tree& tree, NodeSet members, bool properties, api::Sta
     out->set_maintenance(is_left_alone(tree, key));
     if (state == ResourceState::failed)
       status->add_warnings(with_reason("resource '" + name + "' failed", tree.get(key, resource::Message)));
+    if (auto unsaved = unsaved_warning(tree, name, generation); !unsaved.empty()) {
+      out->set_unsaved_files(true);
+      status->add_warnings(std::move(unsaved));
+    }
     if (auto question = disk_question(tree, name); !question.empty()) status->add_warnings(question);
   }
 }

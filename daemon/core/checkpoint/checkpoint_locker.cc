@@ -1,0 +1,130 @@
+// The locker's part of CheckpointManager: writes captures to the quorum LUN and names them as versions.
+#include <utility>
+
+#include "base/crc32c.h"
+#include "core/checkpoint/checkpoint_manager.h"
+#include "core/log/layout.h"
+#include "core/properties/fields.h"
+
+namespace holdfast::core {
+
+bool CheckpointManager::may_store(NodeId from, const wire::CheckpointPut& put) const {
+  const Tree& tree = host_.database();
+  if (!put.given_by().empty()) return tree.exists(resource_path(put.resource())) && is_free(put.resource());
+  const std::string group = group_path(tree.get(resource_path(put.resource()), resource::Group));
+  return tree.get(group, group::Owner) == from.value &&
+         tree.get(group, group::Generation) == put.generation();
+}
+
+void CheckpointManager::on_put(NodeId from, wire::CheckpointPut put) {
+  const Tree& tree = host_.database();
+  // Of a node that does not own it any more, or repeated.
+  if (!host_.is_locker() || !may_store(from, put) || taken_.count(put.token()) || is_named(put)) return;
+  std::vector<Extent> taken;
+  for (const auto& [token, other] : taken_) {
+    // One capture of a resource at a time: a small capture must not overtake an older large capture.
+    if (other.resource == put.resource()) {
+      queued_[other.resource] = {from, std::move(put)};
+      return;
+    }
+    taken.push_back(other.place);
+  }
+  const auto room = find_room(tree, taken, host_.file_region(), put.resource(), put.data().size());
+  if (!room) {
+    host_.event("CHECKPOINT", put.resource(), "", "trouble",
+                "Cannot store " + std::to_string(put.data().size() >> 10) + " KiB of files: " + no_room);
+    return;
+  }
+  taken_[put.token()] = {{room->offset_bytes, put.data().size()}, put.resource()};
+  auto writing = std::make_shared<Writing>(Writing{from, std::move(put), room->offset_bytes, 0});
+  room->dropped_keys.empty() ? write_on(writing) : drop_versions(*room, writing);
+}
+
+// The space may be written only after the update has committed (R2). The capture then starts over, because a
+// `checkpoint restore` may have claimed that space first.
+void CheckpointManager::drop_versions(const Room& room, std::shared_ptr<Writing> writing) {
+  Edit edit;
+  for (const auto& key : room.dropped_keys) edit.require_key(key).remove(key);
+  host_.propose(edit.done(),
+                "older versions are dropped to make room for resource '" + writing->put.resource() + "'",
+                [this, writing, life = life_](const Status& dropped) {
+                  if (life != life_) return;
+                  const uint64_t token = writing->put.token();
+                  const std::string resource = writing->put.resource();
+                  if (dropped) queued_.try_emplace(resource, std::move(*writing));
+                  forget(token);
+                });
+}
+
+void CheckpointManager::forget(uint64_t token) {
+  const auto taken = taken_.extract(token);
+  if (!taken) return;
+  if (auto next = queued_.extract(taken.mapped().resource))
+    on_put(next.mapped().from, std::move(next.mapped().put));
+}
+
+void CheckpointManager::write_on(std::shared_ptr<Writing> writing) {
+  lane_.push([this, writing] { return write_job(writing); });
+}
+
+Task<void> CheckpointManager::write_job(std::shared_ptr<Writing> writing) {
+  const uint64_t life = life_;
+  if (!taken_.count(writing->put.token())) co_return;
+  if (!host_.may_write_lun()) {
+    forget(writing->put.token());
+    co_return;
+  }
+  LunOp op;
+  op.kind = LunOp::Kind::write;
+  op.offset_bytes = writing->offset_bytes + writing->done_bytes;
+  op.data = writing->put.data().substr(writing->done_bytes, chunk_bytes);
+  op.data.resize(round_up_block(op.data.size()), '\0');
+  op.deadline = lun_command_max;
+  auto result = co_await lane_.run(std::move(op));
+  if (life != life_) co_return;
+  if (!result.ok()) {
+    forget(writing->put.token());  // its owner sends it again
+    co_return;
+  }
+  writing->done_bytes += chunk_bytes;
+  if (writing->done_bytes < writing->put.data().size())
+    write_on(writing);
+  else
+    name(*writing);
+}
+
+// From this update on it is the newest version.
+void CheckpointManager::name(const Writing& writing) {
+  const Tree& tree = host_.database();
+  const auto& put = writing.put;
+  const std::string key = resource_path(put.resource()), group = group_path(tree.get(key, resource::Group));
+  if (!may_store(writing.from, put)) return forget(put.token());
+  Edit edit;
+  edit.require_key(key);
+  if (put.given_by().empty()) {
+    edit.require_equal(group, group::Owner, writing.from.value)
+        .require_equal(group, group::Generation, put.generation());
+  } else {  // it must not have started meanwhile
+    for (const auto name : Names{resource::State, resource::StateGeneration})
+      if (const Value* value = tree.find_value(key, name))
+        edit.require_equal(key, name, *value);
+      else
+        edit.require_unset(key, name);
+  }
+  FileVersion version;
+  version.place = {writing.offset_bytes, put.data().size()};
+  version.crc = crc32c(put.data().data(), put.data().size());
+  version.token = put.token();
+  version.node = writing.from;
+  version.wall_time_ms = host_.wall_time_ms();
+  version.files = put.files();
+  version.paths = {put.paths().begin(), put.paths().end()};
+  add_version(tree, put.resource(), version, tree.get(key, resource::CheckpointKeep), &edit);
+  const std::string given = put.given_by().empty() ? "" : ", given by " + put.given_by();
+  host_.propose(edit.done(), "files of resource '" + put.resource() + "' are kept" + given,
+                [this, token = put.token(), life = life_](const Status&) {
+                  if (life == life_) forget(token);
+                });
+}
+
+}  // namespace holdfast::core
