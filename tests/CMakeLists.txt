@@ -41,3 +41,6 @@ add_dependencies(end_to_end programs next_releases greeter idle_floor update_loa
 
 add_subdirectory(simulation)
 add_subdirectory(fuzz)
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)  # fail_call changes registers
+  add_subdirectory(io_faults)
+endif()

@@ -34,3 +34,9 @@ def three():
     """A cluster of three members."""
     with Cluster(3) as cluster:
         yield cluster
+
+
+def pytest_terminal_summary(terminalreporter):
+    for report in terminalreporter.getreports("passed"):
+        for name, value in report.user_properties:
+            terminalreporter.line(f"{report.nodeid}: {name}: {value}")

@@ -9,7 +9,7 @@ PACKAGES_BUILD_TESTS=(libgtest-dev libgmock-dev libboost-context-dev mold python
 PACKAGES_LAB=(qemu-system-x86 qemu-block-extra qemu-utils mmdebstrap squashfs-tools busybox-static cpio xz-utils kmod python3 iproute2 nftables
   e2fsprogs procps)
 PACKAGES_UNIT=(dbus dbus-user-session iproute2 nftables iputils-ping iputils-arping tgt sg3-utils e2fsprogs xfsprogs fdisk procps openssl
-  bind9 bind9-dnsutils curl zstd)
+  bind9 bind9-dnsutils curl zstd acl)
 PACKAGES_END_TO_END=(python3-pytest python3-pytest-xdist polkitd stress-ng krb5-kdc krb5-admin-server snmp python3-aiosmtpd tmux ansible-core
   cockpit-ws cockpit-bridge cockpit-system chromium dpkg-dev file dkms pahole sparse)
 PACKAGES_LINT=(python3 python3-pytest git flake8 shellcheck clang clang-format clang-tidy libclang-dev llvm-dev)
