@@ -13,13 +13,14 @@
 #include <linux/cdrom.h>
 #include <linux/delay.h>
 #include <linux/device-mapper.h>
-#include <linux/fd.h>
 #include <linux/module.h>
 #include <linux/percpu.h>
 #include <linux/sched/task_stack.h>
 #include <linux/slab.h>
 
 #include <asm/syscall.h>
+#include <scsi/scsi_ioctl.h>
+#include <scsi/sg.h>
 
 #include "grant.h"
 
@@ -352,10 +353,11 @@ static unsigned int current_ioctl(void)
 }
 #endif
 
-/* libblkid sends these before it reads a device, and a held gate must not delay readers. */
-static bool is_media_probe(unsigned int command)
+/* These ioctls carry any SCSI command. Readers such as blkid use other ioctls, and must not wait. */
+static bool may_write(unsigned int command)
 {
-	return command == CDROM_GET_CAPABILITY || command == FDGETFDCSTAT;
+	return command == SG_IO || command == SCSI_IOCTL_SEND_COMMAND ||
+	       command == CDROM_SEND_PACKET;
 }
 
 /* Commands go to the disk below while the gate is open, and only when it is the whole disk. */
@@ -376,8 +378,8 @@ static int gate_prepare_ioctl(struct dm_target *target, struct block_device **bd
 	spin_unlock_irq(&gate->grant->lock);
 	if (state == HOLDFAST_CLOSED)
 		return -EIO;
-	/* SG_IO can write. After ENOTCONN, device mapper sleeps and calls this function again. */
-	if (state == HOLDFAST_HELD && !is_media_probe(command))
+	/* After ENOTCONN, device mapper sleeps and calls this function again. */
+	if (state == HOLDFAST_HELD && may_write(command))
 		return -ENOTCONN;
 	*bdev = gate->device->bdev;
 	return gate->offset || target->len != bdev_nr_sectors(*bdev);

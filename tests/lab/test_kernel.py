@@ -186,7 +186,7 @@ def test_death_of_the_holder_holds_then_closes(node, grant):
 
 HOLDERS = {  # what each says when its files are gone
     "write": "OSError 5", "direct": "OSError 5", "threads": "OSError 5", "directory": "OSError 5", "lock": "OSError 5",
-    "fifo": "OSError 5", "mapping": None, "many-mappings": None,
+    "fifo": "OSError 5", "mapping": None,
 }  # fmt: skip
 
 
@@ -205,7 +205,7 @@ def test_a_file_system_is_taken_from_those_who_hold_it(node, grant):
     assert node.run("umount /mnt").rc != 0
     for name in HOLDERS:
         pid = node.check(f"systemctl show -p MainPID --value holder-{name}").strip()
-        taken = json.loads(grant.ask(f"take {pid} /mnt {15000 * slow}"))
+        taken = json.loads(grant.ask(f"take {pid} /mnt"))
         assert "error" not in taken and taken["left"] == 0, (name, taken)
         assert taken["descriptors"] + taken["mappings"] + taken["directories"] >= 1, (name, taken)
     node.check("umount /mnt")
@@ -214,6 +214,18 @@ def test_a_file_system_is_taken_from_those_who_hold_it(node, grant):
             node.wait(f"{name} says {said}", f"grep -qx '{said}' /run/holder-{name}", 20)
             node.check(f"systemctl is-active holder-{name}")
     node.check(f"xfs_repair -n {gate}", timeout=60)
+
+
+def test_many_mappings_are_revoked_in_slices(node, grant):
+    node.put("/root/holder.py", config.LAB_DIR / "holder.py", mode=0o755)
+    node.check("mount -t tmpfs none /mnt && systemd-run --quiet --collect --unit holder-maps /root/holder.py many-mappings /mnt /run/maps")
+    node.wait("the file is mapped", "grep -q holds /run/maps", 120)
+    pid = node.check("systemctl show -P MainPID holder-maps").strip()
+    node.check(f"kill -STOP {pid}")
+    node.wait("the process has stopped", f"grep -q stopped /proc/{pid}/status", 20)
+    first, rest = (json.loads(grant.ask(f"take {pid} /mnt {limit_ms}"))["mappings"] for limit_ms in (1, int(config.patient(25000))))
+    assert rest > 0 and first + rest == 20000
+    node.wait("the file system is free", "umount /mnt", 20)
 
 
 LOAD = "while dd if=/dev/urandom of={gate} bs=64k count=500 oflag=direct status=none; do :; done"
