@@ -39,9 +39,13 @@ class Copy {
   explicit Copy(std::string path) : path_(std::move(path)) {}
 
   Status use(const std::function<Status(ReplicaFile&)>& work) {
-    const Status done = open_and(work);
-    if (done || done.error().code != ErrorCode::corrupt) return done;
-    file_.reset();
+    // SQLite also reports a single failed read as corruption, so a second attempt must confirm it.
+    Status done;
+    for (int attempt = 0; attempt < 2; ++attempt) {
+      done = open_and(work);
+      if (done || done.error().code != ErrorCode::corrupt) return done;
+      file_.reset();
+    }
     const std::string aside = path_ + ".damaged";
     if (rename(path_.c_str(), aside.c_str()) != 0)
       return fail(ErrorCode::corrupt, done.error().text() + ", and it cannot be renamed", errno);
