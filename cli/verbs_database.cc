@@ -152,8 +152,7 @@ void add_checkpoints(CLI::App* root, Registry& r) {
              "  holdfast checkpoint copies\n  holdfast checkpoint copies --remove 20261224T030000Z-shop",
              checkpoint_copies);
     r.here(v);
-    v->add_option("--remove", o->remove, "Remove the copy with this name; may be repeated")
-        ->allow_extra_args(false);
+    one_each_time(v->add_option("--remove", o->remove, "Remove the copy with this name; may be repeated"));
   }
   {
     auto [v, o] = verb("save", "write a version to a file: tar, compressed with zstd",
