@@ -17,7 +17,7 @@ std::vector<Export> find_exports(dev_t device);
 
 // Takes the export back, and with the last export of a file system also the locks and open files there.
 // Clients see a stale file handle until it is exported again, here or elsewhere. Kernels before 6.9 can only
-// end a client as a whole: it opens its files on other exports anew, but loses its locks there.
+// end a client as a whole: it reopens its files on other exports, but loses its locks there.
 Status end_export(const Export& exported, dev_t device, Duration limit, const GoOn& go_on);
 
 // For a dismount: drops the locks and open files of the remaining exports on the device. Returns false if
