@@ -45,7 +45,7 @@ Status run(const std::vector<std::string>& command) {
 
 // Every path, then the device that is used, which follows them.
 Result<uint64_t> enlarge(const std::string& identity, const std::string& device) {
-  HOLDFAST_TRY(const auto disk, disk::find_device(identity));
+  HOLDFAST_TRY(const auto disk, disk::find_paths(identity));
   uint64_t size = 0;
   for (size_t i = 0; i < disk.working; ++i) {
     HOLDFAST_CHECK(disk::rescan_size(disk.paths[i], rescan_limit));

@@ -40,28 +40,20 @@ std::vector<std::string> tops_of(const std::string& multipath) {
 }
 
 // Device mapper or MD on top of it means that somebody else on this node manages the disk. dm-multipath does
-// not: the answer is its device, or nothing.
-Result<std::string> multipath_over(const std::string& sys, const std::string& name,
-                                   const std::string& partition = "") {
-  std::string multipath;
+// not.
+Status check_holders(const std::string& sys, const std::string& name, const std::string& partition = "") {
   std::error_code ignored;
   const std::string block = sys + "/block/" + name;
   if (partition.empty())
     for (const auto& part : files::directory_iterator(block, ignored))
       if (const std::string own = part.path().filename(); own.starts_with(name))
-        HOLDFAST_CHECK(multipath_over(sys, name, own).map([](auto&&) {}));
+        HOLDFAST_CHECK(check_holders(sys, name, own));
   for (const auto& holder : files::directory_iterator(block + "/" + partition + "/holders", ignored)) {
     const std::string device = holder.path().filename();
     const std::string mapped = attribute(sys + "/block/" + device + "/dm/name");
     const std::string uuid = attribute(sys + "/block/" + device + "/dm/uuid");
-    if (uuid.starts_with("mpath-")) {
-      HOLDFAST_CHECK(multipath_over(sys, device).map([](auto&&) {}));
-      multipath = "/dev/" + device;
-      continue;
-    }
-    // What kpartx made of the partitions, if nothing lies on them.
-    if (is_made_by_kpartx(uuid)) {
-      HOLDFAST_CHECK(multipath_over(sys, device).map([](auto&&) {}));
+    if (uuid.starts_with("mpath-") || is_made_by_kpartx(uuid)) {
+      HOLDFAST_CHECK(check_holders(sys, device));
       continue;
     }
     // A write gate of an earlier ownership: see drain.h.
@@ -75,12 +67,19 @@ Result<std::string> multipath_over(const std::string& sys, const std::string& na
     return fail(ErrorCode::foreign, "disk /dev/" + name + " is used by " + device + " on this node", 0,
                 "exclude it from LVM and MD");
   }
-  return multipath;
+  return {};
 }
 
 }  // namespace
 
 Result<Device> find_device(const std::string& identity, const std::string& sys) {
+  HOLDFAST_TRY(Device device, find_paths(identity, sys));
+  if (device.kernel())
+    for (const auto& path : device.paths) HOLDFAST_CHECK(check_holders(sys, files::path(path).filename()));
+  return device;
+}
+
+Result<Device> find_paths(const std::string& identity, const std::string& sys) {
   Device out;
   if (is_lun_url(identity)) {
     out.identity = "iscsi://" + std::string(without_login(identity));
@@ -94,8 +93,10 @@ Result<Device> find_device(const std::string& identity, const std::string& sys) 
     const std::string own = identity_of(sys, name);
     if (!name.starts_with("sd") || own.empty() || !same_disk(own, identity)) continue;
     out.identity = own;
-    HOLDFAST_TRY(const std::string multipath, multipath_over(sys, name));
-    if (!multipath.empty()) out.multipath = multipath;
+    for (const auto& holder : files::directory_iterator(entry.path() / "holders", ignored))
+      if (const std::string map = holder.path().filename();
+          attribute(sys + "/block/" + map + "/dm/uuid").starts_with("mpath-"))
+        out.multipath = "/dev/" + map;
     out.paths.push_back("/dev/" + name);
   }
   std::sort(out.paths.begin(), out.paths.end());

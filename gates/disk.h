@@ -24,6 +24,8 @@ struct Device {
 // `identity`: one that disk_name.h leads to, or an iscsi:// URL. `sys` is /sys, or a copy in tests. Errors:
 // not_found, and foreign when something else on this node uses the disk.
 Result<Device> find_device(const std::string& identity, const std::string& sys = "/sys");
+// Like find_device(), but accepts volumes on the disk. Use it for a disk that is online on this node.
+Result<Device> find_paths(const std::string& identity, const std::string& sys = "/sys");
 
 // Identities of the disks that this node can use now. One whose every path is gone or blocked is not among
 // them.

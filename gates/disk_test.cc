@@ -73,6 +73,7 @@ TEST_F(FakeSys, MultipathIsUsedAndWhatLiesOnItCounts) {
   EXPECT_EQ(device->working, 1u);
   std::filesystem::create_directories(sys_ + "/block/dm-2/holders/md0");
   EXPECT_EQ(find_device("naa.6001", sys_).error().code, ErrorCode::foreign);
+  EXPECT_EQ(find_paths("naa.6001", sys_).value().node(), "/dev/dm-2");
 }
 
 TEST_F(FakeSys, AVolumeThatWasActivatedAtBootIsNamedWithWhatToDo) {

@@ -56,7 +56,7 @@ void stop_queueing(const Device& device) {
     while (true) {
       (void)gates::send_message(map, "fail_if_no_path", limit);  // the next one is as good
       sleep_for(every);
-      const auto now = find_device(device.identity);
+      const auto now = find_paths(device.identity);
       if (!now || now->working > 0 || !in_use(device)) return;
     }
   }).detach();

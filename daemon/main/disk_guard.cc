@@ -31,8 +31,7 @@ void guard(const NodeConfig& config, const std::string& only) {
   for (const auto& name : tree->children("resources")) {
     const std::string identity = core::disk_of(*tree, name);
     if (identity.empty()) continue;  // no disk, or nobody knows which one
-    // Not attached yet, or part of something: then it is not ours to touch.
-    auto device = disk::find_device(identity);
+    auto device = disk::find_paths(identity);
     if (!device || !device->kernel()) continue;
     if (!only.empty()) {
       if (std::find(device->paths.begin(), device->paths.end(), only) == device->paths.end()) continue;

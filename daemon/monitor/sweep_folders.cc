@@ -96,7 +96,7 @@ Status sweep_gate(const LedgerEntry& entry) {
 
 // Fails the writes in a multipath queue. An error is harmless: the next online of the disk drains it again.
 Status sweep_device(const LedgerEntry& entry) {
-  if (const auto device = disk::find_device(entry.key); device && !device->multipath.empty())
+  if (const auto device = disk::find_paths(entry.key); device && !device->multipath.empty())
     if (const Status drained = disk::drain_writes(*device, Duration::milliseconds(300)); !drained)
       fprintf(stderr, "holdfast-monitor: %s, ignoring\n", drained.error().text().c_str());
   return {};

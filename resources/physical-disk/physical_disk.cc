@@ -336,7 +336,7 @@ class PhysicalDisk : public sdk::Instance {
   // do then.
   void join_paths(const Device& device, ReservationKey own) {
     if (!device.kernel()) return;
-    const auto now = find_device(device.identity);
+    const auto now = find_paths(device.identity);
     if (!now) return;
     const std::set<std::string> working(now->paths.begin(),
                                         now->paths.begin() + static_cast<long>(now->working));

@@ -82,6 +82,19 @@ def test_it_moves_with_its_data(cluster):
         assert volumes_of(owner) == ""
 
 
+def test_a_disk_grows_without_the_module(cluster, lab):
+    _, node = cluster.owner_and_other(GROUP)
+    node.check("systemctl stop holdfastd && rmmod holdfast && systemctl start holdfastd", timeout=90)
+    try:
+        cluster.wait_all()
+        node.check(f"holdfast --wait 60 group move {GROUP} {node.name}", timeout=90)
+        lab.storage.enlarge(2, 512)
+        assert f"the space of volume group {GROUP} has grown" in node.check("holdfast disk grow disk2", timeout=90)
+    finally:
+        kernel_module.load(node)
+        node.check("systemctl restart holdfastd", timeout=150)
+
+
 def test_one_of_its_disks_grows(cluster, lab):
     owner = cluster.wait_owner(cluster.nodes[0], GROUP)
     lab.storage.enlarge(1, 512)
@@ -129,6 +142,7 @@ def test_a_power_cut_of_the_owner(cluster, figures):
     assert other.check("md5sum </srv/shop/last") == digest
     owner.boot()
     kernel_module.load(owner)
+    owner.check("systemctl restart holdfastd", timeout=90)  # the service looks for the module only when it starts
     cluster.wait_all()
 
 
