@@ -168,10 +168,10 @@ Program webhook(const Recipient& r, const Alert& alert, const Origin& origin) {
 }
 
 Program snmp(const Recipient& r, const Alert& alert, const Origin& origin) {
-  Program out{
-      {"snmptrap", "-v", "2c", "-c", r.argument.empty() ? "public" : r.argument, "-m", "", r.to, "", trap},
-      {},
-      ""};
+  // The community is a password, so snmptrap reads it from standard input as a configuration file.
+  Program out{{"snmptrap", "-v", "2c", "--includeFile=/dev/stdin", "-m", "", r.to, "", trap},
+              {},
+              "defCommunity " + in_one_line(r.argument.empty() ? "public" : r.argument) + "\n"};
   const std::string texts[] = {origin.cluster, origin.node, alert.id, alert.subject, alert.text};
   for (size_t i = 0; i < std::size(texts); ++i)
     for (const std::string& word :

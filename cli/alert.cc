@@ -7,8 +7,8 @@
 #include "cli/actions.h"
 #include "cli/output.h"
 #include "cli/read.h"
-#include "cli/redact.h"
 #include "cli/service.h"
+#include "core/properties/secrets.h"
 
 namespace holdfast::cli {
 namespace {
@@ -19,12 +19,6 @@ int done(Context& c, const std::string& text) {
   else
     c.out << text << "\n";
   return exit_ok;
-}
-
-// A URL may be as good as a password.
-std::string address_of(const alerts::Recipient& r) {
-  const size_t path = r.to.starts_with("http") ? r.to.find('/', r.to.find("//") + 2) : std::string::npos;
-  return path == std::string::npos ? redact(r.to) : r.to.substr(0, path) + "/…";
 }
 
 }  // namespace
@@ -61,9 +55,11 @@ int alert_list(Context& c, const NoOptions&) {
   Json all = Json::array();
   Table table({"NAME", "WAY", "LEVEL", "TO"});
   for (const auto& r : book->recipients) {
-    all.push_back(
-        {{"name", r.name}, {"way", r.way}, {"level", alerts::name_of(r.level)}, {"to", address_of(r)}});
-    table.row({r.name, r.way, alerts::name_of(r.level), address_of(r)});
+    all.push_back({{"name", r.name},
+                   {"way", r.way},
+                   {"level", alerts::name_of(r.level)},
+                   {"to", core::public_address(r.to)}});
+    table.row({r.name, r.way, alerts::name_of(r.level), core::public_address(r.to)});
   }
   c.json ? print_json(c.out, all) : table.print(c.out);
   return exit_ok;

@@ -61,9 +61,15 @@ int lead_to(Context& c, client::Client& client, const core::Configuration& asked
     for (auto& command : core::difference(wanted, present)) *apply.add_undo() = std::move(command);
   }
   if (!c.json)
-    for (const auto& command : apply.commands()) c.out << "  " << core::describe(command) << "\n";
+    for (api::Command command : apply.commands()) {
+      core::hide_secrets(&command);
+      c.out << "  " << core::describe(command) << "\n";
+    }
   apply.set_only_judge(true);
-  if (auto judged = client.apply(apply, service_timeout); !judged) return report(c, judged.error());
+  const auto judged = client.apply(apply, service_timeout);
+  if (!judged) return report(c, judged.error());
+  if (!judged->message().empty() && (o.dry_run || c.json || !c.yes))
+    c.err << "holdfast: " << one_line(judged->message()) << "\n";
   if (o.dry_run) {
     *result = {{"done", false}, {"changes", steps_json(apply)}, {"sequence", 0}};
     if (!c.json) c.out << "nothing was changed: the cluster would take it\n";

@@ -9,21 +9,14 @@
 namespace holdfast::cli {
 namespace {
 
-bool names_a_secret(std::string name) {
-  std::transform(name.begin(), name.end(), name.begin(),
-                 [](unsigned char c) { return static_cast<char>(tolower(c)); });
-  return core::names_a_secret(name) || name.find("enrollmenthash") != std::string::npos;
-}
-
 std::string redact_line(const std::string& line) {
-  static const std::regex url("(iscsi://)[^/\\s\"]*@", std::regex::icase);
   static const std::regex assigned(
       "((?:password|passwd|passphrase|secret|token|credential|private|_key|_pass|_pwd?)[\\w.-]*[\"']?\\s*[=:]"
       "\\s*)"
       "(\"(?:[^\"\\\\]|\\\\.)*\"|'[^']*'|[^\\s\"',]+)",
       std::regex::icase);
   static const std::regex join_token("hf[0-9]+\\.[A-Za-z0-9_-]{16,}");
-  std::string out = std::regex_replace(line, url, "$1***@");
+  std::string out = core::without_logins(line, "***");
   out = std::regex_replace(out, assigned, "$1***");
   return std::regex_replace(out, join_token, "hf***");
 }
@@ -42,7 +35,7 @@ std::string redact(const std::string& text) {
                    [](unsigned char c) { return static_cast<char>(tolower(c)); });
     bool suspicious = false;
     for (const char* word :
-         {"iscsi://", "pass", "secret", "token", "credential", "private", "_key", "_pw", "hf1."})
+         {"://", "pass", "secret", "token", "credential", "private", "_key", "_pw", "hf1."})
       suspicious = suspicious || lower.find(word) != std::string::npos;
     if (suspicious && line.size() > 8192)
       out += "(a long line that may hold a secret was left out)\n";
@@ -60,7 +53,7 @@ void redact(nlohmann::ordered_json& json) {
     for (auto& item : json) redact(item);
   } else if (json.is_object()) {
     for (auto& [name, value] : json.items()) {
-      if (names_a_secret(name) && !value.is_object())
+      if (core::names_a_secret(name) && !value.is_object())
         value = "***";
       else
         redact(value);

@@ -4,6 +4,7 @@
 #include <thread>
 
 #include "base/clock.h"
+#include "core/properties/secrets.h"
 #include "holdfast/client.h"
 
 namespace holdfast::dbus {
@@ -31,6 +32,8 @@ News follow_once(const std::function<void(News)>& tell, Position& at) {
   while (true) {
     news.status = service->status(feed_timeout);
     if (!news.status) return news;
+    // This process runs as root, and every user can read the properties of its objects.
+    core::hide_secrets(&*news.status);
     tell(std::move(news));
     news = {};
     std::this_thread::sleep_for(pause);

@@ -46,7 +46,8 @@ tl::unexpected<Error> malformed(const char* why) {
 Result<Attachment> parse_iscsi(std::string_view rest) {
   Attachment out;
   out.kind = Attachment::Kind::iscsi;
-  size_t slash = rest.find('/');
+  const size_t login_size = login_end(rest);
+  size_t slash = rest.find('/', login_size == std::string_view::npos ? 0 : login_size);
   if (slash == std::string_view::npos) return malformed("the target name is missing");
   std::string_view authority = rest.substr(0, slash);
   // The address cannot contain '@', a password can.

@@ -40,10 +40,19 @@ inline bool is_known_everywhere(std::string_view disk) {
   return mutant(Mutant::disk_by_its_name) || is_lun_url(disk) || is_disk_identity(disk);
 }
 
+// Returns the position of the '@' in "LOGIN@PORTAL/IQN/LUN", or npos. A password can contain '@' and '/'.
+inline size_t login_end(std::string_view rest) {
+  const bool has_login = rest.find_first_of("%@") < rest.find('/');
+  if (!has_login) return std::string_view::npos;
+  // A target name can contain '@' too.
+  const size_t before_target = rest.rfind('@', rest.substr(0, rest.rfind('/')).rfind('/'));
+  return before_target != std::string_view::npos ? before_target : rest.rfind('@');
+}
+
 // A URL without the login that it may carry: the LUN is the same.
 inline std::string_view without_login(std::string_view url) {
   const std::string_view rest = url.substr(url.find("//") + 2);
-  const size_t at = rest.substr(0, rest.find('/')).rfind('@');
+  const size_t at = login_end(rest);
   return at == std::string_view::npos ? rest : rest.substr(at + 1);
 }
 

@@ -2,6 +2,7 @@
 // change.
 #include <sstream>
 
+#include "base/disk_identity.h"
 #include "base/read_file.h"
 #include "base/saved_text.h"
 #include "config/node_config.h"
@@ -37,11 +38,10 @@ NodeConfig::Quorum quorum_on(const NodeConfig& config, const std::string& device
   if (!device.starts_with(scheme)) return out;
   if (out.initiator_name.empty())
     out.initiator_name = default_initiator_name(config.cluster_name, config.node_name);
-  // A password may contain '@', an address cannot; a target name may again.
   const std::string& old = config.quorum.device;
-  const size_t slash = old.find('/', scheme.size()), login = old.rfind('@', slash);
-  if (old.starts_with(scheme) && login != std::string::npos && login > scheme.size())
-    out.device.insert(scheme.size(), old.substr(scheme.size(), login + 1 - scheme.size()));
+  if (old.starts_with(scheme))
+    out.device.insert(scheme.size(), old, scheme.size(),
+                      old.size() - scheme.size() - without_login(old).size());
   return out;
 }
 

@@ -25,7 +25,7 @@ ALLOWED = {
     "units": ["base/"],
     "resources": ["base/", "iscsi/", "netaddr/", "fs-hooks/", "gates/", "units/", "holdfast/", "monitor/"],
     "client": ["base/", "proto/", "pki/", "config/", "gates/", "holdfast/"],
-    "dbus": ["base/", "proto/", "holdfast/"],
+    "dbus": ["base/", "proto/", "holdfast/", "core/properties/secrets.h"],
     "alerts": ["base/", "proto/", "core/", "holdfast/"],
     "metrics": ["base/", "proto/", "holdfast/"],
     "cli": ["base/", "proto/", "client/", "config/", "pki/", "iscsi/", "fs-hooks/", "gates/", "netaddr/", "holdfast/", "adapters/quorum_disk/",

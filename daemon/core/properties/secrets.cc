@@ -21,7 +21,7 @@ std::string without_secrets(const std::string& text) {
     return "iscsi://" + lun == text ? text : "iscsi://" + std::string(secret_shown) + "@" + lun;
   }
   const size_t equals = text.find('=');
-  if (equals == std::string::npos || !names_a_secret(text.substr(0, equals))) return text;
+  if (equals == std::string::npos || !names_a_secret(text.substr(0, equals))) return without_logins(text);
   return text.substr(0, equals + 1) + std::string(secret_shown);
 }
 
@@ -54,13 +54,77 @@ std::vector<std::string> items_of(const Value& value) {
   return {value.list().items().begin(), value.list().items().end()};
 }
 
+Value hide_outside_parameters(std::string_view key, std::string_view name, const Value& value) {
+  if (value.kind_case() == Value::KIND_NOT_SET) return value;
+  const bool recipient = key.starts_with("alerts/recipients/");
+  if (recipient && name == "To" && public_address(value.text()) != value.text())
+    return text_value(public_address(value.text()) + " " + std::string(secret_shown));
+  // The undo record holds commands with the earlier values of parameters.
+  if ((recipient && name == "Argument") || (key == "unconfirmed" && value.has_binary()))
+    return text_value(std::string(secret_shown));
+  return value;
+}
+
+// For a parameter whose resource type is not known: hides what any type hides.
+Value hide_parameter(std::string_view name, const Value& value) {
+  std::string_view type;
+  for (const Property& known : all_properties())
+    if (known.name == name && (type.empty() || known.secret)) type = known.type;
+  return for_everybody(type, name, value);
+}
+
 }  // namespace
+
+std::string without_logins(std::string text, std::string_view mark) {
+  for (size_t at = text.find("://"); at != std::string::npos; at = text.find("://", at)) {
+    at += 3;
+    const size_t end = std::min({text.find_first_of(" \t\n", at), text.find("://", at), text.size()});
+    const size_t login = login_end(std::string_view(text).substr(at, end - at));
+    if (login != std::string::npos) text.replace(at, login, mark);
+  }
+  return text;
+}
+
+std::string public_address(const std::string& address) {
+  if (!address.starts_with("http") || address.find("://") == std::string::npos)
+    return without_logins(address);
+  const size_t start = address.find("://") + 3;
+  const size_t end = address.find_first_of("/?#", start);
+  const size_t login = address.rfind('@');
+  // An '@' after the first slash belongs to the path or ends a password, so the host is unknown.
+  if (login != std::string::npos && login > end) return address.substr(0, start) + "…";
+  const size_t host = login == std::string::npos ? start : login + 1;
+  return address.substr(0, start) + address.substr(host, end - host) + (end == std::string::npos ? "" : "/…");
+}
+
+std::string without_secrets_of(const Tree& tree, const std::string& resource, std::string text) {
+  constexpr size_t shortest = 4;  // shorter values occur in ordinary text
+  if (text.empty()) return text;
+  const std::string type = tree.get(resource_path(resource), resource::Type);
+  for (const auto& [name, value] : tree.key(parameters_path(resource)).values) {
+    if (same_value(for_everybody(type, name, value), value)) continue;
+    for (std::string secret : items_of(value)) {
+      if (is_lun_url(secret)) {
+        secret.erase(secret.size() - without_login(secret).size()).erase(0, secret.find("//") + 2);
+      } else if (const size_t equals = secret.find('=');
+                 equals != std::string::npos && !names_a_secret(name)) {
+        // Paths and ports stay readable, because they explain most failures.
+        if (!names_a_secret(secret.substr(0, equals))) continue;
+        secret.erase(0, equals + 1);
+      }
+      for (size_t at = text.find(secret); secret.size() >= shortest && at != std::string::npos;
+           at = text.find(secret, at + 3))
+        text.replace(at, secret.size(), "***");
+    }
+  }
+  return without_logins(std::move(text), "***");
+}
 
 bool names_a_secret(std::string_view name) {
   std::string small(name);
   std::transform(small.begin(), small.end(), small.begin(), lower_ascii);
   static constexpr std::string_view words[] = {"password", "passwd",     "passphrase", "secret",
-                                               "token",    "credential", "private"};
+                                               "token",    "credential", "private",    "enrollmenthash"};
   static constexpr std::string_view ends[] = {"_key", "-key", "apikey", "_pass", "_pw", "_pwd"};
   return std::any_of(std::begin(words), std::end(words),
                      [&](auto word) { return small.find(word) != std::string::npos; }) ||
@@ -83,7 +147,8 @@ Value for_everybody(std::string_view type, std::string_view name, const Value& v
 }
 
 Value for_everybody(const Tree& tree, std::string_view key, std::string_view name, const Value& value) {
-  if (!key.starts_with("resources/") || !key.ends_with(parameters)) return value;
+  if (!key.starts_with("resources/") || !key.ends_with(parameters))
+    return hide_outside_parameters(key, name, value);
   return for_everybody(tree.get(key.substr(0, key.size() - parameters.size()), resource::Type), name, value);
 }
 
@@ -100,14 +165,21 @@ void hide_secrets(api::Status* status) {
     }
 }
 
+void hide_secrets(api::Command* command) {
+  for (auto& p : *command->mutable_properties()) {
+    const Value value = hide_parameter(
+        p.name(), p.is_list() ? list_value({p.list().begin(), p.list().end()}) : text_value(p.value()));
+    *p.mutable_list() = value.list().items();
+    p.set_value(value.text());
+  }
+}
+
 void hide_secrets(tree::PastChange* change) {
-  if (!change->key().starts_with("resources/") || !change->key().ends_with(parameters)) return;
-  // Nobody knows any more of what type it was then: hidden is what any type hides.
-  const auto hide = [](const std::string& name, Value* value) {
-    std::string_view type;
-    for (const Property& known : all_properties())
-      if (known.name == name && (type.empty() || known.secret)) type = known.type;
-    *value = for_everybody(type, name, *value);
+  const std::string& key = change->key();
+  const auto hide = [&](const std::string& name, Value* value) {
+    *value = key.starts_with("resources/") && key.ends_with(parameters)
+                 ? hide_parameter(name, *value)
+                 : hide_outside_parameters(key, name, *value);
   };
   if (change->has_old_value()) hide(change->name(), change->mutable_old_value());
   if (change->has_new_value()) hide(change->name(), change->mutable_new_value());

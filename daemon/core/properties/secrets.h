@@ -1,4 +1,5 @@
-// What only administrators may see of the parameters of resources.
+// Decides what is secret. Every output for unprivileged users, logs and terminals passes through these
+// functions.
 #pragma once
 
 #include <string>
@@ -8,8 +9,9 @@
 #include "core/database/tree.h"
 
 namespace holdfast::api {
+class Command;
 class Status;
-}
+}  // namespace holdfast::api
 
 namespace holdfast::core {
 
@@ -25,6 +27,13 @@ bool names_a_secret(std::string_view name);
 Value for_everybody(std::string_view type, std::string_view name, const Value& value);
 // The same of any value of the database.
 Value for_everybody(const Tree& tree, std::string_view key, std::string_view name, const Value& value);
+// Replaces the login of each URL in `text` with `mark`.
+std::string without_logins(std::string text, std::string_view mark = secret_shown);
+// Returns the address of an alert recipient without the login and the path of a URL.
+std::string public_address(const std::string& address);
+// Removes the passwords of `resource` from a message of its plug-in.
+std::string without_secrets_of(const Tree& tree, const std::string& resource, std::string text);
+void hide_secrets(api::Command* command);
 void hide_secrets(api::Status* status);
 void hide_secrets(tree::PastChange* change);
 
