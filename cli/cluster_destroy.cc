@@ -2,6 +2,8 @@
 // it is.
 #include <unistd.h>
 
+#include <fcntl.h>
+#include <sys/file.h>
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <ostream>
@@ -22,6 +24,23 @@
 namespace holdfast::cli {
 namespace {
 
+// In node maintenance, monitors and their resources outlive holdfastd.
+Status check_monitors_stopped(const NodeConfig& c) {
+  std::vector<std::string> directories{c.monitor_dir()};
+  for (const auto& name : list_directory(c.monitor_dir() + "/monitors").value_or(std::vector<std::string>{}))
+    directories.push_back(c.monitor_dir() + "/monitors/" + name);
+  for (const auto& directory : directories) {
+    const int lock = open((directory + "/monitor.lock").c_str(), O_RDONLY | O_CLOEXEC);
+    if (lock < 0) continue;
+    const bool runs = flock(lock, LOCK_SH | LOCK_NB) != 0;
+    close(lock);
+    if (runs)
+      return fail(ErrorCode::busy, "a resource monitor is still running, and so may its resources", 0,
+                  "Stop them in order: systemctl start holdfastd && systemctl stop holdfastd");
+  }
+  return {};
+}
+
 Status stop_service(const Context& context, const NodeConfig& c, bool force) {
   if (context.environment.has_systemd() && context.config_path == default_config_path) {
     auto stopped =
@@ -33,7 +52,7 @@ Status stop_service(const Context& context, const NodeConfig& c, bool force) {
   std::string socket = context.socket.empty() ? c.socket_path() : context.socket;
   if (!force && client::Client::connect(socket, Duration::seconds(2), "holdfast"))
     return fail(ErrorCode::busy, "the service still runs", 0, "stop it: 'systemctl stop holdfastd'");
-  return {};
+  return force ? Status() : check_monitors_stopped(c);
 }
 
 // What is to be done elsewhere about this node, in one sentence; empty: nothing.
