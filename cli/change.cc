@@ -190,6 +190,8 @@ int quorum_replace(Context& c, const ChangeOptions& typed) {
   if (!device) return report(c, device.error(), exit_usage);
   ChangeOptions o = typed;
   o.target = disk::name_for_every_boot(*device);
+  if (int no = confirm_on_terminal(c, "This overwrites the LUN " + redact(o.target) + " with the quorum"))
+    return no;
   return run(c, make(C::QUORUM_REPLACE, o), o, true, "the quorum lies on " + redact(o.target) + " now");
 }
 
@@ -257,6 +259,10 @@ int resource_create(Context& c, const ChangeOptions& o) {
   return run(c, command, o, false, "created " + named("resource", o) + " in group '" + o.group + "'");
 }
 int resource_delete(Context& c, const ChangeOptions& o) {
+  if (int no =
+          confirm_on_terminal(c, "This deletes " + named("resource", o) +
+                                     " with its settings and all stored versions of its checkpointed files"))
+    return no;
   return run(c, make(C::RESOURCE_DELETE, o), o, false, "deleted " + named("resource", o));
 }
 int resource_set(Context& c, const ChangeOptions& o) {

@@ -81,5 +81,9 @@ int run_cli(std::vector<std::string> arguments, Context& context);
 int report(Context& context, const Error& error, int exit_code = exit_failed);
 // Asks unless --yes. An exit code other than ok means: do not.
 int confirm(Context& context, const std::string& question);
+// For commands that scripts may run without --yes.
+inline int confirm_on_terminal(Context& context, const std::string& question) {
+  return context.interactive ? confirm(context, question) : exit_ok;
+}
 
 }  // namespace holdfast::cli
