@@ -70,13 +70,21 @@ class SystemdUnit : public sdk::Instance {
     if (*started == "dependency") unit.result = *started;
     if (!units::is_up(unit.active)) return fail(ErrorCode::io, units::what_happened(unit));
     HOLDFAST_CHECK(started_as(unit));
-    outside()->settle(outside_start, [this] { return !host_.cancelled() && !end_seen(); });
-    latch_outside(outside()->units(), order_patience);
-    *event_fd = watch_->fd();
+    // terminate() may reset the members at any time.
+    const auto external = outside();
+    const auto watch = [this] {
+      const std::lock_guard lock(mutex_);
+      return watch_;
+    }();
+    if (!external || !watch) return fail(ErrorCode::cancelled, "terminate overtook online");
+    external->settle(outside_start, [this] { return !host_.cancelled() && !end_seen(); });
+    if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
+    latch_outside(external->units(), order_patience);
+    *event_fd = watch->fd();
     publish_files();
     warning_.start_anew();
-    warning_.tell(host_, *outside());
-    if (outside()->warning().empty() && !had_processes_) {
+    warning_.tell(host_, *external);
+    if (external->warning().empty() && !had_processes_) {
       const std::string warning =
           name_ +
           " has no process that stays, so nobody would notice that what it started has failed. If another "
@@ -107,6 +115,7 @@ class SystemdUnit : public sdk::Instance {
       HOLDFAST_TRY(unit, units::read_unit(name_, order_patience));
     }
     sdk::Ended ended;
+    const auto external = outside();  // null after terminate()
     if (!stopped) {
       ended = {name_ + " did not stop within " + std::to_string(stop_timeout_.ms()) +
                    " ms (StopTimeout) and was killed.",
@@ -117,7 +126,7 @@ class SystemdUnit : public sdk::Instance {
       ended = {
           "Processes that " + name_ + " left behind when it stopped were killed (see KillMode= of the unit).",
           true};
-    } else if (const std::string left = outside()->running(); !left.empty()) {
+    } else if (const std::string left = external ? external->running() : ""; !left.empty()) {
       ended = {left + ", which " + name_ + " left behind when it stopped, was killed.", true};
     }
     HOLDFAST_CHECK(terminate());
