@@ -39,11 +39,14 @@ FileSeal read_seal(const std::string& tls_dir) {
   return seal;
 }
 
-Result<std::string> read_key(const std::string& tls_dir, const std::string& authority_pem) {
+// `known` is the key in memory, if any. It replaces a copy whose checkpoint key has been removed.
+Result<std::string> read_key(const std::string& tls_dir, const std::string& authority_pem,
+                             const std::string& known = {}) {
   const std::string path = path_in(tls_dir);
   HOLDFAST_TRY(const std::string stored, read_file(path));
   const FileSeal seal = read_seal(tls_dir);
   auto key = open_key(seal, stored, authority_pem);
+  if (!key && key.error().code == ErrorCode::not_found && !known.empty()) key = known;
   if (!key) {
     key.error().message = path + ": " + key.error().message;
     return key;
@@ -73,15 +76,31 @@ AuthorityKey::AuthorityKey(asio::io_context& io, std::string tls_dir, std::strin
       authority_pem_(std::move(authority_pem)),
       self_(self),
       ways_(std::move(ways)),
+      key_timer_(io),
       results_(io) {
   read();
+  follow_checkpoint_key();
 }
 
 void AuthorityKey::read() {
   read_at_ = now_ + read_again;
-  lane_.post([this, results = results_, tls_dir = tls_dir_, authority = authority_pem_] {
-    results.post([this, authority, key = read_key(tls_dir, authority)] {
+  lane_.post([this, results = results_, tls_dir = tls_dir_, authority = authority_pem_,
+              known = authority_ ? authority_->private_key_pem : ""] {
+    results.post([this, authority, key = read_key(tls_dir, authority, known)] {
       if (authority == authority_pem_) found(key);
+    });
+  });
+}
+
+void AuthorityKey::follow_checkpoint_key() {
+  lane_.post([this, results = results_, tls_dir = tls_dir_] {
+    results.post([this, text = read_file(tls_dir + "/" + checkpoint_key_file).value_or("")] {
+      key_timer_.expires_after(std::chrono::seconds(1));
+      key_timer_.async_wait([this, results = results_](asio::error_code cancelled) {
+        if (!cancelled) results.post([this] { follow_checkpoint_key(); });
+      });
+      const size_t hash = std::hash<std::string>{}(text);
+      if (std::exchange(checkpoint_key_hash_, hash) != hash) read();
     });
   });
 }
@@ -121,6 +140,9 @@ void AuthorityKey::look(const core::Tree& tree, NodeSet members, Instant now) {
   const std::string own = core::node_path(self_);
   if (!known_ || telling_ || !renewal_is_known(tree) || !tree.exists(own)) return;
   if (tree.get(own, core::node::HasAuthorityKey) != authority_.has_value()) return tell(tree);
+  // The status warns only after a node has confirmed that the key is missing.
+  if (authority_nodes(tree).empty() && tree.find_value(own, core::node::HasAuthorityKey) == nullptr)
+    return tell(tree);
   if ((authority_nodes(tree) & members).lowest() != self_) return;
   // A node that does not believe the new one yet would be shut out.
   if (authority_step(tree) == core::AuthorityStep::none) return;
@@ -133,17 +155,13 @@ void AuthorityKey::tell(const core::Tree& tree) {
   const std::string own = core::node_path(self_);
   core::Edit edit;
   edit.require_key(own);
-  if (has)
-    edit.set(own, core::node::HasAuthorityKey, true);
-  else
-    edit.unset(own, core::node::HasAuthorityKey);
+  edit.set(own, core::node::HasAuthorityKey, has);
   telling_ = true;
-  ways_.propose(
-      edit.done(),
-      "node '" + core::node_name(tree, self_) + "' has " + (has ? "" : "lost ") + "the authority's key",
-      [this, results = results_](const Status&) {  // what is not written is told again
-        results.post([this] { telling_ = false; });
-      });
+  ways_.propose(edit.done(),
+                "node '" + core::node_name(tree, self_) + (has ? "' has" : "' lacks") + " the CA key",
+                [this, results = results_](const Status&) {  // what is not written is told again
+                  results.post([this] { telling_ = false; });
+                });
 }
 
 void AuthorityKey::sign(const core::Tree& tree) {

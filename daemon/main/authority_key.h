@@ -4,6 +4,7 @@
 // own.
 #pragma once
 
+#include <asio/steady_timer.hpp>
 #include <functional>
 #include <optional>
 #include <set>
@@ -40,6 +41,8 @@ class AuthorityKey {
   void take(const std::string& sealed_key);
 
  private:
+  // Seals the local copy again whenever checkpoint.key changes, also outside the cluster.
+  void follow_checkpoint_key();
   void read();
   void found(Result<std::string> key);
   void tell(const core::Tree& tree);
@@ -59,8 +62,10 @@ class AuthorityKey {
   std::string trouble_;            // with the file, that was logged
   Instant now_;                    // of the last look
   Instant read_at_, give_at_;
+  size_t checkpoint_key_hash_ = 0;
   NodeId given_to_;
   std::string not_given_;  // why, that was logged
+  asio::steady_timer key_timer_;
   Postbox results_;
   ThreadLane lane_{"authority", false};
 };
