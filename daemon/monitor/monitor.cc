@@ -121,6 +121,7 @@ void Monitor::grant(const Grant& grant, Instant now) {
   Instant until{static_cast<int64_t>(grant.lease_until_boottime_ns())};
   if (steered_clock_) until = from_kernel(until);
   lease_.renew(until);
+  if (grant.silence_ms() != 0) silence_ = Duration::milliseconds(grant.silence_ms());
   lease_.prolong(Instant{static_cast<int64_t>(grant.prolonged_until_ns())});
   if (grant.confirm()) {
     FromMonitor out;
@@ -153,6 +154,7 @@ void Monitor::order(const Order& order, Instant now) {
   }
   if (auto it = loading_.find(order.resource()); it != loading_.end()) return it->second.push_back(order);
   auto it = resources_.find(order.resource());
+  if (it != resources_.end() && it->second->closing()) return it->second->keep_for_successor(order);
   if (order.action() == Order::OPEN || (it == resources_.end() && opens(order))) {
     if (it != resources_.end() && it->second->type() != order.type())
       return refuse(order, static_cast<uint32_t>(ErrorCode::already_exists),
@@ -227,10 +229,10 @@ void Monitor::tick(const std::string& name, Instant now) {
     else
       log(4, name, watched.error().text() + ": its next check tells of a failure");
   }
-  if (resource.closed())
-    resources_.erase(found);
-  else
-    around_.agenda.plan(name, resource.next_deadline());
+  if (!resource.closed()) return around_.agenda.plan(name, resource.next_deadline());
+  const auto later = resource.take_successors_orders();
+  resources_.erase(found);
+  for (const auto& next : later) order(next, now);
 }
 
 void Monitor::event_fired(const std::string& resource, Instant now) {

@@ -92,7 +92,7 @@ class Monitor {
   const Hello hello_;
   const Identity identity_;
   const bool steered_clock_;  // of the service, which is of an older release
-  const Duration silence_;
+  Duration silence_;
   Lease lease_;
   Surroundings around_;
   std::map<std::string, std::shared_ptr<Resource>> resources_;

@@ -42,6 +42,11 @@ bool Resource::active() const {
   return state() != State::OFFLINE && state() != State::FAILED;
 }
 
+bool Resource::closing() const {
+  return closed() || (call_ && call_->step == Step::close) ||
+         (!waiting_.empty() && waiting_.back().action() == Order::CLOSE);
+}
+
 bool Resource::incomplete() const {
   if (ending() != nullptr) return ending()->incomplete;
   const auto* down = std::get_if<Down>(&life_);
@@ -108,7 +113,8 @@ bool Resource::due(const Order& order, Instant now) {
                ", but generation " + std::to_string(generation_) + " is known already: not executed.");
     return false;
   }
-  if (order.action() == Order::ONLINE && plugin_.unguarded() && !around_.lease.valid(now)) {
+  if (order.action() == Order::ONLINE && (plugin_.unguarded() || order.stop_with_lease()) &&
+      !around_.lease.valid(now)) {
     report(order.order(), state(), code_of(ErrorCode::not_member),
            "This node's working lease has lapsed: nothing that no reservation guards is brought online.");
     return false;
@@ -154,6 +160,9 @@ void Resource::end(const std::string& why, Instant now) {
 void Resource::next(Instant now) {
   ask_for_reason(now);
   while (!call_ && ending() == nullptr && !waiting_.empty() && !closed()) {
+    // OPEN and CLOSE free the instance, which a hold or release may still be using.
+    const Order::Action action = waiting_.front().action();
+    if (urgent_calls_ > 0 && (action == Order::OPEN || action == Order::CLOSE)) return;
     Order order = std::move(waiting_.front());
     waiting_.pop_front();
     if (due(order, now)) start(order, now);
@@ -249,6 +258,7 @@ void Resource::online(const Order& order, Instant now) {
   if (std::holds_alternative<Up>(life_))
     return report(order.order(), State::ONLINE, 0, "It is online already.");
   life_ = ComingUp{};
+  stop_with_lease_ = order.stop_with_lease();
   online_number_ = next_online_number();
   auto context = std::make_shared<Context>(order, around_.identity);
   call(Step::online, now, [table = plugin_.table, instance = instance_, context, glue = glue_] {

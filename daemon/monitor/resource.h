@@ -99,7 +99,14 @@ class Resource : private ResourceLife, public std::enable_shared_from_this<Resou
   void end(const std::string& why, Instant now);
 
   // Those that have not begun, without a word.
-  void forget_orders() { waiting_.clear(); }
+  void forget_orders() {
+    waiting_.clear();
+    successors_orders_.clear();
+  }
+  // Orders that follow a CLOSE belong to the next instance of this name, which may have another type.
+  bool closing() const;
+  void keep_for_successor(const Order& order) { successors_orders_.push_back(order); }
+  std::vector<Order> take_successors_orders() { return std::exchange(successors_orders_, {}); }
   // For a service that knows nothing of it (Handover). Nothing: it is closed, or about to be.
   std::optional<Report> describe() const;
 
@@ -211,6 +218,8 @@ class Resource : private ResourceLife, public std::enable_shared_from_this<Resou
   std::string failure_;  // the last one that was reported
 
   std::list<Order> waiting_;
+  std::vector<Order> successors_orders_;
+  bool stop_with_lease_ = false;
   Order current_;
   std::optional<Call> call_;
   uint64_t calls_ = 0;

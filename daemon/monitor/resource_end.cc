@@ -73,6 +73,7 @@ void Resource::call_urgently(const char* name, int (*function)(void*, holdfast_a
         self->urgent_call_ = "terminate";
       }
       done(outcome);
+      self->next(boottime_now());
     });
   });
 }
@@ -248,6 +249,15 @@ bool Resource::must_be_held(Instant now) const {
 // Brings the plug-in to what the lease asks for, one call at a time.
 void Resource::grip(Instant now) {
   if (ending() != nullptr || instance_ == nullptr) return;
+  if (stop_with_lease_ && active() && !around_.lease.valid(now)) {
+    touch();
+    const bool stopping = std::holds_alternative<GoingDown>(life_);
+    return terminate(
+        {.order = stopping ? current_.order() : 0,
+         .state = stopping ? State::OFFLINE : State::FAILED,
+         .message = "Stopped because the lease expired and no reservation fences this resource."},
+        now);
+  }
   const bool holds = grip_ == Grip::free && must_be_held(now);
   if (!holds && (grip_ != Grip::held || must_be_held(now) || !around_.lease.valid(now))) return;
   touch();
