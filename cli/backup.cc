@@ -65,13 +65,22 @@ Result<disk::Backup> read_state(Context& c, client::Client& client) {
 Status add_files(client::Client& client, disk::Backup* backup) {
   core::Tree tree = tree_of(*backup);
   uint64_t total = 0;
+  Status complete;
   for (const auto& resource : tree.children("resources")) {
     const auto version = core::version_of(tree, resource, 0);
     if (!version) continue;
+    auto read = total + version->place.size_bytes > files_bytes_max
+                    ? fail(ErrorCode::full, "a backup holds at most 1 GiB of files")
+                    : read_version(client, resource, version->number);
+    if (!read) {
+      backup->add_missing_files(resource);
+      if (complete) complete = fail(read.error().code, "The backup is incomplete", 0, read.error().hint);
+      complete.error().message +=
+          ". Cannot read the files of resource '" + resource + "': " + read.error().message;
+      continue;
+    }
+    std::string data = std::move(*read);
     total += version->place.size_bytes;
-    if (total > files_bytes_max)
-      return fail(ErrorCode::full, "the files that follow resources have more than 1 GiB");
-    HOLDFAST_TRY(auto data, read_version(client, resource, version->number));
     core::name_content(resource, *version, data, Sequence{backup->state().sequence()}, &tree);
     auto* files = backup->add_files();
     files->set_resource(resource);
@@ -79,7 +88,7 @@ Status add_files(client::Client& client, disk::Backup* backup) {
     files->set_data(std::move(data));
   }
   *backup->mutable_state()->mutable_tree() = tree.to_proto();
-  return {};
+  return complete;
 }
 
 Json files_of(const disk::Backup& backup, const core::Tree& tree) {
@@ -97,17 +106,19 @@ Json files_of(const disk::Backup& backup, const core::Tree& tree) {
 
 }  // namespace
 
-Result<disk::Backup> read_cluster(Context& c, client::Client& client, bool with_files) {
+Result<disk::Backup> read_cluster(Context& c, client::Client& client, bool with_files, Status* complete) {
   for (int attempt = 1;; ++attempt) {
     HOLDFAST_TRY(auto backup, read_state(c, client));
-    const Status added = with_files ? add_files(client, &backup) : Status();
-    if (added) return backup;
-    // A resource that runs may have replaced a version while it was read.
-    const bool again = added.error().code == ErrorCode::not_found || added.error().code == ErrorCode::io;
-    if (again && attempt < attempts_max) continue;
-    return fail(added.error().code, "files that follow resources cannot be read: " + added.error().message,
-                added.error().os_errno, "with --no-files the backup holds the database alone");
+    *complete = with_files ? add_files(client, &backup) : Status();
+    // A running resource may have replaced a version during the read.
+    if (*complete || attempt == attempts_max || client.descriptor() < 0) return backup;
   }
+}
+
+void warn_of_missing_files(Context& c, const disk::Backup& backup) {
+  for (const auto& resource : backup.missing_files())
+    c.err << "holdfast: The backup is incomplete: it lacks the files of resource '" << one_line(resource)
+          << "' (" << one_line(joined(core::paths_of(tree_of(backup), resource), ", ")) << ")\n";
 }
 
 int backup_create(Context& c, const BackupOptions& o) {
@@ -119,12 +130,17 @@ int backup_create(Context& c, const BackupOptions& o) {
         exit_usage);
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
-  const auto backup = read_cluster(c, *client, o.files);
+  Status complete;
+  const auto backup = read_cluster(c, *client, o.files, &complete);
   if (!backup) return report_service(c, backup.error());
   // For root alone: it holds whatever the database does.
   if (auto written = write_new_file(o.file, core::encode_backup(*backup), 0600); !written)
     return report(c, written.error());
   tell_withheld(c, tree_of(*backup));
+  if (!complete) {
+    complete.error().message = "Wrote " + o.file + ". " + complete.error().message;
+    return report(c, complete.error());
+  }
   if (c.json)
     print_json(c.out, Json{{"done", true},
                            {"file", o.file},
@@ -152,7 +168,9 @@ int backup_inspect(Context& c, const BackupOptions& o) {
                      {"nodes", nodes},
                      {"groups", names_of(tree, "groups")},
                      {"resources", names_of(tree, "resources")},
-                     {"files", files_of(*backup, tree)}};
+                     {"files", files_of(*backup, tree)},
+                     {"missing_files", std::vector<std::string>(backup->missing_files().begin(),
+                                                                backup->missing_files().end())}};
   if (c.json) {
     print_json(c.out, json);
     return exit_ok;
@@ -173,7 +191,10 @@ int backup_inspect(Context& c, const BackupOptions& o) {
   for (const auto& files : json["files"])
     c.out << "  " << files["resource"].get<std::string>() << ": " << files["files"] << " files of "
           << wall_time(files["wall_time_ms"]) << ", " << files["bytes"] << " bytes\n";
-  c.out << "It is whole, and its database is sound.\n";
+  if (!backup->missing_files().empty())
+    c.out << "The backup is incomplete. It lacks the files of: " << joined(json["missing_files"]) << "\n";
+  else
+    c.out << "It is whole, and its database is sound.\n";
   return exit_ok;
 }
 
@@ -203,7 +224,10 @@ int backup_restore(Context& c, const RestoreOptions& o) {
     then = std::move(*partly);
     what = "group '" + o.group + "' is configured as in " + o.apply.file;
   }
-  if (!o.files) backup->clear_files();
+  if (o.files)
+    warn_of_missing_files(c, *backup);
+  else
+    backup->clear_files();
   FileRestore files(c, *client, *backup, o);
   files.hold_back(*tree, &then);
   Json result;

@@ -8,7 +8,10 @@
 namespace holdfast::cli {
 
 // The database as of one update and, `with_files`, the newest files of each resource.
-Result<disk::Backup> read_cluster(Context& c, client::Client& client, bool with_files);
+// Leaves out the files that cannot be read, and sets `complete` to an error that names them.
+Result<disk::Backup> read_cluster(Context& c, client::Client& client, bool with_files, Status* complete);
+// Prints the resources whose checkpointed files the backup lacks.
+void warn_of_missing_files(Context& c, const disk::Backup& backup);
 
 // `holdfast backup create --scheduled`, as holdfast-backup.timer runs it on every node.
 int scheduled_backup(Context& c);

@@ -34,8 +34,13 @@ std::string time_in_name(int64_t unix_time) {
   return text;
 }
 
-// Only what this node of this cluster has written so: the folder may be shared. `newest` stays whatever the
-// clock says.
+bool is_complete_backup(const files::path& file) {
+  const auto backup = read_file(file).and_then(core::decode_backup);
+  return backup && backup->missing_files().empty();
+}
+
+// Keeps the newest `keep` backups and the newest complete one. `newest` counts as the newest if it exists,
+// whatever the clock says. The directory may be shared, so the files of other nodes and clusters stay.
 Status drop_oldest(const files::path& newest, uint64_t keep) {
   const std::string ending = newest.filename().string().substr(time_like.size());
   std::vector<files::path> older;
@@ -47,7 +52,12 @@ Status drop_oldest(const files::path& newest, uint64_t keep) {
       older.push_back(it->path());
   }
   std::sort(older.rbegin(), older.rend());
-  for (size_t i = keep - 1; !error && i < older.size(); ++i) files::remove(older[i], error);
+  if (exists(newest.string())) older.insert(older.begin(), newest);
+  if (older.size() > keep) {
+    const auto complete = std::find_if(older.begin(), older.end(), is_complete_backup);
+    for (auto it = older.begin() + static_cast<ptrdiff_t>(keep); !error && it != older.end(); ++it)
+      if (it != complete) files::remove(*it, error);
+  }
   if (error)
     return fail(ErrorCode::io, "old backups in " + newest.parent_path().string() + " cannot be removed",
                 error.value());
@@ -58,17 +68,20 @@ Result<std::string> back_up(Context& c, client::Client& client, const api::Statu
                             const files::path& folder, uint64_t keep) {
   if (!folder.is_absolute())
     return fail(ErrorCode::invalid_argument, "BackupFolder '" + folder.string() + "' does not begin with /");
-  HOLDFAST_TRY(const auto backup, read_cluster(c, client, true));
+  Status complete;
+  HOLDFAST_TRY(const auto backup, read_cluster(c, client, true, &complete));
   const std::string bytes = core::encode_backup(backup);
   if (!exists(folder)) HOLDFAST_CHECK(make_dir(folder, 0700));
+  const files::path file = folder / (time_in_name(c.environment.unix_time()) + "-" + status.cluster_id() +
+                                     "-" + std::to_string(status.node_id()) + ".backup");
+  HOLDFAST_CHECK(drop_oldest(file, keep));
   std::error_code unknown;  // then the write says what is wrong
   if (files::space(folder, unknown).available < bytes.size() + spare_bytes)
     return fail(ErrorCode::full, "less than 256 MiB would be left in " + folder.string(), 0,
                 "make room, or set BackupFolder");
-  const files::path file = folder / (time_in_name(c.environment.unix_time()) + "-" + status.cluster_id() +
-                                     "-" + std::to_string(status.node_id()) + ".backup");
   HOLDFAST_CHECK(write_config_file(bytes, file));
   HOLDFAST_CHECK(drop_oldest(file, keep));
+  HOLDFAST_CHECK(complete);
   return file.string();
 }
 

@@ -3,6 +3,7 @@
 
 #include "cli/actions.h"
 #include "cli/check_disk.h"
+#include "cli/check_keys.h"
 #include "cli/redact.h"
 #include "cli/service.h"
 #include "gates/disk_name.h"
@@ -28,6 +29,8 @@ int cluster_check(Context& c, const CheckOptions& o) {
     if (node.refused && !c.environment.is_root())
       return report(c, {ErrorCode::permission, 0, node.trouble, node.remedy});
   CheckReport found = judge_nodes(nodes);
+  for (const auto& warning : status->unsafe_settings()) found.remarks.push_back("Warning: " + warning);
+  for (const auto& warning : key_warnings(*client, nodes)) found.remarks.push_back("Warning: " + warning);
   if (!o.disk.empty()) {
     if (const int no = confirm(c, "This reserves and resets " + redact(o.disk) +
                                       " some times if it is empty and nobody is found to use it"))

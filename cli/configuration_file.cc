@@ -58,7 +58,7 @@ Json from_toml(const toml::node& node, const std::string& path, Lines* lines) {
 Result<Json> parse(const std::string& text, const std::string& file, Lines* lines) {
   const size_t first = text.find_first_not_of(" \t\r\n");
   if (first != std::string::npos && text[first] == '{') {
-    auto json = parse_json<Json>(text, lines);
+    HOLDFAST_TRY(auto json, parse_json<Json>(text, file, lines));
     if (json.is_discarded()) return fail(json_trouble(text, file));
     return json;
   }

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <iostream>
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include "base/read_file.h"
 #include "base/saved_text.h"
@@ -10,6 +11,7 @@
 #include "cli/output.h"
 #include "cli/read.h"
 #include "cli/service.h"
+#include "core/commands/raw_changes.h"
 #include "core/configuration/past.h"
 #include "core/database/access.h"
 #include "core/properties/property.h"
@@ -75,7 +77,7 @@ void print_values(std::ostream& out, const core::Tree::Key& key, const std::stri
 // What an exported file holds, as a tree.
 Result<core::Tree> parse_export(const std::string& text, const std::string& file) {
   Lines lines;
-  const auto json = parse_json<nlohmann::json>(text, &lines);
+  HOLDFAST_TRY(const auto json, parse_json<nlohmann::json>(text, file, &lines));
   if (json.is_discarded() && !text.empty()) return fail(json_trouble(text, file));
   if (!json.is_object())
     return fail(ErrorCode::invalid_argument, file + " is no export of the database", 0,
@@ -163,6 +165,13 @@ int make_changes(Context& c, client::Client& client, const std::vector<core::Cha
       c.out << (edit.empty() ? "nothing to change" : "nothing was changed") << "\n";
     return exit_ok;
   }
+  const auto replaced = std::count_if(changes.begin(), changes.end(), [](const auto& n) {
+    return n.kind == Kind::key_deleted || n.old_value.kind_case() != tree::Value::KIND_NOT_SET;
+  });
+  if (replaced != 0)
+    if (int no = confirm_on_terminal(
+            c, "This overwrites or deletes " + std::to_string(replaced) + " values and keys"))
+      return no;
   return change(c, client, edit.done(), done);
 }
 
@@ -274,6 +283,10 @@ int database_delete(Context& c, const DatabaseOptions& o) {
           c, {ErrorCode::busy, 0, "'" + o.key + "' has keys below it", "--recursive deletes them too"});
     edit.remove(o.key);
   }
+  if (int no = confirm_on_terminal(
+          c, o.items.empty() ? "This deletes the key '" + o.key + "' and everything below it"
+                             : "This deletes " + joined(o.items, ", ") + " from the key '" + o.key + "'"))
+    return no;
   return change(c, *client, edit.done(), "deleted from the database");
 }
 
@@ -356,6 +369,19 @@ int database_import(Context& c, const DatabaseOptions& o) {
             << "\n";
     return stays;
   });
+  std::set<std::string> skipped_keys;
+  const size_t skipped = std::erase_if(compared->changes, [&](const auto& n) {
+    // Commands may write these values, but their old contents must not come back.
+    const bool report = (n.key == "cluster" || n.key.starts_with("nodes/")) &&
+                        (n.name.find("Authority") != std::string::npos || n.name == core::node::BackupTime ||
+                         n.name == core::node::BackupProblem);
+    if (!report && !core::is_runtime_state(n.key, n.name) && !skipped_keys.contains(n.key)) return false;
+    if (n.name.empty()) skipped_keys.insert(n.key);
+    return true;
+  });
+  if (skipped != 0)
+    c.err << "holdfast: Skipped " << skipped
+          << " changes to runtime state, such as owners and members. Only the cluster writes that state.\n";
   return make_changes(c, compared->client, compared->changes, {}, o.dry_run, "imported " + o.file);
 }
 

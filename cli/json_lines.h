@@ -4,6 +4,7 @@
 #include <map>
 #include <string>
 
+#include "base/error.h"
 #include "cli/output.h"
 
 namespace holdfast::cli {
@@ -11,8 +12,9 @@ namespace holdfast::cli {
 // By path: "groups.web.PreferredOwners".
 using Lines = std::map<std::string, size_t>;
 
+// Fails if an object repeats a key.
 // Discarded when it is no JSON. `Kind`: Json, or nlohmann::json, which finds one key of many faster.
 template <typename Kind>
-Kind parse_json(const std::string& text, Lines* lines);
+Result<Kind> parse_json(const std::string& text, const std::string& file, Lines* lines);
 
 }  // namespace holdfast::cli

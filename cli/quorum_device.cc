@@ -11,7 +11,9 @@
 #include <sstream>
 
 #include "adapters/quorum_disk/quorum_disk.h"
+#include "base/crc32c.h"
 #include "cli/redact.h"
+#include "core/checkpoint/store.h"
 #include "core/log/log_manager.h"
 #include "iscsi/probe.h"
 #include "iscsi/reset.h"
@@ -144,6 +146,35 @@ Status wipe_lun(scsi::Lun& lun, const NodeConfig& c, uint64_t epoch) {
   return done ? given_back : done;
 }
 
+// A running cluster may overwrite older versions at any time, so only its newest versions are checked.
+Status verify_files(Device& device, const disk::Checkpoint& checkpoint, QuorumFindings* out) {
+  core::Tree tree;
+  HOLDFAST_CHECK(tree.load(checkpoint.tree()));
+  for (const auto& update : out->updates)
+    tree.apply(update.transaction(), Sequence{update.sequence()}, core::Tree::Tell::nothing);
+  for (const auto& resource : tree.children("resources")) {
+    const auto versions = core::versions_of(tree, resource);
+    for (const auto& version : versions) {
+      if (out->alive && version.number != versions.back().number) continue;
+      const auto [offset, size] = version.place;
+      uint32_t crc = 0;
+      std::string problem;
+      for (uint64_t at = 0; at < size && problem.empty(); at += core::log_read_bytes_max) {
+        const uint64_t part = std::min(core::log_read_bytes_max, size - at);
+        if (const auto bytes = device.read(core::round_up_block(part), offset + at))
+          crc = crc32c(bytes->data(), std::min<uint64_t>(part, bytes->size()), crc);
+        else
+          problem = "cannot be read: " + bytes.error().message;
+      }
+      if (problem.empty() && crc == version.crc) continue;
+      out->files_damaged = true;
+      out->problems.push_back("version " + std::to_string(version.number) + " of the files of resource '" +
+                              resource + "' " + (problem.empty() ? "fails its checksum" : problem));
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<QuorumContent> inspect_quorum(const NodeConfig& config) {
@@ -198,6 +229,7 @@ Result<QuorumFindings> verify_quorum(const NodeConfig& config) {
   out.updates = std::move(found->updates);
   out.last_sequence = out.updates.empty() ? out.checkpoint_sequence : out.updates.back().sequence();
   out.log_used_bytes = log.used_bytes();
+  if (out.usable) HOLDFAST_CHECK(verify_files(*device, found->checkpoint, &out));
   return out;
 }
 

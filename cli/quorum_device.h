@@ -10,6 +10,7 @@ Result<QuorumContent> inspect_quorum(const NodeConfig& config);
 
 // What a node would find that forms the cluster from this device, without the help of its replica.
 struct QuorumFindings {
+  bool files_damaged = false;
   core::HeadView head;
   bool alive = false;                 // its beacon moves: what was read may have changed meanwhile
   bool usable = false;                // all that was acknowledged can be read

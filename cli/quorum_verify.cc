@@ -7,11 +7,15 @@
 #include "base/read_file.h"
 #include "cli/actions.h"
 #include "cli/apply.h"
+#include "cli/backup.h"
 #include "cli/output.h"
 #include "cli/quorum_device.h"
+#include "cli/redact.h"
 #include "cli/service.h"
 #include "core/checkpoint/store.h"
 #include "core/configuration/backup.h"
+#include "core/configuration/rebuild.h"
+#include "core/database/nodes.h"
 
 namespace holdfast::cli {
 namespace {
@@ -107,8 +111,9 @@ int quorum_verify(Context& c, const VerifyOptions& o) {
     c.out << "  " << u.sequence() << "  " << wall_time(u.wall_time_ms()) << "  " << u.cause() << "\n";
   }
   for (const auto& problem : found->problems) c.out << "  ! " << problem << "\n";
-  c.out << (found->usable ? found->problems.empty()
-                                ? "nothing is damaged\n"
+  c.out << (found->usable ? found->problems.empty() ? "nothing is damaged\n"
+                            : found->files_damaged
+                                ? "the cluster can start, but checkpointed files are damaged\n"
                                 : "damaged, but all that was acknowledged is there: the next start mends it\n"
                           : "the cluster would not start from it: 'holdfast quorum rebuild --help'\n");
   return found->usable ? exit_ok : exit_failed;
@@ -122,8 +127,23 @@ int quorum_rebuild(Context& c, const RebuildOptions& o) {
   if (connect(c, Whom::here))
     return report(c, {ErrorCode::busy, 0, "the cluster service runs on this node",
                       "stop it on every node first: 'systemctl stop holdfastd'"});
+  if (auto other = connect(c))
+    if (const auto status = other->overview(service_timeout); status && status->epoch() != 0)
+      return report(c, {ErrorCode::busy, 0,
+                        "Cannot rebuild the quorum: the cluster runs on node '" + status->node_name() + "'",
+                        "Run on every node: systemctl stop holdfastd"});
   auto backup = read_state(*config, o.from);
   if (!backup) return report(c, backup.error());
+  const auto own = read_state(*config, "");
+  std::vector<std::string> notes;
+  if (!own)
+    notes.push_back("Cannot compare the nodes of the backup with the local replica: " + own.error().message);
+  const disk::Checkpoint replica = own ? own->state() : disk::Checkpoint();
+  auto state = core::with_current_members(backup->state(), &replica, config->node, &notes);
+  if (!state) return report(c, state.error());
+  *backup->mutable_state() = std::move(*state);
+  for (const auto& note : notes) c.err << "holdfast: " << one_line(note) << "\n";
+  warn_of_missing_files(c, *backup);
   // A holder that still writes would be robbed.
   if (auto content = c.environment.inspect_quorum(*config); content && content->alive)
     return report(c, {ErrorCode::busy, 0, "the quorum LUN is in use: its beacon moves",
@@ -135,16 +155,18 @@ int quorum_rebuild(Context& c, const RebuildOptions& o) {
       "it is lost by this: take the backup of an administrator, or set it anew when the cluster runs");
   const std::string what = "update " + std::to_string(backup->state().sequence()),
                     source = o.from.empty() ? "the replica of this node" : o.from;
-  if (int no = confirm(
-          c, "This makes the quorum LUN anew from " + source + ", as of " + what +
-                 ". What was changed later is lost; 'holdfast quorum verify' shows on each node how new its "
-                 "replica is. No node of the cluster may run"))
+  std::vector<std::string> nodes;
+  for (const auto& node : core::all_nodes(tree)) nodes.push_back(node.name);
+  if (int no =
+          confirm(c, "This overwrites the quorum LUN " + redact(config->quorum.device) + " with " + source +
+                         ", as of " + what + ". Later changes are lost. The cluster will have the nodes " +
+                         joined(nodes, ", ") + ". holdfastd must be stopped on all of them"))
     return no;
   if (auto sealed = seal_files(*config, &*backup); !sealed) return report(c, sealed.error());
-  const auto without = rebuild_quorum(*config, backup->state(), backup->files(), o.force);
+  const auto without = rebuild_quorum(*config, *backup, replica, o.force);
   if (!without) return report(c, without.error());
   if (c.json) {
-    print_json(c.out, Json{{"done", true}, {"state", what}, {"files_lost", *without}});
+    print_json(c.out, Json{{"done", true}, {"state", what}, {"files_lost", *without}, {"nodes", nodes}});
     return exit_ok;
   }
   c.out << "the quorum LUN holds the database as of " << what << "\n";

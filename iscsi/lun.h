@@ -63,6 +63,7 @@ struct Capabilities {
   std::string serial;        // VPD 0x80
   bool dpofua = false;       // WRITE honours Force Unit Access
   bool write_cache = false;  // WCE of the caching mode page; true when the target does not say
+  bool write_protected = false;
   bool persistent_reservations = false;
   bool preempt_and_abort = false;
   bool read_full_status = false;

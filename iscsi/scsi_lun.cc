@@ -138,10 +138,11 @@ void ScsiLun::learn_caching(const Deadline& deadline) {
   constexpr size_t header_bytes = 4;
   // A target that does not tell is treated as having a cache that must be flushed.
   basics_.write_cache = true;
-  basics_.dpofua = false;
+  basics_.dpofua = basics_.write_protected = false;
   std::vector<uint8_t> answer;
   if (!fetch(caching_page_command(answer), answer, deadline) || answer.size() < header_bytes) return;
   basics_.dpofua = (answer[2] & 0x10) != 0;
+  basics_.write_protected = (answer[2] & 0x80) != 0;
   size_t page = header_bytes + answer[3];
   if (answer.size() > page + 2 && (answer[page] & 0x3f) == 0x08)
     basics_.write_cache = (answer[page + 2] & 0x04) != 0;

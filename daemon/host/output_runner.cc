@@ -15,6 +15,7 @@ void run_output(core::Output& o, OutputPorts& ports) {
   for (const auto& m : o.monitor) ports.tell_monitor(m);
   for (const auto& order : o.files) ports.keep_files(order);
   for (auto& a : o.answers) ports.answer(a.client, std::move(a.response));
+  if (o.set_aside) ports.set_aside(std::move(o.set_aside));
   // Questions are answered by what is told here.
   for (auto& w : o.replica) ports.write_replica(std::move(w));
   for (auto& e : o.events) ports.publish(std::move(e));

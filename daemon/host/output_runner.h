@@ -20,6 +20,7 @@ class OutputPorts {
   virtual void tell_monitor(const monitor::ToMonitor& message) = 0;
   virtual void keep_files(const core::FileOrder&) {}  // where there are none
   virtual void answer(uint64_t client, api::Response response) = 0;
+  virtual void set_aside(std::shared_ptr<const disk::Checkpoint> replica) = 0;
   virtual void write_replica(core::Output::ReplicaWrite write) = 0;
   virtual void publish(api::Event event) = 0;
   virtual void ask(core::Output::Question question) = 0;

@@ -34,6 +34,7 @@ void BoundarySeal::open(api::Response response, std::function<void(Result<api::R
   auto stored = std::make_shared<api::Response>(std::move(response));
   run<api::Response>(
       [stored](FileSeal& seal) -> Result<api::Response> {
+        stored->set_sealed_with(pki::box_key_name(stored->files()));
         HOLDFAST_TRY(*stored->mutable_files(), seal.open(stored->files()));
         return std::move(*stored);
       },

@@ -1,7 +1,9 @@
 #include "main/closer_look.h"
 
+#include "adapters/file_keeper/file_seal.h"
 #include "adapters/file_keeper/saved_files.h"
 #include "base/disk_identity.h"
+#include "base/file_io.h"
 #include "base/utf8.h"
 #include "core/checkpoint/store.h"
 #include "core/database/nodes.h"
@@ -49,6 +51,16 @@ void add_links(const core::Tree& tree, const NodeConfig& config, monitor::Look* 
       }
     }
   }
+}
+
+void add_key_use(const NodeConfig& config, api::Foresight* out) {
+  FileSeal seal(config.tls_dir);
+  if (const Status read = seal.refresh(); !read) return log(Priority::warning, read.error().text());
+  out->mutable_keys()->set_current(seal.key_name());
+  const std::string path = config.tls_dir + "/authority.key";
+  if (const auto stored = read_file(path);
+      stored && pki::is_box(*stored) && pki::box_key_name(*stored) != seal.key_name())
+    out->mutable_keys()->add_needing_old_keys(to_utf8(path));
 }
 
 void add_file_copies(const core::Tree& tree, const NodeConfig& config, api::Foresight* out) {
@@ -99,6 +111,7 @@ api::Foresight look_closely(const core::Tree& tree, const NodeConfig& config, Du
   if (!answer.ended) log(Priority::warning, "looking closely: " + answer.ended.error().text() + ", ignoring");
   if (!seen.ParseFromString(answer.text)) seen.Clear();
   add_file_copies(tree, config, &seen);
+  add_key_use(config, &seen);
   return seen;
 }
 

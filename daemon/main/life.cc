@@ -656,6 +656,14 @@ void Life::compare_clocks(uint64_t ordered_ms) {
                                   "' are more than a minute apart: see to the time synchronisation of both");
 }
 
+void Life::set_aside(std::shared_ptr<const disk::Checkpoint> replica) {
+  disk::Backup header;
+  header.set_wall_time_ms(wall_ms());
+  header.set_node(config_.node_name);
+  header.set_software(version_text());
+  readers_->set_aside(std::move(replica), std::move(header), config_.state_dir);
+}
+
 void Life::write_replica(core::Output::ReplicaWrite write) {
   // Before that it is what the log tells of the past.
   if (core_->takes_part())

@@ -115,6 +115,7 @@ class Life : private TransportEvents, private OutputPorts {
   void tell_monitor(const monitor::ToMonitor& message) override;
   void keep_files(const core::FileOrder& order) override;
   void answer(uint64_t client, api::Response response) override;
+  void set_aside(std::shared_ptr<const disk::Checkpoint> replica) override;
   void write_replica(core::Output::ReplicaWrite write) override;
   void publish(api::Event event) override;
   void ask(core::Output::Question question) override;

@@ -4,6 +4,8 @@
 #include <future>
 #include <utility>
 
+#include "base/file_io.h"
+#include "core/configuration/backup.h"
 #include "main/journal.h"
 
 namespace holdfast {
@@ -42,6 +44,20 @@ Readers::~Readers() {
     done->set_value();
   });
   done->get_future().wait_for(last_moment);
+}
+
+void Readers::set_aside(std::shared_ptr<const disk::Checkpoint> replica, disk::Backup header,
+                        std::string directory) {
+  lane_.post(
+      [replica = std::move(replica), backup = std::move(header), directory = std::move(directory)]() mutable {
+        *backup.mutable_state() = *replica;
+        const std::string path = directory + "/replica-" + std::to_string(backup.wall_time_ms()) + ".backup";
+        if (const Status saved = replace_file(path, core::encode_backup(backup), 0600))
+          log(Priority::warning,
+              "The cluster database replaces the replica of this node. Saved the replica as " + path);
+        else
+          log(Priority::error, "Cannot save the previous replica of this node: " + saved.error().text());
+      });
 }
 
 void Readers::replace(core::Tree tree, Sequence sequence, uint64_t epoch, uint64_t wall_ms) {

@@ -23,6 +23,8 @@ class Readers {
   // Waits a moment for the replica to get what it was told.
   ~Readers();
 
+  // Saves `replica` as a backup file in `directory`, before a later call can overwrite the replica.
+  void set_aside(std::shared_ptr<const disk::Checkpoint> replica, disk::Backup header, std::string directory);
   void replace(core::Tree tree, Sequence sequence, uint64_t epoch, uint64_t wall_ms);
   void apply(core::Output::ReplicaWrite write);
   void publish(api::Event event);

@@ -7,7 +7,7 @@ style         Check layers, formatting, scripts and JavaScript
 build         Build the programs and their tests
 lint          Run clang-tidy
 unit          Run the unit tests, the scenarios and the fuzzing corpus
-simulation    Simulate 500 cluster histories from fixed seeds
+simulation    Simulate cluster histories from fixed seeds
 cluster       Test real daemons in network namespaces
 browser       Test the main views of the Cockpit page
 failover      Move a service, then cut the power of its owner, in virtual machines"
@@ -72,6 +72,7 @@ part_unit() {
 part_simulation() {
   build release holdfast-sim
   build/release/bin/holdfast-sim --seed 1000 --count 500
+  build/release/bin/holdfast-sim --seed 2000 --count 200 --administrator
 }
 
 # Tests marked "serial" load every core or compare times, so they run after the other tests.

@@ -21,6 +21,14 @@ void Checker::broken(const std::string& what) {
   failure_ = "at " + std::to_string((time_.now() - Instant{1'000'000'000'000}).us()) + " us: " + what;
 }
 
+void Checker::restart_history() {
+  updates_.clear();
+  trees_.clear();
+  views_.clear();
+  epoch_ = 0;
+  std::fill(epoch_of_node_.begin(), epoch_of_node_.end(), 0);
+}
+
 void Checker::after_step(int node, const core::Core& core) {
   core.check_invariants();
   const core::View& view = core.membership().view();

@@ -50,6 +50,8 @@ class Checker {
   void somebody_attends(int node);
   void nobody_guards(const void* disk);
   // The medium of the quorum LUN lost something: what it loses by that may be decided again, in a later view.
+  // The quorum LUN was rebuilt or rolled back: sequence numbers and epochs may repeat.
+  void restart_history();
   void history_may_end() { damaged_ = true; }
 
  private:

@@ -59,6 +59,7 @@ void format_cluster(LogicalUnit& lun, int count, int networks, bool full_log) {
   s.set_cluster_id("c1");
   s.set_cluster_name("sim");
   s.set_epoch(1);
+  s.set_created_wall_ms(1);
   s.set_holder(1);
   s.set_configured_nodes(configured.bits());
   s.set_orderly_shutdown(true);

@@ -1,4 +1,5 @@
 #include "simulation/history.h"
+#include "simulation/procedures.h"
 
 #include <algorithm>
 
@@ -12,6 +13,7 @@ constexpr Duration healing_max = Duration::seconds(120);
 
 // Whatever administrators have left is undone.
 void want_everything_online(World& world) {
+  if (world.has_administrator()) Administrator(world).clean_up();
   const std::string member = std::to_string(world.any_member());
   (void)world.act("command " + member + " CLUSTER_MAINTENANCE - - Maintenance=0");
   for (const std::string& group : world.groups())
@@ -105,16 +107,25 @@ std::string move_to_a_joiner(World& world) {
 
 Outcome play(const Plan& plan) {
   World world(plan.world);
+  Administrator administrator(world);
   const Instant begun = world.time().now();
   for (const auto& step : plan.steps) {
     const Instant at = begun + Duration::milliseconds(step.at_ms);
     if (at > world.time().now()) world.run(at - world.time().now());
     if (!world.failure().empty()) break;
-    (void)world.act(step.what);
+    if (step.what.starts_with("admin "))
+      administrator.act(std::stoull(step.what.substr(6)));
+    else
+      (void)world.act(step.what);
   }
   if (world.failure().empty())
     if (auto verdict = heal_and_settle(world); !verdict.empty()) world.fail(verdict);
-  if (world.failure().empty() && !world.damaged() && plan.world.seed % 8 == 0)
+  if (world.failure().empty() && !world.damaged() && plan.world.administrator) {
+    run_procedure(world, administrator, plan.world.seed);
+    world.heal();
+    if (auto verdict = settle(world); !verdict.empty()) world.fail("after a procedure: " + verdict);
+  }
+  if (world.failure().empty() && !world.damaged() && !plan.world.administrator && plan.world.seed % 8 == 0)
     if (auto verdict = move_to_a_joiner(world); !verdict.empty()) world.fail(verdict);
   Outcome out;
   out.failure = world.failure();

@@ -120,6 +120,7 @@ class LogicalUnit {
   void restart(const Image* image, bool writes_survive = false);
 
   // Straight at the medium, for formatting and for damage.
+  const Medium& medium() const { return medium_; }
   void poke(uint64_t offset_bytes, std::string_view data);
   std::string peek(uint64_t offset_bytes, uint64_t size) const;
 

@@ -10,6 +10,7 @@
 #include <sstream>
 
 #include "base/mutant.h"
+#include "simulation/administrator.h"
 #include "simulation/diagram.h"
 #include "simulation/history.h"
 #include "simulation/scenario.h"
@@ -159,7 +160,7 @@ int main(int argc, char** argv) {
   int nodes = 0;
   double budget_s = 0;
   bool verbose = false, live = false, twice = false, no_shrink = false, first = false, list = false;
-  bool update = false, conforms = false, conforming = false;
+  bool update = false, conforms = false, conforming = false, administrator = false;
   std::string mutant_name = "none";
   std::vector<std::string> scenarios;
   app.add_option("--seed", seed, "the first seed");
@@ -175,6 +176,9 @@ int main(int argc, char** argv) {
   app.add_option("--mutant", mutant_name, "with this deliberate error (a build with HOLDFAST_MUTANTS)");
   app.add_option("--scenario", scenarios, "play these files, or all *.scn of a folder");
   app.add_flag("--conform", conforming, "compare each history with the model (tests/model)");
+  app.add_flag("--administrator", administrator,
+               "Add an administrator who changes, restores and rebuilds the cluster")
+      ->excludes("--conform");
   app.add_flag("--conforms", conforms,
                "the same, and: all of the model occurs, and falsified histories are refused");
   app.add_flag("--update", update, "write the traces of scenarios anew");
@@ -199,6 +203,7 @@ int main(int argc, char** argv) {
   double simulated_s = 0;
   for (uint64_t s = seed; s < seed + count && (budget_s <= 0 || passed_s() < budget_s); ++s) {
     Plan plan = random_plan(s, nodes);
+    if (administrator) add_administrator(&plan);
     if (first) {  // an assertion ends the process: the seed has to be known
       printf("\rseed %llu ", static_cast<unsigned long long>(s));
       fflush(stdout);

@@ -182,6 +182,14 @@ class FileSystem final : public Simulated {
 
   Result<std::string> online(const sdk::Context& context, int*) override {
     HOLDFAST_CHECK(begin());
+    // Nothing fences this device, so its mount must be exclusive like a program.
+    unfenced_ = context.text("Device") == "/dev/unfenced";
+    if (unfenced_) {
+      HOLDFAST_CHECK(host_.record("process", name_));
+      machine().start_program(name_, false);
+      up();
+      return std::string();
+    }
     target_ = monitor_.around().find_disk(context.provided("Device").value_or(""), machine().id);
     if (target_ == nullptr) return fail(ErrorCode::not_found, "there is no disk");
     device_ = *context.provided("Device");
@@ -202,15 +210,23 @@ class FileSystem final : public Simulated {
       watch_gate(watch);
     });
   }
+  void kill() override {
+    if (unfenced_) machine().freeze_program(name_, true);
+  }
   void stop() override {
     ++watch_;
     if (!is_up()) return;
+    if (unfenced_) {
+      machine().end_program(name_);
+      return host_.forget("process", name_);
+    }
     machine().unmount(*target_);
     host_.forget("mount", device_);
   }
 
   Target* target_ = nullptr;
   std::string device_;
+  bool unfenced_ = false;
   uint64_t watch_ = 0;
   std::shared_ptr<int> token_ = std::make_shared<int>();
 };
@@ -287,7 +303,8 @@ class Address final : public Simulated {
 // Some start a part of them elsewhere, as `docker run` does.
 class Program final : public Simulated {
  public:
-  Program(sdk::Host host, const sdk::Context& context) : Simulated(host, context), parts_{name_} {
+  Program(sdk::Host host, const sdk::Context& context)
+      : Simulated(host, context), parts_{context.text("Unit", name_)} {
     if (happens(250)) parts_.push_back(name_ + "/container");
   }
   static Result<std::unique_ptr<Program>> open(sdk::Host host, const sdk::Context& context) {
@@ -385,6 +402,7 @@ const monitor::Plugin* simulated_plugin(const std::string& type) {
       {"filesystem", plugin<FileSystem>("filesystem", 0)},
       {"ip-address", plugin<Address>("ip-address", HOLDFAST_UNGUARDED)},
       {"generic-program", plugin<Program>("generic-program", HOLDFAST_UNGUARDED)},
+      {"systemd-unit", plugin<Program>("systemd-unit", HOLDFAST_UNGUARDED)},
       {"ocf-agent", plugin<Agent>("ocf-agent", HOLDFAST_UNGUARDED)}};
   auto it = plugins.find(type);
   return it == plugins.end() ? nullptr : &it->second;

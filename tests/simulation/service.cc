@@ -101,6 +101,7 @@ void Service::start_life(LeftByFolder left) {
   c.incarnation = Incarnation{incarnation_};
   c.quorum_device = quorum_device_;
   c.bulk_items = bulk_items_;
+  c.archive = stored_;
   c.has_watchdog = machine_.id % 2 == 0;
   for (int id : known_nodes())
     if (id != machine_.id) c.peers[NodeId{static_cast<uint64_t>(id)}] = "n" + std::to_string(id);
@@ -165,6 +166,8 @@ Service::Disk Service::attach(uint32_t session) {
 }
 
 void Service::end_life() {
+  if (core_ && core_->knows_database())
+    stored_ = std::make_shared<const disk::Checkpoint>(core_->updates().snapshot());
   core_.reset();
   pool_.reset();
   monitors_.serve(nullptr, nullptr);
@@ -452,6 +455,27 @@ void Service::publish(api::Event event) {
     observer_.said(machine_.id, event.kind() + " " + event.object() + " " + event.new_value() + " (" +
                                     event.cause() + ")");
 }
+// A resource changes its files once after each start.
+void Service::keep_files(const core::FileOrder& order) {
+  using Kind = core::FileOrder::Kind;
+  if (!still_alive()) return;
+  after(Duration::milliseconds(1), [this, order] {
+    const std::string prefix = "files of " + order.resource;
+    if (order.kind == Kind::restore) {
+      HOLDFAST_ASSERT(order.data.starts_with(prefix));
+      deliver(core::FilesRestored{order.resource, order.token});
+    } else if (order.kind == Kind::watch || order.kind == Kind::end) {
+      const bool last = order.kind == Kind::end;
+      deliver(core::FilesCaptured{order.resource, order.token, last,
+                                  last ? "" : prefix + std::to_string(order.token), 1, "", order.paths, ""});
+    }
+  });
+}
+
+void Service::set_aside(std::shared_ptr<const disk::Checkpoint> replica) {
+  if (still_alive()) observer_.said(machine_.id, "sets aside replica " + std::to_string(replica->sequence()));
+}
+
 void Service::write_replica(core::Output::ReplicaWrite write) {
   if (!still_alive()) return;
   observer_.committed(machine_.id, write);

@@ -63,7 +63,13 @@ class Service final : public Endpoint, private OutputPorts {
     then_ = std::move(then);
   }
   void ask_to_stop(bool restart = false);
-  void forget_replica() { replica_.reset(); }
+  const std::shared_ptr<const disk::Checkpoint>& stored_replica() const { return stored_; }
+  const std::string& quorum_device() const { return quorum_device_; }
+  void configure_quorum_device(std::string device) { quorum_device_ = std::move(device); }
+  void forget_replica() {
+    stored_.reset();
+    replica_.reset();
+  }
   void power_lost();
   // The kernel says that the machine is gone; its power has to go next.
   void last_gasp();
@@ -120,6 +126,8 @@ class Service final : public Endpoint, private OutputPorts {
   void ask(core::Output::Question question) override;
   void plan(core::Output::Planning planning) override;
   void subscribe(core::Output::Subscription) override {}
+  void keep_files(const core::FileOrder& order) override;
+  void set_aside(std::shared_ptr<const disk::Checkpoint> replica) override;
   void write_replica(core::Output::ReplicaWrite write) override;
   void learn_quorum_device(const std::string& device) override;
   void learn_roster(const tree::Tree& roster) override;
@@ -149,9 +157,10 @@ class Service final : public Endpoint, private OutputPorts {
   std::string quorum_device_ = "/dev/first";  // in its configuration
   ServiceObserver& observer_;
   const std::set<int> configured_;
-  std::optional<std::set<int>> replica_;  // the nodes that it names
-  std::set<std::string> revoked_;         // certificates, as it says
-  std::set<int> strangers_;               // members that have knocked, in this life
+  std::shared_ptr<const disk::Checkpoint> stored_;  // the replica, as of the end of the last incarnation
+  std::optional<std::set<int>> replica_;            // the nodes that it names
+  std::set<std::string> revoked_;                   // certificates, as it says
+  std::set<int> strangers_;                         // members that have knocked, in this life
 
   bool running_ = false, stopped_ = false, stop_asked_ = false;
   uint64_t process_ = 0;  // counts lives and processes: what belongs to an earlier one is dropped

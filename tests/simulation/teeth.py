@@ -20,13 +20,19 @@ PROGRAM = ROOT / "build/mutants/bin/holdfast-sim"
 OF_DAMAGE = {"replay_across_a_seam": ROOT / "build/mutants/tests/core_quorum_test"}
 
 
-def hunt(mutant, seed, count):
+def kind_of(mutant):
+    """The option for the histories that catch a mutant: the last one that a comment names above it in mutants.inc."""
+    above = (ROOT / "daemon/base/mutants.inc").read_text().split(f"({mutant},")[0]
+    return ["--conform", *re.findall(r"^// Caught with (--\w+)", above, re.M)][-1]
+
+
+def hunt(mutant, seed, count, kind=None):
     """(histories until it was caught or None, how)"""
     if mutant in OF_DAMAGE:
         done = subprocess.run([OF_DAMAGE[mutant], "--gtest_filter=Damage*"], env={**os.environ, "HOLDFAST_MUTANT": mutant},
                               stdin=subprocess.DEVNULL, capture_output=True, text=True)
         return (1, "the damage test: " + re.findall(r"Failure\n(.*)", done.stdout)[0]) if done.returncode == 1 else (None, "")
-    done = subprocess.run([PROGRAM, "--mutant", mutant, "--conform", "--seed", str(seed), "--count", str(count), "--first"],
+    done = subprocess.run([PROGRAM, "--mutant", mutant, kind or kind_of(mutant), "--seed", str(seed), "--count", str(count), "--first"],
                           stdin=subprocess.DEVNULL, capture_output=True, text=True)
     seeds = re.findall(r"seed (\d+)", done.stdout)
     if done.returncode == 0:
@@ -46,16 +52,16 @@ def main():
     options.add_argument("mutants", nargs="*")
     o = options.parse_args()
     names = o.mutants or subprocess.run([PROGRAM, "--list-mutants"], capture_output=True, text=True, check=True).stdout.split()
-    missed, latest = [], 0
+    missed, latest = [], {}
     with ThreadPoolExecutor(o.jobs) as pool:
         found = {name: pool.submit(hunt, name, o.seed, o.count) for name in names}
         for name in names:
             after, how = found[name].result()
-            latest = max(latest, after or 0)
+            latest[kind_of(name)] = max(latest.get(kind_of(name), 1), after or 0)
             if after is None:
                 missed.append(name)
             print(f"{name:28} " + (f"caught in history {after:5}: {how}" if after else f"NOT CAUGHT in {o.count} histories"), flush=True)
-    after, how = hunt("none", o.seed, latest)
+    after, how = max((hunt("none", o.seed, count, kind) for kind, count in latest.items()), key=lambda result: result[0] or 0)
     if after:
         print(f"without any error history {after} fails too: {how}")
     print(f"{len(names) - len(missed)} of {len(names)} mutants were caught" + (": not " + ", ".join(missed) if missed else ""))

@@ -41,6 +41,10 @@ World::World(const WorldConfig& config)
       conformance_(config.conformance, [this](const std::string& why) { checker_.broken(why); }) {
   make_quorum(quorum_, random_.next());
   make_quorum(second_quorum_, ~config.seed);
+  spare_ = std::make_unique<Target>(time_, config.seed, core::quorum_lun_bytes_min, config.kind, "6100");
+  spare_->lun.on_landed = [this](const LogicalUnit::Write&) {
+    checker_.broken("I3: the quorum was written to a data disk");
+  };
   format_cluster(quorum_.target->lun, config.nodes - config.spares, config.networks, config.full_log);
   for (int d = 1; d <= config.disks; ++d) {
     auto disk =
@@ -73,6 +77,7 @@ World::World(const WorldConfig& config)
     services_.push_back(std::make_unique<Service>(
         time_, *machines_.back(), *network_,
         [this](const std::string& device) -> Target& {
+          if (device == "/dev/spare") return *spare_;
           return device == second_quorum_device ? *second_quorum_.target : *quorum_.target;
         },
         static_cast<Surroundings&>(*this), static_cast<ServiceObserver&>(*this), resource_faults_,
@@ -262,6 +267,7 @@ std::string World::identity_of(const std::string& device, int node) const {
 
 Target* World::find_disk(const std::string& device, int node) {
   const std::string identity = identity_of(device, node);
+  if (identity == "naa.6100") return spare_.get();
   for (size_t d = 0; d < disks_.size(); ++d)
     if (identity == "naa.600" + std::to_string(d + 1)) return disks_[d].get();
   return nullptr;
@@ -384,6 +390,7 @@ void World::say(const std::string& text) {
   auto mix = [&](unsigned char c) { digest_ = (digest_ ^ c) * 1099511628211ULL; };
   for (char c : text) mix(static_cast<unsigned char>(c));
   for (int64_t t = at; t != 0; t >>= 8) mix(static_cast<unsigned char>(t));
+  if (on_trace) on_trace(text);
   if (config_.keep_log) log_.push_back(number(at) + " " + text);
   if (config_.live) fprintf(stderr, "%s %s\n", number(at).c_str(), text.c_str());
 }
@@ -540,8 +547,9 @@ Target* World::target(const std::string& name) {
       return core::decode_superblocks(lun.target->lun.peek(0, core::head_bytes)).superblock;
     };
     const disk::Superblock first = head(quorum_);
-    const bool counts =
-        first.moved_to().empty() && (first.copy_of().empty() || !head(second_quorum_).moved_to().empty());
+    const bool counts = first.created_wall_ms() >= head(second_quorum_).created_wall_ms() &&
+                        first.moved_to().empty() &&
+                        (first.copy_of().empty() || !head(second_quorum_).moved_to().empty());
     return (counts ? quorum_ : second_quorum_).target.get();
   }
   if (name == "quorum-1") return quorum_.target.get();
@@ -609,10 +617,7 @@ bool World::act_on_disk(const std::string& verb, std::istream& words) {
   } else if (verb == "damage") {  // TARGET rot|lose|misdirect: once, and to one write
     std::string what;
     words >> what;
-    if (t == quorum_.target.get() || t == second_quorum_.target.get()) {
-      damaged_ = true;
-      checker_.history_may_end();
-    }
+    if (t == quorum_.target.get() || t == second_quorum_.target.get()) accept_data_loss();
     if (what == "rot")
       t->rot();
     else
@@ -884,6 +889,9 @@ std::string World::missing_updates(bool members_only) const {
     const bool member =
         core != nullptr && core->membership().phase() == core::Phase::member && core->updates().ready();
     if (members_only && !member) continue;
+    for (const auto& key : discarded_)
+      if (member && core->tree().exists(key))
+        return "I2: update " + key + " is back after a rebuild without it";
     for (const auto& [key, sequence] : acked_) {
       const auto* found = core ? core->tree().find(key) : nullptr;
       if (found == nullptr) return "I2: acknowledged update " + key + " is not on node " + std::to_string(id);

@@ -32,6 +32,7 @@ struct WorldConfig {
   bool gates = false;                         // the kernels have write gates
   bool kernel_quorum = false;                 // the quorum LUN is a disk of the kernels, not one of libiscsi
   int quorum_paths = 1;
+  bool administrator = false;  // see administrator.h
   bool keep_log = false;
   bool live = false;                   // and print it as it grows, for a history that does not end
   std::map<int, std::set<int>> known;  // whom the files of a node name; others know everybody
@@ -53,6 +54,20 @@ class World final : private Witness, private Surroundings, private ServiceObserv
   // As an administrator's program on that node does. `on_answer` gets the number back.
   uint64_t request(int node, api::Request request);
   std::function<void(uint64_t client, const api::Response& response)> on_answer;
+
+  // Sees every line of the trace.
+  std::function<void(const std::string& line)> on_trace;
+
+  // world_disasters.cc. The last two need all machines to be off.
+  void snapshot_quorum();
+  void roll_back_quorum();
+  // As `quorum rebuild` on the node with the newest replica, onto a blank LUN. `backup` may be null.
+  void rebuild_quorum(const disk::Checkpoint* backup, const std::string& device);
+  // From now on, only I1 and I3 are promised.
+  void accept_data_loss() {
+    damaged_ = true;
+    checker_.history_may_end();
+  }
 
   // Everything is repaired and started.
   void heal();
@@ -76,6 +91,7 @@ class World final : private Witness, private Surroundings, private ServiceObserv
   const Service& service(int node) const { return *services_[static_cast<size_t>(node)]; }
   Machine& machine(int node) { return *machines_[static_cast<size_t>(node)]; }
   int nodes() const { return config_.nodes; }
+  bool has_administrator() const { return config_.administrator; }
   Target* target(const std::string& name);  // "quorum", "1"…: a disk; null: there is none
   std::string describe() const;
   const std::vector<std::string>& log() const { return log_; }
@@ -147,6 +163,10 @@ class World final : private Witness, private Surroundings, private ServiceObserv
   Conformance conformance_;
   ResourceFaults resource_faults_;
   Quorum quorum_, second_quorum_;
+  std::unique_ptr<Target> spare_;  // a blank LUN: /dev/spare, naa.6100
+  Quorum* snapshot_of_ = nullptr;
+  std::map<uint64_t, std::string> snapshot_;  // by offset
+  std::set<std::string> discarded_;           // keys of acknowledged updates that the last rebuild left out
   std::vector<std::unique_ptr<Target>> disks_;
   std::map<const Target*, std::string> disk_of_;  // the resource that acquired it last
   std::unique_ptr<Network> network_;

@@ -40,10 +40,13 @@ LunResult execute_op(scsi::Lun& lun, const LunOp& op) {
       if (!opened) break;
       r.lun_bytes = lun.size_bytes();
       auto capabilities = lun.capabilities(op.deadline);
-      if (capabilities)
+      if (capabilities) {
         r.preempt_and_abort = capabilities->may_abort();
-      else
+        r.write_protected = capabilities->write_protected;
+        r.identities = capabilities->identities;
+      } else {
         take(fail(capabilities.error()));
+      }
       if (!lun.is_open() && r.ok()) r.code = ErrorCode::connection_lost;
       break;
     }
@@ -119,7 +122,14 @@ LunResult LunExecutor::run(const LunOp& op) {
     }
   }
   if (status && !lun_) status = fail(ErrorCode::connection_lost, "there is no session");
-  if (status) return execute_op(*lun_, op);
+  if (status) {
+    LunResult done = execute_op(*lun_, op);
+    if (!done.write_protected && !(op.kind == LunOp::Kind::write && done.code == ErrorCode::permission))
+      return done;
+    // A node that cannot write cannot own the quorum. The next open checks the protection again.
+    lun_->close();
+    status = fail(ErrorCode::unreachable, "the LUN is write protected");
+  }
   LunResult result;
   result.token = op.token;
   result.code = status.error().code;

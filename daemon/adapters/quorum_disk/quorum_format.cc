@@ -15,9 +15,12 @@
 #include "base/version.h"
 #include "core/checkpoint/store.h"
 #include "core/commands/initial_database.h"
+#include "core/configuration/rebuild.h"
 #include "core/database/nodes.h"
 #include "core/database/tree.h"
+#include "core/failover/disks.h"
 #include "core/log/layout.h"
+#include "core/log/lineage.h"
 #include "core/properties/fields.h"
 #include "iscsi/clear_all.h"
 #include "iscsi/probe.h"
@@ -91,7 +94,7 @@ Result<std::unique_ptr<scsi::Lun>> take_device(const NodeConfig& config,
   return lun;
 }
 
-// It says where things are, and nothing else yet.
+// Sets the layout and the identity of a new quorum LUN.
 disk::Superblock new_superblock(const scsi::Lun& lun) {
   disk::Superblock out;
   out.set_log_start_bytes(core::log_offset_bytes);
@@ -99,6 +102,10 @@ disk::Superblock new_superblock(const scsi::Lun& lun) {
   out.set_checkpoint_offset_bytes(core::checkpoint_offset_bytes);
   out.set_checkpoint_size_bytes(core::checkpoint_slot_bytes);
   out.set_format_version(core::lun_format_version);
+  out.set_created_wall_ms(static_cast<uint64_t>(time(nullptr)) * 1000);
+  // The id separates this log from the records that an earlier log left in the ring.
+  std::random_device random;
+  out.set_log_id(uint64_t{random()} << 32 | random());
   return out;
 }
 
@@ -119,14 +126,35 @@ bool holds(scsi::Lun& lun, const core::FileVersion& version) {
   return crc32c(bytes.data(), version.place.size_bytes) == version.crc;
 }
 
+// Skips the data disks that this node cannot read.
+uint64_t highest_key_on_disks(const NodeConfig& config, const core::Tree& tree) {
+  constexpr uint32_t session = 0x4d02;
+  uint64_t highest = 0;
+  for (const auto& resource : tree.children("resources")) {
+    const std::string disk = core::disk_of(tree, resource);
+    if (disk.empty()) continue;
+    const auto lun =
+        make_unit_lun(disk,
+                      tree.text(core::parameters_path(resource), core::physical_disk::InitiatorName,
+                                config.quorum.initiator_name),
+                      session);
+    if (!lun || !(*lun)->open(deadline)) continue;
+    const auto registered = (*lun)->read_keys(deadline);
+    if (!registered) continue;
+    for (const ReservationKey key : registered->keys)
+      if (key.tag() == cluster_tag(config.cluster_id)) highest = std::max(highest, key.counter());
+  }
+  return highest;
+}
+
 struct Piece {
   uint64_t offset_bytes = 0;
   std::string bytes;
 };
 
 // A quorum whose only state is `checkpoint`, as its view `epoch` would have left it after an orderly end.
-Status write_quorum(scsi::Lun& lun, disk::Checkpoint checkpoint, uint64_t epoch, const std::string& device,
-                    const std::vector<Piece>& files = {}) {
+Status write_quorum(scsi::Lun& lun, disk::Superblock superblock, disk::Checkpoint checkpoint, uint64_t epoch,
+                    const std::string& device, const std::vector<Piece>& files = {}) {
   core::Tree tree;
   HOLDFAST_CHECK(tree.load(checkpoint.tree()));
   const std::string zero(core::block_bytes, '\0');
@@ -139,17 +167,13 @@ Status write_quorum(scsi::Lun& lun, disk::Checkpoint checkpoint, uint64_t epoch,
   HOLDFAST_CHECK(write_padded(lun, core::checkpoint_offset_bytes,
                               core::encode_checkpoint(core::first_checkpoint(std::move(checkpoint), epoch))));
 
-  disk::Superblock superblock = new_superblock(lun);
   superblock.set_cluster_id(tree.get("cluster", core::cluster::Id));
   superblock.set_cluster_name(tree.get("cluster", core::cluster::Name));
   superblock.set_epoch(epoch);
   superblock.set_holder((*core::node_ids(tree).begin()).value);
   superblock.set_configured_nodes(core::node_ids(tree).bits());
   superblock.set_orderly_shutdown(true);
-  superblock.set_created_wall_ms(static_cast<uint64_t>(time(nullptr)) * 1000);
-  // What an earlier log left in the ring is none of this one's.
-  std::random_device random;
-  superblock.set_log_id(uint64_t{random()} << 32 | random());
+
   for (int copy = 0; copy < 2; ++copy) {
     auto block = core::encode_superblock(superblock, copy);
     HOLDFAST_CHECK(lun.write(copy * core::block_bytes, block.data(), block.size(), deadline));
@@ -180,27 +204,44 @@ Status format_quorum(const NodeConfig& config, const FormatOptions& options) {
   checkpoint.set_sequence(1);
   checkpoint.set_last_epoch(1);
   *checkpoint.mutable_tree() = tree.to_proto();
-  return write_quorum(*lun, std::move(checkpoint), 1, config.quorum.device);
+  return write_quorum(*lun, new_superblock(*lun), std::move(checkpoint), 1, config.quorum.device);
 }
 
-Result<std::vector<std::string>> rebuild_quorum(
-    const NodeConfig& config, disk::Checkpoint state,
-    const google::protobuf::RepeatedPtrField<disk::BackupFiles>& files, bool force) {
-  uint64_t epoch = state.last_epoch();
+Result<std::vector<std::string>> rebuild_quorum(const NodeConfig& config, const disk::Backup& source,
+                                                const disk::Checkpoint& replica, bool force) {
+  disk::Checkpoint state = source.state();
+  const auto& files = source.files();
+  core::Tree tree, known;
+  HOLDFAST_CHECK(tree.load(state.tree()));
+  HOLDFAST_CHECK(known.load(replica.tree()));
+  uint64_t epoch = std::max(state.last_epoch(), replica.last_epoch());
+  uint64_t created_ms = std::max(core::quorum_created_ms(tree), core::quorum_created_ms(known));
   const auto ours = [&](scsi::Lun& lun) -> Status {
+    HOLDFAST_TRY(const auto capabilities, lun.capabilities(deadline));
+    for (const core::Tree* database : {&tree, &known})
+      HOLDFAST_CHECK(core::check_not_a_data_disk(*database, config.quorum.device, capabilities.identities));
     HOLDFAST_TRY(auto head, read_head(lun));
     const auto view = core::decode_superblocks(head);
-    // Newer than all that anybody remembers.
-    if (view.valid) epoch = std::max(epoch, view.superblock.epoch());
-    const bool same = view.valid && view.superblock.cluster_id() == config.cluster_id;
-    return same || force ? Status{} : refuse_foreign(lun, config, head);
+    epoch = std::max(epoch, view.superblock.epoch());
+    created_ms = std::max(created_ms, view.superblock.created_wall_ms());
+    if (force || (view.valid && view.superblock.cluster_id() == config.cluster_id)) return {};
+    HOLDFAST_TRY(const auto held, lun.read_reservation(deadline));
+    if (held.held() && held.type != scsi::ReservationType::write_exclusive)
+      return fail(ErrorCode::busy, "the LUN is reserved as a data disk by key " + to_string(held.key), 0,
+                  "Choose an unused LUN, or overwrite this LUN with --force");
+    return refuse_foreign(lun, config, head);
   };
   HOLDFAST_TRY(auto lun, take_device(config, ours, true));
-  ++epoch;
-  state.set_last_epoch(epoch);
-
-  core::Tree tree;
-  HOLDFAST_CHECK(tree.load(state.tree()));
+  state.set_last_epoch(++epoch);
+  disk::Superblock superblock = new_superblock(*lun);
+  superblock.set_rebuilt(true);
+  // The clock covers the disks that this node cannot read or does not know: groups move less than once a
+  // second.
+  const uint64_t key_counter =
+      std::max({superblock.created_wall_ms() / 1000, core::highest_key_counter(known),
+                highest_key_on_disks(config, tree)});
+  superblock.set_created_wall_ms(std::max(superblock.created_wall_ms(), created_ms + 1));
+  core::prepare_rebuilt_database(superblock, key_counter, Sequence{state.sequence()}, &tree);
   const auto content = [&](const std::string& resource, const core::FileVersion& version) {
     return std::find_if(files.begin(), files.end(), [&](const disk::BackupFiles& entry) {
       return entry.resource() == resource && entry.version() == version.number;
@@ -209,7 +250,7 @@ Result<std::vector<std::string>> rebuild_quorum(
   std::vector<std::string> gone;
   std::vector<Piece> pieces;
   for (const auto& [resource, version] : core::relocate_versions(
-           core::file_region(new_superblock(*lun), lun->size_bytes()),
+           core::file_region(superblock, lun->size_bytes()),
            [&](const core::FileVersion&version) { return holds(*lun, version); },
            [&](const std::string&resource, const core::FileVersion&version) {
              return content(resource, version) != files.end();
@@ -217,7 +258,7 @@ Result<std::vector<std::string>> rebuild_quorum(
            Sequence{state.sequence()}, &tree, &gone))
     pieces.push_back({version.place.offset_bytes, content(resource, version)->data()});
   *state.mutable_tree() = tree.to_proto();
-  HOLDFAST_CHECK(write_quorum(*lun, std::move(state), epoch, config.quorum.device, pieces));
+  HOLDFAST_CHECK(write_quorum(*lun, superblock, std::move(state), epoch, config.quorum.device, pieces));
   return gone;
 }
 

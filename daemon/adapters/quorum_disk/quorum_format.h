@@ -26,14 +26,14 @@ struct FormatOptions {
 // names it) and `force` is not set; busy: another key holds its reservation; full: it is too small.
 Status format_quorum(const NodeConfig& config, const FormatOptions& options);
 
-// Makes the LUN the quorum of this cluster again, with `state` as the database: after the LUN was lost or
+// Makes the LUN the quorum of this cluster again, with `source` as the database: after the LUN was lost or
 // damaged beyond recovery, or to go back to a backup. Every node follows it. No node of the cluster may run
 // meanwhile. foreign: the LUN holds something that is not of this cluster, and `force` is not set.
 //
-// Files that follow resources stay where the LUN still holds them, and come from `files` where it does not.
+// Files that follow resources stay where the LUN still holds them, and come from `source` where it does not.
 // Returns the resources whose files are in neither: their versions are forgotten.
-Result<std::vector<std::string>> rebuild_quorum(
-    const NodeConfig& config, disk::Checkpoint state,
-    const google::protobuf::RepeatedPtrField<disk::BackupFiles>& files, bool force);
+// `replica` is the replica of this node, or empty. The new epoch and generations exceed its counters.
+Result<std::vector<std::string>> rebuild_quorum(const NodeConfig& config, const disk::Backup& source,
+                                                const disk::Checkpoint& replica, bool force);
 
 }  // namespace holdfast

@@ -116,6 +116,7 @@ void CheckpointManager::name(const Writing& writing) {
   version.crc = crc32c(put.data().data(), put.data().size());
   version.token = put.token();
   version.node = writing.from;
+  version.restored = !put.given_by().empty();
   version.wall_time_ms = host_.wall_time_ms();
   version.files = put.files();
   version.paths = {put.paths().begin(), put.paths().end()};

@@ -4,7 +4,9 @@
 #include <utility>
 
 #include "base/crc32c.h"
+#include "base/mutant.h"
 #include "base/utf8.h"
+#include "core/database/nodes.h"
 #include "core/failover/group_state.h"
 #include "core/log/layout.h"
 #include "core/properties/fields.h"
@@ -351,8 +353,13 @@ Task<void> CheckpointManager::read_job(std::shared_ptr<Reading> reading) {
     co_return;
   }
   reading->data.resize(std::min<uint64_t>(size, reading->data.size()));
-  if (problem.empty() && crc32c(reading->data.data(), reading->data.size()) != reading->version.crc)
+  if (problem.empty() && crc32c(reading->data.data(), reading->data.size()) != reading->version.crc) {
     problem = "version " + std::to_string(reading->version.number) + " on the quorum LUN fails its checksum";
+    if (!reading->done && !mutant(Mutant::damaged_files_block_start)) {
+      on_damaged(*reading, problem);
+      co_return;
+    }
+  }
   read_done(*reading, problem);
 }
 
@@ -360,6 +367,30 @@ Task<void> CheckpointManager::read_job(std::shared_ptr<Reading> reading) {
 CheckpointManager::Local* CheckpointManager::reader(const Reading& reading) {
   auto it = locals_.find(reading.resource);
   return it == locals_.end() || it->second.token != reading.token ? nullptr : &it->second;
+}
+
+// The node that captured the version still has its files, and stores them again. Any other node would start
+// with older files, so its start fails and the group moves on.
+void CheckpointManager::on_damaged(const Reading& reading, const std::string& problem) {
+  Local* local = reader(reading);
+  if (local == nullptr) return;
+  if (reading.version.node == host_.self() && !reading.version.restored) {
+    host_.order_files({FileOrder::Kind::forget, reading.resource, reading.token, {}, {}});
+    local->files = Files::right;
+    local->obstacle.clear();
+    complain(reading.resource, *local,
+             problem + ". Starting with the local files, from which that version was made");
+  } else {
+    local->start_failed = true;
+    cannot_restore(
+        reading.resource, *local,
+        problem + ". Choose another version with 'holdfast checkpoint restore'" +
+            (reading.version.restored
+                 ? ""
+                 : ", or move the group to node '" + node_name(host_.database(), reading.version.node) + "'"),
+        lane_.now());
+  }
+  host_.files_changed();
 }
 
 void CheckpointManager::read_done(Reading& reading, const std::string& problem) {

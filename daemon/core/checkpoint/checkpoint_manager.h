@@ -147,6 +147,7 @@ class CheckpointManager {
   Task<void> read_job(std::shared_ptr<Reading> reading);
   Local* reader(const Reading& reading);
   void read_done(Reading& reading, const std::string& problem);
+  void on_damaged(const Reading& reading, const std::string& problem);
   void write_on(std::shared_ptr<Writing> writing);
   Task<void> write_job(std::shared_ptr<Writing> writing);
   void name(const Writing& writing);

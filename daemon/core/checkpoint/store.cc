@@ -45,7 +45,8 @@ std::vector<FileVersion> versions_of(const Tree& tree, const std::string& resour
                    NodeId{key.get(checkpoint::Node)},
                    key.get(checkpoint::Time),
                    static_cast<uint32_t>(key.get(checkpoint::Files)),
-                   key.get(checkpoint::Paths)});
+                   key.get(checkpoint::Paths),
+                   key.get(checkpoint::Restored)});
   }
   std::sort(out.begin(), out.end(), [](const auto& a, const auto& b) { return a.number < b.number; });
   return out;
@@ -157,6 +158,7 @@ void add_version(const Tree& tree, const std::string& resource, FileVersion vers
       .set(key, checkpoint::Time, version.wall_time_ms)
       .set(key, checkpoint::Files, uint64_t{version.files})
       .set(key, checkpoint::Paths, version.paths);
+  if (version.restored) edit->set(key, checkpoint::Restored, true);
   while (!known.empty() && known.size() + 1 > std::max<uint64_t>(keep, 1)) {
     edit->remove(root + "/" + std::to_string(known.front().number));
     known.erase(known.begin());

@@ -27,6 +27,7 @@ struct FileVersion {
   uint64_t wall_time_ms = 0;
   uint32_t files = 0;
   std::vector<std::string> paths;  // of which these are all files
+  bool restored = false;           // an administrator chose this content, so `node` does not have it
 };
 
 // The part of the LUN that is there for them.

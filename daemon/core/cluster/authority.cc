@@ -39,7 +39,8 @@ bool Authority::lapses(Instant granted, Instant now) const {
 
 // In a regroup the newest lease counts, so grants come every interval; otherwise every second one.
 Duration Authority::pace() const {
-  return grant_pace(membership_.timing(), membership_.phase() != Phase::member);
+  const Duration wanted = grant_pace(membership_.timing(), membership_.phase() != Phase::member);
+  return std::min(wanted, pace_max_);
 }
 
 std::optional<monitor::ToMonitor> Authority::grant(Instant now, bool in_view) {
@@ -57,6 +58,8 @@ std::optional<monitor::ToMonitor> Authority::grant(Instant now, bool in_view) {
   m.mutable_grant()->set_counter(++counter_);
   m.mutable_grant()->set_prolonged_until_ns(static_cast<uint64_t>(prolonged_until().ns));
   m.mutable_grant()->set_confirm(!confirmed());
+  if (!mutant(Mutant::silence_limit_not_updated))
+    m.mutable_grant()->set_silence_ms(static_cast<uint32_t>(silence_limit(membership_.timing()).ms()));
   return m;
 }
 

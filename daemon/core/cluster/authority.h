@@ -16,6 +16,8 @@ class Authority {
   explicit Authority(Membership& membership) : membership_(membership) {}
 
   void on_monitor_started(const std::string& monitor);
+  // An adopted monitor of an earlier release keeps the silence limit of its start.
+  void respect_silence_limit(Duration limit) { pace_max_ = std::min(pace_max_, limit / 3); }
   void on_monitor_died(const std::string& monitor);
   void on_confirmed(const std::string& monitor, uint64_t counter);
   // Until then monitors and gates go on without a lease, and without the service. It replaces what they were
@@ -49,6 +51,7 @@ class Authority {
   Phase gates_for_ = Phase::joining;   // what the gates were last told, and when
   Instant last_gates_, gates_open_until_;
   Instant gates_close_at_ = Instant::infinite();
+  Duration pace_max_ = grant_pace(timing_most, false);
 };
 
 }  // namespace holdfast::core

@@ -7,17 +7,12 @@
 #include "base/mutant.h"
 #include "base/version.h"
 #include "core/failover/node_maintenance.h"
+#include "core/log/lineage.h"
 #include "core/properties/fields.h"
+#include "core/properties/secrets.h"
 #include "core/properties/timing.h"
 
 namespace holdfast::core {
-namespace {
-
-// What an earlier life left goes along with each heartbeat, which has 8 KiB for everything. Once this node
-// has joined the database says it all.
-constexpr size_t left_told_max = 32;
-
-}  // namespace
 
 Core::Core(CoreConfig config)
     : config_(std::move(config)),
@@ -29,7 +24,8 @@ Core::Core(CoreConfig config)
             out_.lun.push_back(std::move(op));
           },
           uint64_t{1} << 63),
-      quorum_({config_.cluster_id, tag_, config_.self, config_.incarnation, [this] { return logged(); }},
+      quorum_({config_.cluster_id, tag_, config_.self, config_.incarnation, [this] { return logged(); },
+               [this] { return membership_.expected_lun(now_); }},
               lane_, *this),
       log_(lane_, [this] { return quorum_.may_write() && !leaving(); }),
       membership_(config_.self, config_.incarnation, config_.node_name, {}, quorum_, *this),
@@ -44,7 +40,8 @@ Core::Core(CoreConfig config)
       desk_({*this, updates_, checkpoints_, [this](NodeId id) { return load_of(id); }, &out_}),
       configured_(read_configured()) {
   updates_.set_bulk_items(config_.bulk_items);
-  updates_.set_archive(std::move(config_.archive));
+  updates_.set_archive(config_.archive);
+  if (config_.archive) membership_.set_replica(state_of_replica(*config_.archive));
 }
 
 Output Core::step(Event& event, Instant now, uint64_t wall_ms) {
@@ -81,7 +78,10 @@ void Core::run_timers() {
   quorum_.on_time(now_);
   membership_.on_time(now_);
   updates_.on_time(now_);
-  if (!leaving()) failover_.on_time(now_);
+  if (!leaving()) {
+    follow_lun_outage();
+    failover_.on_time(now_);
+  }
   leave_for_reset();
   if (!leaving()) {
     maintenance_.on_time(now_);
@@ -123,6 +123,8 @@ void Core::handle(const Started& e) {
   for (const auto& handover : e.adopted) {
     prolonged = std::min(prolonged, Instant{static_cast<int64_t>(handover.prolonged_until_ns())});
     authority_.on_monitor_started(handover.hello().name());
+    if (const uint32_t silence_ms = handover.hello().silence_ms(); silence_ms != 0)
+      authority_.respect_silence_limit(Duration::milliseconds(silence_ms));
     failover_.adopt(handover, now_);
   }
   if (!e.adopted.empty()) authority_.prolong(prolonged);
@@ -238,10 +240,8 @@ void Core::handle(const MonitorDied& e) {
   failover_.on_monitor_died(e, now_);
 }
 void Core::handle(const LeftSwept& e) {
-  std::vector<std::string> names;
-  for (const auto& left : e.left)
-    if (names.size() < left_told_max && std::find(names.begin(), names.end(), left.resource) == names.end())
-      names.push_back(left.resource);
+  NameFilter names;
+  for (const auto& left : e.left) names.add(left.resource);
   membership_.set_left(std::move(names));
   failover_.on_left_swept(e);
 }
@@ -253,7 +253,8 @@ void Core::handle(const MonitorSaid& e) {
   }
   if (e.message.has_log())
     out_.trace.push_back((e.message.log().resource().empty() ? "monitor" : e.message.log().resource()) +
-                         ": " + e.message.log().text());
+                         ": " +
+                         without_secrets_of(tree(), e.message.log().resource(), e.message.log().text()));
 }
 void Core::handle(const LoadSampled& e) {
   load_ = e.load;
@@ -266,8 +267,10 @@ void Core::handle(const LoadSampled& e) {
 
 // The others place groups by it. Only what two samples in a row say: a link that flickers costs no update.
 void Core::handle(const ObstaclesSeen& e) {
-  const bool settled = e.obstacles == obstacles_;
-  obstacles_ = e.obstacles;
+  auto seen = e.obstacles;
+  for (auto& [resource, why] : seen) why = without_secrets_of(tree(), resource, why);
+  const bool settled = seen == obstacles_;
+  obstacles_ = std::move(seen);
   const std::string own = node_path(config_.self);
   const bool member = membership_.phase() == Phase::member && updates_.ready() && !leaving();
   if (!settled || telling_obstacles_ || !member || !tree().exists(own)) return;
@@ -297,7 +300,8 @@ void Core::handle(const StopRequested& e) {
 }
 
 void Core::begin_stopping(const std::string& reason) {
-  life_ = Stopping{reason, now_ + stop_limit()};
+  life_ = Stopping{reason, now_ + stop_limit(), now_ + stop_notice_max};
+  membership_.set_stopping();
 }
 
 void Core::extend_authority() {
@@ -320,6 +324,7 @@ void Core::obey_timing() {
       level != log_level_)
     out_.log_level = log_level_ = level;
   const Timing timing = timing_from(tree());
+  if (!(timing == membership_.timing())) authority_.hurry();
   membership_.set_timing(timing, now_);
   updates_.set_ack_timeout(timing.update_timeout);
 }
@@ -333,7 +338,6 @@ void Core::obey_database() {
       serving != nullptr && knows_database_ && !serving->takes_back_stop && tree().get(own, node::Stopping)) {
     begin_stopping("node stop was asked for");
     std::get<Stopping>(life_).told = true;
-    failover_.begin_drain(now_);
   }
   if (!tree().exists(own) && !leaving() && tree().exists("nodes")) leave_evicted();
   if (const NodeId to{tree().get("cluster", cluster::QuorumMoveTo)};
@@ -358,6 +362,50 @@ void Core::obey_database() {
   }
 }
 
+// Without the quorum LUN, the cluster cannot survive the departure of any member. When a member is asked to
+// stop during a long outage, all members therefore stop their resources while their leases are still valid.
+void Core::follow_lun_outage() {
+  bool lost = takes_part() && !quorum_.reaches();
+  bool member_stops = false;
+  if (lost)
+    for (const auto& [id, peer] : membership_.peers()) {
+      if (!membership_.view().contains(id, peer.incarnation)) continue;
+      lost = lost && !peer.reaches_lun;
+      member_stops = member_stops || peer.stopping;
+    }
+  if (!lost)
+    lun_lost_at_ = {};
+  else if (lun_lost_at_.is_never())
+    lun_lost_at_ = now_;
+  const bool cluster_stops =
+      lost && member_stops && now_ - lun_lost_at_ >= membership_.timing().quorum_stall_max;
+  if (!mutant(Mutant::stop_waits_for_commit))
+    failover_.set_stopping(cluster_stops || std::holds_alternative<Stopping>(life_));
+}
+
+bool Core::can_leave(const Stopping& stopping) const {
+  const bool notice_over = now_ >= stopping.notice_until;
+  if (!lun_lost_at_.is_never())
+    return notice_over && failover_.all_stopped() && !guards_alone() &&
+           std::none_of(membership_.peers().begin(), membership_.peers().end(), [&](const auto& peer) {
+             return peer.second.runs_resources &&
+                    membership_.view().contains(peer.first, peer.second.incarnation);
+           });
+  if (!ready() || !stopping.told || !failover_.owns_nothing()) return false;
+  // Without the flag, the others would count this departure towards a quarantine.
+  if (!notice_over && !tree().get(node_path(config_.self), node::Stopping)) return false;
+  // No other node takes over the groups of a node in maintenance.
+  if (in_maintenance(tree(), config_.self)) return false;
+  // When all nodes stop, the quorum owner leaves last and marks the LUN as shut down.
+  if (membership_.is_owner())
+    for (NodeId id : members())
+      if (id != config_.self && tree().get(node_path(id), node::Stopping)) return false;
+  // A client that waits for the shutdown needs its answer from this node.
+  if (desk_.somebody_waits_for(Wait::Kind::all_offline)) return false;
+  // A node forms at once after a shutdown, so the leases of removed nodes must have expired.
+  return !guards_alone();
+}
+
 void Core::continue_stopping() {
   auto* stopping = std::get_if<Stopping>(&life_);
   if (stopping == nullptr) return;
@@ -369,21 +417,10 @@ void Core::continue_stopping() {
             [this](const Status& ok) {
               if (auto* again = std::get_if<Stopping>(&life_); again != nullptr && !ok) again->told = false;
             });
-    failover_.begin_drain(now_);
     stopping = std::get_if<Stopping>(&life_);  // a node that is alone has its answer by now
     if (stopping == nullptr) return;
   }
-  bool drained = member && stopping->told && failover_.owns_nothing();
-  // Or nobody would take over what stays in its name.
-  if (in_maintenance(tree(), config_.self)) drained = false;
-  // The locker goes last when everybody stops: then the LUN can be marked as left in an orderly way.
-  if (drained && membership_.is_owner())
-    for (NodeId id : members())
-      if (id != config_.self && tree().get(node_path(id), node::Stopping)) drained = false;
-  // Who waits for the end of everything hears of it from this node.
-  if (desk_.somebody_waits_for(Wait::Kind::all_offline)) drained = false;
-  // After an orderly end a node forms at once, so nobody may be left whose lease still counts.
-  if (drained && guards_alone()) drained = false;
+  const bool drained = can_leave(*stopping);
   const bool outside = membership_.phase() == Phase::joining || membership_.phase() == Phase::forming;
   if (!drained && !outside && now_ < stopping->deadline) return;
   if (!drained && !outside)

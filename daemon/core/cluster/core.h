@@ -112,6 +112,8 @@ class Core : private QuorumEvents,
   void run_timers();
   std::optional<uint64_t> logged() const;
   void extend_authority();
+  void follow_lun_outage();
+  bool can_leave(const Stopping& stopping) const;
   void continue_stopping();
   bool guards_alone() const;  // the last member, and a node that was removed may still serve something
   void begin_stopping(const std::string& reason);
@@ -146,6 +148,8 @@ class Core : private QuorumEvents,
   bool connected(NodeId peer) const override { return connected_.contains(peer); }
   NodeSet configured() const override { return configured_; }
   NodeSet read_configured() const;
+  bool has_diverged(const wire::ReplicaState& replica) const override;
+  bool runs_resources() const override { return !failover_.all_stopped(); }
   uint32_t functional_level() const override {
     return static_cast<uint32_t>(tree().get("cluster", cluster::FunctionalLevel));
   }
@@ -155,6 +159,8 @@ class Core : private QuorumEvents,
   void send_peers(NodeSet to, wire::Peer& message) override;
   void on_committed_update(wire::Update update, std::vector<ChangeNotice> notices) override;
   void on_tree_replaced() override;
+  void set_aside_replica();
+  void mark_start();
   void on_recovered(Instant now) override;
   void on_members_late(NodeSet members) override;
   void on_log_trouble(const std::string& reason) override;
@@ -170,7 +176,7 @@ class Core : private QuorumEvents,
   uint64_t wall_time_ms() const override { return wall_ms_; }
   Instant guard_until() const override { return membership_.guard_until(); }
   bool has_lease() const override { return now_ < membership_.lease_until(); }
-  std::vector<std::string> left_at(NodeId node) const override;
+  bool reports_left(NodeId node, const std::string& resource) const override;
   uint16_t cluster_tag() const override { return tag_; }
   Load load_of(NodeId node) const override;
   bool sound(NodeId node) const override;
@@ -240,6 +246,8 @@ class Core : private QuorumEvents,
 
   NodeLife life_ = Serving();
   bool knows_database_ = false;
+  bool start_marker_due_ = false;
+  Instant lun_lost_at_;  // since when no member reaches the quorum LUN; never: a member reaches it
   Instant regroup_at_;
   uint64_t log_level_ = own_log_level;
 };

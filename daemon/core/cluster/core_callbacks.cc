@@ -1,5 +1,6 @@
 // What the managers tell each other, through the core.
 #include "core/cluster/core.h"
+#include "core/log/lineage.h"
 #include "core/properties/fields.h"
 
 namespace holdfast::core {
@@ -134,6 +135,8 @@ void Core::on_committed_update(wire::Update update, std::vector<ChangeNotice> no
 // Its nodes count when the recovery is complete: a checkpoint may be older than a member of this view, to
 // which the rest of the recovery has to be sent.
 void Core::on_tree_replaced() {
+  if (relate_replica(membership_.replica(), tree(), updates_.committed()) == ReplicaRelation::rebuilt)
+    set_aside_replica();
   out_.replica.push_back({std::nullopt, true, {}, false, now_, wall_ms_});
   membership_.set_applied(updates_.committed());
   configured_ = read_configured();
@@ -142,7 +145,36 @@ void Core::on_tree_replaced() {
   obey_timing();
 }
 
+bool Core::has_diverged(const wire::ReplicaState& replica) const {
+  return relate_replica(replica, tree(), updates_.committed()) == ReplicaRelation::diverged;
+}
+
+void Core::set_aside_replica() {
+  if (!config_.archive) return;
+  out_.set_aside = std::exchange(config_.archive, nullptr);
+  event("CLUSTER_STATE", config_.node_name, "", "replica set aside",
+        "the cluster does not continue from update " + std::to_string(out_.set_aside->sequence()) +
+            " of this node");
+}
+
+// Must precede every other update of a cluster that has just formed.
+void Core::mark_start() {
+  if (!membership_.is_owner() || !quorum_.observation()) return;
+  const disk::Superblock& superblock = quorum_.observation()->head.superblock;
+  start_marker_due_ =
+      start_marker_due_ || !knows_database_ || quorum_created_ms(tree()) != superblock.created_wall_ms();
+  if (!start_marker_due_) return;
+  propose(add_start_marker(tree(), config_.incarnation.value, superblock), "record the start of the cluster",
+          [this](const Status& done) {
+            if (done || done.error().code == ErrorCode::conflict) start_marker_due_ = false;
+          });
+}
+
 void Core::on_recovered(Instant now) {
+  if (has_diverged(membership_.replica())) set_aside_replica();
+  config_.archive.reset();
+  membership_.set_quorum_created(quorum_created_ms(tree()));
+  mark_start();
   const std::string own = node_path(config_.self);
   membership_.set_applied(updates_.committed());
   membership_.set_ready(tree().exists(own));  // one that was evicted lets nobody join: it leaves at once
@@ -192,9 +224,9 @@ Load Core::load_of(NodeId node) const {
   return Load{load.cpu_percent(), load.memory_percent(), load.pressure_percent()};
 }
 
-std::vector<std::string> Core::left_at(NodeId node) const {
-  auto peer = membership_.peers().find(node);
-  return peer == membership_.peers().end() ? std::vector<std::string>() : peer->second.left;
+bool Core::reports_left(NodeId node, const std::string& resource) const {
+  const auto peer = membership_.peers().find(node);
+  return peer != membership_.peers().end() && peer->second.left.may_contain(resource);
 }
 
 bool Core::sound(NodeId node) const {

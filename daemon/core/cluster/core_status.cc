@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "base/version.h"
+#include "build_config.h"
 #include "core/cluster/core.h"
 
 namespace holdfast::core {
@@ -134,7 +135,7 @@ void Core::fill_runtime(api::Status* s) const {
     for (auto key : quorum_.registered()) q->add_registered_keys(to_string(key));
   } else {
     q->set_state(quorum_.reaches() ? "observed" : "unreachable");
-    if (!quorum_.reaches()) q->set_reason(lane_.last_error);
+    if (!quorum_.reaches()) q->set_reason(quorum_.mismatch().empty() ? lane_.last_error : quorum_.mismatch());
   }
   size_t broken = 0;
   for (const auto& path : quorum_paths_) {
@@ -151,6 +152,16 @@ void Core::fill_runtime(api::Status* s) const {
   if (!quorum_.proven_at().is_never())
     q->set_beacon_age_ms(static_cast<uint64_t>(std::max<int64_t>(0, (now_ - quorum_.proven_at()).ms())));
   warn_of_old_backups(tree(), wall_ms_, s);
+  if (lun_lost_at_.is_never())
+    for (const NodeId id : m.view().set())
+      if (!m.reaches_lun(id))
+        s->add_warnings("node '" + node_name(id) +
+                        "' cannot reach the current quorum LUN. Check it with: holdfast --node " +
+                        node_name(id) + " quorum status");
+  for (const NodeId id : m.diverged())
+    s->add_warnings("node '" + node_name(id) +
+                    "' cannot join: its replica has updates that the cluster lacks. See " HOLDFAST_DOC_DIR
+                    "/runbooks/quorum-rolled-back.md");
   if (quorum_.degraded())
     s->add_warnings("the quorum LUN does not answer: " + quorum_.degraded_reason() +
                     "; groups go on, changes wait");

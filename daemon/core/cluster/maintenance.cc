@@ -5,6 +5,7 @@
 
 #include "base/mutant.h"
 #include "core/failover/node_maintenance.h"
+#include "core/failover/storage_stack.h"
 #include "core/properties/bounds.h"
 #include "core/properties/fields.h"
 
@@ -87,6 +88,7 @@ void Maintenance::look_at_other(const NodeRecord& node, Instant now) {
     Instant over_at = seen.over_at;
     if (const auto peer = membership_.peers().find(node.id); peer != membership_.peers().end())
       over_at = std::max(over_at, peer->second.prolonged_until);
+    if (!member) over_at = over_at + failover::time_to_suspend(host_.database(), node.id);
     if (now < over_at) {
       look_at_ = std::min(look_at_, over_at);
     } else if (may_propose && !member) {  // R2; a member says so itself

@@ -16,7 +16,8 @@ struct Serving {
 struct Stopping {
   std::string reason;
   Instant deadline;
-  bool told = false;  // the others: `Stopping` is in the database, or on the way there
+  Instant notice_until;  // how long it waits for the others to learn of the stop
+  bool told = false;     // the others: `Stopping` is in the database, or on the way there
 };
 // It gives up its part and ends what it runs.
 struct Leaving {

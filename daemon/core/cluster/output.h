@@ -25,6 +25,7 @@
 #include "core/database/tree.h"
 #include "core/quorum/lun_op.h"
 #include "proto/api.pb.h"
+#include "proto/disk.pb.h"
 #include "proto/monitor.pb.h"
 #include "proto/tree.pb.h"
 #include "proto/wire.pb.h"
@@ -105,6 +106,8 @@ struct Output {
   std::vector<Answer> answers;
   std::vector<api::Event> events;
   std::vector<ReplicaWrite> replica;
+  // The replica of the last incarnation, if the cluster lacks some of its updates. Save it before `replica`.
+  std::shared_ptr<const disk::Checkpoint> set_aside;
   std::vector<Question> questions;
   std::vector<Planning> plannings;
   std::vector<Subscription> subscriptions;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/mutant.h"
+#include "core/failover/disks.h"
 #include "core/properties/fields.h"
 
 namespace holdfast::core {
@@ -129,6 +131,9 @@ Task<Status> QuorumReplacement::replace(std::string device, uint64_t life) {
 Task<Status> QuorumReplacement::look(const disk::Superblock& now) {
   uint64_t needed = std::max(quorum_lun_bytes_min, now.log_start_bytes() + now.log_size_bytes());
   const Tree& tree = parts_.host.database();
+  if (auto unused = check_not_a_data_disk(tree, parts_.successor.device(), parts_.successor.identities);
+      !unused)
+    co_return unused;
   for (const auto& resource : tree.children("resources"))
     for (const auto& version : versions_of(tree, resource))
       needed = std::max(needed, round_up_block(version.place.offset_bytes + version.place.size_bytes));
@@ -179,6 +184,9 @@ Task<Result<ReservationKey>> QuorumReplacement::holder() {
   op.deadline = lun_command_max;
   auto held = co_await parts_.successor.run(std::move(op));
   if (!held.ok()) co_return trouble("its reservation cannot be read", held);
+  if (!held.holder.is_none() && !held.write_exclusive && !mutant(Mutant::quorum_onto_data_disk))
+    co_return fail(ErrorCode::busy, "the LUN is reserved as a data disk by key " + to_string(held.holder), 0,
+                   "If its data is no longer needed, run: holdfast disk release DEVICE");
   co_return held.holder;
 }
 

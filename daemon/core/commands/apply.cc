@@ -2,6 +2,7 @@
 #include <set>
 
 #include "core/commands/confirmation.h"
+#include "core/commands/conflicts.h"
 #include "core/commands/plan.h"
 
 namespace holdfast::core {
@@ -56,6 +57,9 @@ Result<CommandPlan> plan_apply(const Tree& tree, const api::Apply& apply, const 
   std::set<std::string> required;  // most commands rely on the same
   for (const auto& command : apply.commands()) {
     ++number;
+    // A template creates its resources without `force`, and gets the checks of `resource create`.
+    context.whole_configuration =
+        command.verb() != api::Command::RESOURCE_CREATE || command.force() || context.stored;
     auto plan = plan_command(scratch, command, context);
     if (plan)
       if (auto legal = scratch.check(plan->transaction); !legal) plan = fail(legal.error());
@@ -73,6 +77,8 @@ Result<CommandPlan> plan_apply(const Tree& tree, const api::Apply& apply, const 
     if (!plan->remark.empty())
       out.remark += (out.remark.empty() ? "" : "; ") + command.object() + ": " + plan->remark;
   }
+  if (const auto unsafe = new_unsafe_settings(tree, scratch); !unsafe.empty())
+    out.remark += (out.remark.empty() ? "" : "; ") + unsafe;
   out.cause = (number == 1 ? "a change" : std::to_string(number) + " changes at once") +
               std::string(", asked by ") + (context.who.empty() ? "an unknown client" : context.who);
   if (apply.confirm_s() != 0) HOLDFAST_CHECK(keep_way_back(tree, apply, context, &out.transaction));

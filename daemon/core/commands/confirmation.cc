@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/mutant.h"
 #include "core/commands/objects.h"
 #include "core/properties/fields.h"
 
@@ -44,6 +45,25 @@ std::optional<api::Command> offline_before(const Tree& tree, NodeSet members, co
   return std::nullopt;
 }
 
+// Returns the changes of `offline`, but only if `undo` will be accepted once those resources have stopped.
+Result<Transaction> plan_stop_for_undo(const Tree& tree, const api::Apply& offline, const api::Apply& undo,
+                                       const CommandContext& context) {
+  Transaction stop;
+  if (!offline.commands().empty()) {
+    HOLDFAST_TRY(auto plan, plan_apply(tree, offline, context));
+    stop = std::move(plan.transaction);
+  }
+  if (mutant(Mutant::undo_unchecked)) return stop;
+  Edit stopped;
+  for (const auto& command : offline.commands())
+    if (command.verb() == C::RESOURCE_OFFLINE)
+      stopped.unset(resource_path(command.object()), resource::State);
+  Tree after = tree;
+  for (const Transaction& step : {stop, stopped.done()}) after.apply(step, Sequence{1}, Tree::Tell::nothing);
+  HOLDFAST_CHECK(plan_apply(after, undo, context));
+  return stop;
+}
+
 }  // namespace
 
 Status keep_way_back(const Tree& tree, const api::Apply& apply, const CommandContext& context,
@@ -83,7 +103,7 @@ void Confirmation::on_time(Instant now) {
   }
   if (!kept || !host_.is_locker() || !host_.ready()) {
     look_at_ = Instant::infinite();
-    if (!kept) problem_.clear();
+
     return;
   }
   if (busy_) return;
@@ -112,22 +132,21 @@ void Confirmation::take_back(const Tree::Key& kept) {
   for (const auto& command : back.commands())
     if (auto first = offline_before(tree, host_.members(), command))
       *offline.add_commands() = std::move(*first);
-  if (!offline.commands().empty()) {
-    if (auto plan = plan_apply(tree, offline, context); plan && plan->transaction.changes_size() > 0)
-      return propose(plan->transaction,
-                     "nobody confirmed the change of " + by + ": what it added goes offline");
-  }
+  const auto stop = plan_stop_for_undo(tree, offline, back, context);
+  if (!stop) return report_problem(kept, stop.error().text());
+  if (stop->changes_size() > 0)
+    return propose(*stop, "nobody confirmed the change of " + by + ": what it added goes offline");
   auto plan = plan_apply(tree, back, context);
-  if (!plan) {
-    // Resources that are still going offline, above all.
-    if (plan.error().text() != problem_) {
-      problem_ = plan.error().text();
-      host_.event("CONFIRMATION", "change of " + by, "", "not undone yet", problem_);
-    }
-    return;
-  }
+  if (!plan) return;  // the resources are still stopping
   plan->transaction.MergeFrom(Edit().require_key(key).remove(key).done());
   propose(plan->transaction, "nobody confirmed the change of " + by + ": it is undone");
+}
+
+void Confirmation::report_problem(const Tree::Key& kept, const std::string& problem) {
+  if (problem == kept.get(unconfirmed::Problem)) return;
+  host_.event("CONFIRMATION", "change of " + kept.get(unconfirmed::By), "", "not undone yet", problem);
+  propose(Edit().require_key(key).set(key, unconfirmed::Problem, problem).done(),
+          "the unconfirmed change cannot be undone");
 }
 
 void Confirmation::give_up(const std::string& why) {

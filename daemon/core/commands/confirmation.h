@@ -25,6 +25,7 @@ class Confirmation {
 
  private:
   void take_back(const Tree::Key& kept);
+  void report_problem(const Tree::Key& kept, const std::string& problem);
   void give_up(const std::string& why);
   void propose(const Transaction& transaction, std::string cause);
 
@@ -34,7 +35,6 @@ class Confirmation {
   Instant due_;            // the same by a clock that nobody corrects
   bool may_wait_ = true;   // a change, for its confirmation
   bool busy_ = false;
-  std::string problem_;  // told already
 };
 
 }  // namespace holdfast::core

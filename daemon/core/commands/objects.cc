@@ -2,8 +2,11 @@
 
 #include <algorithm>
 #include <functional>
+#include <set>
 
+#include "core/failover/dependency_graph.h"
 #include "core/failover/facts.h"
+#include "core/failover/left.h"
 #include "core/properties/fields.h"
 
 namespace holdfast::core::objects {
@@ -93,12 +96,12 @@ namespace {
 std::string cycle_through(const std::string& start, const std::vector<std::string>& first,
                           const std::function<std::vector<std::string>(const std::string&)>& next) {
   // Depth first; a way back to `start` is the only new circle there can be.
-  std::vector<std::string> path, seen;
+  std::vector<std::string> path;
+  std::set<std::string> seen;
   auto reaches = [&](auto&& self, const std::string& from) -> bool {
     path.push_back(from);
     if (from == start) return true;
-    if (!contains(seen, from)) {
-      seen.push_back(from);
+    if (seen.insert(from).second) {
       for (const auto& to : next(from))
         if (self(self, to)) return true;
     }
@@ -126,11 +129,11 @@ std::string group_cycle(const Tree& tree, const std::string& group, const std::v
 }
 
 std::vector<std::string> providers_of(const Tree& tree, const std::string& resource) {
-  std::vector<std::string> out, seen{resource};
+  std::vector<std::string> out;
+  std::set<std::string> seen{resource};
   auto visit = [&](auto&& self, const std::string& name) -> void {
     for (const auto& provider : dependencies_of(tree, name)) {
-      if (contains(seen, provider)) continue;
-      seen.push_back(provider);
+      if (!seen.insert(provider).second) continue;
       self(self, provider);
       out.push_back(provider);
     }
@@ -154,17 +157,19 @@ std::vector<std::string> dependents_of(const Tree& tree, const std::string& reso
   return out;
 }
 
-std::vector<std::string> connected_with(const Tree& tree, const std::string& resource) {
-  std::vector<std::string> out{resource};
-  for (size_t i = 0; i < out.size(); ++i) {  // grows while it is read
-    std::string name = out[i];
-    for (const auto& other : dependencies_of(tree, name))
-      if (!contains(out, other)) out.push_back(other);
-    for (const auto& other : dependents_of(tree, name))
-      if (!contains(out, other)) out.push_back(other);
+std::vector<std::string> connected_with(const Tree& tree, const std::string& resource, bool providers_too) {
+  const auto names = tree.resources_of(tree.get(resource_path(resource), resource::Group));
+  const failover::DependencyGraph graph(names, [&](size_t i) { return dependencies_of(tree, names[i]); });
+  if (!graph.index.contains(resource)) return {resource};
+  std::set<std::string> found;
+  for (std::vector<size_t> todo{graph.index.at(resource)}; !todo.empty();) {
+    const size_t i = todo.back();
+    todo.pop_back();
+    if (!found.insert(names[i]).second) continue;
+    todo.insert(todo.end(), graph.dependents[i].begin(), graph.dependents[i].end());
+    if (providers_too) todo.insert(todo.end(), graph.providers[i].begin(), graph.providers[i].end());
   }
-  std::sort(out.begin(), out.end());
-  return out;
+  return {found.begin(), found.end()};
 }
 
 bool same_name(std::string_view a, std::string_view b) {

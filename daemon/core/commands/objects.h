@@ -12,6 +12,7 @@
 #include "core/database/nodes.h"
 #include "core/database/tree.h"
 #include "core/failover/group_state.h"
+#include "core/properties/ip_text.h"
 
 namespace holdfast::core::objects {
 
@@ -48,13 +49,8 @@ std::vector<std::string> providers_of(const Tree& tree, const std::string& resou
 // Resources that name it in their Dependencies.
 std::vector<std::string> dependents_of(const Tree& tree, const std::string& resource);
 // All resources that hang together with it through dependencies, itself included.
-std::vector<std::string> connected_with(const Tree& tree, const std::string& resource);
-
-// 16 bytes, IPv4 as ::ffff:a.b.c.d. nullopt when it is no address. No zone ids: an address must mean the same
-// anywhere.
-using IpBytes = std::array<uint8_t, 16>;
-std::optional<IpBytes> parse_ip(std::string_view text);
-bool is_ipv4(const IpBytes& ip);
+std::vector<std::string> connected_with(const Tree& tree, const std::string& resource,
+                                        bool providers_too = true);
 
 // Equal but for the case of ASCII letters: too alike for people to tell two objects apart.
 bool same_name(std::string_view a, std::string_view b);

@@ -30,6 +30,8 @@ struct CommandContext {
   std::string who;                      // "root via holdfast", for the cause
   std::function<Load(NodeId)> load_of;  // of the members; empty: no load is known
   bool stored = false;                  // the values come out of a database, nobody typed them
+  // Part of a whole configuration. Settings that an earlier release accepted cause warnings, not refusals.
+  bool whole_configuration = false;
 };
 
 struct CommandPlan {

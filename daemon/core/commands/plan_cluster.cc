@@ -3,6 +3,7 @@
 
 #include "base/disk_identity.h"
 #include "core/commands/planner.h"
+#include "core/failover/disks.h"
 #include "core/properties/fields.h"
 #include "core/properties/timing.h"
 
@@ -37,6 +38,10 @@ Status Planner::cluster_maintenance() {
   } else if (object_.rfind("resource:", 0) == 0) {
     HOLDFAST_CHECK(need_resource(object_.substr(9)));
     key = resource_path(object_.substr(9));
+    const std::string group = tree_.get(key, resource::Group);
+    rely_on(group_path(group), group::MoveTo);
+    if (on && tree_.get(group_path(group), group::MoveTo) != 0)
+      return refuse(ErrorCode::busy, "group '" + group + "' is moving", "Repeat the command after the move");
   } else if (!object_.empty()) {
     return refuse(ErrorCode::invalid_argument, "it is no object that can be in maintenance",
                   "give nothing for the cluster, group:NAME or resource:NAME");
@@ -121,6 +126,7 @@ Status Planner::quorum_replace() {
   if (device.starts_with("iscsi://") && device.find('@') != std::string::npos)
     return refuse(ErrorCode::invalid_argument, "a secret would be there for everybody to read",
                   "leave it out: each node uses that of its present quorum device");
+  if (auto unused = check_not_a_data_disk(tree_, device, {}); !unused) return refuse(unused.error());
   constexpr uint64_t level_of_portals = 3;
   if (each_portal(device).size() > 1 && tree_.get("cluster", cluster::FunctionalLevel) < level_of_portals)
     return refuse(ErrorCode::unsupported, "an earlier release understands one portal only",

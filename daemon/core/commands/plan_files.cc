@@ -26,7 +26,9 @@ Status Planner::resource_restore() {
   const std::string key = resource_path(object_);
   for (const auto name : Names{resource::State, resource::StateGeneration}) rely_on(key, name);
   edit_.require_key(version_key(object_, found->number));  // the space of a dropped version is reused
-  add_version(tree_, object_, *found, tree_.get(key, resource::CheckpointKeep), &edit_);
+  FileVersion chosen = *found;
+  chosen.restored = true;
+  add_version(tree_, object_, chosen, tree_.get(key, resource::CheckpointKeep), &edit_);
   plan_.remark = "its files become those of version " + wanted->value() + " when it next starts";
   return {};
 }

@@ -110,6 +110,7 @@ Status Planner::start_move(const std::string& group, const NodeRecord& target) {
   std::string key = group_path(group);
   const Survey known = survey(context_.members);
   const auto resources = tree_.resources_of(group);
+  HOLDFAST_CHECK(check_can_stop(resources));
   if (const Fitness fitness = known.fitness(target.id, resources); !fitness.ok()) {
     const auto able = known.able(resources);
     return refuse(ErrorCode::busy, "node '" + target.name + "' " + fitness.text(),
@@ -174,6 +175,7 @@ Status Planner::group_offline() {
   HOLDFAST_CHECK(need_group(object_));
   std::string key = group_path(object_);
   edit_.require_key(key);
+  HOLDFAST_CHECK(check_can_stop(tree_.resources_of(object_)));
   put(key, group::PersistentState, 0);
   drop(key, group::MoveTo);
   drop(key, group::Failed);

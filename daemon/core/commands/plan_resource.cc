@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "base/disk_identity.h"
+#include "core/commands/conflicts.h"
 #include "core/commands/planner.h"
 #include "core/failover/disks.h"
 #include "core/failover/facts.h"
@@ -25,7 +26,9 @@ Status Planner::set_dependencies(const std::string& resource, const std::string&
       return refuse(ErrorCode::invalid_argument, "it depends on '" + name + "' of group '" + other + "'",
                     "dependencies stay within group '" + group + "'; move one of them first");
   }
-  if (auto cycle = dependency_cycle(tree_, resource, names); !cycle.empty())
+  // Nothing depends on a new resource, so it cannot close a cycle.
+  if (auto cycle = tree_.exists(resource_path(resource)) ? dependency_cycle(tree_, resource, names) : "";
+      !cycle.empty())
     return refuse(ErrorCode::invalid_argument, "the dependencies would go round: " + cycle,
                   "remove one of them");
   change_structure();
@@ -157,7 +160,62 @@ Status Planner::set_resource_properties(const std::string& resource, const std::
       HOLDFAST_CHECK(set_property(Scope::resource, type, resource_path(resource), p));
     }
   }
+  return check_claim(group, type);
+}
+
+// Checks the object that the resource manages after the changes in `edit_`.
+Status Planner::check_claim(const std::string& group, const std::string& type) {
+  const std::string key = resource_path(object_);
+  Tree::Key own = tree_.key(key), parameters = tree_.key(parameters_path(object_));
+  for (const auto& change : edit_.done().changes()) {
+    if (!at_or_below(change.key(), key)) continue;
+    auto& values = (change.key() == key ? own : parameters).values;
+    if (change.kind() == tree::Change::SET_VALUE)
+      values[change.name()] = change.value();
+    else
+      values.erase(change.name());
+  }
+  const failover::Claim claim = failover::claim_of(type, parameters);
+  const bool changed = claim.object != failover::claim_of(tree_, object_).object;
+  if (claim.object.empty() ||
+      (!changed && (claim.uniqueness != Uniqueness::node || !given(resource::PossibleOwners))))
+    return {};
+  change_structure();
+  failover::keep_former_claim(tree_, object_, claim, &edit_);
+  const bool unique = claim.uniqueness == Uniqueness::cluster;
+  if (context_.whole_configuration || (!unique && own.get(resource::AllowSharing))) return {};
+
+  auto siblings = tree_.resources_of(group);
+  std::erase(siblings, object_);
+  NodeSet owners = possible_owners(tree_, siblings);
+  if (const auto names = own.get(resource::PossibleOwners); !names.empty())
+    owners = owners & nodes_of_list(tree_, names);
+  const std::string other = conflicting_resource(tree_, object_, claim, owners);
+  if (other.empty()) return {};
+  if (failover::claim_of(tree_, other).object != claim.object)
+    return refuse(
+        ErrorCode::busy, "resource '" + other + "' still uses " + claim.description,
+        "Restart it first: holdfast resource offline " + other + " && holdfast resource online " + other);
+  const std::string problem = "resource '" + other + "' has the same " + claim.description;
+  if (unique)
+    return refuse(ErrorCode::already_exists, problem,
+                  "Use that resource, or delete it: holdfast resource delete " + other);
+  // Narrowing the owners of two resources that already conflict takes two commands.
+  const bool known =
+      !changed && !conflicting_resource(tree_, object_, claim, possible_owners(tree_, group)).empty();
+  if (claim.uniqueness == Uniqueness::node && !known && !command_.force())
+    return refuse(ErrorCode::already_exists, problem + " and can run on the same node",
+                  "Give the two resources separate PossibleOwners, or add AllowSharing=1");
+  add_remark("Warning: " + problem);
   return {};
+}
+
+Status Planner::check_can_stop(const std::vector<std::string>& resources) {
+  const std::string name = running_in_maintenance(tree_, resources);
+  if (name.empty() || effective_resource_state(tree_, context_.members, name) == ResourceState::offline)
+    return {};
+  return refuse(ErrorCode::busy, "resource '" + name + "' is in maintenance and would have to stop",
+                "End the maintenance first: holdfast cluster maintenance --off resource:" + name);
 }
 
 Status Planner::resource_create() {
@@ -189,6 +247,9 @@ Status Planner::resource_create() {
       return refuse(ErrorCode::invalid_argument,
                     "a resource of type '" + type + "' needs " + std::string(p.name),
                     std::string(p.name) + ": " + std::string(p.help));
+  if (type == "filesystem" && !given(resource::Dependencies) && !context_.whole_configuration &&
+      node_ids(tree_).size() > 1)
+    add_remark("Warning: " + unfenced_mount_warning(object_));
   return {};
 }
 
@@ -256,8 +317,7 @@ Status Planner::resource_set() {
   }
   if (changes_online) drop(key, resource::EndedGeneration);  // the last owner had something else online
   if (changes_online && effective_resource_state(tree_, context_.members, object_) != ResourceState::offline)
-    plan_.remark += (plan_.remark.empty() ? "" : "; ") +
-                    std::string("some of it takes effect when the resource next comes online");
+    add_remark("some of it takes effect when the resource next comes online");
   return {};
 }
 
@@ -334,6 +394,7 @@ Status Planner::resource_offline() {
   HOLDFAST_CHECK(only_properties({}));
   HOLDFAST_CHECK(need_resource(object_));
   std::string key = resource_path(object_), group = tree_.get(key, resource::Group);
+  HOLDFAST_CHECK(check_can_stop(connected_with(tree_, object_, false)));
   rely_on(key, resource::Group);
   put(key, resource::PersistentState, 0);
   auto dependents = dependents_of(tree_, object_);
@@ -368,6 +429,7 @@ Status Planner::resource_move() {
     if (state != ResourceState::offline && state != ResourceState::failed)
       return refuse(ErrorCode::busy, "'" + name + "' is " + std::string(to_string(state)),
                     "take it offline first: 'holdfast resource offline " + name + "'");
+    HOLDFAST_CHECK(ended_everywhere(name));
     if (wanted_online(tree_, name))
       return refuse(ErrorCode::busy, "'" + name + "' is wanted online and may start at any moment",
                     "take it offline first: 'holdfast resource offline " + name + "'");

@@ -141,7 +141,7 @@ std::string Planner::describe() const {
 }
 
 tl::unexpected<Error> Planner::refuse(ErrorCode code, std::string why, std::string hint) const {
-  return fail(code, "cannot " + describe() + ": " + why, 0, std::move(hint));
+  return fail(code, without_logins("cannot " + describe() + ": " + why, "***"), 0, std::move(hint));
 }
 tl::unexpected<Error> Planner::refuse(Error error) const {
   return refuse(error.code, error.message, error.hint);

@@ -4,6 +4,8 @@
 
 #include "base/disk_identity.h"
 #include "core/commands/objects.h"
+#include "core/commands/raw_changes.h"
+#include "core/failover/dependency_graph.h"
 #include "core/failover/disks.h"
 #include "core/failover/facts.h"
 #include "core/properties/fields.h"
@@ -105,7 +107,12 @@ Status check_groups(const Tree& tree) {
 Status check_resources(const Tree& tree) {
   std::vector<std::string> disks;
   std::vector<IpBytes> addresses;
-  for (const auto& name : tree.children("resources")) {
+  const auto names = tree.children("resources");
+  const failover::DependencyGraph graph(names, [&](size_t i) {
+    return failover::providers_named(tree.get(resource_path(names[i]), resource::Dependencies));
+  });
+  const bool has_cycle = graph.providers_first.size() < names.size();
+  for (const auto& name : names) {
     std::string key = resource_path(name), group = tree.get(key, resource::Group),
                 type = tree.get(key, resource::Type);
     if (group.empty() || !tree.exists(group_path(group)))
@@ -119,7 +126,7 @@ Status check_resources(const Tree& tree) {
       if (tree.get(resource_path(provider), resource::Group) != group)
         return broken("S6", "'" + key + "' depends on '" + provider + "' of another group");
     }
-    if (auto cycle = dependency_cycle(tree, name, dependencies); !cycle.empty())
+    if (auto cycle = has_cycle ? dependency_cycle(tree, name, dependencies) : ""; !cycle.empty())
       return broken("S6", "dependencies go round: " + cycle);
     HOLDFAST_CHECK(check_node_list(tree, key, resource::PossibleOwners));
     HOLDFAST_CHECK(check_values(tree, key, Scope::resource, type));
@@ -189,6 +196,7 @@ Status hold_to_schema(const Tree& tree, Transaction* transaction) {
                 sound.error().hint.empty() ? "use the command for it, which keeps the rest in step"
                                            : sound.error().hint);
   HOLDFAST_CHECK(check_given_disks(tree, changed));
+  HOLDFAST_CHECK(protect_runtime_state(tree, changed, transaction));
   // As any command that changes how objects refer to each other: it was judged against this tree.
   const Value* structure = tree.find_value("cluster", cluster::Structure);
   const uint64_t counter = tree.get("cluster", cluster::Structure);

@@ -2,6 +2,7 @@
 #include <set>
 
 #include "core/configuration/configuration.h"
+#include "core/failover/dependency_graph.h"
 #include "core/failover/facts.h"
 #include "core/properties/fields.h"
 #include "core/properties/secrets.h"
@@ -95,7 +96,9 @@ class Difference {
     create_resources();
     for (const auto& [name, settings] : to_.resources) {
       if (!from_.resources.count(name) || gone_.count(name)) continue;
-      const Settings& before = from_.resources.at(name);
+      Settings before = from_.resources.at(name);
+      if (const auto rest = remaining_needs_.find(name); rest != remaining_needs_.end())
+        before[std::string(resource::Dependencies.name)] = list_value(rest->second);
       if (text(before, resource::Group) != text(settings, resource::Group)) {
         out_.push_back(command(C::RESOURCE_MOVE, name, true));
         out_.back().set_target(text(settings, resource::Group));
@@ -129,6 +132,7 @@ class Difference {
         return std::any_of(names.begin(), names.end(), [&](const auto& n) { return gone_.count(n) != 0; });
       });
       if (needs.size() == before) continue;
+      remaining_needs_[name] = needs;
       out_.push_back(command(C::RESOURCE_SET, name));
       give(out_.back(), resource::Dependencies, list_value(needs));
     }
@@ -175,18 +179,12 @@ class Difference {
                                                   bool reversed) {
     std::vector<std::string> out;
     std::set<std::string> left = names;
-    while (!left.empty()) {
-      std::vector<std::string> ready;
-      for (const auto& name : left) {
-        const auto needs = failover::providers_named(items(all.at(name), resource::Dependencies));
-        if (std::none_of(needs.begin(), needs.end(),
-                         [&](const auto& need) { return need != name && left.count(need) != 0; }))
-          ready.push_back(name);
-      }
-      if (ready.empty()) ready.assign(left.begin(), left.end());
-      for (const auto& name : ready) left.erase(name);
-      out.insert(out.end(), ready.begin(), ready.end());
-    }
+    const std::vector<std::string> sorted(names.begin(), names.end());
+    const failover::DependencyGraph graph(sorted, [&](size_t i) {
+      return failover::providers_named(items(all.at(sorted[i]), resource::Dependencies));
+    });
+    for (const size_t i : graph.providers_first) out.push_back(std::move(left.extract(sorted[i]).value()));
+    out.insert(out.end(), left.begin(), left.end());
     if (reversed) std::reverse(out.begin(), out.end());
     return out;
   }
@@ -194,6 +192,7 @@ class Difference {
   const Configuration& from_;
   const Configuration& to_;
   std::set<std::string> gone_;
+  std::map<std::string, std::vector<std::string>> remaining_needs_;  // after the deletions
   std::vector<api::Command> out_;
 };
 

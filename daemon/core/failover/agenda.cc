@@ -14,7 +14,9 @@ std::string only_group(const Tree& tree, const ChangeNotice& notice) {
     const std::string_view group = rest.substr(0, rest.find('/'));
     return whole_key && group == rest ? "" : std::string(group);
   }
-  if (whole_key || notice.name == resource::Group || parent_path(notice.key) != "resources") return {};
+  if (whole_key || notice.name == resource::Group || notice.name == resource::FormerClaims ||
+      parent_path(notice.key) != "resources")
+    return {};
   return tree.get(notice.key, resource::Group);
 }
 

@@ -202,6 +202,8 @@ void Director::evaluate_group(const std::string& name, const Resources& resource
     evaluate_move(group, resources);
   } else if (group.released()) {
     if (wanted) finish_move(group, group.owner, "stays: the move was taken back");
+  } else if (!group.failover_wanted() && !group.failed && !running_in_maintenance(tree, resources).empty()) {
+    return;  // the end of the maintenance puts the group on the agenda again
   } else if (group.failover_wanted() && !draining) {
     evaluate_failover_request(group, resources);
   } else if (draining) {

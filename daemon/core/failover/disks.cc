@@ -50,6 +50,17 @@ std::string other_with_disk(const Tree& tree, const std::string& resource, const
   return {};
 }
 
+Status check_not_a_data_disk(const Tree& tree, const std::string& device,
+                             std::vector<std::string> identities) {
+  if (mutant(Mutant::quorum_onto_data_disk)) return {};
+  identities.push_back(device);
+  for (const auto& name : identities)
+    if (const auto resource = other_with_disk(tree, "", name); !name.empty() && !resource.empty())
+      return fail(ErrorCode::busy, "the LUN is the data disk of resource '" + resource + "'", 0,
+                  "Choose an unused LUN for the quorum");
+  return {};
+}
+
 bool is_disk_unclear(const Tree& tree, const std::string& resource) {
   const std::string device = device_of(tree, resource);
   return !device.empty() && !is_known_everywhere(device);

@@ -16,6 +16,9 @@ namespace holdfast::core {
 std::string disk_of(const Tree& tree, const std::string& resource);
 // Another resource that has this disk, or runs with it still; empty: none.
 std::string other_with_disk(const Tree& tree, const std::string& resource, const std::string& disk);
+// Fails if a resource manages the LUN that has the name `device` or one of `identities`.
+Status check_not_a_data_disk(const Tree& tree, const std::string& device,
+                             std::vector<std::string> identities);
 // Device is a name of one machine, which has not been replaced yet.
 bool is_disk_unclear(const Tree& tree, const std::string& resource);
 // What only an administrator can say about it, with the command; empty: nothing.

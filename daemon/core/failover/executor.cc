@@ -67,14 +67,17 @@ size_t Executor::evaluate(Instant now) {
   wake_at_ = Instant::infinite();
   awaits_lease_ = false;
   reported_.clear();
+  runs_.clear();
   if (lost_) {
     for (auto& [name, local] : locals_) watch_deadlines(name, local, now);
     return 0;
   }
-  if (!host_.ready()) return 0;
+  if (!host_.ready() && !(stopping_ && announced_)) return 0;
   announced();
   if (!deleted_.empty()) agenda_.add_all();
   if (agenda_.has_all()) drop_deleted(now);
+  if (agenda_.has_all() || !former_claims_.empty())
+    former_claims_ = failover::former_claims(host_.database());
   beside_owner_.clear();
   const auto due = agenda_.take(host_.database());
   allow_for_holds(agenda_.groups(), now);
@@ -93,11 +96,17 @@ void Executor::evaluate_reported(Instant now) {
   const auto reported = std::exchange(reported_, {});
   if (lost_ || !host_.ready() || !announced_ || !beside_owner_.empty() || !deleted_.empty())
     return (void)evaluate(now);
-  for (const auto& name : reported) {
+  bool evaluated = false;
+  for (const auto& [name, resources] : reported) {
+    if (const auto run = runs_.find(name); run != runs_.end() && advance(run->second, resources, now))
+      continue;
+    runs_.erase(name);
+    evaluated = true;
     const GroupFacts group = failover::read_group(host_.database(), name);
     if (!group.exists) return (void)evaluate(now);
     evaluate_group(group, host_.database().resources_of(name), now);
   }
+  if (!evaluated) return;
   tell_left();
   end_idle_monitors();
 }
@@ -126,18 +135,22 @@ void Executor::drop_deleted(Instant now) {
   }
 }
 
-// Does anything run that would lose what it needs with this one?
-bool Executor::needed(const std::string& name, const GroupFacts& group, const Resources& resources,
-                      bool may_run) const {
-  return std::any_of(resources.begin(), resources.end(), [&](const ResourceFacts& other) {
-    if (!active(locals_.at(other.name))) return false;
-    return std::any_of(other.needs.begin(), other.needs.end(), [&](const auto& either) {
-      return std::find(either.begin(), either.end(), name) != either.end() &&
-             std::none_of(either.begin(), either.end(), [&](const auto& alternative) {
-               return alternative != name && sound(alternative, group, resources, may_run);
-             });
-    });
-  });
+// The instance in the monitor has the plug-in, and the generation, of the resource as it was opened.
+void Executor::retire_if_replaced(const std::string& name, Local& local, Instant now) {
+  if (!local.replaced) return;
+  if (active(local)) {
+    if (local.phase != Phase::terminating && local.phase != Phase::stuck)
+      send(name, local, monitor::Order::TERMINATE, now);
+    return;
+  }
+  close_instance(name, local);
+  start_anew(local);
+  local.replaced = local.alone = false;
+  local.message.clear();
+}
+
+bool Executor::is_stopping() const {
+  return stopping_ || host_.database().get(node_path(host_.self()), node::Stopping);
 }
 
 bool Executor::group_may_run(const GroupFacts& group) const {
@@ -145,7 +158,7 @@ bool Executor::group_may_run(const GroupFacts& group) const {
       group.failover_wanted() || failover_asked_.count(group.name))
     return false;
   // A node that stops keeps nothing online: what can move is moved, the rest is ended here in an orderly way.
-  return !host_.database().get(node_path(host_.self()), node::Stopping);
+  return !is_stopping();
 }
 
 void Executor::evaluate_group(const GroupFacts& group, const std::vector<std::string>& names, Instant now) {
@@ -167,34 +180,13 @@ void Executor::evaluate_group(const GroupFacts& group, const std::vector<std::st
     unpublished_since_.erase(group.name);
     return;
   }
-  // Read once: nothing is proposed before the states are published.
-  Resources resources;
-  resources.reserve(names.size());
-  for (const auto& name : names) {
-    locals_[name].group = group.name;
-    resources.push_back(failover::read_resource(host_.database(), name));
-  }
-  failover::order_nested_mounts(host_.database(), resources, [&](const ResourceFacts& outer) {
-    return outer.persistent.value_or(group.persistent) || active(locals_[outer.name]);
-  });
-  ask_for_failover(group, resources);
-  const bool may_run = group_may_run(group) && !any_stuck(names);
-  if (!may_run || !failover::wanted_online(host_.database(), group, names)) end_turn(group);
-  // Nothing outlives the service of its node: one that stops ends in an orderly way also what is in
-  // maintenance.
-  const bool stopping = host_.database().get(node_path(host_.self()), node::Stopping);
-  for (const auto& resource : resources) {
-    Local& local = locals_[resource.name];
-    if (local.phase == Phase::failed && local.count_failure)
-      fail_resource(resource.name, local, local.message, now);
-    watch_deadlines(resource.name, local, now);
-    clear(group, resource.name, local, now);
-    if ((group.maintenance || resource.maintenance) && !stopping) continue;
-    drive(group, resources, resource, may_run, now);
-    if (local.uses_files != active(local)) host_.files_used(resource.name, local.uses_files = active(local));
-  }
+  GroupRun run = read_run(group, names);
+  if (!run.may_run || !failover::wanted_online(host_.database(), group, names)) end_turn(group);
+  for (size_t i = 0; i < names.size(); ++i) evaluate_resource(run, i, now);
   publish(group, names, now);
-  if (!may_run || !at_rest(group, names)) agenda_.add(group.name);
+  if (run.may_run && at_rest(group, names)) return;
+  agenda_.add(group.name);
+  runs_.insert_or_assign(group.name, std::move(run));
 }
 
 // Of a group that may run here: everything is as it is wanted, and the database says so.
@@ -212,6 +204,10 @@ bool Executor::at_rest(const GroupFacts& group, const std::vector<std::string>& 
 void Executor::ask_for_failover(const GroupFacts& group, const Resources& resources) {
   failover_asked_.erase(group.name);
   if (group.failed || group.moving() || group.maintenance) return;
+  // A failover would have to stop a resource that is in maintenance.
+  if (std::any_of(resources.begin(), resources.end(),
+                  [&](const auto& r) { return r.maintenance && active(locals_[r.name]); }))
+    return;
   for (const auto& facts : resources) {
     const Local& local = locals_[facts.name];
     if (local.phase != Phase::failed || !local.exhausted) continue;
@@ -256,7 +252,7 @@ bool Executor::may_start(const GroupFacts& group, const ResourceFacts& resource,
     }
   }
   if (!announced_) return false;  // R4
-  if (is_disk_unclear(host_.database(), resource.name)) return false;
+  if (is_disk_unclear(host_.database(), resource.name) || !claim_is_free(resource, local)) return false;
   if (!its_turn(group, now)) return false;
   if (now < local.not_before) {
     wake(local.not_before);
@@ -268,7 +264,7 @@ bool Executor::may_start(const GroupFacts& group, const ResourceFacts& resource,
       return false;
     }
     if (!clear(group, resource.name, local, now) && !mutant(Mutant::guard_forgotten)) {  // R3
-      wake(guard_until());
+      wake(guard_until(resource.name));
       return false;
     }
     if (const NodeId other = failover::left_elsewhere(host_, resource.name); !other.is_none()) {  // R7
@@ -289,45 +285,38 @@ bool Executor::may_start(const GroupFacts& group, const ResourceFacts& resource,
   return false;
 }
 
-// Online, to stay so, and so is everything that it needs: what depends on it may run. Dependencies have no
-// circles.
-bool Executor::sound(const std::string& name, const GroupFacts& group, const Resources& resources,
-                     bool may_run) const {
-  auto it = locals_.find(name);
-  auto facts =
-      std::find_if(resources.begin(), resources.end(), [&](const auto& r) { return r.name == name; });
-  if (it == locals_.end() || facts == resources.end()) return false;
-  const Local& local = it->second;
-  if (local.phase != Phase::online || local.generation != group.generation || local.play_failure)
+bool Executor::claim_is_free(const ResourceFacts& resource, Local& local) const {
+  if (former_claims_.empty()) return true;
+  const failover::Claim claim = failover::claim_of(host_.database(), resource.name);
+  for (auto [other, end] = former_claims_.equal_range(claim.object); other != end; ++other) {
+    const auto here = locals_.find(other->second);
+    const bool runs_here = here != locals_.end() && active(here->second);
+    if (other->second == resource.name || (claim.uniqueness != Uniqueness::cluster && !runs_here)) continue;
+    local.message = "Waiting for resource '" + other->second + "', which still uses " + claim.description;
     return false;
-  if (!facts->maintenance && !(may_run && facts->persistent.value_or(group.persistent))) return false;
-  return provided(*facts, group, resources, may_run);
+  }
+  return true;
 }
 
-bool Executor::provided(const ResourceFacts& resource, const GroupFacts& group, const Resources& resources,
-                        bool may_run) const {
-  return std::all_of(resource.needs.begin(), resource.needs.end(), [&](const auto& either) {
-    return std::any_of(either.begin(), either.end(),
-                       [&](const auto& provider) { return sound(provider, group, resources, may_run); });
-  });
+void Executor::evaluate_resource(const GroupRun& run, size_t i, Instant now) {
+  const ResourceFacts& resource = run.resources[i];
+  Local& local = *run.locals[i];
+  if (local.phase == Phase::failed && local.count_failure)
+    fail_resource(resource.name, local, local.message, now);
+  watch_deadlines(resource.name, local, now);
+  retire_if_replaced(resource.name, local, now);
+  clear(run.group, resource.name, local, now);
+  if ((run.group.maintenance || resource.maintenance) && !run.overrides_maintenance) return;
+  drive(run, i, now);
+  if (local.uses_files != active(local)) host_.files_used(resource.name, local.uses_files = active(local));
 }
 
-// Who could do with one of two addresses should still find both when both are coming.
-bool Executor::alternative_comes(const ResourceFacts& resource) const {
-  return std::any_of(resource.needs.begin(), resource.needs.end(), [&](const auto& either) {
-    return either.size() > 1 && std::any_of(either.begin(), either.end(), [&](const auto& provider) {
-             auto it = locals_.find(provider);
-             return it != locals_.end() && it->second.phase == Phase::online_pending &&
-                    it->second.failures.empty();
-           });
-  });
-}
-
-void Executor::drive(const GroupFacts& group, const Resources& resources, const ResourceFacts& resource,
-                     bool may_run, Instant now) {
-  Local& local = locals_[resource.name];
-  const bool goal = may_run && resource.persistent.value_or(group.persistent);
-  const bool providers_online = provided(resource, group, resources, may_run);
+void Executor::drive(const GroupRun& run, size_t i, Instant now) {
+  const GroupFacts& group = run.group;
+  const ResourceFacts& resource = run.resources[i];
+  Local& local = *run.locals[i];
+  const bool goal = run.may_run && resource.persistent.value_or(group.persistent);
+  const bool providers_online = provided(run, i);
   const bool keep = goal && providers_online && local.generation == group.generation;
   local.wanted = goal && !local.exhausted;
   if (!active(local) && local.wanted)
@@ -344,8 +333,8 @@ void Executor::drive(const GroupFacts& group, const Resources& resources, const 
         return;
       }
       // A dependent that still runs belongs to the earlier start of this one.
-      if (!providers_online || alternative_comes(resource) ||
-          needed(resource.name, group, resources, may_run) || !may_start(group, resource, local, now))
+      if (!providers_online || alternative_comes(resource) || needed(run, i) ||
+          !may_start(group, resource, local, now))
         return;
       if (!local.wanted) choose_monitor(resource, local);
       local.wanted = true;
@@ -358,7 +347,7 @@ void Executor::drive(const GroupFacts& group, const Resources& resources, const 
       if (!keep) send(resource.name, local, monitor::Order::TERMINATE, now);
       return;
     case Phase::online:
-      if (needed(resource.name, group, resources, may_run)) return;  // R2
+      if (needed(run, i)) return;  // R2
       if (local.play_failure) {
         local.play_failure = false;
         local.count_failure = true;
@@ -403,6 +392,7 @@ void Executor::send(const std::string& name, Local& local, monitor::Order::Actio
       local.published.clear();
       local.handed_over = order.handed_over();
       local.ordered_at = now;
+      local.claim = failover::claim_of(host_.database(), name).object;
       break;
     case monitor::Order::OFFLINE:
       local.phase = Phase::offline_pending;
@@ -426,6 +416,11 @@ void Executor::terminate_all(Instant now) {
 
 bool Executor::all_offline() const {
   return std::none_of(locals_.begin(), locals_.end(), [](const auto& l) { return active(l.second); });
+}
+
+bool Executor::all_stopped() const {
+  return std::all_of(locals_.begin(), locals_.end(),
+                     [&](const auto& l) { return !active(l.second) && host_.files_kept(l.first); });
 }
 
 bool Executor::owns_nothing() const {

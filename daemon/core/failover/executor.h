@@ -21,6 +21,8 @@
 #include <string>
 
 #include "core/failover/agenda.h"
+#include "core/failover/claims.h"
+#include "core/failover/dependency_graph.h"
 #include "core/failover/facts.h"
 #include "core/failover/failover_host.h"
 #include "core/failover/local_monitors.h"
@@ -37,7 +39,7 @@ class Executor {
   // Only the groups whose resources the monitor has spoken of: all that has changed since.
   void evaluate_reported(Instant now);
   bool has_reports() const { return !reported_.empty(); }
-  void on_report(const monitor::Report& report, Instant now);
+  void on_report(monitor::Report report, Instant now);
   void on_committed(const std::vector<ChangeNotice>& notices);
   void monitor_started(const MonitorStarted& started) { monitors_.started(started); }
   // A monitor has outlived the last life of the service, and its resources with it.
@@ -52,6 +54,9 @@ class Executor {
   void reset_proposals() { busy_.clear(); }
   // Membership is lost: everything is terminated, nothing is started any more.
   void terminate_all(Instant now);
+  // Returns true if the value changed. See FailoverManager::set_stopping().
+  bool set_stopping(bool stopping) { return std::exchange(stopping_, stopping) != stopping; }
+  bool all_stopped() const;
   bool all_offline() const;
   bool owns_nothing() const;
   // A resource, if any, that could not be ended here although its group has another owner by now.
@@ -102,6 +107,8 @@ class Executor {
     bool unswept = false;          // left, and no sweep has looked at it yet
     std::string told;              // what the database says of it in `Left`; empty: nothing
     uint64_t clear_in = 0;         // the generation in which no removed node can run it any more (R3)
+    bool replaced = false;         // the resource was created again or changed its group: close the instance
+    std::string claim;  // the object with which it was started; empty: none, or unknown after an adoption
     bool held = false;
     bool uses_files = false;  // as the host was told
     std::string message;
@@ -117,6 +124,18 @@ class Executor {
 
   using Resources = std::vector<failover::ResourceFacts>;  // of one group
 
+  // A group of this node as its last evaluation read it. Kept while resources start or stop, so that a report
+  // costs time only for the neighbours of its resource. The vectors have one entry for each resource.
+  struct GroupRun {
+    failover::GroupFacts group;
+    Resources resources;
+    std::vector<Local*> locals;
+    failover::DependencyGraph graph;
+    std::vector<bool> sound;  // online and staying online, like everything that it needs
+    bool may_run = false;
+    bool overrides_maintenance = false;
+  };
+
   void evaluate_group(const failover::GroupFacts& group, const std::vector<std::string>& names, Instant now);
   bool group_may_run(const failover::GroupFacts& group) const;
   bool at_rest(const failover::GroupFacts& group, const std::vector<std::string>& resources) const;
@@ -125,15 +144,18 @@ class Executor {
   void watch_deadlines(const std::string& name, Local& local, Instant now);
   bool may_start(const failover::GroupFacts& group, const failover::ResourceFacts& resource, Local& local,
                  Instant now);
-  bool sound(const std::string& name, const failover::GroupFacts& group, const Resources& resources,
-             bool may_run) const;
+  bool is_stopping() const;
+  void retire_if_replaced(const std::string& name, Local& local, Instant now);
+  bool claim_is_free(const failover::ResourceFacts& resource, Local& local) const;
+  void release_claims(Edit& edit, const failover::GroupFacts& group, const std::string& resource,
+                      Instant now);
   bool any_stuck(const std::vector<std::string>& resources) const;
   void keep_left(const std::vector<Left>& left);
   void renew_left(Edit& edit, uint64_t joins);
   void excuse(Edit& edit, const std::string& node) const;
   void tell_left();
-  void drive(const failover::GroupFacts& group, const Resources& resources,
-             const failover::ResourceFacts& resource, bool may_run, Instant now);
+  void evaluate_resource(const GroupRun& run, size_t i, Instant now);
+  void drive(const GroupRun& run, size_t i, Instant now);
   void publish(const failover::GroupFacts& group, const std::vector<std::string>& resources, Instant now);
   void add_states(Edit& edit, std::string& what, const failover::GroupFacts& group,
                   const std::vector<std::string>& resources) const;
@@ -150,12 +172,15 @@ class Executor {
   void fill_online(monitor::Order& order, const std::string& name) const;
   void drop_deleted(Instant now);
   static uint64_t published_state(const Local& local);
-  bool provided(const failover::ResourceFacts& resource, const failover::GroupFacts& group,
-                const Resources& resources, bool may_run) const;
-  bool needed(const std::string& name, const failover::GroupFacts& group, const Resources& resources,
-              bool may_run) const;
+  // executor_dependencies.cc
+  GroupRun read_run(const failover::GroupFacts& group, const std::vector<std::string>& names);
+  bool advance(GroupRun& run, const std::set<std::string>& reported, Instant now);
+  static bool is_sound(const GroupRun& run, size_t i);
+  static bool provided(const GroupRun& run, size_t i);
+  static bool needed(const GroupRun& run, size_t i);
   bool alternative_comes(const failover::ResourceFacts& resource) const;
   // executor_guard.cc
+  Instant guard_until(const std::string& resource) const;
   void allow_for_holds(const failover::GroupIndex& index, Instant now);
   bool clear(const failover::GroupFacts& group, const std::string& resource, Local& local, Instant now);
   // executor_turn.cc
@@ -174,12 +199,15 @@ class Executor {
   std::map<std::string, Local> locals_;
   std::vector<std::string> deleted_;  // of those, what the database has no more and has not ended yet
   failover::Agenda agenda_;
-  std::set<std::string> reported_;                     // groups
-  std::set<std::string> busy_;                         // groups with a state proposal under way
-  std::map<std::string, std::string> failover_asked_;  // group -> why this node gave it up
-  std::map<std::string, Instant> unpublished_since_;   // groups whose states in the database are behind
-  std::map<std::string, Turn> turns_;                  // by group
+  std::map<std::string, std::set<std::string>> reported_;  // resources, by group
+  std::set<std::string> busy_;                             // groups with a state proposal under way
+  std::map<std::string, std::string> failover_asked_;      // group -> why this node gave it up
+  std::map<std::string, Instant> unpublished_since_;       // groups whose states in the database are behind
+  std::map<std::string, Turn> turns_;                      // by group
   LocalMonitors monitors_;
+  std::map<std::string, GroupRun> runs_;
+  std::multimap<std::string, std::string> former_claims_;
+  bool stopping_ = false;
   bool lost_ = false;
   bool announcing_ = false, announced_ = false;  // R4
   bool adopted_ = false;

@@ -3,6 +3,7 @@
 
 #include "base/mutant.h"
 #include "core/failover/executor.h"
+#include "core/failover/storage_stack.h"
 #include "core/properties/bounds.h"
 
 namespace holdfast::core {
@@ -11,6 +12,11 @@ using failover::GroupFacts;
 
 Instant Executor::guard_until() const {
   return std::max(host_.guard_until(), all_held_at_);
+}
+
+Instant Executor::guard_until(const std::string& resource) const {
+  const bool unmounts = !guard_until().is_never() && failover::is_unfenced_mount(host_.database(), resource);
+  return guard_until() + (unmounts ? terminate_max : Duration());
 }
 
 // A node begins to hold its resources when its lease ends. Its groups may have been taken over already, or
@@ -38,7 +44,7 @@ bool Executor::clear(const GroupFacts& group, const std::string& resource, Local
       group.settled() && !mutant(Mutant::waits_for_nobody) &&
       (mutant(Mutant::wait_lost_with_the_move) ||
        host_.database().get(resource_path(resource), resource::StateGeneration) == group.settled_generation);
-  if (!handed_over && now < guard_until()) return false;
+  if (!handed_over && now < guard_until(resource)) return false;
   local.clear_in = group.generation;
   return true;
 }

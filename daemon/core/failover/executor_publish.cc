@@ -5,6 +5,7 @@
 #include "base/mutant.h"
 #include "core/failover/executor.h"
 #include "core/failover/group_state.h"
+#include "core/failover/left.h"
 #include "core/failover/parameters.h"
 #include "core/failover/storage_stack.h"
 #include "core/properties/bounds.h"
@@ -27,6 +28,7 @@ void Executor::fill_online(monitor::Order& order, const std::string& name) const
   order.set_deadlock_timeout_ms(
       static_cast<uint32_t>(std::min<int64_t>(facts.deadlock_timeout.ms(), UINT32_MAX)));
   order.set_generation(group.generation);
+  order.set_stop_with_lease(failover::is_unfenced_mount(tree, name));
   // Not what it never got: then the kernel of an earlier owner may still answer for an address.
   order.set_handed_over(group.settled() &&
                         tree.get(resource_path(name), resource::EndedGeneration) == group.settled_generation);
@@ -125,6 +127,24 @@ void Executor::add_states(Edit& edit, std::string& what, const GroupFacts& group
   }
 }
 
+void Executor::release_claims(Edit& edit, const GroupFacts& group, const std::string& resource, Instant now) {
+  const std::string path = resource_path(resource);
+  const Tree::Key& key = host_.database().key(path);
+  if (key.find(resource::FormerClaims) == nullptr) return;
+  const Local& local = locals_.at(resource);
+  if (local.clear_in != group.generation) return wake(std::max(now, guard_until(resource)));
+  if ((active(local) && local.claim.empty()) || !failover::left_elsewhere(host_, resource).is_none()) return;
+  std::vector<std::string> in_use;
+  if (active(local) && local.claim != failover::claim_of(host_.database(), resource).object)
+    in_use = {local.claim};
+  if (!in_use.empty() && key.get(resource::FormerClaims) == in_use) return;
+  edit.require_unchanged(path, Sequence{key.newest_below});
+  if (in_use.empty())
+    edit.unset(path, resource::FormerClaims);
+  else
+    edit.set(path, resource::FormerClaims, in_use);
+}
+
 // One update for everything of the group that changed: states, the release of a planned move, a request to
 // fail over.
 void Executor::publish(const GroupFacts& group, const std::vector<std::string>& resources, Instant now) {
@@ -148,6 +168,7 @@ void Executor::publish(const GroupFacts& group, const std::vector<std::string>& 
   Edit edit;
   std::string what;
   add_states(edit, what, group, resources);
+  for (const auto& name : resources) release_claims(edit, group, name, now);
   bool urgent = settled;
   // R5: what is said about the whole group holds for the group as it is now, not for a later move.
   const auto about_group = [&](const std::string& text) {
@@ -203,11 +224,13 @@ void Executor::publish(const GroupFacts& group, const std::vector<std::string>& 
   edit.require_equal(path, group::Owner, group.owner.value)
       .require_equal(path, group::Generation, group.generation);
   busy_.insert(group.name);
-  host_.propose(edit.done(), "state of " + what + " on node '" + node_name(tree, host_.self()) + "'",
-                [this, name = group.name](const Status&) {
-                  busy_.erase(name);
-                  wake_at_ = Instant{1};  // look again with the next event
-                });
+  host_.propose(
+      edit.done(),
+      "state of " + (what.empty() ? group.name : what) + " on node '" + node_name(tree, host_.self()) + "'",
+      [this, name = group.name](const Status&) {
+        busy_.erase(name);
+        wake_at_ = Instant{1};  // look again with the next event
+      });
 }
 
 }  // namespace holdfast::core

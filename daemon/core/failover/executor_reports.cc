@@ -1,9 +1,11 @@
 // What the resource monitor reports, and the ladder of failures.
 #include <algorithm>
 
+#include "base/mutant.h"
 #include "core/failover/executor.h"
 #include "core/properties/bounds.h"
 #include "core/properties/fields.h"
+#include "core/properties/secrets.h"
 
 namespace holdfast::core {
 
@@ -36,11 +38,12 @@ std::vector<std::string> published_by(const monitor::Report& report) {
 }
 }  // namespace
 
-void Executor::on_report(const monitor::Report& report, Instant now) {
+void Executor::on_report(monitor::Report report, Instant now) {
   auto it = locals_.find(report.resource());
   if (it == locals_.end()) return;
   Local& local = it->second;
-  reported_.insert(local.group);
+  report.set_message(without_secrets_of(host_.database(), report.resource(), report.message()));
+  reported_[local.group].insert(report.resource());
   agenda_.add(local.group);
   // Reports about an order that was followed by a newer one say nothing any more.
   if (local.left || (report.order() != 0 && report.order() != local.order)) return;
@@ -78,6 +81,9 @@ void Executor::on_report(const monitor::Report& report, Instant now) {
     default:
       return;
   }
+  const bool succeeded = (before == Phase::online_pending && local.phase == Phase::online) ||
+                         (before == Phase::offline_pending && report.state() == monitor::OFFLINE);
+  if (!succeeded) runs_.erase(local.group);
   if (before != local.phase)
     host_.event("RESOURCE_STATE", report.resource(), "", state_name(report.state()), report.message());
 }
@@ -243,6 +249,9 @@ void Executor::on_committed(const std::vector<ChangeNotice>& notices) {
     }
     // Whoever ran it in its last group may be another node.
     if (n.name == resource::Group || n.kind == Kind::key_created) local.clear_in = 0;
+    if ((n.name == resource::Group || n.name == resource::Type || n.kind == Kind::key_deleted) &&
+        announced_ && !mutant(Mutant::instance_outlives_resource))
+      local.replaced = true;
     // Before that it is what the log tells of the past.
     if (n.name == resource::FailRequest && n.kind == Kind::value_set && local.phase == Phase::online &&
         announced_)

@@ -1,4 +1,5 @@
 #include "core/failover/facts.h"
+#include "core/failover/storage_stack.h"
 
 #include <algorithm>
 
@@ -67,7 +68,7 @@ ResourceFacts read_resource(const Tree& tree, const std::string& resource) {
 bool guarded(const Tree& tree, const ResourceFacts& resource) {
   // A volume group starts on reserved disks alone.
   if (resource.type == "physical-disk" || resource.type == "volume-group") return true;
-  if (resource.type != "filesystem") return false;
+  if (resource.type != "filesystem" || is_unfenced_mount(tree, resource.name)) return false;
   return std::any_of(resource.dependencies.begin(), resource.dependencies.end(), [&](const auto& provider) {
     const std::string type = tree.get(resource_path(provider), resource::Type);
     return type == "physical-disk" || type == "volume-group";

@@ -31,9 +31,8 @@ class FailoverHost {
   virtual Instant guard_until() const = 0;
   // The working lease of this node has not lapsed: what no reservation guards may come up on it.
   virtual bool has_lease() const { return true; }
-  // Resources of which this node has said, since it last started, that it could not end them. Known before it
-  // has joined, and so before the database says it.
-  virtual std::vector<std::string> left_at(NodeId) const { return {}; }
+  // True if the node's heartbeats report that it failed to stop the resource. This is known before it joins.
+  virtual bool reports_left(NodeId, const std::string& /*resource*/) const { return false; }
   virtual uint16_t cluster_tag() const = 0;
   virtual Load load_of(NodeId node) const = 0;
   // A member that is heard on every network and sees the quorum LUN: as well as ever.

@@ -33,8 +33,13 @@ class FailoverManager {
   void on_lost_membership(Instant now);
   // This step has had work enough: decisions are made in the next.
   void defer(Instant now) { not_before_ = std::max(not_before_, now + Duration{1}); }
-  void look_again();                           // at all groups
-  void begin_drain(Instant) { look_again(); }  // node flag Stopping is in the database
+  void look_again();  // at all groups
+  // While set, all local resources are stopped in order, whether or not updates can be committed.
+  void set_stopping(bool stopping) {
+    if (executor_.set_stopping(stopping)) look_again();
+  }
+  // True if no local resource runs or waits for its checkpointed files to be stored.
+  bool all_stopped() const { return executor_.all_stopped(); }
   bool local_all_offline() const { return executor_.all_offline(); }
   bool owns_nothing() const { return executor_.owns_nothing(); }
   const std::string& beside_owner() const { return executor_.beside_owner(); }

@@ -5,6 +5,7 @@
 
 #include "core/failover/facts.h"
 #include "core/failover/group_state.h"
+#include "core/failover/storage_stack.h"
 #include "core/properties/bounds.h"
 
 namespace holdfast::core {
@@ -25,6 +26,8 @@ class Schedule {
     const auto facts = failover::read_resource(tree_, name);
     Duration begins = detection_max(timing_) + failover::read_group(tree_, facts.group).start_delay;
     if (!failover::guarded(tree_, facts)) begins = std::max(begins, takeover_unguarded_from(timing_));
+    if (failover::is_unfenced_mount(tree_, name))
+      begins = std::max(begins, takeover_unguarded_from(timing_) + terminate_max);
     for (const auto& provider : facts.dependencies) begins = std::max(begins, online_after(provider));
     return known->second =
                begins + Duration::milliseconds(static_cast<uint32_t>(key.get(resource::OnlineMs)));

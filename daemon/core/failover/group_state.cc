@@ -1,5 +1,6 @@
 #include "core/failover/group_state.h"
 
+#include "base/mutant.h"
 #include "core/failover/facts.h"
 #include "core/failover/node_maintenance.h"
 #include "core/properties/fields.h"
@@ -47,6 +48,16 @@ GroupState derive_group_state(const Tree& tree, std::string_view group, NodeSet 
   if (any_pending) return GroupState::pending;
   if (online == 0) return GroupState::offline;
   return online == resources.size() ? GroupState::online : GroupState::partial_online;
+}
+
+std::string running_in_maintenance(const Tree& tree, const std::vector<std::string>& resources) {
+  if (mutant(Mutant::moves_despite_maintenance)) return {};
+  for (const auto& name : resources) {
+    if (!tree.get(resource_path(name), resource::Maintenance)) continue;
+    const ResourceState state = resource_state(tree, name);
+    if (state != ResourceState::offline && state != ResourceState::failed) return name;
+  }
+  return {};
 }
 
 GroupState derive_group_state(const Tree& tree, std::string_view group) {

@@ -34,4 +34,8 @@ GroupState derive_group_state(const Tree& tree, std::string_view group, NodeSet 
 GroupState derive_group_state(const Tree& tree, std::string_view group, NodeSet members,
                               const std::vector<std::string>& resources);
 
+// Returns one of `resources` that is in maintenance and has not stopped, or an empty string. The cluster
+// does not stop such a resource, so its group cannot move.
+std::string running_in_maintenance(const Tree& tree, const std::vector<std::string>& resources);
+
 }  // namespace holdfast::core

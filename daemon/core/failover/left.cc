@@ -50,9 +50,7 @@ std::string left_text(const Tree& tree, NodeSet members, const std::string& reso
 }
 
 bool left_on(const FailoverHost& host, const std::string& resource, NodeId node) {
-  if (holds(host.database(), left_path(resource, node), node)) return true;
-  const auto said = host.left_at(node);
-  return std::find(said.begin(), said.end(), resource) != said.end();
+  return holds(host.database(), left_path(resource, node), node) || host.reports_left(node, resource);
 }
 
 NodeId left_elsewhere(const FailoverHost& host, const std::string& resource) {

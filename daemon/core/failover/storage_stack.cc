@@ -1,4 +1,6 @@
 #include "core/failover/storage_stack.h"
+#include "base/mutant.h"
+#include "core/properties/bounds.h"
 
 #include <algorithm>
 #include <filesystem>
@@ -36,6 +38,39 @@ std::vector<std::string> indirect_disks(const Tree& tree, const ResourceFacts& r
     return tree.get(resource_path(name), resource::Type) != "physical-disk";
   });
   return {all.begin(), all.end()};
+}
+
+bool is_unfenced_mount(const Tree& tree, const std::string& resource) {
+  if (tree.get(resource_path(resource), resource::Type) != "filesystem" ||
+      mutant(Mutant::unfenced_mount_outlives_lease))
+    return false;
+  std::map<std::string, bool> known;
+  const std::function<bool(const std::string&)> needs_disk = [&](const std::string& name) {
+    const auto [entry, is_new] = known.emplace(name, false);
+    if (!is_new) return entry->second;
+    const Tree::Key& key = tree.key(resource_path(name));
+    const auto needs = key.get(resource::Dependencies);
+    entry->second = key.get(resource::Type) == "physical-disk" ||
+                    std::any_of(needs.begin(), needs.end(), [&](const auto& need) {
+                      const auto either = alternatives(need);
+                      return std::all_of(either.begin(), either.end(), needs_disk);
+                    });
+    return entry->second;
+  };
+  return !needs_disk(resource);
+}
+
+Duration time_to_suspend(const Tree& tree, NodeId node) {
+  int64_t count = 0;
+  bool unmounts = false;
+  for (const auto& group : tree.children("groups")) {
+    if (tree.get(group_path(group), group::Owner) != node.value) continue;
+    for (const auto& resource : tree.resources_of(group)) {
+      ++count;
+      unmounts = unmounts || is_unfenced_mount(tree, resource);
+    }
+  }
+  return hold_each * count + (unmounts ? terminate_max : Duration());
 }
 
 void order_nested_mounts(const Tree& tree, std::vector<ResourceFacts>& resources,

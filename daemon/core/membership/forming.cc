@@ -2,6 +2,8 @@
 #include <algorithm>
 
 #include "base/mutant.h"
+#include "build_config.h"
+#include "core/log/lineage.h"
 #include "core/membership/membership.h"
 #include "core/properties/bounds.h"
 
@@ -18,6 +20,87 @@ bool Membership::is_outside(NodeId id, const PeerInfo& peer, const disk::Superbl
   });
 }
 
+uint64_t Membership::owners_lun_created_ms() const {
+  if (view_.owner == self_) return quorum_.created_ms();
+  const auto owner = peers_.find(view_.owner);
+  return owner == peers_.end() ? 0 : owner->second.quorum_created_ms;
+}
+
+LunVersion Membership::expected_lun(Instant now) const {
+  if (!view_.members.empty())
+    return {std::max(known_created_ms_, owners_lun_created_ms()), view_.epoch.value};
+  LunVersion newest{known_created_ms_, 0};
+  for (const auto& [id, peer] : peers_)
+    if (peer.quorum_created_ms != 0 && heard_recently(id, now))
+      newest = std::max(newest, LunVersion{peer.quorum_created_ms, peer.reaches_lun ? peer.disk_epoch : 0});
+  return newest;
+}
+
+// A view on the old LUN must give way, because nothing stops another view from forming on the new LUN.
+bool Membership::quorum_was_rebuilt(Instant now) const {
+  const uint64_t used = owners_lun_created_ms();
+  if (used == 0) return false;
+  return quorum_.created_ms() > used || std::any_of(peers_.begin(), peers_.end(), [&](const auto& peer) {
+           return peer.second.quorum_created_ms > used && heard_recently(peer.first, now);
+         });
+}
+
+NodeSet Membership::diverged() const {
+  if (view_.owner == self_) return diverged_;
+  const auto owner = peers_.find(view_.owner);
+  return owner == peers_.end() ? NodeSet() : owner->second.diverged;
+}
+
+// Only the forming node can repair the LUN from its replica. A replica that is newer than the LUN therefore
+// goes first, and then the lowest node id.
+bool Membership::forms_first(NodeId id, const PeerInfo& peer) const {
+  const disk::Superblock& superblock = quorum_.observation()->head.superblock;
+  if (!peer.reaches_lun) return false;
+  if (peer.phase == Phase::forming) return true;
+  // An earlier release reports any device that answers as reachable.
+  if (peer.quorum_created_ms == 0 && peer.disk_epoch != superblock.epoch() &&
+      !mutant(Mutant::blank_lun_is_reached))
+    return false;
+  const auto lead = [&](const wire::ReplicaState& replica) {
+    const bool newer = replica.sequence() > quorum_.logged_mark() && replica.epoch() >= superblock.epoch();
+    return newer && !predates_rebuild(replica, superblock) && !mutant(Mutant::newer_replica_ignored)
+               ? replica.sequence()
+               : 0;
+  };
+  return lead(peer.replica) == lead(replica_) ? id < self_ : lead(peer.replica) > lead(replica_);
+}
+
+std::string Membership::why_wait_for_peers(Instant now) const {
+  std::string why;
+  for (const auto& [id, peer] : peers_) {
+    if (!heard_recently(id, now)) continue;
+    if (peer.diverged.contains(self_))
+      return "the replica of this node has updates that the cluster lacks, because the quorum LUN was rolled "
+             "back. See " HOLDFAST_DOC_DIR "/runbooks/quorum-rolled-back.md";
+    if (!why.empty()) continue;
+    if (peer.phase == Phase::member || peer.phase == Phase::regroup)
+      why = "waiting for " + events_.node_name(id) + " to let this node join";
+    else if (peer.phase == Phase::leaving && !peer.resources_ended && peer.quorum_created_ms != 0 &&
+             peer.quorum_created_ms < quorum_.created_ms())
+      why = "waiting for " + events_.node_name(id) + " to stop its resources";
+  }
+  return why;
+}
+
+// A LUN that was rolled back looks like a clone of a LUN that the other nodes still use.
+std::string Membership::why_lun_may_be_a_copy(Instant now) const {
+  const disk::Superblock& superblock = quorum_.observation()->head.superblock;
+  if (mutant(Mutant::any_lun_is_the_quorum)) return {};
+  if (superblock.created_wall_ms() < expected_lun(now).created_ms) return "reading the quorum LUN";
+  if (replica_.epoch() <= superblock.epoch() || predates_rebuild(replica_, superblock)) return {};
+  NodeSet missing = events_.configured() - NodeSet::of(self_);
+  for (const auto& [id, peer] : peers_)
+    if (heard_recently(id, now) && peer.reaches_lun && is_outside(id, peer, superblock)) missing.remove(id);
+  if (missing.empty()) return {};
+  return "the quorum LUN is older than the replica of this node; waiting for " + events_.node_names(missing) +
+         " to see the same LUN. See " HOLDFAST_DOC_DIR "/runbooks/quorum-rolled-back.md";
+}
+
 std::string Membership::why_not_form(Instant now, Instant* silent_since) const {
   if (!obstacle_.empty()) return obstacle_;
   const auto& seen = quorum_.observation();
@@ -25,14 +108,14 @@ std::string Membership::why_not_form(Instant now, Instant* silent_since) const {
   if (now - started_at_ < (ended ? gathering_time(timing_) : forming_grace(timing_)))
     return "listening for a cluster to join";
   if (now < form_blocked_until_) return phase_reason_;
-  for (const auto& [id, peer] : peers_)
-    if (heard_recently(id, now) && (peer.phase == Phase::member || peer.phase == Phase::regroup))
-      return "waiting for " + events_.node_name(id) + " to let this node join";
+  if (std::string why = why_wait_for_peers(now); !why.empty()) return why;
+  if (!quorum_.mismatch().empty())
+    return quorum_.mismatch() + ". Check [quorum] in holdfast.toml, or see " HOLDFAST_DOC_DIR
+                                "/runbooks/start-by-force.md";
   if (!seen || !quorum_.reaches()) return "no member answers, and the quorum LUN is not reachable";
   if (now - seen->read_at > head_fresh_max) return "no member answers; reading the quorum LUN";
-  if (!seen->head.valid)
-    return seen->head.blank ? "the quorum LUN is blank: run 'holdfast cluster create'"
-                            : "the quorum LUN holds no valid superblock";
+  if (!seen->head.valid) return "the quorum LUN holds no valid superblock";
+  if (std::string why = why_lun_may_be_a_copy(now); !why.empty()) return why;
   const auto& superblock = seen->head.superblock;
   if (superblock.configured_nodes() != 0 && !NodeSet(superblock.configured_nodes()).contains(self_))
     return "this node was evicted from the cluster: run 'holdfast cluster destroy' here, then join again";
@@ -49,8 +132,7 @@ std::string Membership::why_not_form(Instant now, Instant* silent_since) const {
     // One that was evicted will not form, and a node that lost its replica may not know that it was.
     const bool evicted =
         superblock.configured_nodes() != 0 && !NodeSet(superblock.configured_nodes()).contains(id);
-    if (here && !evicted && it->second.reaches_lun && (id < self_ || it->second.phase == Phase::forming))
-      return events_.node_name(id) + " forms the cluster";
+    if (here && !evicted && forms_first(id, it->second)) return events_.node_name(id) + " forms the cluster";
   }
   if (superblock.orderly_shutdown() || all_here || mutant(Mutant::forms_at_once)) return {};
   // Else the holder may be alive and out of contact: the same key and beacon must have stood still long
@@ -84,7 +166,8 @@ void Membership::tick_joining(Instant now) {
   if (found_over_ == last) request.abandoned = found_holder_;
   found_over_ = last;
   View view;
-  view.epoch = Epoch{std::max({superblock.epoch(), highest_promise_, request.abandoned.counter()}) + 1};
+  view.epoch = Epoch{
+      std::max({superblock.epoch(), highest_promise_, request.abandoned.counter(), replica_.epoch()}) + 1};
   view.owner = self_;
   view.members[self_] = incarnation_;
   request.view = view.to_message();

@@ -123,6 +123,11 @@ bool Membership::note_peer(PeerInfo& peer, Incarnation incarnation, int network,
   peer.resources_ended = peer.resources_ended || hb.resources_ended();
   peer.heard = NodeSet(hb.heard());
   peer.disk_epoch = hb.disk_epoch();
+  peer.quorum_created_ms = hb.quorum_created_ms();
+  if (hb.has_replica()) peer.replica = hb.replica();
+  peer.diverged = NodeSet(hb.diverged());
+  peer.stopping = hb.stopping();
+  peer.runs_resources = hb.runs_resources();
   peer.applied = hb.applied_sequence();
   peer.lease = Duration::milliseconds(hb.lease_ms());
   // Who joins may be given what a node had that was removed just before. A member knows of every removal
@@ -132,7 +137,7 @@ bool Membership::note_peer(PeerInfo& peer, Incarnation incarnation, int network,
         std::max(guard_until_, received_at + with_drift(Duration::milliseconds(hb.guard_left_ms())));
   }
   peer.load = hb.load();
-  peer.left.assign(hb.left().begin(), hb.left().end());
+  peer.left = {{hb.left().begin(), hb.left().end()}, hb.left_filter()};
   peer.prolonged_until = hb.prolonged_ms() == 0
                              ? Instant()
                              : received_at + with_drift(Duration::milliseconds(hb.prolonged_ms()));
@@ -324,7 +329,13 @@ wire::Heartbeat Membership::make_heartbeat(Instant now) const {
   hb.set_reaches_lun(quorum_.reaches());
   hb.set_core_late_ms(core_late_ms_);
   *hb.mutable_load() = load_;
-  for (const auto& resource : left_) hb.add_left(resource);
+  for (const auto& resource : left_.listed) hb.add_left(resource);
+  if (!left_.filter.empty()) hb.set_left_filter(left_.filter);
+  hb.set_stopping(stopping_);
+  hb.set_runs_resources(!quorum_.reaches() && events_.runs_resources());
+  hb.set_quorum_created_ms(quorum_.created_ms());
+  if (view_.members.empty() && !mutant(Mutant::newer_replica_ignored)) *hb.mutable_replica() = replica_;
+  if (is_owner()) hb.set_diverged(diverged_.bits());
   if (now < prolonged_until_) hb.set_prolonged_ms(static_cast<uint32_t>((prolonged_until_ - now).ms() + 1));
   hb.set_going(phase_ == Phase::leaving);
   hb.set_resources_ended(resources_ended_);
@@ -446,12 +457,17 @@ void Membership::consider_join(Instant now) {
   if (view_.owner != self_ || recovered_ != Recovered::yes || now < join_blocked_until_ || quorum_.degraded())
     return;
   std::map<NodeId, Incarnation> joiners;
+  diverged_ = {};
   for (NodeId id : events_.configured() - view_.set()) {
     auto it = peers_.find(id);
     if (it == peers_.end() || it->second.phase != Phase::joining || it->second.going ||
         !heard_recently(id, now))
       continue;
     if (it->second.version_max < events_.functional_level()) continue;
+    if (events_.has_diverged(it->second.replica)) {
+      diverged_.add(id);
+      continue;
+    }
     if (!events_.connected(id) || !it->second.heard.contains_all(view_.set())) continue;
     bool all_hear_it = true;
     for (NodeId m : view_.set())
@@ -466,6 +482,7 @@ void Membership::consider_join(Instant now) {
 }
 
 void Membership::tick_member(Instant now) {
+  if (quorum_was_rebuilt(now)) return must_leave("the quorum was rebuilt on another LUN", now);
   NodeSet silent;
   for (const auto& [id, incarnation] : view_.members)
     if (id != self_ && !heard_recently(id, now)) silent.add(id);

@@ -14,6 +14,7 @@
 #include <optional>
 #include <string>
 
+#include "core/membership/name_filter.h"
 #include "core/properties/timing_settings.h"
 #include "core/quorum/quorum_manager.h"
 #include "proto/wire.pb.h"
@@ -63,6 +64,9 @@ class MembershipEvents {
   virtual NodeSet configured() const = 0;         // nodes of the database (or of the configuration file)
   virtual uint32_t functional_level() const = 0;  // of the database; a node that speaks less is not let in
   virtual std::string node_name(NodeId id) const = 0;
+  // True if the replica of a joining node has updates that the cluster lacks.
+  virtual bool has_diverged(const wire::ReplicaState&) const { return false; }
+  virtual bool runs_resources() const { return false; }
   virtual void trace(const std::string& text) = 0;
   std::string node_names(NodeSet nodes) const;  // "n1, n2": what people read has no ids
 };
@@ -85,6 +89,11 @@ struct PeerInfo {
   uint64_t echo_epoch = 0;
   NodeSet heard;
   uint64_t disk_epoch = 0;
+  uint64_t quorum_created_ms = 0;
+  wire::ReplicaState replica;
+  NodeSet diverged;
+  bool stopping = false;
+  bool runs_resources = false;
   uint64_t applied = 0;  // sequence of the newest update that is in its database
   Duration lease;        // as it said: the longest that it may still have
   wire::Load load;
@@ -93,8 +102,8 @@ struct PeerInfo {
   uint64_t accepted = 0;  // nomination it accepted
   uint64_t lost = 0;
   uint32_t version_max = 0;
-  std::vector<std::string> left;  // resources that an earlier life of it could not end
-  Instant prolonged_until;        // its authority in a maintenance, by our clock
+  NameFilter left;          // resources that an earlier life of it could not end
+  Instant prolonged_until;  // its authority in a maintenance, by our clock
 };
 
 class Membership {
@@ -129,7 +138,14 @@ class Membership {
   void set_load(wire::Load load) { load_ = load; }
   // Resources that an earlier life of this node could not end: the others must not take its return for an
   // end.
-  void set_left(std::vector<std::string> left) { left_ = std::move(left); }
+  void set_left(NameFilter left) { left_ = std::move(left); }
+  void set_stopping() { stopping_ = true; }
+  void set_replica(const wire::ReplicaState& replica) {
+    replica_ = replica;
+    known_created_ms_ = replica.quorum_created_ms();
+  }
+  // Sets the creation time of the quorum LUN that the cluster database names.
+  void set_quorum_created(uint64_t created_ms) { known_created_ms_ = created_ms; }
   // The others learn how much is left of it: the clock of a virtual machine may have stood still meanwhile.
   void set_prolonged(Instant until) { prolonged_until_ = until; }
   void set_applied(Sequence applied) { applied_ = applied; }
@@ -158,6 +174,11 @@ class Membership {
   // Nothing that no reservation guards may start before this: leases of removed nodes may still count.
   Instant guard_until() const { return guard_until_; }
   Incarnation incarnation() const { return incarnation_; }
+  const wire::ReplicaState& replica() const { return replica_; }
+  // The lowest version that the current quorum LUN can have.
+  LunVersion expected_lun(Instant now) const;
+  // Nodes that the quorum owner keeps out because their replicas have diverged.
+  NodeSet diverged() const;
   // Of the regroup under way: the newest nomination (null = none), and the epoch that this node has accepted.
   const wire::Nomination* nomination() const {
     return regroup_ && regroup_->nomination ? &*regroup_->nomination : nullptr;
@@ -236,6 +257,11 @@ class Membership {
 
   // forming.cc
   void tick_joining(Instant now);
+  uint64_t owners_lun_created_ms() const;
+  bool quorum_was_rebuilt(Instant now) const;
+  bool forms_first(NodeId id, const PeerInfo& peer) const;
+  std::string why_wait_for_peers(Instant now) const;
+  std::string why_lun_may_be_a_copy(Instant now) const;
   static bool is_outside(NodeId id, const PeerInfo& peer, const disk::Superblock& superblock);
   // "" = form now; over a view that may live and was silent since then, if so.
   std::string why_not_form(Instant now, Instant* silent_since) const;
@@ -280,7 +306,11 @@ class Membership {
   bool stood_still_ = false;
   uint32_t core_late_ms_ = 0;
   wire::Load load_;
-  std::vector<std::string> left_;
+  NameFilter left_;
+  bool stopping_ = false;
+  wire::ReplicaState replica_;
+  uint64_t known_created_ms_ = 0;
+  NodeSet diverged_;
   Instant prolonged_until_;
   Sequence applied_;
   Duration last_regroup_;

@@ -1,5 +1,5 @@
 holdfast_library(holdfast_core_properties
-  SOURCES table.cc parse.cc secrets.cc markdown.cc timing.cc timing_catalog.cc timing_markdown.cc
+  SOURCES ip_text.cc table.cc parse.cc secrets.cc markdown.cc timing.cc timing_catalog.cc timing_markdown.cc
   LINK holdfast_core_database)
 if(BUILD_TESTING)
   add_executable(holdfast-properties-doc properties_doc_main.cc)

@@ -51,6 +51,10 @@ constexpr Duration grant_pace(const Timing& t, bool in_regroup) {
 constexpr Duration grant_early(const Timing& t) {
   return t.heartbeat_interval / 2;
 }
+// Monitors terminate their resources after this silence. A pause that the cluster tolerates stops nothing.
+constexpr Duration silence_limit(const Timing& t) {
+  return std::max(t.monitor_silence, lease(t));
+}
 // From a node's last sign of life to the regroup that removes it, on a network that takes no longer than an
 // interval.
 constexpr Duration detection_max(const Timing& t) {
@@ -180,6 +184,8 @@ inline constexpr Duration order_valid = Duration::seconds(30);
 // is left to the monitor, which goes on by itself.
 inline constexpr Duration orderly_stop_max = Duration::seconds(600);
 inline constexpr Duration leave_max = terminate_max;
+// A stopping node waits this long for the update that announces its stop.
+inline constexpr Duration stop_notice_max = Duration::seconds(3);
 
 // --- Nodes that come and go (docs/protocols/failover.md) ---
 

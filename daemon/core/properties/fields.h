@@ -83,6 +83,8 @@ inline constexpr NumberField EndedGeneration{"EndedGeneration"};
 inline constexpr NumberField OnlineMs{"OnlineMs"};
 // Of a Device that was given as an iscsi:// URL: the identity that its LUN told then.
 inline constexpr TextField LunIdentity{"LunIdentity"};
+// Objects that the resource was configured with and may still use. See core/failover/claims.h.
+inline constexpr ListField FormerClaims{"FormerClaims"};
 inline constexpr TextField Message{"Message"};
 inline constexpr ListField Published{"Published"}, GivenDisk{"GivenDisk"};
 // The owner's report of its last capture of CheckpointFiles. It is valid only in the generation that it
@@ -107,11 +109,12 @@ namespace checkpoint {
 inline constexpr NumberField Number{"Number"}, Time{"Time"}, Node{"Node"}, Files{"Files"}, Token{"Token"},
     Offset{"Offset"}, Size{"Size"}, Crc{"Crc"};
 inline constexpr ListField Paths{"Paths"};
+inline constexpr FlagField Restored{"Restored"};
 }  // namespace checkpoint
 
 namespace unconfirmed {
 inline constexpr NumberField Until{"Until"};
-inline constexpr TextField By{"By"};
+inline constexpr TextField By{"By"}, Problem{"Problem"};
 }  // namespace unconfirmed
 
 }  // namespace holdfast::core

@@ -24,6 +24,14 @@ enum class PropertyType : uint8_t { text, number, boolean, list };
 // that nothing obeys here; it is refused with the reason.
 enum class PropertyAccess : uint8_t { open, by_command, left_out };
 
+// Whether a parameter identifies the object that its resource manages, and where that object is unique.
+enum class Uniqueness : uint8_t {
+  none,
+  advisory,  // a second resource for the object causes a warning
+  node,      // each node has its own object of that name
+  cluster,
+};
+
 struct Property {
   Scope scope = Scope::cluster;
   std::string_view type;  // resource type, of parameters only
@@ -35,6 +43,7 @@ struct Property {
   bool has_default = true;  // false: absent means "none"
   bool secret = false;      // only administrators see it
   uint32_t since = 0;       // functional level of the cluster that it needs
+  Uniqueness uniqueness = Uniqueness::none;
   uint64_t default_number = 0;
   std::string_view default_text;
   uint64_t min = 0;
@@ -80,6 +89,11 @@ struct Property {
     auto p = *this;
     p.access = PropertyAccess::left_out;
     p.command = why;
+    return p;
+  }
+  constexpr Property identifies(Uniqueness where) const {
+    auto p = *this;
+    p.uniqueness = where;
     return p;
   }
   constexpr Property hidden() const {

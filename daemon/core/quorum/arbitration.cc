@@ -140,6 +140,10 @@ Task<QuorumManager::Verdict> QuorumManager::attempt(ArbitrationRequest& request,
     result->reason = "the quorum LUN belongs to cluster '" + head.superblock.cluster_name() + "'";
     co_return Verdict::lost;
   }
+  if (auto outdated = find_mismatch(head, beacon, {config_.expected().created_ms, 0}); !outdated.empty()) {
+    lane_.last_error = std::move(outdated);
+    co_return Verdict::again;
+  }
   *wanted = succeed(head.superblock, request);
   const bool judged = names_us(head.superblock);
   if (superseded_by(head.superblock)) co_return Verdict::lost;
@@ -289,6 +293,7 @@ Task<void> QuorumManager::arbitration_job(ArbitrationRequest request) {
     contested_since_ = {};
     rekey_reported_ = false;
     reaches_ = true;
+    mismatch_.clear();
     next_beacon_ = lane_.now();
     next_watch_ = Instant::infinite();
   }

@@ -46,6 +46,7 @@ void LunLane::on_result(LunResult result, Instant now) {
     if (open) {
       ++session;
       lun_bytes = result.lun_bytes;
+      identities = result.identities;
       preempt_and_abort = result.preempt_and_abort;
     }
   } else if (result.session_lost() || await->op.kind == LunOp::Kind::close) {

@@ -275,20 +275,47 @@ Task<void> QuorumManager::beacon_job() {
   events_.on_superseded("key " + to_string(written.holder) + " took the reservation of the quorum LUN");
 }
 
+uint64_t QuorumManager::created_ms() const {
+  const bool ours = observation_ && observation_->head.valid &&
+                    observation_->head.superblock.cluster_id() == config_.cluster_id;
+  return ours && !mutant(Mutant::any_lun_is_the_quorum) ? observation_->head.superblock.created_wall_ms() : 0;
+}
+
+// `expected` must be known before the read starts, because a view can change during the read.
+std::string QuorumManager::find_mismatch(const HeadView& head, const std::optional<Beacon>& beacon,
+                                         LunVersion expected) const {
+  if (mutant(head.valid ? Mutant::any_lun_is_the_quorum : Mutant::blank_lun_is_reached)) return {};
+  const disk::Superblock& found = head.superblock;
+  if (!head.valid) return head.blank ? "the quorum LUN is blank" : "the quorum LUN holds no valid superblock";
+  if (found.cluster_id() != config_.cluster_id)
+    return "the quorum LUN belongs to cluster '" + found.cluster_name() + "'";
+  if (found.created_wall_ms() < expected.created_ms)
+    return "the quorum device of this node is older than the last 'holdfast quorum rebuild'";
+  if (expected.created_ms != 0 && found.created_wall_ms() > expected.created_ms) return {};
+  // After a rollback under a running cluster, only the disk heartbeat is current until the next view.
+  const uint64_t epoch = std::max(found.epoch(), beacon ? beacon->epoch.value : 0);
+  if (epoch >= expected.epoch) return {};
+  return "the quorum device of this node is an outdated copy (epoch " + std::to_string(epoch) +
+         ", expected " + std::to_string(expected.epoch) + ")";
+}
+
 Task<void> QuorumManager::watch_job() {
   job_waiting_ = false;
   if (holding_ || arbitrating_) co_return;
   bool open = co_await lane_.ensure_open(config_.open_deadline);
   if (!open) {
     reaches_ = false;
+    mismatch_.clear();
     events_.on_head_read();
     co_return;
   }
+  const LunVersion expected = config_.expected();
   const Instant asked = lane_.now();
   HeadView head;
   std::optional<Beacon> beacon;
   auto read = co_await read_head(&head, &beacon);
-  reaches_ = read.ok();
+  mismatch_ = read.ok() ? find_mismatch(head, beacon, expected) : std::string();
+  reaches_ = read.ok() && mismatch_.empty();
   if (reaches_) proven_at_ = asked;
   events_.on_head_read();
 }

@@ -63,6 +63,13 @@ struct HeadObservation {
   Instant changed_at;  // when beacon or superblock last differed from the read before
 };
 
+// Orders the states of a cluster's quorum LUNs. A rebuilt LUN is newer than every state of its predecessor.
+struct LunVersion {
+  uint64_t created_ms = 0;  // 0: unknown
+  uint64_t epoch = 0;
+  auto operator<=>(const LunVersion&) const = default;
+};
+
 class QuorumEvents {
  public:
   virtual ~QuorumEvents() = default;
@@ -85,6 +92,8 @@ class QuorumManager {
     Incarnation incarnation;
     // The newest update that this node knows to be in the log; none while it does not. For the beacon.
     std::function<std::optional<uint64_t>()> logged = [] { return std::optional<uint64_t>(); };
+    // The current quorum LUN is known to have at least this version.
+    std::function<LunVersion()> expected = [] { return LunVersion(); };
     Duration beacon_interval = core::beacon_interval;
     Duration watch_interval = core::watch_interval;
     Duration op_deadline = lun_command_max;
@@ -118,7 +127,12 @@ class QuorumManager {
   void on_time(Instant now);
   Instant next_deadline() const;
 
+  // True if the device answers and is this cluster's current quorum LUN.
   bool reaches() const { return reaches_; }
+  // Why the device is not that LUN although it answers; empty otherwise.
+  const std::string& mismatch() const { return mismatch_; }
+  // Creation time of the LUN as last read, or 0 if it does not belong to this cluster.
+  uint64_t created_ms() const;
   bool holding() const { return holding_; }
   bool degraded() const { return degraded_; }
   // R3: this very session is the one that took the reservation. A contest that ended without a win may have
@@ -156,6 +170,8 @@ class QuorumManager {
   Task<void> hand_over_job(std::string device, uint64_t log_id, ReservationKey key,
                            std::function<void(const Status&)> done);
   bool follow(const HeadView& head);
+  std::string find_mismatch(const HeadView& head, const std::optional<Beacon>& beacon,
+                            LunVersion expected) const;
   void remember_head(const HeadView& head, const std::optional<Beacon>& beacon);
   void degrade(const std::string& reason);
   void ask_for_rekey();
@@ -180,6 +196,7 @@ class QuorumManager {
   bool rekey_reported_ = false;
   std::string degraded_reason_;
   bool reaches_ = false;
+  std::string mismatch_;
   bool job_waiting_ = false;   // a beacon or watch job is in the lane
   Epoch epoch_;                // of the held view
   ReservationKey key_;         // the key this nexus is registered with; 0 = none

@@ -4,6 +4,7 @@
 
 #include "build_config.h"
 #include "core/checkpoint/store.h"
+#include "core/commands/conflicts.h"
 #include "core/commands/objects.h"
 #include "core/failover/disks.h"
 #include "core/failover/facts.h"
@@ -244,6 +245,18 @@ bool resets(const std::string& protection) {
          protection.find("watchdog missing") == std::string::npos;
 }
 
+void warn_of_lost_ca_key(const Tree& tree, api::Status* status) {
+  bool reported = false;
+  for (const auto& node : all_nodes(tree)) {
+    if (tree.get(node.key, node::HasAuthorityKey)) return;
+    reported = reported || tree.find_value(node.key, node::HasAuthorityKey) != nullptr;
+  }
+  if (reported && tree.find_value("cluster", cluster::NextAuthority) == nullptr)
+    status->add_warnings(
+        "no node can open the CA key, so nodes cannot join or renew their certificates. Restore "
+        "authority.key and checkpoint.key, or run: holdfast cluster authority --replace");
+}
+
 // Writes of a node without it are not held while the cluster regroups.
 void warn_of_missing_gates(const Tree& tree, api::Status* status) {
   std::vector<std::string> without;
@@ -292,7 +305,10 @@ void fill_status(const Tree& tree, NodeSet members, NodeId self, NodeId quorum_o
     status->add_warnings("the cluster is in maintenance: failures are seen, nothing is done about them");
   if (tree.get("cluster", cluster::Shutdown)) status->add_warnings("the cluster is being shut down");
   if (auto timing = check_timing(timing_from(tree)); !timing) status->add_warnings(timing.error().message);
-  if (tree.exists("unconfirmed"))
+  if (const auto problem = tree.get("unconfirmed", unconfirmed::Problem); !problem.empty())
+    status->add_warnings("Cannot undo the unconfirmed change: " + problem +
+                         ". Remove the cause, or keep the change with 'holdfast confirm'");
+  else if (tree.exists("unconfirmed"))
     status->add_warnings("the change of " + tree.get("unconfirmed", unconfirmed::By) +
                          " is undone by itself unless it is confirmed: 'holdfast confirm'");
   if (tree.find_value("cluster", cluster::NextAuthority))
@@ -302,6 +318,11 @@ void fill_status(const Tree& tree, NodeSet members, NodeId self, NodeId quorum_o
   fill_groups(tree, members, properties, status);
   fill_resources(tree, members, properties, status);
   fill_left(tree, members, status);
+  for (const auto& warning : unsafe_settings(tree)) {
+    status->add_warnings(warning);
+    status->add_unsafe_settings(warning);
+  }
+  warn_of_lost_ca_key(tree, status);
   warn_of_missing_gates(tree, status);
   warn_of_unprotected(tree, status);
   if (members.size() == 1 && all_nodes(tree).size() > 1)

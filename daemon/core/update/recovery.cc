@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/mutant.h"
+#include "core/log/lineage.h"
 #include "core/update/update_manager.h"
 
 namespace holdfast::core {
@@ -45,6 +46,7 @@ void UpdateManager::begin_recovery(const disk::Superblock& superblock) {
   recovering_ = true;
   recovery_deadline_ = now_ + limits_.ack_timeout;
   reports_[self_] = own_report();
+  if (archive_ && predates_rebuild(state_of_replica(*archive_), superblock)) archive_.reset();
   log_.recover(superblock, {committed_.value == 0, archive_, logged_mark_},
                [this, epoch = view_.epoch](RecoveredLog log) {
                  if (epoch != view_.epoch || !recovering_) return;

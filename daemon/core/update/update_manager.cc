@@ -360,6 +360,7 @@ void UpdateManager::on_message(NodeId from, wire::Peer m, Instant now) {
         break;
       }
       apply_through(m.recovery_done().sequence());
+      archive_.reset();
       ready_ = true;
       paused_ = false;
       events_.on_recovered(now);

@@ -19,12 +19,9 @@ bool FakeNode::sound(NodeId node) const {
   return !cluster_.unsound.contains(node);
 }
 
-std::vector<std::string> FakeNode::left_at(NodeId node) const {
-  std::vector<std::string> names;
+bool FakeNode::reports_left(NodeId node, const std::string& resource) const {
   const auto it = cluster_.nodes.find(static_cast<int>(node.value));
-  if (it != cluster_.nodes.end())
-    for (const auto& [name, r] : it->second.left) names.push_back(name);
-  return names;
+  return it != cluster_.nodes.end() && it->second.left.contains(resource);
 }
 std::vector<Left> FakeNode::all_left() const {
   std::vector<Left> all;

@@ -67,7 +67,7 @@ class FakeNode : public FailoverHost {
   bool has_lease() const override { return leased; }
   uint16_t cluster_tag() const override { return 7; }
   Load load_of(NodeId) const override { return {}; }
-  std::vector<std::string> left_at(NodeId node) const override;
+  bool reports_left(NodeId node, const std::string& resource) const override;
   bool sound(NodeId node) const override;
   void propose(const Transaction& transaction, std::string cause,
                std::function<void(const Status&)> done) override;

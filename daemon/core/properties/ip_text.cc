@@ -1,6 +1,8 @@
+#include <algorithm>
 #include <charconv>
+#include <vector>
 
-#include "core/commands/objects.h"
+#include "core/properties/ip_text.h"
 
 namespace holdfast::core::objects {
 namespace {
