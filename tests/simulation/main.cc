@@ -13,6 +13,7 @@
 #include "simulation/administrator.h"
 #include "simulation/diagram.h"
 #include "simulation/history.h"
+#include "simulation/policy_history.h"
 #include "simulation/scenario.h"
 
 using namespace holdfast;
@@ -23,6 +24,7 @@ namespace {
 void print_failure(uint64_t seed, const Plan& plan, const Outcome& outcome, bool shrinks) {
   printf("seed %llu: %s\n%s", static_cast<unsigned long long>(seed), outcome.failure.c_str(),
          outcome.state.c_str());
+  if (plan.steps.empty()) return;  // a policy history: --trace shows it
   Plan least = shrinks ? shrink(plan, 300) : plan;
   least.world.keep_log = true;
   Outcome again = play(least);
@@ -160,7 +162,7 @@ int main(int argc, char** argv) {
   int nodes = 0;
   double budget_s = 0;
   bool verbose = false, live = false, twice = false, no_shrink = false, first = false, list = false;
-  bool update = false, conforms = false, conforming = false, administrator = false;
+  bool update = false, conforms = false, conforming = false, administrator = false, policy = false;
   std::string mutant_name = "none";
   std::vector<std::string> scenarios;
   app.add_option("--seed", seed, "the first seed");
@@ -179,6 +181,8 @@ int main(int argc, char** argv) {
   app.add_flag("--administrator", administrator,
                "Add an administrator who changes, restores and rebuilds the cluster")
       ->excludes("--conform");
+  app.add_flag("--policy", policy, "Check histories of ordinary operation against the policy model")
+      ->excludes("--conform", "--administrator", "--twice");
   app.add_flag("--conforms", conforms,
                "the same, and: all of the model occurs, and falsified histories are refused");
   app.add_flag("--update", update, "write the traces of scenarios anew");
@@ -202,7 +206,7 @@ int main(int argc, char** argv) {
   uint64_t failed = 0, played = 0, acknowledged = 0, steps = 0;
   double simulated_s = 0;
   for (uint64_t s = seed; s < seed + count && (budget_s <= 0 || passed_s() < budget_s); ++s) {
-    Plan plan = random_plan(s, nodes);
+    Plan plan = policy ? Plan() : random_plan(s, nodes);
     if (administrator) add_administrator(&plan);
     if (first) {  // an assertion ends the process: the seed has to be known
       printf("\rseed %llu ", static_cast<unsigned long long>(s));
@@ -211,7 +215,7 @@ int main(int argc, char** argv) {
     plan.world.keep_log = verbose;
     plan.world.live = live;
     plan.world.conformance.on = conforming;
-    Outcome outcome = play(plan);
+    Outcome outcome = policy ? play_policy_history(s, verbose) : play(plan);
     ++played;
     acknowledged += outcome.acknowledged;
     steps += outcome.steps;

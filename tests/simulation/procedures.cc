@@ -86,6 +86,8 @@ class Procedures {
 
   // The undo would delete a group that has got another resource meanwhile.
   void refused_undo() {
+    for (const int id : nodes_)
+      world_.machine(id).wall_offset_ms += world_.machine(first()).wall_ms() - world_.machine(id).wall_ms();
     auto wanted = core::configuration_of(admin_.tree());
     wanted.groups["new"] = {};
     wanted.resources["new"] = program("new");

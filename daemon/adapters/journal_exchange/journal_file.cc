@@ -161,7 +161,8 @@ Status JournalFile::open(const JournalSelection& selection) {
   sd_journal_add_disjunction(journal_);
   const bool all = std::find(selection.units.begin(), selection.units.end(), "*") != selection.units.end();
   if (!all)
-    for (const auto& unit : selection.units) match(journal_, "_SYSTEMD_UNIT=" + unit);
+    for (const auto& unit : selection.units)
+      for (const char* suffix : {"", ".service"}) match(journal_, "_SYSTEMD_UNIT=" + unit + suffix);
   match_priorities(journal_, selection.priority);
   return {};
 }

@@ -337,7 +337,7 @@ void Core::obey_database() {
   if (const auto* serving = std::get_if<Serving>(&life_);
       serving != nullptr && knows_database_ && !serving->takes_back_stop && tree().get(own, node::Stopping)) {
     begin_stopping("node stop was asked for");
-    std::get<Stopping>(life_).told = true;
+    std::get<Stopping>(life_).told = std::get<Stopping>(life_).committed = true;
   }
   if (!tree().exists(own) && !leaving() && tree().exists("nodes")) leave_evicted();
   if (const NodeId to{tree().get("cluster", cluster::QuorumMoveTo)};
@@ -393,7 +393,7 @@ bool Core::can_leave(const Stopping& stopping) const {
            });
   if (!ready() || !stopping.told || !failover_.owns_nothing()) return false;
   // Without the flag, the others would count this departure towards a quarantine.
-  if (!notice_over && !tree().get(node_path(config_.self), node::Stopping)) return false;
+  if (!notice_over && !stopping.committed && !mutant(Mutant::leaves_before_notice)) return false;
   // No other node takes over the groups of a node in maintenance.
   if (in_maintenance(tree(), config_.self)) return false;
   // When all nodes stop, the quorum owner leaves last and marks the LUN as shut down.
@@ -415,7 +415,8 @@ void Core::continue_stopping() {
     const std::string own = node_path(config_.self);  // its eviction may be under way
     propose(Edit().require_key(own).set(own, node::Stopping, true).done(), stopping->reason,
             [this](const Status& ok) {
-              if (auto* again = std::get_if<Stopping>(&life_); again != nullptr && !ok) again->told = false;
+              if (auto* again = std::get_if<Stopping>(&life_); again != nullptr)
+                again->told = again->committed = ok.has_value();
             });
     stopping = std::get_if<Stopping>(&life_);  // a node that is alone has its answer by now
     if (stopping == nullptr) return;

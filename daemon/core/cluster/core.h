@@ -177,6 +177,8 @@ class Core : private QuorumEvents,
   Instant guard_until() const override { return membership_.guard_until(); }
   bool has_lease() const override { return now_ < membership_.lease_until(); }
   bool reports_left(NodeId node, const std::string& resource) const override;
+  Incarnation incarnation() const override { return config_.incarnation; }
+  NodeSet arriving() const override;
   uint16_t cluster_tag() const override { return tag_; }
   Load load_of(NodeId node) const override;
   bool sound(NodeId node) const override;

@@ -229,6 +229,18 @@ bool Core::reports_left(NodeId node, const std::string& resource) const {
   return peer != membership_.peers().end() && peer->second.left.may_contain(resource);
 }
 
+NodeSet Core::arriving() const {
+  NodeSet nodes;
+  for (const auto& [id, incarnation] : membership_.view().members) {
+    const auto peer = membership_.peers().find(id);
+    const bool records =
+        id == config_.self || (peer != membership_.peers().end() && peer->second.records_incarnation);
+    const Tree::Key* key = tree().find(node_path(id));
+    if (records && key != nullptr && key->get(node::JoinedAs) != incarnation.value) nodes.add(id);
+  }
+  return nodes;
+}
+
 bool Core::sound(NodeId node) const {
   if (node == config_.self) return quorum_.reaches();
   auto peer = membership_.peers().find(node);

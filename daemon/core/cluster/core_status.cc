@@ -4,6 +4,8 @@
 #include "base/version.h"
 #include "build_config.h"
 #include "core/cluster/core.h"
+#include "core/failover/local_time.h"
+#include "core/failover/policy.h"
 
 namespace holdfast::core {
 
@@ -11,6 +13,17 @@ namespace {
 
 // One is made each day.
 constexpr uint64_t backup_age_max_ms = uint64_t{7} * 86'400'000;
+
+void warn_of_quarantines(const Tree& tree, uint64_t wall_ms, api::Status* status) {
+  for (const auto& node : all_nodes(tree))
+    if (failover::is_quarantined(tree, node.id, wall_ms))
+      status->add_warnings(
+          "node '" + node.name + "' is in quarantine until " +
+          day_and_time(tree.get("cluster", cluster::TimeZone), tree.get(node.key, node::QuarantinedUntil)) +
+          " because it failed too often within an hour (QuarantineThreshold). It gets groups only as a last "
+          "resort. Lift the quarantine with: holdfast node resume " +
+          node.name);
+}
 
 void warn_of_old_backups(const Tree& tree, uint64_t wall_ms, api::Status* status) {
   uint64_t newest = 0;
@@ -152,6 +165,7 @@ void Core::fill_runtime(api::Status* s) const {
   if (!quorum_.proven_at().is_never())
     q->set_beacon_age_ms(static_cast<uint64_t>(std::max<int64_t>(0, (now_ - quorum_.proven_at()).ms())));
   warn_of_old_backups(tree(), wall_ms_, s);
+  warn_of_quarantines(tree(), wall_ms_, s);
   if (lun_lost_at_.is_never())
     for (const NodeId id : m.view().set())
       if (!m.reaches_lun(id))

@@ -16,8 +16,9 @@ struct Serving {
 struct Stopping {
   std::string reason;
   Instant deadline;
-  Instant notice_until;  // how long it waits for the others to learn of the stop
-  bool told = false;     // the others: `Stopping` is in the database, or on the way there
+  Instant notice_until;    // how long it waits for the others to learn of the stop
+  bool told = false;       // the others: `Stopping` is in the database, or on the way there
+  bool committed = false;  // `Stopping` of this incarnation is in the database
 };
 // It gives up its part and ends what it runs.
 struct Leaving {

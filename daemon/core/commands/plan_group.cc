@@ -1,6 +1,7 @@
 #include <set>
 
 #include "core/commands/planner.h"
+#include "core/failover/policy.h"
 #include "core/properties/fields.h"
 
 namespace holdfast::core {
@@ -42,6 +43,7 @@ Status Planner::group_create() {
     }
     HOLDFAST_CHECK(set_property(Scope::group, {}, key, p));
   }
+  check_failback_window(key);
   return {};
 }
 
@@ -103,6 +105,7 @@ Status Planner::group_set() {
     }
     HOLDFAST_CHECK(set_property(Scope::group, {}, key, p));
   }
+  check_failback_window(key);
   return {};
 }
 
@@ -112,13 +115,13 @@ Status Planner::start_move(const std::string& group, const NodeRecord& target) {
   const auto resources = tree_.resources_of(group);
   HOLDFAST_CHECK(check_can_stop(resources));
   if (const Fitness fitness = known.fitness(target.id, resources); !fitness.ok()) {
-    const auto able = known.able(resources);
+    const auto able = known.able(group, resources);
     return refuse(ErrorCode::busy, "node '" + target.name + "' " + fitness.text(),
                   able.empty() ? "no node can take it now" : "nodes that can take it: " + quoted_list(able));
   }
   const auto question = known.question(group, resources, PlacementCause::manual, {});
   for (const auto& node : question.nodes)
-    if (node.id == target.id && node.neighbour && question.enforced && !command_.force())
+    if (node.id == target.id && !node.can_take(question.enforced) && !command_.force())
       return refuse(ErrorCode::busy,
                     "node '" + target.name +
                         "' runs a group of the same anti-affinity class, and ClusterEnforcedAntiAffinity "
@@ -135,6 +138,27 @@ Status Planner::start_move(const std::string& group, const NodeRecord& target) {
   return {};
 }
 
+// The administrator's choice of a node ends the wait for a preferred owner, and cancels a pending failback.
+void Planner::keep_chosen_node(const std::string& key) {
+  for (const auto name :
+       Names{group::FailbackTo, group::FailbackNodes, group::ColdStartSince, group::ColdStartGeneration}) {
+    rely_on(key, name);
+    drop(key, name);
+  }
+}
+
+bool Planner::needs_another_owner(NodeId owner) const {
+  const auto resources = tree_.resources_of(object_);
+  return !context_.members.contains(owner) ||
+         (failover::is_stopped(tree_, resources, context_.members) &&
+          !failover::permission_to_start(tree_, resources, owner, context_.wall_time_ms).ok());
+}
+
+void Planner::check_failback_window(const std::string& key) {
+  if (const auto warning = failover::failback_window_warning(object_, edited(key)); !warning.empty())
+    add_remark("Warning: " + warning);
+}
+
 Status Planner::group_online() {
   HOLDFAST_CHECK(only_properties({}));
   HOLDFAST_CHECK(need_group(object_));
@@ -144,8 +168,9 @@ Status Planner::group_online() {
   if (!command_.target().empty()) {
     HOLDFAST_TRY(NodeRecord target, need_node(command_.target()));
     if (target.id != owner) HOLDFAST_CHECK(start_move(object_, target));
-  } else if (!context_.members.contains(owner) &&
-             survey(context_.members).able(tree_.resources_of(object_)).empty()) {
+    keep_chosen_node(key);
+  } else if (needs_another_owner(owner) &&
+             survey(context_.members).able(object_, tree_.resources_of(object_)).empty()) {
     if (!command_.force())
       return refuse(ErrorCode::busy, "no node that is up can own it now",
                     "check its PossibleOwners and paused nodes; with --force it starts as soon as one can");
@@ -210,6 +235,7 @@ Status Planner::group_move() {
     HOLDFAST_CHECK(start_move(object_, *find_node(tree_, std::to_string(to.value))));
     drop(key, group::Failed);
   }
+  keep_chosen_node(key);
   wait_for(Wait::Kind::group_owner, object_, to);
   return {};
 }

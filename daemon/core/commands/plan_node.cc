@@ -177,12 +177,15 @@ Status Planner::check_drain(const NodeRecord& node) {
   if (command_.force()) return {};
   NodeSet others = context_.members;
   others.remove(node.id);
-  const Survey known = survey(others);
+  Survey known = survey(others);
   for (const auto& group : tree_.children("groups")) {
     if (tree_.get(group_path(group), group::Owner) != node.id.value) continue;
     if (command_.verb() == api::Command::NODE_PAUSE)
       HOLDFAST_CHECK(check_can_stop(tree_.resources_of(group)));
-    if (known.able(tree_.resources_of(group)).empty())
+    const NodeId to =
+        place(known.question(group, tree_.resources_of(group), PlacementCause::drain, {})).chosen;
+    known.decided(group, to);
+    if (to.is_none())
       return refuse(ErrorCode::busy, "group '" + group + "' has no other node to go to",
                     "make another node fit, take the group offline, or use --force to leave it");
   }

@@ -53,7 +53,8 @@ Status Planner::set_possible_owners(const std::string& resource, const std::stri
   NodeId owner{tree_.get(group_path(group), group::Owner)};
   if (!owner.is_none() && !left.contains(owner))
     plan_.remark = "group '" + group + "' is on '" + node_name(tree_, owner) +
-                   "', which is no possible owner now; move it";
+                   "', which is no possible owner now. A running group stays there until you move it, and a "
+                   "stopped resource does not start there";
   change_structure();
   put(resource_path(resource), resource::PossibleOwners, names);
   return {};
@@ -165,16 +166,7 @@ Status Planner::set_resource_properties(const std::string& resource, const std::
 
 // Checks the object that the resource manages after the changes in `edit_`.
 Status Planner::check_claim(const std::string& group, const std::string& type) {
-  const std::string key = resource_path(object_);
-  Tree::Key own = tree_.key(key), parameters = tree_.key(parameters_path(object_));
-  for (const auto& change : edit_.done().changes()) {
-    if (!at_or_below(change.key(), key)) continue;
-    auto& values = (change.key() == key ? own : parameters).values;
-    if (change.kind() == tree::Change::SET_VALUE)
-      values[change.name()] = change.value();
-    else
-      values.erase(change.name());
-  }
+  const Tree::Key own = edited(resource_path(object_)), parameters = edited(parameters_path(object_));
   const failover::Claim claim = failover::claim_of(type, parameters);
   const bool changed = claim.object != failover::claim_of(tree_, object_).object;
   if (claim.object.empty() ||

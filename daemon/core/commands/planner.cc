@@ -253,6 +253,18 @@ Status Planner::set_property(Scope scope, std::string_view type, const std::stri
   return {};
 }
 
+Tree::Key Planner::edited(const std::string& key) const {
+  Tree::Key out = tree_.key(key);
+  for (const auto& change : edit_.done().changes()) {
+    if (change.key() != key) continue;
+    if (change.kind() == tree::Change::SET_VALUE)
+      out.values[change.name()] = change.value();
+    else
+      out.values.erase(change.name());
+  }
+  return out;
+}
+
 Survey Planner::survey(NodeSet members) const {
   return Survey(tree_, members, context_.wall_time_ms, context_.load_of);
 }

@@ -53,6 +53,9 @@ class Planner {
   Status group_online();
   Status group_offline();
   Status group_move();
+  void keep_chosen_node(const std::string& key);
+  bool needs_another_owner(NodeId owner) const;
+  void check_failback_window(const std::string& key);
   Status start_move(const std::string& group, const NodeRecord& target);
   // plan_resource.cc
   Status resource_create();
@@ -106,6 +109,8 @@ class Planner {
   Result<bool> flag(std::string_view name, bool fallback) const;  // a 0/1 among the command's properties
   Status only_properties(std::initializer_list<std::string_view> allowed) const;
   Survey survey(NodeSet members) const;
+  // The values of a key after the changes planned so far.
+  Tree::Key edited(const std::string& key) const;
   const api::Property* given(std::string_view name) const;
   // This plan changes what objects there are or how they refer to each other.
   void change_structure();

@@ -27,6 +27,8 @@ bool is_cluster_state(std::string_view name) {
 bool is_node_state(std::string_view name) {
   using namespace node;
   return is_one_of(name, {Joins,
+                          JoinedAs,
+                          ReturnedJoins,
                           Stopping,
                           Draining,
                           Departures,
@@ -51,10 +53,12 @@ bool is_node_state(std::string_view name) {
 
 bool is_group_state(std::string_view name) {
   using namespace group;
-  return is_one_of(
-      name, {Owner, Generation, PreviousOwner, MoveTo, MoveReason, MoveQuestion, ReleasedGeneration,
-             SettledGeneration, StuckGeneration, FailoverRequested, FailbackTo, FailbackCount, FailbackSince,
-             Failed, FailedSince, FailoverCount, FailoverSince, Reason});
+  return is_one_of(name, {Owner,           Generation,          PreviousOwner,      MoveTo,
+                          MoveReason,      MoveQuestion,        ReleasedGeneration, SettledGeneration,
+                          StuckGeneration, FailoverRequested,   FailbackTo,         FailbackNodes,
+                          ColdStartSince,  ColdStartGeneration, FailbackCount,      FailbackSince,
+                          Failed,          FailedSince,         FailoverCount,      FailoverSince,
+                          Reason});
 }
 
 bool is_resource_state(std::string_view name) {

@@ -3,6 +3,7 @@
 #include "core/commands/objects.h"
 #include "core/failover/disks.h"
 #include "core/failover/node_maintenance.h"
+#include "core/failover/policy.h"
 #include "core/properties/fields.h"
 #include "core/properties/property.h"
 
@@ -46,6 +47,14 @@ WaitVerdict resource_online(const Tree& tree, NodeSet members, const std::string
   if (tree.get(group_path(group), group::Failed))
     return failed(with_reason("group '" + group + "' failed", tree.get(group_path(group), group::Reason)));
   if (auto question = disk_question(tree, name); !question.empty()) return failed(question);
+  // Only lasting bans count, because a veto with an end may be over within the wait.
+  const NodeId owner{tree.get(group_path(group), group::Owner)};
+  if (const auto permission = failover::permission_to_start(tree, name, owner, UINT64_MAX - 1);
+      !permission.ok() && state == ResourceState::offline &&
+      tree.get(group_path(group), group::MoveTo) == 0 &&
+      derive_group_state(tree, group, members) == GroupState::partial_online)
+    return failed("node '" + node_name(tree, owner) + "' " + permission.text() +
+                  ". Move the group: holdfast group move " + group);
   if (stays_failed(tree, members, name))
     return failed(with_reason("resource '" + name + "' failed", tree.get(key, resource::Message)));
   return pending(with_reason("resource '" + name + "' is " + std::string(to_string(state)),

@@ -11,6 +11,7 @@
 #include "core/failover/node_maintenance.h"
 #include "core/failover/obstacles.h"
 #include "core/failover/placement_text.h"
+#include "core/failover/policy.h"
 #include "core/failover/survey.h"
 #include "core/properties/fields.h"
 #include "core/properties/property.h"
@@ -61,11 +62,17 @@ std::string group_obstacle(const Surroundings& around, const std::string& group)
            "'";
   if (tree.get(node_path(owner), node::Stopping))
     return "its node '" + node_name(tree, owner) + "' is leaving the cluster";
-  for (const auto& other : key.get(group::Dependencies))
-    if (const auto state = derive_group_state(tree, other, around.members);
-        state != GroupState::online && derive_group_state(tree, group, around.members) == GroupState::offline)
-      return "group '" + group + "' starts after group '" + other + "', which is " +
-             std::string(to_string(state));
+  const auto facts = failover::read_group(tree, group);
+  const auto resources = tree.resources_of(group);
+  if (!failover::is_stopped(tree, resources, around.members)) return {};
+  if (failover::cold_start_wait(tree, facts, around.wall_ms).ns > 0) return key.get(group::Reason);
+  if (const auto permission = failover::permission_to_start(tree, resources, owner, around.wall_ms);
+      !permission.ok())
+    return "its node '" + node_name(tree, owner) + "' " + permission.text();
+  if (const auto other = failover::awaited_group(tree, facts, around.members, {}, around.wall_ms);
+      !other.empty())
+    return "group '" + group + "' starts after group '" + other + "', which is " +
+           std::string(to_string(derive_group_state(tree, other, around.members)));
   return {};
 }
 

@@ -8,6 +8,7 @@
 #include "core/commands/plan.h"
 #include "core/failover/director.h"
 #include "core/failover/facts.h"
+#include "core/failover/policy.h"
 #include "core/properties/fields.h"
 
 namespace holdfast::core {
@@ -33,6 +34,10 @@ class ImaginedCluster : public FailoverHost {
     HOLDFAST_CHECK(tree_.check(plan.transaction));
     apply(plan.transaction);
     return {};
+  }
+  void start_node(NodeId node) {
+    const std::string key = node_path(node);
+    apply(Edit().unset(key, node::Stopping).set(key, node::Joins, tree_.get(key, node::Joins) + 1).done());
   }
   void set_members(NodeSet members) {
     members_ = members;
@@ -66,7 +71,10 @@ class ImaginedCluster : public FailoverHost {
       if (!group.exists || !members_.contains(group.owner)) continue;
       if (group.moving() && !group.released())
         edit.set(group_path(name), group::ReleasedGeneration, group.generation);
-      if (group.moving() || group.failed) continue;
+      if (group.moving() || group.failed || failover::awaits_cold_start(tree_, group)) continue;
+      if (failover::is_stopped(tree_, resources, members_) &&
+          !failover::permission_to_start(tree_, resources, group.owner, wall_time_ms()).ok())
+        continue;
       for (const auto& resource : resources) {
         const std::string key = resource_path(resource);
         const uint64_t state = wanted_online(tree_, resource) ? 2 : 3;
@@ -133,6 +141,7 @@ Result<api::Forecast> forecast(const Surroundings& around, const api::WhatIf& su
   director.on_view(around.members, {}, around.members, Instant{1});
   cluster.set_members(after);
   if (after != around.members) director.on_view(around.members, around.members - after, after, cluster.now());
+  for (const NodeId node : back - around.members) cluster.start_node(node);
   cluster.play(director);
 
   api::Forecast out;

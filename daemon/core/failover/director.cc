@@ -8,6 +8,7 @@
 #include "core/failover/left.h"
 #include "core/failover/node_maintenance.h"
 #include "core/failover/placement_text.h"
+#include "core/failover/policy.h"
 #include "core/failover/wall_time.h"
 #include "core/properties/bounds.h"
 #include "core/properties/fields.h"
@@ -40,16 +41,19 @@ void Director::on_view(NodeSet previous, NodeSet removed, NodeSet members, Insta
   if (!here_before) departures_.clear();
   for (auto& [id, departure] : departures_) departure.proposed = false;
   for (NodeId id : removed) departures_[id] = {};
-  if (!here_before && members == NodeSet::of(host_.self())) formed_at_ = now, cold_ = true;
-  seen_ = here_before ? seen_ | members : members;
-  // To a node that joins all others were there before: only it has returned.
-  const NodeSet joined = here_before ? members - (previous - removed) : NodeSet::of(host_.self());
-  // Every node remembers, since the locker may be another one before the move has begun. A minute later a
-  // group that is not where it prefers to be is where somebody wanted it.
-  if (joined.empty()) return;
-  returned_ = now < returned_until_ ? returned_ | joined : joined;
-  returned_until_ = now + Duration::seconds(60);
-  returned_seen_.clear();
+  if (!here_before && members == NodeSet::of(host_.self())) cold_ = true;
+  recording_returns_ = false;
+  arrivals_until_ = {};
+  joined_ = joined_ | (here_before ? members - (previous - removed) : NodeSet::of(host_.self()));
+}
+
+void Director::on_committed(const std::vector<ChangeNotice>& notices, Instant now) {
+  agenda_.add_changed(host_.database(), notices);
+  // The end of a drain counts as a return, so FailbackDelay starts again.
+  for (const auto& notice : notices)
+    if (notice.name == node::Draining && notice.kind == ChangeNotice::Kind::value_deleted)
+      for (auto& [id, since] : member_since_)
+        if (notice.key == node_path(id)) since = now;
 }
 
 size_t Director::evaluate(Instant now) {
@@ -57,6 +61,12 @@ size_t Director::evaluate(Instant now) {
   if (!host_.ready() || !host_.is_locker()) return 0;
   count_departures();
   obey_cold_start();
+  if (arrivals_until_.is_never()) arrivals_until_ = now + arrival_max;
+  if (now < arrivals_until_ && !host_.arriving().empty() && !mutant(Mutant::stale_stopping_counts)) {
+    wake(arrivals_until_);
+    return 0;
+  }
+  record_returns();
   const auto index = agenda_.take(host_.database());
   // Names first: a proposal may be committed at once and change the tree under us.
   std::vector<std::pair<uint64_t, std::string>> groups;  // by priority
@@ -129,10 +139,14 @@ void Director::change_owner(const GroupFacts& group, NodeId to, const std::strin
                  {group.generation + 1, host_.wall_time_ms(), group.owner, to, reason,
                   question_.empty() ? tree.get(path, group::MoveQuestion) : question_},
                  agenda_.groups().size());
-  for (const auto name :
-       Names{group::MoveTo, group::MoveReason, group::MoveQuestion, group::FailoverRequested,
-             group::ReleasedGeneration, group::FailbackTo, group::StuckGeneration})
+  for (const auto name : Names{group::MoveTo, group::MoveReason, group::MoveQuestion,
+                               group::FailoverRequested, group::ReleasedGeneration, group::StuckGeneration,
+                               group::ColdStartSince, group::ColdStartGeneration})
     if (tree.find_value(path, name)) edit.unset(path, name);
+  // Another node is another chance.
+  if (to != group.owner && !(mutant(Mutant::drain_keeps_failed) && group.released()))
+    for (const auto name : Names{group::Failed, group::FailedSince})
+      if (tree.find_value(path, name)) edit.unset(path, name);
   host_.event("GROUP_OWNER", group.name, node_name(tree, group.owner), node_name(tree, to), reason);
   propose(group.name, std::move(edit),
           "group '" + group.name + "' to node '" + node_name(tree, to) + "': " + reason);
@@ -144,12 +158,8 @@ void Director::take_over(const GroupFacts& group, NodeId to, const std::string& 
   const std::string path = group_path(group.name);
   Edit edit;
   if (!group.owner.is_none()) rely_on(edit, tree, node_path(group.owner), node::Joins);  // R2
-  if (!group.last_owner().is_none()) {
-    // Another node is another chance.
-    for (const auto name : Names{group::Failed, group::FailedSince})
-      if (tree.find_value(path, name)) edit.unset(path, name);
-    if (tree.get(path, group::Priority) == 0) edit.set(path, group::PersistentState, uint64_t{0});
-  }
+  if (!group.last_owner().is_none() && tree.get(path, group::Priority) == 0)
+    edit.set(path, group::PersistentState, uint64_t{0});
   change_owner(group, to, reason, std::move(edit));
 }
 
@@ -173,8 +183,7 @@ void Director::start_move(const GroupFacts& group, NodeId to, const std::string&
       .set(path, group::MoveReason, reason)
       .set(path, group::Reason, reason);
   if (!question_.empty()) edit.set(path, group::MoveQuestion, question_);
-  for (const auto name : Names{group::FailoverRequested, group::FailbackTo})
-    if (tree.find_value(path, name)) edit.unset(path, name);
+  if (tree.find_value(path, group::FailoverRequested)) edit.unset(path, group::FailoverRequested);
   propose(group.name, std::move(edit),
           "move group '" + group.name + "' to node '" + node_name(tree, to) + "': " + reason);
 }
@@ -206,19 +215,51 @@ void Director::evaluate_group(const std::string& name, const Resources& resource
     return;  // the end of the maintenance puts the group on the agenda again
   } else if (group.failover_wanted() && !draining) {
     evaluate_failover_request(group, resources);
+  } else if (failover::awaits_cold_start(tree, group)) {
+    evaluate_cold_start(group, resources, now);
   } else if (draining) {
-    auto placement = choose(group, resources, PlacementCause::drain, NodeSet::of(group.owner));
-    if (!placement.chosen.is_none())
-      start_move(group, placement.chosen,
-                 "node '" + node_name(tree, group.owner) + "' is being emptied; " + placement.text());
+    evaluate_drain(group, resources);
+    if (!busy_.contains(name) && group.failover_wanted()) evaluate_failover_request(group, resources);
+    if (!busy_.contains(name) && group.failed && wanted && !group.stuck())
+      evaluate_failed(group, resources, now);
   } else if (group.failed) {
     if (wanted && !group.stuck()) evaluate_failed(group, resources, now);
-  } else if (thinks_of_failback(name, now)) {
+  } else if (failover::is_stopped(tree, resources, host_.members()) &&
+             !failover::permission_to_start(tree, resources, group.owner, host_.wall_time_ms()).ok() &&
+             !mutant(Mutant::starts_on_forbidden_node)) {
+    evaluate_forbidden(group, resources);
+  } else if (!failover::failback_nodes(tree, name).empty()) {
     evaluate_failback(group, resources, now);
   } else {
     return;  // at rest
   }
+  wake(failover::next_veto_check(tree, resources, host_.wall_time_ms(), now));
   agenda_.add(name);
+}
+
+void Director::evaluate_drain(const GroupFacts& group, const Resources& resources) {
+  const Tree& tree = host_.database();
+  const auto placement = choose(group, resources, PlacementCause::drain, NodeSet::of(group.owner));
+  if (placement.chosen.is_none()) return;
+  Edit edit;
+  // The group may fail back after `node resume`.
+  if (tree.get(node_path(group.owner), node::Draining) && !mutant(Mutant::unfit_return_forgotten))
+    failover::set_failback_nodes(tree, group.name,
+                                 failover::failback_nodes(tree, group.name) | NodeSet::of(group.owner),
+                                 placement.chosen, &edit);
+  start_move(group, placement.chosen,
+             "node '" + node_name(tree, group.owner) + "' is being emptied; " + placement.text(),
+             std::move(edit));
+}
+
+void Director::evaluate_forbidden(const GroupFacts& group, const Resources& resources) {
+  const auto placement = choose(group, resources, PlacementCause::created, {});
+  const std::string reason =
+      "the group may not start on '" + node_name(host_.database(), group.owner) + "'; " + placement.text();
+  if (placement.chosen.is_none())
+    remark(group, reason);
+  else
+    start_move(group, placement.chosen, reason);
 }
 
 void Director::evaluate_without_owner(const GroupFacts& group, const Resources& resources, Instant now) {
@@ -236,8 +277,9 @@ void Director::evaluate_without_owner(const GroupFacts& group, const Resources& 
     take_over(group, group.move_to, why + "it was to be moved to '" + node_name(tree, group.move_to) + "'");
     return;
   }
-  if (waits_for_preferred(group, now)) return;
-  auto placement = choose(group, resources, never ? PlacementCause::created : PlacementCause::node_failure,
+  if (waits_for_preferred(group, resources, now)) return;
+  const bool from_top = never || failover::awaits_cold_start(tree, group);
+  auto placement = choose(group, resources, from_top ? PlacementCause::created : PlacementCause::node_failure,
                           never ? NodeSet() : NodeSet::of(group.last_owner()));
   if (placement.chosen.is_none())
     remark(group, why + placement.text());
@@ -290,9 +332,7 @@ void Director::evaluate_failed(const GroupFacts& group, const Resources& resourc
   }
   if (since == 0 || retry == infinite || returns_to_reach(group, resources)) return;
   if (within_span(since, retry, host_.wall_time_ms())) {
-    // The wall clock may be set: look again at least once a minute.
-    const uint64_t rest = std::min<uint64_t>(since + retry - host_.wall_time_ms(), 60'000);
-    wake_at_ = std::min(wake_at_, now + Duration::milliseconds(static_cast<int64_t>(rest)));
+    wake(now + until_wall_time(since + retry, host_.wall_time_ms()));
     return;
   }
   try_again(group, no_longer_failed(group), " after RetryPeriodOnFailure");

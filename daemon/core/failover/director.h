@@ -33,9 +33,7 @@ class Director {
   // Looks at the groups on its agenda, and returns how many. Call when ready and locker, after each change.
   size_t evaluate(Instant now);
   void look_again() { agenda_.add_all(); }
-  void on_committed(const std::vector<ChangeNotice>& notices) {
-    agenda_.add_changed(host_.database(), notices);
-  }
+  void on_committed(const std::vector<ChangeNotice>& notices, Instant now);
   // A view change or a new locker: proposals of before may have been lost. `previous` does not contain this
   // node when it was in no view before.
   void on_view(NodeSet previous, NodeSet removed, NodeSet members, Instant now);
@@ -48,6 +46,8 @@ class Director {
   void evaluate_group(const std::string& group, const Resources& resources, Instant now);
   void evaluate_without_owner(const failover::GroupFacts& group, const Resources& resources, Instant now);
   std::string may_still_run(const failover::GroupFacts& group, const Resources& resources) const;
+  void evaluate_drain(const failover::GroupFacts& group, const Resources& resources);
+  void evaluate_forbidden(const failover::GroupFacts& group, const Resources& resources);
   void evaluate_move(const failover::GroupFacts& group, const Resources& resources);
   void evaluate_failed(const failover::GroupFacts& group, const Resources& resources, Instant now);
   void evaluate_failover_request(const failover::GroupFacts& group, const Resources& resources);
@@ -64,13 +64,13 @@ class Director {
 
   // director_failback.cc
   void evaluate_failback(const failover::GroupFacts& group, const Resources& resources, Instant now);
-  bool thinks_of_failback(const std::string& group, Instant now) const;
-  bool returns_are_new(const std::string& group, Instant now) const;
+  void record_returns();
   bool may_fail_back(const std::string& group, NodeId to, const Resources& resources, Instant now);
   bool in_failback_window(const std::string& path, Instant now);
   // director_nodes.cc
   void count_departures();
-  bool waits_for_preferred(const failover::GroupFacts& group, Instant now);
+  bool waits_for_preferred(const failover::GroupFacts& group, const Resources& resources, Instant now);
+  void evaluate_cold_start(const failover::GroupFacts& group, const Resources& resources, Instant now);
   void obey_cold_start();
   Edit no_longer_failed(const failover::GroupFacts& group) const;
   void try_again(const failover::GroupFacts& group, Edit edit, const std::string& why);
@@ -88,13 +88,11 @@ class Director {
     uint64_t life = 0;  // `Joins` of the one that ended; 0: not looked up yet
     bool proposed = false;
   };
-  std::map<NodeId, Departure> departures_;      // not counted yet
-  Instant formed_at_;                           // this node formed the cluster alone; never: it did not
-  NodeSet seen_;                                // members since this node is one
-  bool cold_ = false;                           // ColdStartSetting is still to be obeyed
-  NodeSet returned_;                            // joined lately: failback to them is looked at
-  Instant returned_until_;                      // until then,
-  std::set<std::string> returned_seen_;         // once for each group
+  std::map<NodeId, Departure> departures_;  // not counted yet
+  bool cold_ = false;                       // this node has formed the cluster and must prepare the groups
+  NodeSet joined_;                          // nodes that this node has seen joining
+  bool recording_returns_ = false;
+  Instant arrivals_until_;                      // decisions wait for arriving members until then
   std::map<std::string, NodeSet> lacked_;       // groups that failed: where they lacked something since
   std::map<std::string, std::string> remarks_;  // last Reason proposed without another change
   Instant wake_at_ = Instant::infinite();

@@ -1,8 +1,10 @@
 // Failback: a group goes back to a node that it prefers and that has returned properly, within its
 // hours, and not more often than failback_attempts_max times in a FailoverPeriod.
+#include "base/mutant.h"
 #include "core/failover/director.h"
 #include "core/failover/group_state.h"
 #include "core/failover/local_time.h"
+#include "core/failover/policy.h"
 #include "core/failover/wall_time.h"
 #include "core/properties/bounds.h"
 #include "core/properties/fields.h"
@@ -62,53 +64,65 @@ bool Director::may_fail_back(const std::string& group, NodeId to, const Resource
   return false;
 }
 
-bool Director::returns_are_new(const std::string& group, Instant now) const {
-  return now < returned_until_ && !returned_seen_.contains(group);
-}
-
-bool Director::thinks_of_failback(const std::string& group, Instant now) const {
-  const Tree::Key& key = host_.database().key(group_path(group));
-  return key.get(group::AutoFailbackType) == 1 &&
-         (!NodeId{key.get(group::FailbackTo)}.is_none() || returns_are_new(group, now));
+// Each incarnation of a node counts once. The database keeps the result for the next quorum owner.
+void Director::record_returns() {
+  if (recording_returns_) return;
+  const Tree& tree = host_.database();
+  Edit edit;
+  NodeSet returned;
+  for (const NodeId id : host_.members()) {
+    const std::string path = node_path(id);
+    const Tree::Key& key = tree.key(path);
+    if (key.get(node::ReturnedJoins) == key.get(node::Joins)) continue;
+    edit.require_equal(path, node::Joins, key.get(node::Joins))
+        .set(path, node::ReturnedJoins, key.get(node::Joins));
+    // After an upgrade, the value is also missing for members that never left.
+    if (key.find(node::ReturnedJoins) != nullptr || joined_.contains(id)) returned.add(id);
+    if (mutant(Mutant::unfit_return_forgotten) && key.get(node::Paused)) returned.remove(id);
+  }
+  if (edit.empty()) return;
+  tree.visit_children("groups", [&](std::string_view child, const Tree::Key& key) {
+    if (mutant(Mutant::failback_forgotten_at_limit) && key.get(group::FailbackCount) >= failback_attempts_max)
+      return;
+    const std::string name(child);
+    const NodeId at{key.number(group::MoveTo, key.get(group::Owner))};
+    failover::set_failback_nodes(tree, name, failover::failback_nodes(tree, name) | returned,
+                                 host_.members().contains(at) ? at : NodeId(), &edit);
+  });
+  recording_returns_ = true;
+  host_.propose(edit.done(), "record the return of nodes for failback", [this](const Status&) {
+    recording_returns_ = false;
+    wake_at_ = Instant{1};
+  });
 }
 
 void Director::evaluate_failback(const GroupFacts& group, const Resources& resources, Instant now) {
   const Tree& tree = host_.database();
   const std::string path = group_path(group.name);
-  const NodeId remembered{tree.get(path, group::FailbackTo)};
-  const bool fresh = returns_are_new(group.name, now);
+  const NodeSet returned = failover::failback_nodes(tree, group.name);
+  Edit edit;
+  failover::set_failback_nodes(tree, group.name, returned, group.owner, &edit);
+  if (!edit.empty())
+    return propose(group.name, std::move(edit), "update the pending failback of group '" + group.name + "'");
 
-  NodeId to;  // the most preferred one of those that returned, if it is preferred to the owner
-  for (const auto& name : tree.get(path, group::PreferredOwners)) {
-    NodeId node = node_named(tree, name);
-    if (node == group.owner) break;
-    const bool asked = node == remembered || (fresh && returned_.contains(node));
-    if (node.is_none() || !asked || !survey().fitness(node, resources).ok()) continue;
-    to = node;
-    break;
-  }
-  if (to.is_none()) {  // it is where it should be, or cannot go there: done with these returns
-    returned_seen_.insert(group.name);
-    return;
-  }
-
+  const uint64_t wall_ms = host_.wall_time_ms();
   uint64_t since = tree.get(path, group::FailbackSince), count = tree.get(path, group::FailbackCount);
   const uint64_t period_ms = tree.get(path, group::FailoverPeriod) * hour_ms;
-  if (!within_span(since, period_ms, host_.wall_time_ms())) since = host_.wall_time_ms(), count = 0;
-  if (count >= failback_attempts_max) return;
+  if (!within_span(since, period_ms, wall_ms)) since = wall_ms, count = 0;
+  if (count >= failback_attempts_max) return wake(now + until_wall_time(since + period_ms, wall_ms));
 
-  // What is on its way is let arrive first.
-  const GroupState state = derive_group_state(tree, group.name, host_.members(), resources);
-  const bool at_rest = group.persistent ? state == GroupState::online : state == GroupState::offline;
-  const std::string name = node_name(tree, to);
-  Edit edit;
-  if (at_rest && in_failback_window(path, now) && may_fail_back(group.name, to, resources, now)) {
+  const bool at_rest = failover::wanted_online(tree, group, resources)
+                           ? failover::runs_as_wanted(tree, group, host_.members(), wall_ms)
+                           : failover::is_stopped(tree, resources, host_.members());
+  if ((returned & host_.members()).empty() || !at_rest || !in_failback_window(path, now)) return;
+  for (const auto& name : tree.get(path, group::PreferredOwners)) {
+    const NodeId to = node_named(tree, name);
+    if (!returned.contains(to) || !survey().fitness(to, resources).ok()) continue;
+    // Waiting for the best node saves a second move.
+    if (!may_fail_back(group.name, to, resources, now)) return;
+    failover::set_failback_nodes(tree, group.name, returned, to, &edit);
     edit.set(path, group::FailbackCount, count + 1).set(path, group::FailbackSince, since);
-    start_move(group, to, "failback: '" + name + "' is preferred and has returned", std::move(edit));
-  } else if (remembered != to) {
-    // Remembered in the database: its time may come when another node is locker.
-    edit.require_equal(path, group::Owner, group.owner.value).set(path, group::FailbackTo, to.value);
-    propose(group.name, std::move(edit), "group '" + group.name + "' is to go back to '" + name + "'");
+    return start_move(group, to, "failback: '" + name + "' is preferred and has returned", std::move(edit));
   }
 }
 

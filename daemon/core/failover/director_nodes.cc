@@ -2,8 +2,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/mutant.h"
 #include "core/failover/director.h"
 #include "core/failover/node_maintenance.h"
+#include "core/failover/policy.h"
 #include "core/failover/wall_time.h"
 #include "core/properties/bounds.h"
 #include "core/properties/fields.h"
@@ -58,27 +60,47 @@ void Director::count_departures() {
   }
 }
 
-// When the cluster starts, nodes come up one after the other: a group is given ClusterGroupWaitDelay to get
-// one of the nodes that it prefers. One whose owner was here since then, and left, has had its start.
-bool Director::waits_for_preferred(const GroupFacts& group, Instant now) {
-  if (formed_at_.is_never() || seen_.contains(group.owner)) return false;
+// Nodes boot one after the other, so a group gets ClusterGroupWaitDelay to find a preferred owner.
+bool Director::waits_for_preferred(const GroupFacts& group, const Resources& resources, Instant now) {
   const Tree& tree = host_.database();
-  const uint64_t delay_s = tree.get("cluster", cluster::ClusterGroupWaitDelay);
-  const Instant until =
-      formed_at_ + Duration::seconds(static_cast<int64_t>(std::min<uint64_t>(delay_s, 3600)));
-  if (now >= until) return false;
+  const Duration wait = failover::cold_start_wait(tree, group, host_.wall_time_ms());
+  if (wait.ns == 0) return false;
+  const auto able = survey().able(group.name, resources);
   std::string awaited;
   for (const auto& name : tree.get(group_path(group.name), group::PreferredOwners)) {
+    if (std::find(able.begin(), able.end(), name) != able.end()) return false;
     const NodeId node = node_named(tree, name);
-    if (host_.members().contains(node)) return false;
-    if (!node.is_none() && !tree.get(node_path(node), node::Paused))
+    if (!node.is_none() && !host_.members().contains(node) && !tree.get(node_path(node), node::Paused) &&
+        failover::permission_to_start(tree, resources, node, host_.wall_time_ms()).ok())
       awaited += (awaited.empty() ? "'" : ", '") + name + "'";
   }
   if (awaited.empty()) return false;
   remark(group, "the cluster has just started: waits for a preferred owner, " + awaited +
                     " (ClusterGroupWaitDelay)");
-  wake(until);
+  wake(now + wait);
   return true;
+}
+
+// For a group whose owner is a member. An owner of an earlier release may have started it already.
+void Director::evaluate_cold_start(const GroupFacts& group, const Resources& resources, Instant now) {
+  const Tree& tree = host_.database();
+  const std::string path = group_path(group.name);
+  std::string reason =
+      "the cluster has started, and the group stays on '" + node_name(tree, group.owner) + "'";
+  if (failover::is_stopped(tree, resources, host_.members())) {
+    if (waits_for_preferred(group, resources, now)) return;
+    const auto placement = choose(group, resources, PlacementCause::created, {});
+    const auto preferred = tree.get(path, group::PreferredOwners);
+    if (placement.chosen != group.owner &&
+        std::find(preferred.begin(), preferred.end(), node_name(tree, placement.chosen)) != preferred.end())
+      return start_move(group, placement.chosen, "the cluster has started; " + placement.text());
+  }
+  Edit edit;
+  edit.require_key(path)
+      .unset(path, group::ColdStartSince)
+      .unset(path, group::ColdStartGeneration)
+      .set(path, group::Reason, reason);
+  propose(group.name, std::move(edit), "group '" + group.name + "': " + reason);
 }
 
 // Nodes that have no way to something that the group needs: a disk, a network.
@@ -128,13 +150,27 @@ void Director::obey_cold_start() {
   const Tree& tree = host_.database();
   for (const auto& name : tree.children("groups")) {
     const std::string path = group_path(name);
-    const bool stays = tree.get(path, group::ColdStartSetting) == 1 || tree.get(path, group::Priority) == 0;
-    if (!stays || tree.number(path, group::PersistentState) == 0) continue;
-    if (in_maintenance(tree, NodeId{tree.get(path, group::Owner)})) continue;  // it has not ended
+    const GroupFacts group = failover::read_group(tree, name);
+    if (in_maintenance(tree, group.owner)) continue;  // the group is still running
+    const auto resources = tree.resources_of(name);
+    const bool stays_offline =
+        tree.get(path, group::ColdStartSetting) == 1 || tree.get(path, group::Priority) == 0;
     Edit edit;
-    edit.require_key(path).set(path, group::PersistentState, uint64_t{0});
-    edit.set(path, group::Reason, "the cluster started, and this group does not start by itself");
-    propose(name, std::move(edit), "group '" + name + "' does not start with the cluster");
+    if (stays_offline && failover::wanted_online(tree, group, resources)) {
+      edit.set(path, group::PersistentState, false)
+          .set(path, group::Reason, "the cluster started, and this group does not start by itself");
+      for (const auto& resource : resources)
+        if (tree.get(resource_path(resource), resource::PersistentState) &&
+            !mutant(Mutant::cold_start_keeps_resources))
+          edit.unset(resource_path(resource), resource::PersistentState);
+    }
+    if (!tree.get(path, group::PreferredOwners).empty() &&
+        !(mutant(Mutant::only_absent_owners_wait) && group.owner == host_.self()))
+      edit.set(path, group::ColdStartSince, host_.wall_time_ms())
+          .set(path, group::ColdStartGeneration, group.generation);
+    if (!edit.empty())
+      propose(name, std::move(edit.require_key(path)),
+              "prepare group '" + name + "' for the start of the cluster");
   }
 }
 

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/mutant.h"
 #include "core/failover/disks.h"
+#include "core/failover/group_state.h"
 #include "core/failover/left.h"
 #include "core/failover/storage_stack.h"
 #include "core/failover/survey.h"
@@ -36,7 +37,8 @@ bool Executor::announced() {
   else
     edit.require_unset(node, node::Joins);
   const uint64_t joins = host_.database().get(node, node::Joins) + 1;
-  edit.set(node, node::Joins, joins);
+  edit.set(node, node::Joins, joins).set(node, node::JoinedAs, host_.incarnation().value);
+  reset_states(edit);
   renew_left(edit, joins);
   if (excused_) excuse(edit, node);
   announcing_ = true;
@@ -47,6 +49,23 @@ bool Executor::announced() {
                   wake_at_ = Instant{1};
                 });
   return announced_;
+}
+
+// The states that an earlier incarnation published remain true only for adopted resources.
+void Executor::reset_states(Edit& edit) const {
+  const Tree& tree = host_.database();
+  tree.visit_children("groups", [&](std::string_view name, const Tree::Key& group) {
+    if (group.get(group::Owner) != host_.self().value || mutant(Mutant::stale_online_counts)) return;
+    for (const auto& resource : tree.resources_of(name)) {
+      const auto local = locals_.find(resource);
+      if ((local != locals_.end() && local->second.phase != Phase::closed) ||
+          resource_state(tree, resource) == ResourceState::offline)
+        continue;
+      const std::string path = resource_path(resource);
+      edit.require_equal(path, resource::StateGeneration, group.get(group::Generation))
+          .set(path, resource::State, static_cast<uint64_t>(ResourceState::offline));
+    }
+  });
 }
 
 // The others cannot tell a node that stands still from a dead one, and have counted its departure, or will.
@@ -145,7 +164,7 @@ void Executor::retire_if_replaced(const std::string& name, Local& local, Instant
   }
   close_instance(name, local);
   start_anew(local);
-  local.replaced = local.alone = false;
+  local.replaced = local.alone = local.started_here = false;
   local.message.clear();
 }
 
@@ -166,7 +185,7 @@ void Executor::evaluate_group(const GroupFacts& group, const std::vector<std::st
     for (const auto& name : names) {
       auto it = locals_.find(name);
       if (it == locals_.end()) continue;
-      it->second.wanted = false;
+      it->second.wanted = it->second.started_here = false;
       if (active(it->second)) agenda_.add(group.name);
       if (std::exchange(it->second.uses_files, false)) host_.files_lost(name);
       if (it->second.left && host_.members().contains(group.owner) &&
@@ -186,6 +205,7 @@ void Executor::evaluate_group(const GroupFacts& group, const std::vector<std::st
   publish(group, names, now);
   if (run.may_run && at_rest(group, names)) return;
   agenda_.add(group.name);
+  wake(failover::next_veto_check(host_.database(), names, host_.wall_time_ms(), now));
   runs_.insert_or_assign(group.name, std::move(run));
 }
 
@@ -243,17 +263,31 @@ void Executor::watch_deadlines(const std::string& name, Local& local, Instant no
   send(name, local, monitor::Order::TERMINATE, now);
 }
 
-bool Executor::may_start(const GroupFacts& group, const ResourceFacts& resource, Local& local, Instant now) {
+bool Executor::is_permitted(const GroupRun& run, const std::string& resource, Local& local) const {
+  if (local.started_here || mutant(Mutant::starts_on_forbidden_node)) return true;
+  const Tree& tree = host_.database();
+  const Fitness own = failover::permission_to_start(tree, resource, host_.self(), host_.wall_time_ms());
+  if (!own.ok()) local.message = "Cannot start: node '" + node_name(tree, host_.self()) + "' " + own.text();
+  return own.ok() && run.permission.ok();
+}
+
+bool Executor::may_start(const GroupRun& run, const ResourceFacts& resource, Local& local, Instant now) {
+  const GroupFacts& group = run.group;
   if (local.exhausted) {
-    if (local.retry_at.is_never()) return false;
-    if (now < local.retry_at) {
-      wake(local.retry_at);
+    if (resource.restart_action != 1 || resource.retry_period_ms == infinite || local.failures.empty())
+      return false;
+    if (mutant(Mutant::retry_stays_exhausted) && local.restarting) return false;
+    const Instant retry_at =
+        local.failures.back() + Duration::milliseconds(static_cast<int64_t>(resource.retry_period_ms));
+    if (now < retry_at) {
+      wake(retry_at);
       return false;
     }
   }
+  if (!is_permitted(run, resource.name, local)) return false;
   if (!announced_) return false;  // R4
   if (is_disk_unclear(host_.database(), resource.name) || !claim_is_free(resource, local)) return false;
-  if (!its_turn(group, now)) return false;
+  if (!(local.started_here && local.generation == group.generation) && !its_turn(group, now)) return false;
   if (now < local.not_before) {
     wake(local.not_before);
     return false;
@@ -329,17 +363,18 @@ void Executor::drive(const GroupRun& run, size_t i, Instant now) {
       if (!goal) {
         // What nobody wants online any more is Offline, whatever happened to it before.
         if (!resource.persistent.value_or(group.persistent) || !local.exhausted) start_anew(local);
-        local.restarting = false;
+        local.restarting = local.started_here = false;
         return;
       }
       // A dependent that still runs belongs to the earlier start of this one.
       if (!providers_online || alternative_comes(resource) || needed(run, i) ||
-          !may_start(group, resource, local, now))
+          !may_start(run, resource, local, now))
         return;
       if (!local.wanted) choose_monitor(resource, local);
       local.wanted = true;
       if (!ready(local)) return;
-      local.retry_at = {};
+      if (!mutant(Mutant::retry_stays_exhausted)) local.exhausted = false;
+      local.started_here = true;
       local.generation = group.generation;
       send(resource.name, local, monitor::Order::ONLINE, now);
       return;
@@ -433,9 +468,10 @@ bool Executor::owns_nothing() const {
     GroupFacts group = failover::read_group(tree, name);
     if (!group.exists || group.owner != host_.self() || group.maintenance) continue;
     if (!group.move_to.is_none()) return false;
+    if (failover::cold_start_wait(tree, group, host_.wall_time_ms()).ns > 0) continue;
     // What no other node can own stays in this node's name, offline, until somebody can. (This node stops, so
     // it is none of those that can.)
-    if (drains && !survey.able(resources).empty()) return false;
+    if (drains && !survey.able(name, resources).empty()) return false;
   }
   return true;
 }

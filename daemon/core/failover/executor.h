@@ -26,6 +26,7 @@
 #include "core/failover/facts.h"
 #include "core/failover/failover_host.h"
 #include "core/failover/local_monitors.h"
+#include "core/failover/policy.h"
 
 namespace holdfast::core {
 
@@ -97,7 +98,7 @@ class Executor {
     Instant deadline;          // of a pending phase, should the monitor not keep it; stuck: next terminate
     std::deque<Instant> failures;  // within RestartPeriod
     Instant not_before;            // RestartDelay
-    Instant retry_at;              // exhausted, but tried once more then (RetryPeriodOnFailure)
+    bool started_here = false;     // and wanted ever since, so it restarts in place
     bool exhausted = false;        // no more restarts here
     bool restarting = false;       // failed, waits for its restart
     bool play_failure = false;     // an administrator asked for a failure
@@ -134,6 +135,7 @@ class Executor {
     std::vector<bool> sound;  // online and staying online, like everything that it needs
     bool may_run = false;
     bool overrides_maintenance = false;
+    Fitness permission;  // of a stopped group to start on this node
   };
 
   void evaluate_group(const failover::GroupFacts& group, const std::vector<std::string>& names, Instant now);
@@ -142,8 +144,9 @@ class Executor {
   bool announced();
   void ask_for_failover(const failover::GroupFacts& group, const Resources& resources);
   void watch_deadlines(const std::string& name, Local& local, Instant now);
-  bool may_start(const failover::GroupFacts& group, const failover::ResourceFacts& resource, Local& local,
-                 Instant now);
+  bool may_start(const GroupRun& run, const failover::ResourceFacts& resource, Local& local, Instant now);
+  bool is_permitted(const GroupRun& run, const std::string& resource, Local& local) const;
+  void reset_states(Edit& edit) const;
   bool is_stopping() const;
   void retire_if_replaced(const std::string& name, Local& local, Instant now);
   bool claim_is_free(const failover::ResourceFacts& resource, Local& local) const;

@@ -18,6 +18,7 @@ void Executor::adopt(const monitor::Handover& handover, Instant now) {
     local = Local();
     local.monitor = handover.hello().name();
     local.order = report.order();
+    local.started_here = report.state() != monitor::OFFLINE;
     local.generation = report.generation();
     local.deadline = Instant::infinite();  // its monitor keeps the limits
     if (report.dirty()) {

@@ -34,6 +34,10 @@ Executor::GroupRun Executor::read_run(const GroupFacts& group, const std::vector
   // No resource outlives holdfastd, and a move that has begun must finish.
   run.overrides_maintenance =
       is_stopping() || (group.moving() && !group.maintenance && !mutant(Mutant::moves_despite_maintenance));
+  if (std::none_of(run.locals.begin(), run.locals.end(),
+                   [](const Local* local) { return local->started_here; }))
+    run.permission =
+        failover::permission_to_start(host_.database(), names, host_.self(), host_.wall_time_ms());
   run.sound.resize(names.size());
   for (const size_t i : run.graph.providers_first) run.sound[i] = is_sound(run, i);
   return run;

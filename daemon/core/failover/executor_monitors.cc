@@ -76,12 +76,13 @@ void Executor::monitor_died(const MonitorDied& death, Instant now) {
       fail_resource(name, local, "its resource monitor died: " + death.why, now);
       continue;
     }
+    const auto own_failures = local.failures;
     fail_resource(name, local, "the resource monitor died", now);
     // One death must not exhaust a whole group at once: it is tried here again, and its own next failure
     // counts.
     local.phase = Phase::closed;
     local.exhausted = false;
-    local.retry_at = {};
+    if (!mutant(Mutant::monitor_death_counts)) local.failures = own_failures;
     local.restarting = true;
     local.not_before = now + failover::read_resource(host_.database(), name).restart_delay;
   }

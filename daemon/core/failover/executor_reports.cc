@@ -204,9 +204,6 @@ void Executor::fail_resource(const std::string& name, Local& local, const std::s
   }
   local.exhausted = true;
   local.restarting = false;
-  if (facts.restart_action == 1 && facts.retry_period_ms != infinite) {
-    local.retry_at = now + Duration::milliseconds(static_cast<int64_t>(facts.retry_period_ms));
-  }
 }
 
 std::vector<std::string> Executor::held() const {
@@ -220,7 +217,7 @@ void Executor::start_anew(Local& local) {
   local.failures.clear();
   local.exhausted = false;
   local.restarting = false;
-  local.not_before = local.retry_at = {};
+  local.not_before = {};
   if (local.phase != Phase::failed) return;
   local.phase = local.order == 0 ? Phase::closed : Phase::offline;
   local.count_failure = false;

@@ -13,6 +13,11 @@ using failover::GroupFacts;
 // GroupDependencyTimeout at most: a wrong order does less harm than a group that never starts. Whoever has
 // begun to start is not asked again: what it depends on may end later without it.
 bool Executor::its_turn(const GroupFacts& group, Instant now) {
+  if (const Duration wait = failover::cold_start_wait(host_.database(), group, host_.wall_time_ms());
+      wait.ns > 0) {
+    wake(now + wait);
+    return false;
+  }
   Turn& turn = turns_[group.name];
   if (turn.generation != group.generation) turn = {group.generation, now, {}, false};
   if (turn.came) return true;
@@ -21,12 +26,11 @@ bool Executor::its_turn(const GroupFacts& group, Instant now) {
     return false;
   }
   const Tree& tree = host_.database();
-  const auto missing =
-      std::find_if(group.dependencies.begin(), group.dependencies.end(), [&](const std::string& other) {
-        return tree.exists(group_path(other)) &&
-               derive_group_state(tree, other, host_.members()) != GroupState::online;
-      });
-  if (missing != group.dependencies.end()) {
+  const std::string missing =
+      group.dependencies.empty()
+          ? ""
+          : failover::awaited_group(tree, group, host_.members(), host_.arriving(), host_.wall_time_ms());
+  if (!missing.empty()) {
     if (turn.waiting.is_never()) turn.waiting = now;
     const uint64_t limit_s = std::min(tree.get("cluster", cluster::GroupDependencyTimeout), infinite);
     const Instant until = turn.waiting + Duration::seconds(static_cast<int64_t>(limit_s));
@@ -35,7 +39,7 @@ bool Executor::its_turn(const GroupFacts& group, Instant now) {
       return false;
     }
     host_.event("GROUP_STATE", group.name, "", "starts all the same",
-                "group '" + *missing + "' is not online after GroupDependencyTimeout");
+                "group '" + missing + "' is not online after GroupDependencyTimeout");
   }
   turn.came = true;
   return true;

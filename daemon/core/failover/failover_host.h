@@ -33,6 +33,9 @@ class FailoverHost {
   virtual bool has_lease() const { return true; }
   // True if the node's heartbeats report that it failed to stop the resource. This is known before it joins.
   virtual bool reports_left(NodeId, const std::string& /*resource*/) const { return false; }
+  virtual Incarnation incarnation() const { return {}; }
+  // Members that have not committed their Joins yet. Their flags and states describe an earlier incarnation.
+  virtual NodeSet arriving() const { return {}; }
   virtual uint16_t cluster_tag() const = 0;
   virtual Load load_of(NodeId node) const = 0;
   // A member that is heard on every network and sees the quorum LUN: as well as ever.

@@ -28,10 +28,10 @@ void FailoverManager::adopt(const monitor::Handover& handover, Instant now) {
   executor_.look_again();
 }
 
-void FailoverManager::on_committed(const std::vector<ChangeNotice>& notices, Instant) {
+void FailoverManager::on_committed(const std::vector<ChangeNotice>& notices, Instant now) {
   const auto of_applications = [](const ChangeNotice& notice) { return is_application_key(notice.key); };
   if (!notices.empty() && std::all_of(notices.begin(), notices.end(), of_applications)) return;
-  director_.on_committed(notices);
+  director_.on_committed(notices, now);
   executor_.on_committed(notices);
   disks_.on_committed(notices);
   changed_ = true;

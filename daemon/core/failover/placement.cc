@@ -88,7 +88,7 @@ Placement place(const PlacementQuestion& q) {
   std::vector<const CandidateNode*> candidates;
   int least = INT32_MAX;
   for (const auto* node : order) {
-    if (!node->fitness.ok() || (node->neighbour && q.enforced)) continue;
+    if (!node->can_take(q.enforced)) continue;
     if (node->objections() < least) candidates.clear();
     least = std::min(least, node->objections());
     if (node->objections() == least) candidates.push_back(node);
@@ -103,7 +103,10 @@ Placement place(const PlacementQuestion& q) {
   if (candidates.empty()) {
   } else if (by_failure(q.cause) && !q.preferred.empty()) {
     chosen = candidates.front();
-    why = is_preferred(chosen) ? "next in the preferred list" : "no preferred owner is available, next node";
+    why = is_preferred(chosen) ? "next in the preferred list"
+          : std::any_of(candidates.begin(), candidates.end(), is_preferred)
+              ? "next node after the end of the preferred list"
+              : "no preferred owner is available, next node";
   } else if (q.cause == PlacementCause::resource_failure) {
     chosen = candidates.front();
     why = "next node";
@@ -125,7 +128,7 @@ Placement place(const PlacementQuestion& q) {
   if (chosen != nullptr) out.chosen = chosen->id;
   for (const auto* node : order) {
     Placement::Verdict verdict{node->id, node->name, false, {}};
-    verdict.candidate = node->fitness.ok() && !(node->neighbour && q.enforced);
+    verdict.candidate = node->can_take(q.enforced);
     if (node == chosen) {
       verdict.why = why;
       if (node->objections() != 0) verdict.why += ", though it " + objection_text(*node);

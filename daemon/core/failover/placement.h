@@ -60,6 +60,9 @@ struct CandidateNode {
 
   // The heavier objection weighs more than all lighter ones together. 0: there is none.
   int objections() const;
+  bool can_take(bool enforced_anti_affinity) const {
+    return fitness.ok() && !(neighbour && enforced_anti_affinity);
+  }
   bool welcome() const { return fitness.ok() && objections() == 0; }
 };
 

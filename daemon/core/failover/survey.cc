@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "base/mutant.h"
 #include "core/failover/facts.h"
+#include "core/failover/policy.h"
 #include "core/failover/wall_time.h"
 #include "core/properties/fields.h"
 
@@ -11,14 +13,12 @@ namespace holdfast::core {
 Survey::Survey(const Tree& tree, NodeSet members, uint64_t wall_ms,
                const std::function<Load(NodeId)>& load_of)
     : tree_(tree), wall_ms_(wall_ms) {
-  const uint64_t quarantine_ms = tree.get("cluster", cluster::QuarantineDuration) * 1000;
   for (const auto& record : all_nodes(tree)) {
     CandidateNode node;
     node.id = record.id;
     node.name = node_name(tree, record.id);
     node.fitness = general_fitness(record.id, members);
-    const uint64_t until = tree.get(record.key, node::QuarantinedUntil);
-    node.quarantined = wall_ms < until && until - wall_ms <= quarantine_ms + clocks_apart_max_ms;
+    node.quarantined = failover::is_quarantined(tree, record.id, wall_ms);
     if (load_of && members.contains(record.id)) node.load = load_of(record.id);
     ids_.emplace(node.name, node.id);
     if (auto missing = tree.get(record.key, node::Unreachable); !missing.empty())
@@ -65,13 +65,9 @@ std::vector<Survey::Demand> Survey::demands_of(const std::vector<std::string>& r
   std::vector<Demand> out;
   for (const auto& resource : resources) {
     const std::string path = resource_path(resource);
-    Demand demand{resource, NodeSet(~uint64_t{0}), tree_.exists(path + "/Feedback")};
-    if (const auto names = tree_.get(path, resource::PossibleOwners); !names.empty()) {
-      demand.possible = {};
-      for (const auto& name : names)
-        if (auto it = ids_.find(name); it != ids_.end()) demand.possible.add(it->second);
-    }
-    out.push_back(std::move(demand));
+    const bool has_feedback = tree_.exists(path + "/Feedback");
+    out.push_back({resource, has_feedback || tree_.find_value(path, resource::PossibleOwners) != nullptr,
+                   has_feedback});
   }
   return out;
 }
@@ -80,10 +76,9 @@ void Survey::judge(CandidateNode* node, const std::vector<Demand>& demands) cons
   if (!node->fitness.ok()) return;
   const auto missing = unreachable_.find(node->id);
   for (const auto& demand : demands) {
-    if (!demand.possible.contains(node->id)) {
-      node->fitness = {Unfit::not_possible, demand.resource};
-      return;
-    }
+    if (demand.restricted)
+      node->fitness = failover::permission_to_start(tree_, demand.resource, node->id, wall_ms_);
+    if (!node->fitness.ok()) return;
     if (missing != unreachable_.end() &&
         std::find(missing->second.begin(), missing->second.end(), demand.resource) != missing->second.end())
       node->out_of_reach = demand.resource;
@@ -95,10 +90,7 @@ void Survey::judge(CandidateNode* node, const std::vector<Demand>& demands) cons
     if (said == nullptr || said->number(feedback::Until, UINT64_MAX) <= wall_ms_) continue;
     const std::string words = said->get(feedback::Text);
     std::string who = "resource '" + demand.resource + "'" + (words.empty() ? "" : ": " + words);
-    if (said->get(feedback::Veto)) {
-      node->fitness = {Unfit::vetoed, std::move(who)};
-      return;
-    }
+
     const auto score =
         static_cast<uint32_t>(std::min<uint64_t>(said->number(feedback::Score, score_best), score_best));
     if (score < node->score) node->score = score, node->score_text = std::move(who);
@@ -113,13 +105,12 @@ Fitness Survey::fitness(NodeId id, const std::vector<std::string>& resources) co
   return node.fitness;
 }
 
-std::vector<std::string> Survey::able(const std::vector<std::string>& resources) const {
+std::vector<std::string> Survey::able(const std::string& group,
+                                      const std::vector<std::string>& resources) const {
   std::vector<std::string> names;
-  const auto demands = demands_of(resources);
-  for (CandidateNode node : nodes_) {
-    judge(&node, demands);
-    if (node.fitness.ok()) names.push_back(std::move(node.name));
-  }
+  const auto asked = question(group, resources, PlacementCause::manual, {});
+  for (const auto& node : asked.nodes)
+    if (node.can_take(asked.enforced && !mutant(Mutant::anti_affinity_not_asked))) names.push_back(node.name);
   return names;
 }
 

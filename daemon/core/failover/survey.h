@@ -19,10 +19,10 @@ class Survey {
   // Empty `load_of`: no load is known. `wall_ms` ends quarantines and reports of resources.
   Survey(const Tree& tree, NodeSet members, uint64_t wall_ms, const std::function<Load(NodeId)>& load_of);
 
-  // Can the node own a group with these resources now?
+  // Whether a forced move can take a group with these resources to the node. Ignores anti-affinity.
   Fitness fitness(NodeId node, const std::vector<std::string>& resources) const;
-  // Names of the nodes that can.
-  std::vector<std::string> able(const std::vector<std::string>& resources) const;
+  // Names of the nodes that can take the group, as placement decides it.
+  std::vector<std::string> able(const std::string& group, const std::vector<std::string>& resources) const;
   // `excluded` has the group now and is not to get it.
   PlacementQuestion question(const std::string& group, const std::vector<std::string>& resources,
                              PlacementCause cause, NodeSet excluded) const;
@@ -40,7 +40,7 @@ class Survey {
   };
   struct Demand {  // what one resource asks of nodes
     std::string resource;
-    NodeSet possible;
+    bool restricted = false;
     bool has_feedback = false;
   };
   void count(const GroupHere& group, int by);

@@ -3,12 +3,19 @@
 // is wrong now, and binds nobody.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include "base/time.h"
 
 namespace holdfast::core {
 
 // Clocks that are kept are never so far apart.
 constexpr uint64_t clocks_apart_max_ms = uint64_t{5} * 60 * 1000;
+
+// How long to sleep until a later wall time. At most a minute, because the clock may be set meanwhile.
+constexpr Duration until_wall_time(uint64_t later_ms, uint64_t now_ms) {
+  return Duration::milliseconds(static_cast<int64_t>(std::min<uint64_t>(later_ms - now_ms, 60'000)));
+}
 
 // 0: nothing has begun.
 constexpr bool within_span(uint64_t since_ms, uint64_t length_ms, uint64_t now_ms) {

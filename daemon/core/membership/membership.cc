@@ -127,6 +127,7 @@ bool Membership::note_peer(PeerInfo& peer, Incarnation incarnation, int network,
   if (hb.has_replica()) peer.replica = hb.replica();
   peer.diverged = NodeSet(hb.diverged());
   peer.stopping = hb.stopping();
+  peer.records_incarnation = hb.records_incarnation();
   peer.runs_resources = hb.runs_resources();
   peer.applied = hb.applied_sequence();
   peer.lease = Duration::milliseconds(hb.lease_ms());
@@ -332,6 +333,7 @@ wire::Heartbeat Membership::make_heartbeat(Instant now) const {
   for (const auto& resource : left_.listed) hb.add_left(resource);
   if (!left_.filter.empty()) hb.set_left_filter(left_.filter);
   hb.set_stopping(stopping_);
+  hb.set_records_incarnation(true);
   hb.set_runs_resources(!quorum_.reaches() && events_.runs_resources());
   hb.set_quorum_created_ms(quorum_.created_ms());
   if (view_.members.empty() && !mutant(Mutant::newer_replica_ignored)) *hb.mutable_replica() = replica_;

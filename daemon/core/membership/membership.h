@@ -94,6 +94,7 @@ struct PeerInfo {
   NodeSet diverged;
   bool stopping = false;
   bool runs_resources = false;
+  bool records_incarnation = false;
   uint64_t applied = 0;  // sequence of the newest update that is in its database
   Duration lease;        // as it said: the longest that it may still have
   wire::Load load;

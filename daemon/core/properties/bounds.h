@@ -85,6 +85,8 @@ inline constexpr Duration regroup_slow_tick = Duration::milliseconds(100);
 inline constexpr Duration joiner_patience = Duration::milliseconds(200);
 // After a view that left somebody out who wanted to join, the next attempt waits so long.
 inline constexpr Duration join_pause = Duration::seconds(1);
+// The scheduler waits this long for the first update of a node that has joined.
+inline constexpr Duration arrival_max = Duration::seconds(1);
 // A nominee that does not reach the quorum LUN, while another member does, is replaced after so long ...
 inline constexpr Duration nominee_patience = Duration::seconds(3);
 // ... and so is an owner outside a regroup.

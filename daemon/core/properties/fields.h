@@ -44,6 +44,8 @@ inline constexpr NumberField EnrollmentExpires{"EnrollmentExpires"}, Joins{"Join
 inline constexpr NumberField MaintenanceAsked{"MaintenanceAsked"}, MaintenanceSeconds{"MaintenanceSeconds"},
     MaintenanceUntil{"MaintenanceUntil"}, MaintenanceChanges{"MaintenanceChanges"};
 inline constexpr NumberField AuthorityStep{"AuthorityStep"}, BackupTime{"BackupTime"};
+// The incarnation that wrote Joins, and the last Joins that was counted as a return for failback.
+inline constexpr NumberField JoinedAs{"JoinedAs"}, ReturnedJoins{"ReturnedJoins"};
 inline constexpr TextField BackupProblem{"BackupProblem"};
 inline constexpr FlagField Draining{"Draining"}, Stopping{"Stopping"}, HasAuthorityKey{"HasAuthorityKey"};
 // Hash of the used token and its certificate request. It lets an interrupted `cluster join` ask again.
@@ -65,6 +67,9 @@ inline constexpr NumberField Owner{"Owner"}, Generation{"Generation"}, PreviousO
     StuckGeneration{"StuckGeneration"}, FailoverRequested{"FailoverRequested"}, FailbackTo{"FailbackTo"},
     FailbackCount{"FailbackCount"}, FailbackSince{"FailbackSince"}, FailedSince{"FailedSince"},
     FailoverCount{"FailoverCount"}, FailoverSince{"FailoverSince"};
+// See core/failover/policy.h.
+inline constexpr NumberField FailbackNodes{"FailbackNodes"}, ColdStartSince{"ColdStartSince"},
+    ColdStartGeneration{"ColdStartGeneration"};
 inline constexpr FlagField Failed{"Failed"};
 inline constexpr TextField Reason{"Reason"}, MoveReason{"MoveReason"}, MoveQuestion{"MoveQuestion"};
 }  // namespace group

@@ -12,6 +12,7 @@
 #include "core/failover/left.h"
 #include "core/failover/node_maintenance.h"
 #include "core/failover/obstacles.h"
+#include "core/failover/policy.h"
 #include "core/properties/fields.h"
 #include "core/properties/property.h"
 #include "core/properties/timing.h"
@@ -184,6 +185,8 @@ void fill_groups(const Tree& tree, NodeSet members, bool properties, api::Status
       if (const auto time = expected_failover(tree, timing, resources))
         out->set_failover_ms(static_cast<uint32_t>(std::min<int64_t>(time->ms(), UINT32_MAX)));
     warn_group(tree, members, name, state, resources, status);
+    if (auto warning = failover::failback_window_warning(name, tree.key(key)); !warning.empty())
+      status->add_warnings(std::move(warning));
   }
 }
 

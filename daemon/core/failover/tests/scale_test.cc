@@ -99,10 +99,11 @@ TEST(Scale, GroupsAtRestAreNotLookedAt) {
     host.commit(Edit().set("cluster", cluster::Maintenance, uint64_t{1}));  // nothing is started
     EXPECT_EQ(half.evaluate(now), 500u);
     EXPECT_EQ(half.evaluate(now), 0u);
-    half.on_committed(host.commit(Edit().set("resources/app7", resource::Message, "news")));
+    half.on_committed(host.commit(Edit().set("resources/app7", resource::Message, "news")), Instant{1});
     EXPECT_EQ(half.evaluate(now), 1u);
-    half.on_committed(host.commit(
-        Edit().unset("resources/app7", resource::Message).unset("cluster", cluster::Maintenance)));
+    half.on_committed(
+        host.commit(Edit().unset("resources/app7", resource::Message).unset("cluster", cluster::Maintenance)),
+        Instant{1});
     EXPECT_EQ(half.evaluate(now), 500u);
     return half.evaluate(now);
   };

@@ -1,0 +1,236 @@
+#include "simulation/policy_model.h"
+
+#include <algorithm>
+
+namespace holdfast::sim::policy {
+namespace {
+
+// The clocks of the nodes, and their timers, differ from the model by less than this.
+constexpr double tolerance = 1;
+
+size_t rank(const Group& group, int id) {
+  return std::find(group.preferred.begin(), group.preferred.end(), id) - group.preferred.begin();
+}
+
+bool prefers(const Group& group, int id) {
+  return rank(group, id) < group.preferred.size();
+}
+
+}  // namespace
+
+bool Model::permitted(const Group& group, int id) const {
+  const auto veto = group.vetoes.find(id);
+  return (group.possible.empty() || group.possible.contains(id)) &&
+         (veto == group.vetoes.end() || veto->second <= now);
+}
+
+bool Model::has_neighbour(const Group& group, int id) const {
+  return group.apart && std::any_of(groups.begin(), groups.end(), [&](const Group& other) {
+           return &other != &group && other.apart && (other.heading != 0 ? other.heading : other.owner) == id;
+         });
+}
+
+bool Model::can_take(const Group& group, int id) const {
+  return nodes.at(id).up && !nodes.at(id).paused && permitted(group, id) &&
+         !(enforced && has_neighbour(group, id));
+}
+
+int Model::penalty(const Group& group, int id) const {
+  return (now < nodes.at(id).quarantined_until ? 2 : 0) + (has_neighbour(group, id) ? 1 : 0);
+}
+
+// Returns the nodes among which only the load decides.
+std::vector<int> Model::best_nodes(const Group& group, bool after_failure) const {
+  std::vector<int> order = group.preferred;
+  for (const auto& [id, node] : nodes)
+    if (!prefers(group, id)) order.push_back(id);
+  if (after_failure)
+    std::rotate(order.begin(), std::find(order.begin(), order.end(), group.owner), order.end());
+  std::erase_if(order, [&](int id) { return !can_take(group, id) || (after_failure && id == group.owner); });
+  int least = 3;
+  for (const int id : order) least = std::min(least, penalty(group, id));
+  std::erase_if(order, [&](int id) { return penalty(group, id) > least; });
+  if (!order.empty() &&
+      (prefers(group, order.front()) || (after_failure && (group.fails_over || !group.preferred.empty()))))
+    order.resize(1);
+  return order;
+}
+
+bool Model::waits_for_preferred(const Group& group) const {
+  const auto& list = group.preferred;
+  return now < group.cold_until &&
+         std::none_of(list.begin(), list.end(), [&](int id) { return can_take(group, id); }) &&
+         std::any_of(list.begin(), list.end(), [&](int id) {
+           return !nodes.at(id).up && !nodes.at(id).paused && permitted(group, id);
+         });
+}
+
+bool Model::must_leave(const Group& group) const {
+  const Node& owner = nodes.at(group.owner);
+  return !owner.up || owner.draining || group.fails_over ||
+         (!group.started && !group.failed && !permitted(group, group.owner));
+}
+
+int Model::failback_target(const Group& group, double slack) const {
+  if (!group.in_window || group.failbacks >= 3 || group.failed) return 0;
+  for (const int id : group.preferred) {
+    if (id == group.owner) break;
+    if (!group.returned.contains(id) || !nodes.at(id).up || nodes.at(id).paused || !permitted(group, id))
+      continue;
+    return penalty(group, id) == 0 &&
+                   now + slack >= nodes.at(id).back_since + std::max(60, group.failback_delay)
+               ? id
+               : 0;
+  }
+  return 0;
+}
+
+bool Model::could_start(const Group& group) const {
+  return group.wanted && !group.runs && nodes.at(group.owner).up && now >= group.down_until &&
+         !waits_for_preferred(group) && (group.started || permitted(group, group.owner));
+}
+
+void Model::forgive(Group& group) {
+  group.failures = 0;
+  group.down_until = 0;
+  group.failed = group.fails_over = false;
+}
+
+void Model::node_leaves(int id, bool crashed, bool counted) {
+  Node& node = nodes[id];
+  node.up = false;
+  node.crashed = crashed;
+  if (counted && ++node.crashes >= quarantine_threshold) node.quarantined_until = never;
+  for (Group& group : groups) {
+    if (group.owner != id) continue;
+    group.started = false;
+    if (!group.failed) forgive(group);
+  }
+}
+
+void Model::node_returns(int id) {
+  nodes[id].up = true;
+  nodes[id].back_since = now;
+  for (Group& group : groups)
+    if (group.failback && prefers(group, id) &&
+        (!nodes[group.owner].up || rank(group, id) < rank(group, group.owner)))
+      group.returned.insert(id);
+}
+
+void Model::node_resumes(int id) {
+  Node& node = nodes[id];
+  node = {.up = node.up, .crashed = node.crashed, .back_since = node.draining ? now : node.back_since};
+}
+
+void Model::cluster_starts() {
+  for (Group& group : groups) {
+    if (!group.preferred.empty()) group.cold_until = now + wait_delay - 0.05;
+    if (group.cold_start_offline || group.priority_zero) group.wanted = group.started_by_resource = false;
+  }
+}
+
+void Model::resource_fails(Group& group) {
+  group.runs = false;
+  group.failures = group.forgets_failures ? 1 : group.failures + 1;
+  if (group.restart_action != 0 && group.failures <= group.restart_threshold) return;
+  group.down_until = group.restart_action == 0 ? never : now + group.retry - 0.05;
+  if (group.restart_action != 2) return;
+  group.started = false;
+  group.fails_over = group.failovers < group.failover_threshold && !best_nodes(group, true).empty();
+  group.failed = !group.fails_over;
+  if (group.fails_over) ++group.failovers;
+}
+
+void Model::periods_end() {
+  for (auto& [id, node] : nodes) node.quarantined_until = node.crashes = 0;
+  for (Group& group : groups) {
+    group.failbacks = group.failovers = 0;
+    group.vetoes.clear();
+    group.cold_until = std::min(group.cold_until, now);
+    if (group.failed) group.down_until = now;
+  }
+}
+
+void Model::advance(double time) {
+  now = time;
+  for (Group& group : groups) {
+    const Node& owner = nodes[group.owner];
+    if (group.failed && group.wanted && owner.up && now >= group.down_until) forgive(group);
+    if (group.cold_until != 0 && owner.up && !waits_for_preferred(group)) {
+      const auto best = best_nodes(group, false);
+      if (best.empty() || best.front() == group.owner || !prefers(group, best.front())) group.cold_until = 0;
+    }
+    group.waiting_since = could_start(group) ? std::min(group.waiting_since, now) : never;
+  }
+}
+
+std::string Model::check_owner(Group& group, int to) const {
+  if (group.move_to != 0) return to == group.move_to ? "" : "ignores the administrator's choice";
+  if (waits_for_preferred(group)) return "does not wait for a preferred owner";
+  if (!must_leave(group) && group.cold_until == 0) {
+    if (failback_target(group, tolerance) != to) return "moves without a reason";
+    ++group.failbacks;
+    return "";
+  }
+  if (!can_take(group, to)) return "moves to a node that cannot take it";
+  const Node& owner = nodes.at(group.owner);
+  const auto best =
+      best_nodes(group, group.fails_over || (!owner.up && owner.crashed && group.cold_until == 0));
+  return std::find(best.begin(), best.end(), to) != best.end()
+             ? ""
+             : "passes over node " + std::to_string(best.front());
+}
+
+std::string Model::owner_changes(Group& group, int to) {
+  std::string violation = check_owner(group, to);
+  const Node& owner = nodes[group.owner];
+  const bool taken_over = !owner.up && owner.crashed;
+  if (owner.draining && !taken_over && group.failback && group.move_to == 0 && group.cold_until == 0)
+    group.returned.insert(group.owner);
+  if (taken_over && group.priority_zero) group.wanted = group.started_by_resource;
+  std::erase_if(group.returned, [&](int id) { return rank(group, id) >= rank(group, to); });
+  forgive(group);
+  group.owner = to;
+  group.owned_since = now;
+  group.waiting_since = never;
+  group.cold_until = group.move_to = 0;
+  group.started = group.runs = false;
+  return violation;
+}
+
+std::string Model::starts(Group& group, int node) {
+  const bool allowed = could_start(group);
+  const bool in_place = group.started;
+  group.runs = group.started = true;
+  if (node != group.owner) return "starts on a node that does not own it";
+  if (!allowed) return "starts although it must stay offline";
+  if (in_place) return "";
+  if (now + tolerance < group.owned_since + group.start_delay) return "starts before GroupStartDelay";
+  if (group.after < 0 || now + tolerance >= group.waiting_since + dependency_timeout) return "";
+  const Group& first = groups[group.after];
+  return first.runs && nodes[first.owner].up ? "" : "starts before " + first.name;
+}
+
+std::string Model::stops(Group& group) const {
+  group.runs = false;
+  return !group.wanted || group.move_to != 0 || must_leave(group) || failback_target(group, tolerance) != 0
+             ? ""
+             : "stops without a reason";
+}
+
+std::string Model::due() const {
+  for (const Group& group : groups) {
+    if (waits_for_preferred(group)) continue;
+    if (group.move_to != 0 ||
+        ((must_leave(group) || group.cold_until != 0) && !best_nodes(group, true).empty()))
+      return group.name + " must move";
+    if (group.runs && !group.wanted) return group.name + " must stop";
+    if (group.runs == group.wanted && failback_target(group, 0) != 0) return group.name + " must fail back";
+    const bool its_turn = group.started || group.after < 0 || groups[group.after].runs ||
+                          now >= group.waiting_since + dependency_timeout;
+    if (could_start(group) && its_turn) return group.name + " must start";
+  }
+  return "";
+}
+
+}  // namespace holdfast::sim::policy
