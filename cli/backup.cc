@@ -12,7 +12,6 @@
 #include "cli/checkpoint_files.h"
 #include "cli/files.h"
 #include "cli/output.h"
-#include "cli/patch_run.h"
 #include "cli/read.h"
 #include "cli/service.h"
 #include "core/configuration/backup.h"

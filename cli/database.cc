@@ -9,7 +9,6 @@
 #include "cli/actions.h"
 #include "cli/json_lines.h"
 #include "cli/output.h"
-#include "cli/patch_run.h"
 #include "cli/read.h"
 #include "cli/service.h"
 #include "core/commands/raw_changes.h"

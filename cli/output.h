@@ -63,4 +63,6 @@ inline std::string one_line(std::string_view text) {
 // At most `width` characters (UTF-8), "…" at the end when cut.
 std::string cut(const std::string& text, size_t width);
 
+std::string joined(const std::vector<std::string>& all, const char* between);
+
 }  // namespace holdfast::cli

@@ -44,12 +44,6 @@ api::Command order(api::Command::Verb verb, const std::string& node) {
 
 }  // namespace
 
-std::string joined(const std::vector<std::string>& all, const char* between) {
-  std::string out;
-  for (const auto& one : all) out += (out.empty() ? "" : between) + one;
-  return out;
-}
-
 std::string line_of(const std::vector<std::string>& words) {
   std::string out;
   for (const auto& word : words) out += (out.empty() ? "" : " ") + shell_word(word);

@@ -59,7 +59,6 @@ class Patch {
 
 // When no regroup is under way, unless it lasts.
 Result<api::Status> settled_status(Context& c);
-std::string joined(const std::vector<std::string>& all, const char* between);
 // The words as somebody would type them.
 std::string line_of(const std::vector<std::string>& words);
 

@@ -9,7 +9,6 @@
 #include "cli/apply.h"
 #include "cli/backup.h"
 #include "cli/output.h"
-#include "cli/patch_run.h"
 #include "cli/quorum_device.h"
 #include "cli/redact.h"
 #include "cli/service.h"

@@ -320,4 +320,10 @@ std::string change_text(std::ostream& out, const tree::PastChange& change) {
          value_text(out, change, true);
 }
 
+std::string joined(const std::vector<std::string>& all, const char* between) {
+  std::string out;
+  for (const auto& one : all) out += (out.empty() ? "" : between) + one;
+  return out;
+}
+
 }  // namespace holdfast::cli

@@ -276,6 +276,8 @@ class Node:
             ip_in(self.ns, "addr", "replace", f"{self.address[net]}/24", "dev", net)
             self.port(net, True)
         shutil.rmtree(self.folder / "run", ignore_errors=True)
+        if self.journald and self.journald.poll() is not None:
+            self.start_journal()
         self.start()
 
     def stop(self, timeout: float = 60) -> None:

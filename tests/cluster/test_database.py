@@ -5,6 +5,7 @@ import json
 import select
 import subprocess
 
+from administration import as_nobody
 from hfcluster import Cluster, wait_for
 from scenario import make_group, online_on
 
@@ -15,11 +16,6 @@ LOG = (64 << 10) + 2 * SLOT
 def watch(node, key: str) -> subprocess.Popen:
     return subprocess.Popen(["ip", "netns", "exec", node.ns, str(node.build / "bin/holdfast"), "--socket", str(node.socket),
                              "db", "watch", key, "--json"], stdout=subprocess.PIPE, text=True)
-
-
-def as_nobody(node, *argv: str) -> subprocess.CompletedProcess:
-    return node.exec("setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups", str(node.build / "bin/holdfast"),
-                     "--socket", str(node.socket), *argv, check=False)
 
 
 def test_keys_and_values(three):

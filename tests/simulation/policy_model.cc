@@ -173,6 +173,11 @@ std::string Model::check_owner(Group& group, int to) const {
     return "";
   }
   if (!can_take(group, to)) return "moves to a node that cannot take it";
+  // When both groups of the class move at once, only the later decision can avoid the other group.
+  for (const Group& other : groups)
+    if (&other != &group && group.apart && other.apart && other.heading == to &&
+        (other.owner != to || now < other.owned_since + tolerance))
+      return "";
   const Node& owner = nodes.at(group.owner);
   const auto best =
       best_nodes(group, group.fails_over || (!owner.up && owner.crashed && group.cold_until == 0));

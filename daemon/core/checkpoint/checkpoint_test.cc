@@ -5,6 +5,7 @@
 #include "base/crc32c.h"
 #include "core/checkpoint/checkpoint_manager.h"
 #include "core/log/layout.h"
+#include "core/properties/fields.h"
 
 namespace holdfast::core {
 namespace {
@@ -268,10 +269,21 @@ TEST_F(Checkpoints, DamageIsNeverRestored) {
   run_once("content");
   const auto version = versions_of(host.tree, "app").back();
   host.lun[version.place.offset_bytes] ^= 1;
+  host.commit(Edit().set(version_key("app", version.number), checkpoint::Node, 2));
   EXPECT_EQ(start(), "");
   EXPECT_FALSE(manager.may_start("app", now));
+  EXPECT_TRUE(manager.take_start_failure("app"));
   ASSERT_EQ(host.trouble.size(), 1u);
   EXPECT_NE(host.trouble[0].find("checksum"), std::string::npos);
+}
+
+TEST_F(Checkpoints, TheNodeThatCapturedADamagedVersionKeepsItsFiles) {
+  run_once("content");
+  host.lun[versions_of(host.tree, "app").back().place.offset_bytes] ^= 1;
+  EXPECT_FALSE(manager.may_start("app", now));
+  host.work();
+  EXPECT_EQ(host.orders.back().kind, FileOrder::Kind::forget);
+  EXPECT_TRUE(manager.may_start("app", now));
 }
 
 // A power cut at every write: the version is the old one or the new one, whole.

@@ -283,7 +283,7 @@ TEST(Commands, AnAddressIsOneResource) {
 
 // Found by a simulated history: a raw transaction set a property to a value that no command would take.
 TEST(Commands, RawTransactionsAreHeldToTheSchema) {
-  const Tree tree = small_cluster();
+  Tree tree = small_cluster();
   auto held = [&](Edit edit) {
     Transaction t = edit.done();
     return hold_to_schema(tree, &t);
@@ -291,7 +291,11 @@ TEST(Commands, RawTransactionsAreHeldToTheSchema) {
   EXPECT_FALSE(held(Edit().set("cluster", "LeaseMarginMs", uint64_t{99'999'999})));
   EXPECT_FALSE(held(Edit().set("groups/web", "Owner", uint64_t{60})));
   EXPECT_FALSE(held(Edit().remove("groups/web"))) << "resources of it are left";
-  EXPECT_TRUE(held(Edit().set("groups/web", "Owner", uint64_t{2})));
+  EXPECT_FALSE(held(Edit().set("groups/web", "Owner", uint64_t{2}))) << "runtime state";
+  EXPECT_FALSE(held(Edit().remove("resources"))) << "the resources may be running";
+  tree.apply(
+      Edit().set("groups/web", group::PersistentState, false).set("groups/web", group::Generation, 99).done(),
+      Sequence{99});
   EXPECT_TRUE(held(Edit().set("applications/mine", "Owner", uint64_t{60})));
   Transaction first = Edit().set("resources/x", "Group", "web").set("resources/x", "Type", "mine").done();
   Transaction second = Edit().remove("groups/web").remove("resources").done();

@@ -288,6 +288,7 @@ bool Executor::may_start(const GroupRun& run, const ResourceFacts& resource, Loc
   if (!announced_) return false;  // R4
   if (is_disk_unclear(host_.database(), resource.name) || !claim_is_free(resource, local)) return false;
   if (!(local.started_here && local.generation == group.generation) && !its_turn(group, now)) return false;
+  if (local.inherits_object) local.not_before = std::max(local.not_before, guard_until(resource.name));
   if (now < local.not_before) {
     wake(local.not_before);
     return false;
@@ -326,6 +327,7 @@ bool Executor::claim_is_free(const ResourceFacts& resource, Local& local) const 
     const auto here = locals_.find(other->second);
     const bool runs_here = here != locals_.end() && active(here->second);
     if (other->second == resource.name || (claim.uniqueness != Uniqueness::cluster && !runs_here)) continue;
+    local.inherits_object = true;
     local.message = "Waiting for resource '" + other->second + "', which still uses " + claim.description;
     return false;
   }
@@ -375,6 +377,7 @@ void Executor::drive(const GroupRun& run, size_t i, Instant now) {
       if (!ready(local)) return;
       if (!mutant(Mutant::retry_stays_exhausted)) local.exhausted = false;
       local.started_here = true;
+      local.inherits_object = false;
       local.generation = group.generation;
       send(resource.name, local, monitor::Order::ONLINE, now);
       return;

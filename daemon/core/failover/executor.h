@@ -110,6 +110,7 @@ class Executor {
     uint64_t clear_in = 0;         // the generation in which no removed node can run it any more (R3)
     bool replaced = false;         // the resource was created again or changed its group: close the instance
     std::string claim;  // the object with which it was started; empty: none, or unknown after an adoption
+    bool inherits_object = false;  // another resource may have used its object on a node that was removed
     bool held = false;
     bool uses_files = false;  // as the host was told
     std::string message;

@@ -244,6 +244,7 @@ void Executor::on_committed(const std::vector<ChangeNotice>& notices) {
       start_anew(local);
       if (!active(local)) local.message.clear();
     }
+    if (n.name == resource::FormerClaims && announced_) local.inherits_object = true;
     // Whoever ran it in its last group may be another node.
     if (n.name == resource::Group || n.kind == Kind::key_created) local.clear_in = 0;
     if ((n.name == resource::Group || n.name == resource::Type || n.kind == Kind::key_deleted) &&

@@ -26,6 +26,7 @@ from pathlib import Path
 from . import config, debug_kernel
 
 ROOT_PACKAGES = (
+    "openssh-client", "openssh-server",
     "systemd", "systemd-sysv", "dbus", "udev", "kmod", "iproute2", "iputils-ping", "iputils-arping",
     "e2fsprogs", "xfsprogs", "open-iscsi", "sg3-utils", "util-linux", "procps", "psmisc", "python3",
     "libiscsi7", "liburing2", "libnl-3-200", "libnl-route-3-200", "libprotobuf-lite32", "libsqlite3-0", "libarchive13", "libssl3",
@@ -49,7 +50,7 @@ LEFT_OUT = (
 
 #: Enabled by their packages; in the lab whoever wants one starts it.
 NOT_AT_BOOT = ("nginx", "apache2", "postgresql", "rsync", "lvm2-monitor", "multipathd", "multipath-tools", "docker", "containerd",
-               "podman", "podman-auto-update", "podman-restart", "chrony")
+               "podman", "podman-auto-update", "podman-restart", "chrony", "ssh")
 
 #: Loaded by the initramfs; everything else is loaded by the guest from its root.
 BOOT_MODULES = (

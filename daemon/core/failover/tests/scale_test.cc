@@ -95,15 +95,20 @@ void measure(uint64_t groups, uint64_t nodes, uint64_t lost, double bar_ms) {
 TEST(Scale, GroupsAtRestAreNotLookedAt) {
   Host host(3, 500);
   const auto looks = [&](auto half) {
+    const auto committed = [&](const std::vector<ChangeNotice>& notices) {
+      if constexpr (std::is_same_v<decltype(half), Director>)
+        half.on_committed(notices, Instant{1});
+      else
+        half.on_committed(notices);
+    };
     const Instant now{1'000'000};
     host.commit(Edit().set("cluster", cluster::Maintenance, uint64_t{1}));  // nothing is started
     EXPECT_EQ(half.evaluate(now), 500u);
     EXPECT_EQ(half.evaluate(now), 0u);
-    half.on_committed(host.commit(Edit().set("resources/app7", resource::Message, "news")), Instant{1});
+    committed(host.commit(Edit().set("resources/app7", resource::Message, "news")));
     EXPECT_EQ(half.evaluate(now), 1u);
-    half.on_committed(
-        host.commit(Edit().unset("resources/app7", resource::Message).unset("cluster", cluster::Maintenance)),
-        Instant{1});
+    committed(host.commit(
+        Edit().unset("resources/app7", resource::Message).unset("cluster", cluster::Maintenance)));
     EXPECT_EQ(half.evaluate(now), 500u);
     return half.evaluate(now);
   };
