@@ -15,6 +15,7 @@
 #include <nlohmann/json.hpp>
 
 #include "alerts/mail.h"
+#include "base/file_io.h"
 #include "base/utf8.h"
 
 namespace holdfast::alerts {
@@ -168,10 +169,7 @@ Program webhook(const Recipient& r, const Alert& alert, const Origin& origin) {
 }
 
 Program snmp(const Recipient& r, const Alert& alert, const Origin& origin) {
-  // The community is a password, so snmptrap reads it from standard input as a configuration file.
-  Program out{{"snmptrap", "-v", "2c", "--includeFile=/dev/stdin", "-m", "", r.to, "", trap},
-              {},
-              "defCommunity " + in_one_line(r.argument.empty() ? "public" : r.argument) + "\n"};
+  Program out{{"snmptrap", "-v", "2c", "-m", "", r.to, "", trap}, {}, ""};
   const std::string texts[] = {origin.cluster, origin.node, alert.id, alert.subject, alert.text};
   for (size_t i = 0; i < std::size(texts); ++i)
     for (const std::string& word :
@@ -181,6 +179,19 @@ Program snmp(const Recipient& r, const Alert& alert, const Origin& origin) {
        {std::string(trap_values) + "6", std::string("i"), std::to_string(static_cast<int>(alert.level))})
     out.argv.push_back(word);
   return out;
+}
+
+// The community is a password. snmptrap gets it from a private configuration file, not from its arguments.
+Status send_trap(Program program, const std::string& community) {
+  std::string directory = "/dev/shm/holdfast-alert.XXXXXX";
+  if (mkdtemp(directory.data()) == nullptr) return file_error("create", directory);
+  program.environment.push_back("SNMPCONFPATH=/etc/snmp:" + directory);
+  const std::string file = directory + "/snmp.conf";
+  Status sent = replace_file(file, "defCommunity " + in_one_line(community) + "\n", 0600);
+  if (sent) sent = run(program);
+  unlink(file.c_str());
+  rmdir(directory.c_str());
+  return sent;
 }
 
 // As an alert agent of Pacemaker is called.
@@ -246,7 +257,7 @@ Status check(const Recipient& r) {
 
 Status deliver(const Recipient& r, const Alert& alert, const Origin& origin) {
   if (r.way == "mail") return run({{"/usr/sbin/sendmail", "-t", "-i"}, {}, letter(r.to, alert, origin)});
-  if (r.way == "snmp") return run(snmp(r, alert, origin));
+  if (r.way == "snmp") return send_trap(snmp(r, alert, origin), r.argument.empty() ? "public" : r.argument);
   if (r.way == "program") return run(agent(r, alert, origin));
   return run(webhook(r, alert, origin));
 }

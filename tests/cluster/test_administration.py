@@ -121,7 +121,8 @@ def test_a_write_protected_quorum_lun_is_not_reachable():
         protect = ["--mode", "logicalunit", "--op", "update", "--tid", "1", "--lun", "1", "--params"]
         c.target.adm(*protect, "readonly=1")
         n1.start()
-        wait_for("n1 names the cause", lambda: "write protected" in n1.cli("--json", "cluster", "status", check=False).stdout)
+        wait_for("n1 names the cause", lambda: "write protected" in n1.log.read_text())
+        wait_for("n1 stops trying", lambda: "not reachable" in n1.cli("--json", "cluster", "status", check=False).stdout)
         c.target.adm(*protect, "readonly=0")
         c.wait_members([n1])
 

@@ -176,7 +176,7 @@ def test_the_keys_are_lost(used):
     assert "lacks the files of resource 'app'" in n1.cli("backup", "restore", str(incomplete), "--dry-run").stderr
     local(n2, "cluster", "authority", "--replace", "--yes")
     n1.cli("group", "offline", "app")
-    n1.cli("backup", "restore", str(complete), "--yes")
+    n1.cli("backup", "restore", str(complete), "--group", "app", "--yes")
     n1.cli("group", "online", "app")
     assert_service_runs(used)
 

@@ -126,6 +126,8 @@ void Administrator::change_by_apply(Random& random) {
 void Administrator::go_back(Random& random) {
   core::Tree earlier;
   if (backups_.empty() || !earlier.load(backups_[random.below(backups_.size())].tree())) return;
+  // Both ways accept a second resource for a unit with only a warning, which this administrator heeds.
+  earlier.apply(core::Edit().remove("resources/unit1").remove("resources/unit2").done(), Sequence{1});
   if (random.chance(50)) return import(earlier);
   apply(core::configuration_of(earlier));
 }
@@ -172,6 +174,13 @@ void Administrator::clean_up() {
   for (const auto& name : seen.children("resources"))
     if (!seen.get(core::resource_path(name), core::resource::FormerClaims).empty())
       command("RESOURCE_OFFLINE " + name + " -");
+  // Follows the hint for damaged files. A failover may not reach their node if that has another penalty.
+  for (const auto& name : seen.children("resources")) {
+    const core::Tree::Key& key = seen.key(core::resource_path(name));
+    if (const auto files = core::version_of(seen, name, 0);
+        files && key.get(core::resource::Message).find("checksum") != std::string::npos)
+      command("GROUP_MOVE " + key.get(core::resource::Group) + " n" + std::to_string(files->node.value));
+  }
   world_.run(Duration::milliseconds(500));
 }
 

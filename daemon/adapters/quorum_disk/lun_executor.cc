@@ -2,7 +2,9 @@
 
 #include <utility>
 
+#include "base/clock.h"
 #include "base/mutant.h"
+#include "core/properties/bounds.h"
 
 namespace holdfast {
 namespace {
@@ -117,19 +119,22 @@ LunResult LunExecutor::run(const LunOp& op) {
       if (lun_) lun_->close();
       lun_ = std::move(*other);
       device_ = op.device;
+      read_only_until_ = {};
     } else {
       status = fail(other.error());
     }
   }
   if (status && !lun_) status = fail(ErrorCode::connection_lost, "there is no session");
-  if (status) {
+  if (status && (read_only_until_.is_never() || boottime_now() >= read_only_until_)) {
     LunResult done = execute_op(*lun_, op);
     if (!done.write_protected && !(op.kind == LunOp::Kind::write && done.code == ErrorCode::permission))
       return done;
-    // A node that cannot write cannot own the quorum. The next open checks the protection again.
+    // A node that cannot write cannot own the quorum. Some targets show the protection only by refusing a
+    // write, so the LUN stays closed until another node has had time to take the quorum.
     lun_->close();
-    status = fail(ErrorCode::unreachable, "the LUN is write protected");
+    read_only_until_ = boottime_now() + core::forming_patience * 2;
   }
+  if (status) status = fail(ErrorCode::unreachable, "the LUN is write protected");
   LunResult result;
   result.token = op.token;
   result.code = status.error().code;

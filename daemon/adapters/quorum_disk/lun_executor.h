@@ -27,6 +27,7 @@ class LunExecutor {
   std::unique_ptr<scsi::Lun> lun_;  // of `device_`; empty: the one that it was made with
   std::string device_;
   const Find find_;
+  Instant read_only_until_;
 };
 
 }  // namespace holdfast
