@@ -138,7 +138,9 @@ Status wipe_lun(scsi::Lun& lun, const NodeConfig& c, uint64_t epoch) {
     return can.may_abort() ? Status{} : scsi::reset_and_come_back(lun, command_deadline);
   };
   Status done = take();
-  std::string zero(core::head_bytes, '\0');
+  const std::string zero(size_t{1} << 20, '\0');  // as much as `cluster create` checks for other data
+  // After a reset, the LUN accepts writes only when its reservation has been read again.
+  if (done) done = lun.read_reservation(command_deadline).map([](auto&&) {});
   if (done) done = lun.write(0, zero.data(), zero.size(), command_deadline);
   // clear() gives the reservation back with all registrations; when we got nowhere, only our own is
   // withdrawn.

@@ -20,8 +20,8 @@ struct QuorumFindings {
 };
 // corrupt: not even a superblock can be read.
 Result<QuorumFindings> verify_quorum(const NodeConfig& config);
-// Only a device of this cluster whose beacon stands still: takes the reservation, zeroes the superblocks and
-// the beacon, gives all reservations back.
+// Only a device of this cluster whose beacon stands still: takes the reservation, zeroes the first MiB,
+// gives all reservations back.
 Status wipe_quorum(const NodeConfig& config);
 
 }  // namespace holdfast::cli
