@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <iostream>
 
+#include "base/read_file.h"
 #include "base/utf8.h"
 #include "cli/backup.h"
 #include "cli/files.h"

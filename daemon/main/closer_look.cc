@@ -3,7 +3,7 @@
 #include "adapters/file_keeper/file_seal.h"
 #include "adapters/file_keeper/saved_files.h"
 #include "base/disk_identity.h"
-#include "base/file_io.h"
+#include "base/read_file.h"
 #include "base/utf8.h"
 #include "core/checkpoint/store.h"
 #include "core/database/nodes.h"

@@ -172,6 +172,7 @@ class PolicyHistory {
 
   // Compares the owners and the running programs with the last observation.
   void observe() {
+    if (!world_.failure().empty()) return;
     const core::Tree* newest = nullptr;
     for (auto& [id, node] : model_.nodes) {
       const core::Core* core = world_.service(id).core();

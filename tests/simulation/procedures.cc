@@ -47,6 +47,10 @@ class Procedures {
     wait(1);
     admin_.power_off_all();
     world_.rebuild_quorum(&backup, "/dev/first");
+    forbid("neither the previous owner", [&] {
+      for (const int id : nodes_) admin_.start(id);
+      wait(5);
+    });
   }
 
   // The first node would form the cluster, and has the oldest replica.

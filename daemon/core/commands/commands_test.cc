@@ -368,12 +368,14 @@ TEST(Commands, WhatADeadNodeHeldIsFreedByItsEvictionOnly) {
                   .set("cluster", "FunctionalLevel", uint64_t{3})
                   .set(group_path(group), "Owner", uint64_t{1})
                   .set(group_path(group), "PersistentState", uint64_t{0})
+                  .create("groups/spare")
                   .set(resource_path(stuck) + "/Left/1", "What", "its stop fails")
                   .set(resource_path(stuck) + "/Left/1", "Joins", tree.number("nodes/1", "Joins"))
                   .done());
   const NodeSet others(6);
   for (const Asked& deletion :
-       {Asked(C::RESOURCE_DELETE, stuck).force(), Asked(C::GROUP_DELETE, group).force()}) {
+       {Asked(C::RESOURCE_DELETE, stuck).force(), Asked(C::GROUP_DELETE, group).force(),
+        Asked(C::RESOURCE_MOVE, stuck, "spare").force()}) {
     const Status refused = run(tree, deletion, others);
     ASSERT_FALSE(refused);
     EXPECT_NE(refused.error().text().find("'holdfast node evict n1 --force'"), std::string::npos)

@@ -135,7 +135,7 @@ void Confirmation::take_back(const Tree::Key& kept) {
   const auto stop = plan_stop_for_undo(tree, offline, back, context);
   if (!stop) return report_problem(kept, stop.error().text());
   if (stop->changes_size() > 0)
-    return propose(*stop, "nobody confirmed the change of " + by + ": what it added goes offline");
+    return propose(*stop, "the change of " + by + " was not confirmed: stopping the resources that it added");
   auto plan = plan_apply(tree, back, context);
   if (!plan) return;  // the resources are still stopping
   plan->transaction.MergeFrom(Edit().require_key(key).remove(key).done());

@@ -1,4 +1,5 @@
 #include "core/membership/clique.h"
+#include "core/membership/name_filter.h"
 
 #include <gtest/gtest.h>
 
@@ -14,6 +15,18 @@ NodeSet node_set(std::initializer_list<uint64_t> ids) {
 void link(Links& links, uint64_t a, uint64_t b) {
   links[a - 1].add(NodeId{b});
   links[b - 1].add(NodeId{a});
+}
+
+TEST(NameFilter, KeepsEveryNameBeyondTheList) {
+  NameFilter names;
+  for (int i = 0; i < 200; ++i) names.add("stuck" + std::to_string(i));
+  EXPECT_EQ(names.listed.size(), NameFilter::listed_max);
+  int mistaken = 0;
+  for (int i = 0; i < 200; ++i) {
+    EXPECT_TRUE(names.may_contain("stuck" + std::to_string(i)));
+    mistaken += names.may_contain("other" + std::to_string(i)) ? 1 : 0;
+  }
+  EXPECT_LT(mistaken, 10);
 }
 
 TEST(Clique, FullMeshStaysWhole) {

@@ -280,6 +280,16 @@ TEST(Monitor, AHangingCheckIsAFailure) {
   EXPECT_NE(failed->message().find("has not answered"), std::string::npos);
 }
 
+TEST(Reopening, OrdersBehindACloseGoToTheNextInstance) {
+  MonitorProcess m({});
+  ASSERT_EQ(m.bring_up("r", "actor", {}).state(), State::ONLINE);
+  m.order(Order::CLOSE, "r");
+  const uint64_t open = m.order(Order::OPEN, "r", "actor");
+  const uint64_t online = m.order(Order::ONLINE, "r", "actor");
+  ASSERT_TRUE(m.result_of(open));
+  EXPECT_EQ(m.result_of(online).value_or(Report()).state(), State::ONLINE);
+}
+
 TEST(Monitor, OpeningAnOnlineResourceEndsItFirst) {
   ScratchDir dir;
   MonitorProcess m({});
