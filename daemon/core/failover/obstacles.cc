@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include "core/database/nodes.h"
 #include "core/failover/facts.h"
@@ -28,11 +29,16 @@ std::string some_of(const std::vector<std::string>& groups) {
 
 // As the present owner has them. Its own dependencies come first, then the rest of the group: a program may
 // lie on a file system that it depends on by way of others.
-void add_providers(const Tree& tree, const std::vector<std::string>& group, const std::string& resource,
+void add_providers(const Tree& tree, const std::vector<std::string>& group,
+                   const std::vector<std::string>& without_programs, const std::string& resource,
                    monitor::Order* order) {
   auto providers = failover::read_resource(tree, resource).dependencies;
-  for (const auto& other : group)
-    if (std::find(providers.begin(), providers.end(), other) == providers.end()) providers.push_back(other);
+  std::set<std::string> listed(providers.begin(), providers.end());
+  // No built-in type needs the values of unrelated programs, and a group may have a thousand of them.
+  const bool built_in = is_builtin_type(tree.get(resource_path(resource), resource::Type));
+  for (const auto& other : built_in ? without_programs : group)
+    if (listed.insert(other).second) providers.push_back(other);
+  if (!listed.contains(resource)) providers.push_back(resource);
   for (const auto& provider : providers) {
     auto* p = order->add_providers();
     p->set_name(provider);
@@ -105,6 +111,11 @@ std::vector<monitor::Order> orders_to_foresee(const Tree& tree, NodeId node, con
   std::vector<monitor::Order> out;
   const std::string node_here = node_name(tree, node);
   const auto groups = failover::index_groups(tree);
+  auto without_programs = groups;
+  for (auto& entry : without_programs)
+    std::erase_if(entry.second, [&](const auto& name) {
+      return tree.get(resource_path(name), resource::Type) == "generic-program";
+    });
   for (const auto& name : tree.children("resources")) {
     const std::string path = resource_path(name), its_group = tree.get(path, resource::Group);
     if (!group.empty() && its_group != group) continue;
@@ -115,7 +126,8 @@ std::vector<monitor::Order> orders_to_foresee(const Tree& tree, NodeId node, con
     order.set_resource(name);
     order.set_type(tree.get(path, resource::Type));
     add_parameters(tree, name, &order);
-    add_providers(tree, failover::resources_in(groups, its_group), name, &order);
+    add_providers(tree, failover::resources_in(groups, its_group),
+                  failover::resources_in(without_programs, its_group), name, &order);
   }
   return out;
 }
