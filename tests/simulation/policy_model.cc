@@ -1,6 +1,7 @@
 #include "simulation/policy_model.h"
 
 #include <algorithm>
+#include <cmath>
 
 namespace holdfast::sim::policy {
 namespace {
@@ -156,27 +157,35 @@ void Model::advance(double time) {
   for (Group& group : groups) {
     const Node& owner = nodes[group.owner];
     if (group.failed && group.wanted && owner.up && now >= group.down_until) forgive(group);
-    if (group.cold_until != 0 && owner.up && !waits_for_preferred(group)) {
+    if (group.cold_until != 0 && owner.up && group.heading == group.owner && !waits_for_preferred(group)) {
       const auto best = best_nodes(group, false);
       if (best.empty() || best.front() == group.owner || !prefers(group, best.front())) group.cold_until = 0;
     }
     group.waiting_since = could_start(group) ? std::min(group.waiting_since, now) : never;
+    group.first_waited = group.wanted && !group.started && owner.up
+                             ? std::min(group.first_waited, group.waiting_since)
+                             : never;
   }
 }
 
 std::string Model::check_owner(Group& group, int to) const {
   if (group.move_to != 0) return to == group.move_to ? "" : "ignores the administrator's choice";
   if (waits_for_preferred(group)) return "does not wait for a preferred owner";
+  // The decision may precede the end of a veto by a moment.
+  if (const auto veto = group.vetoes.find(group.owner); veto != group.vetoes.end() && !group.started &&
+                                                        std::abs(now - veto->second) < tolerance &&
+                                                        can_take(group, to))
+    return "";
   if (!must_leave(group) && group.cold_until == 0) {
     if (failback_target(group, tolerance) != to) return "moves without a reason";
     ++group.failbacks;
     return "";
   }
   if (!can_take(group, to)) return "moves to a node that cannot take it";
-  // When both groups of the class move at once, only the later decision can avoid the other group.
+  // When both groups of the class move at once, the result depends on the order of the decisions.
   for (const Group& other : groups)
-    if (&other != &group && group.apart && other.apart && other.heading == to &&
-        (other.owner != to || now < other.owned_since + tolerance))
+    if (&other != &group && group.apart && other.apart &&
+        (other.heading != other.owner || now < other.owned_since + tolerance))
       return "";
   const Node& owner = nodes.at(group.owner);
   const auto best =
@@ -197,7 +206,7 @@ std::string Model::owner_changes(Group& group, int to) {
   forgive(group);
   group.owner = to;
   group.owned_since = now;
-  group.waiting_since = never;
+  group.waiting_since = group.first_waited = never;
   group.cold_until = group.move_to = 0;
   group.started = group.runs = false;
   return violation;
@@ -211,7 +220,7 @@ std::string Model::starts(Group& group, int node) {
   if (!allowed) return "starts although it must stay offline";
   if (in_place) return "";
   if (now + tolerance < group.owned_since + group.start_delay) return "starts before GroupStartDelay";
-  if (group.after < 0 || now + tolerance >= group.waiting_since + dependency_timeout) return "";
+  if (group.after < 0 || now + tolerance >= group.first_waited + dependency_timeout) return "";
   const Group& first = groups[group.after];
   return first.runs && nodes[first.owner].up ? "" : "starts before " + first.name;
 }

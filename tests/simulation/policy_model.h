@@ -58,6 +58,7 @@ struct Group {
   double down_until = 0;  // after the restarts are used up
   double cold_until = 0;  // 0: placed since the cluster started
   double waiting_since = never;
+  double first_waited = never;  // a ban that comes and goes need not restart the timeout
   int failures = 0;
   int failovers = 0;
   int failbacks = 0;

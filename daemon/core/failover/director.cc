@@ -224,7 +224,8 @@ void Director::evaluate_group(const std::string& name, const Resources& resource
       evaluate_failed(group, resources, now);
   } else if (group.failed) {
     if (wanted && !group.stuck()) evaluate_failed(group, resources, now);
-  } else if (failover::is_stopped(tree, resources, host_.members()) &&
+  } else if (!tree.get(node_path(group.owner), node::Stopping) &&
+             failover::is_stopped(tree, resources, host_.members()) &&
              !failover::permission_to_start(tree, resources, group.owner, host_.wall_time_ms()).ok() &&
              !mutant(Mutant::starts_on_forbidden_node)) {
     evaluate_forbidden(group, resources);
