@@ -14,6 +14,7 @@
 #include "core/commands/raw_changes.h"
 #include "core/configuration/past.h"
 #include "core/database/access.h"
+#include "core/properties/fields.h"
 #include "core/properties/property.h"
 #include "core/properties/secrets.h"
 

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "base/assert.h"
 #include "core/database/nodes.h"
 #include "host/last_words.h"
 #include "iscsi/paths_lun.h"
