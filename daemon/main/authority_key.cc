@@ -159,7 +159,7 @@ void AuthorityKey::tell(const core::Tree& tree) {
   telling_ = true;
   ways_.propose(edit.done(),
                 "node '" + core::node_name(tree, self_) + (has ? "' has" : "' lacks") + " the CA key",
-                [this, results = results_](const Status&) {  // what is not written is told again
+                [this, results = results_](const Status&) {  // the next check retries a failed update
                   results.post([this] { telling_ = false; });
                 });
 }
