@@ -5,6 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "cli/apply.h"
+#include "cli/backup_files.h"
 #include "cli/context.h"
 
 namespace holdfast::cli {
@@ -130,12 +132,6 @@ int what_if(Context&, const WhatIfOptions&);
 
 // apply.cc: the configuration as a whole, and its history.
 int cluster_export(Context&, const NoOptions&);
-struct ApplyOptions {
-  std::string file;  // "-": standard input
-  uint32_t confirm_s = 0;
-  bool dry_run = false, force = false;
-  bool stored = false;  // what is wanted comes out of a database, nobody typed it
-};
 int apply_file(Context&, const ApplyOptions&);
 int confirm_change(Context&, const NoOptions&);
 struct LogOptions {
@@ -181,12 +177,6 @@ struct BackupOptions {
 };
 int backup_create(Context&, const BackupOptions&);
 int backup_inspect(Context&, const BackupOptions&);
-struct RestoreOptions {
-  ApplyOptions apply;
-  std::string group;               // only this one
-  std::vector<std::string> nodes;  // "OLD=NEW"
-  bool files = true;
-};
 int backup_restore(Context&, const RestoreOptions&);
 
 // database.cc: keys and values.

@@ -3,12 +3,19 @@
 
 #include <string>
 
-#include "cli/actions.h"
+#include "cli/context.h"
 #include "cli/output.h"
 #include "core/configuration/configuration.h"
 #include "holdfast/client.h"
 
 namespace holdfast::cli {
+
+struct ApplyOptions {
+  std::string file;  // "-": standard input
+  uint32_t confirm_s = 0;
+  bool dry_run = false, force = false;
+  bool stored = false;  // what is wanted comes out of a database, nobody typed it
+};
 
 // Shows what leads to `wanted`, asks, and does it as one update; returns the exit code.
 int lead_to(Context& context, client::Client& client, const core::Configuration& wanted,

@@ -4,13 +4,20 @@
 #include <set>
 #include <string>
 
-#include "cli/actions.h"
+#include "cli/apply.h"
 #include "cli/output.h"
 #include "core/configuration/configuration.h"
 #include "holdfast/client.h"
 #include "proto/disk.pb.h"
 
 namespace holdfast::cli {
+
+struct RestoreOptions {
+  ApplyOptions apply;
+  std::string group;               // only this one
+  std::vector<std::string> nodes;  // "OLD=NEW"
+  bool files = true;
+};
 
 class FileRestore {
  public:

@@ -11,6 +11,7 @@
 #include "adapters/quorum_disk/quorum_format.h"
 #include "base/error.h"
 #include "base/time.h"
+#include "cli/quorum_device.h"
 #include "config/node_config.h"
 #include "pki/enroll_client.h"
 
@@ -28,20 +29,6 @@ enum ExitCode : int {
 struct ProgramResult {
   int exit_code = 0;   // 127: there is no such program; 128 + n: killed by signal n
   std::string output;  // stdout and stderr
-};
-
-// What is known about a quorum device without touching its content.
-struct QuorumContent {
-  bool blank = false;
-  std::string foreign;                   // "an ext4 file system"; empty when blank or ours
-  std::string cluster_id, cluster_name;  // a Holdfast superblock is there
-  uint64_t epoch = 0;
-  bool alive = false;       // its beacon moves: a cluster lives on it
-  bool orderly = false;     // the last view ended on purpose
-  std::string reservation;  // "0x… type Write Exclusive", empty: none
-  std::vector<std::string> registered_keys;
-  std::string device;           // vendor, product, size
-  std::string superblock_text;  // for reports
 };
 
 struct Environment {

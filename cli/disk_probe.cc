@@ -3,7 +3,7 @@
 #include <nlohmann/json.hpp>
 #include <ostream>
 
-#include "adapters/quorum_disk/quorum_disk.h"
+#include "adapters/quorum_disk/open_lun.h"
 #include "cli/actions.h"
 #include "cli/output.h"
 #include "cli/redact.h"

@@ -10,11 +10,11 @@
 #include <filesystem>
 #include <sstream>
 
-#include "adapters/quorum_disk/quorum_disk.h"
+#include "adapters/quorum_disk/open_lun.h"
 #include "base/crc32c.h"
-#include "cli/redact.h"
 #include "core/checkpoint/store.h"
 #include "core/log/log_manager.h"
+#include "core/properties/secrets.h"
 #include "iscsi/probe.h"
 #include "iscsi/reset.h"
 
@@ -30,7 +30,7 @@ class Device {
  public:
   static Result<std::unique_ptr<Device>> open(const NodeConfig& c) {
     auto d = std::make_unique<Device>();
-    d->name_ = redact(c.quorum.device);
+    d->name_ = core::without_logins(c.quorum.device, "***");
     if (c.quorum.kind == "local") {
       d->path_ = c.quorum.device;
       return d;

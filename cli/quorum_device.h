@@ -1,10 +1,24 @@
 // Looking at a quorum device from outside of the service, and wiping it. Looking changes nothing on it.
 #pragma once
 
-#include "cli/context.h"
+#include "config/node_config.h"
 #include "core/log/layout.h"
 
 namespace holdfast::cli {
+
+// What is known about a quorum device without touching its content.
+struct QuorumContent {
+  bool blank = false;
+  std::string foreign;                   // "an ext4 file system"; empty when blank or ours
+  std::string cluster_id, cluster_name;  // a Holdfast superblock is there
+  uint64_t epoch = 0;
+  bool alive = false;       // its beacon moves: a cluster lives on it
+  bool orderly = false;     // the last view ended on purpose
+  std::string reservation;  // "0x… type Write Exclusive", empty: none
+  std::vector<std::string> registered_keys;
+  std::string device;           // vendor, product, size
+  std::string superblock_text;  // for reports
+};
 
 Result<QuorumContent> inspect_quorum(const NodeConfig& config);
 

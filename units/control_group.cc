@@ -36,18 +36,6 @@ std::string find_hierarchy() {
 
 }  // namespace
 
-std::string control_group_of(const Unit& unit) {
-  if (!unit.control_group.empty()) return unit.control_group;
-  std::string path, stem = unit.slice.substr(0, unit.slice.rfind(".slice"));
-  if (stem == "-") stem.clear();  // the root
-  // "a-b.slice" lies in "a.slice".
-  for (size_t end = 0; end != std::string::npos && !stem.empty();) {
-    end = stem.find('-', end + 1);
-    path += "/" + stem.substr(0, end) + ".slice";
-  }
-  return path + "/" + unit.name;
-}
-
 const std::string& ControlGroup::root() {
   static const std::string where = find_hierarchy();
   return where;

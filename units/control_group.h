@@ -8,12 +8,9 @@
 #include <vector>
 
 #include "base/error.h"
-#include "units/unit.h"
+#include "base/time.h"
 
 namespace holdfast::units {
-
-// The one that the unit has, or will have when it starts, as systemd names it.
-std::string control_group_of(const Unit& unit);
 
 class ControlGroup {
  public:

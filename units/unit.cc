@@ -148,4 +148,16 @@ Result<std::string> stop_unit(const std::string& name, const GoOn& go_on) {
   return run_job("StopUnit", name, go_on ? go_on : always);
 }
 
+std::string control_group_of(const Unit& unit) {
+  if (!unit.control_group.empty()) return unit.control_group;
+  std::string path, stem = unit.slice.substr(0, unit.slice.rfind(".slice"));
+  if (stem == "-") stem.clear();  // the root
+  // "a-b.slice" lies in "a.slice".
+  for (size_t end = 0; end != std::string::npos && !stem.empty();) {
+    end = stem.find('-', end + 1);
+    path += "/" + stem.substr(0, end) + ".slice";
+  }
+  return path + "/" + unit.name;
+}
+
 }  // namespace holdfast::units

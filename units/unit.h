@@ -61,4 +61,7 @@ using GoOn = std::function<bool()>;
 Result<std::string> start_unit(const std::string& name, const GoOn& go_on);
 Result<std::string> stop_unit(const std::string& name, const GoOn& go_on);
 
+// The one that the unit has, or will have when it starts, as systemd names it.
+std::string control_group_of(const Unit& unit);
+
 }  // namespace holdfast::units

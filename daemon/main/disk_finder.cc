@@ -3,7 +3,7 @@
 #include <asio/io_context.hpp>
 #include <asio/post.hpp>
 
-#include "adapters/quorum_disk/quorum_disk.h"
+#include "adapters/quorum_disk/open_lun.h"
 #include "base/clock.h"
 #include "base/disk_identity.h"
 #include "gates/named_disks.h"

@@ -8,6 +8,7 @@
 #include <iterator>
 #include <variant>
 
+#include "adapters/quorum_disk/open_lun.h"
 #include "base/clock.h"
 #include "base/disk_identity.h"
 #include "base/read_file.h"

@@ -10,7 +10,7 @@
 #include <functional>
 #include <random>
 
-#include "adapters/quorum_disk/quorum_disk.h"
+#include "adapters/quorum_disk/open_lun.h"
 #include "base/crc32c.h"
 #include "base/version.h"
 #include "core/checkpoint/store.h"

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "core/failover/failover_host.h"
+#include "core/database/tree.h"
 #include "core/properties/fields.h"
 
 namespace holdfast::core {
@@ -31,22 +31,5 @@ constexpr ListField given_disk = resource::GivenDisk;
 Value given_disk_value(const std::string& name, const std::string& disk);
 // The disk that `name` means for the resource; empty: it was not given by that name.
 std::string disk_called(const Tree& tree, const std::string& resource, const std::string& name);
-
-// Replaces such names, on every node: the others may run an earlier release.
-class DiskNames {
- public:
-  explicit DiskNames(FailoverHost& host) : host_(host) {}
-
-  void on_committed(const std::vector<ChangeNotice>& notices);
-  // A view was installed, and proposals of before may be lost; or the database was read anew.
-  void look_again() { look_ = true, busy_ = false; }
-  void evaluate();
-
- private:
-  void replace(const std::string& resource);
-
-  FailoverHost& host_;
-  bool look_ = true, busy_ = false;
-};
 
 }  // namespace holdfast::core

@@ -8,6 +8,7 @@
 #include "core/failover/disks.h"
 #include "core/failover/group_state.h"
 #include "core/failover/left.h"
+#include "core/failover/policy.h"
 #include "core/failover/storage_stack.h"
 #include "core/failover/survey.h"
 #include "core/properties/bounds.h"

@@ -7,6 +7,7 @@
 #include "core/failover/group_state.h"
 #include "core/failover/left.h"
 #include "core/failover/parameters.h"
+#include "core/failover/policy.h"
 #include "core/failover/storage_stack.h"
 #include "core/properties/bounds.h"
 #include "core/properties/fields.h"

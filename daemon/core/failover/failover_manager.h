@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "core/failover/director.h"
-#include "core/failover/disks.h"
+#include "core/failover/disk_names.h"
 #include "core/failover/executor.h"
 #include "core/failover/failover_host.h"
 

@@ -13,15 +13,6 @@ std::string left_path(std::string_view resource, NodeId node) {
   return resource_path(resource) + "/Left/" + std::to_string(node.value);
 }
 
-namespace {
-
-bool holds(const Tree& tree, const std::string& note, NodeId node) {
-  return tree.exists(note) && tree.exists(node_path(node)) &&
-         tree.get(note, left::Joins) == tree.get(node_path(node), node::Joins);
-}
-
-}  // namespace
-
 std::vector<LeftNote> read_left(const Tree& tree, const std::string& resource) {
   std::vector<LeftNote> out;
   const std::string all = resource_path(resource) + "/Left";
@@ -29,7 +20,7 @@ std::vector<LeftNote> read_left(const Tree& tree, const std::string& resource) {
   for (const auto& child : tree.children(all)) {
     const NodeId node = node_id_from(child);
     const std::string path = left_path(resource, node);
-    if (node.is_none() || !holds(tree, path, node)) continue;
+    if (node.is_none() || !is_current_note(tree, path, node)) continue;
     out.push_back({node, tree.get(path, left::What), tree.get(path, left::Since)});
   }
   return out;
@@ -49,14 +40,9 @@ std::string left_text(const Tree& tree, NodeSet members, const std::string& reso
          left_remedy(tree, members, note.node);
 }
 
-bool left_on(const FailoverHost& host, const std::string& resource, NodeId node) {
-  return holds(host.database(), left_path(resource, node), node) || host.reports_left(node, resource);
-}
-
-NodeId left_elsewhere(const FailoverHost& host, const std::string& resource) {
-  for (NodeId node : node_ids(host.database()))
-    if (node != host.self() && left_on(host, resource, node)) return node;
-  return {};
+bool is_current_note(const Tree& tree, const std::string& note, NodeId node) {
+  return tree.exists(note) && tree.exists(node_path(node)) &&
+         tree.get(note, left::Joins) == tree.get(node_path(node), node::Joins);
 }
 
 }  // namespace holdfast::core::failover

@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "core/database/tree.h"
-#include "core/failover/failover_host.h"
 
 namespace holdfast::core::failover {
 
@@ -20,15 +19,13 @@ struct LeftNote {
 };
 
 std::string left_path(std::string_view resource, NodeId node);
+// True if the key `note` exists and was written by the present incarnation of `node`.
+bool is_current_note(const Tree& tree, const std::string& note, NodeId node);
 // What the database says of a resource. A node that was evicted says nothing any more.
 std::vector<LeftNote> read_left(const Tree& tree, const std::string& resource);
 // What a person can do about it.
 std::string left_remedy(const Tree& tree, NodeSet members, NodeId node);
 // All of it in one sentence: what, where, since when, and what to do.
 std::string left_text(const Tree& tree, NodeSet members, const std::string& resource, const LeftNote& note);
-
-bool left_on(const FailoverHost& host, const std::string& resource, NodeId node);
-// Another node that says so; none: nothing is left of it elsewhere.
-NodeId left_elsewhere(const FailoverHost& host, const std::string& resource);
 
 }  // namespace holdfast::core::failover

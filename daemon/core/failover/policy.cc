@@ -6,6 +6,7 @@
 #include "core/database/nodes.h"
 #include "core/failover/dependency_graph.h"
 #include "core/failover/group_state.h"
+#include "core/failover/left.h"
 #include "core/failover/node_maintenance.h"
 #include "core/failover/survey.h"
 #include "core/failover/wall_time.h"
@@ -159,6 +160,17 @@ std::string failback_window_warning(const std::string& group, const Tree::Key& k
     return {};
   return "the failback window of group '" + group + "' has no effect until you set " +
          (has_start ? "FailbackWindowEnd" : "FailbackWindowStart");
+}
+
+bool left_on(const FailoverHost& host, const std::string& resource, NodeId node) {
+  return is_current_note(host.database(), left_path(resource, node), node) ||
+         host.reports_left(node, resource);
+}
+
+NodeId left_elsewhere(const FailoverHost& host, const std::string& resource) {
+  for (NodeId node : node_ids(host.database()))
+    if (node != host.self() && left_on(host, resource, node)) return node;
+  return {};
 }
 
 }  // namespace holdfast::core::failover

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "core/failover/facts.h"
+#include "core/failover/failover_host.h"
 #include "core/failover/placement.h"
 
 namespace holdfast::core::failover {
@@ -39,5 +40,9 @@ void set_failback_nodes(const Tree& tree, const std::string& group, NodeSet node
 
 // Returns a warning if the group has only one end of a failback window.
 std::string failback_window_warning(const std::string& group, const Tree::Key& key);
+
+bool left_on(const FailoverHost& host, const std::string& resource, NodeId node);
+// Returns another node on which the resource failed to stop, if there is such a node.
+NodeId left_elsewhere(const FailoverHost& host, const std::string& resource);
 
 }  // namespace holdfast::core::failover

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "core/failover/disk_names.h"
 #include "core/failover/tests/fake_cluster.h"
 
 namespace holdfast::core {
