@@ -1,6 +1,6 @@
 # The holdfast command. Everything is in a library, so that tests run whole command lines without a process.
 holdfast_library(holdfast_cli LIGHT
-  SOURCES alert.cc apply.cc authority.cc backup.cc backup_files.cc backup_scheduled.cc change.cc check.cc check_disk.cc check_keys.cc check_node.cc check_ssh.cc checkpoint.cc checkpoint_files.cc checkpoint_paths.cc cluster_check.cc
+  SOURCES alert.cc apply.cc changes.cc change_log.cc events.cc cluster_backup.cc file_versions.cc authority.cc backup.cc backup_files.cc backup_scheduled.cc change.cc check.cc check_disk.cc check_keys.cc check_node.cc check_ssh.cc checkpoint.cc checkpoint_files.cc checkpoint_paths.cc cluster_check.cc
           cluster_create.cc cluster_destroy.cc cluster_join.cc complete.cc configuration_file.cc database.cc disk_dismount.cc disk_grow.cc disk_probe.cc disk_release.cc drill.cc
           drill_scheduled.cc drill_verb.cc environment.cc event_kinds.cc explain.cc failovers.cc files.cc follow.cc foresight.cc group_template.cc host_check.cc host_facts.cc
           host_look.cc host_meeting.cc json_lines.cc judge_disks.cc judge_host_disks.cc judge_host_networks.cc judge_hosts.cc judge_networks.cc judge_nodes.cc manual.cc

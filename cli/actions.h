@@ -7,7 +7,10 @@
 
 #include "cli/apply.h"
 #include "cli/backup_files.h"
+#include "cli/change_log.h"
+#include "cli/check_host.h"
 #include "cli/context.h"
+#include "cli/failovers.h"
 
 namespace holdfast::cli {
 
@@ -80,15 +83,8 @@ struct EventsOptions {
 };
 int events(Context&, const EventsOptions&);
 
-// postmortem_verb.cc
-struct PostmortemOptions {
-  std::string id;  // of a failover, or a group; empty: the newest
-  uint32_t days = 7;
-  bool list = false;
-};
 int postmortem(Context&, const PostmortemOptions&);
 
-// alert.cc
 struct AlertOptions {
   std::string name, way, to, argument, level = "warning";
 };
@@ -96,29 +92,12 @@ int alert_add(Context&, const AlertOptions&);
 int alert_remove(Context&, const AlertOptions&);
 int alert_list(Context&, const NoOptions&);
 int alert_test(Context&, const AlertOptions&);
-// cluster_check.cc
-struct CheckOptions {
-  std::string html;              // a file for it
-  std::string disk;              // on which the nodes try reservations
-  std::vector<std::string> ssh;  // machines that are no cluster yet
-};
 int cluster_check(Context&, const CheckOptions&);
-int check_by_ssh(Context&, const CheckOptions&);
-// host_check.cc
-struct HostCheckOptions {
-  std::vector<std::string> peers;  // NAME=ADDRESS
-  uint32_t seconds = 10;           // for meeting them
-  uint16_t port = default_port;
-};
-int host_check(Context&, const HostCheckOptions&);
-// watch.cc
 int watch(Context&, const NoOptions&);
 
-// group_template.cc
 int group_from_template(Context&, const ChangeOptions&);
 int group_templates(Context&, const ShowOptions&);
 
-// explain.cc
 int why_group(Context&, const ShowOptions&);
 int why_resource(Context&, const ShowOptions&);
 struct WhatIfOptions {
@@ -134,12 +113,6 @@ int what_if(Context&, const WhatIfOptions&);
 int cluster_export(Context&, const NoOptions&);
 int apply_file(Context&, const ApplyOptions&);
 int confirm_change(Context&, const NoOptions&);
-struct LogOptions {
-  std::string key;
-  uint64_t after = 0, before = 0;
-  uint32_t limit = 20;
-  bool applications = false;
-};
 int show_log(Context&, const LogOptions&);
 struct RollbackOptions {
   uint64_t sequence = 0;
@@ -164,7 +137,6 @@ int checkpoint_copies(Context&, const CheckpointOptions&);
 int checkpoint_save(Context&, const CheckpointOptions&);
 int checkpoint_restore(Context&, const CheckpointOptions&);
 
-// backup.cc
 struct AuthorityOptions {
   bool replace = false;
 };
@@ -231,7 +203,6 @@ struct NodeAddOptions {
 int node_add(Context&, const NodeAddOptions&);
 int node_replace(Context&, const NodeAddOptions&);  // addresses: those that it has, unless others are given
 
-// resource_type.cc
 int resource_type_list(Context&, const NoOptions&);
 struct TypeShowOptions {
   std::string type;
@@ -245,7 +216,6 @@ struct TypeTestOptions {
 };
 int resource_type_test(Context&, const TypeTestOptions&);
 
-// quorum_verify.cc
 struct VerifyOptions {
   std::string device;
   uint32_t updates = 0;  // so many of the newest are shown

@@ -15,78 +15,39 @@
 #include "core/properties/secrets.h"
 
 namespace holdfast::cli {
-namespace {
 
-Json steps_json(const api::Apply& apply) {
-  Json out = Json::array();
-  for (const auto& command : apply.commands()) out.push_back(core::describe(command));
-  return out;
-}
-
-std::string node_of(const api::Status& status, const tree::PastUpdate& update) {
-  return update.origin() == 0 ? "" : node_name(status, update.origin());
-}
-
-}  // namespace
-
-int lead_to(Context& c, client::Client& client, const core::Configuration& wanted, const ApplyOptions& o,
-            const std::string& done) {
-  Json result;
-  const int exit_code = lead_to(c, client, wanted, o, done, &result);
-  if (c.json && exit_code == exit_ok) print_json(c.out, result);
-  return exit_code;
-}
-
-int lead_to(Context& c, client::Client& client, const core::Configuration& asked, const ApplyOptions& o,
-            const std::string& done, Json* result) {
-  auto tree = read_database(client);
-  if (!tree) return report_service(c, tree.error());
-  const auto present = core::configuration_of(*tree);
-  auto wanted = asked;
-  core::keep_given_disks(*tree, &wanted);
-  api::Apply apply;
-  apply.set_stored(o.stored);
-  for (auto& command : core::difference(present, wanted)) *apply.add_commands() = std::move(command);
-  if (o.force)
-    for (auto& command : *apply.mutable_commands())
-      if (command.verb() == api::Command::RESOURCE_DELETE || command.verb() == api::Command::GROUP_DELETE)
-        command.set_force(true);
-  if (apply.commands().empty()) {
-    *result = {{"done", true}, {"changes", Json::array()}, {"sequence", 0}};
-    if (!c.json) c.out << "nothing to change: the cluster is configured so already\n";
+int confirm_and_apply(Context& c, client::Client& client, const Result<api::Apply>& changes, bool dry_run,
+                      const std::string& done, Json* result) {
+  if (!changes) return report_service(c, changes.error());
+  const auto finish = [&](uint64_t sequence, const std::string& text) {
+    if (result != nullptr) *result = changes_json(*changes, sequence);
+    if (!c.json) c.out << text << "\n";
+    if (c.json && result == nullptr) print_json(c.out, changes_json(*changes, sequence));
     return exit_ok;
-  }
-  if (o.confirm_s != 0) {
-    apply.set_confirm_s(o.confirm_s);
-    for (auto& command : core::difference(wanted, present)) *apply.add_undo() = std::move(command);
-  }
+  };
+  if (changes->commands().empty())
+    return finish(0, "nothing to change: the cluster is configured so already");
   if (!c.json)
-    for (api::Command command : apply.commands()) {
+    for (api::Command command : changes->commands()) {
       core::hide_secrets(&command);
       c.out << "  " << core::describe(command) << "\n";
     }
-  apply.set_only_judge(true);
-  const auto judged = client.apply(apply, service_timeout);
-  if (!judged) return report(c, judged.error());
-  if (!judged->message().empty() && (o.dry_run || c.json || !c.yes))
-    c.err << "holdfast: " << one_line(judged->message()) << "\n";
-  if (o.dry_run) {
-    *result = {{"done", false}, {"changes", steps_json(apply)}, {"sequence", 0}};
-    if (!c.json) c.out << "nothing was changed: the cluster would take it\n";
-    return exit_ok;
-  }
-  const std::string count = std::to_string(apply.commands_size());
+  const auto valid = submit_changes(client, *changes, true);
+  if (!valid) return report(c, valid.error());
+  if (!valid->message().empty() && (dry_run || c.json || !c.yes))
+    c.err << "holdfast: " << one_line(valid->message()) << "\n";
+  if (dry_run) return finish(0, "nothing was changed: the cluster would take it");
+
+  const std::string count = std::to_string(changes->commands_size());
   if (int no = confirm(c, "This makes " + count + (count == "1" ? " change" : " changes at once"))) return no;
-  apply.set_only_judge(false);
-  auto response = client.apply(apply, service_timeout);
+  const auto response = submit_changes(client, *changes, false);
   if (!response) return report_service(c, response.error());
-  *result = {{"done", true}, {"changes", steps_json(apply)}, {"sequence", response->sequence()}};
-  if (c.json) return exit_ok;
-  c.out << done << ", as update " << response->sequence() << "\n";
-  if (!response->message().empty()) c.out << "  " << response->message() << "\n";
-  if (apply.confirm_s() != 0)
-    c.out << "  'holdfast confirm' within " << o.confirm_s << " s keeps it; otherwise it is undone\n";
-  return exit_ok;
+  std::string text = done + ", as update " + std::to_string(response->sequence());
+  if (!response->message().empty()) text += "\n  " + response->message();
+  if (changes->confirm_s() != 0)
+    text += "\n  'holdfast confirm' within " + std::to_string(changes->confirm_s()) +
+            " s keeps it; otherwise it is undone";
+  return finish(response->sequence(), text);
 }
 
 void tell_withheld(Context& c, const core::Tree& tree, const std::string& next) {
@@ -120,7 +81,8 @@ int apply_file(Context& c, const ApplyOptions& o) {
   for (const auto& slip : slips_in(*wanted)) c.err << "holdfast: " << one_line(slip) << "\n";
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
-  return lead_to(c, *client, *wanted, o, "the cluster is configured as " + o.file + " says");
+  return confirm_and_apply(c, *client, plan_changes(*client, *wanted, o), o.dry_run,
+                           "the cluster is configured as " + o.file + " says");
 }
 
 int confirm_change(Context& c, const NoOptions&) {
@@ -132,53 +94,31 @@ int confirm_change(Context& c, const NoOptions&) {
 int show_log(Context& c, const LogOptions& o) {
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
-  api::HistoryRequest wanted;
-  wanted.set_prefix(o.key);
-  wanted.set_after(o.after);
-  wanted.set_before(o.before);
-  wanted.set_limit(o.limit);
-  wanted.set_applications(o.applications);
-  auto history = client->history(wanted, service_timeout);
-  if (!history) return report(c, history.error());
-  auto status = client->status(service_timeout);
-  if (!status) return report_service(c, status.error());
+  auto log = read_change_log(*client, o);
+  if (!log) return report(c, log.error());
   if (c.json) {
-    Json out = Json::array();
-    for (const auto& update : history->updates()) {
-      Json changes = Json::array();
-      for (const auto& change : update.changes()) changes.push_back(to_json(change));
-      out.push_back({{"sequence", update.sequence()},
-                     {"wall_time_ms", update.wall_time_ms()},
-                     {"node", node_of(*status, update)},
-                     {"cause", update.cause()},
-                     {"changes", std::move(changes)}});
-    }
-    print_json(c.out, out);
+    print_json(c.out, to_json(*log));
     return exit_ok;
   }
   // People paste this into tickets. Programs, which may want to put a value back, read the JSON.
-  for (auto& update : *history->mutable_updates()) {
+  for (auto& update : *log->history.mutable_updates()) {
     for (auto& change : *update.mutable_changes()) core::hide_secrets(&change);
-    const std::string node = node_of(*status, update);
+    const std::string node = log->origin(update);
     c.out << update.sequence() << "  " << wall_time(update.wall_time_ms())
           << (node.empty() ? "" : "  " + node) << "  " << update.cause() << "\n";
     for (const auto& change : update.changes()) c.out << "      " << change_text(c.out, change) << "\n";
   }
-  if (history->updates().empty()) c.out << "nothing that this node knows of\n";
-  if (history->more()) c.out << "there is more: --before " << history->updates().rbegin()->sequence() << "\n";
+  if (log->history.updates().empty()) c.out << "nothing that this node knows of\n";
+  if (log->history.more())
+    c.out << "there is more: --before " << log->history.updates().rbegin()->sequence() << "\n";
   return exit_ok;
 }
 
 int rollback(Context& c, const RollbackOptions& o) {
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
-  auto then = read_database(*client);
-  if (!then) return report_service(c, then.error());
-  if (auto back = go_back(*client, o.sequence, "", false, &*then); !back) return report(c, back.error());
-  ApplyOptions back = o.apply;
-  back.stored = true;
-  return lead_to(c, *client, core::configuration_of(*then), back,
-                 "the cluster is configured as after update " + std::to_string(o.sequence));
+  return confirm_and_apply(c, *client, plan_rollback(*client, o.sequence, o.apply), o.apply.dry_run,
+                           "the cluster is configured as after update " + std::to_string(o.sequence));
 }
 
 }  // namespace holdfast::cli

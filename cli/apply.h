@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "cli/changes.h"
 #include "cli/context.h"
 #include "cli/output.h"
 #include "core/configuration/configuration.h"
@@ -10,19 +11,10 @@
 
 namespace holdfast::cli {
 
-struct ApplyOptions {
-  std::string file;  // "-": standard input
-  uint32_t confirm_s = 0;
-  bool dry_run = false, force = false;
-  bool stored = false;  // what is wanted comes out of a database, nobody typed it
-};
-
-// Shows what leads to `wanted`, asks, and does it as one update; returns the exit code.
-int lead_to(Context& context, client::Client& client, const core::Configuration& wanted,
-            const ApplyOptions& options, const std::string& done);
-// The same for who has more to tell: with --json, `result` gets what else would be printed.
-int lead_to(Context& context, client::Client& client, const core::Configuration& wanted,
-            const ApplyOptions& options, const std::string& done, Json* result);
+// Shows the planned changes, asks for confirmation and commits them. Returns the exit code.
+// If `result` is not null, it receives the JSON instead of the output.
+int confirm_and_apply(Context& context, client::Client& client, const Result<api::Apply>& changes,
+                      bool dry_run, const std::string& done, Json* result = nullptr);
 
 // Says on `err` what a file that was made of `tree` lacks, as who made it may not see it, and what comes of
 // that.

@@ -2,11 +2,13 @@
 #pragma once
 
 #include "cli/context.h"
+#include "core/database/tree.h"
 #include "holdfast/client.h"
 #include "proto/disk.pb.h"
 
 namespace holdfast::cli {
 
+core::Tree tree_of(const disk::Backup& backup);
 // The database as of one update and, `with_files`, the newest files of each resource.
 // Leaves out the files that cannot be read, and sets `complete` to an error that names them.
 Result<disk::Backup> read_cluster(Context& c, client::Client& client, bool with_files, Status* complete);

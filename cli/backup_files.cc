@@ -3,7 +3,7 @@
 #include <iostream>
 #include <nlohmann/json.hpp>
 
-#include "cli/checkpoint_files.h"
+#include "cli/file_versions.h"
 #include "cli/read.h"
 #include "cli/service.h"
 #include "core/checkpoint/store.h"

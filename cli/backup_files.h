@@ -4,7 +4,8 @@
 #include <set>
 #include <string>
 
-#include "cli/apply.h"
+#include "cli/changes.h"
+#include "cli/context.h"
 #include "cli/output.h"
 #include "core/configuration/configuration.h"
 #include "holdfast/client.h"

@@ -31,4 +31,17 @@ struct CommonNetwork {
 };
 std::vector<CommonNetwork> shared_networks(const std::vector<CheckedHost>& hosts);
 
+struct CheckOptions {
+  std::string html;              // a file for it
+  std::string disk;              // on which the nodes try reservations
+  std::vector<std::string> ssh;  // machines that are no cluster yet
+};
+int check_by_ssh(Context&, const CheckOptions&);
+struct HostCheckOptions {
+  std::vector<std::string> peers;  // NAME=ADDRESS
+  uint32_t seconds = 10;           // for meeting them
+  uint16_t port = default_port;
+};
+int host_check(Context&, const HostCheckOptions&);
+
 }  // namespace holdfast::cli

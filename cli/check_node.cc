@@ -1,5 +1,7 @@
 #include "cli/check_node.h"
 
+#include <future>
+#include "cli/check_keys.h"
 #include "cli/foresight.h"
 #include "cli/service.h"
 
@@ -31,6 +33,24 @@ CheckedNode ask_node(const Context& c, const std::string& name) {
   if (!with_files) return give_up(with_files.error());
   for (auto& obstacle : try_files(*client, *with_files)) *out.foresight.add_obstacles() = std::move(obstacle);
   return out;
+}
+
+Result<CheckedCluster> check_cluster(const Context& c, client::Client& client) {
+  HOLDFAST_TRY(const auto status, client.overview(service_timeout));
+  std::vector<std::future<CheckedNode>> asked;
+  for (const auto& node : status.nodes())
+    asked.push_back(std::async(std::launch::async, [&c, name = node.name()] { return ask_node(c, name); }));
+  std::vector<CheckedNode> nodes;
+  nodes.reserve(asked.size());
+  for (auto& answer : asked) nodes.push_back(answer.get());
+  // That says nothing of the node. To root it does: it was turned away.
+  for (const CheckedNode& node : nodes)
+    if (node.refused && !c.environment.is_root())
+      return fail(Error{ErrorCode::permission, 0, node.trouble, node.remedy});
+  CheckReport found = judge_nodes(nodes);
+  for (const auto& warning : status.unsafe_settings()) found.remarks.push_back("Warning: " + warning);
+  for (const auto& warning : key_warnings(client, nodes)) found.remarks.push_back("Warning: " + warning);
+  return CheckedCluster{status.cluster_name(), std::move(nodes), std::move(found)};
 }
 
 }  // namespace holdfast::cli

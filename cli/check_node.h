@@ -6,6 +6,7 @@
 
 #include "cli/check.h"
 #include "cli/context.h"
+#include "holdfast/client.h"
 #include "proto/api.pb.h"
 
 namespace holdfast::cli {
@@ -32,5 +33,13 @@ CheckReport judge_nodes(const std::vector<CheckedNode>& nodes);
 // Its parts: the disks that the cluster shares, and the way from each node to each other.
 void judge_disks(const std::vector<CheckedNode>& nodes, CheckReport* report);
 void judge_networks(const std::vector<CheckedNode>& nodes, CheckReport* report);
+
+struct CheckedCluster {
+  std::string name;
+  std::vector<CheckedNode> nodes;
+  CheckReport report;
+};
+// Asks every node, and compares the answers.
+Result<CheckedCluster> check_cluster(const Context& context, client::Client& client);
 
 }  // namespace holdfast::cli

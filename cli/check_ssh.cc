@@ -6,7 +6,6 @@
 #include <sstream>
 
 #include "base/clock.h"
-#include "cli/actions.h"
 #include "cli/check_host.h"
 #include "config/node_config.h"
 

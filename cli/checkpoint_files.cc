@@ -17,7 +17,6 @@ namespace holdfast::cli {
 namespace {
 
 using Kind = ArchivedFile::Kind;
-constexpr Duration read_timeout = Duration::seconds(60);  // 16 MiB from a quorum LUN that is slow
 constexpr size_t text_bytes_max = 256 * 1024;
 
 std::string mode_text(const ArchivedFile& file) {
@@ -130,26 +129,6 @@ void say_where_it_runs(Context& c, const Reader& reader, const std::string& reso
 }
 
 }  // namespace
-
-Result<core::FileVersion> find_version(const core::Tree& tree, const std::string& resource, uint64_t number) {
-  if (!tree.exists("resources/" + resource))
-    return fail(ErrorCode::not_found, "there is no resource '" + resource + "'", 0,
-                "'holdfast resource list' shows all");
-  if (auto found = core::version_of(tree, resource, number)) return *found;
-  return fail(ErrorCode::not_found,
-              number == 0 ? "no files of resource '" + resource + "' are kept"
-                          : "version " + std::to_string(number) + " of the files of resource '" + resource +
-                                "' is not kept",
-              0, "'holdfast checkpoint list' shows what is");
-}
-
-Result<std::string> read_version(client::Client& client, const std::string& resource, uint64_t version) {
-  api::Request request;
-  request.mutable_files()->set_resource(resource);
-  request.mutable_files()->set_version(version);
-  HOLDFAST_TRY(auto answer, client.call(std::move(request), read_timeout));
-  return std::move(*answer.mutable_files());
-}
 
 std::vector<FileChange> changed_files(const std::vector<ArchivedFile>& before,
                                       const std::vector<ArchivedFile>& after) {

@@ -7,16 +7,12 @@
 
 #include "adapters/file_keeper/file_archive.h"
 #include "base/error.h"
+#include "cli/file_versions.h"
 #include "core/checkpoint/store.h"
 #include "core/database/tree.h"
 #include "holdfast/client.h"
 
 namespace holdfast::cli {
-
-// The archive of a version that `tree` names, from the quorum LUN; for administrators.
-Result<std::string> read_version(client::Client& client, const std::string& resource, uint64_t version);
-// 0: the newest. not_found: it is not kept, or there is none.
-Result<core::FileVersion> find_version(const core::Tree& tree, const std::string& resource, uint64_t number);
 
 // One file that is not the same in both.
 struct FileChange {

@@ -1,9 +1,7 @@
 // `holdfast cluster check`: every node is asked, and the answers are compared.
-#include <future>
 
 #include "cli/actions.h"
 #include "cli/check_disk.h"
-#include "cli/check_keys.h"
 #include "cli/redact.h"
 #include "cli/service.h"
 #include "gates/disk_name.h"
@@ -16,29 +14,16 @@ int cluster_check(Context& c, const CheckOptions& o) {
     if (const auto known = disk::identify(o.disk); !known) return report(c, known.error(), exit_usage);
   auto client = connect(c, Whom::anybody);
   if (!client) return report_service(c, client.error());
-  const auto status = client->overview(service_timeout);
-  if (!status) return report_service(c, status.error());
-  std::vector<std::future<CheckedNode>> asked;
-  for (const auto& node : status->nodes())
-    asked.push_back(std::async(std::launch::async, [&c, name = node.name()] { return ask_node(c, name); }));
-  std::vector<CheckedNode> nodes;
-  nodes.reserve(asked.size());
-  for (auto& answer : asked) nodes.push_back(answer.get());
-  // That says nothing of the node. To root it does: it was turned away.
-  for (const CheckedNode& node : nodes)
-    if (node.refused && !c.environment.is_root())
-      return report(c, {ErrorCode::permission, 0, node.trouble, node.remedy});
-  CheckReport found = judge_nodes(nodes);
-  for (const auto& warning : status->unsafe_settings()) found.remarks.push_back("Warning: " + warning);
-  for (const auto& warning : key_warnings(*client, nodes)) found.remarks.push_back("Warning: " + warning);
+  auto checked = check_cluster(c, *client);
+  if (!checked) return report_service(c, checked.error());
   if (!o.disk.empty()) {
     if (const int no = confirm(c, "This reserves and resets " + redact(o.disk) +
                                       " some times if it is empty and nobody is found to use it"))
       return no;
-    if (const Status done = exercise_disk(c, nodes, o.disk, &found); !done)
+    if (const Status done = exercise_disk(c, checked->nodes, o.disk, &checked->report); !done)
       return report(c, done.error(), exit_usage);
   }
-  return show_check(c, found, "Cluster " + status->cluster_name(), o.html);
+  return show_check(c, checked->report, "Cluster " + checked->name, o.html);
 }
 
 }  // namespace holdfast::cli

@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <sstream>
 
+#include "cli/events.h"
 #include "cli/output.h"
 #include "cli/service.h"
 
@@ -42,15 +43,14 @@ std::vector<Noted> noted_in(const std::string& journal) {
 }
 
 // Without a journal: what this node's service still remembers.
-std::vector<Noted> noted_by_service(client::Client& client) {
+Result<std::vector<Noted>> noted_by_service(client::Client& client) {
   std::vector<Noted> out;
-  if (!client.subscribe(true, service_timeout)) return out;
-  for (;;) {
-    auto e = client.next_event(Duration::milliseconds(300));
-    if (!e) return out;
-    out.push_back({static_cast<int64_t>(e->wall_time_ms()) * 1000, e->node(), e->kind(), e->object(),
-                   e->old_value(), e->new_value(), e->cause()});
-  }
+  HOLDFAST_CHECK(read_events(client, *select_events({}, true), false, [&](const api::Event& e) {
+    out.push_back({static_cast<int64_t>(e.wall_time_ms()) * 1000, e.node(), e.kind(), e.object(),
+                   e.old_value(), e.new_value(), e.cause()});
+    return true;
+  }));
+  return out;
 }
 
 }  // namespace
@@ -76,8 +76,56 @@ Result<std::vector<Failover>> known_failovers(const Context& context, client::Cl
     for (const char* kind : kinds_of_steps) argv.push_back(std::string("HOLDFAST_KIND=") + kind);
   auto events = noted_in(context.environment.run(argv, journal_limit).output);
   std::reverse(events.begin(), events.end());
-  if (events.empty()) events = noted_by_service(client);
+  if (events.empty()) {
+    HOLDFAST_TRY(events, noted_by_service(client));
+  }
   return find_failovers(std::move(events), types, groups);
+}
+
+Result<std::vector<Failover>> select_failovers(const Context& context, client::Client& client,
+                                               const PostmortemOptions& o) {
+  HOLDFAST_TRY(auto found, known_failovers(context, client, o.days, Detail::everything));
+  if (!o.id.empty()) std::erase_if(found, [&](const Failover& f) { return f.id != o.id && f.group != o.id; });
+  if (!found.empty()) return found;
+  return fail(ErrorCode::not_found,
+              o.id.empty() ? "no group has changed its node in the last " + std::to_string(o.days) + " days"
+                           : "no failover '" + o.id + "' is known here",
+              0, "'holdfast postmortem --list', or --days");
+}
+
+Json to_json(const Failover& f) {
+  Json steps = Json::array(), timeline = Json::array();
+  for (const auto& s : f.steps)
+    steps.push_back({{"name", s.name},
+                     {"begun_us", s.begun_us},
+                     {"duration_us", s.ended_us - s.begun_us},
+                     {"text", s.text}});
+  for (const auto& e : f.timeline)
+    timeline.push_back({{"time_us", e.time_us},
+                        {"node", e.node},
+                        {"kind", e.kind},
+                        {"object", e.object},
+                        {"old_value", e.old_value},
+                        {"value", e.value},
+                        {"cause", e.cause}});
+  return {{"id", f.id},
+          {"group", f.group},
+          {"from", f.from},
+          {"to", f.to},
+          {"reason", f.reason},
+          {"first_cause", f.first_cause},
+          {"counted_from", f.counted_from},
+          {"begun_us", f.begun_us},
+          {"duration_us", f.ended_us ? f.ended_us - f.begun_us : 0},
+          {"steps", steps},
+          {"timeline", timeline}};
+}
+
+Json summary_json(const std::vector<Failover>& failovers) {
+  Json all = Json::array();
+  for (const auto& f : failovers)
+    all.push_back({{"id", f.id}, {"group", f.group}, {"from", f.from}, {"to", f.to}, {"reason", f.reason}});
+  return all;
 }
 
 }  // namespace holdfast::cli

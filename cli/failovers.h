@@ -7,6 +7,7 @@
 
 #include "cli/context.h"
 #include "cli/postmortem.h"
+#include "holdfast/api_json.h"
 #include "holdfast/client.h"
 
 namespace holdfast::cli {
@@ -19,5 +20,16 @@ enum class Detail {
 // `client` may be of no more use afterwards. Oldest first.
 Result<std::vector<Failover>> known_failovers(const Context& context, client::Client& client, uint32_t days,
                                               Detail detail);
+
+struct PostmortemOptions {
+  std::string id;  // of a failover, or a group; empty: the newest
+  uint32_t days = 7;
+  bool list = false;
+};
+// Returns the matching failovers, oldest first. Fails with not_found if there are none.
+Result<std::vector<Failover>> select_failovers(const Context& context, client::Client& client,
+                                               const PostmortemOptions& options);
+client::Json to_json(const Failover& failover);
+client::Json summary_json(const std::vector<Failover>& failovers);
 
 }  // namespace holdfast::cli

@@ -1,6 +1,6 @@
 #include "cli/foresight.h"
 
-#include "cli/checkpoint_files.h"
+#include "cli/file_versions.h"
 #include "cli/read.h"
 #include "cli/service.h"
 #include "holdfast/elsewhere.h"

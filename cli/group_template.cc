@@ -58,7 +58,8 @@ int group_from_template(Context& c, const ChangeOptions& o) {
   if (!tree) return report_service(c, tree.error());
   auto wanted = core::configuration_of(*tree);
   if (const auto added = add(*fresh, &wanted); !added) return report(c, added.error());
-  const int exit_code = lead_to(c, *client, wanted, {}, "created group '" + o.object + "'");
+  const int exit_code = confirm_and_apply(c, *client, plan_changes(*client, wanted, {}), false,
+                                          "created group '" + o.object + "'");
   if (exit_code == exit_ok && !c.json)
     c.out << "  next: 'holdfast group drill " << one_line(o.object) << "', then 'holdfast group online "
           << one_line(o.object) << "'\n";

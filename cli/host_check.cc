@@ -5,7 +5,6 @@
 #include <nlohmann/json.hpp>
 #include <ostream>
 
-#include "cli/actions.h"
 #include "cli/check_host.h"
 #include "cli/host_meeting.h"
 #include "cli/redact.h"

@@ -37,8 +37,6 @@ int main(int argc, char** argv) {
   const holdfast::cli::Screen out(std::cout, STDOUT_FILENO), err(std::cerr, STDERR_FILENO);
   holdfast::cli::Context context{.out = std::cout, .err = std::cerr, .in = std::cin};
   context.interactive = isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
-  // Of a program that runs this one for somebody, such as holdfast-dbus.
-  if (const char* client = getenv("HOLDFAST_CLIENT")) context.program = client;
   context.environment = holdfast::cli::real_environment();
   return written(context, holdfast::cli::run_cli(std::vector<std::string>(argv + 1, argv + argc), context));
 }

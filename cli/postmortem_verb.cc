@@ -19,34 +19,6 @@ std::string after(int64_t begun_us, int64_t time_us) {
   return out.str();
 }
 
-Json json_of(const Failover& f) {
-  Json steps = Json::array(), timeline = Json::array();
-  for (const auto& s : f.steps)
-    steps.push_back({{"name", s.name},
-                     {"begun_us", s.begun_us},
-                     {"duration_us", s.ended_us - s.begun_us},
-                     {"text", s.text}});
-  for (const auto& e : f.timeline)
-    timeline.push_back({{"time_us", e.time_us},
-                        {"node", e.node},
-                        {"kind", e.kind},
-                        {"object", e.object},
-                        {"old_value", e.old_value},
-                        {"value", e.value},
-                        {"cause", e.cause}});
-  return {{"id", f.id},
-          {"group", f.group},
-          {"from", f.from},
-          {"to", f.to},
-          {"reason", f.reason},
-          {"first_cause", f.first_cause},
-          {"counted_from", f.counted_from},
-          {"begun_us", f.begun_us},
-          {"duration_us", f.ended_us ? f.ended_us - f.begun_us : 0},
-          {"steps", steps},
-          {"timeline", timeline}};
-}
-
 void print(std::ostream& out, const Failover& f) {
   out << "Group '" << f.group << "' went from " << f.from << " to " << f.to << ", "
       << wall_time(static_cast<uint64_t>(f.begun_us / 1000)) << "\n"
@@ -71,27 +43,15 @@ void print(std::ostream& out, const Failover& f) {
 int postmortem(Context& c, const PostmortemOptions& o) {
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
-  auto known = known_failovers(c, *client, o.days, Detail::everything);
-  if (!known) return report_service(c, known.error());
-  auto& found = *known;
-  if (!o.id.empty()) std::erase_if(found, [&](const Failover& f) { return f.id != o.id && f.group != o.id; });
-  if (found.empty())
-    return report(
-        c, {ErrorCode::not_found, 0,
-            o.id.empty() ? "no group has changed its node in the last " + std::to_string(o.days) + " days"
-                         : "no failover '" + o.id + "' is known here",
-            "'holdfast postmortem --list', or --days"});
+  const auto found = select_failovers(c, *client, o);
+  if (!found) return report_service(c, found.error());
   if (o.list) {
-    Json all = Json::array();
     Table table({"ID", "FROM", "TO", "WHY"});
-    for (const auto& f : found) {
-      all.push_back({{"id", f.id}, {"group", f.group}, {"from", f.from}, {"to", f.to}, {"reason", f.reason}});
-      table.row({f.id, f.from, f.to, f.reason});
-    }
-    c.json ? print_json(c.out, all) : table.print(c.out);
+    for (const auto& f : *found) table.row({f.id, f.from, f.to, f.reason});
+    c.json ? print_json(c.out, summary_json(*found)) : table.print(c.out);
     return exit_ok;
   }
-  c.json ? print_json(c.out, json_of(found.back())) : print(c.out, found.back());
+  c.json ? print_json(c.out, to_json(found->back())) : print(c.out, found->back());
   return exit_ok;
 }
 

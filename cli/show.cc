@@ -5,6 +5,7 @@
 #include "base/version.h"
 #include "cli/actions.h"
 #include "cli/event_kinds.h"
+#include "cli/events.h"
 #include "cli/output.h"
 #include "cli/service.h"
 
@@ -154,43 +155,22 @@ int show_event_kinds(Context& c) {
   return exit_ok;
 }
 
-bool is_event_kind(const std::string& name) {
-  const auto kinds = event_kinds();
-  return std::any_of(kinds.begin(), kinds.end(), [&](const EventKind& kind) { return kind.name == name; });
-}
-
 }  // namespace
 
 int events(Context& c, const EventsOptions& o) {
   if (o.kinds) return show_event_kinds(c);
-  api::Subscribe wanted;
-  wanted.set_history(!o.no_history);
-  for (const auto& kind : o.only) {
-    if (!is_event_kind(kind))
-      return report(c,
-                    {ErrorCode::invalid_argument, 0, "there is no kind of events '" + kind + "'",
-                     "'holdfast events --kinds' lists them"},
-                    exit_usage);
-    wanted.add_kinds(kind);
-  }
+  const auto selection = select_events(o.only, !o.no_history);
+  if (!selection) return report(c, selection.error(), exit_usage);
   auto client = connect(c, Whom::anybody);
   if (!client) return report_service(c, client.error());
-  if (auto sent = client->subscribe(wanted, service_timeout); !sent) return report_service(c, sent.error());
-  // Without --follow the history is what arrives before the stream falls silent.
-  Duration patience = o.follow ? Duration::seconds(3600) : Duration::milliseconds(300);
-  for (;;) {
-    auto event = client->next_event(patience);
-    if (event) {
-      if (c.json)
-        c.out << to_json(*event).dump(-1, ' ', false, Json::error_handler_t::replace) << "\n" << std::flush;
-      else if (o.all || !o.only.empty() || !is_internal_event(event->kind()) || event->dropped() != 0)
-        print_event(c.out, *event), c.out << std::flush;
-      if (!c.out) return exit_ok;  // the reader of our output has gone
-      continue;
-    }
-    if (event.error().code != ErrorCode::timeout) return report_service(c, event.error());
-    if (!o.follow) return exit_ok;
-  }
+  const Status read = read_events(*client, *selection, o.follow, [&](const api::Event& event) {
+    if (c.json)
+      c.out << json_line(event);
+    else if (o.all || !o.only.empty() || !is_internal_event(event.kind()) || event.dropped() != 0)
+      print_event(c.out, event);
+    return c.out.flush().good();
+  });
+  return read ? exit_ok : report_service(c, read.error());
 }
 
 }  // namespace holdfast::cli

@@ -229,7 +229,7 @@ void add_database_verbs(CLI::App* root, Registry& r) {
   v->add_option("KEY", log->key, "only what changed at or below it, such as resources/web-ip");
   v->add_option("-n,--limit", log->limit, "so many, newest first")
       ->capture_default_str()
-      ->check(CLI::Range(1, 10000));
+      ->check(CLI::Range(1, int{log_limit_max}));
   v->add_option("--after", log->after, "only updates after this one");
   v->add_option("--before", log->before, "only updates before this one");
   v->add_flag("--applications", log->applications, "keys of applications instead");

@@ -6,8 +6,10 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <iostream>
 #include <vector>
 
+#include "cli/service.h"
 #include "holdfast/client.h"
 
 namespace holdfast::dbus {
@@ -57,6 +59,19 @@ Result<api::Response> ask_as(uid_t user, const std::string& program, const api::
   HOLDFAST_CHECK(become(user));
   HOLDFAST_TRY(auto service, client::Client::connect(client::default_socket(), timeout, program));
   return service.call(request, timeout);
+}
+
+Result<std::string> run_as(uid_t user, const std::string& program, const Operation& operation) {
+  HOLDFAST_CHECK(become(user));
+  cli::Context context{.socket = client::default_socket(),
+                       .program = program,
+                       .out = std::cerr,
+                       .err = std::cerr,
+                       .in = std::cin,
+                       .environment = cli::real_environment()};
+  if (const char* config = getenv("HOLDFAST_CONFIG")) context.config_path = config;
+  HOLDFAST_TRY(auto service, cli::connect(context));
+  return operation(context, service);
 }
 
 }  // namespace holdfast::dbus

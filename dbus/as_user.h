@@ -8,6 +8,8 @@
 
 #include "base/error.h"
 #include "base/time.h"
+#include "cli/context.h"
+#include "holdfast/client.h"
 #include "proto/api.pb.h"
 
 namespace holdfast::dbus {
@@ -23,5 +25,9 @@ Status become(uid_t user);
 // and of the service.
 Result<api::Response> ask_as(uid_t user, const std::string& program, const api::Request& request,
                              Duration timeout);
+
+using Operation = std::function<Result<std::string>(const cli::Context&, client::Client&)>;
+// Like ask_as(), for a function of the operations library.
+Result<std::string> run_as(uid_t user, const std::string& program, const Operation& operation);
 
 }  // namespace holdfast::dbus

@@ -6,14 +6,11 @@
 #include "base/lane.h"
 #include "dbus/as_user.h"
 #include "dbus/polkit.h"
-#include "dbus/verb.h"
 
 namespace holdfast::dbus {
 namespace {
 
 constexpr Duration answer_max = Duration::seconds(30);
-// `cluster check` has every node look at its disks, which may take 70 s.
-constexpr Duration verb_max = Duration::seconds(120);
 // Each has a thread and a connection to the cluster service, which gives 192 to users other than
 // administrators.
 constexpr size_t calls_of_users_max = 96;
@@ -33,12 +30,12 @@ std::string error_name(ErrorCode code) {
 }
 
 Result<api::Response> put(const Question& question, uid_t user, const std::string& program) {
-  if (question.verb.empty()) {
+  if (!question.operation) {
     const Duration wait = answer_max + Duration::milliseconds(question.request.command().wait_ms());
     return ask_as(user, program, question.request, wait);
   }
   api::Response out;
-  HOLDFAST_TRY(*out.mutable_text(), run_verb_as(user, program, question.verb, verb_max));
+  HOLDFAST_TRY(*out.mutable_text(), run_as(user, program, question.operation));
   return out;
 }
 

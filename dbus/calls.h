@@ -11,6 +11,7 @@
 
 #include "base/error.h"
 #include "base/time.h"
+#include "dbus/as_user.h"
 #include "dbus/mailbox.h"
 #include "proto/api.pb.h"
 
@@ -18,8 +19,8 @@ namespace holdfast::dbus {
 
 struct Question {
   api::Request request;
-  // Instead of a request: a verb of the holdfast command with its arguments. Its JSON is the answer's text.
-  std::vector<std::string> verb = {};
+  // Replaces the request, if set. Its result becomes the text of the answer.
+  Operation operation;
   // Fills the reply; < 0: an errno of sd-bus.
   std::function<int(sd_bus_message* reply, const api::Response& answer)> answer;
   // What the service refuses the caller is done all the same when polkit allows it.

@@ -3,7 +3,14 @@
 #include <cstdlib>
 #include <cstring>
 #include <nlohmann/json.hpp>
+#include <sstream>
 
+#include "base/clock.h"
+#include "cli/change_log.h"
+#include "cli/changes.h"
+#include "cli/check_node.h"
+#include "cli/events.h"
+#include "cli/failovers.h"
 #include "dbus/objects.h"
 #include "holdfast/api_json.h"
 #include "holdfast/client.h"
@@ -128,10 +135,9 @@ int on_what_if(sd_bus_message* m, void* self, sd_bus_error* error) {
 }
 
 // `change`: who may change the cluster may also do this.
-int begin_verb(sd_bus_message* m, void* self, sd_bus_error* error, bool change,
-               std::vector<std::string> verb) {
+int begin_operation(sd_bus_message* m, void* self, sd_bus_error* error, bool change, Operation operation) {
   Question q;
-  q.verb = std::move(verb);
+  q.operation = std::move(operation);
   q.change = change;
   q.answer = [](sd_bus_message* reply, const api::Response& response) {
     return answer_text(reply, response.text());
@@ -139,22 +145,48 @@ int begin_verb(sd_bus_message* m, void* self, sd_bus_error* error, bool change,
   return static_cast<Objects*>(self)->calls().begin(m, std::move(q), error);
 }
 
+std::string json_text(const client::Json& json) {
+  std::ostringstream text;
+  client::print_json(text, json);
+  return text.str();
+}
+
 int on_events(sd_bus_message* m, void* self, sd_bus_error* error) {
-  std::vector<std::string> verb{"events"};
-  if (int r = read_texts(m, [&](const char* kind) { verb.push_back(std::string("--kind=") + kind); }); r < 0)
-    return r;
-  return begin_verb(m, self, error, false, std::move(verb));
+  std::vector<std::string> kinds;
+  if (int r = read_texts(m, [&](const char* kind) { kinds.emplace_back(kind); }); r < 0) return r;
+  const auto read = [kinds](const cli::Context&, client::Client& client) -> Result<std::string> {
+    HOLDFAST_TRY(const auto selection, cli::select_events(kinds, true));
+    std::string lines;
+    // On a busy cluster the stream never falls silent.
+    const Instant deadline = boottime_now() + Duration::seconds(10);
+    HOLDFAST_CHECK(cli::read_events(client, selection, false, [&](const api::Event& event) {
+      lines += cli::json_line(event);
+      return boottime_now() < deadline;
+    }));
+    return lines;
+  };
+  return begin_operation(m, self, error, false, read);
 }
 int on_check(sd_bus_message* m, void* self, sd_bus_error* error) {
-  return begin_verb(m, self, error, true, {"cluster", "check"});
+  return begin_operation(m, self, error, true, [](const auto& context, auto& client) {
+    return cli::check_cluster(context, client).map([](const auto& found) {
+      return json_text(to_json(found.report));
+    });
+  });
 }
 int on_failovers(sd_bus_message* m, void* self, sd_bus_error* error) {
-  return begin_verb(m, self, error, false, {"postmortem", "--list"});
+  return begin_operation(m, self, error, false, [](const auto& context, auto& client) {
+    return cli::select_failovers(context, client, {}).map(cli::summary_json).map(json_text);
+  });
 }
 int on_postmortem(sd_bus_message* m, void* self, sd_bus_error* error) {
   const char* id = nullptr;
   if (int r = sd_bus_message_read(m, "s", &id); r < 0) return r;
-  return begin_verb(m, self, error, false, {"postmortem", "--", id});
+  return begin_operation(m, self, error, false, [id = std::string(id)](const auto& context, auto& client) {
+    return cli::select_failovers(context, client, {id}).map([](const auto& found) {
+      return json_text(to_json(found.back()));
+    });
+  });
 }
 
 int on_log(sd_bus_message* m, void* self, sd_bus_error* error) {
@@ -162,17 +194,25 @@ int on_log(sd_bus_message* m, void* self, sd_bus_error* error) {
   uint64_t before = 0;
   uint32_t limit = 0;
   if (int r = sd_bus_message_read(m, "stu", &key, &before, &limit); r < 0) return r;
-  return begin_verb(m, self, error, true,
-                    {"log", "--before", std::to_string(before), "--limit", std::to_string(limit), "--", key});
+  if (limit < 1 || limit > cli::log_limit_max)
+    return sd_bus_error_setf(error, SD_BUS_ERROR_INVALID_ARGS,
+                             "Cannot read the log: the limit is %u, but must be 1 to %u", limit,
+                             cli::log_limit_max);
+  const cli::LogOptions options{.key = key, .before = before, .limit = limit};
+  return begin_operation(m, self, error, true, [options](const auto&, auto& client) {
+    return cli::read_change_log(client, options).map([](const auto& log) { return json_text(to_json(log)); });
+  });
 }
 
 int on_rollback(sd_bus_message* m, void* self, sd_bus_error* error) {
   uint64_t sequence = 0;
   int dry_run = 0;
   if (int r = sd_bus_message_read(m, "tb", &sequence, &dry_run); r < 0) return r;
-  std::vector<std::string> verb{"rollback", std::to_string(sequence)};
-  if (dry_run != 0) verb.emplace_back("--dry-run");
-  return begin_verb(m, self, error, true, std::move(verb));
+  return begin_operation(m, self, error, true, [=](const auto&, auto& client) -> Result<std::string> {
+    HOLDFAST_TRY(const auto changes, cli::plan_rollback(client, sequence, {}));
+    HOLDFAST_TRY(const auto response, cli::submit_changes(client, changes, dry_run != 0));
+    return json_text(cli::changes_json(changes, response.sequence()));
+  });
 }
 
 // Online of /org/holdfast/Cluster1/group/web is the command group-online of web; its one argument says by its
