@@ -37,19 +37,18 @@ find_package(PkgConfig REQUIRED)
 find_package(Protobuf REQUIRED)
 find_package(OpenSSL REQUIRED)
 find_package(Threads REQUIRED)
+pkg_check_modules(SYSTEMD REQUIRED IMPORTED_TARGET libsystemd)
 if(BUILD_TESTING)
   find_package(GTest REQUIRED)
   enable_testing()
 endif()
 
-include(cmake/Directories.cmake)
-include(cmake/Flags.cmake)
-include(cmake/Targets.cmake)
+include(packaging/cmake/Directories.cmake)
+include(packaging/cmake/Flags.cmake)
+include(packaging/cmake/Targets.cmake)
 
-# Layers, lowest first: base <- proto, config, pki <- core <- host <- adapters <- main. tests/tidy/layers.py fails on an
-# include that points upwards.
-foreach(part daemon/base proto daemon/config daemon/pki iscsi netaddr fs-hooks gates units daemon/core daemon/host daemon/adapters daemon/monitor
-        resources daemon/main client alerts cli dbus metrics cockpit packaging)
+# tests/tidy/layers.py checks which directory may use which.
+foreach(part base kmod iscsi netaddr fs-hooks daemon packaging)
   add_subdirectory(${part})
 endforeach()
 if(BUILD_TESTING)

@@ -14,8 +14,8 @@
 #include <memory>
 
 #include "base/bytes.h"
-#include "base/clock.h"
-#include "base/lane.h"
+#include "base/threads/lane.h"
+#include "base/time/clock.h"
 #include "netaddr/arp_socket.h"
 
 namespace holdfast::netaddr {

@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "base/lifetimes.h"
+#include "base/time/lifetimes.h"
 #include "netaddr/netlink.h"
 
 namespace holdfast::netaddr {

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/priority.h"
+#include "base/threads/priority.h"
 #include "netaddr/arp.h"
 #include "netaddr/arp_socket.h"
 

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "base/local_socket.h"
-#include "base/time.h"
+#include "base/io/local_socket.h"
+#include "base/time/time.h"
 #include "netaddr/address.h"
 
 namespace holdfast::netaddr {

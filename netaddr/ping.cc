@@ -15,7 +15,7 @@
 #include <set>
 #include <utility>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "netaddr/socket_address.h"
 
 namespace holdfast::netaddr {

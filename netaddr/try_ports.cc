@@ -7,7 +7,7 @@
 
 #include <utility>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "netaddr/socket_address.h"
 
 namespace holdfast::netaddr {

@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "base/time.h"
+#include "base/time/time.h"
 #include "netaddr/address.h"
 
 namespace holdfast::netaddr {

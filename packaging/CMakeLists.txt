@@ -33,7 +33,7 @@ set(module_source src/holdfast-${PROJECT_VERSION})
 configure_file(dkms.conf.in dkms.conf @ONLY)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/dkms.conf DESTINATION ${module_source})
 install(DIRECTORY ${CMAKE_SOURCE_DIR}/kmod/ DESTINATION ${module_source}
-  FILES_MATCHING PATTERN "*.c" PATTERN "*.h" PATTERN Kbuild PATTERN Makefile)
+  FILES_MATCHING PATTERN "*.c" PATTERN "*.h" PATTERN Kbuild PATTERN Makefile PATTERN user EXCLUDE)
 
 # Two packages: `cockpit-holdfast`, and `holdfast` with every other component.
 set(CPACK_GENERATOR DEB)

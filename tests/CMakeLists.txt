@@ -20,7 +20,7 @@ endif()
 # The upgrade tests run programs that speak the protocols of the next two releases: the same objects, linked with another version.cc.
 add_custom_target(next_releases)
 foreach(offset 1 2)
-  add_library(holdfast_version_${offset} OBJECT EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/daemon/base/version.cc)
+  add_library(holdfast_version_${offset} OBJECT EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/base/version.cc)
   target_link_libraries(holdfast_version_${offset} PRIVATE holdfast_flags)
   target_compile_definitions(holdfast_version_${offset} PRIVATE HOLDFAST_VERSION_OFFSET=${offset})
   file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/next-${offset})

@@ -2,10 +2,10 @@
 #include <cstring>
 #include <set>
 
-#include "base/nearest.h"
-#include "base/read_file.h"
-#include "base/saved_text.h"
-#include "base/time_units.h"
+#include "base/io/read_file.h"
+#include "base/text/nearest.h"
+#include "base/text/saved_text.h"
+#include "base/time/time_units.h"
 #include "config/node_config.h"
 #include "config/toml.h"
 

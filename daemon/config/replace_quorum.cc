@@ -3,8 +3,8 @@
 #include <sstream>
 
 #include "base/disk_identity.h"
-#include "base/read_file.h"
-#include "base/saved_text.h"
+#include "base/io/read_file.h"
+#include "base/text/saved_text.h"
 #include "config/node_config.h"
 #include "config/toml_text.h"
 

@@ -4,7 +4,7 @@
 #include <cerrno>
 #include <cstdio>
 
-#include "base/file_io.h"
+#include "base/io/file_io.h"
 #include "build_config.h"
 #include "config/node_config.h"
 #include "config/toml_text.h"

@@ -1,7 +1,17 @@
-# The core: pure, single-threaded, deterministic. One folder a manager.
-holdfast_library(holdfast_core_database SOURCES database/tree.cc database/nodes.cc database/access.cc database/refusal.cc LINK holdfast_proto)
-holdfast_test(core_database_test SOURCES database/tree_test.cc database/access_test.cc LINK holdfast_core_database)
+# The decisions of a node: single-threaded and deterministic, without system calls.
+holdfast_library(holdfast_core_quorum DIRECTORIES quorum log LINK holdfast_model)
+holdfast_library(holdfast_core_update DIRECTORIES membership update LINK holdfast_core_quorum)
+holdfast_library(holdfast_core_failover DIRECTORIES failover failover/placement failover/scheduler failover/executor LINK holdfast_model)
+holdfast_library(holdfast_core_commands DIRECTORIES commands LINK holdfast_core_failover)
+holdfast_library(holdfast_core_explain DIRECTORIES explain status LINK holdfast_core_commands)
+holdfast_library(holdfast_core DIRECTORIES cluster checkpoint LINK holdfast_core_update holdfast_core_explain)
 
-foreach(part properties failover commands configuration explain status membership quorum update log checkpoint cluster)
-  add_subdirectory(${part})
+foreach(part quorum membership update)
+  holdfast_test(core_${part}_test DIRECTORIES ${part}/tests LINK holdfast_core_update holdfast_simulated_lun)
 endforeach()
+foreach(part commands explain status checkpoint cluster)
+  holdfast_test(core_${part}_test DIRECTORIES ${part}/tests LINK holdfast_core)
+endforeach()
+if(BUILD_TESTING)
+  add_subdirectory(failover/tests)
+endif()

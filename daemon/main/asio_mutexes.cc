@@ -1,6 +1,6 @@
 // A thread that hands something to the event loop wakes it while it holds Asio's mutex, and is put aside by
 // it at once. Asio has no setting for its mutexes, so the program is linked with --wrap=pthread_mutex_init.
-#include "base/priority.h"
+#include "base/threads/priority.h"
 
 // NOLINTBEGIN(bugprone-reserved-identifier, readability-identifier-naming): the linker's names
 extern "C" int __real_pthread_mutex_init(pthread_mutex_t* mutex, const pthread_mutexattr_t* attributes);

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/error.h"
-#include "base/local_socket.h"
+#include "base/io/local_socket.h"
 
 namespace holdfast::monitor {
 

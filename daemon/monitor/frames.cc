@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "base/bytes.h"
-#include "base/local_socket.h"
+#include "base/io/local_socket.h"
 
 namespace holdfast::monitor {
 

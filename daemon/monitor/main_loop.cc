@@ -16,12 +16,12 @@
 #include <vector>
 
 #include "base/assert.h"
-#include "base/clock.h"
-#include "base/lifetimes.h"
-#include "base/utf8.h"
+#include "base/text/utf8.h"
+#include "base/time/clock.h"
+#include "base/time/lifetimes.h"
 #include "base/version.h"
-#include "monitor/culprit.h"
 #include "monitor/reaper.h"
+#include "monitor/runtime/culprit.h"
 #include "monitor/siblings.h"
 
 namespace holdfast::monitor {

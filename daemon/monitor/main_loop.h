@@ -6,11 +6,11 @@
 #include <optional>
 #include <string>
 
-#include "base/local_socket.h"
-#include "base/thread_pool.h"
+#include "base/io/local_socket.h"
+#include "base/threads/thread_pool.h"
 #include "monitor/event_watch.h"
 #include "monitor/frames.h"
-#include "monitor/monitor.h"
+#include "monitor/runtime/monitor.h"
 #include "monitor/watchdog.h"
 
 namespace holdfast::monitor {

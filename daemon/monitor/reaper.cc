@@ -7,7 +7,7 @@
 #include <fstream>
 #include <map>
 
-#include "base/process.h"
+#include "base/process/process.h"
 
 namespace holdfast::monitor {
 

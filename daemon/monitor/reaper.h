@@ -1,7 +1,7 @@
 // The monitor is the subreaper of everything its plug-ins start: children whose parents died come to it.
 #pragma once
 
-#include "base/time.h"
+#include "base/time/time.h"
 
 namespace holdfast::monitor {
 

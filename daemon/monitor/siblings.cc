@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "monitor/sweep_file.h"
+#include "monitor/cleanup/sweep_file.h"
 
 namespace holdfast::monitor {
 namespace {

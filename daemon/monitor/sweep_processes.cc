@@ -9,9 +9,9 @@
 #include <sstream>
 #include <utility>
 
-#include "base/clock.h"
-#include "base/doomed.h"
-#include "units/control_group.h"
+#include "base/process/doomed.h"
+#include "base/time/clock.h"
+#include "resources/common/containers/control_group.h"
 
 namespace holdfast::monitor {
 namespace {

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "base/process.h"
-#include "monitor/sweep.h"
+#include "base/process/process.h"
+#include "monitor/cleanup/sweep.h"
 
 namespace holdfast::monitor {
 

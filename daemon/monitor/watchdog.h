@@ -6,7 +6,7 @@
 #include <string>
 
 #include "base/error.h"
-#include "base/time.h"
+#include "base/time/time.h"
 
 namespace holdfast::monitor {
 

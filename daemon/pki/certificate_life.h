@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-#include "base/time.h"
+#include "base/time/time.h"
 #include "pki/pki.h"
 
 namespace holdfast::pki {

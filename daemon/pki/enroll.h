@@ -1,5 +1,5 @@
 // What a node without a certificate asks for and gets. On the wire: TLS 1.3 with ALPN "holdfast-enroll/1",
-// then one EnrollRequest and one EnrollReply (proto/transport.proto), each after its length as 4 bytes
+// then one EnrollRequest and one EnrollReply (daemon/proto/transport.proto), each after its length as 4 bytes
 // little-endian.
 #pragma once
 
@@ -24,7 +24,7 @@ struct EnrollAnswer {
 
 constexpr char peer_alpn[] = "holdfast/1";
 constexpr char enroll_alpn[] = "holdfast-enroll/1";
-constexpr char api_alpn[] = "holdfast-api/1";  // proto/api.proto, for the other nodes of the cluster
+constexpr char api_alpn[] = "holdfast-api/1";  // daemon/proto/api.proto, for the other nodes of the cluster
 constexpr size_t enroll_bytes_max = 1 << 20;   // a configuration text is a few KiB
 
 }  // namespace holdfast::pki

@@ -1,7 +1,7 @@
 #include "pki/enroll_client.h"
 
 #include "base/bytes.h"
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "pki/openssl.h"
 #include "pki/sealed_box.h"
 #include "pki/tls_client.h"

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/error.h"
-#include "base/time.h"
+#include "base/time/time.h"
 #include "pki/enroll.h"
 #include "pki/pki.h"
 

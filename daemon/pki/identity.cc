@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "base/read_file.h"
+#include "base/io/read_file.h"
 #include "pki/certificate_life.h"
 #include "pki/openssl.h"
 #include "pki/pki.h"

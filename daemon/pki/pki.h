@@ -1,7 +1,7 @@
 // Certificates and join tokens of a cluster.
 //
 // One authority per cluster (P-256, self-signed) signs one certificate per node: CN = node name, O = cluster
-// id, OU = "node-<id>". A node proves who it is with it in every TLS session (adapters/transport). A join
+// id, OU = "node-<id>". A node proves who it is with it in every TLS session (service/transport). A join
 // token carries what a new node needs to find the cluster and to recognise it: addresses, the authority's
 // fingerprint, a one-time secret. Nothing here opens a socket, reads a clock of its own beyond validity
 // dates, or writes a file.

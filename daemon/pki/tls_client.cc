@@ -11,7 +11,7 @@
 #include <algorithm>
 #include <cerrno>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "pki/openssl.h"
 
 namespace holdfast::pki {

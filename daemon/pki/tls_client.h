@@ -9,12 +9,12 @@
 #include <vector>
 
 #include "base/error.h"
-#include "base/time.h"
+#include "base/time/time.h"
 #include "pki/pki.h"
 
 namespace holdfast::pki {
 
-// Deadlines are of boottime_now() (base/clock.h).
+// Deadlines are of boottime_now() (base/time/clock.h).
 class TlsClient {
  public:
   // `address`: "host:port" or "[v6]:port". `own`: certificate and key to show, or null.

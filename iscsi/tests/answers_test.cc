@@ -1,8 +1,8 @@
 // ScsiLun over a transport that gives one target's odd answers, so that they are tested without that target.
 #include "base/bytes.h"
-#include "iscsi/commands.h"
-#include "iscsi/paths_lun.h"
-#include "iscsi/scsi_lun.h"
+#include "iscsi/scsi/commands.h"
+#include "iscsi/scsi/paths_lun.h"
+#include "iscsi/scsi/scsi_lun.h"
 #include "iscsi/tests/conformance_fixture.h"
 
 namespace holdfast::scsi {

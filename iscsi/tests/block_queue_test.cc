@@ -1,5 +1,5 @@
 // BlockQueue on a file: the same system calls as on a disk. Disks proper need HOLDFAST_TEST_LUN=/dev/….
-#include "iscsi/block_queue.h"
+#include "iscsi/transports/block_queue.h"
 
 #include <fcntl.h>
 #include <unistd.h>

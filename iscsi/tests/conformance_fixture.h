@@ -13,10 +13,10 @@
 #include <string_view>
 #include <vector>
 
-#include "iscsi/deadline.h"
-#include "iscsi/helper_process.h"
-#include "iscsi/lun.h"
+#include "iscsi/scsi/deadline.h"
+#include "iscsi/scsi/lun.h"
 #include "iscsi/tests/tgtd_target.h"
+#include "iscsi/transports/helper_process.h"
 
 #define EXPECT_OK(expression)                                                  \
   do {                                                                         \

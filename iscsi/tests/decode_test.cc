@@ -2,12 +2,12 @@
 #include <cstring>
 
 #include "base/bytes.h"
-#include "iscsi/commands.h"
-#include "iscsi/helper_messages.h"
-#include "iscsi/scsi_lun.h"
-#include "iscsi/sense.h"
-#include "iscsi/signatures.h"
+#include "iscsi/probe/signatures.h"
+#include "iscsi/scsi/commands.h"
+#include "iscsi/scsi/scsi_lun.h"
+#include "iscsi/scsi/sense.h"
 #include "iscsi/tests/conformance_fixture.h"
+#include "iscsi/transports/helper_messages.h"
 
 namespace holdfast::scsi {
 namespace {

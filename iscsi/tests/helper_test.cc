@@ -6,9 +6,9 @@
 #include <filesystem>
 #include <fstream>
 
-#include "base/process.h"
-#include "iscsi/helper_process.h"
+#include "base/process/process.h"
 #include "iscsi/tests/conformance_fixture.h"
+#include "iscsi/transports/helper_process.h"
 
 namespace holdfast::scsi {
 namespace {

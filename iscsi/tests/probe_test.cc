@@ -5,7 +5,7 @@
 #include <cstring>
 #include <nlohmann/json.hpp>
 
-#include "iscsi/probe.h"
+#include "iscsi/probe/probe.h"
 #include "iscsi/tests/conformance_fixture.h"
 
 namespace holdfast::scsi {

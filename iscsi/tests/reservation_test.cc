@@ -3,8 +3,8 @@
 #include <atomic>
 #include <thread>
 
-#include "iscsi/join.h"
-#include "iscsi/reset.h"
+#include "iscsi/scsi/join.h"
+#include "iscsi/scsi/reset.h"
 #include "iscsi/tests/conformance_fixture.h"
 
 namespace holdfast::scsi {

@@ -9,8 +9,8 @@
 #include <set>
 #include <sstream>
 
-#include "base/file_io.h"
-#include "base/read_file.h"
+#include "base/io/file_io.h"
+#include "base/io/read_file.h"
 
 namespace holdfast::names {
 namespace {

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 
 from hfcluster import Node
 
-#: Requests of proto/api.proto: number 1, versions 2 to 2, and what is asked.
+#: Requests of daemon/proto/api.proto: number 1, versions 2 to 2, and what is asked.
 HEAD = bytes.fromhex("0801 1002 1802")
 STATUS = HEAD + bytes.fromhex("5200")
 OVERVIEW = HEAD + bytes.fromhex("5202 1001")  # what `holdfast cluster status` asks

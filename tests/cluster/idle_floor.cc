@@ -15,11 +15,11 @@
 #include <future>
 #include <vector>
 
-#include "base/clock.h"
-#include "base/lifetimes.h"
-#include "core/properties/bounds.h"
-#include "core/properties/fields.h"
-#include "iscsi/lun.h"
+#include "base/time/clock.h"
+#include "base/time/lifetimes.h"
+#include "iscsi/scsi/lun.h"
+#include "model/properties/bounds.h"
+#include "model/properties/fields.h"
 #include "netaddr/netlink.h"
 
 namespace holdfast {

@@ -87,6 +87,6 @@ def test_rules_and_dashboard_are_what_prometheus_understands(promtool, tmp_path:
     (tmp_path / "panels.yml").write_text(json.dumps(rules))
     run(promtool, "check", "rules", str(tmp_path / "panels.yml"))
     # Each name that is asked for is one that the exporter has.
-    known = set(re.findall(r'"(holdfast_\w+)"', (ROOT / "metrics/families.cc").read_text()))
+    known = set(re.findall(r'"(holdfast_\w+)"', (ROOT / "daemon/frontends/metrics/families.cc").read_text()))
     asked = set(re.findall(r"holdfast_\w+", " ".join(expressions) + (SHIPPED / "holdfast.rules.yml").read_text()))
     assert {re.sub(r"_(count|sum|bucket)$", "", name) for name in asked} <= known

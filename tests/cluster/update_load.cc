@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "holdfast/client.h"
-#include "iscsi/lun.h"
+#include "iscsi/scsi/lun.h"
 
 using namespace holdfast;
 using Clock = std::chrono::steady_clock;

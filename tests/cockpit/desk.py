@@ -25,7 +25,7 @@ class Desk:
         self.bus = Bus(node, self.folder)
         pages = self.folder / "home/cockpit"
         pages.mkdir(parents=True)
-        shutil.copytree(ROOT / "cockpit/holdfast", pages / "holdfast")
+        shutil.copytree(ROOT / "daemon/frontends/cockpit/holdfast", pages / "holdfast")
         who = [] if user == "root" else ["setpriv", f"--reuid={user}", "--regid=nogroup", "--clear-groups"]
         shutil.chown(self.folder / "home", user)
         environment = self.bus.environment | {"XDG_DATA_HOME": str(self.folder / "home"), "HOME": str(self.folder / "home")}

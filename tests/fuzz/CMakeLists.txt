@@ -3,8 +3,8 @@
 
 # The parsers of plug-ins, which are modules: nobody can link those.
 add_library(holdfast_resource_parsers STATIC EXCLUDE_FROM_ALL
-  ${CMAKE_SOURCE_DIR}/resources/filesystem/mount_options.cc ${CMAKE_SOURCE_DIR}/resources/program/command_line.cc
-  ${CMAKE_SOURCE_DIR}/resources/ip-address/settings.cc)
+  ${CMAKE_SOURCE_DIR}/daemon/resources/filesystem/mount_options.cc ${CMAKE_SOURCE_DIR}/daemon/resources/common/process/command_line.cc
+  ${CMAKE_SOURCE_DIR}/daemon/resources/ip-address/settings.cc)
 target_link_libraries(holdfast_resource_parsers PUBLIC holdfast_flags holdfast_sdk_cxx holdfast_netaddr)
 holdfast_compile_as(holdfast_resource_parsers FULL)
 
@@ -39,7 +39,7 @@ function(fuzz_target name)
   endif()
 endfunction()
 
-fuzz_target(api_socket LINK holdfast_api_socket)
+fuzz_target(api_socket LINK holdfast_api)
 fuzz_target(certificate LINK holdfast_pki)
 fuzz_target(channel LINK holdfast_transport)
 fuzz_target(config LINK holdfast_config)
@@ -50,16 +50,16 @@ fuzz_target(frame LINK holdfast_transport holdfast_proto)
 fuzz_target(helper_messages LINK holdfast_iscsi)
 fuzz_target(ip_text LINK holdfast_core_commands holdfast_netaddr)
 fuzz_target(ledger LINK holdfast_monitor_lib)
-fuzz_target(log_record LINK holdfast_core_log)
+fuzz_target(log_record LINK holdfast_model)
 fuzz_target(log_replay LINK holdfast_core_quorum)
 fuzz_target(lun_contents LINK holdfast_iscsi holdfast_fs_hooks)
-fuzz_target(lun_layout LINK holdfast_core_log)
+fuzz_target(lun_layout LINK holdfast_model)
 fuzz_target(monitor_frames LINK holdfast_monitor_lib holdfast_sdk_cxx)
 fuzz_target(plan_command LINK holdfast_core_commands)
-fuzz_target(properties LINK holdfast_core_properties)
+fuzz_target(properties LINK holdfast_properties)
 fuzz_target(replay_window LINK holdfast_transport OpenSSL::Crypto)
 fuzz_target(replica LINK holdfast_replica sqlite3)
-fuzz_target(resource_settings LINK holdfast_resource_parsers holdfast_iscsi holdfast_gates)
+fuzz_target(resource_settings LINK holdfast_resource_parsers holdfast_iscsi holdfast_block)
 fuzz_target(scsi_answers LINK holdfast_iscsi)
 fuzz_target(scsi_session LINK holdfast_iscsi)
 fuzz_target(sealed_box LINK holdfast_pki)

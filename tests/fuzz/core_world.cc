@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "core/commands/test_cluster.h"
-#include "core/log/layout.h"
+#include "core/commands/tests/test_cluster.h"
+#include "model/lun/layout.h"
 #include "simulation/immediate_lun.h"
 #include "target.h"
 

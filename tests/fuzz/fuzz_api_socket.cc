@@ -7,8 +7,8 @@
 #include <asio/io_context.hpp>
 #include <cstdlib>
 
-#include "adapters/api_socket/api_socket.h"
 #include "input.h"
+#include "service/api/api_socket.h"
 #include "target.h"
 
 namespace {

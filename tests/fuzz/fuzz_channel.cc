@@ -2,8 +2,8 @@
 // arrives once and in order (C1 to C3).
 #include <map>
 
-#include "adapters/transport/channel.h"
 #include "input.h"
+#include "service/transport/channel.h"
 #include "target.h"
 
 namespace {

@@ -1,7 +1,7 @@
 // Heartbeat datagrams: the header as it comes from the network, and sealed ones that were changed on the way.
-#include "adapters/transport/key_ring.h"
 #include "input.h"
 #include "proto/wire.pb.h"
+#include "service/transport/wire/key_ring.h"
 #include "target.h"
 
 namespace {

@@ -1,10 +1,10 @@
 // What a peer says on the stream between nodes: frames, and the parts of messages that they carry.
-#include "adapters/transport/channel.h"
-#include "adapters/transport/frame.h"
-#include "adapters/transport/transport.h"
 #include "input.h"
 #include "proto/transport.pb.h"
 #include "proto/wire.pb.h"
+#include "service/transport/channel.h"
+#include "service/transport/transport.h"
+#include "service/transport/wire/frame.h"
 #include "target.h"
 
 namespace {

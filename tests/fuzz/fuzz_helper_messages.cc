@@ -1,7 +1,7 @@
 // The frames between a Lun and its helper process.
 
 #include "input.h"
-#include "iscsi/helper_messages.h"
+#include "iscsi/transports/helper_messages.h"
 #include "target.h"
 
 using namespace holdfast;

@@ -1,7 +1,7 @@
 // IP addresses as text: the core's own parser and the one of the address layer against that of the C library.
 #include <arpa/inet.h>
 
-#include "core/commands/objects.h"
+#include "model/schema/objects.h"
 #include "netaddr/address.h"
 #include "target.h"
 

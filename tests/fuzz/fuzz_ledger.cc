@@ -5,9 +5,9 @@
 
 #include <fstream>
 
-#include "fs-hooks/mounts.h"
+#include "fs-hooks/mounts/mounts.h"
 #include "input.h"
-#include "monitor/sweep_file.h"
+#include "monitor/cleanup/sweep_file.h"
 #include "target.h"
 
 using namespace holdfast;

@@ -1,9 +1,9 @@
 // One record of the log: as it stands on the LUN with its checksum put right, and one that was encoded and
 // torn.
 #include "base/crc32c.h"
-#include "core/log/layout.h"
-#include "core/log/record.h"
 #include "input.h"
+#include "model/lun/layout.h"
+#include "model/lun/record.h"
 #include "target.h"
 
 namespace {

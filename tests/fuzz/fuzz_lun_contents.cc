@@ -1,8 +1,8 @@
 // What a LUN holds: magics of both ends, and the super block of a file system. Pieces of the input are put at
 // places where formats have their magics, since a random input of 256 KiB never hits one.
-#include "fs-hooks/superblock.h"
+#include "fs-hooks/mounts/superblock.h"
 #include "input.h"
-#include "iscsi/signatures.h"
+#include "iscsi/probe/signatures.h"
 #include "target.h"
 
 using namespace holdfast;

@@ -1,8 +1,8 @@
 // The single blocks of the quorum LUN and the checkpoint behind its header. Mostly with good checksums, since
 // no random input gets past a wrong one; the other way, a block with one more changed byte must be refused.
 #include "base/crc32c.h"
-#include "core/log/layout.h"
 #include "input.h"
+#include "model/lun/layout.h"
 #include "target.h"
 
 namespace {

@@ -4,9 +4,9 @@
 #include <unistd.h>
 
 #include "input.h"
-#include "monitor/context.h"
 #include "monitor/frames.h"
-#include "monitor/resource.h"
+#include "monitor/runtime/context.h"
+#include "monitor/runtime/resource.h"
 #include "proto/monitor.pb.h"
 #include "sdk/context.h"
 #include "target.h"

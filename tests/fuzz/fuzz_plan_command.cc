@@ -1,7 +1,7 @@
 // Commands of the API against a small sound cluster, one after the other: whatever is accepted keeps the
 // schema and can be ordered; whatever is refused says why with a code that is documented.
-#include "core/commands/schema.h"
-#include "core/commands/test_cluster.h"
+#include "core/commands/tests/test_cluster.h"
+#include "model/schema/schema.h"
 #include "target.h"
 #include "tree_words.h"
 

@@ -1,7 +1,7 @@
 // Values of properties as clients give them: what is accepted is shown in a form that is accepted again.
-#include "core/commands/schema.h"
-#include "core/properties/property.h"
-#include "core/properties/timing.h"
+#include "model/properties/property.h"
+#include "model/properties/timing.h"
+#include "model/schema/schema.h"
 #include "target.h"
 #include "tree_words.h"
 

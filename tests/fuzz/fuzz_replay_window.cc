@@ -1,8 +1,8 @@
 // The replay window against the plainest model: a set of all counters ever seen.
 #include <set>
 
-#include "adapters/transport/datagram.h"
 #include "input.h"
+#include "service/transport/wire/datagram.h"
 #include "target.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {

@@ -5,7 +5,7 @@
 #include <cstdlib>
 #include <future>
 
-#include "adapters/replica/replica.h"
+#include "storage/replica/replica.h"
 #include "target.h"
 #include "tree_words.h"
 

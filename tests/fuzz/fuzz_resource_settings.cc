@@ -3,12 +3,12 @@
 #include <cstring>
 
 #include "base/disk_identity.h"
-#include "gates/disk.h"
 #include "input.h"
-#include "iscsi/lun.h"
+#include "iscsi/block/disk.h"
+#include "iscsi/scsi/lun.h"
+#include "resources/common/process/command_line.h"
 #include "resources/filesystem/mount_options.h"
 #include "resources/ip-address/settings.h"
-#include "resources/program/command_line.h"
 #include "target.h"
 
 using namespace holdfast;

@@ -1,7 +1,7 @@
 // Every decoder of what a target answers, on the same bytes.
 #include "input.h"
-#include "iscsi/commands.h"
-#include "iscsi/sense.h"
+#include "iscsi/scsi/commands.h"
+#include "iscsi/scsi/sense.h"
 #include "target.h"
 
 using namespace holdfast;

@@ -4,8 +4,8 @@
 #include <nlohmann/json.hpp>
 
 #include "input.h"
-#include "iscsi/probe.h"
-#include "iscsi/scsi_lun.h"
+#include "iscsi/probe/probe.h"
+#include "iscsi/scsi/scsi_lun.h"
 #include "target.h"
 
 namespace {

@@ -1,6 +1,6 @@
 // The database: a tree as a snapshot, a checkpoint or a replica gives it, and transactions on it.
-#include "core/commands/schema.h"
-#include "core/database/tree.h"
+#include "model/database/tree.h"
+#include "model/schema/schema.h"
 #include "target.h"
 #include "tree_words.h"
 

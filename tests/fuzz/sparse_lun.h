@@ -6,7 +6,7 @@
 #include <map>
 #include <string>
 
-#include "core/log/layout.h"
+#include "model/lun/layout.h"
 
 namespace holdfast::fuzz {
 

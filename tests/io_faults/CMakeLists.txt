@@ -2,7 +2,7 @@
 add_executable(fail_call fail_call.cc)
 target_link_libraries(fail_call PRIVATE holdfast_flags)
 add_executable(file_operation file_operation.cc)
-target_link_libraries(file_operation PRIVATE holdfast_file_keeper holdfast_monitor_sweep holdfast_names holdfast_replica)
+target_link_libraries(file_operation PRIVATE holdfast_files holdfast_monitor_sweep holdfast_names holdfast_replica)
 foreach(program fail_call file_operation)
   holdfast_compile_as(${program} TEST)
   set_target_properties(${program} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)

@@ -2,12 +2,12 @@
 // Runs one file operation of holdfastd or of the monitor by itself, so that fail_call can count its calls.
 #include <iostream>
 
-#include "adapters/file_keeper/resource_files.h"
-#include "adapters/replica/replica.h"
-#include "base/read_file.h"
+#include "base/io/read_file.h"
 #include "config/node_config.h"
-#include "monitor/sweep_file.h"
+#include "monitor/cleanup/sweep_file.h"
 #include "netaddr/names/hosts.h"
+#include "storage/files/resource_files.h"
+#include "storage/replica/replica.h"
 
 namespace holdfast {
 namespace {

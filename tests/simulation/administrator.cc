@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "core/commands/raw_changes.h"
-#include "core/configuration/past.h"
+#include "model/configuration/past.h"
+#include "model/schema/raw_changes.h"
 
 namespace holdfast::sim {
 namespace {

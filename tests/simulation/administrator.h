@@ -1,7 +1,7 @@
 // An administrator who changes the real groups of a history while faults happen.
 #pragma once
 
-#include "core/configuration/configuration.h"
+#include "model/configuration/configuration.h"
 #include "simulation/plan.h"
 
 namespace holdfast::sim {

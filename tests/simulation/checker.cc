@@ -1,6 +1,6 @@
 #include "simulation/checker.h"
 
-#include "core/commands/schema.h"
+#include "model/schema/schema.h"
 
 namespace holdfast::sim {
 namespace {

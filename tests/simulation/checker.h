@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "base/time.h"
+#include "base/time/time.h"
 #include "core/cluster/core.h"
 #include "simulation/scheduler.h"
 

@@ -3,7 +3,7 @@
 #include <iterator>
 #include <vector>
 
-#include "core/properties/property.h"
+#include "model/properties/property.h"
 
 namespace holdfast::sim {
 

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "base/tests/random.h"
-#include "core/database/tree.h"
+#include "model/database/tree.h"
 #include "proto/api.pb.h"
 
 namespace holdfast::sim {

@@ -1,10 +1,10 @@
 #include "simulation/cluster_image.h"
 
 #include "base/assert.h"
-#include "core/commands/initial_database.h"
-#include "core/database/nodes.h"
-#include "core/log/layout.h"
-#include "core/log/record.h"
+#include "model/lun/layout.h"
+#include "model/lun/record.h"
+#include "model/schema/initial_database.h"
+#include "model/state/nodes.h"
 
 namespace holdfast::sim {
 

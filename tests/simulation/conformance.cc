@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/log/layout.h"
+#include "model/lun/layout.h"
 
 namespace holdfast::sim {
 namespace {
@@ -27,7 +27,7 @@ bool is_head(const core::LunOp& op) {
   return op.kind == core::LunOp::Kind::read && op.offset_bytes == 0 && op.size_bytes == core::head_bytes;
 }
 
-// The last sequence of a log record (core/log/record.cc).
+// The last sequence of a log record (model/lun/record.cc).
 uint64_t last_sequence(const std::string& record) {
   uint64_t out = 0;
   for (size_t i = 0; i < 8; ++i) out |= uint64_t{static_cast<unsigned char>(record[32 + i])} << (8 * i);

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "iscsi/scsi_lun.h"
+#include "iscsi/scsi/scsi_lun.h"
 
 namespace holdfast::sim {
 namespace {

@@ -5,8 +5,8 @@
 #include <map>
 #include <string>
 
-#include "adapters/quorum_disk/lun_executor.h"
-#include "core/log/layout.h"
+#include "model/lun/layout.h"
+#include "service/quorum_disk/lun_executor.h"
 #include "simulation/logical_unit.h"
 
 namespace holdfast::sim {

@@ -8,8 +8,8 @@
 #include <cstring>
 
 #include "base/bytes.h"
-#include "iscsi/commands.h"
-#include "iscsi/sense.h"
+#include "iscsi/scsi/commands.h"
+#include "iscsi/scsi/sense.h"
 
 namespace holdfast::sim {
 namespace {

@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "iscsi/lun.h"
-#include "iscsi/transport.h"
+#include "iscsi/scsi/lun.h"
+#include "iscsi/scsi/transport.h"
 
 namespace holdfast::sim {
 

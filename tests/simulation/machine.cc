@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "iscsi/sense.h"
+#include "iscsi/scsi/sense.h"
 
 namespace holdfast::sim {
 namespace {

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "base/tests/random.h"
-#include "base/time.h"
+#include "base/time/time.h"
 #include "simulation/scheduler.h"
 #include "simulation/target.h"
 #include "simulation/write_gate.h"
@@ -33,7 +33,7 @@ class Machine {
   const int id;
   Random random;
 
-  // The clock of base/clock.h: nobody steers it, but oscillators differ.
+  // The clock of base/time/clock.h: nobody steers it, but oscillators differ.
   Instant clock() const { return to_local(time_.now()); }
   // That of the kernel's timers: an NTP client lets it run slower or faster for as long as it likes.
   Instant kernel_clock() const;

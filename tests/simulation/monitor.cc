@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/lifetimes.h"
+#include "base/time/lifetimes.h"
 #include "simulation/plugins.h"
 
 namespace holdfast::sim {

@@ -8,8 +8,8 @@
 #include <set>
 #include <string>
 
-#include "monitor/ledger.h"
-#include "monitor/monitor.h"
+#include "monitor/cleanup/ledger.h"
+#include "monitor/runtime/monitor.h"
 #include "proto/monitor.pb.h"
 #include "simulation/process.h"
 #include "simulation/write_gate.h"

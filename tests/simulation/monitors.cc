@@ -4,7 +4,7 @@
 #include <iterator>
 #include <utility>
 
-#include "monitor/sweep.h"
+#include "monitor/cleanup/sweep.h"
 
 namespace holdfast::sim {
 namespace {

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "adapters/monitor_link/monitor_host.h"
+#include "service/monitors/pool/monitor_host.h"
 #include "simulation/machine.h"
 #include "simulation/monitor.h"
 

@@ -11,9 +11,9 @@
 #include <string>
 #include <vector>
 
-#include "adapters/transport/datagram.h"
 #include "base/ids.h"
 #include "base/tests/random.h"
+#include "service/transport/wire/datagram.h"
 #include "simulation/scheduler.h"
 
 namespace holdfast::sim {

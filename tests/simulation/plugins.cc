@@ -4,11 +4,11 @@
 #include <utility>
 #include <vector>
 
-#include "base/lifetimes.h"
 #include "base/mutant.h"
-#include "core/commands/objects.h"
-#include "core/properties/bounds.h"
-#include "iscsi/scsi_lun.h"
+#include "base/time/lifetimes.h"
+#include "iscsi/scsi/scsi_lun.h"
+#include "model/properties/bounds.h"
+#include "model/schema/objects.h"
 #include "resources/physical-disk/acquire.h"
 #include "resources/physical-disk/patience.h"
 #include "sdk/plugin.h"
@@ -124,7 +124,7 @@ class Disk final : public Simulated {
   }
   ~Disk() override { close(); }
 
-  // As resources/physical-disk does, by its own code.
+  // As daemon/resources/physical-disk does, by its own code.
   Result<std::string> online(const sdk::Context& context, int*) override {
     HOLDFAST_CHECK(begin());
     const std::string device = context.text("Device");

@@ -1,10 +1,10 @@
-// Resource types of the simulation. They keep to the interface of every plug-in (resources/sdk), and act on
-// the simulated machine of the monitor that runs them; a disk is taken by the product's own code.
+// Resource types of the simulation. They keep to the interface of every plug-in (daemon/resources/sdk), and
+// act on the simulated machine of the monitor that runs them; a disk is taken by the product's own code.
 #pragma once
 
 #include <string>
 
-#include "monitor/plugin.h"
+#include "monitor/runtime/plugin.h"
 
 namespace holdfast::sim {
 

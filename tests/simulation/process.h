@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "base/clock.h"
-#include "base/lane.h"
+#include "base/threads/lane.h"
+#include "base/time/clock.h"
 #include "simulation/fibre.h"
 #include "simulation/machine.h"
 

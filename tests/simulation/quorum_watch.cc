@@ -1,6 +1,6 @@
 #include "simulation/quorum_watch.h"
 
-#include "core/log/layout.h"
+#include "model/lun/layout.h"
 
 namespace holdfast::sim {
 

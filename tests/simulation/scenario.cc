@@ -6,7 +6,7 @@
 #include <set>
 #include <sstream>
 
-#include "core/failover/group_state.h"
+#include "model/state/group_state.h"
 #include "simulation/history.h"
 #include "simulation/world.h"
 

@@ -1,6 +1,6 @@
 #include "simulation/scenes.h"
 
-#include "core/properties/bounds.h"
+#include "model/properties/bounds.h"
 
 namespace holdfast::sim {
 namespace {

@@ -6,7 +6,7 @@
 #include <functional>
 #include <vector>
 
-#include "base/time.h"
+#include "base/time/time.h"
 
 namespace holdfast::sim {
 

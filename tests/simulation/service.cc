@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "core/database/nodes.h"
-#include "host/last_words.h"
-#include "iscsi/paths_lun.h"
-#include "iscsi/scsi_lun.h"
+#include "iscsi/scsi/paths_lun.h"
+#include "iscsi/scsi/scsi_lun.h"
+#include "model/state/nodes.h"
+#include "service/runtime/last_words.h"
 #include "simulation/quorum_watch.h"
 #include "simulation/transport.h"
 

@@ -10,10 +10,10 @@
 #include <string>
 #include <vector>
 
-#include "adapters/monitor_link/monitor_pool.h"
-#include "adapters/quorum_disk/lun_executor.h"
 #include "core/cluster/core.h"
-#include "host/output_runner.h"
+#include "service/monitors/pool/monitor_pool.h"
+#include "service/quorum_disk/lun_executor.h"
+#include "service/runtime/output_runner.h"
 #include "simulation/machine.h"
 #include "simulation/monitors.h"
 #include "simulation/network.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "iscsi/sense.h"
+#include "iscsi/scsi/sense.h"
 
 namespace holdfast::sim {
 

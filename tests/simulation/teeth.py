@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Shows that the simulation has teeth: each deliberate protocol error of daemon/base/mutants.inc must be caught.
+"""Shows that the simulation has teeth: each deliberate protocol error of base/mutants.inc must be caught.
 
     teeth.py [--count HISTORIES] [--seed FIRST] [--jobs N] [MUTANT…]      needs: cmake --preset mutants && cmake --build --preset mutants
 
@@ -22,7 +22,7 @@ OF_DAMAGE = {"replay_across_a_seam": ROOT / "build/mutants/tests/core_quorum_tes
 
 def kind_of(mutant):
     """The option for the histories that catch a mutant: the last one that a comment names above it in mutants.inc."""
-    above = (ROOT / "daemon/base/mutants.inc").read_text().split(f"({mutant},")[0]
+    above = (ROOT / "base/mutants.inc").read_text().split(f"({mutant},")[0]
     return ["--conform", *re.findall(r"^// Caught with (--\w+)", above, re.M)][-1]
 
 

@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-#include "iscsi/transport.h"
+#include "iscsi/scsi/transport.h"
 #include "simulation/process.h"
 #include "simulation/target.h"
 

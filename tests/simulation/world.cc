@@ -5,14 +5,14 @@
 #include <sstream>
 #include <utility>
 
-#include "base/lifetimes.h"
 #include "base/mutant.h"
-#include "core/database/nodes.h"
-#include "core/failover/group_state.h"
-#include "core/failover/node_maintenance.h"
-#include "core/log/layout.h"
-#include "core/properties/bounds.h"
-#include "gates/named_disks.h"
+#include "base/time/lifetimes.h"
+#include "iscsi/block/named_disks.h"
+#include "model/lun/layout.h"
+#include "model/properties/bounds.h"
+#include "model/state/group_state.h"
+#include "model/state/node_maintenance.h"
+#include "model/state/nodes.h"
 #include "simulation/client.h"
 #include "simulation/cluster_image.h"
 

@@ -1,7 +1,7 @@
 // What an array or an administrator does to the quorum LUN while the cluster is down.
-#include "core/checkpoint/store.h"
-#include "core/configuration/rebuild.h"
-#include "core/log/lineage.h"
+#include "model/configuration/rebuild.h"
+#include "model/lun/lineage.h"
+#include "model/lun/store.h"
 #include "simulation/immediate_lun.h"
 #include "simulation/world.h"
 

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "core/log/layout.h"
+#include "model/lun/layout.h"
 
 namespace holdfast::sim {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 
 namespace holdfast::sim {
 GrantDescriptor::GrantDescriptor(std::function<Instant()> clock)
@@ -16,7 +16,7 @@ GrantDescriptor::~GrantDescriptor() {
 void GrantDescriptor::renew(Instant open_until, Instant close_at) {
   const Instant now = clock_();
   if (gate_state(*grant_, now) == GateState::closed) return;
-  // As gates/grant.cc tells the kernel.
+  // As kmod/user/grant.cc tells the kernel.
   grant_->open_until = to_kernel(open_until, Never::later);
   grant_->close_at = std::max(grant_->open_until, to_kernel(close_at, Never::earlier));
   (void)gate_state(*grant_, now);

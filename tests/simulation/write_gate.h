@@ -7,7 +7,7 @@
 #include <functional>
 #include <memory>
 
-#include "base/time.h"
+#include "base/time/time.h"
 
 namespace holdfast::sim {
 

@@ -15,7 +15,7 @@ def main() -> int:
         print(f"format: not looked at, since the tree is formatted by clang-format {RELEASE}x and this is {version}")
         return 0
     listed = subprocess.run(["git", "ls-files", "*.cc", "*.h", "*.c"], cwd=ROOT, capture_output=True, text=True)
-    files = [f for f in listed.stdout.split() if not f.startswith("kmod/")]
+    files = [f for f in listed.stdout.split() if f.startswith("kmod/user/") or not f.startswith("kmod/")]
     if "--write" in sys.argv:
         return subprocess.run(["clang-format", "-i", *files], cwd=ROOT).returncode
     result = subprocess.run(["clang-format", "--dry-run", "--Werror", *files], cwd=ROOT, capture_output=True, text=True)

@@ -10,7 +10,7 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 # Which prefixes of include paths each part may use, besides its own.
 ALLOWED = {
-    "daemon/base": [],
+    "base": [],
     "daemon/core": ["base/", "proto/"],
     "daemon/host": ["base/", "proto/", "core/"],
     "daemon/pki": ["base/", "proto/"],
@@ -25,22 +25,22 @@ ALLOWED = {
     "units": ["base/"],
     "resources": ["base/", "iscsi/", "netaddr/", "fs-hooks/", "gates/", "units/", "holdfast/", "monitor/"],
     "client": ["base/", "proto/", "pki/", "config/", "gates/", "holdfast/"],
-    "dbus": ["base/", "proto/", "holdfast/", "core/properties/secrets.h"],
+    "dbus": ["base/", "proto/", "holdfast/", "model/properties/secrets.h"],
     "alerts": ["base/", "proto/", "core/", "holdfast/"],
     "metrics": ["base/", "proto/", "holdfast/"],
-    "cli": ["base/", "proto/", "client/", "config/", "pki/", "iscsi/", "fs-hooks/", "gates/", "netaddr/", "holdfast/", "adapters/quorum_disk/",
-            "adapters/replica/", "adapters/file_keeper/", "core/", "alerts/"],
+    "cli": ["base/", "proto/", "client/", "config/", "pki/", "iscsi/", "fs-hooks/", "gates/", "netaddr/", "holdfast/", "service/quorum_disk/",
+            "storage/replica/", "storage/files/", "core/", "alerts/"],
 }
-OWN = {"daemon/base": "base/", "daemon/core": "core/", "daemon/host": "host/", "daemon/pki": "pki/", "daemon/config": "config/",
+OWN = {"base": "base/", "daemon/core": "core/", "daemon/host": "host/", "daemon/pki": "pki/", "daemon/config": "config/",
        "daemon/monitor": "monitor/", "daemon/adapters": "adapters/", "daemon/main": "main/", "iscsi": "iscsi/", "netaddr": "netaddr/",
        "fs-hooks": "fs-hooks/", "gates": "gates/", "units": "units/", "resources": "resources/", "client": "client/", "cli": "cli/", "dbus": "dbus/",
        "metrics": "metrics/", "alerts": "alerts/"}
 KNOWN = tuple(sorted({p for ps in ALLOWED.values() for p in ps} | set(OWN.values())))
 IMPURE = re.compile(r"#include <(sys/|unistd|thread|mutex|random|condition_variable|atomic|time\.h|ctime|errno|cerrno|"
                     r"unordered_|fcntl|poll|netinet|spdlog|asio)")
-#: What the cluster keeps has a type: core/properties/fields.h. A test may write the name, as people do.
+#: What the cluster keeps has a type: model/properties/fields.h. A test may write the name, as people do.
 READS = re.compile(r"\.(?:get|number|text|list|find|find_value|set|unset|require_\w+)\((?:[^()\"]|\([^()]*\))*\"([A-Z]\w+)\"")
-FIELDS = "daemon/core/properties/"
+FIELDS = "daemon/model/properties/"
 #: <chrono> is there for its calendar; its clocks are not.
 CALLS = re.compile(r"\b(getenv|clock_gettime|gettimeofday|rand|std::random_device)\s*\(|\b(system|steady|high_resolution)_clock::now\b")
 
@@ -66,13 +66,13 @@ def main() -> int:
                     problems.append(f"{where}: {part} may not include {include[1]}")
                 if name := READS.search(line):
                     if part.startswith("daemon/") and name[1] in known:
-                        problems.append(f"{where}: \"{name[1]}\" has a type: core/properties/fields.h")
+                        problems.append(f"{where}: \"{name[1]}\" has a type: model/properties/fields.h")
                 if part == "daemon/core" and IMPURE.match(line) and "_doc_main" not in path.name:
                     problems.append(f"{where}: the core is pure, but this is {line.strip()}")
                 if re.search(r"\b(if|while) \([^;]*co_await[^;]*\{$|(&&|\|\||\?) co_await", line):
                     problems.append(f"{where}: GCC 12 makes wrong code of an await in a condition: give its result a name")
                 if "remove_all(" in line:
-                    problems.append(f"{where}: remove_all() crosses mount points. Use remove_tree() of base/file_io.h")
+                    problems.append(f"{where}: remove_all() crosses mount points. Use remove_tree() of base/io/file_io.h")
                 if part == "daemon/core" and CALLS.search(line):
                     problems.append(f"{where}: the core is pure, but calls {line.strip()}")
     print("\n".join(problems) if problems else "layers: no include points upwards, and the core is pure")

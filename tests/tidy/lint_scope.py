@@ -6,7 +6,7 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 EXEMPTIONS = "tests/tidy/exempt.txt"
-NEVER_EXEMPT = ("daemon/base/", "daemon/core/")
+NEVER_EXEMPT = ("base/", "daemon/core/", "daemon/model/")
 
 
 def git(root: pathlib.Path, *arguments: str) -> list[str]:

@@ -14,7 +14,7 @@ def main() -> int:
     wrong, compared = [], 0
     for section in (ROOT / "docs/properties.md").read_text().split("## Resources of type ")[1:]:
         table = {name: values for name, *values in ROW.findall(section)}
-        for source in sorted((ROOT / "resources" / section.split()[0]).glob("*.cc")):
+        for source in sorted((ROOT / "daemon/resources" / section.split()[0]).glob("*.cc")):
             for name, *values in READ.findall(source.read_text()):
                 if name not in table:
                     wrong.append(f"{source.relative_to(ROOT)}: {name} is no number with a range in rows.inc")

@@ -10,7 +10,7 @@ TABLE = ROOT / "docs/properties.md"
 #: These prove that values are taken or refused, not that anything obeys them.
 OF_VALUES = ("properties_test.cc", "refusals_test.cc", "random_test.cc", "status_test.cc", "node_config_test.cc", "commands_test.cc",
              "verbs_test.cc", "output_test.cc")
-PLACES = ("daemon", "resources", "units", "fs-hooks", "netaddr", "tests/cluster", "tests/lab", "tests/cli", "tests/simulation", "cli")
+PLACES = ("daemon", "fs-hooks", "netaddr", "tests/cluster", "tests/lab", "tests/cli", "tests/simulation")
 BEGIN = re.compile(r"^(?:TEST(?:_F|_P)?\((\w+), (\w+)\)|def (test_\w+)\()")
 
 

@@ -3,8 +3,8 @@
 
 #include "base/crc32c.h"
 #include "core/checkpoint/checkpoint_manager.h"
-#include "core/log/layout.h"
-#include "core/properties/fields.h"
+#include "model/lun/layout.h"
+#include "model/properties/fields.h"
 
 namespace holdfast::core {
 

@@ -5,12 +5,12 @@
 
 #include "base/crc32c.h"
 #include "base/mutant.h"
-#include "base/utf8.h"
-#include "core/database/nodes.h"
-#include "core/failover/group_state.h"
-#include "core/log/layout.h"
-#include "core/properties/fields.h"
-#include "core/properties/property.h"
+#include "base/text/utf8.h"
+#include "model/lun/layout.h"
+#include "model/properties/fields.h"
+#include "model/properties/property.h"
+#include "model/state/group_state.h"
+#include "model/state/nodes.h"
 
 namespace holdfast::core {
 namespace {

@@ -17,9 +17,9 @@
 #include <string>
 #include <vector>
 
-#include "core/checkpoint/files.h"
-#include "core/checkpoint/store.h"
 #include "core/quorum/lun_lane.h"
+#include "model/lun/files.h"
+#include "model/lun/store.h"
 #include "proto/wire.pb.h"
 
 namespace holdfast::core {

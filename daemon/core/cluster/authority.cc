@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/mutant.h"
-#include "core/properties/bounds.h"
+#include "model/properties/bounds.h"
 
 namespace holdfast::core {
 

@@ -6,11 +6,11 @@
 #include "base/assert.h"
 #include "base/mutant.h"
 #include "base/version.h"
-#include "core/failover/node_maintenance.h"
-#include "core/log/lineage.h"
-#include "core/properties/fields.h"
-#include "core/properties/secrets.h"
-#include "core/properties/timing.h"
+#include "model/lun/lineage.h"
+#include "model/properties/fields.h"
+#include "model/properties/secrets.h"
+#include "model/properties/timing.h"
+#include "model/state/node_maintenance.h"
 
 namespace holdfast::core {
 

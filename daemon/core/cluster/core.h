@@ -26,9 +26,9 @@
 #include "core/commands/confirmation.h"
 #include "core/failover/failover_manager.h"
 #include "core/membership/membership.h"
-#include "core/properties/bounds.h"
-#include "core/properties/fields.h"
 #include "core/update/update_manager.h"
+#include "model/properties/bounds.h"
+#include "model/properties/fields.h"
 
 namespace holdfast::core {
 

@@ -1,7 +1,7 @@
 // What the managers tell each other, through the core.
 #include "core/cluster/core.h"
-#include "core/log/lineage.h"
-#include "core/properties/fields.h"
+#include "model/lun/lineage.h"
+#include "model/properties/fields.h"
 
 namespace holdfast::core {
 namespace {

@@ -4,8 +4,8 @@
 #include "base/version.h"
 #include "build_config.h"
 #include "core/cluster/core.h"
-#include "core/failover/local_time.h"
-#include "core/failover/policy.h"
+#include "core/failover/placement/policy.h"
+#include "model/state/local_time.h"
 
 namespace holdfast::core {
 

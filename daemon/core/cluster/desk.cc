@@ -2,16 +2,16 @@
 
 #include <algorithm>
 
-#include "base/utf8.h"
+#include "base/text/utf8.h"
 #include "base/version.h"
 #include "core/cluster/core.h"
-#include "core/commands/schema.h"
 #include "core/commands/wait.h"
-#include "core/database/refusal.h"
 #include "core/explain/forecast.h"
-#include "core/properties/secrets.h"
-#include "core/properties/timing.h"
 #include "core/status/status.h"
+#include "model/database/refusal.h"
+#include "model/properties/secrets.h"
+#include "model/properties/timing.h"
+#include "model/schema/schema.h"
 
 namespace holdfast::core {
 namespace {

@@ -12,9 +12,9 @@
 #include "core/cluster/event.h"
 #include "core/cluster/output.h"
 #include "core/commands/plan.h"
-#include "core/database/access.h"
 #include "core/explain/explain.h"
-#include "core/failover/load.h"
+#include "model/database/access.h"
+#include "model/state/load.h"
 
 namespace holdfast::core {
 

@@ -9,14 +9,14 @@
 
 #include "base/error.h"
 #include "base/ids.h"
-#include "base/time.h"
-#include "core/checkpoint/files.h"
+#include "base/time/time.h"
 #include "core/commands/plan.h"
-#include "core/database/access.h"
-#include "core/failover/load.h"
-#include "core/failover/local_monitors.h"  // MonitorStarted, MonitorDied, LeftSwept
-#include "core/failover/obstacles.h"
+#include "core/failover/executor/local_monitors.h"  // MonitorStarted, MonitorDied, LeftSwept
 #include "core/quorum/lun_op.h"
+#include "model/database/access.h"
+#include "model/lun/files.h"
+#include "model/state/load.h"
+#include "model/state/obstacles.h"
 #include "proto/api.pb.h"
 #include "proto/monitor.pb.h"
 #include "proto/tree.pb.h"

@@ -4,10 +4,10 @@
 #include <utility>
 
 #include "base/mutant.h"
-#include "core/failover/node_maintenance.h"
-#include "core/failover/storage_stack.h"
-#include "core/properties/bounds.h"
-#include "core/properties/fields.h"
+#include "model/properties/bounds.h"
+#include "model/properties/fields.h"
+#include "model/state/node_maintenance.h"
+#include "model/state/storage_stack.h"
 
 namespace holdfast::core {
 namespace {

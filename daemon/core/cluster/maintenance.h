@@ -11,8 +11,8 @@
 #include <string>
 
 #include "core/cluster/authority.h"
-#include "core/database/nodes.h"
-#include "core/failover/failover_host.h"
+#include "core/failover/placement/failover_host.h"
+#include "model/state/nodes.h"
 
 namespace holdfast::core {
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <variant>
 
-#include "base/time.h"
+#include "base/time/time.h"
 
 namespace holdfast::core {
 

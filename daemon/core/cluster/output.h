@@ -18,12 +18,12 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "base/time.h"
-#include "core/checkpoint/files.h"
+#include "base/time/time.h"
 #include "core/commands/plan.h"
-#include "core/database/access.h"
-#include "core/database/tree.h"
 #include "core/quorum/lun_op.h"
+#include "model/database/access.h"
+#include "model/database/tree.h"
+#include "model/lun/files.h"
 #include "proto/api.pb.h"
 #include "proto/disk.pb.h"
 #include "proto/monitor.pb.h"

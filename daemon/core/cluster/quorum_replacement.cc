@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "base/mutant.h"
-#include "core/failover/disks.h"
-#include "core/properties/fields.h"
+#include "model/properties/fields.h"
+#include "model/state/disks.h"
 
 namespace holdfast::core {
 namespace {
@@ -13,7 +13,7 @@ constexpr const char* key = "cluster";
 constexpr uint64_t chunk_bytes = 256 * 1024;
 constexpr uint64_t blank_bytes = 1024 * 1024;  // where file systems, partitions and volumes sign a disk
 constexpr Duration poll_pause = Duration::milliseconds(2);
-constexpr Duration try_again = Duration::seconds(1);
+constexpr Duration replacement_retry = Duration::seconds(1);
 // Requests that wait are refused after request_hold_max.
 constexpr Duration hold_max = request_hold_max / 2;
 
@@ -35,7 +35,7 @@ void QuorumReplacement::on_time(Instant now) {
   if (running_ || proposing_) return;
   if (present_device() == device) return finish(device, "");
   if (wake_at_ != Instant::infinite() && now < wake_at_) return;
-  wake_at_ = now + try_again;
+  wake_at_ = now + replacement_retry;
   running_ = true;
   parts_.successor.push([this, device, life = life_] { return job(device, life); });
 }

@@ -13,7 +13,7 @@
 #include <string>
 
 #include "core/checkpoint/checkpoint_manager.h"
-#include "core/failover/failover_host.h"
+#include "core/failover/placement/failover_host.h"
 #include "core/quorum/quorum_manager.h"
 #include "core/update/update_manager.h"
 

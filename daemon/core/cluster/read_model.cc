@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "base/utf8.h"
-#include "core/properties/fields.h"
-#include "core/properties/secrets.h"
+#include "base/text/utf8.h"
+#include "model/properties/fields.h"
+#include "model/properties/secrets.h"
 
 namespace holdfast::core {
 namespace {

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "core/cluster/output.h"
-#include "core/database/access.h"
+#include "model/database/access.h"
 #include "proto/api.pb.h"
 
 namespace holdfast::core {

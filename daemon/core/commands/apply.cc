@@ -2,8 +2,8 @@
 #include <set>
 
 #include "core/commands/confirmation.h"
-#include "core/commands/conflicts.h"
 #include "core/commands/plan.h"
+#include "model/schema/conflicts.h"
 
 namespace holdfast::core {
 namespace {

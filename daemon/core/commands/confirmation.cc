@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "base/mutant.h"
-#include "core/commands/objects.h"
-#include "core/properties/fields.h"
+#include "model/properties/fields.h"
+#include "model/schema/objects.h"
 
 namespace holdfast::core {
 namespace {

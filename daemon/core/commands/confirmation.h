@@ -7,7 +7,7 @@
 #pragma once
 
 #include "core/commands/plan.h"
-#include "core/failover/failover_host.h"
+#include "core/failover/placement/failover_host.h"
 
 namespace holdfast::core {
 

@@ -16,8 +16,8 @@
 #include "base/error.h"
 #include "base/ids.h"
 #include "core/commands/wait.h"
-#include "core/database/tree.h"
-#include "core/failover/load.h"
+#include "model/database/tree.h"
+#include "model/state/load.h"
 #include "proto/api.pb.h"
 
 namespace holdfast::core {

@@ -3,9 +3,9 @@
 
 #include "base/disk_identity.h"
 #include "core/commands/planner.h"
-#include "core/failover/disks.h"
-#include "core/properties/fields.h"
-#include "core/properties/timing.h"
+#include "model/properties/fields.h"
+#include "model/properties/timing.h"
+#include "model/state/disks.h"
 
 namespace holdfast::core {
 

@@ -1,6 +1,6 @@
 // What a resource says about nodes: an application knows best where it would run well.
 #include "core/commands/planner.h"
-#include "core/properties/fields.h"
+#include "model/properties/fields.h"
 
 namespace holdfast::core {
 

@@ -1,9 +1,9 @@
 // Files that follow a resource: which of their versions counts.
 #include <algorithm>
 
-#include "core/checkpoint/store.h"
 #include "core/commands/planner.h"
-#include "core/properties/fields.h"
+#include "model/lun/store.h"
+#include "model/properties/fields.h"
 
 namespace holdfast::core {
 

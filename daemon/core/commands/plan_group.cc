@@ -1,8 +1,8 @@
 #include <set>
 
 #include "core/commands/planner.h"
-#include "core/failover/policy.h"
-#include "core/properties/fields.h"
+#include "core/failover/placement/policy.h"
+#include "model/properties/fields.h"
 
 namespace holdfast::core {
 

@@ -1,9 +1,9 @@
 // The maintenance of a node. A command only asks for it: the node itself begins and ends it
 // (core/cluster/maintenance.h).
 #include "core/commands/planner.h"
-#include "core/failover/node_maintenance.h"
-#include "core/properties/bounds.h"
-#include "core/properties/fields.h"
+#include "model/properties/bounds.h"
+#include "model/properties/fields.h"
+#include "model/state/node_maintenance.h"
 
 namespace holdfast::core {
 namespace {

@@ -2,9 +2,9 @@
 #include <charconv>
 
 #include "core/commands/planner.h"
-#include "core/failover/left.h"
-#include "core/failover/node_maintenance.h"
-#include "core/properties/fields.h"
+#include "model/properties/fields.h"
+#include "model/state/left.h"
+#include "model/state/node_maintenance.h"
 
 namespace holdfast::core {
 namespace {

@@ -1,12 +1,12 @@
 #include <algorithm>
 
 #include "base/disk_identity.h"
-#include "core/commands/conflicts.h"
 #include "core/commands/planner.h"
-#include "core/failover/disks.h"
-#include "core/failover/facts.h"
-#include "core/failover/left.h"
-#include "core/properties/fields.h"
+#include "model/properties/fields.h"
+#include "model/schema/conflicts.h"
+#include "model/state/disks.h"
+#include "model/state/facts.h"
+#include "model/state/left.h"
 
 namespace holdfast::core {
 

@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "core/commands/planner.h"
-#include "core/properties/fields.h"
+#include "model/properties/fields.h"
 
 namespace holdfast::core {
 

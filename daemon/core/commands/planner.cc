@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "base/utf8.h"
-#include "core/failover/local_time.h"
-#include "core/properties/fields.h"
-#include "core/properties/secrets.h"
+#include "base/text/utf8.h"
+#include "model/properties/fields.h"
+#include "model/properties/secrets.h"
+#include "model/state/local_time.h"
 
 namespace holdfast::core {
 

@@ -6,10 +6,10 @@
 #include <string_view>
 #include <vector>
 
-#include "core/commands/objects.h"
 #include "core/commands/plan.h"
-#include "core/failover/survey.h"
-#include "core/properties/property.h"
+#include "core/failover/placement/survey.h"
+#include "model/properties/property.h"
+#include "model/schema/objects.h"
 
 namespace holdfast::core {
 

@@ -1,11 +1,11 @@
 #include "core/commands/wait.h"
 
-#include "core/commands/objects.h"
-#include "core/failover/disks.h"
-#include "core/failover/node_maintenance.h"
-#include "core/failover/policy.h"
-#include "core/properties/fields.h"
-#include "core/properties/property.h"
+#include "core/failover/placement/policy.h"
+#include "model/properties/fields.h"
+#include "model/properties/property.h"
+#include "model/schema/objects.h"
+#include "model/state/disks.h"
+#include "model/state/node_maintenance.h"
 
 namespace holdfast::core {
 namespace {

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "base/ids.h"
-#include "core/database/tree.h"
+#include "model/database/tree.h"
 
 namespace holdfast::core {
 

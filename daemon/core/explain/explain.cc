@@ -2,19 +2,19 @@
 
 #include <algorithm>
 
-#include "core/commands/objects.h"
-#include "core/failover/disks.h"
-#include "core/failover/facts.h"
-#include "core/failover/group_state.h"
-#include "core/failover/history.h"
-#include "core/failover/left.h"
-#include "core/failover/node_maintenance.h"
-#include "core/failover/obstacles.h"
-#include "core/failover/placement_text.h"
-#include "core/failover/policy.h"
-#include "core/failover/survey.h"
-#include "core/properties/fields.h"
-#include "core/properties/property.h"
+#include "core/failover/placement/history.h"
+#include "core/failover/placement/placement_text.h"
+#include "core/failover/placement/policy.h"
+#include "core/failover/placement/survey.h"
+#include "model/properties/fields.h"
+#include "model/properties/property.h"
+#include "model/schema/objects.h"
+#include "model/state/disks.h"
+#include "model/state/facts.h"
+#include "model/state/group_state.h"
+#include "model/state/left.h"
+#include "model/state/node_maintenance.h"
+#include "model/state/obstacles.h"
 
 namespace holdfast::core {
 namespace {

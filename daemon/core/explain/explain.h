@@ -1,14 +1,14 @@
 // Why a group or a resource is where and how it is, in sentences for people (`holdfast why`). Pure: read out
 // of the database and of what this node remembers; who could own the group is judged by the same function
-// that decides it (core/failover/placement.h).
+// that decides it (core/failover/placement/placement.h).
 #pragma once
 
 #include <deque>
 #include <functional>
 
 #include "base/error.h"
-#include "core/database/tree.h"
-#include "core/failover/load.h"
+#include "model/database/tree.h"
+#include "model/state/load.h"
 #include "proto/api.pb.h"
 
 namespace holdfast::core {

@@ -3,13 +3,13 @@
 #include <algorithm>
 
 #include "base/version.h"
-#include "core/checkpoint/store.h"
-#include "core/commands/objects.h"
 #include "core/commands/plan.h"
-#include "core/failover/director.h"
-#include "core/failover/facts.h"
-#include "core/failover/policy.h"
-#include "core/properties/fields.h"
+#include "core/failover/placement/policy.h"
+#include "core/failover/scheduler/director.h"
+#include "model/lun/store.h"
+#include "model/properties/fields.h"
+#include "model/schema/objects.h"
+#include "model/state/facts.h"
 
 namespace holdfast::core {
 namespace {

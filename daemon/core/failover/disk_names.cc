@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "core/failover/disks.h"
-#include "core/failover/facts.h"
-#include "core/properties/fields.h"
+#include "model/properties/fields.h"
+#include "model/state/disks.h"
+#include "model/state/facts.h"
 
 namespace holdfast::core {
 

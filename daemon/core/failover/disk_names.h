@@ -2,7 +2,7 @@
 #include <string>
 #include <vector>
 
-#include "core/failover/failover_host.h"
+#include "core/failover/placement/failover_host.h"
 
 namespace holdfast::core {
 

@@ -4,10 +4,10 @@
 
 #include <algorithm>
 
-#include "core/failover/director.h"
 #include "core/failover/disk_names.h"
-#include "core/failover/executor.h"
-#include "core/failover/failover_host.h"
+#include "core/failover/executor/executor.h"
+#include "core/failover/placement/failover_host.h"
+#include "core/failover/scheduler/director.h"
 
 namespace holdfast::core {
 

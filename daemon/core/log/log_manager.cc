@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
-#include "core/log/salvage.h"
-#include "core/properties/bounds.h"
+#include "model/lun/salvage.h"
+#include "model/properties/bounds.h"
 
 namespace holdfast::core {
 namespace {

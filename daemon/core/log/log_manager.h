@@ -14,10 +14,10 @@
 #include <optional>
 #include <vector>
 
-#include "core/log/layout.h"
-#include "core/log/record.h"
-#include "core/properties/bounds.h"
 #include "core/quorum/lun_lane.h"
+#include "model/lun/layout.h"
+#include "model/lun/record.h"
+#include "model/properties/bounds.h"
 
 namespace holdfast::core {
 

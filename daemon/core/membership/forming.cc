@@ -3,9 +3,9 @@
 
 #include "base/mutant.h"
 #include "build_config.h"
-#include "core/log/lineage.h"
 #include "core/membership/membership.h"
-#include "core/properties/bounds.h"
+#include "model/lun/lineage.h"
+#include "model/properties/bounds.h"
 
 namespace holdfast::core {
 

@@ -5,7 +5,7 @@
 #include "base/assert.h"
 #include "base/mutant.h"
 #include "base/version.h"
-#include "core/properties/bounds.h"
+#include "model/properties/bounds.h"
 
 namespace holdfast::core {
 

@@ -15,8 +15,8 @@
 #include <string>
 
 #include "core/membership/name_filter.h"
-#include "core/properties/timing_settings.h"
 #include "core/quorum/quorum_manager.h"
+#include "model/properties/timing_settings.h"
 #include "proto/wire.pb.h"
 
 namespace holdfast::core {

@@ -7,7 +7,7 @@
 #include "base/mutant.h"
 #include "core/membership/clique.h"
 #include "core/membership/membership.h"
-#include "core/properties/bounds.h"
+#include "model/properties/bounds.h"
 
 namespace holdfast::core {
 

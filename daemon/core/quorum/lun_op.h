@@ -8,8 +8,8 @@
 
 #include "base/error.h"
 #include "base/ids.h"
-#include "base/time.h"
-#include "core/properties/bounds.h"
+#include "base/time/time.h"
+#include "model/properties/bounds.h"
 
 namespace holdfast::core {
 

@@ -13,9 +13,9 @@
 #include <string>
 #include <vector>
 
-#include "core/log/layout.h"
-#include "core/properties/bounds.h"
 #include "core/quorum/lun_lane.h"
+#include "model/lun/layout.h"
+#include "model/properties/bounds.h"
 #include "proto/wire.pb.h"
 
 namespace holdfast::core {

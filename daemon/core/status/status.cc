@@ -3,19 +3,19 @@
 #include <algorithm>
 
 #include "build_config.h"
-#include "core/checkpoint/store.h"
-#include "core/commands/conflicts.h"
-#include "core/commands/objects.h"
-#include "core/failover/disks.h"
-#include "core/failover/facts.h"
-#include "core/failover/failover_time.h"
-#include "core/failover/left.h"
-#include "core/failover/node_maintenance.h"
-#include "core/failover/obstacles.h"
-#include "core/failover/policy.h"
-#include "core/properties/fields.h"
-#include "core/properties/property.h"
-#include "core/properties/timing.h"
+#include "core/failover/placement/failover_time.h"
+#include "core/failover/placement/policy.h"
+#include "model/lun/store.h"
+#include "model/properties/fields.h"
+#include "model/properties/property.h"
+#include "model/properties/timing.h"
+#include "model/schema/conflicts.h"
+#include "model/schema/objects.h"
+#include "model/state/disks.h"
+#include "model/state/facts.h"
+#include "model/state/left.h"
+#include "model/state/node_maintenance.h"
+#include "model/state/obstacles.h"
 
 namespace holdfast::core {
 namespace {

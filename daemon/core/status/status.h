@@ -6,7 +6,7 @@
 #pragma once
 
 #include "base/ids.h"
-#include "core/database/tree.h"
+#include "model/database/tree.h"
 #include "proto/api.pb.h"
 
 namespace holdfast::core {

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "base/mutant.h"
-#include "core/log/lineage.h"
 #include "core/update/update_manager.h"
+#include "model/lun/lineage.h"
 
 namespace holdfast::core {
 

@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "base/mutant.h"
-#include "base/utf8.h"
+#include "base/text/utf8.h"
 
 namespace holdfast::core {
 namespace {

@@ -21,10 +21,10 @@
 #include <string>
 #include <tuple>
 
-#include "core/database/tree.h"
 #include "core/log/log_manager.h"
 #include "core/membership/membership.h"
-#include "core/properties/bounds.h"
+#include "model/database/tree.h"
+#include "model/properties/bounds.h"
 
 namespace holdfast::core {
 
@@ -77,7 +77,7 @@ class UpdateManager {
   // (it may still take effect).
   void submit(Transaction transaction, std::string cause, Instant now, Done done);
 
-  // What this node stored in an earlier life: helps when the quorum LUN is damaged (core/log/salvage.h).
+  // What this node stored in an earlier life: helps when the quorum LUN is damaged (model/lun/salvage.h).
   void set_archive(std::shared_ptr<const disk::Checkpoint> archive) { archive_ = std::move(archive); }
   // What the last holder of the quorum said about its log; before on_view().
   void set_logged_mark(uint64_t sequence) { logged_mark_ = sequence; }

@@ -20,7 +20,7 @@ test_plugin(wrong-name bad_plugin.c BAD_NAME)
 
 add_library(holdfast_monitor_harness STATIC harness.cc)
 holdfast_compile_as(holdfast_monitor_harness TEST)
-target_link_libraries(holdfast_monitor_harness PUBLIC holdfast_monitor_frames holdfast_proto gtest)
+target_link_libraries(holdfast_monitor_harness PUBLIC holdfast_monitor_lib holdfast_proto gtest)
 target_compile_definitions(holdfast_monitor_harness PUBLIC
   MONITOR_PROGRAM="$<TARGET_FILE:holdfast-monitor>" TEST_PLUGINS="${test_plugins}"
   REAL_PLUGINS="${HOLDFAST_PLUGIN_OUTPUT_DIRECTORY}")
@@ -32,7 +32,7 @@ set_target_properties(no-address-delete PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRE
 holdfast_test(resources_test THREADED SOURCES program_test.cc service_test.cc address_test.cc LINK holdfast_monitor_harness holdfast_netaddr TIMEOUT 180
   DEFINE NO_ADDRESS_DELETE="$<TARGET_FILE:no-address-delete>"
   DEPENDS holdfast-monitor no-address-delete resource-generic-program resource-ip-address resource-ocf-agent resource-script)
-holdfast_test(filesystem_test SOURCES filesystem_test.cc LINK holdfast_monitor_harness holdfast_fs_hooks holdfast_gates TIMEOUT 180
+holdfast_test(filesystem_test SOURCES filesystem_test.cc LINK holdfast_monitor_harness holdfast_fs_hooks holdfast_block TIMEOUT 180
   DEPENDS holdfast-monitor resource-filesystem resource-generic-program)
 holdfast_test(nfs_export_test SLOW SOURCES nfs_export_test.cc LINK holdfast_monitor_harness TIMEOUT 180
   DEPENDS holdfast-monitor resource-nfs-export)

@@ -8,9 +8,9 @@
 #include <filesystem>
 #include <fstream>
 
-#include "fs-hooks/dismount.h"
-#include "gates/partitions.h"
+#include "fs-hooks/dismount/dismount.h"
 #include "harness.h"
+#include "iscsi/block/partitions.h"
 
 namespace holdfast::monitor {
 namespace {

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "base/clock.h"
+#include "base/time/clock.h"
 #include "monitor/frames.h"
 #include "proto/monitor.pb.h"
 

@@ -5,7 +5,7 @@
 
 #include "base/ids.h"
 #include "harness.h"
-#include "iscsi/lun.h"
+#include "iscsi/scsi/lun.h"
 #include "iscsi/tests/tgtd_target.h"
 
 namespace holdfast::monitor {

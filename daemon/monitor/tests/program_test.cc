@@ -7,7 +7,7 @@
 
 #include <filesystem>
 
-#include "base/process.h"
+#include "base/process/process.h"
 #include "harness.h"
 
 namespace holdfast::monitor {

@@ -10,7 +10,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "base/process.h"
+#include "base/process/process.h"
 #include "harness.h"
 
 namespace holdfast::monitor {

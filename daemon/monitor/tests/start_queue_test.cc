@@ -1,4 +1,4 @@
-#include "monitor/start_queue.h"
+#include "monitor/runtime/start_queue.h"
 
 #include <gtest/gtest.h>
 

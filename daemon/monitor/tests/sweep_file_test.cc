@@ -1,4 +1,4 @@
-#include "monitor/sweep_file.h"
+#include "monitor/cleanup/sweep_file.h"
 
 #include <gtest/gtest.h>
 #include <signal.h>

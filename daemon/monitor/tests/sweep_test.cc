@@ -1,5 +1,5 @@
 // The sweep: its order and what it leaves with ends that are played, then the real one.
-#include "monitor/sweep.h"
+#include "monitor/cleanup/sweep.h"
 
 #include <fcntl.h>
 #include <gmock/gmock.h>
@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "harness.h"
-#include "monitor/sweep_file.h"
+#include "monitor/cleanup/sweep_file.h"
 
 namespace holdfast::monitor {
 namespace {

@@ -8,7 +8,7 @@
 #include <fstream>
 #include <future>
 
-#include "base/process.h"
+#include "base/process/process.h"
 #include "harness.h"
 
 namespace holdfast::monitor {

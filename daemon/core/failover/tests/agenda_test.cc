@@ -1,4 +1,4 @@
-#include "core/failover/agenda.h"
+#include "core/failover/placement/agenda.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // Disks that an earlier release stored by the name that somebody had typed on one machine.
-#include "core/failover/disks.h"
+#include "model/state/disks.h"
 
 #include <gtest/gtest.h>
 

@@ -1,9 +1,9 @@
 // Named histories of the failover manager on the fake cluster.
 #include <gtest/gtest.h>
 
-#include "core/failover/group_state.h"
 #include "core/failover/tests/fake_cluster.h"
-#include "core/properties/bounds.h"
+#include "model/properties/bounds.h"
+#include "model/state/group_state.h"
 
 namespace holdfast::core {
 namespace {

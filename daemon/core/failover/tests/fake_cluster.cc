@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/failover/group_state.h"
+#include "model/state/group_state.h"
 
 namespace holdfast::core::testing {
 

@@ -3,7 +3,7 @@
 // placement_cases.txt has questions as in placement_text.h, each followed by its whole answer: a line "> "
 // for every node, in order of preference, "=> " for the chosen one. After a change of the rules
 // HOLDFAST_REWRITE_CASES=1 writes the answers anew: the difference is what has to be reviewed.
-#include "core/failover/placement.h"
+#include "core/failover/placement/placement.h"
 
 #include <gtest/gtest.h>
 
@@ -14,10 +14,10 @@
 #include <sstream>
 
 #include "base/tests/random.h"
-#include "core/failover/facts.h"
-#include "core/failover/group_state.h"
-#include "core/failover/placement_text.h"
-#include "core/failover/survey.h"
+#include "core/failover/placement/placement_text.h"
+#include "core/failover/placement/survey.h"
+#include "model/state/facts.h"
+#include "model/state/group_state.h"
 
 namespace holdfast::core {
 namespace {

@@ -1,10 +1,10 @@
 // Policies of groups and nodes on the fake cluster: what an administrator sets and what comes of it.
 #include <gtest/gtest.h>
 
-#include "core/failover/facts.h"
-#include "core/failover/survey.h"
+#include "core/failover/placement/survey.h"
 #include "core/failover/tests/fake_cluster.h"
-#include "core/properties/bounds.h"
+#include "model/properties/bounds.h"
+#include "model/state/facts.h"
 
 namespace holdfast::core {
 namespace {

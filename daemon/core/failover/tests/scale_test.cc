@@ -7,8 +7,8 @@
 #include <algorithm>
 #include <chrono>
 
-#include "core/failover/director.h"
-#include "core/failover/executor.h"
+#include "core/failover/executor/executor.h"
+#include "core/failover/scheduler/director.h"
 
 namespace holdfast::core {
 namespace {

@@ -1,4 +1,0 @@
-# holdfast-alert: tells people what happens to the cluster. One runs beside each service, and the one of the quorum's owner sends.
-holdfast_library(holdfast_alerts LIGHT SOURCES book.cc deliver.cc mail.cc story.cc LINK holdfast_client holdfast_core_database)
-holdfast_program(holdfast-alert LIGHT SOURCES main.cc LINK holdfast_alerts)
-holdfast_test(alerts_test SOURCES alerts_test.cc LINK holdfast_alerts)

@@ -1,0 +1,92 @@
+#include "base/io/local_socket.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+
+#include "base/time/clock.h"
+
+namespace holdfast {
+namespace {
+
+// An address has room for 107 bytes, so it names the folder by a descriptor.
+template <typename Use>
+Result<Descriptor> socket_in(const std::string& folder, const std::string& name, const char* what, Use use) {
+  const Descriptor place(open(folder.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
+  if (place.get() >= 0) {
+    Descriptor out(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+    sockaddr_un address{};
+    address.sun_family = AF_UNIX;
+    snprintf(address.sun_path, sizeof address.sun_path, "/proc/self/fd/%d/%s", place.get(), name.c_str());
+    if (out.get() >= 0 && use(out.get(), reinterpret_cast<const sockaddr*>(&address))) return out;
+  }
+  const int error = errno;
+  return fail(error == ENOENT || error == ECONNREFUSED ? ErrorCode::not_found : ErrorCode::io,
+              std::string("cannot ") + what + " " + folder + "/" + name, error);
+}
+
+struct Message {
+  Message(char* data, size_t bytes) : part{data, bytes} {
+    header.msg_iov = &part;
+    header.msg_iovlen = 1;
+    header.msg_control = control;
+    header.msg_controllen = sizeof control;
+  }
+  iovec part;
+  msghdr header{};
+  alignas(cmsghdr) char control[CMSG_SPACE(sizeof(int))] = {};
+};
+
+}  // namespace
+
+Result<Descriptor> listen_in(const std::string& folder, const std::string& name) {
+  unlink((folder + "/" + name).c_str());
+  return socket_in(folder, name, "listen on", [](int fd, const sockaddr* address) {
+    return bind(fd, address, sizeof(sockaddr_un)) == 0 && listen(fd, 4) == 0;
+  });
+}
+
+Result<Descriptor> connect_in(const std::string& folder, const std::string& name) {
+  return socket_in(folder, name, "connect to", [](int fd, const sockaddr* address) {
+    return connect(fd, address, sizeof(sockaddr_un)) == 0;
+  });
+}
+
+Status send_descriptor(int socket, char byte, int descriptor) {
+  Message message(&byte, 1);
+  cmsghdr* rights = CMSG_FIRSTHDR(&message.header);
+  rights->cmsg_level = SOL_SOCKET;
+  rights->cmsg_type = SCM_RIGHTS;
+  rights->cmsg_len = CMSG_LEN(sizeof descriptor);
+  memcpy(CMSG_DATA(rights), &descriptor, sizeof descriptor);
+  if (sendmsg(socket, &message.header, MSG_NOSIGNAL) == 1) return {};
+  return fail(ErrorCode::connection_lost, "cannot send a descriptor", errno);
+}
+
+Result<std::string> receive_exactly(int socket, size_t bytes, Instant until, Descriptor* descriptor) {
+  std::string out(bytes, '\0');
+  for (size_t have = 0; have < bytes;) {
+    pollfd ready{socket, POLLIN, 0};
+    if (poll(&ready, 1, static_cast<int>(std::max<int64_t>((until - boottime_now()).ms(), 0))) == 0)
+      return fail(ErrorCode::timeout, "it does not answer");
+    Message message(out.data() + have, bytes - have);
+    const ssize_t got = recvmsg(socket, &message.header, MSG_CMSG_CLOEXEC | MSG_DONTWAIT);
+    if (got < 0 && (errno == EINTR || errno == EAGAIN)) continue;
+    if (got <= 0) return fail(ErrorCode::connection_lost, "it has hung up", got == 0 ? 0 : errno);
+    have += static_cast<size_t>(got);
+    if (const cmsghdr* rights = CMSG_FIRSTHDR(&message.header); rights && rights->cmsg_type == SCM_RIGHTS) {
+      int fd = -1;
+      memcpy(&fd, CMSG_DATA(rights), sizeof fd);
+      *descriptor = Descriptor(fd);
+    }
+  }
+  return out;
+}
+
+}  // namespace holdfast

@@ -1,0 +1,47 @@
+// Unix sockets in folders whose paths may be of any length, and descriptors that are sent over them.
+#pragma once
+
+#include <unistd.h>
+
+#include <string>
+#include <utility>
+
+#include "base/error.h"
+#include "base/time/time.h"
+
+namespace holdfast {
+
+// Closes it at the end. -1: none.
+class Descriptor {
+ public:
+  explicit Descriptor(int fd = -1) : fd_(fd) {}
+  Descriptor(Descriptor&& other) noexcept : fd_(other.release()) {}
+  Descriptor& operator=(Descriptor&& other) noexcept {
+    std::swap(fd_, other.fd_);
+    return *this;
+  }
+  ~Descriptor() {
+    if (fd_ >= 0) close(fd_);
+  }
+  int get() const { return fd_; }
+  // A name that leads to the open file, for calls that take no descriptor.
+  std::string path() const { return "/proc/self/fd/" + std::to_string(fd_); }
+  int release() { return std::exchange(fd_, -1); }
+
+ private:
+  int fd_;
+};
+
+// In the state folder of a resource monitor, during a maintenance.
+inline constexpr const char* handover_socket = "monitor.sock";
+
+// Neither blocks. What has that name already is replaced.
+Result<Descriptor> listen_in(const std::string& folder, const std::string& name);
+Result<Descriptor> connect_in(const std::string& folder, const std::string& name);
+
+// It needs a byte to travel with.
+Status send_descriptor(int socket, char byte, int descriptor);
+// Exactly so many bytes; `descriptor` gets one that came with them. Errors: timeout, connection_lost.
+Result<std::string> receive_exactly(int socket, size_t bytes, Instant until, Descriptor* descriptor);
+
+}  // namespace holdfast

@@ -1,0 +1,124 @@
+#include "base/process/doomed.h"
+
+#include <signal.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <fstream>
+#include <string_view>
+#include <thread>
+#include <utility>
+
+#include "base/process/process.h"
+#include "base/time/clock.h"
+
+namespace holdfast {
+namespace {
+
+constexpr Duration look_every = Duration::milliseconds(5);
+// What is killed and does not wait in the kernel is gone within this, on a busy machine too.
+constexpr Duration doomed_after = Duration::seconds(1);
+
+std::vector<std::filesystem::path> entries_of(const std::string& folder) {
+  std::vector<std::filesystem::path> out;
+  std::error_code gone;
+  for (std::filesystem::directory_iterator it(folder, gone), end; !gone && it != end; it.increment(gone))
+    out.push_back(it->path());
+  return out;
+}
+
+// One thread, by /proc/PID/task/TID/status.
+bool can_run(const std::string& status_path) {
+  std::ifstream status(status_path);
+  bool known = false;
+  for (std::string line; std::getline(status, line);) {
+    const std::string_view text(line);
+    if (text.starts_with("State:")) {
+      known = true;
+      if (text.find_first_of("ZX", 6) == 7) return false;
+    } else if (text.starts_with("SigPnd:") || text.starts_with("ShdPnd:")) {
+      if (std::stoull(line.substr(7), nullptr, 16) >> (SIGKILL - 1) & 1) return false;
+    }
+  }
+  return known;
+}
+
+// The files of a process whose first thread has ended are seen in one that is left.
+bool has_locked(pid_t pid, const struct stat& file) {
+  const std::string name = "/proc/" + std::to_string(pid) + "/task";
+  for (const auto& task : entries_of(name)) {
+    const auto files = entries_of(task / "fd");
+    for (const auto& descriptor : files) {
+      std::error_code gone;
+      // Only what may be it is touched: stat() of a file on a dead server hangs.
+      if (!std::filesystem::read_symlink(descriptor, gone).string().ends_with(".lock")) continue;
+      struct stat seen {};
+      if (stat(descriptor.c_str(), &seen) != 0 || seen.st_dev != file.st_dev || seen.st_ino != file.st_ino)
+        continue;
+      std::ifstream info(task / "fdinfo" / descriptor.filename());
+      for (std::string line; std::getline(info, line);)
+        if (line.starts_with("lock:") && line.find("FLOCK") != std::string::npos) return true;
+    }
+    if (!files.empty()) return false;  // threads share them
+  }
+  return false;
+}
+
+}  // namespace
+
+bool can_act(pid_t pid) {
+  const auto tasks = entries_of("/proc/" + std::to_string(pid) + "/task");
+  return std::any_of(tasks.begin(), tasks.end(), [](const auto& task) { return can_run(task / "status"); });
+}
+
+std::vector<pid_t> lock_holders(const std::string& path) {
+  std::vector<pid_t> out;
+  struct stat file {};
+  if (stat(path.c_str(), &file) != 0) return out;
+  for (pid_t pid : all_processes())
+    if (has_locked(pid, file)) out.push_back(pid);
+  return out;
+}
+
+bool lock_is_abandoned(const std::string& path) {
+  const auto holders = lock_holders(path);
+  return !holders.empty() && std::none_of(holders.begin(), holders.end(), can_act);
+}
+
+bool end_lock_holders(const std::string& path, Duration limit) {
+  const Instant until = boottime_now() + limit;
+  const auto holders = lock_holders(path);
+  if (holders.empty()) return false;  // it is locked by somebody who is not seen from here
+  for (pid_t pid : holders) kill(pid, SIGKILL);
+  while (std::any_of(holders.begin(), holders.end(), can_act)) {
+    if (boottime_now() >= until) return false;
+    sleep_for(look_every);
+  }
+  return true;
+}
+
+bool end_child(pid_t pid, Duration limit, int* status) {
+  const Instant until = boottime_now() + limit;
+  bool killed = false;
+  // One that ends by itself may leave a thread in the kernel too. What is dying looks like that for a moment.
+  Instant look_at = boottime_now() + doomed_after, acted_at = boottime_now();
+  while (waitpid(pid, status, WNOHANG) == 0) {
+    const Instant now = boottime_now();
+    if (now >= until && !std::exchange(killed, true)) kill(pid, SIGKILL);
+    if (now >= look_at) {
+      look_at = now + doomed_after / 5;
+      if (can_act(pid)) acted_at = now;
+      if (now >= acted_at + doomed_after) {
+        *status = 0;
+        std::thread([pid] { waitpid(pid, nullptr, 0); }).detach();
+        return false;
+      }
+    }
+    sleep_for(look_every);
+  }
+  return true;
+}
+
+}  // namespace holdfast

@@ -1,0 +1,213 @@
+// Helper processes (process.h). They share the memory of their parent: to copy that of a monitor takes the
+// longer the more resources it has, and leaves its main loop a fault for each page that it writes next.
+#include <fcntl.h>
+#include <poll.h>
+#include <sched.h>
+#include <semaphore.h>
+#include <signal.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <atomic>
+#include <memory>
+
+#include "base/io/local_socket.h"
+#include "base/process/process.h"
+#include "base/threads/lane.h"
+#include "base/time/clock.h"
+
+namespace holdfast {
+namespace {
+
+// The thread sanitizer takes every clone() for a fork(), and starts anew in the child.
+#ifdef __SANITIZE_THREAD__
+constexpr int sharing = 0;
+#else
+constexpr int sharing = CLONE_VM | CLONE_VFORK;
+#endif
+
+thread_local uint64_t left_behind = 0;
+
+// A child that runs `work`. It has the stack and the errno of a thread that sleeps meanwhile, and that lives
+// as long as the child does, also when this object does not.
+class Helper {
+ public:
+  explicit Helper(std::function<int()> work) {
+    birth_->work = std::move(work);
+    sem_init(&birth_->known, 0, 0);
+    lane_.post([birth = birth_] { give_birth(*birth); });
+    while (sem_wait(&birth_->known) != 0) continue;
+  }
+  pid_t pid() const { return birth_->pid; }  // -1: there is none
+  int error() const { return birth_->error; }
+
+ private:
+  struct Birth {
+    std::function<int()> work;
+    sem_t known;
+    std::atomic<pid_t> pid = -1;
+    std::atomic<int> error = 0;
+  };
+
+  static int become(void* shared) {
+    Birth& birth = *static_cast<Birth*>(shared);
+    birth.pid = static_cast<pid_t>(syscall(SYS_getpid));
+    sem_post(&birth.known);
+    reset_signals();
+    _exit(birth.work() & 0xff);
+  }
+
+  // Returns when the child has executed a program, or has ended.
+  static void give_birth(Birth& birth) {
+    sigset_t all;
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, nullptr);  // no handler of the parent must run in the child
+    alignas(16) std::array<char, size_t{512} * 1024> stack;
+    const pid_t pid = clone(become, stack.data() + stack.size(), sharing | SIGCHLD, &birth);
+    birth.error = errno;
+    birth.pid = pid;
+    sem_post(&birth.known);
+  }
+
+  const std::shared_ptr<Birth> birth_ = std::make_shared<Birth>();
+  ThreadLane lane_{"helper", false};  // until the end: a program may ask to die with its parent thread
+};
+
+enum class Waited { ended, late, cancelled };
+
+// Waits until the child ended (`status` is set) or the deadline passed; reads `pipe_fd` meanwhile.
+Waited wait_until(pid_t pid, int pipe_fd, Instant deadline, const GoOn& go_on, std::string* output,
+                  int* status) {
+  bool open_pipe = pipe_fd >= 0;
+  int nap_ms = 1;  // without a pipe (its end may be kept by grandchildren) the child is polled
+  while (true) {
+    if (waitpid(pid, status, WNOHANG) == pid) return Waited::ended;
+    int64_t left_ms = (deadline - boottime_now()).ms();
+    if (left_ms <= 0) return Waited::late;
+    if (go_on && !go_on()) return Waited::cancelled;
+    pollfd p{open_pipe ? pipe_fd : -1, POLLIN, 0};
+    poll(&p, 1, static_cast<int>(std::min<int64_t>(left_ms, open_pipe ? 20 : nap_ms)));
+    nap_ms = std::min(nap_ms * 2, 20);
+    if (p.revents == 0) continue;
+    char chunk[4096];
+    ssize_t n = read(pipe_fd, chunk, sizeof chunk);
+    if (n <= 0) {
+      open_pipe = false;
+    } else if (output != nullptr && output->size() < 16384) {
+      output->append(chunk, static_cast<size_t>(n));
+    }
+  }
+}
+
+// Kills and gives it a moment to die. False = it cannot be killed now (it waits for a device).
+bool kill_helper(pid_t pid) {
+  kill(pid, SIGKILL);
+  int status = 0;
+  return wait_until(pid, -1, boottime_now() + Duration::milliseconds(200), {}, nullptr, &status) ==
+         Waited::ended;
+}
+
+tl::unexpected<Error> not_ended(Waited how, pid_t pid, Duration limit, const std::string& what) {
+  bool cancelled = how == Waited::cancelled;
+  std::string text =
+      what + (cancelled ? " was cancelled" : " did not end within " + std::to_string(limit.ms()) + " ms");
+  if (!kill_helper(pid)) {
+    ++left_behind;
+    text += "; its helper, pid " + std::to_string(pid) + ", hangs in the kernel and is left behind";
+  }
+  return fail(cancelled ? ErrorCode::cancelled : ErrorCode::timeout, text);
+}
+
+Result<int> await_helper(pid_t pid, Duration limit, const std::string& what, const GoOn& go_on) {
+  int status = 0;
+  if (auto how = wait_until(pid, -1, boottime_now() + limit, go_on, nullptr, &status); how != Waited::ended)
+    return not_ended(how, pid, limit, what);
+  if (!WIFEXITED(status))
+    return fail(ErrorCode::internal,
+                "the helper for " + what + " was killed by signal " + std::to_string(WTERMSIG(status)));
+  return WEXITSTATUS(status);
+}
+
+// A helper that gets stuck must not keep the service's socket or a lock file open.
+void close_inherited() {
+  syscall(SYS_close_range, 3, ~0U, 0);
+}
+
+}  // namespace
+
+void reset_signals() {
+  for (int number = 1; number < NSIG; ++number) {
+    struct sigaction action {};
+    if (sigaction(number, nullptr, &action) != 0 || action.sa_handler == SIG_DFL) continue;
+    if (action.sa_handler != SIG_IGN || number == SIGPIPE) signal(number, SIG_DFL);
+  }
+  sigset_t none;
+  sigemptyset(&none);
+  sigprocmask(SIG_SETMASK, &none, nullptr);
+}
+
+uint64_t helpers_left_behind() {
+  return left_behind;
+}
+
+Result<int> run_in_helper(const std::function<int()>& work, Duration limit, const std::string& what,
+                          const GoOn& go_on) {
+  const Helper helper([&work] {
+    close_inherited();
+    return work();
+  });
+  if (helper.pid() < 0)
+    return fail(ErrorCode::internal, "cannot start a helper process for " + what, helper.error());
+  return await_helper(helper.pid(), limit, what, go_on);
+}
+
+Result<int> run_in_copy(const std::function<int()>& work, Duration limit, const std::string& what) {
+  const pid_t pid = fork();
+  if (pid < 0) return fail(ErrorCode::internal, "cannot start a helper process for " + what, errno);
+  if (pid == 0) {
+    close_inherited();
+    reset_signals();
+    _exit(work() & 0xff);
+  }
+  return await_helper(pid, limit, what, {});
+}
+
+Result<ProgramOutcome> run_program(const std::vector<std::string>& argv, Duration limit, const GoOn& go_on) {
+  std::array<int, 2> ends{};
+  if (argv.empty() || pipe2(ends.data(), O_CLOEXEC) != 0)
+    return fail(ErrorCode::internal, "cannot make a pipe for a program", errno);
+  const Descriptor output(ends[0]);
+  std::vector<char*> args;
+  for (const auto& a : argv) args.push_back(const_cast<char*>(a.c_str()));
+  args.push_back(nullptr);
+  const Helper helper([&] {
+    dup2(open("/dev/null", O_RDWR), 0);
+    dup2(ends[1], 1);
+    dup2(ends[1], 2);
+    close_inherited();
+    execvp(args[0], args.data());
+    return errno == ENOENT ? 127 : 126;
+  });
+  close(ends[1]);  // the child has descriptors of its own
+  if (helper.pid() < 0) return fail(ErrorCode::internal, "cannot start " + argv[0], helper.error());
+  ProgramOutcome outcome;
+  int status = 0;
+  if (auto how =
+          wait_until(helper.pid(), output.get(), boottime_now() + limit, go_on, &outcome.output, &status);
+      how != Waited::ended)
+    return not_ended(how, helper.pid(), limit, argv[0]);
+  // What it wrote just before it ended.
+  fcntl(output.get(), F_SETFL, O_NONBLOCK);
+  char chunk[4096];
+  for (ssize_t n; outcome.output.size() < 16384 && (n = read(output.get(), chunk, sizeof chunk)) > 0;)
+    outcome.output.append(chunk, static_cast<size_t>(n));
+  outcome.exit_code = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+  if (outcome.exit_code == 127)
+    return fail(ErrorCode::not_found, "the program " + argv[0] + " is not installed");
+  return outcome;
+}
+
+}  // namespace holdfast

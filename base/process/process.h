@@ -1,0 +1,90 @@
+// Processes: who is who (a pid alone is not an identity), and helpers with a deadline for calls that may
+// hang.
+#pragma once
+
+#include <sys/mman.h>
+#include <sys/types.h>
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/error.h"
+#include "base/time/time.h"
+
+namespace holdfast {
+
+// What /proc/PID/stat says. `start_ticks` with the pid names a process for as long as the machine runs.
+struct ProcessInfo {
+  pid_t pid = 0;
+  char state = 0;  // 'Z' = ended, not yet waited for
+  pid_t parent = 0;
+  pid_t group = 0;
+  pid_t session = 0;
+  uint64_t start_ticks = 0;
+  uint64_t environment_at =
+      0;  // another place after each exec; 0: there is none, or this process may not know
+  std::string command;
+};
+
+std::optional<ProcessInfo> read_process(pid_t pid);
+std::vector<pid_t> all_processes();
+// True when the process runs (a zombie does not) and is the one that started then.
+bool runs(pid_t pid, uint64_t start_ticks);
+// As /proc/PID/environ has it, once the process has executed its program.
+std::string environment_of(pid_t pid);
+// True when the process was started with this environment entry ("NAME=VALUE").
+bool has_environment(pid_t pid, const std::string& entry);
+// "pid 812 (postgres)".
+std::string describe(const ProcessInfo& process);
+
+// Calls `work` in a child process, so that a call that hangs in the kernel harms nobody. The child has this
+// process's memory and may be killed at any moment: `work` makes system calls only (no allocation, no locks),
+// and has the kernel write only to its own variables and to a SharedWithHelper. Its result (0..255) is
+// returned; after `limit` the child is killed and the error is `timeout`; a child that cannot die is left
+// behind and its pid named. `what` completes "... did not end". `go_on` is asked about every 20 ms; when it
+// says no the child is killed and the error is `cancelled`.
+using GoOn = std::function<bool()>;
+Result<int> run_in_helper(const std::function<int()>& work, Duration limit, const std::string& what,
+                          const GoOn& go_on = {});
+
+// The same in a forked copy of a process that has one thread: `work` may do anything.
+Result<int> run_in_copy(const std::function<int()>& work, Duration limit, const std::string& what);
+// In a child: as a program expects them, none blocked and none handled.
+void reset_signals();
+
+// By the calling thread, so far.
+uint64_t helpers_left_behind();
+
+// For more than a number from a helper: plain data, zero at first. It is not given back when the helper was
+// left behind, whose call may still end.
+template <typename T>
+class SharedWithHelper {
+ public:
+  SharedWithHelper()
+      : memory_(mmap(nullptr, sizeof(T), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0)) {}
+  ~SharedWithHelper() {
+    if (*this && helpers_left_behind() == left_before_) munmap(memory_, sizeof(T));
+  }
+  SharedWithHelper(const SharedWithHelper&) = delete;
+  SharedWithHelper& operator=(const SharedWithHelper&) = delete;
+  explicit operator bool() const { return memory_ != MAP_FAILED; }
+  T* get() const { return static_cast<T*>(memory_); }
+
+ private:
+  void* memory_;
+  const uint64_t left_before_ = helpers_left_behind();
+};
+
+struct ProgramOutcome {
+  int exit_code = 0;   // 128 + signal when killed
+  std::string output;  // stdout and stderr together, cut at 16 KiB
+};
+// Runs a program (argv[0] is looked up in PATH) with a deadline; the error is `not_found` when it cannot be
+// executed.
+Result<ProgramOutcome> run_program(const std::vector<std::string>& argv, Duration limit,
+                                   const GoOn& go_on = {});
+
+}  // namespace holdfast

@@ -1,0 +1,52 @@
+// All processes at one moment. To look at them takes some milliseconds; hundreds of resources that start or
+// end side by side share their looks.
+#pragma once
+
+#include <ctime>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/process/process.h"
+
+namespace holdfast {
+
+struct SeenProcess : ProcessInfo {
+  using Marks = std::vector<std::string>;  // "HOLDFAST_...=..." and "INVOCATION_ID=..." of its environment
+  std::shared_ptr<const Marks> marks;      // one table hands them on to the next; null: it has ended
+  std::optional<clockid_t> cpu_clock;      // of whoever has its number
+  Duration cpu_time;                       // just before it was read; 0: not known
+  bool has(const std::string& mark) const;
+  bool ended() const { return state == 'Z' || state == 'X'; }
+};
+// Keeps what it shows, however many looks follow.
+class ProcessTable {
+ public:
+  using Processes = std::vector<SeenProcess>;  // by pid
+  using Some = std::vector<const SeenProcess*>;
+  explicit ProcessTable(Processes processes = {});
+  Processes::const_iterator begin() const { return shared_->processes.begin(); }
+  Processes::const_iterator end() const { return shared_->processes.end(); }
+  const SeenProcess* find_living(pid_t pid) const;  // or null
+  Some marked(const std::string& mark) const;       // living
+  Some children(pid_t parent) const;
+
+ private:
+  using Index = std::vector<std::pair<size_t, const SeenProcess*>>;  // sorted
+  struct Shared {
+    Processes processes;
+    Index by_parent, by_hash_of_mark;
+  };
+  static Some find(const Index& index, size_t key);
+
+  std::shared_ptr<const Shared> shared_;
+};
+
+// As they are after the call has begun, or were at most `age` before. `meanwhile` is called again and again
+// until it is known. One that has woken since the scheduler's last tick may be shown as it slept.
+ProcessTable look_at_processes(const std::function<void()>& meanwhile = {}, Duration age = {});
+
+}  // namespace holdfast

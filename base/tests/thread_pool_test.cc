@@ -1,0 +1,114 @@
+#include "base/threads/thread_pool.h"
+
+#include <gtest/gtest.h>
+
+#include <atomic>
+#include <filesystem>
+#include <future>
+#include <list>
+#include <numeric>
+#include <vector>
+
+#include "base/io/read_file.h"
+#include "base/threads/chore.h"
+#include "base/time/clock.h"
+
+namespace holdfast {
+namespace {
+
+bool comes_true(const std::function<bool()>& condition) {
+  const Instant until = boottime_now() + Duration::seconds(60);
+  while (!condition() && boottime_now() < until) sleep_for(Duration::milliseconds(1));
+  return condition();
+}
+
+int threads_named(const std::string& name) {
+  int count = 0;
+  for (const auto& thread : std::filesystem::directory_iterator("/proc/self/task"))
+    count += read_file(thread.path() / "comm").value_or("") == name + "\n";
+  return count;
+}
+
+TEST(ThreadPool, WhatBlocksDelaysNothingAndItsThreadsAreGivenBack) {
+  std::promise<void> let_go;
+  const auto begun = std::make_shared<std::atomic<int>>(0);
+  {
+    ThreadPool pool("tried", false, 2);
+    const std::shared_future<void> gate = let_go.get_future();
+    for (int i = 0; i < 100; ++i) pool.post([begun, gate] { ++*begun, gate.wait(); });
+    EXPECT_TRUE(comes_true([&] { return *begun == 100; }));
+    let_go.set_value();
+    EXPECT_TRUE(comes_true([] { return threads_named("tried") == 2; }));
+  }
+  EXPECT_TRUE(comes_true([] { return threads_named("tried") == 0; }));
+}
+
+TEST(ThreadPool, ALaneKeepsItsOrderAndFinishesWhenItIsGone) {
+  ThreadPool pool("lanes", false, 4);
+  std::vector<int> done, wanted(10'000);
+  std::iota(wanted.begin(), wanted.end(), 0);
+  std::atomic<bool> finished = false;
+  {
+    const auto lane = pool.make_lane();
+    for (const int i : wanted) lane->post([&done, i] { done.push_back(i); });
+    lane->post([&] { finished = true; });
+  }
+  ASSERT_TRUE(comes_true([&] { return finished.load(); }));
+  EXPECT_EQ(done, wanted);
+}
+
+TEST(Chore, ComesAgainWhenItSaidSoThoughAnotherOneBlocks) {
+  std::promise<void> let_go;
+  Chore blocks([gate = let_go.get_future().share()] { return gate.wait(), Instant::infinite(); });
+  std::atomic<int> steps = 0;
+  Instant not_before;
+  Chore counts([&] {
+    EXPECT_GE(boottime_now(), not_before);
+    return not_before = ++steps < 5 ? boottime_now() + Duration::milliseconds(2) : Instant::infinite();
+  });
+  blocks.wake();
+  counts.wake();
+  EXPECT_TRUE(comes_true([&] { return steps == 5; }));
+  let_go.set_value();
+}
+
+TEST(Chore, OfManyThatAreDueTogetherNoneWaitsForThoseThatBlock) {
+  std::promise<void> let_go;
+  const auto gate = let_go.get_future().share();
+  std::atomic<int> begun = 0;
+  std::list<Chore> chores;
+  for (int i = 0; i < 200; ++i)
+    chores.emplace_back([&begun, gate, blocks = i % 10 == 3] {
+      ++begun;
+      if (blocks) gate.wait();
+      return Instant::infinite();
+    });
+  const Instant due = boottime_now() + Duration::milliseconds(20);
+  for (Chore& chore : chores) chore.wake(due);
+  EXPECT_TRUE(comes_true([&] { return begun == 200; }));
+  let_go.set_value();
+  chores.clear();
+  EXPECT_EQ(begun, 200);
+}
+
+TEST(Chore, MissesNoWakeDuringAStepAndIsWaitedFor) {
+  std::atomic<int> begun = 0, allowed = 0, ended = 0;
+  Chore chore([&] {
+    const int mine = ++begun;
+    EXPECT_TRUE(comes_true([&] { return allowed >= mine; }));
+    sleep_for(Duration::milliseconds(5));
+    ++ended;
+    return Instant::infinite();
+  });
+  chore.wake();
+  ASSERT_TRUE(comes_true([&] { return begun == 1; }));
+  chore.wake();
+  allowed = 1;
+  ASSERT_TRUE(comes_true([&] { return begun == 2; }));
+  allowed = 2;
+  chore.stop();
+  EXPECT_EQ(ended, 2);
+}
+
+}  // namespace
+}  // namespace holdfast

@@ -1,0 +1,67 @@
+#include "base/time/clock.h"
+
+#include <time.h>
+
+#include <atomic>
+#include <cerrno>
+
+namespace holdfast {
+namespace {
+
+int64_t read_clock(clockid_t id) {
+  timespec t{};
+  clock_gettime(id, &t);
+  return t.tv_sec * 1'000'000'000LL + t.tv_nsec;
+}
+
+// How long the machine has slept since it booted: CLOCK_BOOTTIME less CLOCK_MONOTONIC, which are steered
+// alike. It changes only when the machine sleeps, so what was found before holds as long as it fits.
+int64_t asleep_ns() {
+  constexpr int64_t exact_enough_ns = 20'000;
+  constexpr int attempts_max = 100;  // something may come in between two looks each time
+  static std::atomic<int64_t> known{0};
+  for (int attempt = 1;; ++attempt) {
+    const int64_t before = read_clock(CLOCK_MONOTONIC), boot = read_clock(CLOCK_BOOTTIME),
+                  after = read_clock(CLOCK_MONOTONIC);
+    const int64_t least = boot - after, most = boot - before;
+    if (const int64_t last = known.load(std::memory_order_relaxed); least <= last && last <= most)
+      return last;
+    if (most - least > exact_enough_ns && attempt < attempts_max) continue;
+    known.store(most, std::memory_order_relaxed);
+    return most;
+  }
+}
+
+Instant kernel_now() {
+  return time_source != nullptr ? time_source->kernel_now() : Instant{read_clock(CLOCK_BOOTTIME)};
+}
+
+}  // namespace
+
+thread_local TimeSource* time_source = nullptr;
+
+Instant boottime_now() {
+  if (time_source != nullptr) return time_source->now();
+  return {read_clock(CLOCK_MONOTONIC_RAW) + asleep_ns()};
+}
+
+void sleep_for(Duration time) {
+  if (time_source != nullptr) return time_source->sleep(time);
+  timespec left{static_cast<time_t>(time.ns / 1'000'000'000), static_cast<long>(time.ns % 1'000'000'000)};
+  while (time.ns > 0 && clock_nanosleep(CLOCK_MONOTONIC, 0, &left, &left) == EINTR) {
+  }
+}
+
+Instant to_kernel(Instant at, Never never) {
+  if (at.ns <= 0 || at >= Instant::infinite()) return at;
+  const Instant out = kernel_now() + steered(at - boottime_now(), never);
+  return out.ns > 0 ? out : Instant{1};
+}
+
+Instant from_kernel(Instant at) {
+  if (at.ns <= 0 || at >= Instant::infinite()) return at;
+  const Instant out = boottime_now() + (at - kernel_now());
+  return out.ns > 0 ? out : Instant{1};  // 0 means never
+}
+
+}  // namespace holdfast

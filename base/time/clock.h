@@ -1,0 +1,36 @@
+// The clock of this machine as an Instant. Not for the core, which is handed its time.
+#pragma once
+
+#include "base/time/time.h"
+
+namespace holdfast {
+
+// Time since the machine booted, asleep or not, by an oscillator that nobody steers; it never jumps. Leases
+// of several nodes are compared by it. CLOCK_BOOTTIME is no such clock: an NTP client that makes up for an
+// error lets it run up to a tenth too slow or too fast (chrony's maxslewrate).
+Instant boottime_now();
+void sleep_for(Duration time);
+
+// `at` as CLOCK_BOOTTIME, by which the kernel's timers go, for what must happen then: never later, or never
+// earlier, however that clock is steered until then.
+enum class Never { later, earlier };
+Instant to_kernel(Instant at, Never never);
+// What CLOCK_BOOTTIME called `at`, of a program that goes by it.
+Instant from_kernel(Instant at);
+// The same for a span of time.
+constexpr Duration steered(Duration left, Never never) {
+  if (left.ns <= 0) return left;
+  return never == Never::later ? left - left / 10 : left + left / 10;
+}
+
+// Where a thread has its time from, if not from the kernel: blocking code runs in virtual time by it.
+class TimeSource {
+ public:
+  virtual ~TimeSource() = default;
+  virtual Instant now() = 0;
+  virtual Instant kernel_now() = 0;  // CLOCK_BOOTTIME
+  virtual void sleep(Duration time) = 0;
+};
+extern thread_local TimeSource* time_source;
+
+}  // namespace holdfast

@@ -1,0 +1,56 @@
+#include "check/cluster/check_node.h"
+
+#include <future>
+#include "check/cluster/validate_keys.h"
+#include "ops/nodes/preflight.h"
+#include "ops/session/service.h"
+
+namespace holdfast::cli {
+
+CheckedNode ask_node(const Context& c, const std::string& name) {
+  CheckedNode out;
+  out.name = name;
+  const auto give_up = [&](const Error& error) {
+    out.trouble = error.message;
+    out.refused = error.code == ErrorCode::permission;
+    out.remedy =
+        error.hint.empty() ? "on that node: systemctl start holdfastd; journalctl -u holdfastd" : error.hint;
+    return out;
+  };
+  auto client = connect_to(c, name);
+  if (!client) return give_up(client.error());
+  auto status = client->overview(service_timeout);
+  if (!status) return give_up(status.error());
+  out.status = std::move(*status);
+  auto foresight = foresee(*client, name, "", true);
+  if (!foresight) return give_up(foresight.error());
+  out.foresight = std::move(*foresight);
+  out.clock_ahead_ms = static_cast<int64_t>(out.foresight.wall_time_ms()) - c.environment.unix_time() * 1000;
+  // Without the quorum it reads none, and that is told already.
+  const std::string& quorum = out.status.quorum().state();
+  if (!out.takes_part() || quorum == "unreachable" || quorum == "degraded") return out;
+  const auto with_files = resources_with_files(*client);
+  if (!with_files) return give_up(with_files.error());
+  for (auto& obstacle : try_files(*client, *with_files)) *out.foresight.add_obstacles() = std::move(obstacle);
+  return out;
+}
+
+Result<CheckedCluster> check_cluster(const Context& c, client::Client& client) {
+  HOLDFAST_TRY(const auto status, client.overview(service_timeout));
+  std::vector<std::future<CheckedNode>> asked;
+  for (const auto& node : status.nodes())
+    asked.push_back(std::async(std::launch::async, [&c, name = node.name()] { return ask_node(c, name); }));
+  std::vector<CheckedNode> nodes;
+  nodes.reserve(asked.size());
+  for (auto& answer : asked) nodes.push_back(answer.get());
+  // That says nothing of the node. To root it does: it was turned away.
+  for (const CheckedNode& node : nodes)
+    if (node.refused && !c.environment.is_root())
+      return fail(Error{ErrorCode::permission, 0, node.trouble, node.remedy});
+  CheckReport found = judge_nodes(nodes);
+  for (const auto& warning : status.unsafe_settings()) found.remarks.push_back("Warning: " + warning);
+  for (const auto& warning : key_warnings(client, nodes)) found.remarks.push_back("Warning: " + warning);
+  return CheckedCluster{status.cluster_name(), std::move(nodes), std::move(found)};
+}
+
+}  // namespace holdfast::cli

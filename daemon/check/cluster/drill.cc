@@ -1,0 +1,64 @@
+#include "check/cluster/drill.h"
+
+#include <future>
+
+#include "model/database/paths.h"
+#include "model/lun/store.h"
+#include "ops/nodes/preflight.h"
+#include "ops/session/read.h"
+#include "ops/session/service.h"
+
+namespace holdfast::cli {
+namespace {
+
+Verdict judge(const Context& c, const std::string& group, const std::vector<std::string>& with_files,
+              const std::string& owner, const api::NodeReason& reason) {
+  Verdict out{reason.node(), reason.node() == owner, false, false, {}};
+  if (out.owner) {
+    out.ready = true;
+    return out;
+  }
+  out.barred = !reason.can();
+  if (out.barred) out.why.push_back(reason.why());
+  auto client = connect_to(c, reason.node());
+  const auto found = client ? foresee(*client, reason.node(), group) : fail(client.error());
+  // One that is down says so already.
+  if (!found && out.why.empty()) out.why.push_back(found.error().text());
+  if (!found) return out;
+  for (const auto& obstacle : found->obstacles()) out.why.push_back(text_of(obstacle));
+  for (const auto& obstacle : try_files(*client, with_files)) out.why.push_back(text_of(obstacle));
+  out.ready = out.why.empty();
+  return out;
+}
+
+}  // namespace
+
+Result<std::vector<Verdict>> drill(const Context& c, client::Client& client, const api::GroupStatus& group) {
+  api::WhyRequest about;
+  about.set_group(group.name());
+  HOLDFAST_TRY(const auto explanation, client.why(about, service_timeout));
+  std::vector<std::string> resources, unsaved;
+  for (const auto& name : group.resources()) {
+    HOLDFAST_TRY(const auto tree, read_database(client, core::resource_path(name)));
+    if (core::paths_of(tree, name).empty()) continue;
+    if (core::version_of(tree, name, 0)) resources.push_back(name);
+    if (auto warning = core::unsaved_warning(tree, name, group.generation()); !warning.empty())
+      unsaved.push_back(std::move(warning));
+  }
+  std::vector<std::future<Verdict>> answers;
+  for (const auto& node : explanation.nodes())
+    answers.push_back(std::async(std::launch::async, [&c, &group, &resources, &explanation, &node] {
+      return judge(c, group.name(), resources, explanation.owner(), node);
+    }));
+  std::vector<Verdict> out;
+  out.reserve(answers.size());
+  for (auto& answer : answers) out.push_back(answer.get());
+  for (auto& verdict : out) {
+    if (verdict.owner || unsaved.empty()) continue;
+    verdict.ready = false;
+    verdict.why.insert(verdict.why.end(), unsaved.begin(), unsaved.end());
+  }
+  return out;
+}
+
+}  // namespace holdfast::cli

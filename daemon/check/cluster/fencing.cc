@@ -1,0 +1,135 @@
+#include "check/cluster/fencing.h"
+
+#include <algorithm>
+#include <future>
+#include <set>
+#include <tuple>
+
+#include "base/text/shell_word.h"
+#include "iscsi/block/disk_name.h"
+#include "ops/nodes/preflight.h"
+#include "ops/session/redact.h"
+#include "ops/session/service.h"
+
+namespace holdfast::cli {
+namespace {
+
+constexpr char item[] = "reservations";
+constexpr Duration part_timeout = Duration::seconds(120);
+
+DiskPart ask(const Context& context, const std::string& node, const api::ExerciseRequest& wanted) {
+  auto client = connect_to(context, node);
+  if (!client) return {node, fail(client.error())};
+  api::Request request;
+  *request.mutable_exercise() = wanted;
+  auto response = client->call(std::move(request), part_timeout);
+  if (!response) return {node, fail(response.error())};
+  if (!response->has_exercise())
+    return {node, fail(ErrorCode::version, "it is of a release that cannot try reservations", 0,
+                       "upgrade it first")};
+  return {node, std::move(*response->mutable_exercise())};
+}
+
+std::future<DiskPart> begin(const Context& context, const CheckedNode& node, const std::string& disk,
+                            api::ExerciseRequest::Part part, uint32_t other = 0) {
+  api::ExerciseRequest wanted;
+  wanted.set_disk(disk);
+  wanted.set_part(part);
+  wanted.set_other_node(other);
+  return std::async(std::launch::async,
+                    [&context, name = node.name, wanted] { return ask(context, name, wanted); });
+}
+
+const api::ExerciseStep* failed_step(const DiskPart& part) {
+  if (!part.answer) return nullptr;
+  const auto& steps = part.answer->steps();
+  const auto found =
+      std::find_if(steps.begin(), steps.end(), [](const auto& step) { return step.error() != 0; });
+  return found == steps.end() ? nullptr : &*found;
+}
+
+std::string remark_of(const DiskPart& part) {
+  for (const auto& step : part.answer->steps())
+    if (!step.text().empty()) return step.text();
+  return "some";
+}
+
+// Empty: it did all of its part.
+Error trouble_of(const DiskPart& part) {
+  if (!part.answer) return part.answer.error();
+  if (!part.answer->in_use().empty()) return {ErrorCode::busy, 0, part.answer->in_use(), ""};
+  if (!part.answer->disk().error().empty())
+    return {ErrorCode::unreachable, 0, part.answer->disk().error(), ""};
+  if (const auto* step = failed_step(part))
+    return {error_code_from(step->error()), 0, step->name() + ": " + step->text(), step->hint()};
+  return {ErrorCode::ok, 0, "", ""};
+}
+
+}  // namespace
+
+bool judge_spare_disk(const std::string& disk, const std::vector<DiskPart>& looks, CheckReport* report) {
+  const size_t before = report->findings.size();
+  std::set<std::string> told;  // what all say alike is about the disk
+  for (const DiskPart& look : looks) {
+    const Error trouble = trouble_of(look);
+    if (trouble.code == ErrorCode::busy && told.insert(trouble.message).second)
+      report->add(look.node, item, disk + " was only read: " + trouble.message,
+                  "name an empty disk that nobody uses, such as a spare LUN of the same storage");
+    else if (trouble.code != ErrorCode::ok && trouble.code != ErrorCode::busy)
+      report->add(
+          look.node, item, "it does not get at " + disk + ": " + trouble.message,
+          trouble.hint.empty() ? "on that node: holdfast disk probe " + shell_word(disk) : trouble.hint);
+  }
+  if (report->findings.size() == before && looks.size() == 1)
+    report->add(looks.front().node, item, "only this node is up, and it takes two", "holdfast node list");
+  return report->findings.size() == before && looks.size() > 1;
+}
+
+void judge_exercise(const std::string& disk, const DiskPart& held, const DiskPart& taken,
+                    CheckReport* report) {
+  const Error first = trouble_of(held), second = trouble_of(taken);
+  for (const auto& [part, own, other] :
+       {std::tuple(&held, &first, &second), std::tuple(&taken, &second, &first)}) {
+    report->looked(part->node, item);
+    // Who waits for a node that has failed has no failure of its own.
+    const bool only_waited =
+        own->code == ErrorCode::timeout && other->code != ErrorCode::ok && other->code != ErrorCode::timeout;
+    if (own->code == ErrorCode::ok || only_waited) continue;
+    report->add(
+        part->node, item,
+        "exercise of " + disk + " with " + (part == &held ? taken : held).node + ": " + own->message,
+        own->hint.empty() ? "on that node: holdfast disk probe --exercise " + shell_word(disk) : own->hint);
+  }
+  if (first.code == ErrorCode::ok && second.code == ErrorCode::ok)
+    report->remarks.push_back(held.node + " wrote to " + disk + " (" + remark_of(held) + ") until " +
+                              taken.node + " took it over in " + remark_of(taken) + "; then " + held.node +
+                              " could not write any more");
+}
+
+Status exercise_disk(const Context& context, const std::vector<CheckedNode>& nodes, const std::string& disk,
+                     CheckReport* report) {
+  HOLDFAST_TRY(const std::string identity, disk::identify(disk));
+  const std::string shown = redact(disk);
+  report->items.emplace_back(item);
+  std::vector<CheckedNode> members;
+  std::copy_if(nodes.begin(), nodes.end(), std::back_inserter(members),
+               [](const CheckedNode& node) { return node.takes_part(); });
+  std::vector<std::future<DiskPart>> asked;
+  for (const CheckedNode& node : members)
+    asked.push_back(begin(context, node, identity, api::ExerciseRequest::LOOK));
+  std::vector<DiskPart> looks;
+  for (auto& answer : asked) looks.push_back(answer.get());
+  if (!judge_spare_disk(shown, looks, report)) return {};
+  // After a failure the disk may stay reserved on purpose, and the next part would clear that.
+  const size_t sound = report->findings.size();
+  for (size_t i = 0; i < members.size() && report->findings.size() == sound; ++i) {
+    const CheckedNode &holder = members[i], &taker = members[(i + 1) % members.size()];
+    auto held = begin(context, holder, identity, api::ExerciseRequest::HOLD, taker.status.node_id());
+    auto taken = begin(context, taker, identity, api::ExerciseRequest::TAKE, holder.status.node_id());
+    const DiskPart lost = held.get(), won = taken.get();
+    judge_exercise(shown, lost, won, report);
+  }
+  return {};
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,133 @@
+#include <cstdlib>
+#include <utility>
+
+#include "base/text/utf8.h"
+#include "build_config.h"
+#include "check/cluster/check_node.h"
+#include "check/report/most_frequent.h"
+#include "ops/nodes/preflight.h"
+
+namespace holdfast::cli {
+namespace {
+
+std::string protection_of(const CheckedNode& node) {
+  for (const auto& n : node.status.nodes())
+    if (n.id() == node.status.node_id()) return n.protection();
+  return {};
+}
+
+bool has_gate(const CheckedNode& node) {
+  return protection_of(node).find("write gate") != std::string::npos;
+}
+
+// What the others have, for one that differs from them.
+struct Others {
+  std::string software;
+  int64_t clock_ahead_ms = 0;  // the median
+  bool gate = false;
+};
+
+Others look_at_all(const std::vector<CheckedNode>& nodes) {
+  Others out;
+  std::vector<std::string> releases;
+  std::vector<int64_t> clocks;
+  for (const CheckedNode& node : nodes) {
+    if (!node.trouble.empty()) continue;
+    releases.push_back(node.status.software());
+    clocks.push_back(node.clock_ahead_ms);
+    out.gate = out.gate || has_gate(node);
+  }
+  out.software = most_frequent(releases);
+  out.clock_ahead_ms = median(std::move(clocks));
+  return out;
+}
+
+void judge_quorum(const CheckedNode& node, CheckReport* report) {
+  const auto& quorum = node.status.quorum();
+  if (quorum.state() == "unreachable" || quorum.state() == "degraded")
+    report->add(node.name, "quorum", "it does not reach the quorum LUN: " + quorum.reason(),
+                "holdfast --node " + node.name + " quorum status");
+  for (const auto& path : quorum.paths())
+    if (!path.error().empty())
+      report->add(node.name, "quorum", "the path " + path.name() + " does not work: " + path.error(),
+                  "cable, switch, packet filter or target; there: ip -br link; nft list ruleset");
+}
+
+void judge_protection(const CheckedNode& node, const Others& others, CheckReport* report) {
+  if (others.gate && !has_gate(node))
+    report->add(node.name, "protection", "it has no kernel module, others have", mend_module);
+  if (protection_of(node).find("outdated kernel module") != std::string::npos)
+    report->add(node.name, "protection",
+                "The loaded kernel module is older than 0.3.0 and lacks safety fixes",
+                "Drain the node, then run there: systemctl stop holdfastd && rmmod holdfast && systemctl "
+                "start holdfastd");
+  if (protection_of(node).find("watchdog missing") != std::string::npos)
+    report->add(node.name, "protection", "there is no such watchdog as its configuration names",
+                "load its driver, such as: modprobe ipmi_watchdog; or correct [watchdog] in "
+                "/etc/holdfast/holdfast.toml");
+}
+
+// A plug-in answers with one text, which ends with its mend in parentheses. Where there are more of them,
+// some may belong to a name, and half a command must not pass for a whole one: such a text stays in one
+// piece.
+void judge_obstacle(const CheckedNode& node, api::Obstacle obstacle, CheckReport* report) {
+  const std::string why = obstacle.why();
+  const size_t open = why.find(" (");
+  std::string remedy = obstacle.resource().empty()
+                           ? "mend it on that node: journalctl -u holdfastd"
+                           : "mend it on that node, then look again: holdfast group drill";
+  if (open != std::string::npos && why.find_first_of("()", open + 2) == why.size() - 1 && why.back() == ')') {
+    remedy = "on that node: " + why.substr(open + 2, why.size() - open - 3);
+    obstacle.set_why(why.substr(0, open));
+  }
+  report->add(node.name, "takeover", text_of(obstacle), remedy);
+}
+
+void judge_one(const CheckedNode& node, const Others& others, CheckReport* report) {
+  if (node.status.software() != others.software)
+    report->add(node.name, "release", "it runs " + node.status.software() + ", most nodes " + others.software,
+                std::string(mend_release) + "; see " HOLDFAST_DOC_DIR "/runbooks/upgrade.md");
+  const int64_t apart = node.clock_ahead_ms - others.clock_ahead_ms;
+  if (std::abs(apart) > clocks_apart_ms)
+    report->add(node.name, "clock",
+                "its clock is " + std::to_string(apart / 1000) + " s from that of the others", mend_clock);
+  judge_quorum(node, report);
+  judge_protection(node, others, report);
+  for (const auto& obstacle : node.foresight.obstacles()) judge_obstacle(node, obstacle, report);
+  for (const char* item : {"service", "release", "clock", "quorum", "protection", "takeover"})
+    report->looked(node.name, item);
+  for (const auto& path : node.foresight.file_copies())
+    report->remarks.push_back(node.name + " has a copy from before a restore: " + in_one_line(path));
+  if (!node.looked_closely()) return;
+  report->looked(node.name, "space");
+  if (node.foresight.free_bytes() < free_bytes_min)
+    report->add(node.name, "space",
+                std::to_string(node.foresight.free_bytes() >> 20) +
+                    " MiB are free where it keeps its copy of the database",
+                "make room there: df -h /var/lib/holdfast; journalctl --vacuum-size=200M");
+}
+
+}  // namespace
+
+CheckReport judge_nodes(const std::vector<CheckedNode>& nodes) {
+  CheckReport out;
+  out.items = {"service", "release", "networks",   "clock",   "quorum",
+               "disks",   "space",   "protection", "takeover"};
+  const Others others = look_at_all(nodes);
+  for (const CheckedNode& node : nodes) {
+    out.nodes.push_back(node.name);
+    if (!node.trouble.empty())
+      out.add(node.name, "service", node.trouble, node.remedy);
+    else if (!node.takes_part())
+      out.add(node.name, "service", "it is not in the cluster: " + node.status.phase_reason(),
+              "see there: journalctl -u holdfastd");
+    else
+      judge_one(node, others, &out);
+  }
+  judge_networks(nodes, &out);
+  judge_disks(nodes, &out);
+  out.sort();
+  return out;
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,133 @@
+// `holdfast cluster check --ssh`: before there is a cluster, each machine looks at itself, by the
+// administrator's own ssh, and they try the port of the service with each other.
+#include <algorithm>
+#include <cctype>
+#include <future>
+#include <sstream>
+
+#include "base/time/clock.h"
+#include "check/host/check_host.h"
+#include "config/node_config.h"
+
+namespace holdfast::cli {
+namespace {
+
+constexpr Duration look_limit = Duration::seconds(90);
+
+// What ssh takes for a machine, and not for an option.
+bool is_machine(const std::string& name) {
+  return !name.empty() && name.front() != '-' && std::all_of(name.begin(), name.end(), [](char c) {
+    return isalnum(static_cast<unsigned char>(c)) != 0 ||
+           std::string_view(".-_@:").find(c) != std::string_view::npos;
+  });
+}
+
+// "n1,n2", as often as it was given.
+std::vector<std::string> each_machine(const std::vector<std::string>& given) {
+  std::vector<std::string> out;
+  for (const auto& text : given) {
+    std::istringstream names(text + ",");
+    for (std::string name; std::getline(names, name, ',');) out.push_back(name);
+  }
+  return out;
+}
+
+// Why it gave no answer, with what mends it.
+void explain(const ProgramResult& result, CheckedHost* host) {
+  std::string said = result.output.substr(0, result.output.find_last_not_of("\r\n") + 1);
+  said = said.substr(said.rfind('\n') + 1);
+  if (result.exit_code == 127 && said.empty()) {
+    host->trouble = "there is no ssh on this machine";
+    host->remedy = "apt install openssh-client";
+  } else if (result.exit_code == 127) {
+    host->trouble = "Holdfast is not installed there";
+    host->remedy = "copy the package there, then: apt install ./holdfast_*.deb";
+  } else if (result.exit_code == 2) {
+    host->trouble = "its release has no 'holdfast host check'";
+    host->remedy = mend_release;
+  } else if (result.exit_code == 255) {
+    host->trouble = "ssh does not get there: " + said;
+    host->remedy =
+        "it has to work without a question: ssh-copy-id " + host->name + "; ssh " + host->name + " true";
+  } else {
+    host->trouble = "'holdfast host check' gives no answer there: " + said;
+    host->remedy = "try it there as root: ssh " + host->name + " holdfast host check";
+  }
+}
+
+CheckedHost ask(const Context& c, const std::string& name, const std::string& more, Duration limit) {
+  CheckedHost out;
+  out.name = name;
+  const ProgramResult result = c.environment.run({"ssh", "-o", "BatchMode=yes", "-o", "ConnectTimeout=10",
+                                                  "--", name, "holdfast host check --json" + more},
+                                                 limit);
+  auto facts = read_host_facts(result.output);
+  if (!facts) {
+    explain(result, &out);
+    return out;
+  }
+  out.facts = std::move(*facts);
+  out.clock_ahead_ms = out.facts.time_ms - c.environment.unix_time() * 1000;
+  return out;
+}
+
+// What one machine is told of the others. They said it themselves, and a shell reads it: only plain names and
+// addresses get there.
+std::string peers_of(size_t i, const std::vector<CheckedHost>& hosts) {
+  std::string out;
+  for (const CommonNetwork& network : shared_networks(hosts))
+    for (size_t other = 0; other < hosts.size(); ++other) {
+      const HostFacts& facts = hosts[other].facts;
+      if (other == i || network.own[i] == nullptr || network.own[other] == nullptr ||
+          !facts.cluster.empty() || !facts.port_error.empty() || !is_plain_name(facts.name) ||
+          !check_ip_address(network.own[other]->address))
+        continue;
+      out += " --peer " + facts.name + "=" + network.own[other]->address;
+    }
+  return out;
+}
+
+// All at the same time. `slowest`: how long the first answers took, since each waits for those that log in
+// later.
+void let_them_meet(const Context& c, Duration slowest, std::vector<CheckedHost>* hosts) {
+  const int64_t seconds = std::clamp<int64_t>(3 + 2 * slowest.ms() / 1000, 5, 60);
+  std::vector<std::future<CheckedHost>> asked(hosts->size());
+  for (size_t i = 0; i < hosts->size(); ++i) {
+    const CheckedHost& host = (*hosts)[i];
+    const std::string peers = peers_of(i, *hosts);
+    if (!host.trouble.empty() || !host.facts.cluster.empty() || peers.empty()) continue;
+    asked[i] = std::async(std::launch::async, [&c, name = host.name, peers, seconds] {
+      return ask(c, name, " --seconds " + std::to_string(seconds) + peers,
+                 look_limit + Duration::seconds(seconds));
+    });
+  }
+  for (size_t i = 0; i < hosts->size(); ++i) {
+    if (!asked[i].valid()) continue;
+    const CheckedHost again = asked[i].get();
+    (*hosts)[i].facts.peers = again.facts.peers;
+    (*hosts)[i].trouble = again.trouble;
+    (*hosts)[i].remedy = again.remedy;
+  }
+}
+
+}  // namespace
+
+int check_by_ssh(Context& c, const CheckOptions& o) {
+  const std::vector<std::string> names = each_machine(o.ssh);
+  for (const auto& name : names)
+    if (!is_machine(name))
+      return report(c,
+                    {ErrorCode::invalid_argument, 0, "'" + name + "' is no machine for ssh",
+                     "names with commas between them: --ssh n1,root@n2,10.0.1.3"},
+                    exit_usage);
+  const Instant begun = boottime_now();
+  std::vector<std::future<CheckedHost>> asked;
+  for (const auto& name : names)
+    asked.push_back(std::async(std::launch::async, [&c, &name] { return ask(c, name, "", look_limit); }));
+  std::vector<CheckedHost> hosts;
+  for (auto& answer : asked) hosts.push_back(answer.get());
+  let_them_meet(c, boottime_now() - begun, &hosts);
+  return show_check(c, judge_hosts(hosts), "Machines for a cluster", o.html);
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,89 @@
+#include <algorithm>
+#include <map>
+
+#include "base/disk_identity.h"
+#include "check/host/check_host.h"
+#include "check/report/most_frequent.h"
+
+namespace holdfast::cli {
+namespace {
+
+struct SeenHostDisk {
+  std::string host;
+  const HostDisk* disk;
+};
+using Disks = std::map<std::string, std::vector<SeenHostDisk>>;  // by identity
+
+std::string size_text(const HostDisk& disk) {
+  return std::to_string(disk.size_bytes >> 20) + " MiB";
+}
+
+// Disks inside of virtual machines may have the same name in each: those that all of them use are their own.
+bool is_shared(const std::vector<SeenHostDisk>& all) {
+  return all.size() > 1 && std::any_of(all.begin(), all.end(),
+                                       [](const SeenHostDisk& seen) { return seen.disk->in_use.empty(); });
+}
+
+void judge_disk(const std::string& identity, const std::vector<SeenHostDisk>& all, CheckReport* report) {
+  std::vector<uint64_t> sizes;
+  uint32_t paths = 0;
+  for (const SeenHostDisk& seen : all) {
+    sizes.push_back(seen.disk->size_bytes);
+    paths = std::max(paths, seen.disk->working_paths);
+  }
+  const uint64_t usual = most_frequent(sizes);
+  for (const auto& [host, disk] : all) {
+    const std::string what = "disk " + identity + " (" + disk->device + " there) ";
+    const auto add = [&, &host = host](const std::string& text, std::string remedy) {
+      report->add(host, "disks", what + text, std::move(remedy));
+    };
+    if (!disk->in_use.empty())
+      add("is in use: " + disk->in_use,
+          "there: findmnt " + disk->device + "; unmount it, and take it out of /etc/fstab, LVM and MD");
+    else if (!disk->reservations)
+      add("offers no persistent reservations", "there: holdfast disk probe " + disk->device);
+    if (disk->size_bytes != usual)
+      add("has " + size_text(*disk) + ", on others " + std::to_string(usual >> 20) + " MiB",
+          "there: iscsiadm -m session --rescan");
+    if (disk->working_paths < paths)
+      add("has " + std::to_string(disk->working_paths) + " paths that work, on others " +
+              std::to_string(paths),
+          "there: iscsiadm -m node --login; multipath -ll");
+  }
+}
+
+}  // namespace
+
+void judge_host_disks(const std::vector<CheckedHost>& hosts, CheckReport* report) {
+  Disks disks;
+  std::vector<std::string> answering;
+  for (const CheckedHost& host : hosts) {
+    if (!host.trouble.empty()) continue;
+    answering.push_back(host.name);
+    for (const HostDisk& disk : host.facts.disks)
+      disks[to_lower_ascii(disk.identity)].push_back({host.name, &disk});
+  }
+  if (answering.size() < 2) return;
+  bool one_for_all = false;
+  for (const auto& [identity, all] : disks) {
+    if (all.size() == 1 && all.front().disk->reservations)
+      report->remarks.push_back("Only " + all.front().host + " has disk " + identity + " (" +
+                                all.front().disk->device + ", " + size_text(*all.front().disk) +
+                                "): if it is to be shared, let the storage show it to the others");
+    if (!is_shared(all)) continue;
+    judge_disk(identity, all, report);
+    one_for_all = one_for_all || all.size() == answering.size();
+    for (const auto& host : answering)
+      if (std::none_of(all.begin(), all.end(), [&](const SeenHostDisk& seen) { return seen.host == host; }))
+        report->add(host, "disks", "it does not see disk " + identity + ", which others have",
+                    "let the storage show it the LUN, then there: iscsiadm -m node --login");
+  }
+  for (const auto& host : answering) report->looked(host, "disks");
+  if (!one_for_all)
+    report->add(
+        answering.front(), "disks", "there is no disk that all machines see",
+        "log in to the storage on each: iscsiadm -m discovery -t sendtargets -p PORTAL; iscsiadm -m node "
+        "--login");
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,110 @@
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "base/text/shell_word.h"
+#include "check/host/check_host.h"
+#include "check/report/most_frequent.h"
+#include "netaddr/address.h"
+
+namespace holdfast::cli {
+namespace {
+
+std::string subnet_of(const HostNetwork& network) {
+  auto address = netaddr::Address::parse(network.address);
+  if (!address || network.prefix > address->prefix_max()) return {};
+  for (size_t bit = network.prefix; bit < address->prefix_max(); ++bit)
+    address->bytes[bit / 8] &= static_cast<uint8_t>(~(0x80 >> bit % 8));
+  return address->to_string() + "/" + std::to_string(network.prefix);
+}
+
+bool is_the_same_everywhere(const CommonNetwork& network) {
+  std::set<std::string> addresses;
+  for (const HostNetwork* own : network.own)
+    if (own != nullptr) addresses.insert(own->address);
+  return addresses.size() < network.hosts;
+}
+
+void judge_peers(const CheckedHost& host, CheckReport* report) {
+  std::set<std::string> unresolved;
+  for (const HostPeer& peer : host.facts.peers) {
+    const std::string who = peer.name + " at " + peer.address;
+    if (!peer.tcp_error.empty() || !peer.udp_error.empty())
+      report->add(host.name, "networks",
+                  "port 7420 of " + who + " does not answer it by " +
+                      (peer.tcp_error.empty()   ? "UDP"
+                       : peer.udp_error.empty() ? "TCP"
+                                                : "TCP and UDP"),
+                  "let both in on " + peer.name + ": nft list ruleset");
+    if (!peer.resolves && unresolved.insert(peer.name).second)
+      report->add(host.name, "networks", "it does not know the name " + peer.name,
+                  "there: echo " + shell_word(peer.address + " " + peer.name) + " >>/etc/hosts");
+  }
+}
+
+void judge_sizes(const CommonNetwork& network, const std::vector<CheckedHost>& hosts, CheckReport* report) {
+  std::vector<uint32_t> sizes;
+  for (const HostNetwork* own : network.own)
+    if (own != nullptr) sizes.push_back(own->mtu);
+  const uint32_t usual = most_frequent(sizes);
+  for (size_t i = 0; i < hosts.size(); ++i)
+    if (const HostNetwork* own = network.own[i]; own != nullptr && own->mtu != usual)
+      report->add(hosts[i].name, "networks",
+                  own->interface + " sends packets of " + std::to_string(own->mtu) +
+                      " bytes, the others in " + network.subnet + " of " + std::to_string(usual),
+                  "there: ip link set dev " + shell_word(own->interface) + " mtu " + std::to_string(usual));
+}
+
+}  // namespace
+
+std::vector<CommonNetwork> shared_networks(const std::vector<CheckedHost>& hosts) {
+  std::map<std::string, CommonNetwork> found;
+  for (size_t i = 0; i < hosts.size(); ++i)
+    for (const HostNetwork& own : hosts[i].facts.networks) {
+      const std::string subnet = subnet_of(own);
+      if (subnet.empty()) continue;
+      CommonNetwork& network = found[subnet];
+      network.subnet = subnet;
+      network.own.resize(hosts.size());
+      if (network.own[i] != nullptr) continue;  // two addresses there: the first one will do
+      network.own[i] = &own;
+      ++network.hosts;
+    }
+  std::vector<CommonNetwork> out;
+  for (auto& [subnet, network] : found)
+    if (network.hosts > 1 && !is_the_same_everywhere(network)) out.push_back(std::move(network));
+  std::stable_sort(out.begin(), out.end(), [](const auto& a, const auto& b) { return a.hosts > b.hosts; });
+  return out;
+}
+
+void judge_host_networks(const std::vector<CheckedHost>& hosts, CheckReport* report) {
+  const auto answering = static_cast<size_t>(
+      std::count_if(hosts.begin(), hosts.end(), [](const auto& host) { return host.trouble.empty(); }));
+  if (answering < 2) return;
+  const auto shared = shared_networks(hosts);
+  std::string all;
+  size_t common = 0;
+  for (const CommonNetwork& network : shared) {
+    judge_sizes(network, hosts, report);
+    if (network.hosts < answering) continue;
+    all += (all.empty() ? "" : ", ") + network.subnet;
+    ++common;
+  }
+  for (size_t i = 0; i < hosts.size(); ++i) {
+    if (!hosts[i].trouble.empty()) continue;
+    report->looked(hosts[i].name, "networks");
+    judge_peers(hosts[i], report);
+    if (common > 0 || (!shared.empty() && shared.front().own[i] != nullptr)) continue;
+    report->add(hosts[i].name, "networks",
+                shared.empty() ? "it has no network with any other machine"
+                               : "it has no address in " + shared.front().subnet + ", where most others are",
+                "there: ip -br address; every node needs an address in one network at least");
+  }
+  if (common > 0) report->remarks.push_back("All machines are in " + all);
+  if (common == 1)
+    report->remarks.push_back(
+        "A second network that shares no switch with it would keep the cluster together when the first one "
+        "fails");
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,72 @@
+#include "check/node/fencing.h"
+
+#include "base/disk_identity.h"
+#include "check/node/inspection.h"
+#include "check/node/run_probe.h"
+#include "model/properties/fields.h"
+#include "model/state/disks.h"
+#include "model/state/nodes.h"
+
+namespace holdfast {
+namespace {
+
+constexpr uint32_t fencing_test_session = 903;  // always the same: a registration belongs to it
+constexpr Duration fencing_test_timeout = Duration::seconds(110);  // five waits of 20 s, and a moment
+
+// Whoever may own it, and whatever state it is in.
+void add_taken(const core::Tree& tree, const NodeConfig& config, monitor::Exercise* out) {
+  if (auto quorum = quorum_disk(tree, config)) *out->add_taken() = std::move(*quorum);
+  for (const auto& name : tree.children("resources")) {
+    if (tree.get(core::resource_path(name), core::resource::Type) != "physical-disk") continue;
+    for (const auto& disk :
+         {core::disk_of(tree, name), tree.get(core::resource_path(name), core::resource::LunIdentity)}) {
+      if (disk.empty()) continue;
+      auto* taken = out->add_taken();
+      taken->set_resource(name);
+      taken->set_disk(disk);
+    }
+  }
+}
+
+Result<monitor::Exercise> question(const core::Tree& tree, const NodeConfig& config,
+                                   const api::ExerciseRequest& wanted) {
+  if (!is_known_everywhere(wanted.disk()))
+    return fail(ErrorCode::invalid_argument,
+                "'" + wanted.disk() + "' is no identity of a disk and no iscsi:// URL");
+  const NodeId other{wanted.other_node()};
+  if (wanted.part() != api::ExerciseRequest::LOOK &&
+      (other == config.node || !core::node_ids(tree).contains(other)))
+    return fail(ErrorCode::invalid_argument, "the other part needs another node of the cluster");
+  monitor::Exercise out;
+  out.mutable_disk()->set_disk(wanted.disk());
+  out.mutable_disk()->set_initiator(disk_initiator(config, ""));
+  out.mutable_disk()->set_session(fencing_test_session);
+  out.set_part(static_cast<uint32_t>(wanted.part()));
+  out.set_cluster_tag(cluster_tag(config.cluster_id));
+  out.set_node(static_cast<uint32_t>(config.node.value));
+  out.set_other_node(wanted.other_node());
+  add_taken(tree, config, &out);
+  return out;
+}
+
+Result<api::Exercise> ask(const core::Tree& tree, const NodeConfig& config,
+                          const api::ExerciseRequest& wanted) {
+  HOLDFAST_TRY(const auto asked, question(tree, config, wanted));
+  const auto answer = ask_monitor(config.monitor_program, "--exercise", asked, fencing_test_timeout);
+  HOLDFAST_CHECK(answer.ended);
+  api::Exercise out;
+  if (answer.text.empty() || !out.ParseFromString(answer.text))
+    return fail(ErrorCode::internal, "the exercise ended without an answer");
+  return out;
+}
+
+}  // namespace
+
+void DiskExercise::run(std::shared_ptr<const core::Tree> tree, const api::ExerciseRequest& wanted,
+                       const Done& done) {
+  lane_.post([config = config_, results = results_, tree = std::move(tree), wanted, done] {
+    results.post([done, answer = ask(*tree, config, wanted)] { done(answer); });
+  });
+}
+
+}  // namespace holdfast

@@ -1,0 +1,118 @@
+#include "check/node/inspection.h"
+
+#include "base/disk_identity.h"
+#include "base/io/read_file.h"
+#include "base/text/utf8.h"
+#include "check/node/run_probe.h"
+#include "iscsi/block/disk_name.h"
+#include "journal/journal.h"
+#include "model/lun/store.h"
+#include "model/properties/fields.h"
+#include "model/state/disks.h"
+#include "model/state/group_state.h"
+#include "model/state/nodes.h"
+#include "model/state/obstacles.h"
+#include "storage/files/file_seal.h"
+#include "storage/files/saved_files.h"
+
+namespace holdfast {
+namespace {
+
+constexpr uint32_t own_session = 902;  // the session of a resource that runs goes on
+
+void add_disks(const core::Tree& tree, const NodeConfig& config, monitor::Look* out) {
+  for (const auto& name : tree.children("resources")) {
+    if (tree.get(core::resource_path(name), core::resource::Type) != "physical-disk") continue;
+    const std::string device = core::disk_of(tree, name), parameters = core::parameters_path(name);
+    if (device.empty() || !core::may_own(tree, name, config.node_name)) continue;
+    const auto state = core::resource_state(tree, name, NodeSet::of(config.node));
+    auto* disk = out->add_disks();
+    disk->set_resource(name);
+    disk->set_disk(device);
+    disk->set_held(state != core::ResourceState::offline);
+    disk->set_initiator(disk_initiator(config, tree.get(parameters, core::physical_disk::InitiatorName)));
+    disk->set_session(own_session);
+  }
+}
+
+void add_links(const core::Tree& tree, const NodeConfig& config, monitor::Look* out) {
+  for (const auto& node : core::all_nodes(tree)) {
+    if (node.id == config.node) continue;
+    for (const auto& text : tree.get(node.key, core::node::Addresses)) {
+      const auto there = parse_network_address(text);
+      for (const auto& network : config.networks) {
+        if (!there || there->network != network.name) continue;
+        auto* link = out->add_links();
+        link->set_network(network.name);
+        link->set_from(network.address);
+        link->set_node(node.name);
+        link->set_to(there->address);
+        link->set_port(static_cast<uint32_t>(tree.number(node.key, core::node::Port, default_port)));
+      }
+    }
+  }
+}
+
+void add_key_use(const NodeConfig& config, api::Foresight* out) {
+  FileSeal seal(config.tls_dir);
+  if (const Status read = seal.refresh(); !read) return log(Priority::warning, read.error().text());
+  out->mutable_keys()->set_current(seal.key_name());
+  const std::string path = config.tls_dir + "/authority.key";
+  if (const auto stored = read_file(path);
+      stored && pki::is_box(*stored) && pki::box_key_name(*stored) != seal.key_name())
+    out->mutable_keys()->add_needing_old_keys(to_utf8(path));
+}
+
+void add_file_copies(const core::Tree& tree, const NodeConfig& config, api::Foresight* out) {
+  constexpr int listed_max = 1000;
+  const auto add = [&](const std::string& path) {
+    if (out->file_copies_size() < listed_max) out->add_file_copies(to_utf8(path));
+  };
+  const auto ignore = [](const Error& error) { log(Priority::warning, error.text() + ", ignoring"); };
+  for (const auto& resource : tree.children("resources"))
+    if (const auto scan = scan_files(core::paths_of(tree, resource)).or_else(ignore))
+      for (const auto& path : scan->old_copies) add(path);
+  if (const auto names = list_saved_files(config.state_dir).or_else(ignore))
+    for (const auto& name : *names) add(saved_files_dir(config.state_dir) + "/" + name);
+}
+
+}  // namespace
+
+std::string disk_initiator(const NodeConfig& config, const std::string& given) {
+  return given.empty() ? "iqn.2026-11.holdfast:" + config.node_name : given;
+}
+
+std::optional<monitor::Look::Disk> quorum_disk(const core::Tree& tree, const NodeConfig& config) {
+  if (config.quorum.kind != "lun") return std::nullopt;
+  const std::string moved = tree.get("cluster", core::cluster::QuorumDevice);
+  const std::string device = moved.empty() ? config.quorum.device : quorum_on(config, moved).device;
+  monitor::Look::Disk out;
+  out.set_disk(disk::identify(device).value_or(device));
+  out.set_held(true);
+  out.set_initiator(config.quorum.initiator_name);
+  return out;
+}
+
+monitor::Look what_to_look_at(const core::Tree& tree, const NodeConfig& config) {
+  monitor::Look out;
+  out.set_state_dir(config.state_dir);
+  if (auto quorum = quorum_disk(tree, config)) {
+    quorum->set_session(own_session);
+    *out.add_disks() = std::move(*quorum);
+  }
+  add_disks(tree, config, &out);
+  add_links(tree, config, &out);
+  return out;
+}
+
+api::Foresight look_closely(const core::Tree& tree, const NodeConfig& config, Duration limit) {
+  const auto answer = ask_monitor(config.monitor_program, "--look", what_to_look_at(tree, config), limit);
+  api::Foresight seen;
+  if (!answer.ended) log(Priority::warning, "looking closely: " + answer.ended.error().text() + ", ignoring");
+  if (!seen.ParseFromString(answer.text)) seen.Clear();
+  add_file_copies(tree, config, &seen);
+  add_key_use(config, &seen);
+  return seen;
+}
+
+}  // namespace holdfast

@@ -1,0 +1,132 @@
+#include "check/node/preflight.h"
+
+#include <algorithm>
+#include <sstream>
+#include <tuple>
+#include <utility>
+
+#include "base/time/clock.h"
+#include "base/version.h"
+#include "check/node/inspection.h"
+#include "check/node/reachability.h"
+#include "check/node/run_probe.h"
+#include "journal/journal.h"
+#include "model/database/paths.h"
+#include "model/properties/fields.h"
+
+namespace holdfast {
+namespace {
+
+// Whoever mends something wants to see it soon; what is well is looked at less often.
+constexpr Duration every = Duration::seconds(300), every_with_obstacles = Duration::seconds(20);
+constexpr Duration preflight_pause_min = Duration::seconds(5);
+constexpr Duration preflight_timeout = Duration::seconds(60);
+// A client waits for 70 s. With a plug-in that hangs nothing else is looked at.
+constexpr Duration both_limit = Duration::seconds(65), close_limit = Duration::seconds(30),
+                   close_limit_min = Duration::seconds(5);
+
+Result<Foresight::Obstacles> ask(const std::string& program, const monitor::Preflight& question) {
+  const auto answer = ask_monitor(program, "--preflight", question, preflight_timeout);
+  HOLDFAST_CHECK(answer.ended);
+  std::istringstream lines(answer.text);
+  std::vector<std::string> reasons;
+  for (std::string line; std::getline(lines, line);) reasons.push_back(line);
+  return core::parse_obstacles(reasons);
+}
+
+}  // namespace
+
+uint64_t Foresight::fingerprint_of(const core::Tree& tree) {
+  uint64_t sum = tree.get("cluster", core::cluster::Structure);
+  // A group that has just failed is tried again when what it lacks is back: that has to be missed first.
+  tree.visit_children("groups", [&](std::string_view, const core::Tree::Key& group) {
+    sum += group.get(core::group::FailedSince);
+  });
+  return sum;
+}
+
+Foresight::Foresight(asio::io_context& io, NodeConfig config, monitor::Hello hello)
+    : results_(io), config_(std::move(config)), hello_(std::move(hello)) {}
+
+void Foresight::notice(const std::string& topic, const std::string& why) {
+  if (why.empty())
+    noticed_.erase(topic);
+  else
+    noticed_[topic] = why;
+}
+
+api::Response Foresight::response(uint64_t request, const std::string& node, uint64_t wall_ms,
+                                  const Found& found) {
+  api::Response out;
+  out.set_id(request);
+  out.set_version(protocol_version_max);
+  *out.mutable_foresight() = found.seen;
+  out.mutable_foresight()->set_node(node);
+  out.mutable_foresight()->set_wall_time_ms(wall_ms);
+  for (const auto& [resource, why] : found.obstacles) {
+    auto* obstacle = out.mutable_foresight()->add_obstacles();
+    obstacle->set_resource(resource);
+    obstacle->set_why(why);
+  }
+  return out;
+}
+
+void Foresight::ask_plugins(std::shared_ptr<const core::Tree> tree, const std::string& group,
+                            const Look& beside, const std::function<void(Result<Obstacles>)>& done) {
+  lane_.post([program = config_.monitor_program, hello = hello_, results = results_, tree = std::move(tree),
+              group, beside, done] {
+    monitor::Preflight question;
+    *question.mutable_hello() = hello;
+    for (auto& order : core::orders_to_foresee(*tree, NodeId{hello.node_id()}, group))
+      *question.add_orders() = std::move(order);
+    auto found = ask(program, question);
+    if (found && beside) beside(*tree, &*found);
+    results.post([done, found = std::move(found)] { done(found); });
+  });
+}
+
+void Foresight::look(std::shared_ptr<const core::Tree> tree, const api::ForesightRequest& wanted,
+                     const Done& done) {
+  auto seen = std::make_shared<api::Foresight>();
+  const auto beside = [config = config_, group = wanted.group(), closely = wanted.closely(), seen,
+                       until = boottime_now() + both_limit](const core::Tree& all, Obstacles* out) {
+    for (auto& missing : out_of_reach(all))
+      if (group.empty() || all.get(core::resource_path(missing.resource), core::resource::Group) == group)
+        out->push_back(std::move(missing));
+    for (auto& used : addresses_in_use(all, group)) out->push_back(std::move(used));
+    const Duration left = std::min(until - boottime_now(), close_limit);
+    if (closely && left >= close_limit_min) *seen = look_closely(all, config, left);
+  };
+  ask_plugins(std::move(tree), wanted.group(), beside, [this, done, seen](Result<Obstacles> found) {
+    next_ = {};  // the status is to say the same
+    if (!found) return done(fail(found.error()));
+    for (const auto& [topic, why] : noticed_) found->push_back({"", why});
+    done(Found{std::move(*found), std::move(*seen)});
+  });
+}
+
+Foresight::Obstacles Foresight::with(Obstacles known, const std::shared_ptr<const core::Tree>& tree,
+                                     uint64_t fingerprint, Instant now) {
+  const bool other = fingerprint != fingerprint_ && now >= looked_at_ + preflight_pause_min;
+  if (!looking_ && (now >= next_ || other)) {
+    looking_ = true;
+    looked_at_ = now;
+    fingerprint_ = fingerprint;
+    ask_plugins(tree, "", {}, [this](Result<Obstacles> found) {
+      looking_ = false;
+      if (found) found_ = std::move(*found);
+      const std::string trouble = found ? "" : found.error().text();
+      if (trouble != std::exchange(trouble_, trouble) && !trouble.empty())
+        log(Priority::warning, "looking ahead: " + trouble + ", ignoring");
+      next_ = boottime_now() + (found_.empty() ? every : every_with_obstacles);
+    });
+  }
+  known.insert(known.end(), found_.begin(), found_.end());
+  for (const auto& [topic, why] : noticed_) known.push_back({"", why});
+  std::sort(known.begin(), known.end(), [](const auto& a, const auto& b) {
+    return std::tie(a.resource, a.why) < std::tie(b.resource, b.why);
+  });
+  return known;
+}
+
+}  // namespace holdfast

@@ -1,0 +1,66 @@
+// Foresight: asks the plug-ins of this node now and then what would keep it from taking the resources that it
+// does not have (daemon/check/probes/preflight.h), and adds what the service itself knows.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/error.h"
+#include "base/threads/lane.h"
+#include "base/threads/postbox.h"
+#include "base/time/time.h"
+#include "config/node_config.h"
+#include "model/database/tree.h"
+#include "model/state/obstacles.h"
+#include "proto/api.pb.h"
+#include "proto/monitor.pb.h"
+
+namespace holdfast {
+
+class Foresight {
+ public:
+  using Obstacles = std::vector<core::Obstacle>;
+  // `hello`: as monitors get it.
+  Foresight(asio::io_context& io, NodeConfig config, monitor::Hello hello);
+  ~Foresight() { results_.close(); }
+
+  // Of the last look, and `known` beside it; sorted. Begins another look when it is time to, or other
+  // resources are there.
+  Obstacles with(Obstacles known, const std::shared_ptr<const core::Tree>& tree, uint64_t fingerprint,
+                 Instant now);
+  // Another one when there is reason for another look. It reads all groups: for any thread.
+  static uint64_t fingerprint_of(const core::Tree& tree);
+  // What the service itself has noticed of this node; empty: it is over.
+  void notice(const std::string& topic, const std::string& why);
+  // Looks now, at what is wanted.
+  struct Found {
+    Obstacles obstacles;
+    api::Foresight seen;  // by looking closely
+  };
+  using Done = std::function<void(Result<Found>)>;
+  void look(std::shared_ptr<const core::Tree> tree, const api::ForesightRequest& wanted, const Done& done);
+  static api::Response response(uint64_t request, const std::string& node, uint64_t wall_ms,
+                                const Found& found);
+
+ private:
+  // `beside`: looks at more, on the same thread.
+  using Look = std::function<void(const core::Tree&, Obstacles*)>;
+  void ask_plugins(std::shared_ptr<const core::Tree> tree, const std::string& group, const Look& beside,
+                   const std::function<void(Result<Obstacles>)>& done);
+
+  Postbox results_;
+  const NodeConfig config_;
+  const monitor::Hello hello_;
+  Obstacles found_;
+  std::map<std::string, std::string> noticed_;
+  Instant looked_at_, next_;
+  uint64_t fingerprint_ = 0;  // of the cluster's structure and its failures, when it was looked at
+  bool looking_ = false;
+  std::string trouble_;  // that was logged
+  ThreadLane lane_{"foresight", false};
+};
+
+}  // namespace holdfast

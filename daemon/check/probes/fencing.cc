@@ -1,0 +1,120 @@
+#include "check/probes/fencing.h"
+
+#include "base/disk_identity.h"
+#include "base/time/clock.h"
+#include "check/probes/question.h"
+#include "iscsi/block/disk.h"
+#include "monitor/runtime/monitor.h"
+#include "proto/api.pb.h"
+#include "proto/monitor.pb.h"
+#include "resources/physical-disk/exercise.h"
+
+namespace holdfast::monitor {
+namespace {
+
+constexpr Duration limit = Duration::seconds(5);
+
+std::string owner_text(const std::string& resource) {
+  return resource.empty() ? "it is the quorum LUN" : "it is the disk of resource '" + resource + "'";
+}
+
+// By any of the names that the LUN has: a URL may lead to a disk that a resource has by its identity, or that
+// the kernel of this node has mounted.
+std::string in_use_as(const Exercise& asked, const std::string& name) {
+  for (const auto& taken : asked.taken())
+    if (same_disk(taken.disk(), name)) return owner_text(taken.resource());
+  const auto device = disk::find_device(name);
+  if (!device) return device.error().code == ErrorCode::foreign ? device.error().text() : "";
+  return disk::in_use(*device) ? device->node() + " is in use on this node: mounted, or a part of something"
+                               : "";
+}
+
+Result<disk::Luns> make_luns(const Exercise& asked, const disk::Device& device) {
+  disk::Luns out;
+  for (size_t i = 0; i < device.working; ++i) {
+    HOLDFAST_TRY(auto attachment, scsi::Attachment::parse(device.paths[i]));
+    attachment.initiator_name = asked.disk().initiator();
+    attachment.isid_qualifier = asked.disk().session();
+    out.push_back(scsi::make_lun(attachment));
+  }
+  if (out.empty()) return fail(ErrorCode::unreachable, "no path to it works");
+  return out;
+}
+
+// What it is, by each path; and why it is not to be touched.
+Status look(const Exercise& asked, disk::Luns& luns, api::Exercise* out) {
+  scsi::Lun* first = nullptr;
+  Status trouble;
+  uint32_t working = 0;
+  for (const auto& lun : luns) {
+    const Status opened = lun->open(limit);
+    if (!opened) trouble = opened;
+    working += opened.has_value();
+    if (opened && !lun->stands_by() && first == nullptr) first = lun.get();
+  }
+  out->mutable_disk()->set_working_paths(working);
+  if (first == nullptr)
+    return trouble ? fail(ErrorCode::busy, "every path to it that works stands by") : trouble;
+  out->mutable_disk()->set_size_bytes(first->size_bytes());
+  HOLDFAST_TRY(const auto can, first->capabilities(limit));
+  if (!can.identities.empty()) out->mutable_disk()->set_identity(can.identities.front());
+  for (const auto& name : can.identities)
+    if (out->in_use().empty()) out->set_in_use(in_use_as(asked, name));
+  if (!out->in_use().empty()) return {};
+  HOLDFAST_TRY(*out->mutable_in_use(),
+               disk::why_not_free(*first, static_cast<uint16_t>(asked.cluster_tag()), limit));
+  return {};
+}
+
+void add_steps(const disk::ExerciseSteps& steps, api::Exercise* out) {
+  for (const auto& step : steps) {
+    auto* told = out->add_steps();
+    told->set_name(step.name);
+    told->set_text(step.remark);
+    if (step.result) continue;
+    told->set_error(static_cast<uint32_t>(step.result.error().code));
+    told->set_text(step.result.error().message);
+    told->set_hint(step.result.error().hint);
+  }
+}
+
+Status run(const Exercise& asked, api::Exercise* out) {
+  const std::string& name = asked.disk().disk();
+  // Of a disk of the cluster nothing is asked: the answer could be news for who writes to it.
+  out->set_in_use(in_use_as(asked, name));
+  if (!out->in_use().empty()) return {};
+  HOLDFAST_TRY(const auto device, disk::find_device(name));
+  out->mutable_disk()->set_identity(device.identity);
+  out->mutable_disk()->set_paths(static_cast<uint32_t>(device.paths.size()));
+  HOLDFAST_TRY(auto luns, make_luns(asked, device));
+  // The other node may reset the unit just then, which ends the commands of everybody.
+  Status looked = look(asked, luns, out);
+  for (int again = 0; !looked && again < 3; ++again) {
+    sleep_for(Duration::milliseconds(500));
+    looked = look(asked, luns, out);
+  }
+  HOLDFAST_CHECK(looked);
+  if (!out->in_use().empty() || asked.part() == api::ExerciseRequest::LOOK) return {};
+  disk::ExerciseOrder order;
+  order.tag = static_cast<uint16_t>(asked.cluster_tag());
+  order.self = NodeId{asked.node()};
+  order.other = NodeId{asked.other_node()};
+  order.identity = device.identity;
+  add_steps(asked.part() == api::ExerciseRequest::HOLD ? disk::hold_and_lose(luns, order)
+                                                       : disk::take_from_other(luns, order),
+            out);
+  return {};
+}
+
+}  // namespace
+
+int exercise_main(const std::string& question, const std::string& answer) {
+  Exercise asked;
+  if (!read_question(question, &asked)) return exit_usage;
+  api::Exercise out;
+  if (const Status done = run(asked, &out); !done) out.mutable_disk()->set_error(done.error().text());
+  add_answer(answer, out);
+  return exit_orderly;
+}
+
+}  // namespace holdfast::monitor

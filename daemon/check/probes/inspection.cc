@@ -1,0 +1,165 @@
+#include "check/probes/inspection.h"
+
+#include <sys/statvfs.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <functional>
+#include <map>
+#include <vector>
+
+#include "base/disk_identity.h"
+#include "base/process/process.h"
+#include "check/probes/question.h"
+#include "iscsi/block/disk.h"
+#include "iscsi/block/disk_size.h"
+#include "iscsi/scsi/lun.h"
+#include "monitor/runtime/monitor.h"
+#include "netaddr/netlink.h"
+#include "netaddr/ping.h"
+#include "netaddr/try_ports.h"
+#include "proto/api.pb.h"
+#include "proto/monitor.pb.h"
+
+namespace holdfast::monitor {
+namespace {
+
+constexpr Duration path_limit = Duration::seconds(2), disk_limit = Duration::seconds(6),
+                   connect_limit = Duration::seconds(2), links_limit = Duration::seconds(15);
+constexpr unsigned ip_packet_max = 65535;  // the loopback interface has more
+
+// Opens each path for itself: one may be there and lead nowhere.
+void try_paths(const Look::Disk& asked, const std::vector<std::string>& paths, api::DiskSight* out) {
+  std::string trouble;
+  uint32_t working = 0;
+  for (const auto& path : paths) {
+    auto attachment = scsi::Attachment::parse(path);
+    if (!attachment) return out->set_error(attachment.error().text());
+    attachment->initiator_name = asked.initiator();
+    attachment->isid_qualifier = asked.session();
+    auto lun = scsi::make_lun(*attachment);
+    if (const Status opened = lun->open(path_limit); !opened) {
+      trouble = opened.error().text();
+      continue;
+    }
+    if (++working > 1) continue;
+    out->set_size_bytes(lun->size_bytes());
+    // What a URL leads to, only the LUN knows.
+    if (is_lun_url(asked.disk()))
+      if (const auto can = lun->capabilities(path_limit); can && !can->identities.empty())
+        out->set_identity(can->identities.front());
+  }
+  out->set_working_paths(working);
+  if (working == 0) out->set_error(trouble.empty() ? "no path to it works" : trouble);
+}
+
+api::Foresight look_at_disk(const Look::Disk& asked) {
+  api::Foresight seen;
+  const auto device = disk::find_device(asked.disk());
+  // Volumes on it are active where it is in use.
+  if (!device && asked.held()) return seen;
+  api::DiskSight& out = *seen.add_disks();
+  out.set_resource(asked.resource());
+  out.set_identity(asked.disk());
+  if (!device) {
+    out.set_error(device.error().text());
+    return seen;
+  }
+  out.set_identity(device->identity);
+  out.set_paths(static_cast<uint32_t>(device->paths.size()));
+  out.set_working_paths(static_cast<uint32_t>(device->working));
+  // A command of ours could meet the news that the reservation is gone, and who writes would not hear it.
+  if (asked.held() && device->kernel()) {
+    out.set_size_bytes(disk::bytes_of(device->node()));
+    return seen;
+  }
+  try_paths(asked, {device->paths.begin(), device->paths.begin() + static_cast<long>(device->working)}, &out);
+  if (device->working == 0) out.set_error("no path to it works");
+  return seen;
+}
+
+// The interface that has the address, and its largest packet.
+Result<unsigned> find_interface_of(const netaddr::Address& address, std::string* name) {
+  HOLDFAST_TRY(const auto all, netaddr::list_addresses());
+  for (const auto& item : all) {
+    if (item.address != address) continue;
+    HOLDFAST_TRY(const auto interface, netaddr::find_interface(item.interface));
+    *name = interface.name;
+    return std::min(interface.mtu, ip_packet_max);
+  }
+  return fail(ErrorCode::not_found, "no interface has the address " + address.to_string());
+}
+
+api::Foresight look_at_network(const std::vector<const Look::Link*>& links) {
+  api::Foresight seen;
+  const auto from = netaddr::Address::parse(links.front()->from());
+  std::vector<netaddr::Address> addresses;
+  std::vector<netaddr::Port> ports;
+  std::string name;
+  const auto mtu = from.and_then([&](const auto& address) { return find_interface_of(address, &name); });
+  if (!mtu) return seen;  // its heartbeats say that it is down
+  std::vector<const Look::Link*> known;
+  for (const Look::Link* link : links) {
+    const auto to = netaddr::Address::parse(link->to());
+    if (!to || to->family != from->family) continue;
+    known.push_back(link);
+    addresses.push_back(*to);
+    ports.push_back({*to, static_cast<uint16_t>(link->port())});
+  }
+  const auto taken = netaddr::try_ports(*from, ports, connect_limit);
+  const auto pings = netaddr::ping(*from, *mtu, addresses);
+  for (size_t i = 0; i < known.size(); ++i) {
+    api::LinkSight& out = *seen.add_links();
+    out.set_network(known[i]->network());
+    out.set_node(known[i]->node());
+    out.set_interface(name);
+    out.set_mtu(*mtu);
+    if (!taken[i]) out.set_tcp_error(taken[i].error().text());
+    if (!pings) continue;
+    const netaddr::Ping& ping = (*pings)[i];
+    out.set_pings(ping.sent);
+    out.set_answers(ping.answered);
+    out.set_round_trip_us(static_cast<uint32_t>(ping.round_trip.us()));
+    out.set_path_mtu(ping.packet_max);
+  }
+  return seen;
+}
+
+}  // namespace
+
+int look_main(const std::string& question, const std::string& answer) {
+  Look asked;
+  if (!read_question(question, &asked)) return exit_usage;
+  // This process has one thread, so a child may do anything; and hang, or crash.
+  const auto look = [&](const std::string& what, Duration limit,
+                        const std::function<api::Foresight()>& work) {
+    return run_in_copy(
+               [&] {
+                 add_answer(answer, work());
+                 return 0;
+               },
+               limit, what)
+        .map([](int) {});
+  };
+  struct statvfs space {};
+  api::Foresight here;
+  if (statvfs(asked.state_dir().c_str(), &space) == 0) here.set_free_bytes(space.f_bavail * space.f_frsize);
+  add_answer(answer, here);
+  std::map<std::string, std::vector<const Look::Link*>> networks;
+  for (const auto& link : asked.links()) networks[link.from()].push_back(&link);
+  for (const auto& [from, links] : networks)
+    if (const Status done = look("looking at the network of " + from, links_limit,
+                                 [&links = links] { return look_at_network(links); });
+        !done)
+      fprintf(stderr, "holdfast-monitor: %s, ignoring\n", done.error().text().c_str());
+  for (const auto& disk : asked.disks())
+    if (const Status done = look("looking at it", disk_limit, [&] { return look_at_disk(disk); }); !done) {
+      api::Foresight hangs;
+      hangs.add_disks()->set_resource(disk.resource());
+      hangs.mutable_disks(0)->set_error(done.error().text());
+      add_answer(answer, hangs);
+    }
+  return exit_orderly;
+}
+
+}  // namespace holdfast::monitor

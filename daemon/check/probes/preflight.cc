@@ -1,0 +1,110 @@
+#include "check/probes/preflight.h"
+
+#include <fcntl.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <functional>
+#include <map>
+#include <vector>
+
+#include "base/process/process.h"
+#include "base/text/shell_word.h"
+#include "check/probes/question.h"
+#include "monitor/runtime/context.h"
+#include "monitor/runtime/monitor.h"
+#include "monitor/runtime/plugin.h"
+#include "monitor/runtime/resource.h"
+#include "proto/monitor.pb.h"
+
+namespace holdfast::monitor {
+namespace {
+
+// For all resources of one type together: a plug-in that hangs hides only its own.
+constexpr Duration look_limit = Duration::seconds(15);
+constexpr size_t why_max = 400;
+constexpr uint64_t space_needed = 4 << 20;  // the database of a large cluster, twice
+
+// Adds to the file by its name: helpers have none of this process's descriptors.
+class Answer {
+ public:
+  explicit Answer(const std::string& path) : fd_(open(path.c_str(), O_WRONLY | O_APPEND | O_CLOEXEC)) {}
+  void tell(const std::string& resource, std::string why) const {
+    why.resize(std::min(why.size(), why_max));
+    std::replace(why.begin(), why.end(), '\n', ' ');
+    const std::string line = resource + "/" + why + "\n";
+    if (write(fd_, line.data(), line.size()) < 0)
+      perror("holdfast-monitor: an obstacle cannot be told, ignoring");
+  }
+
+ private:
+  const int fd_;
+};
+
+// Its changes would be lost with it. Groups start all the same: what they need of the service is in memory.
+void look_at_state(const std::string& directory, const Answer& answer) {
+  struct statvfs space {};
+  if (statvfs(directory.c_str(), &space) != 0) return;
+  if ((space.f_flag & ST_RDONLY) != 0)
+    answer.tell(
+        "", directory +
+                " is on a file system that is read-only (dmesg may say why; then: findmnt -no TARGET -T " +
+                shell_word(directory) + " | xargs mount -o remount,rw)");
+  else if (space.f_bavail * space.f_frsize < space_needed)
+    answer.tell("", "the file system of " + directory +
+                        " is full (make room there: journalctl --vacuum-size=200M; apt clean)");
+}
+
+Result<Plugin> find_plugin(const Hello& hello, const std::string& type) {
+  for (const auto& directory : hello.plugin_dirs())
+    if (const std::string path = directory + "/" + type + ".so"; access(path.c_str(), F_OK) == 0)
+      return load_plugin(path);
+  return fail(ErrorCode::not_found, "the plug-in for resource type '" + type + "' is not installed", 0,
+              "copy it from a node that has it, where this names its file: holdfast resource-type list");
+}
+
+void look_at_type(const Hello& hello, const std::vector<const Order*>& orders, const Answer& answer) {
+  const auto plugin = find_plugin(hello, orders.front()->type());
+  const Identity identity{hello.cluster_id(), hello.cluster_name(), hello.node_name(), hello.node_id(), 0};
+  for (const Order* order : orders) {
+    if (!plugin) {
+      answer.tell(order->resource(), plugin.error().text());
+    } else if (plugin->preflight() != nullptr) {
+      const Context context(*order, identity);
+      holdfast_answer said{};
+      if (plugin->preflight()(context.get(), &said) != HOLDFAST_OK)
+        answer.tell(order->resource(), said.text);
+      else if (said.text[0] != 0)
+        answer.tell("", "resource '" + order->resource() + "': " + said.text);
+    }
+  }
+}
+
+}  // namespace
+
+int preflight_main(const std::string& question, const std::string& answer) {
+  Preflight asked;
+  if (!read_question(question, &asked)) return exit_usage;
+  // This process has one thread, so a child may do anything; and hang, or crash.
+  const auto look = [&](const std::string& what, const std::function<void(const Answer&)>& work) {
+    const auto ended = run_in_copy(
+        [&] {
+          work(Answer(answer));
+          return 0;
+        },
+        look_limit, what);
+    if (!ended) Answer(answer).tell("", ended.error().text());
+  };
+  const std::string& state_dir = asked.hello().state_dir();
+  look("looking at " + state_dir, [&](const Answer& to) { look_at_state(state_dir, to); });
+  std::map<std::string, std::vector<const Order*>> by_type;
+  for (const auto& order : asked.orders()) by_type[order.type()].push_back(&order);
+  for (const auto& [type, orders] : by_type)
+    look("the preflight of resource type '" + type + "'",
+         [&, &mine = orders](const Answer& to) { look_at_type(asked.hello(), mine, to); });
+  return exit_orderly;
+}
+
+}  // namespace holdfast::monitor

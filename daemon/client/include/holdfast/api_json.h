@@ -1,0 +1,39 @@
+// Messages of the API as JSON with stable field names (docs/cli.md).
+#pragma once
+
+#include <iosfwd>
+#include <nlohmann/json_fwd.hpp>
+#include <string>
+
+#include "base/error.h"
+#include "proto/api.pb.h"
+
+namespace holdfast::client {
+
+using Json = nlohmann::ordered_json;
+
+// Field names are those of daemon/proto/api.proto. Every field is always there, also when empty; properties
+// are objects (name: text or list), keys that exceed 53 bits are "0x…" texts.
+Json to_json(const api::Status& status);
+Json to_json(const api::NodeStatus& node);
+Json to_json(const api::GroupStatus& group);
+Json to_json(const api::ResourceStatus& resource);
+Json to_json(const google::protobuf::RepeatedPtrField<api::NodeStatus>& nodes);
+Json to_json(const google::protobuf::RepeatedPtrField<api::GroupStatus>& groups);
+Json to_json(const google::protobuf::RepeatedPtrField<api::ResourceStatus>& resources);
+Json to_json(const api::QuorumStatus& quorum, const api::Status& status);
+Json to_json(const api::Event& event);
+Json to_json(const api::Explanation& explanation);
+Json to_json(const api::Forecast& forecast);
+Json to_json(const tree::Tree& tree);  // {"path": {"name": value}}
+Json to_json(const tree::PastChange& change);
+Json to_json(const google::protobuf::RepeatedPtrField<api::Property>& properties);
+// A value of the database: text, number, list, or {"binary": "<hexadecimal>"}.
+Json value_json(const tree::Value& value);
+// And back. invalid_argument: it is none of these.
+Result<tree::Value> value_from_json(const Json& json);
+// "n1", or "node 3" when it is not known, "none" for 0.
+std::string node_name(const api::Status& status, uint32_t id);
+void print_json(std::ostream& out, const Json& json);  // indented, one final newline
+
+}  // namespace holdfast::client

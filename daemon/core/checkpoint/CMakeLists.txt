@@ -1,3 +1,0 @@
-holdfast_library(holdfast_core_file_store SOURCES store.cc LINK holdfast_core_log)
-holdfast_library(holdfast_core_checkpoint SOURCES checkpoint_locker.cc checkpoint_manager.cc LINK holdfast_core_file_store holdfast_core_quorum holdfast_core_properties holdfast_core_failover)
-holdfast_test(core_checkpoint_test SOURCES checkpoint_test.cc LINK holdfast_core_checkpoint)

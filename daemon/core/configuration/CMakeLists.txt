@@ -1,2 +1,0 @@
-holdfast_library(holdfast_core_configuration SOURCES backup.cc configuration.cc difference.cc past.cc rebuild.cc LINK holdfast_core_commands holdfast_core_log)
-holdfast_test(core_configuration_test SOURCES configuration_test.cc backup_test.cc LINK holdfast_core_configuration)

@@ -1,2 +1,0 @@
-holdfast_library(holdfast_core_explain SOURCES explain.cc forecast.cc LINK holdfast_core_commands)
-holdfast_test(core_explain_test SOURCES explain_test.cc LINK holdfast_core_explain)

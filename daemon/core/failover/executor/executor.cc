@@ -1,0 +1,495 @@
+#include "core/failover/executor/executor.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/mutant.h"
+#include "core/failover/placement/policy.h"
+#include "core/failover/placement/survey.h"
+#include "model/properties/bounds.h"
+#include "model/properties/fields.h"
+#include "model/state/disks.h"
+#include "model/state/group_state.h"
+#include "model/state/left.h"
+#include "model/state/storage_stack.h"
+
+namespace holdfast::core {
+
+using failover::GroupFacts;
+using failover::ResourceFacts;
+
+void Executor::wake(Instant at) {
+  wake_at_ = std::min(wake_at_, at);
+}
+
+// R4. A proposal that was sent in an earlier view may be ordered in a later one, so "its owner is gone"
+// cannot be judged by the view alone: takeovers require the `Joins` of the owner that they saw.
+bool Executor::announced() {
+  if (announced_) return true;
+  if (announcing_) return false;
+  const std::string node = node_path(host_.self());
+  if (!host_.database().exists(node)) return false;
+  Edit edit;
+  edit.require_key(node);
+  const Value* before = host_.database().find_value(node, node::Joins);
+  if (before)
+    edit.require_equal(node, node::Joins, *before);
+  else
+    edit.require_unset(node, node::Joins);
+  const uint64_t joins = host_.database().get(node, node::Joins) + 1;
+  edit.set(node, node::Joins, joins).set(node, node::JoinedAs, host_.incarnation().value);
+  reset_states(edit);
+  renew_left(edit, joins);
+  if (excused_) excuse(edit, node);
+  announcing_ = true;
+  host_.propose(edit.done(), "node '" + node_name(host_.database(), host_.self()) + "' begins to run groups",
+                [this](const Status& status) {
+                  announcing_ = false;
+                  announced_ = announced_ || static_cast<bool>(status);
+                  wake_at_ = Instant{1};
+                });
+  return announced_;
+}
+
+// The states that an earlier incarnation published remain true only for adopted resources.
+void Executor::reset_states(Edit& edit) const {
+  const Tree& tree = host_.database();
+  tree.visit_children("groups", [&](std::string_view name, const Tree::Key& group) {
+    if (group.get(group::Owner) != host_.self().value || mutant(Mutant::stale_online_counts)) return;
+    for (const auto& resource : tree.resources_of(name)) {
+      const auto local = locals_.find(resource);
+      if ((local != locals_.end() && local->second.phase != Phase::closed) ||
+          resource_state(tree, resource) == ResourceState::offline)
+        continue;
+      const std::string path = resource_path(resource);
+      edit.require_equal(path, resource::StateGeneration, group.get(group::Generation))
+          .set(path, resource::State, static_cast<uint64_t>(ResourceState::offline));
+    }
+  });
+}
+
+// The others cannot tell a node that stands still from a dead one, and have counted its departure, or will.
+void Executor::excuse(Edit& edit, const std::string& node) const {
+  const Tree::Key& seen = host_.database().key(node);
+  const uint64_t life = seen.get(node::Joins), count = seen.get(node::Departures);
+  if (life == 0) return;
+  if (seen.get(node::DepartedJoins) != life) {
+    edit.set(node, node::DepartedJoins, life);
+  } else if (count > 0) {
+    edit.set(node, node::Departures, count - 1);
+    if (count - 1 < host_.database().get("cluster", cluster::QuarantineThreshold))
+      edit.unset(node, node::QuarantinedUntil);
+  }
+}
+
+size_t Executor::evaluate(Instant now) {
+  wake_at_ = Instant::infinite();
+  awaits_lease_ = false;
+  reported_.clear();
+  runs_.clear();
+  if (lost_) {
+    for (auto& [name, local] : locals_) watch_deadlines(name, local, now);
+    return 0;
+  }
+  if (!host_.ready() && !(stopping_ && announced_)) return 0;
+  announced();
+  if (!deleted_.empty()) agenda_.add_all();
+  if (agenda_.has_all()) drop_deleted(now);
+  if (agenda_.has_all() || !former_claims_.empty())
+    former_claims_ = failover::former_claims(host_.database());
+  beside_owner_.clear();
+  const auto due = agenda_.take(host_.database());
+  allow_for_holds(agenda_.groups(), now);
+  for (const auto& [name, resources] : due) {
+    if (name.empty()) continue;
+    GroupFacts group = failover::read_group(host_.database(), name);
+    if (group.exists) evaluate_group(group, resources, now);
+  }
+  tell_left();
+  end_idle_monitors();
+  return due.size();
+}
+
+// With hundreds of groups that start at once there are as many reports, and each would look at all of them.
+void Executor::evaluate_reported(Instant now) {
+  const auto reported = std::exchange(reported_, {});
+  if (lost_ || !host_.ready() || !announced_ || !beside_owner_.empty() || !deleted_.empty())
+    return (void)evaluate(now);
+  bool evaluated = false;
+  for (const auto& [name, resources] : reported) {
+    if (const auto run = runs_.find(name); run != runs_.end() && advance(run->second, resources, now))
+      continue;
+    runs_.erase(name);
+    evaluated = true;
+    const GroupFacts group = failover::read_group(host_.database(), name);
+    if (!group.exists) return (void)evaluate(now);
+    evaluate_group(group, host_.database().resources_of(name), now);
+  }
+  if (!evaluated) return;
+  tell_left();
+  end_idle_monitors();
+}
+
+// Resources that were deleted from the database, or moved to another group while offline.
+void Executor::drop_deleted(Instant now) {
+  deleted_.clear();
+  for (auto it = locals_.begin(); it != locals_.end();) {
+    Local& local = it->second;
+    if (const Tree::Key* key = host_.database().find(resource_path(it->first))) {
+      local.group = key->get(resource::Group);
+      ++it;
+      continue;
+    }
+    if (active(local)) {
+      deleted_.push_back(it->first);
+      watch_deadlines(it->first, local, now);
+      if (local.phase != Phase::terminating && local.phase != Phase::stuck && ready(local))
+        send(it->first, local, monitor::Order::TERMINATE, now);
+      ++it;
+      continue;
+    }
+    if (local.uses_files) host_.files_lost(it->first);
+    close_instance(it->first, local);
+    it = locals_.erase(it);
+  }
+}
+
+// The instance in the monitor has the plug-in, and the generation, of the resource as it was opened.
+void Executor::retire_if_replaced(const std::string& name, Local& local, Instant now) {
+  if (!local.replaced) return;
+  if (active(local)) {
+    if (local.phase != Phase::terminating && local.phase != Phase::stuck)
+      send(name, local, monitor::Order::TERMINATE, now);
+    return;
+  }
+  close_instance(name, local);
+  start_anew(local);
+  local.replaced = local.alone = local.started_here = false;
+  local.message.clear();
+}
+
+bool Executor::is_stopping() const {
+  return stopping_ || host_.database().get(node_path(host_.self()), node::Stopping);
+}
+
+bool Executor::group_may_run(const GroupFacts& group) const {
+  if (group.owner != host_.self() || group.released() || group.moving() || group.failed ||
+      group.failover_wanted() || failover_asked_.count(group.name))
+    return false;
+  // A node that stops keeps nothing online: what can move is moved, the rest is ended here in an orderly way.
+  return !is_stopping();
+}
+
+void Executor::evaluate_group(const GroupFacts& group, const std::vector<std::string>& names, Instant now) {
+  if (group.owner != host_.self()) {
+    for (const auto& name : names) {
+      auto it = locals_.find(name);
+      if (it == locals_.end()) continue;
+      it->second.wanted = it->second.started_here = false;
+      if (active(it->second)) agenda_.add(group.name);
+      if (std::exchange(it->second.uses_files, false)) host_.files_lost(name);
+      if (it->second.left && host_.members().contains(group.owner) &&
+          !failover::guarded(host_.database(), failover::read_resource(host_.database(), name)))
+        beside_owner_ = name;
+      watch_deadlines(name, it->second, now);
+      // Ownership went elsewhere while something still runs here: that must not be. End it at once.
+      if (active(it->second) && it->second.phase != Phase::terminating && it->second.phase != Phase::stuck)
+        send(name, it->second, monitor::Order::TERMINATE, now);
+    }
+    unpublished_since_.erase(group.name);
+    return;
+  }
+  GroupRun run = read_run(group, names);
+  if (!run.may_run || !failover::wanted_online(host_.database(), group, names)) end_turn(group);
+  for (size_t i = 0; i < names.size(); ++i) evaluate_resource(run, i, now);
+  publish(group, names, now);
+  if (run.may_run && at_rest(group, names)) return;
+  agenda_.add(group.name);
+  wake(failover::next_veto_check(host_.database(), names, host_.wall_time_ms(), now));
+  runs_.insert_or_assign(group.name, std::move(run));
+}
+
+// Of a group that may run here: everything is as it is wanted, and the database says so.
+bool Executor::at_rest(const GroupFacts& group, const std::vector<std::string>& resources) const {
+  if (busy_.contains(group.name) || unpublished_since_.contains(group.name)) return false;
+  return std::all_of(resources.begin(), resources.end(), [&](const std::string& name) {
+    const Local& local = locals_.at(name);
+    const bool as_wanted = local.wanted ? local.phase == Phase::online : !active(local);
+    return as_wanted && !local.exhausted && !local.play_failure && !local.count_failure &&
+           local.clear_in == group.generation && host_.files_kept(name);
+  });
+}
+
+// Derived anew each time: a failover that came to nothing (its target died) is asked for again.
+void Executor::ask_for_failover(const GroupFacts& group, const Resources& resources) {
+  failover_asked_.erase(group.name);
+  if (group.failed || group.moving() || group.maintenance) return;
+  // A failover would have to stop a resource that is in maintenance.
+  if (std::any_of(resources.begin(), resources.end(),
+                  [&](const auto& r) { return r.maintenance && active(locals_[r.name]); }))
+    return;
+  for (const auto& facts : resources) {
+    const Local& local = locals_[facts.name];
+    if (local.phase != Phase::failed || !local.exhausted) continue;
+    if (facts.restart_action != 2 || !facts.persistent.value_or(group.persistent)) continue;
+    failover_asked_[group.name] = "resource '" + facts.name + "' failed " +
+                                  std::to_string(local.failures.size()) + " times: " + local.message;
+    return;
+  }
+}
+
+void Executor::watch_deadlines(const std::string& name, Local& local, Instant now) {
+  if (!pending(local) && local.phase != Phase::stuck) return;
+  if (now < local.deadline) {
+    wake(local.deadline);
+    return;
+  }
+  if (!ready(local)) return;
+  switch (local.phase) {
+    case Phase::online_pending:
+      local.count_failure = true;
+      local.message = "it did not come online within PendingTimeout";
+      break;
+    case Phase::terminating: {
+      monitor::Report late;
+      late.set_message("terminate was not answered");
+      on_failed(name, local, late, now);
+      wake(local.deadline);
+      return;
+    }
+    default:
+      break;
+  }
+  send(name, local, monitor::Order::TERMINATE, now);
+}
+
+bool Executor::is_permitted(const GroupRun& run, const std::string& resource, Local& local) const {
+  if (local.started_here || mutant(Mutant::starts_on_forbidden_node)) return true;
+  const Tree& tree = host_.database();
+  const Fitness own = failover::permission_to_start(tree, resource, host_.self(), host_.wall_time_ms());
+  if (!own.ok()) local.message = "Cannot start: node '" + node_name(tree, host_.self()) + "' " + own.text();
+  return own.ok() && run.permission.ok();
+}
+
+bool Executor::may_start(const GroupRun& run, const ResourceFacts& resource, Local& local, Instant now) {
+  const GroupFacts& group = run.group;
+  if (local.exhausted) {
+    if (resource.restart_action != 1 || resource.retry_period_ms == infinite || local.failures.empty())
+      return false;
+    if (mutant(Mutant::retry_stays_exhausted) && local.restarting) return false;
+    const Instant retry_at =
+        local.failures.back() + Duration::milliseconds(static_cast<int64_t>(resource.retry_period_ms));
+    if (now < retry_at) {
+      wake(retry_at);
+      return false;
+    }
+  }
+  if (!is_permitted(run, resource.name, local)) return false;
+  if (!announced_) return false;  // R4
+  if (is_disk_unclear(host_.database(), resource.name) || !claim_is_free(resource, local)) return false;
+  if (!(local.started_here && local.generation == group.generation) && !its_turn(group, now)) return false;
+  if (local.inherits_object) local.not_before = std::max(local.not_before, guard_until(resource.name));
+  if (now < local.not_before) {
+    wake(local.not_before);
+    return false;
+  }
+  if (!failover::guarded(host_.database(), resource)) {
+    if (!host_.has_lease()) {  // a node that has just joined gets it with the next heartbeats
+      awaits_lease_ = true;
+      return false;
+    }
+    if (!clear(group, resource.name, local, now) && !mutant(Mutant::guard_forgotten)) {  // R3
+      wake(guard_until(resource.name));
+      return false;
+    }
+    if (const NodeId other = failover::left_elsewhere(host_, resource.name); !other.is_none()) {  // R7
+      local.message = "it could not be ended on node '" + node_name(host_.database(), other) +
+                      "' and may still run there";
+      wake(now + terminate_again_after);  // its heartbeats may say otherwise by then
+      return false;
+    }
+  }
+  if (host_.take_files_failure(resource.name)) {
+    fail_resource(resource.name, local, host_.files_obstacle(resource.name), now);
+    wake(now + resource.restart_delay);
+    return false;
+  }
+  if (host_.files_ready(resource.name)) return true;
+  if (auto obstacle = host_.files_obstacle(resource.name); !obstacle.empty())
+    local.message = std::move(obstacle);
+  return false;
+}
+
+bool Executor::claim_is_free(const ResourceFacts& resource, Local& local) const {
+  if (former_claims_.empty()) return true;
+  const failover::Claim claim = failover::claim_of(host_.database(), resource.name);
+  for (auto [other, end] = former_claims_.equal_range(claim.object); other != end; ++other) {
+    const auto here = locals_.find(other->second);
+    const bool runs_here = here != locals_.end() && active(here->second);
+    if (other->second == resource.name || (claim.uniqueness != Uniqueness::cluster && !runs_here)) continue;
+    local.inherits_object = true;
+    local.message = "Waiting for resource '" + other->second + "', which still uses " + claim.description;
+    return false;
+  }
+  return true;
+}
+
+void Executor::evaluate_resource(const GroupRun& run, size_t i, Instant now) {
+  const ResourceFacts& resource = run.resources[i];
+  Local& local = *run.locals[i];
+  if (local.phase == Phase::failed && local.count_failure)
+    fail_resource(resource.name, local, local.message, now);
+  watch_deadlines(resource.name, local, now);
+  retire_if_replaced(resource.name, local, now);
+  clear(run.group, resource.name, local, now);
+  if ((run.group.maintenance || resource.maintenance) && !run.overrides_maintenance) return;
+  drive(run, i, now);
+  if (local.uses_files != active(local)) host_.files_used(resource.name, local.uses_files = active(local));
+}
+
+void Executor::drive(const GroupRun& run, size_t i, Instant now) {
+  const GroupFacts& group = run.group;
+  const ResourceFacts& resource = run.resources[i];
+  Local& local = *run.locals[i];
+  const bool goal = run.may_run && resource.persistent.value_or(group.persistent);
+  const bool providers_online = provided(run, i);
+  const bool keep = goal && providers_online && local.generation == group.generation;
+  local.wanted = goal && !local.exhausted;
+  if (!active(local) && local.wanted)
+    choose_monitor(resource, local);  // it starts while providers come online
+
+  switch (local.phase) {
+    case Phase::closed:
+    case Phase::offline:
+    case Phase::failed:
+      if (!goal) {
+        // What nobody wants online any more is Offline, whatever happened to it before.
+        if (!resource.persistent.value_or(group.persistent) || !local.exhausted) start_anew(local);
+        local.restarting = local.started_here = false;
+        return;
+      }
+      // A dependent that still runs belongs to the earlier start of this one.
+      if (!providers_online || alternative_comes(resource) || needed(run, i) ||
+          !may_start(run, resource, local, now))
+        return;
+      if (!local.wanted) choose_monitor(resource, local);
+      local.wanted = true;
+      if (!ready(local)) return;
+      if (!mutant(Mutant::retry_stays_exhausted)) local.exhausted = false;
+      local.started_here = true;
+      local.inherits_object = false;
+      local.generation = group.generation;
+      send(resource.name, local, monitor::Order::ONLINE, now);
+      return;
+    case Phase::online_pending:
+      if (!keep) send(resource.name, local, monitor::Order::TERMINATE, now);
+      return;
+    case Phase::online:
+      if (needed(run, i)) return;  // R2
+      if (local.play_failure) {
+        local.play_failure = false;
+        local.count_failure = true;
+        local.message = "an administrator asked for a failure";
+        send(resource.name, local, monitor::Order::TERMINATE, now);
+      } else if (!keep) {
+        send(resource.name, local, monitor::Order::OFFLINE, now);
+      }
+      return;
+    case Phase::offline_pending:
+    case Phase::terminating:
+    case Phase::stuck:
+      return;
+  }
+}
+
+void Executor::send(const std::string& name, Local& local, monitor::Order::Action action, Instant now) {
+  if (action == monitor::Order::ONLINE && local.order == 0) {
+    monitor::Order open;
+    open.set_order(next_order_++);
+    open.set_action(monitor::Order::OPEN);
+    open.set_resource(name);
+    open.set_monitor(local.monitor);
+    fill_online(open, name);
+    host_.order(std::move(open));
+  }
+  monitor::Order order;
+  order.set_order(next_order_++);
+  order.set_action(action);
+  order.set_resource(name);
+  fill_online(order, name);
+  order.set_monitor(local.monitor);
+  order.set_generation(local.generation);
+  local.order = order.order();
+  local.hangs = false;
+  const Duration limit = failover::read_resource(host_.database(), name).pending_timeout + report_slack;
+  switch (action) {
+    case monitor::Order::ONLINE:
+      order.set_expires_boottime_ns(static_cast<uint64_t>((now + order_valid).ns));
+      local.phase = Phase::online_pending;
+      local.deadline = now + limit;
+      local.published.clear();
+      local.handed_over = order.handed_over();
+      local.ordered_at = now;
+      local.claim = failover::claim_of(host_.database(), name).object;
+      break;
+    case monitor::Order::OFFLINE:
+      local.phase = Phase::offline_pending;
+      local.deadline = now + limit;
+      break;
+    default:
+      local.phase = Phase::terminating;
+      local.deadline = now + terminate_report_max;
+      break;
+  }
+  wake(local.deadline);
+  host_.order(std::move(order));
+}
+
+void Executor::terminate_all(Instant now) {
+  lost_ = true;
+  for (auto& [name, local] : locals_)
+    if (active(local) && local.phase != Phase::terminating && !local.left)
+      send(name, local, monitor::Order::TERMINATE, now);
+}
+
+bool Executor::all_offline() const {
+  return std::none_of(locals_.begin(), locals_.end(), [](const auto& l) { return active(l.second); });
+}
+
+bool Executor::all_stopped() const {
+  return std::all_of(locals_.begin(), locals_.end(),
+                     [&](const auto& l) { return !active(l.second) && host_.files_kept(l.first); });
+}
+
+bool Executor::owns_nothing() const {
+  if (!all_offline()) return false;
+  const Tree& tree = host_.database();
+  const bool drains = tree.get("cluster", cluster::DrainOnShutdown);
+  const auto index = failover::index_groups(tree);
+  const Survey survey(tree, host_.members(), host_.wall_time_ms(), {});
+  for (const auto& [name, resources] : index) {
+    GroupFacts group = failover::read_group(tree, name);
+    if (!group.exists || group.owner != host_.self() || group.maintenance) continue;
+    if (!group.move_to.is_none()) return false;
+    if (failover::cold_start_wait(tree, group, host_.wall_time_ms()).ns > 0) continue;
+    // What no other node can own stays in this node's name, offline, until somebody can. (This node stops, so
+    // it is none of those that can.)
+    if (drains && !survey.able(name, resources).empty()) return false;
+  }
+  return true;
+}
+
+void Executor::check_invariants() const {
+  for (const auto& [name, local] : locals_)
+    if (local.phase == Phase::online || local.phase == Phase::online_pending) {
+      HOLDFAST_ASSERT(local.generation != 0 && local.order != 0);  // R1
+      HOLDFAST_ASSERT(announced_ || adopted_);                     // R4
+    }
+  for (const auto& [name, local] : locals_) {
+    HOLDFAST_ASSERT(!active(local) || ready(local) || local.left);
+    HOLDFAST_ASSERT(!local.left || local.phase == Phase::stuck);  // R7
+  }
+}
+
+}  // namespace holdfast::core

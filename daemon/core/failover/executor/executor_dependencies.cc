@@ -1,0 +1,117 @@
+// The order in which the resources of a group start and stop (R2).
+#include <algorithm>
+
+#include "base/mutant.h"
+#include "core/failover/executor/executor.h"
+#include "model/properties/bounds.h"
+#include "model/state/storage_stack.h"
+
+namespace holdfast::core {
+
+using failover::GroupFacts;
+using failover::ResourceFacts;
+
+Executor::GroupRun Executor::read_run(const GroupFacts& group, const std::vector<std::string>& names) {
+  GroupRun run;
+  run.group = group;
+  run.resources.reserve(names.size());
+  for (const auto& name : names) {
+    run.locals.push_back(&locals_[name]);
+    run.locals.back()->group = group.name;
+    run.resources.push_back(failover::read_resource(host_.database(), name));
+  }
+  failover::order_nested_mounts(host_.database(), run.resources, [&](const ResourceFacts& outer) {
+    return outer.persistent.value_or(group.persistent) || active(locals_[outer.name]);
+  });
+  run.graph = failover::DependencyGraph(names, [&](size_t i) {
+    std::vector<std::string> providers;
+    for (const auto& either : run.resources[i].needs)
+      providers.insert(providers.end(), either.begin(), either.end());
+    return providers;
+  });
+  ask_for_failover(group, run.resources);
+  run.may_run = group_may_run(group) && !any_stuck(names);
+  // No resource outlives holdfastd, and a move that has begun must finish.
+  run.overrides_maintenance =
+      is_stopping() || (group.moving() && !group.maintenance && !mutant(Mutant::moves_despite_maintenance));
+  if (std::none_of(run.locals.begin(), run.locals.end(),
+                   [](const Local* local) { return local->started_here; }))
+    run.permission =
+        failover::permission_to_start(host_.database(), names, host_.self(), host_.wall_time_ms());
+  run.sound.resize(names.size());
+  for (const size_t i : run.graph.providers_first) run.sound[i] = is_sound(run, i);
+  return run;
+}
+
+// Handles reports of progress and success. Returns false if the whole group must be evaluated.
+bool Executor::advance(GroupRun& run, const std::set<std::string>& reported, Instant now) {
+  std::set<size_t> affected;
+  for (const auto& name : reported) {
+    const auto found = run.graph.index.find(name);
+    if (found == run.graph.index.end()) return false;
+    const size_t i = found->second;
+    if (pending(*run.locals[i])) continue;
+    run.sound[i] = is_sound(run, i);
+    affected.insert(i);
+    affected.insert(run.graph.providers[i].begin(), run.graph.providers[i].end());
+    affected.insert(run.graph.dependents[i].begin(), run.graph.dependents[i].end());
+  }
+  if (std::any_of(affected.begin(), affected.end(),
+                  [&](size_t i) { return run.sound[i] != is_sound(run, i); }))
+    return false;
+  for (const size_t i : affected) evaluate_resource(run, i, now);
+  if (std::none_of(run.locals.begin(), run.locals.end(), [](const Local* local) { return pending(*local); }))
+    return false;
+  wake(now + publish_after);
+  return true;
+}
+
+bool Executor::is_sound(const GroupRun& run, size_t i) {
+  const Local& local = *run.locals[i];
+  const ResourceFacts& resource = run.resources[i];
+  if (local.phase != Phase::online || local.generation != run.group.generation || local.play_failure)
+    return false;
+  const bool stays = (resource.maintenance && !run.overrides_maintenance) ||
+                     (run.may_run && resource.persistent.value_or(run.group.persistent));
+  return stays && !local.replaced && provided(run, i);
+}
+
+bool Executor::provided(const GroupRun& run, size_t i) {
+  const auto& needs = run.resources[i].needs;
+  return std::all_of(needs.begin(), needs.end(), [&](const auto& either) {
+    return std::any_of(either.begin(), either.end(), [&](const std::string& name) {
+      const auto provider = run.graph.index.find(name);
+      return provider != run.graph.index.end() && run.sound[provider->second];
+    });
+  });
+}
+
+// True if a running resource depends on resource `i` and has no sound alternative.
+bool Executor::needed(const GroupRun& run, size_t i) {
+  const std::string& name = run.resources[i].name;
+  const auto replaces_it = [&](const std::string& other) {
+    const auto found = run.graph.index.find(other);
+    return found != run.graph.index.end() && found->second != i && run.sound[found->second];
+  };
+  for (const size_t dependent : run.graph.dependents[i]) {
+    if (!active(*run.locals[dependent])) continue;
+    for (const auto& either : run.resources[dependent].needs)
+      if (std::find(either.begin(), either.end(), name) != either.end() &&
+          std::none_of(either.begin(), either.end(), replaces_it))
+        return true;
+  }
+  return false;
+}
+
+// A resource that needs one of two addresses waits for both if both are starting.
+bool Executor::alternative_comes(const ResourceFacts& resource) const {
+  return std::any_of(resource.needs.begin(), resource.needs.end(), [&](const auto& either) {
+    return either.size() > 1 && std::any_of(either.begin(), either.end(), [&](const auto& provider) {
+             auto it = locals_.find(provider);
+             return it != locals_.end() && it->second.phase == Phase::online_pending &&
+                    it->second.failures.empty();
+           });
+  });
+}
+
+}  // namespace holdfast::core

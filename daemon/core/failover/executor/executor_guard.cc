@@ -1,0 +1,52 @@
+// R3: from when on no node that was removed can still run a resource.
+#include <algorithm>
+
+#include "base/mutant.h"
+#include "core/failover/executor/executor.h"
+#include "model/properties/bounds.h"
+#include "model/state/storage_stack.h"
+
+namespace holdfast::core {
+
+using failover::GroupFacts;
+
+Instant Executor::guard_until() const {
+  return std::max(host_.guard_until(), all_held_at_);
+}
+
+Instant Executor::guard_until(const std::string& resource) const {
+  const bool unmounts = !guard_until().is_never() && failover::is_unfenced_mount(host_.database(), resource);
+  return guard_until() + (unmounts ? terminate_max : Duration());
+}
+
+// A node begins to hold its resources when its lease ends. Its groups may have been taken over already, or
+// not yet; they may also move on before the wait is over, so it never becomes shorter.
+void Executor::allow_for_holds(const failover::GroupIndex& index, Instant now) {
+  const Instant lease_over = host_.guard_until();
+  int64_t all = 0;
+  for (const auto& [name, resources] : index) all += std::ssize(resources);
+  if (now >= lease_over + hold_each * all) return;
+  const NodeSet members = host_.members();
+  std::map<NodeId, int64_t> had;
+  for (const auto& [name, resources] : index) {
+    const GroupFacts group = failover::read_group(host_.database(), name);
+    for (const NodeId node : {group.owner, group.previous_owner})
+      if (!node.is_none() && !members.contains(node)) had[node] += std::ssize(resources);
+  }
+  for (const auto& [node, count] : had) all_held_at_ = std::max(all_held_at_, lease_over + hold_each * count);
+}
+
+// Once true it stays true in this generation, whoever is removed later: only owners run a resource. What
+// the last owner said counts for what was in the group by then.
+bool Executor::clear(const GroupFacts& group, const std::string& resource, Local& local, Instant now) {
+  if (local.clear_in == group.generation) return true;
+  const bool handed_over =
+      group.settled() && !mutant(Mutant::waits_for_nobody) &&
+      (mutant(Mutant::wait_lost_with_the_move) ||
+       host_.database().get(resource_path(resource), resource::StateGeneration) == group.settled_generation);
+  if (!handed_over && now < guard_until(resource)) return false;
+  local.clear_in = group.generation;
+  return true;
+}
+
+}  // namespace holdfast::core

@@ -1,0 +1,190 @@
+// Which resource monitor runs what, what its death means, and what is left after it.
+#include <algorithm>
+
+#include "base/mutant.h"
+#include "core/failover/executor/executor.h"
+#include "model/properties/fields.h"
+#include "model/state/left.h"
+
+namespace holdfast::core {
+
+using failover::ResourceFacts;
+
+namespace {
+
+constexpr const char* unsure = "?";  // what the database says is to be set right
+
+}  // namespace
+
+// R6.
+void Executor::choose_monitor(const ResourceFacts& resource, Local& local) {
+  if (resource.separate_monitor) local.alone = false;
+  std::string monitor = failover::monitor_of(host_.database(), resource, local.alone);
+  if (monitor == local.monitor) return;
+  close_instance(resource.name, local);
+  local.monitor = std::move(monitor);
+}
+
+// What is not active, but known to its monitor.
+void Executor::close_instance(const std::string& name, Local& local) {
+  if (local.order == 0) return;
+  if (ready(local)) {
+    monitor::Order order;
+    order.set_order(next_order_++);
+    order.set_action(monitor::Order::CLOSE);
+    order.set_resource(name);
+    order.set_monitor(local.monitor);
+    host_.order(std::move(order));
+  }
+  local.order = 0;
+  if (local.phase == Phase::offline) local.phase = Phase::closed;
+}
+
+void Executor::end_idle_monitors() {
+  std::set<std::string> needed;
+  for (const auto& [name, local] : locals_)
+    if (!local.monitor.empty() && ((active(local) && !local.left) || local.wanted || local.unswept))
+      needed.insert(local.monitor);
+  for (const auto& gone : monitors_.need(needed))
+    for (auto& [name, local] : locals_)
+      if (local.monitor == gone) close_instance(name, local);
+}
+
+// It has terminated everything, or it was swept; what is left all the same is stuck.
+void Executor::monitor_died(const MonitorDied& death, Instant now) {
+  const bool ran = monitors_.ready(death.monitor);
+  monitors_.ended(death.monitor);
+  std::vector<Left> left = death.left;
+  for (auto& [name, local] : locals_) {
+    if (local.monitor != death.monitor || local.left) continue;
+    if (death.unswept && active(local) && !mutant(Mutant::failed_sweep_ignored)) {
+      left.push_back({name, "its resource monitor died, and nobody could look what it left: " + death.why});
+      local.unswept = true;
+      continue;
+    }
+    const bool cannot_start = !ran && !death.asked && local.wanted && !death.monitor.empty();
+    const bool counts = local.phase == Phase::online || local.phase == Phase::online_pending || cannot_start;
+    // Failed resources are unknown to the next monitor too; they are opened when they are started again.
+    local.order = 0;
+    if (local.phase != Phase::failed) local.phase = Phase::closed;
+    local.play_failure = local.count_failure = false;
+    local.published.clear();
+    if (!counts) continue;
+    const bool own = death.monitor == "resource/" + name;
+    if (name == death.culprit || own) {
+      local.alone = local.alone || !own;
+      fail_resource(name, local, "its resource monitor died: " + death.why, now);
+      continue;
+    }
+    const auto own_failures = local.failures;
+    fail_resource(name, local, "the resource monitor died", now);
+    // One death must not exhaust a whole group at once: it is tried here again, and its own next failure
+    // counts.
+    local.phase = Phase::closed;
+    local.exhausted = false;
+    if (!mutant(Mutant::monitor_death_counts)) local.failures = own_failures;
+    local.restarting = true;
+    local.not_before = now + failover::read_resource(host_.database(), name).restart_delay;
+  }
+  keep_left(left);
+}
+
+// R7. No monitor can end it any more, only another sweep.
+void Executor::keep_left(const std::vector<Left>& left) {
+  if (mutant(Mutant::failed_sweep_ignored)) return;
+  std::map<std::string, std::string> found;
+  for (const auto& one : left) {
+    std::string& text = found[one.resource];
+    text += (text.empty() ? "" : "; ") + one.what;
+  }
+  for (const auto& [name, what] : found) {
+    Local& local = locals_[name];
+    if (local.group.empty()) local.group = host_.database().get(resource_path(name), resource::Group);
+    const std::string message = "it could not be ended: " + what;
+    if (!local.left) host_.event("RESOURCE_STATE", name, "", "Failed", message);
+    local.phase = Phase::stuck;
+    local.left = true;
+    local.order = 0;
+    local.deadline = Instant::infinite();
+    local.restarting = local.hangs = local.held = false;
+    local.published.clear();
+    local.message = message;
+  }
+}
+
+void Executor::left_swept(const LeftSwept& swept) {
+  for (auto& [name, local] : locals_) {
+    if (swept.monitor == local.monitor) local.unswept = false;
+    if (!local.left || local.unswept ||
+        std::any_of(swept.left.begin(), swept.left.end(),
+                    [&name = name](const Left& left) { return left.resource == name; }))
+      continue;
+    local.left = false;
+    local.phase = local.exhausted ? Phase::failed : Phase::closed;
+    local.message = "what could not be ended has ended at last";
+    host_.event("RESOURCE_STATE", name, "Failed", "Offline", local.message);
+  }
+  keep_left(swept.left);
+}
+
+bool Executor::any_stuck(const std::vector<std::string>& resources) const {
+  return std::any_of(resources.begin(), resources.end(),
+                     [&](const auto& name) { return locals_.at(name).phase == Phase::stuck; });
+}
+
+// What an earlier life said is renewed along with the first word of this one, or taken back: whatever a
+// restarted machine ran has ended.
+void Executor::renew_left(Edit& edit, uint64_t joins) {
+  const Tree& tree = host_.database();
+  for (const auto& name : tree.children("resources")) {
+    const std::string path = failover::left_path(name, host_.self());
+    if (!tree.exists(path)) continue;
+    auto it = locals_.find(name);
+    if (it == locals_.end() || !it->second.left) {
+      edit.remove(path);
+      continue;
+    }
+    edit.set(path, left::Joins, joins);
+    it->second.told = unsure;
+  }
+}
+
+// Everybody has to know: while it may run here no other node starts it, not even when this one is gone.
+void Executor::tell_left() {
+  if (telling_left_ || !announced_) return;
+  const Tree& tree = host_.database();
+  Edit edit;
+  std::string names;
+  std::map<std::string, std::string> told;
+  for (auto& [name, local] : locals_) {
+    const std::string now_left = local.phase == Phase::stuck ? local.message : "";
+    if (!local.told.empty() && !tree.exists(resource_path(name)))
+      local.told.clear();  // the note went with it
+    if (now_left == local.told || !tree.exists(resource_path(name))) continue;
+    const std::string path = failover::left_path(name, host_.self());
+    edit.require_key(resource_path(name));
+    if (now_left.empty()) {
+      if (tree.exists(path)) edit.remove(path);
+    } else {
+      edit.set(path, left::What, now_left)
+          .set(path, node::Joins, tree.get(node_path(host_.self()), node::Joins));
+      if (!tree.find_value(path, left::Since)) edit.set(path, left::Since, host_.wall_time_ms());
+    }
+    told[name] = now_left;
+    names += (names.empty() ? "'" : ", '") + name + "'";
+  }
+  if (told.empty()) return;
+  telling_left_ = true;
+  host_.propose(edit.done(),
+                "what could not be ended on node '" + node_name(tree, host_.self()) + "': " + names,
+                [this, told = std::move(told)](const Status& status) {
+                  telling_left_ = false;
+                  wake_at_ = Instant{1};
+                  // A resource was deleted meanwhile, or nobody knows whether it was done: looked at again.
+                  for (const auto& [name, text] : told)
+                    if (auto it = locals_.find(name); it != locals_.end())
+                      it->second.told = status ? text : unsure;
+                });
+}
+
+}  // namespace holdfast::core

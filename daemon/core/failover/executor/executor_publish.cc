@@ -1,0 +1,237 @@
+// What the executor says: orders with everything that the plug-in needs, and states for the database.
+#include <algorithm>
+
+#include "base/mutant.h"
+#include "base/time/lifetimes.h"
+#include "core/failover/executor/executor.h"
+#include "core/failover/placement/policy.h"
+#include "model/properties/bounds.h"
+#include "model/properties/fields.h"
+#include "model/state/group_state.h"
+#include "model/state/left.h"
+#include "model/state/parameters.h"
+#include "model/state/storage_stack.h"
+
+namespace holdfast::core {
+
+using failover::GroupFacts;
+using failover::ResourceFacts;
+
+void Executor::fill_online(monitor::Order& order, const std::string& name) const {
+  const Tree& tree = host_.database();
+  const ResourceFacts facts = failover::read_resource(tree, name);
+  const GroupFacts group = failover::read_group(tree, facts.group);
+  order.set_type(facts.type);
+  order.set_pending_timeout_ms(
+      static_cast<uint32_t>(std::min<int64_t>(facts.pending_timeout.ms(), INT32_MAX)));
+  order.set_looks_alive_ms(static_cast<uint32_t>(std::min<uint64_t>(facts.looks_alive_ms, UINT32_MAX)));
+  order.set_is_alive_ms(static_cast<uint32_t>(std::min<uint64_t>(facts.is_alive_ms, UINT32_MAX)));
+  order.set_deadlock_timeout_ms(
+      static_cast<uint32_t>(std::min<int64_t>(facts.deadlock_timeout.ms(), UINT32_MAX)));
+  order.set_generation(group.generation);
+  order.set_stop_with_lease(failover::is_unfenced_mount(tree, name));
+  // Not what it never got: then the kernel of an earlier owner may still answer for an address.
+  order.set_handed_over(group.settled() &&
+                        tree.get(resource_path(name), resource::EndedGeneration) == group.settled_generation);
+  const uint64_t counter = group.generation + facts.key_offset;
+  order.set_reservation_key(ReservationKey::make(host_.cluster_tag(), counter, host_.self()).value);
+  // The victim is fixed by the committed change of owner; nobody reads the LUN to choose one.
+  if (!group.previous_owner.is_none() && group.generation > 1)
+    order.set_victim_key(ReservationKey::make(host_.cluster_tag(), counter - 1, group.previous_owner).value);
+  add_parameters(tree, name, &order);
+  const auto add_provider = [&](const std::string& provider, const std::string& prefix) {
+    auto it = locals_.find(provider);
+    if (it == locals_.end()) return;
+    auto* p = order.add_providers();
+    p->set_name(provider);
+    p->set_value(tree.get(resource_path(provider), resource::Type));
+    for (const auto& item : it->second.published) p->add_list(prefix + item);
+  };
+  for (const auto& provider : facts.dependencies) add_provider(provider, "");
+  // These types verify that their device is on one of their disks. The prefix keeps an indirect disk from
+  // becoming their default device.
+  if (facts.type == "filesystem" || facts.type == "iscsi-target")
+    for (const auto& disk : failover::indirect_disks(tree, facts)) add_provider(disk, "Indirect");
+}
+
+uint64_t Executor::published_state(const Local& local) {
+  const auto number = [](ResourceState state) { return static_cast<uint64_t>(state); };
+  switch (local.phase) {
+    case Phase::online:
+      return number(ResourceState::online);
+    case Phase::failed:
+    case Phase::stuck:
+      return number(ResourceState::failed);
+    case Phase::online_pending:
+      return number(ResourceState::online_pending);
+    case Phase::offline_pending:
+    case Phase::terminating:
+      return number(ResourceState::offline_pending);
+    case Phase::closed:
+    case Phase::offline:
+      return number(local.restarting ? ResourceState::online_pending : ResourceState::offline);
+  }
+  return number(ResourceState::offline);
+}
+
+namespace {
+// It failed because something was stuck, and goes on by itself.
+void forgive(Edit& edit, const std::string& path) {
+  for (const auto name : Names{group::Failed, group::FailedSince, group::StuckGeneration})
+    edit.unset(path, name);
+}
+// What a name server was told stays there while the name is offline, and has to be known when the name is
+// changed or deleted.
+bool outlives_it(const Tree::Key& key) {
+  return key.get(resource::Type) == "network-name";
+}
+}  // namespace
+
+// What the database does not say yet, or says differently.
+void Executor::add_states(Edit& edit, std::string& what, const GroupFacts& group,
+                          const std::vector<std::string>& resources) const {
+  const Tree& tree = host_.database();
+  for (const auto& name : resources) {
+    const Local& local = locals_.at(name);
+    const std::string path = resource_path(name);
+    const Tree::Key& key = tree.key(path);
+    uint64_t state = published_state(local);
+    // Its last files are on the way: a version that somebody restores now would not be the newest for long.
+    if (state == static_cast<uint64_t>(ResourceState::offline) && !host_.files_kept(name))
+      state = static_cast<uint64_t>(ResourceState::offline_pending);
+    const bool current = key.get(resource::StateGeneration) == group.generation && key.find(resource::State);
+    const uint64_t known = current ? key.get(resource::State) : static_cast<uint64_t>(ResourceState::offline);
+    const bool online = local.phase == Phase::online;
+    const bool same_message = local.message.empty() || key.get(resource::Message) == local.message;
+    const bool same_published = !online || key.get(resource::Published) == local.published;
+    const uint64_t restarts = local.failures.size();
+    const bool same_restarts = (current ? key.get(resource::Restarts) : 0) == restarts;
+    // Kept in the database, so that the next owner knows it too. An administrator's word counts more.
+    const bool alone = local.alone && !key.find(resource::SeparateMonitor);
+    if (alone) edit.set(path, resource::SeparateMonitor, uint64_t{1});
+    if (known == state && same_message && same_restarts && (same_published || !current) && !alone) continue;
+    edit.require_key(path)
+        .set(path, resource::State, state)
+        .set(path, resource::StateGeneration, group.generation)
+        .set(path, resource::Message, local.message);
+    if (restarts != 0)
+      edit.set(path, resource::Restarts, restarts);
+    else if (key.find(resource::Restarts))
+      edit.unset(path, resource::Restarts);
+    if (online && !local.ordered_at.is_never())
+      edit.set(path, resource::OnlineMs, static_cast<uint64_t>((local.online_since - local.ordered_at).ms()));
+    if (online && !local.published.empty())
+      edit.set(path, resource::Published, local.published);
+    else if (key.find(resource::Published) && !outlives_it(key))
+      edit.unset(path, resource::Published);
+    what += (what.empty() ? "" : ", ") + name;
+  }
+}
+
+void Executor::release_claims(Edit& edit, const GroupFacts& group, const std::string& resource, Instant now) {
+  const std::string path = resource_path(resource);
+  const Tree::Key& key = host_.database().key(path);
+  if (key.find(resource::FormerClaims) == nullptr) return;
+  const Local& local = locals_.at(resource);
+  if (local.clear_in != group.generation) return wake(std::max(now, guard_until(resource)));
+  if ((active(local) && local.claim.empty()) || !failover::left_elsewhere(host_, resource).is_none()) return;
+  std::vector<std::string> in_use;
+  if (active(local) && local.claim != failover::claim_of(host_.database(), resource).object)
+    in_use = {local.claim};
+  if (!in_use.empty() && key.get(resource::FormerClaims) == in_use) return;
+  edit.require_unchanged(path, Sequence{key.newest_below});
+  if (in_use.empty())
+    edit.unset(path, resource::FormerClaims);
+  else
+    edit.set(path, resource::FormerClaims, in_use);
+}
+
+// One update for everything of the group that changed: states, the release of a planned move, a request to
+// fail over.
+void Executor::publish(const GroupFacts& group, const std::vector<std::string>& resources, Instant now) {
+  if (busy_.count(group.name)) return;
+  const Tree& tree = host_.database();
+  const std::string path = group_path(group.name);
+  bool settled = true, ended = true;
+  const bool kept = std::all_of(resources.begin(), resources.end(),
+                                [&](const std::string& name) { return host_.files_kept(name); });
+  std::string stuck;
+  const auto count = [&](const std::string& name) {
+    const Local& local = locals_.at(name);
+    if (local.group != group.name) return;
+    settled = settled && !pending(local);
+    // Nobody else starts it before the database says that nothing is left of it here (R7).
+    ended = ended && !active(local) && local.told.empty() && host_.files_kept(name);
+    if (local.phase == Phase::stuck) stuck = "resource '" + name + "': " + local.message;
+  };
+  std::for_each(resources.begin(), resources.end(), count);
+  std::for_each(deleted_.begin(), deleted_.end(), count);  // they may still run
+  Edit edit;
+  std::string what;
+  add_states(edit, what, group, resources);
+  for (const auto& name : resources) release_claims(edit, group, name, now);
+  bool urgent = settled;
+  // R5: what is said about the whole group holds for the group as it is now, not for a later move.
+  const auto about_group = [&](const std::string& text) {
+    edit.require_unchanged(path, Sequence{tree.find(path)->changed_at});
+    what += what.empty() ? text : " (" + text + ")";
+    urgent = true;
+  };
+  auto asked = failover_asked_.find(group.name);
+  if (group.moving() && !group.released() && (ended || mutant(Mutant::releases_too_early))) {
+    edit.set(path, group::ReleasedGeneration, group.generation);
+    // R3: of this node, and through it of all that had the group before.
+    if (mutant(Mutant::wait_lost_with_the_move) ||
+        std::all_of(resources.begin(), resources.end(),
+                    [&](const auto& name) { return locals_.at(name).clear_in == group.generation; }))
+      edit.set(path, group::SettledGeneration, group.generation);
+    for (const auto& name : resources) {
+      // Whoever took it over from a dead node, which it may not hear, has to have had it for as long as that
+      // node's kernel can answer for an address.
+      const Local& local = locals_.at(name);
+      const bool alone = local.handed_over || now - local.online_since >= address_conflict_wait;
+      if (local.online_in == group.generation && alone)
+        edit.require_key(resource_path(name))
+            .set(resource_path(name), resource::EndedGeneration, group.generation);
+    }
+    if (group.stuck()) forgive(edit, path);
+    about_group("released");
+  } else if (!stuck.empty() && !group.failed) {
+    edit.set(path, group::Failed, uint64_t{1})
+        .set(path, group::FailedSince, host_.wall_time_ms())
+        .set(path, group::StuckGeneration, group.generation)
+        .set(path, group::Reason, "failed: " + stuck);
+    about_group("failed");
+  } else if (stuck.empty() && group.stuck()) {
+    forgive(edit, path);
+    edit.set(path, group::Reason, "goes on: what could not be ended has ended");
+    about_group("goes on");
+  } else if (asked != failover_asked_.end() && !group.failover_wanted() && kept) {
+    edit.set(path, group::FailoverRequested, group.generation).set(path, group::Reason, asked->second);
+    about_group("asks for a failover");
+  }
+  if (edit.empty()) {
+    unpublished_since_.erase(group.name);
+    return;
+  }
+  if (!urgent) {
+    Instant since = unpublished_since_.emplace(group.name, now).first->second;
+    if (now < since + publish_after) {
+      wake(since + publish_after);
+      return;
+    }
+  }
+  unpublished_since_.erase(group.name);
+  edit.require_equal(path, group::Owner, group.owner.value)
+      .require_equal(path, group::Generation, group.generation);
+  busy_.insert(group.name);
+  host_.propose(
+      edit.done(),
+      "state of " + (what.empty() ? group.name : what) + " on node '" + node_name(tree, host_.self()) + "'",
+      [this, name = group.name](const Status&) {
+        busy_.erase(name);
+        wake_at_ = Instant{1};  // look again with the next event
+      });
+}
+
+}  // namespace holdfast::core

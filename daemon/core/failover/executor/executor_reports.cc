@@ -1,0 +1,267 @@
+// What the resource monitor reports, and the ladder of failures.
+#include <algorithm>
+
+#include "base/mutant.h"
+#include "core/failover/executor/executor.h"
+#include "model/properties/bounds.h"
+#include "model/properties/fields.h"
+#include "model/properties/secrets.h"
+
+namespace holdfast::core {
+
+using failover::ResourceFacts;
+
+namespace {
+constexpr Duration order_again_after = Duration::milliseconds(50);
+
+const char* state_name(monitor::State state) {
+  switch (state) {
+    case monitor::ONLINE:
+      return "Online";
+    case monitor::OFFLINE:
+      return "Offline";
+    case monitor::FAILED:
+      return "Failed";
+    case monitor::ONLINE_PENDING:
+      return "OnlinePending";
+    case monitor::OFFLINE_PENDING:
+      return "OfflinePending";
+    default:
+      return "Initializing";
+  }
+}
+
+std::vector<std::string> published_by(const monitor::Report& report) {
+  std::vector<std::string> out;
+  for (const auto& p : report.published()) out.push_back(p.name() + "=" + p.value());
+  return out;
+}
+}  // namespace
+
+void Executor::on_report(monitor::Report report, Instant now) {
+  auto it = locals_.find(report.resource());
+  if (it == locals_.end()) return;
+  Local& local = it->second;
+  report.set_message(without_secrets_of(host_.database(), report.resource(), report.message()));
+  reported_[local.group].insert(report.resource());
+  agenda_.add(local.group);
+  // Reports about an order that was followed by a newer one say nothing any more.
+  if (local.left || (report.order() != 0 && report.order() != local.order)) return;
+  if (report.held() != local.held) {
+    local.held = report.held();
+    host_.event("RESOURCE_HELD", report.resource(), "", local.held ? "held" : "released",
+                local.held ? "the working lease of this node lapsed" : "the lease was renewed");
+  }
+  const Phase before = local.phase;
+  switch (report.state()) {
+    case monitor::ONLINE:
+      if (local.phase != Phase::online_pending && local.phase != Phase::online) return;
+      if (local.phase == Phase::online && report.order() == 0 && report.published().empty()) return;
+      local.phase = Phase::online;
+      if (before != Phase::online) local.online_in = local.generation, local.online_since = now;
+      local.restarting = false;
+      local.published = published_by(report);
+      if (const uint32_t pid = monitors_.pid(local.monitor); pid != 0)
+        local.published.push_back("MonitorProcessId=" + std::to_string(pid));
+      local.message = report.message();
+      break;
+    case monitor::ONLINE_PENDING:
+    case monitor::OFFLINE_PENDING: {  // progress; unsolicited: a failure that is being ended, Failed follows
+      const auto facts = failover::read_resource(host_.database(), report.resource());
+      if (local.phase == Phase::online_pending || local.phase == Phase::offline_pending)
+        local.deadline = std::max(local.deadline, now + facts.pending_timeout);
+      return;
+    }
+    case monitor::OFFLINE:
+      on_offline(report.resource(), local, report, now);
+      break;
+    case monitor::FAILED:
+      on_failed(report.resource(), local, report, now);
+      break;
+    default:
+      return;
+  }
+  const bool succeeded = (before == Phase::online_pending && local.phase == Phase::online) ||
+                         (before == Phase::offline_pending && report.state() == monitor::OFFLINE);
+  if (!succeeded) runs_.erase(local.group);
+  if (before != local.phase)
+    host_.event("RESOURCE_STATE", report.resource(), "", state_name(report.state()), report.message());
+}
+
+void Executor::on_offline(const std::string& name, Local& local, const monitor::Report& report, Instant now) {
+  switch (local.phase) {
+    case Phase::online:
+    case Phase::online_pending:
+      // The lease lapsed on the way to the monitor: what was not started has not failed.
+      if (report.order() != 0 && report.error() == static_cast<uint32_t>(ErrorCode::not_member)) {
+        local.phase = Phase::offline;
+        local.restarting = true;
+        local.not_before = now + order_again_after;
+        local.message = report.message();
+        return;
+      }
+      fail_resource(name, local, report.message().empty() ? "it went offline by itself" : report.message(),
+                    now);
+      return;
+    case Phase::offline_pending:
+    case Phase::terminating:
+      // Only the answer to the order counts: an unsolicited report may have been sent before it. Unless there
+      // was one already, that it hangs.
+      if (report.order() == 0 && !local.hangs) return;
+      break;
+    case Phase::stuck:
+      break;
+    default:
+      return;
+  }
+  local.phase = Phase::offline;
+  local.published.clear();
+  if (report.dirty()) {
+    local.message = "ended by force: " + report.message();
+    host_.event("RESOURCE_DIRTY", name, "", "Offline", local.message);
+  }
+  if (local.count_failure) {
+    local.count_failure = false;
+    fail_resource(name, local, local.message, now);
+  } else if (!report.dirty()) {
+    local.message.clear();
+  }
+}
+
+void Executor::on_failed(const std::string& name, Local& local, const monitor::Report& report, Instant now) {
+  switch (local.phase) {
+    case Phase::offline_pending:
+      if (report.order() == 0) {  // it failed by itself just before, and its monitor has ended it
+        if (!report.dirty()) fail_resource(name, local, report.message(), now);
+        return;
+      }
+      // An orderly end did not work: by force.
+      local.message = "offline failed: " + report.message();
+      if (ready(local)) send(name, local, monitor::Order::TERMINATE, now);
+      return;
+    case Phase::terminating:
+      if (report.order() == 0 && report.state() == monitor::FAILED && !local.hangs)
+        return;  // the answer to terminate follows
+      if (still_hangs(name, local, report, now)) return;
+      // Terminate must succeed. When it does not, nothing may take this over but a disk's preempt.
+      local.phase = Phase::stuck;
+      local.deadline = now + terminate_again_after;
+      local.message = "it could not be ended: " + report.message();
+      host_.event("RESOURCE_STATE", name, "", "Failed", local.message);
+      return;
+    case Phase::online:
+    case Phase::online_pending:
+      if (report.dirty() && ready(local)) {  // its monitor is not sure that it has ended
+        local.message = report.message();
+        local.count_failure = true;
+        send(name, local, monitor::Order::TERMINATE, now);
+        return;
+      }
+      fail_resource(name, local, report.message(), now);
+      return;
+    default:
+      return;
+  }
+}
+
+// A terminate that does not return: its monitor ends for it after DeadlockTimeout, and then the resource has
+// ended. Only when that does not come either is it stuck.
+bool Executor::still_hangs(const std::string& name, Local& local, const monitor::Report& report,
+                           Instant now) {
+  if (report.error() != static_cast<uint32_t>(ErrorCode::timeout)) return false;
+  const Duration limit = failover::read_resource(host_.database(), name).deadlock_timeout;
+  if (limit >= Duration::milliseconds(infinite)) return false;
+  local.hangs = true;
+  local.deadline = now + limit + deadlock_slack;
+  local.message = "its terminate hangs, its monitor will be ended: " + report.message();
+  return true;
+}
+
+// It has ended. One more failure: it is started again here, or this node gives up.
+void Executor::fail_resource(const std::string& name, Local& local, const std::string& why, Instant now) {
+  const ResourceFacts facts = failover::read_resource(host_.database(), name);
+  local.published.clear();
+  local.phase = Phase::failed;
+  local.play_failure = local.count_failure = false;
+  local.message = why.empty() ? "it failed" : why;
+  if (on_probation() && !host_.ready()) {  // nobody knows its rules yet
+    local.count_failure = true;
+    return;
+  }
+  while (!local.failures.empty() && now - local.failures.front() > facts.restart_period)
+    local.failures.pop_front();
+  local.failures.push_back(now);
+  host_.event("RESOURCE_STATE", name, "", "Failed", local.message);
+  if (facts.maintenance || failover::read_group(host_.database(), local.group).maintenance) {
+    local.failures.pop_back();  // told, but nothing is done and nothing counted
+    return;
+  }
+  if (facts.restart_action != 0 && local.failures.size() <= facts.restart_threshold) {
+    local.phase = Phase::offline;
+    local.restarting = true;
+    local.not_before = now + facts.restart_delay;
+    return;
+  }
+  local.exhausted = true;
+  local.restarting = false;
+}
+
+std::vector<std::string> Executor::held() const {
+  std::vector<std::string> out;
+  for (const auto& [name, local] : locals_)
+    if (local.held && active(local)) out.push_back(name);
+  return out;
+}
+
+void Executor::start_anew(Local& local) {
+  local.failures.clear();
+  local.exhausted = false;
+  local.restarting = false;
+  local.not_before = {};
+  if (local.phase != Phase::failed) return;
+  local.phase = local.order == 0 ? Phase::closed : Phase::offline;
+  local.count_failure = false;
+}
+
+void Executor::on_committed(const std::vector<ChangeNotice>& notices) {
+  using Kind = ChangeNotice::Kind;
+  agenda_.add_changed(host_.database(), notices);
+  if (locals_.empty()) return;
+  std::map<std::string_view, bool> anew;  // groups, and whether in another generation
+  for (const auto& n : notices) {
+    if (n.key.rfind("groups/", 0) == 0) {
+      // A new generation, or the end of Failed, starts with a clean record.
+      const bool generation =
+          n.kind == Kind::key_created || (n.name == group::Generation && n.kind == Kind::value_set);
+      const bool forgiven = n.name == group::Failed && n.kind == Kind::value_deleted;
+      if (generation || forgiven) anew[std::string_view(n.key).substr(7)] |= generation;
+    }
+    if (n.key.rfind("resources/", 0) != 0) continue;
+    auto it = locals_.find(n.key.substr(10));
+    if (it == locals_.end()) continue;
+    Local& local = it->second;
+    if (n.name == resource::State && n.kind == Kind::value_deleted) {  // an administrator asks to start anew
+      start_anew(local);
+      if (!active(local)) local.message.clear();
+    }
+    if (n.name == resource::FormerClaims && announced_) local.inherits_object = true;
+    // Whoever ran it in its last group may be another node.
+    if (n.name == resource::Group || n.kind == Kind::key_created) local.clear_in = 0;
+    if ((n.name == resource::Group || n.name == resource::Type || n.kind == Kind::key_deleted) &&
+        announced_ && !mutant(Mutant::instance_outlives_resource))
+      local.replaced = true;
+    // Before that it is what the log tells of the past.
+    if (n.name == resource::FailRequest && n.kind == Kind::value_set && local.phase == Phase::online &&
+        announced_)
+      local.play_failure = true;
+  }
+  if (anew.empty()) return;
+  for (auto& [name, local] : locals_) {
+    const auto group = anew.find(local.group);
+    if (group == anew.end()) continue;
+    start_anew(local);
+    if (group->second && !active(local)) local.message.clear();
+  }
+}
+
+}  // namespace holdfast::core

@@ -1,0 +1,54 @@
+#include "core/failover/placement/failover_time.h"
+
+#include <algorithm>
+#include <map>
+
+#include "model/properties/bounds.h"
+#include "model/state/facts.h"
+#include "model/state/group_state.h"
+#include "model/state/storage_stack.h"
+
+namespace holdfast::core {
+namespace {
+
+// The longest way through the dependencies.
+class Schedule {
+ public:
+  Schedule(const Tree& tree, const Timing& timing) : tree_(tree), timing_(timing) {}
+
+  bool measured() const { return measured_; }
+  // 0: it is not started.
+  Duration online_after(const std::string& name) {
+    const auto [known, fresh] = online_after_.try_emplace(name);
+    if (!fresh || resource_state(tree_, name) != ResourceState::online) return known->second;
+    const Tree::Key& key = tree_.key(resource_path(name));
+    measured_ = measured_ && key.find(resource::OnlineMs) != nullptr;
+    const auto facts = failover::read_resource(tree_, name);
+    Duration begins = detection_max(timing_) + failover::read_group(tree_, facts.group).start_delay;
+    if (!failover::guarded(tree_, facts)) begins = std::max(begins, takeover_unguarded_from(timing_));
+    if (failover::is_unfenced_mount(tree_, name))
+      begins = std::max(begins, takeover_unguarded_from(timing_) + terminate_max);
+    for (const auto& provider : facts.dependencies) begins = std::max(begins, online_after(provider));
+    return known->second =
+               begins + Duration::milliseconds(static_cast<uint32_t>(key.get(resource::OnlineMs)));
+  }
+
+ private:
+  const Tree& tree_;
+  const Timing& timing_;
+  std::map<std::string, Duration> online_after_;
+  bool measured_ = true;
+};
+
+}  // namespace
+
+std::optional<Duration> expected_failover(const Tree& tree, const Timing& timing,
+                                          const std::vector<std::string>& resources) {
+  Schedule schedule(tree, timing);
+  Duration last;
+  for (const auto& name : resources) last = std::max(last, schedule.online_after(name));
+  if (last.ns == 0 || !schedule.measured()) return std::nullopt;
+  return last;
+}
+
+}  // namespace holdfast::core

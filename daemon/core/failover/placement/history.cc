@@ -1,0 +1,57 @@
+#include "core/failover/placement/history.h"
+
+#include <algorithm>
+
+#include "model/properties/fields.h"
+#include "model/state/facts.h"
+
+namespace holdfast::core {
+namespace {
+
+constexpr size_t bytes_max = 1024 * 1024;  // of all groups: a small part of the database
+constexpr size_t entries_max = 8;
+constexpr size_t entry_overhead = 200;  // its key and the names of its values
+
+std::string history_path(const std::string& group) {
+  return group_path(group) + "/History";
+}
+
+// Generations as they are written; anything else is nobody's.
+uint64_t generation_of(const std::string& name) {
+  return name.size() <= 19 && name.find_first_not_of("0123456789") == std::string::npos ? std::stoull(name)
+                                                                                        : 0;
+}
+
+}  // namespace
+
+void add_to_history(Edit* edit, const Tree& tree, const std::string& group, const OwnerChange& change,
+                    size_t groups) {
+  const std::string path = history_path(group);
+  const size_t size = change.reason.size() + change.question.size() + entry_overhead;
+  const size_t keep = std::min(entries_max, bytes_max / std::max<size_t>(1, groups) / size);
+  auto names = tree.children(path);
+  std::sort(names.begin(), names.end(),
+            [](const auto& a, const auto& b) { return generation_of(a) < generation_of(b); });
+  const size_t left = keep == 0 ? 0 : keep - 1;
+  for (size_t i = 0; i + left < names.size(); ++i) edit->remove(path + "/" + names[i]);
+  if (keep == 0) return;
+  const std::string entry = path + "/" + std::to_string(change.generation);
+  edit->set(entry, history::Time, change.wall_ms)
+      .set(entry, history::From, change.from.value)
+      .set(entry, history::To, change.to.value)
+      .set(entry, history::Reason, change.reason);
+  if (!change.question.empty()) edit->set(entry, history::Question, change.question);
+}
+
+std::vector<OwnerChange> read_history(const Tree& tree, const std::string& group) {
+  std::vector<OwnerChange> out;
+  for (const auto& name : tree.children(history_path(group))) {
+    const Tree::Key& key = tree.key(history_path(group) + "/" + name);
+    out.push_back({generation_of(name), key.get(history::Time), NodeId{key.get(history::From)},
+                   NodeId{key.get(history::To)}, key.get(history::Reason), key.get(history::Question)});
+  }
+  std::sort(out.begin(), out.end(), [](const auto& a, const auto& b) { return a.generation < b.generation; });
+  return out;
+}
+
+}  // namespace holdfast::core

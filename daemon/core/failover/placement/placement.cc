@@ -1,0 +1,167 @@
+#include "core/failover/placement/placement.h"
+
+#include <algorithm>
+#include <tuple>
+
+namespace holdfast::core {
+namespace {
+
+constexpr size_t text_bytes_max = 600;  // it becomes the Reason of the group, on every node and in the log
+
+bool by_failure(PlacementCause cause) {
+  return cause == PlacementCause::node_failure || cause == PlacementCause::resource_failure;
+}
+
+// The order in which nodes are asked. The list of the classic service is the preferred owners followed by the
+// other ids. After a failure it is walked down from the owner, wrapping, which is a rotation; an owner that
+// was evicted meanwhile is not in it.
+std::vector<const CandidateNode*> walk(const PlacementQuestion& q) {
+  std::vector<const CandidateNode*> order;
+  for (NodeId id : q.preferred)
+    for (const auto& node : q.nodes)
+      if (node.id == id) order.push_back(&node);
+  for (const auto& node : q.nodes)
+    if (std::find(q.preferred.begin(), q.preferred.end(), node.id) == q.preferred.end())
+      order.push_back(&node);
+  if (!by_failure(q.cause)) return order;
+  auto at = std::find_if(order.begin(), order.end(), [&](const auto* n) { return n->id == q.owner; });
+  if (at != order.end()) std::rotate(order.begin(), at + 1, order.end());
+  return order;
+}
+
+std::string objection_text(const CandidateNode& node) {
+  if (!node.out_of_reach.empty()) return "lacks what resource '" + node.out_of_reach + "' needs";
+  if (node.quarantined) return "is quarantined, as it left the cluster too often without a word";
+  if (node.neighbour) return "runs a group of the same anti-affinity class";
+  return "has a score of " + std::to_string(node.score) + " from " + node.score_text;
+}
+
+std::string load_text(const CandidateNode& node) {
+  const Load& load = node.load;
+  std::string text = std::to_string(node.groups) + (node.groups == 1 ? " group, cpu " : " groups, cpu ") +
+                     std::to_string(load.cpu_percent) + " %";
+  if (!load.strained()) return text;
+  return "strained: " + text + ", memory " + std::to_string(load.memory_percent) + " %, pressure " +
+         std::to_string(load.pressure_percent) + " %";
+}
+
+bool lighter(const CandidateNode* a, const CandidateNode* b) {
+  const auto weight = [](const CandidateNode* n) {
+    return std::tuple(n->load.strained(), n->groups, n->load, n->id);
+  };
+  return weight(a) < weight(b);
+}
+
+}  // namespace
+
+int CandidateNode::objections() const {
+  return (out_of_reach.empty() ? 0 : 8) + (quarantined ? 4 : 0) + (neighbour ? 2 : 0) +
+         (score < score_good ? 1 : 0);
+}
+
+std::string Fitness::text() const {
+  switch (unfit) {
+    case Unfit::no:
+      return {};
+    case Unfit::unconfigured:
+      return "is not configured";
+    case Unfit::down:
+      return "is down";
+    case Unfit::leaving:
+      return "is leaving the cluster";
+    case Unfit::draining:
+      return "is being drained";
+    case Unfit::paused:
+      return "is paused";
+    case Unfit::not_possible:
+      return "is no possible owner of resource '" + detail + "'";
+    case Unfit::vetoed:
+      return "is refused by " + detail;
+    case Unfit::excluded:
+      return "has it now";
+  }
+  return "is unfit";
+}
+
+Placement place(const PlacementQuestion& q) {
+  const auto order = walk(q);
+  std::vector<const CandidateNode*> candidates;
+  int least = INT32_MAX;
+  for (const auto* node : order) {
+    if (!node->can_take(q.enforced)) continue;
+    if (node->objections() < least) candidates.clear();
+    least = std::min(least, node->objections());
+    if (node->objections() == least) candidates.push_back(node);
+  }
+
+  const CandidateNode* chosen = nullptr;
+  std::string why;
+  bool by_load = false;
+  const auto is_preferred = [&](const CandidateNode* n) {
+    return std::find(q.preferred.begin(), q.preferred.end(), n->id) != q.preferred.end();
+  };
+  if (candidates.empty()) {
+  } else if (by_failure(q.cause) && !q.preferred.empty()) {
+    chosen = candidates.front();
+    why = is_preferred(chosen) ? "next in the preferred list"
+          : std::any_of(candidates.begin(), candidates.end(), is_preferred)
+              ? "next node after the end of the preferred list"
+              : "no preferred owner is available, next node";
+  } else if (q.cause == PlacementCause::resource_failure) {
+    chosen = candidates.front();
+    why = "next node";
+  } else if (is_preferred(candidates.front())) {  // those come first in the order
+    chosen = candidates.front();
+    why = "best available preferred owner";
+  } else if (auto home = std::find_if(candidates.begin(), candidates.end(),
+                                      [&](const auto* n) { return n->id == q.home; });
+             home != candidates.end() && q.cause == PlacementCause::created) {
+    chosen = *home;
+    why = "its default owner";
+  } else {
+    chosen = *std::min_element(candidates.begin(), candidates.end(), lighter);
+    by_load = true;
+    why = "least loaded (" + load_text(*chosen) + ")";
+  }
+
+  Placement out;
+  if (chosen != nullptr) out.chosen = chosen->id;
+  for (const auto* node : order) {
+    Placement::Verdict verdict{node->id, node->name, false, {}};
+    verdict.candidate = node->can_take(q.enforced);
+    if (node == chosen) {
+      verdict.why = why;
+      if (node->objections() != 0) verdict.why += ", though it " + objection_text(*node);
+    } else if (!node->fitness.ok()) {
+      verdict.why = node->fitness.text();
+    } else if (node->objections() != 0) {
+      verdict.why = objection_text(*node);
+    } else {
+      verdict.why = by_load ? "has " + load_text(*node) : "comes later";
+    }
+    out.verdicts.push_back(std::move(verdict));
+  }
+  return out;
+}
+
+std::string Placement::text() const {
+  if (verdicts.empty()) return "no node is configured";
+  std::string out = chosen.is_none() ? "no node can take it" : "";
+  for (const auto& verdict : verdicts)
+    if (verdict.node == chosen) out = verdict.name + ": " + verdict.why;
+  std::vector<bool> said(verdicts.size());
+  for (size_t i = 0; i < verdicts.size(); ++i) {
+    if (said[i] || verdicts[i].node == chosen) continue;
+    std::string names;
+    for (size_t k = i; k < verdicts.size(); ++k) {
+      if (verdicts[k].why != verdicts[i].why || verdicts[k].node == chosen) continue;
+      said[k] = true;
+      names += (names.empty() ? "" : ", ") + verdicts[k].name;
+    }
+    if (out.size() + names.size() + verdicts[i].why.size() > text_bytes_max) return out + "; and others";
+    out += "; " + names + ": " + verdicts[i].why;
+  }
+  return out;
+}
+
+}  // namespace holdfast::core

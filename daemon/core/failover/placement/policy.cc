@@ -1,0 +1,176 @@
+#include "core/failover/placement/policy.h"
+
+#include <algorithm>
+
+#include "base/mutant.h"
+#include "core/failover/placement/survey.h"
+#include "model/state/dependency_graph.h"
+#include "model/state/group_state.h"
+#include "model/state/left.h"
+#include "model/state/node_maintenance.h"
+#include "model/state/nodes.h"
+#include "model/state/wall_time.h"
+
+namespace holdfast::core::failover {
+namespace {
+
+bool is_about_to_stop(const Tree& tree, const GroupFacts& group, NodeSet members, uint64_t wall_ms) {
+  const Tree::Key& owner = tree.key(node_path(group.owner));
+  if (owner.get(node::Stopping)) return true;
+  if (group.maintenance || !members.contains(group.owner)) return false;
+  if (group.moving() || group.failover_wanted()) return true;
+  if (!owner.get(node::Draining)) return false;
+  const auto resources = tree.resources_of(group.name);
+  return running_in_maintenance(tree, resources).empty() &&
+         !Survey(tree, members, wall_ms, {}).able(group.name, resources).empty();
+}
+
+}  // namespace
+
+Fitness permission_to_start(const Tree& tree, const std::string& resource, NodeId node, uint64_t wall_ms) {
+  const std::string path = resource_path(resource);
+  if (const auto names = tree.get(path, resource::PossibleOwners);
+      !names.empty() && std::find(names.begin(), names.end(), node_name(tree, node)) == names.end())
+    return {Unfit::not_possible, resource};
+  const Tree::Key& said = tree.key(path + "/Feedback/" + std::to_string(node.value));
+  if (!said.get(feedback::Veto) || said.number(feedback::Until, UINT64_MAX) <= wall_ms) return {};
+  const std::string text = said.get(feedback::Text);
+  return {Unfit::vetoed, "resource '" + resource + "'" + (text.empty() ? "" : ": " + text)};
+}
+
+Fitness permission_to_start(const Tree& tree, const std::vector<std::string>& resources, NodeId node,
+                            uint64_t wall_ms) {
+  for (const auto& resource : resources)
+    if (Fitness permission = permission_to_start(tree, resource, node, wall_ms); !permission.ok())
+      return permission;
+  return {};
+}
+
+Instant next_veto_check(const Tree& tree, const std::vector<std::string>& resources, uint64_t wall_ms,
+                        Instant now) {
+  Instant next = Instant::infinite();
+  if (mutant(Mutant::no_timer_for_veto)) return next;
+  for (const auto& resource : resources)
+    tree.visit_children(resource_path(resource) + "/Feedback", [&](std::string_view, const Tree::Key& said) {
+      if (said.get(feedback::Veto) && said.get(feedback::Until) > wall_ms)
+        next = std::min(next, now + until_wall_time(said.get(feedback::Until), wall_ms));
+    });
+  return next;
+}
+
+bool is_quarantined(const Tree& tree, NodeId node, uint64_t wall_ms) {
+  const uint64_t until = tree.get(node_path(node), node::QuarantinedUntil);
+  return wall_ms < until &&
+         until - wall_ms <= tree.get("cluster", cluster::QuarantineDuration) * 1000 + clocks_apart_max_ms;
+}
+
+bool is_stopped(const Tree& tree, const std::vector<std::string>& resources, NodeSet members) {
+  return std::all_of(resources.begin(), resources.end(), [&](const std::string& name) {
+    return resource_state(tree, name, members) == ResourceState::offline;
+  });
+}
+
+bool runs_as_wanted(const Tree& tree, const GroupFacts& group, NodeSet members, uint64_t wall_ms) {
+  if (group.failed) return false;
+  const auto names = tree.resources_of(group.name);
+  const auto needs_of = [&](size_t i) { return tree.get(resource_path(names[i]), resource::Dependencies); };
+  const DependencyGraph graph(names, [&](size_t i) { return providers_named(needs_of(i)); });
+  std::set<std::string> running;
+  const auto is_met = [&](const std::string& need) {
+    const auto either = alternatives(need);
+    return std::any_of(either.begin(), either.end(),
+                       [&](const auto& name) { return running.contains(name); });
+  };
+  for (const size_t i : graph.providers_first) {
+    const auto needs = needs_of(i);
+    const bool wanted =
+        tree.number(resource_path(names[i]), resource::PersistentState, group.persistent ? 1 : 0) != 0;
+    if ((!wanted || !std::all_of(needs.begin(), needs.end(), is_met)) &&
+        !mutant(Mutant::needs_every_resource))
+      continue;
+    const ResourceState state = resource_state(tree, names[i], members);
+    if (state == ResourceState::online)
+      running.insert(names[i]);
+    else if (state != ResourceState::offline ||
+             permission_to_start(tree, names[i], group.owner, wall_ms).ok())
+      return false;
+  }
+  return !running.empty();
+}
+
+std::string awaited_group(const Tree& tree, const GroupFacts& group, NodeSet members, NodeSet arriving,
+                          uint64_t wall_ms) {
+  for (const auto& name : group.dependencies) {
+    const GroupFacts other = read_group(tree, name);
+    if (!other.exists) continue;
+    if (!runs_as_wanted(tree, other, members, wall_ms)) return name;
+    if (mutant(Mutant::stale_online_counts)) continue;
+    if ((arriving.contains(other.owner) && !in_maintenance(tree, other.owner)) ||
+        is_about_to_stop(tree, other, members, wall_ms))
+      return name;
+  }
+  return {};
+}
+
+// A scheduler of an earlier release does not remove the values, but it changes the generation.
+bool awaits_cold_start(const Tree& tree, const GroupFacts& group) {
+  const Tree::Key& key = tree.key(group_path(group.name));
+  return key.get(group::ColdStartSince) != 0 && key.get(group::ColdStartGeneration) == group.generation;
+}
+
+Duration cold_start_wait(const Tree& tree, const GroupFacts& group, uint64_t wall_ms) {
+  if (!awaits_cold_start(tree, group)) return {};
+  const uint64_t since = tree.get(group_path(group.name), group::ColdStartSince);
+  const uint64_t length = tree.get("cluster", cluster::ClusterGroupWaitDelay) * 1000;
+  return length != 0 && within_span(since, length, wall_ms) ? until_wall_time(since + length, wall_ms)
+                                                            : Duration();
+}
+
+// Earlier releases know only FailbackTo, the best of these nodes, and cancel a failback by removing it.
+NodeSet failback_nodes(const Tree& tree, const std::string& group) {
+  const Tree::Key& key = tree.key(group_path(group));
+  const NodeId best{key.get(group::FailbackTo)};
+  return best.is_none() ? NodeSet() : NodeSet(key.get(group::FailbackNodes)) | NodeSet::of(best);
+}
+
+void set_failback_nodes(const Tree& tree, const std::string& group, NodeSet nodes, NodeId owner, Edit* edit) {
+  const std::string path = group_path(group);
+  const Tree::Key& key = tree.key(path);
+  NodeSet kept;
+  NodeId best;
+  for (const auto& name : key.get(group::PreferredOwners)) {
+    if (nodes.empty() || key.get(group::AutoFailbackType) == 0) break;
+    const NodeId node = node_named(tree, name);
+    if (node == owner) break;
+    if (!nodes.contains(node)) continue;
+    kept.add(node);
+    if (best.is_none()) best = node;
+  }
+  if (kept == failback_nodes(tree, group)) return;
+  edit->require_unchanged(path, Sequence{key.newest_below}).require_key(path);
+  if (kept.empty())
+    edit->unset(path, group::FailbackTo).unset(path, group::FailbackNodes);
+  else
+    edit->set(path, group::FailbackTo, best.value).set(path, group::FailbackNodes, kept.bits());
+}
+
+std::string failback_window_warning(const std::string& group, const Tree::Key& key) {
+  const bool has_start = key.find(group::FailbackWindowStart) != nullptr;
+  if (has_start == (key.find(group::FailbackWindowEnd) != nullptr) || mutant(Mutant::half_window_is_silent))
+    return {};
+  return "the failback window of group '" + group + "' has no effect until you set " +
+         (has_start ? "FailbackWindowEnd" : "FailbackWindowStart");
+}
+
+bool left_on(const FailoverHost& host, const std::string& resource, NodeId node) {
+  return is_current_note(host.database(), left_path(resource, node), node) ||
+         host.reports_left(node, resource);
+}
+
+NodeId left_elsewhere(const FailoverHost& host, const std::string& resource) {
+  for (NodeId node : node_ids(host.database()))
+    if (node != host.self() && left_on(host, resource, node)) return node;
+  return {};
+}
+
+}  // namespace holdfast::core::failover

@@ -1,0 +1,145 @@
+#include "core/failover/placement/survey.h"
+
+#include <algorithm>
+
+#include "base/mutant.h"
+#include "core/failover/placement/policy.h"
+#include "model/properties/fields.h"
+#include "model/state/facts.h"
+#include "model/state/wall_time.h"
+
+namespace holdfast::core {
+
+Survey::Survey(const Tree& tree, NodeSet members, uint64_t wall_ms,
+               const std::function<Load(NodeId)>& load_of)
+    : tree_(tree), wall_ms_(wall_ms) {
+  for (const auto& record : all_nodes(tree)) {
+    CandidateNode node;
+    node.id = record.id;
+    node.name = node_name(tree, record.id);
+    node.fitness = general_fitness(record.id, members);
+    node.quarantined = failover::is_quarantined(tree, record.id, wall_ms);
+    if (load_of && members.contains(record.id)) node.load = load_of(record.id);
+    ids_.emplace(node.name, node.id);
+    if (auto missing = tree.get(record.key, node::Unreachable); !missing.empty())
+      unreachable_[node.id] = std::move(missing);
+    nodes_.push_back(std::move(node));
+  }
+  for (const auto& name : tree.children("groups")) {
+    const Tree::Key& key = tree.key(group_path(name));
+    GroupHere group;
+    const NodeId moving{key.get(group::MoveTo)}, owner{key.get(group::Owner)};
+    group.at = moving.is_none() ? owner : moving;
+    if (!members.contains(group.at)) group.at = {};
+    group.counts = key.number(group::PersistentState) != 0 && !key.get(group::Failed);
+    group.classes = key.get(group::AntiAffinityClassNames);
+    count(groups_.emplace(name, std::move(group)).first->second, 1);
+  }
+}
+
+void Survey::count(const GroupHere& group, int by) {
+  if (group.at.is_none() || group.at.value > nodes_max) return;
+  NodeHere& here = here_[group.at.value];
+  if (group.counts) here.groups += static_cast<uint64_t>(by);
+  for (const auto& name : group.classes) here.classes[name] += by;
+}
+
+void Survey::decided(const std::string& group, NodeId to) {
+  auto it = groups_.find(group);
+  if (it == groups_.end()) return;
+  count(it->second, -1);
+  it->second.at = to;
+  count(it->second, 1);
+}
+
+Fitness Survey::general_fitness(NodeId id, NodeSet members) const {
+  const Tree::Key& key = tree_.key(node_path(id));
+  if (!members.contains(id)) return {Unfit::down, {}};
+  if (key.get(node::Stopping)) return {Unfit::leaving, {}};
+  if (key.get(node::Draining)) return {Unfit::draining, {}};
+  if (key.get(node::Paused)) return {Unfit::paused, {}};
+  return {};
+}
+
+std::vector<Survey::Demand> Survey::demands_of(const std::vector<std::string>& resources) const {
+  std::vector<Demand> out;
+  for (const auto& resource : resources) {
+    const std::string path = resource_path(resource);
+    const bool has_feedback = tree_.exists(path + "/Feedback");
+    out.push_back({resource, has_feedback || tree_.find_value(path, resource::PossibleOwners) != nullptr,
+                   has_feedback});
+  }
+  return out;
+}
+
+void Survey::judge(CandidateNode* node, const std::vector<Demand>& demands) const {
+  if (!node->fitness.ok()) return;
+  const auto missing = unreachable_.find(node->id);
+  for (const auto& demand : demands) {
+    if (demand.restricted)
+      node->fitness = failover::permission_to_start(tree_, demand.resource, node->id, wall_ms_);
+    if (!node->fitness.ok()) return;
+    if (missing != unreachable_.end() &&
+        std::find(missing->second.begin(), missing->second.end(), demand.resource) != missing->second.end())
+      node->out_of_reach = demand.resource;
+  }
+  for (const auto& demand : demands) {
+    if (!demand.has_feedback) continue;
+    const Tree::Key* said =
+        tree_.find(resource_path(demand.resource) + "/Feedback/" + std::to_string(node->id.value));
+    if (said == nullptr || said->number(feedback::Until, UINT64_MAX) <= wall_ms_) continue;
+    const std::string words = said->get(feedback::Text);
+    std::string who = "resource '" + demand.resource + "'" + (words.empty() ? "" : ": " + words);
+
+    const auto score =
+        static_cast<uint32_t>(std::min<uint64_t>(said->number(feedback::Score, score_best), score_best));
+    if (score < node->score) node->score = score, node->score_text = std::move(who);
+  }
+}
+
+Fitness Survey::fitness(NodeId id, const std::vector<std::string>& resources) const {
+  auto it = std::find_if(nodes_.begin(), nodes_.end(), [&](const auto& n) { return n.id == id; });
+  if (it == nodes_.end()) return {Unfit::unconfigured, {}};
+  CandidateNode node = *it;
+  judge(&node, demands_of(resources));
+  return node.fitness;
+}
+
+std::vector<std::string> Survey::able(const std::string& group,
+                                      const std::vector<std::string>& resources) const {
+  std::vector<std::string> names;
+  const auto asked = question(group, resources, PlacementCause::manual, {});
+  for (const auto& node : asked.nodes)
+    if (node.can_take(asked.enforced && !mutant(Mutant::anti_affinity_not_asked))) names.push_back(node.name);
+  return names;
+}
+
+PlacementQuestion Survey::question(const std::string& group, const std::vector<std::string>& resources,
+                                   PlacementCause cause, NodeSet excluded) const {
+  const Tree::Key& key = tree_.key(group_path(group));
+  PlacementQuestion q;
+  q.cause = cause;
+  q.owner = NodeId{key.get(group::Owner)};
+  q.home = NodeId{key.get(group::DefaultOwner)};
+  q.enforced = tree_.get("cluster", cluster::ClusterEnforcedAntiAffinity) != 0;
+  for (const auto& name : key.get(group::PreferredOwners))
+    if (auto it = ids_.find(name); it != ids_.end()) q.preferred.push_back(it->second);
+  const auto demands = demands_of(resources);
+  const auto self = groups_.find(group);
+  q.nodes = nodes_;
+  for (auto& node : q.nodes) {
+    judge(&node, demands);
+    if (node.fitness.ok() && excluded.contains(node.id)) node.fitness = {Unfit::excluded, {}};
+    const NodeHere& here = here_[node.id.value];
+    const bool is_here = self != groups_.end() && self->second.at == node.id;
+    node.groups = here.groups - (is_here && self->second.counts ? 1 : 0);
+    if (self == groups_.end()) continue;
+    for (const auto& name : self->second.classes) {
+      auto it = here.classes.find(name);
+      if (it != here.classes.end() && it->second > (is_here ? 1 : 0)) node.neighbour = true;
+    }
+  }
+  return q;
+}
+
+}  // namespace holdfast::core

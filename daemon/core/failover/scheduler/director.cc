@@ -1,0 +1,389 @@
+#include "core/failover/scheduler/director.h"
+
+#include <algorithm>
+
+#include "base/mutant.h"
+#include "core/failover/placement/history.h"
+#include "core/failover/placement/placement_text.h"
+#include "core/failover/placement/policy.h"
+#include "model/properties/bounds.h"
+#include "model/properties/fields.h"
+#include "model/state/group_state.h"
+#include "model/state/left.h"
+#include "model/state/node_maintenance.h"
+#include "model/state/wall_time.h"
+
+namespace holdfast::core {
+
+using failover::GroupFacts;
+
+namespace {
+
+// The value must be what the database says now, or absent as it is now.
+void rely_on(Edit& edit, const Tree& tree, const std::string& path, std::string_view name) {
+  if (const Value* value = tree.find_value(path, name))
+    edit.require_equal(path, name, *value);
+  else
+    edit.require_unset(path, name);
+}
+}  // namespace
+
+// Proposals of before may have been lost, or come late: their preconditions take care of those.
+void Director::on_view(NodeSet previous, NodeSet removed, NodeSet members, Instant now) {
+  look_again();
+  busy_.clear();
+  planned_.clear();
+  remarks_.clear();
+  const bool here_before = previous.contains(host_.self());
+  if (!here_before) member_since_.clear();
+  for (NodeId id : removed) member_since_.erase(id);
+  for (NodeId id : members) member_since_.emplace(id, now);
+  if (!here_before) departures_.clear();
+  for (auto& [id, departure] : departures_) departure.proposed = false;
+  for (NodeId id : removed) departures_[id] = {};
+  if (!here_before && members == NodeSet::of(host_.self())) cold_ = true;
+  recording_returns_ = false;
+  arrivals_until_ = {};
+  joined_ = joined_ | (here_before ? members - (previous - removed) : NodeSet::of(host_.self()));
+}
+
+void Director::on_committed(const std::vector<ChangeNotice>& notices, Instant now) {
+  agenda_.add_changed(host_.database(), notices);
+  // The end of a drain counts as a return, so FailbackDelay starts again.
+  for (const auto& notice : notices)
+    if (notice.name == node::Draining && notice.kind == ChangeNotice::Kind::value_deleted)
+      for (auto& [id, since] : member_since_)
+        if (notice.key == node_path(id)) since = now;
+}
+
+size_t Director::evaluate(Instant now) {
+  wake_at_ = Instant::infinite();
+  if (!host_.ready() || !host_.is_locker()) return 0;
+  count_departures();
+  obey_cold_start();
+  if (arrivals_until_.is_never()) arrivals_until_ = now + arrival_max;
+  if (now < arrivals_until_ && !host_.arriving().empty() && !mutant(Mutant::stale_stopping_counts)) {
+    wake(arrivals_until_);
+    return 0;
+  }
+  record_returns();
+  const auto index = agenda_.take(host_.database());
+  // Names first: a proposal may be committed at once and change the tree under us.
+  std::vector<std::pair<uint64_t, std::string>> groups;  // by priority
+  for (const auto& [group, resources] : index)
+    if (const Tree::Key* key = group.empty() ? nullptr : host_.database().find(group_path(group)))
+      groups.emplace_back(key->get(group::Priority), group);
+  std::stable_sort(groups.begin(), groups.end(),
+                   [](const auto& a, const auto& b) { return a.first > b.first; });
+  for (const auto& [priority, group] : groups)
+    evaluate_group(group, failover::resources_in(index, group), now);
+  survey_.reset();
+  return groups.size();
+}
+
+Survey& Director::survey() {
+  if (!survey_) {
+    survey_.emplace(host_.database(), host_.members(), host_.wall_time_ms(),
+                    [this](NodeId id) { return host_.load_of(id); });
+    for (const auto& [group, to] : planned_) survey_->decided(group, to);
+  }
+  return *survey_;
+}
+
+Placement Director::choose(const GroupFacts& group, const Resources& resources, PlacementCause cause,
+                           NodeSet excluded) {
+  const PlacementQuestion question = survey().question(group.name, resources, cause, excluded);
+  question_ = to_text(question);
+  return place(question);
+}
+
+void Director::propose(const std::string& group, Edit edit, const std::string& cause) {
+  busy_.insert(group);
+  host_.propose(edit.done(), cause, [this, group](const Status&) {
+    busy_.erase(group);
+    planned_.erase(group);
+    // Refused or committed: what is true now is looked at again with the next event; a conflict means that it
+    // changed.
+    wake_at_ = Instant{1};
+  });
+}
+
+void Director::remark(const GroupFacts& group, const std::string& reason) {
+  const std::string path = group_path(group.name);
+  if (host_.database().get(path, group::Reason) == reason || remarks_[group.name] == reason) return;
+  remarks_[group.name] = reason;
+  Edit edit;
+  edit.require_key(path);
+  rely_on(edit, host_.database(), path, group::Owner);
+  rely_on(edit, host_.database(), path, group::Generation);
+  edit.set(path, group::Reason, reason);
+  propose(group.name, std::move(edit), reason);
+}
+
+// The one algorithm: whatever led to it, this is what makes a new owner.
+void Director::change_owner(const GroupFacts& group, NodeId to, const std::string& reason, Edit edit) {
+  const Tree& tree = host_.database();
+  const std::string path = group_path(group.name);
+  planned_[group.name] = to;
+  survey().decided(group.name, to);
+  edit.require_key(path).require_key(node_path(to));  // either may be deleted meanwhile
+  for (const auto name : Names{group::Owner, group::Generation}) rely_on(edit, tree, path, name);  // R1
+  edit.set(path, group::Owner, to.value).set(path, group::Generation, group.generation + 1);
+  // PreviousOwner always belongs to Generation - 1: it is the victim of the disks.
+  if (const NodeId last = group.last_owner(); last.is_none())
+    edit.unset(path, group::PreviousOwner);
+  else
+    edit.set(path, group::PreviousOwner, last.value);
+  edit.set(path, group::Reason, reason);
+  add_to_history(&edit, tree, group.name,
+                 {group.generation + 1, host_.wall_time_ms(), group.owner, to, reason,
+                  question_.empty() ? tree.get(path, group::MoveQuestion) : question_},
+                 agenda_.groups().size());
+  for (const auto name : Names{group::MoveTo, group::MoveReason, group::MoveQuestion,
+                               group::FailoverRequested, group::ReleasedGeneration, group::StuckGeneration,
+                               group::ColdStartSince, group::ColdStartGeneration})
+    if (tree.find_value(path, name)) edit.unset(path, name);
+  // Another node is another chance.
+  if (to != group.owner && !(mutant(Mutant::drain_keeps_failed) && group.released()))
+    for (const auto name : Names{group::Failed, group::FailedSince})
+      if (tree.find_value(path, name)) edit.unset(path, name);
+  host_.event("GROUP_OWNER", group.name, node_name(tree, group.owner), node_name(tree, to), reason);
+  propose(group.name, std::move(edit),
+          "group '" + group.name + "' to node '" + node_name(tree, to) + "': " + reason);
+}
+
+// The owner is gone, or there never was one.
+void Director::take_over(const GroupFacts& group, NodeId to, const std::string& reason) {
+  const Tree& tree = host_.database();
+  const std::string path = group_path(group.name);
+  Edit edit;
+  if (!group.owner.is_none()) rely_on(edit, tree, node_path(group.owner), node::Joins);  // R2
+  if (!group.last_owner().is_none() && tree.get(path, group::Priority) == 0)
+    edit.set(path, group::PersistentState, uint64_t{0});
+  change_owner(group, to, reason, std::move(edit));
+}
+
+// The owner has released it.
+void Director::finish_move(const GroupFacts& group, NodeId to, const std::string& reason) {
+  Edit edit;
+  for (const auto name : Names{group::MoveTo, group::ReleasedGeneration})
+    rely_on(edit, host_.database(), group_path(group.name), name);  // R2
+  change_owner(group, to, reason, std::move(edit));
+}
+
+void Director::start_move(const GroupFacts& group, NodeId to, const std::string& reason, Edit edit) {
+  const Tree& tree = host_.database();
+  const std::string path = group_path(group.name);
+  planned_[group.name] = to;
+  survey().decided(group.name, to);
+  edit.require_key(node_path(to));
+  for (const auto name : Names{group::Owner, group::Generation, group::MoveTo})
+    rely_on(edit, tree, path, name);
+  edit.set(path, group::MoveTo, to.value)
+      .set(path, group::MoveReason, reason)
+      .set(path, group::Reason, reason);
+  if (!question_.empty()) edit.set(path, group::MoveQuestion, question_);
+  if (tree.find_value(path, group::FailoverRequested)) edit.unset(path, group::FailoverRequested);
+  propose(group.name, std::move(edit),
+          "move group '" + group.name + "' to node '" + node_name(tree, to) + "': " + reason);
+}
+
+void Director::evaluate_group(const std::string& name, const Resources& resources, Instant now) {
+  if (busy_.count(name)) return agenda_.add(name);
+  const Tree& tree = host_.database();
+  const GroupFacts group = failover::read_group(tree, name);
+  question_.clear();
+  if (!group.failed) lacked_.erase(name);
+  if (!group.exists || group.maintenance) return;
+  const bool wanted = failover::wanted_online(tree, group, resources);
+  // Without DrainOnShutdown a node that stops ends its groups, and others take them over once it has left.
+  const bool draining =
+      tree.get(node_path(group.owner), node::Draining) ||
+      (tree.get(node_path(group.owner), node::Stopping) && tree.get("cluster", cluster::DrainOnShutdown));
+
+  if (group.owner.is_none()) {
+    if ((!wanted || resources.empty()) && group.move_to.is_none()) return;  // at rest
+    evaluate_without_owner(group, resources, now);
+  } else if (!host_.members().contains(group.owner)) {
+    if (!in_maintenance(tree, group.owner) || mutant(Mutant::maintenance_ignored))
+      evaluate_without_owner(group, resources, now);
+  } else if (!group.move_to.is_none()) {
+    evaluate_move(group, resources);
+  } else if (group.released()) {
+    if (wanted) finish_move(group, group.owner, "stays: the move was taken back");
+  } else if (!group.failover_wanted() && !group.failed && !running_in_maintenance(tree, resources).empty()) {
+    return;  // the end of the maintenance puts the group on the agenda again
+  } else if (group.failover_wanted() && !draining) {
+    evaluate_failover_request(group, resources);
+  } else if (failover::awaits_cold_start(tree, group)) {
+    evaluate_cold_start(group, resources, now);
+  } else if (draining) {
+    evaluate_drain(group, resources);
+    if (!busy_.contains(name) && group.failover_wanted()) evaluate_failover_request(group, resources);
+    if (!busy_.contains(name) && group.failed && wanted && !group.stuck())
+      evaluate_failed(group, resources, now);
+  } else if (group.failed) {
+    if (wanted && !group.stuck()) evaluate_failed(group, resources, now);
+  } else if (!tree.get(node_path(group.owner), node::Stopping) &&
+             failover::is_stopped(tree, resources, host_.members()) &&
+             !failover::permission_to_start(tree, resources, group.owner, host_.wall_time_ms()).ok() &&
+             !mutant(Mutant::starts_on_forbidden_node)) {
+    evaluate_forbidden(group, resources);
+  } else if (!failover::failback_nodes(tree, name).empty()) {
+    evaluate_failback(group, resources, now);
+  } else {
+    return;  // at rest
+  }
+  wake(failover::next_veto_check(tree, resources, host_.wall_time_ms(), now));
+  agenda_.add(name);
+}
+
+void Director::evaluate_drain(const GroupFacts& group, const Resources& resources) {
+  const Tree& tree = host_.database();
+  const auto placement = choose(group, resources, PlacementCause::drain, NodeSet::of(group.owner));
+  if (placement.chosen.is_none()) return;
+  Edit edit;
+  // The group may fail back after `node resume`.
+  if (tree.get(node_path(group.owner), node::Draining) && !mutant(Mutant::unfit_return_forgotten))
+    failover::set_failback_nodes(tree, group.name,
+                                 failover::failback_nodes(tree, group.name) | NodeSet::of(group.owner),
+                                 placement.chosen, &edit);
+  start_move(group, placement.chosen,
+             "node '" + node_name(tree, group.owner) + "' is being emptied; " + placement.text(),
+             std::move(edit));
+}
+
+void Director::evaluate_forbidden(const GroupFacts& group, const Resources& resources) {
+  const auto placement = choose(group, resources, PlacementCause::created, {});
+  const std::string reason =
+      "the group may not start on '" + node_name(host_.database(), group.owner) + "'; " + placement.text();
+  if (placement.chosen.is_none())
+    remark(group, reason);
+  else
+    start_move(group, placement.chosen, reason);
+}
+
+void Director::evaluate_without_owner(const GroupFacts& group, const Resources& resources, Instant now) {
+  const Tree& tree = host_.database();
+  const bool never = group.last_owner().is_none();
+  std::string why = never ? ""
+                    : group.owner.is_none()
+                        ? "its node was evicted; "
+                        : "node '" + node_name(tree, group.owner) + "' left the cluster; ";
+  if (const std::string obstacle = may_still_run(group, resources); !obstacle.empty()) {
+    wake(now + terminate_again_after);  // its heartbeats may say otherwise by then
+    return remark(group, why + obstacle);
+  }
+  if (!group.move_to.is_none() && survey().fitness(group.move_to, resources).ok()) {
+    take_over(group, group.move_to, why + "it was to be moved to '" + node_name(tree, group.move_to) + "'");
+    return;
+  }
+  if (waits_for_preferred(group, resources, now)) return;
+  const bool from_top = never || failover::awaits_cold_start(tree, group);
+  auto placement = choose(group, resources, from_top ? PlacementCause::created : PlacementCause::node_failure,
+                          never ? NodeSet() : NodeSet::of(group.last_owner()));
+  if (placement.chosen.is_none())
+    remark(group, why + placement.text());
+  else
+    take_over(group, placement.chosen, why + placement.text());
+}
+
+// Its owner is gone, but said before that it could not end this. Nothing tells that the machine is off. What
+// a reservation guards is taken from it all the same.
+std::string Director::may_still_run(const GroupFacts& group, const Resources& resources) const {
+  const Tree& tree = host_.database();
+  if (group.owner.is_none() || !tree.exists(node_path(group.owner))) return {};
+  for (const auto& resource : resources)
+    if (failover::left_on(host_, resource, group.owner) &&
+        !failover::guarded(tree, failover::read_resource(tree, resource)))
+      return "resource '" + resource + "' could not be ended there and may still run: " +
+             failover::left_remedy(tree, host_.members(), group.owner);
+  return {};
+}
+
+void Director::evaluate_move(const GroupFacts& group, const Resources& resources) {
+  const Tree& tree = host_.database();
+  const std::string path = group_path(group.name);
+  std::string unfit = group.move_to == group.owner ? "it is there already"
+                                                   : survey().fitness(group.move_to, resources).text();
+  if (unfit.empty()) {
+    if (group.released() || mutant(Mutant::moves_unreleased))  // R2
+      finish_move(group, group.move_to,
+                  tree.text(path, group::MoveReason, "moved as an administrator asked"));
+    return;
+  }
+  unfit = "the move to '" + node_name(tree, group.move_to) + "' was given up: " + unfit;
+  Edit edit;
+  rely_on(edit, tree, path, group::MoveTo);
+  edit.unset(path, group::MoveTo)
+      .unset(path, group::MoveReason)
+      .unset(path, group::MoveQuestion)
+      .set(path, group::Reason, unfit);
+  propose(group.name, std::move(edit), "group '" + group.name + "': " + unfit);
+}
+
+void Director::evaluate_failed(const GroupFacts& group, const Resources& resources, Instant now) {
+  const Tree& tree = host_.database();
+  const std::string path = group_path(group.name);
+  const uint64_t since = tree.get(path, group::FailedSince);
+  uint64_t retry = infinite;
+  for (const auto& r : resources) {
+    const auto facts = failover::read_resource(tree, r);
+    if (facts.restart_action != 0) retry = std::min(retry, facts.retry_period_ms);
+  }
+  if (since == 0 || retry == infinite || returns_to_reach(group, resources)) return;
+  if (within_span(since, retry, host_.wall_time_ms())) {
+    wake(now + until_wall_time(since + retry, host_.wall_time_ms()));
+    return;
+  }
+  try_again(group, no_longer_failed(group), " after RetryPeriodOnFailure");
+}
+
+Edit Director::no_longer_failed(const GroupFacts& group) const {
+  const std::string path = group_path(group.name);
+  Edit edit;
+  for (const auto name : Names{group::Generation, group::Failed, group::FailedSince})
+    rely_on(edit, host_.database(), path, name);
+  return std::move(edit.unset(path, group::Failed).unset(path, group::FailedSince));
+}
+
+void Director::try_again(const GroupFacts& group, Edit edit, const std::string& why) {
+  edit.set(group_path(group.name), group::Reason, "tried again" + why);
+  propose(group.name, std::move(edit), "group '" + group.name + "' is tried again" + why);
+}
+
+void Director::evaluate_failover_request(const GroupFacts& group, const Resources& resources) {
+  const Tree& tree = host_.database();
+  const std::string path = group_path(group.name);
+  const uint64_t threshold_set = tree.get(path, group::FailoverThreshold);
+  const uint64_t nodes = static_cast<uint64_t>(node_ids(tree).size());
+  const uint64_t threshold = threshold_set == infinite ? std::max<uint64_t>(2, nodes) - 1 : threshold_set;
+  const uint64_t period_ms = tree.get(path, group::FailoverPeriod) * hour_ms;
+  uint64_t since = tree.get(path, group::FailoverSince);
+  uint64_t count = tree.get(path, group::FailoverCount);
+  if (!within_span(since, period_ms, host_.wall_time_ms())) since = host_.wall_time_ms(), count = 0;
+  auto placement = choose(group, resources, PlacementCause::resource_failure, NodeSet::of(group.owner));
+  const std::string cause = tree.text(path, group::Reason, "a resource failed");  // as the owner said
+  Edit edit;
+  rely_on(edit, tree, path, group::FailoverRequested);
+  std::string why;
+  if (count >= threshold)
+    why = "it failed over " + std::to_string(count) + " times within FailoverPeriod (FailoverThreshold " +
+          std::to_string(threshold) + ")";
+  else if (placement.chosen.is_none())
+    why = placement.text();
+  if (why.empty()) {
+    edit.set(path, group::FailoverCount, count + 1).set(path, group::FailoverSince, since);
+    start_move(group, placement.chosen,
+               cause + " on '" + node_name(tree, group.owner) + "'; " + placement.text(), std::move(edit));
+    return;
+  }
+  edit.unset(path, group::FailoverRequested)
+      .set(path, group::Failed, uint64_t{1})
+      .set(path, group::FailedSince, host_.wall_time_ms())
+      .set(path, group::Reason, "failed: " + cause + "; " + why);
+  host_.event("GROUP_STATE", group.name, "", "Failed", cause + "; " + why);
+  propose(group.name, std::move(edit), "group '" + group.name + "' has failed: " + cause + "; " + why);
+}
+
+}  // namespace holdfast::core

@@ -1,0 +1,101 @@
+// Director: the locker's half of the failover manager. It looks at the committed database and the
+// view and proposes who owns each group. Planned and unplanned moves are one algorithm: `change_owner` makes
+// the new owner; a planned move only waits before it until the old owner has ended everything ("released").
+// Invariants:
+//   R1  one proposal a group is under way; each carries what it relied on as preconditions, so that a new
+//       locker that repeats it changes nothing twice.
+//   R2  ownership changes only when the owner left the view (and has not come back: its `Joins` is the one
+//   that
+//       was seen), or has released the group.
+#pragma once
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "core/failover/placement/agenda.h"
+#include "core/failover/placement/failover_host.h"
+#include "core/failover/placement/placement.h"
+#include "core/failover/placement/survey.h"
+#include "model/state/facts.h"
+
+namespace holdfast::core {
+
+constexpr uint64_t hour_ms = 3'600'000;
+
+class Director {
+ public:
+  explicit Director(FailoverHost& host) : host_(host) {}
+
+  // Looks at the groups on its agenda, and returns how many. Call when ready and locker, after each change.
+  size_t evaluate(Instant now);
+  void look_again() { agenda_.add_all(); }
+  void on_committed(const std::vector<ChangeNotice>& notices, Instant now);
+  // A view change or a new locker: proposals of before may have been lost. `previous` does not contain this
+  // node when it was in no view before.
+  void on_view(NodeSet previous, NodeSet removed, NodeSet members, Instant now);
+  void on_ready();  // on every node, before anything is ordered in the new view
+  Instant next_deadline() const { return wake_at_; }
+
+ private:
+  using Resources = std::vector<std::string>;
+
+  void evaluate_group(const std::string& group, const Resources& resources, Instant now);
+  void evaluate_without_owner(const failover::GroupFacts& group, const Resources& resources, Instant now);
+  std::string may_still_run(const failover::GroupFacts& group, const Resources& resources) const;
+  void evaluate_drain(const failover::GroupFacts& group, const Resources& resources);
+  void evaluate_forbidden(const failover::GroupFacts& group, const Resources& resources);
+  void evaluate_move(const failover::GroupFacts& group, const Resources& resources);
+  void evaluate_failed(const failover::GroupFacts& group, const Resources& resources, Instant now);
+  void evaluate_failover_request(const failover::GroupFacts& group, const Resources& resources);
+  void take_over(const failover::GroupFacts& group, NodeId to, const std::string& reason);
+  void finish_move(const failover::GroupFacts& group, NodeId to, const std::string& reason);
+  void change_owner(const failover::GroupFacts& group, NodeId to, const std::string& reason, Edit edit);
+  void start_move(const failover::GroupFacts& group, NodeId to, const std::string& reason, Edit edit = {});
+  void propose(const std::string& group, Edit edit, const std::string& cause);
+  void remark(const failover::GroupFacts& group, const std::string& reason);
+  Survey& survey();
+  Placement choose(const failover::GroupFacts& group, const Resources& resources, PlacementCause cause,
+                   NodeSet excluded);
+  void wake(Instant at) { wake_at_ = std::min(wake_at_, at); }
+
+  // director_failback.cc
+  void evaluate_failback(const failover::GroupFacts& group, const Resources& resources, Instant now);
+  void record_returns();
+  bool may_fail_back(const std::string& group, NodeId to, const Resources& resources, Instant now);
+  bool in_failback_window(const std::string& path, Instant now);
+  // director_nodes.cc
+  void count_departures();
+  bool waits_for_preferred(const failover::GroupFacts& group, const Resources& resources, Instant now);
+  void evaluate_cold_start(const failover::GroupFacts& group, const Resources& resources, Instant now);
+  void obey_cold_start();
+  Edit no_longer_failed(const failover::GroupFacts& group) const;
+  void try_again(const failover::GroupFacts& group, Edit edit, const std::string& why);
+  NodeSet beyond_reach(const Resources& resources) const;
+  bool returns_to_reach(const failover::GroupFacts& group, const Resources& resources);
+
+  FailoverHost& host_;
+  failover::Agenda agenda_;
+  std::set<std::string> busy_;              // R1
+  std::map<std::string, NodeId> planned_;   // decided, not committed: the next placement counts them
+  std::optional<Survey> survey_;            // made when a group is placed, for one evaluation
+  std::string question_;                    // that choose() answered for the group being looked at
+  std::map<NodeId, Instant> member_since_;  // as this node saw it
+  struct Departure {
+    uint64_t life = 0;  // `Joins` of the one that ended; 0: not looked up yet
+    bool proposed = false;
+  };
+  std::map<NodeId, Departure> departures_;  // not counted yet
+  bool cold_ = false;                       // this node has formed the cluster and must prepare the groups
+  NodeSet joined_;                          // nodes that this node has seen joining
+  bool recording_returns_ = false;
+  Instant arrivals_until_;                      // decisions wait for arriving members until then
+  std::map<std::string, NodeSet> lacked_;       // groups that failed: where they lacked something since
+  std::map<std::string, std::string> remarks_;  // last Reason proposed without another change
+  Instant wake_at_ = Instant::infinite();
+};
+
+}  // namespace holdfast::core

@@ -1,0 +1,129 @@
+// Failback: a group goes back to a node that it prefers and that has returned properly, within its
+// hours, and not more often than failback_attempts_max times in a FailoverPeriod.
+#include "base/mutant.h"
+#include "core/failover/placement/policy.h"
+#include "core/failover/scheduler/director.h"
+#include "model/properties/bounds.h"
+#include "model/properties/fields.h"
+#include "model/state/group_state.h"
+#include "model/state/local_time.h"
+#include "model/state/wall_time.h"
+
+namespace holdfast::core {
+
+using failover::GroupFacts;
+
+namespace {
+constexpr uint64_t quarter_ms = hour_ms / 4;  // local hours begin at a quarter of an hour everywhere
+// A node that comes and goes must not drag its groups along for ever.
+constexpr uint64_t failback_attempts_max = 3;
+}  // namespace
+
+// Days and hours by the cluster's clock (TimeZone). Without both hours: all day. End before start: past
+// midnight, and the night belongs to the day on which it began.
+bool Director::in_failback_window(const std::string& path, Instant now) {
+  const Tree& tree = host_.database();
+  const auto days = tree.get(path, group::FailbackDays);
+  const bool any_hour =
+      !tree.find_value(path, group::FailbackWindowStart) || !tree.find_value(path, group::FailbackWindowEnd);
+  if (any_hour && days.empty()) return true;
+  const uint64_t wall_ms = host_.wall_time_ms();
+  const auto zone = TimeZone::parse(tree.get("cluster", cluster::TimeZone));
+  const LocalTime local = (zone ? *zone : TimeZone()).at(wall_ms);
+  const uint64_t start = tree.get(path, group::FailbackWindowStart),
+                 end = tree.get(path, group::FailbackWindowEnd);
+  unsigned day = local.weekday;
+  bool inside = any_hour || start == end;
+  if (!inside && start < end) inside = local.hour >= start && local.hour < end;
+  if (!inside && start > end) {
+    inside = local.hour >= start || local.hour < end;
+    if (local.hour < end) day = (day + 6) % 7;
+  }
+  if (!days.empty()) inside = inside && std::find(days.begin(), days.end(), day_names[day]) != days.end();
+  if (!inside) wake(now + Duration::milliseconds(static_cast<int64_t>(quarter_ms - wall_ms % quarter_ms)));
+  return inside;
+}
+
+// It has to be back for good: a while in the cluster (FailbackDelay, and never less than it takes to settle),
+// heard on every network, with the disks and networks that the group needs, not in quarantine, and no
+// resource may advise against it.
+bool Director::may_fail_back(const std::string& group, NodeId to, const Resources& resources, Instant now) {
+  const auto since = member_since_.find(to);
+  const uint64_t delay_s = host_.database().get(group_path(group), group::FailbackDelay);
+  const Duration settled = std::max(failback_settled_after, Duration::seconds(static_cast<int64_t>(delay_s)));
+  const Instant ready = since == member_since_.end() ? now : since->second + settled;
+  if (now < ready) {
+    wake(ready);
+    return false;
+  }
+  const auto question = survey().question(group, resources, PlacementCause::manual, {});
+  const bool welcome = std::any_of(question.nodes.begin(), question.nodes.end(),
+                                   [&](const auto& n) { return n.id == to && n.welcome(); });
+  if (welcome && host_.sound(to)) return true;
+  wake(now + failback_looks_again);
+  return false;
+}
+
+// Each incarnation of a node counts once. The database keeps the result for the next quorum owner.
+void Director::record_returns() {
+  if (recording_returns_) return;
+  const Tree& tree = host_.database();
+  Edit edit;
+  NodeSet returned;
+  for (const NodeId id : host_.members()) {
+    const std::string path = node_path(id);
+    const Tree::Key& key = tree.key(path);
+    if (key.get(node::ReturnedJoins) == key.get(node::Joins)) continue;
+    edit.require_equal(path, node::Joins, key.get(node::Joins))
+        .set(path, node::ReturnedJoins, key.get(node::Joins));
+    // After an upgrade, the value is also missing for members that never left.
+    if (key.find(node::ReturnedJoins) != nullptr || joined_.contains(id)) returned.add(id);
+    if (mutant(Mutant::unfit_return_forgotten) && key.get(node::Paused)) returned.remove(id);
+  }
+  if (edit.empty()) return;
+  tree.visit_children("groups", [&](std::string_view child, const Tree::Key& key) {
+    if (mutant(Mutant::failback_forgotten_at_limit) && key.get(group::FailbackCount) >= failback_attempts_max)
+      return;
+    const std::string name(child);
+    const NodeId at{key.number(group::MoveTo, key.get(group::Owner))};
+    failover::set_failback_nodes(tree, name, failover::failback_nodes(tree, name) | returned,
+                                 host_.members().contains(at) ? at : NodeId(), &edit);
+  });
+  recording_returns_ = true;
+  host_.propose(edit.done(), "record the return of nodes for failback", [this](const Status&) {
+    recording_returns_ = false;
+    wake_at_ = Instant{1};
+  });
+}
+
+void Director::evaluate_failback(const GroupFacts& group, const Resources& resources, Instant now) {
+  const Tree& tree = host_.database();
+  const std::string path = group_path(group.name);
+  const NodeSet returned = failover::failback_nodes(tree, group.name);
+  Edit edit;
+  failover::set_failback_nodes(tree, group.name, returned, group.owner, &edit);
+  if (!edit.empty())
+    return propose(group.name, std::move(edit), "update the pending failback of group '" + group.name + "'");
+
+  const uint64_t wall_ms = host_.wall_time_ms();
+  uint64_t since = tree.get(path, group::FailbackSince), count = tree.get(path, group::FailbackCount);
+  const uint64_t period_ms = tree.get(path, group::FailoverPeriod) * hour_ms;
+  if (!within_span(since, period_ms, wall_ms)) since = wall_ms, count = 0;
+  if (count >= failback_attempts_max) return wake(now + until_wall_time(since + period_ms, wall_ms));
+
+  const bool at_rest = failover::wanted_online(tree, group, resources)
+                           ? failover::runs_as_wanted(tree, group, host_.members(), wall_ms)
+                           : failover::is_stopped(tree, resources, host_.members());
+  if ((returned & host_.members()).empty() || !at_rest || !in_failback_window(path, now)) return;
+  for (const auto& name : tree.get(path, group::PreferredOwners)) {
+    const NodeId to = node_named(tree, name);
+    if (!returned.contains(to) || !survey().fitness(to, resources).ok()) continue;
+    // Waiting for the best node saves a second move.
+    if (!may_fail_back(group.name, to, resources, now)) return;
+    failover::set_failback_nodes(tree, group.name, returned, to, &edit);
+    edit.set(path, group::FailbackCount, count + 1).set(path, group::FailbackSince, since);
+    return start_move(group, to, "failback: '" + name + "' is preferred and has returned", std::move(edit));
+  }
+}
+
+}  // namespace holdfast::core

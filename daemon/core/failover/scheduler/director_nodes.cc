@@ -1,0 +1,177 @@
+// What the director makes of nodes: those that leave without a word too often, and the start of the cluster.
+#include <algorithm>
+#include <utility>
+
+#include "base/mutant.h"
+#include "core/failover/placement/policy.h"
+#include "core/failover/scheduler/director.h"
+#include "model/properties/bounds.h"
+#include "model/properties/fields.h"
+#include "model/state/node_maintenance.h"
+#include "model/state/wall_time.h"
+
+namespace holdfast::core {
+
+using failover::GroupFacts;
+
+// The database is current on every node, and nobody who has come back has written to it yet.
+void Director::on_ready() {
+  for (auto& [id, departure] : departures_)
+    if (departure.life == 0) departure.life = host_.database().get(node_path(id), node::Joins);
+  std::erase_if(departures_, [&](const auto& departure) {
+    return departure.second.life == 0 || host_.database().get(node_path(departure.first), node::Stopping) ||
+           in_maintenance(host_.database(), departure.first);
+  });
+}
+
+// A node that was removed counts against QuarantineThreshold, once for each of its lives: `DepartedJoins` is
+// the last one that was counted, so a count that is ordered late, or twice, changes nothing.
+void Director::count_departures() {
+  const Tree& tree = host_.database();
+  const uint64_t threshold = tree.get("cluster", cluster::QuarantineThreshold);
+  const uint64_t duration_ms = tree.get("cluster", cluster::QuarantineDuration) * 1000;
+  std::erase_if(departures_, [&](const auto& departure) {
+    return tree.get(node_path(departure.first), node::DepartedJoins) >= departure.second.life;
+  });
+  for (auto& [id, departure] : departures_) {
+    const std::string path = node_path(id);
+    const Tree::Key* node = tree.find(path);
+    if (node == nullptr || std::exchange(departure.proposed, true)) continue;
+    const uint64_t now_ms = host_.wall_time_ms();
+    uint64_t since = node->get(node::DeparturesSince), count = node->get(node::Departures);
+    if (!within_span(since, static_cast<uint64_t>(departures_period.ms()), now_ms)) since = now_ms, count = 0;
+    ++count;
+    Edit edit;
+    if (const Value* counted = node->find(node::DepartedJoins))
+      edit.require_equal(path, node::DepartedJoins, *counted);
+    else
+      edit.require_key(path).require_unset(path, node::DepartedJoins);
+    edit.set(path, node::DepartedJoins, departure.life)
+        .set(path, node::Departures, count)
+        .set(path, node::DeparturesSince, since);
+    std::string cause = "node '" + node_name(tree, id) + "' left without a word, " + std::to_string(count) +
+                        " times within an hour";
+    if (threshold != 0 && count >= threshold && duration_ms != 0) {
+      edit.set(path, node::QuarantinedUntil, now_ms + duration_ms);
+      cause += ": it gets groups only when no other node can take them (QuarantineThreshold)";
+      host_.event("NODE_QUARANTINED", node_name(tree, id), "", "quarantined", cause);
+    }
+    host_.propose(edit.done(), std::move(cause), {});
+  }
+}
+
+// Nodes boot one after the other, so a group gets ClusterGroupWaitDelay to find a preferred owner.
+bool Director::waits_for_preferred(const GroupFacts& group, const Resources& resources, Instant now) {
+  const Tree& tree = host_.database();
+  const Duration wait = failover::cold_start_wait(tree, group, host_.wall_time_ms());
+  if (wait.ns == 0) return false;
+  const auto able = survey().able(group.name, resources);
+  std::string awaited;
+  for (const auto& name : tree.get(group_path(group.name), group::PreferredOwners)) {
+    if (std::find(able.begin(), able.end(), name) != able.end()) return false;
+    const NodeId node = node_named(tree, name);
+    if (!node.is_none() && !host_.members().contains(node) && !tree.get(node_path(node), node::Paused) &&
+        failover::permission_to_start(tree, resources, node, host_.wall_time_ms()).ok())
+      awaited += (awaited.empty() ? "'" : ", '") + name + "'";
+  }
+  if (awaited.empty()) return false;
+  remark(group, "the cluster has just started: waits for a preferred owner, " + awaited +
+                    " (ClusterGroupWaitDelay)");
+  wake(now + wait);
+  return true;
+}
+
+// For a group whose owner is a member. An owner of an earlier release may have started it already.
+void Director::evaluate_cold_start(const GroupFacts& group, const Resources& resources, Instant now) {
+  const Tree& tree = host_.database();
+  const std::string path = group_path(group.name);
+  std::string reason =
+      "the cluster has started, and the group stays on '" + node_name(tree, group.owner) + "'";
+  if (failover::is_stopped(tree, resources, host_.members())) {
+    if (waits_for_preferred(group, resources, now)) return;
+    const auto placement = choose(group, resources, PlacementCause::created, {});
+    const auto preferred = tree.get(path, group::PreferredOwners);
+    if (placement.chosen != group.owner &&
+        std::find(preferred.begin(), preferred.end(), node_name(tree, placement.chosen)) != preferred.end())
+      return start_move(group, placement.chosen, "the cluster has started; " + placement.text());
+  }
+  Edit edit;
+  edit.require_key(path)
+      .unset(path, group::ColdStartSince)
+      .unset(path, group::ColdStartGeneration)
+      .set(path, group::Reason, reason);
+  propose(group.name, std::move(edit), "group '" + group.name + "': " + reason);
+}
+
+// Nodes that have no way to something that the group needs: a disk, a network.
+NodeSet Director::beyond_reach(const Resources& resources) const {
+  const Tree& tree = host_.database();
+  NodeSet out;
+  for (const auto& record : all_nodes(tree)) {
+    const auto missing = tree.get(record.key, node::Unreachable);
+    if (std::any_of(missing.begin(), missing.end(), [&](const auto& name) {
+          return std::find(resources.begin(), resources.end(), name) != resources.end();
+        }))
+      out.add(record.id);
+  }
+  return out;
+}
+
+// A failed group is tried again as soon as a node reaches what it lacked there, and not only after
+// RetryPeriodOnFailure. A node says so when two of its samples agree, which keeps a link that flickers from
+// making a storm.
+bool Director::returns_to_reach(const GroupFacts& group, const Resources& resources) {
+  NodeSet& lacked = lacked_[group.name];
+  const NodeSet lacks = beyond_reach(resources), back = (lacked - lacks) & host_.members();
+  lacked = lacked | lacks;
+  if (back.empty()) return false;
+  const Tree& tree = host_.database();
+  const std::string path = group_path(group.name);
+  const std::string why = "node '" + node_name(tree, back.lowest()) + "' reaches again what it needs";
+  Edit edit = no_longer_failed(group);
+  for (const auto name : {group::FailoverCount.name, group::FailoverSince.name})
+    if (tree.find_value(path, name) != nullptr) edit.unset(path, name);
+  const Placement elsewhere =
+      lacks.contains(group.owner)
+          ? choose(group, resources, PlacementCause::resource_failure, NodeSet::of(group.owner))
+          : Placement();
+  if (!elsewhere.chosen.is_none()) {
+    start_move(group, elsewhere.chosen, why, std::move(edit));
+    return true;
+  }
+  try_again(group, std::move(edit), ": " + why);
+  return true;
+}
+
+// Ordered before the `Joins` of this node, without which its executor starts nothing: no such group is
+// started first and stopped afterwards.
+void Director::obey_cold_start() {
+  if (!std::exchange(cold_, false)) return;
+  const Tree& tree = host_.database();
+  for (const auto& name : tree.children("groups")) {
+    const std::string path = group_path(name);
+    const GroupFacts group = failover::read_group(tree, name);
+    if (in_maintenance(tree, group.owner)) continue;  // the group is still running
+    const auto resources = tree.resources_of(name);
+    const bool stays_offline =
+        tree.get(path, group::ColdStartSetting) == 1 || tree.get(path, group::Priority) == 0;
+    Edit edit;
+    if (stays_offline && failover::wanted_online(tree, group, resources)) {
+      edit.set(path, group::PersistentState, false)
+          .set(path, group::Reason, "the cluster started, and this group does not start by itself");
+      for (const auto& resource : resources)
+        if (tree.get(resource_path(resource), resource::PersistentState) &&
+            !mutant(Mutant::cold_start_keeps_resources))
+          edit.unset(resource_path(resource), resource::PersistentState);
+    }
+    if (!tree.get(path, group::PreferredOwners).empty() &&
+        !(mutant(Mutant::only_absent_owners_wait) && group.owner == host_.self()))
+      edit.set(path, group::ColdStartSince, host_.wall_time_ms())
+          .set(path, group::ColdStartGeneration, group.generation);
+    if (!edit.empty())
+      propose(name, std::move(edit.require_key(path)),
+              "prepare group '" + name + "' for the start of the cluster");
+  }
+}
+
+}  // namespace holdfast::core

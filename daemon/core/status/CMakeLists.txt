@@ -1,2 +1,0 @@
-holdfast_library(holdfast_core_status SOURCES status.cc LINK holdfast_core_commands)
-holdfast_test(core_status_test SOURCES status_test.cc LINK holdfast_core_status)

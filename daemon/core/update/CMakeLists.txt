@@ -1,2 +1,0 @@
-holdfast_library(holdfast_core_update SOURCES update_manager.cc recovery.cc LINK holdfast_core_membership)
-holdfast_test(core_update_test SOURCES update_test.cc LINK holdfast_core_update holdfast_simulated_lun)

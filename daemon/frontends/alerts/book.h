@@ -1,0 +1,38 @@
+// The book of alerts in the cluster's database: who is told, and what has been told. Only administrators read
+// it.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/error.h"
+#include "frontends/alerts/alert.h"
+#include "holdfast/client.h"
+
+namespace holdfast::alerts {
+
+struct Recipient {
+  std::string name;
+  std::string way;       // one of `ways`
+  std::string to;        // address, URL, host, or path of the program
+  std::string argument;  // for the program: whom it tells
+  Level level = Level::warning;
+};
+
+constexpr const char* ways[] = {"mail", "webhook", "slack", "alertmanager", "snmp", "program"};
+
+Result<Level> level_named(const std::string& name);
+const char* name_of(Level level);
+
+struct Book {
+  std::vector<Recipient> recipients;
+  std::vector<std::string> told;  // ids of alerts, oldest first
+};
+
+Result<Book> read_book(client::Client& client);
+Status write_recipient(client::Client& client, const Recipient& recipient);
+// not_found when there is none of this name.
+Status remove_recipient(client::Client& client, const std::string& name);
+Status write_told(client::Client& client, const Book& book, const std::vector<std::string>& ids);
+
+}  // namespace holdfast::alerts

@@ -1,0 +1,13 @@
+// An alert as a mail (RFC 5322): what sendmail -t takes.
+#pragma once
+
+#include <string>
+
+#include "frontends/alerts/alert.h"
+#include "frontends/alerts/deliver.h"
+
+namespace holdfast::alerts {
+
+std::string letter(const std::string& to, const Alert& alert, const Origin& origin);
+
+}  // namespace holdfast::alerts

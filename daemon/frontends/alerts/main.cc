@@ -1,0 +1,151 @@
+// holdfast-alert [--socket PATH]: one runs beside each service. All watch the cluster, and that of the
+// quorum's owner tells people what the book does not have yet; so nothing is lost with a node, and a
+// repetition has the same id.
+#include <signal.h>
+
+#include <algorithm>
+#include <atomic>
+#include <cstdio>
+#include <set>
+
+#include <CLI/CLI.hpp>
+
+#include "base/text/utf8.h"
+#include "base/time/clock.h"
+#include "frontends/alerts/book.h"
+#include "frontends/alerts/deliver.h"
+#include "frontends/alerts/story.h"
+#include "holdfast/client.h"
+
+namespace holdfast::alerts {
+namespace {
+
+constexpr Duration answer_limit = Duration::seconds(5);
+// Events say when to look; this is for what passes without one, and for what is under way.
+constexpr Duration look_every = Duration::seconds(30), look_soon = Duration::milliseconds(500);
+constexpr Duration event_limit = Duration::milliseconds(200);
+// A storm: then the rest becomes one message.
+constexpr size_t single_max = 5;
+// Whoever sends has had the time to.
+constexpr Duration kept = Duration::seconds(600), try_again = Duration::seconds(15);
+
+struct Pending {
+  Alert alert;
+  Instant since;
+  std::set<std::string> told;  // recipients, by this process
+};
+
+// Whoever was told that something is down hears that it is back.
+bool concerns(const Recipient& recipient, const Alert& alert) {
+  return alert.level >= recipient.level || (alert.over && alert.kind != "warning");
+}
+
+Alert sum_of(const std::vector<Pending*>& all) {
+  Alert out = all.front()->alert;
+  out.subject = std::to_string(all.size()) + " things have happened at once: " + out.subject + ", …";
+  out.text.clear();
+  for (const Pending* one : all) {
+    out.level = std::max(out.level, one->alert.level);
+    out.text += one->alert.subject + "\n";
+  }
+  return out;
+}
+
+class Teller {
+ public:
+  explicit Teller(std::string socket) : socket_(std::move(socket)) {}
+
+  // Until the service is gone.
+  void watch(const std::atomic<bool>& stop) {
+    auto events = client::Client::connect(socket_, answer_limit, "holdfast-alert");
+    auto client = client::Client::connect(socket_, answer_limit, "holdfast-alert");
+    if (!events || !client || !events->subscribe_to_changes(answer_limit)) return sleep_for(look_soon);
+    for (Instant next = boottime_now(); !stop;) {
+      const auto event = events->next_event(event_limit);
+      if (!event && event.error().code != ErrorCode::timeout) return;
+      if (event) next = std::min(next, boottime_now() + look_soon);
+      if (boottime_now() < next) continue;
+      if (!look(*client)) return;
+      next = boottime_now() + (story_.unfinished() || !pending_.empty() ? look_soon : look_every);
+    }
+  }
+
+ private:
+  bool look(client::Client& client) {
+    const auto status = client.overview(answer_limit);
+    if (!status) return false;
+    if (status->phase() != "member") return true;
+    const Instant now = boottime_now();
+    for (auto& alert : story_.look(*status, now)) pending_.push_back({std::move(alert), now});
+    std::erase_if(pending_, [&](const Pending& one) { return now - one.since > kept; });
+    if (pending_.empty()) return true;
+    auto book = read_book(client);
+    if (!book) return false;
+    std::erase_if(pending_, [&](const Pending& one) {
+      return std::find(book->told.begin(), book->told.end(), one.alert.id) != book->told.end();
+    });
+    if (status->quorum().owner() == status->node_id() && !pending_.empty()) tell(client, *book, *status, now);
+    return true;
+  }
+
+  // Whoever cannot be told is tried again, until what he should hear is too old; the others hear it once.
+  void tell(client::Client& client, const Book& book, const api::Status& status, Instant now) {
+    if (now < next_try_) return;
+    const Origin origin{status.cluster_name(), status.node_name()};
+    for (const auto& recipient : book.recipients) {
+      std::vector<Pending*> wanted;
+      for (auto& one : pending_)
+        if (concerns(recipient, one.alert) && !one.told.contains(recipient.name)) wanted.push_back(&one);
+      if (wanted.size() > single_max) {
+        if (tell_one(recipient, sum_of(wanted), origin))
+          for (Pending* one : wanted) one->told.insert(recipient.name);
+      } else {
+        for (Pending* one : wanted)
+          if (tell_one(recipient, one->alert, origin)) one->told.insert(recipient.name);
+      }
+    }
+    const auto done = [&](const Pending& one) {
+      return std::all_of(book.recipients.begin(), book.recipients.end(), [&](const Recipient& r) {
+        return one.told.contains(r.name) || !concerns(r, one.alert);
+      });
+    };
+    std::vector<std::string> ids;
+    for (const auto& one : pending_)
+      if (done(one)) ids.push_back(one.alert.id);
+    if (!ids.empty() && write_told(client, book, ids)) std::erase_if(pending_, done);
+    if (!pending_.empty()) next_try_ = boottime_now() + try_again;
+  }
+
+  static bool tell_one(const Recipient& recipient, const Alert& alert, const Origin& origin) {
+    const auto told = deliver(recipient, alert, origin);
+    if (!told)
+      fprintf(stderr, "<4>'%s' is not told that %s: %s\n", recipient.name.c_str(),
+              in_one_line(alert.subject).c_str(), told.error().text().c_str());
+    return told.has_value();
+  }
+
+  const std::string socket_;
+  Story story_;
+  std::vector<Pending> pending_;
+  Instant next_try_;
+};
+
+std::atomic<bool> stop = false;
+
+}  // namespace
+}  // namespace holdfast::alerts
+
+int main(int argc, char** argv) {
+  std::string socket = holdfast::client::default_socket();
+  CLI::App app("tells people what happens to the cluster");
+  app.add_option("--socket", socket, "of the cluster service")->capture_default_str();
+  CLI11_PARSE(app, argc, argv);
+  struct sigaction end {};
+  end.sa_handler = [](int) { holdfast::alerts::stop = true; };
+  sigaction(SIGTERM, &end, nullptr);
+  sigaction(SIGINT, &end, nullptr);
+  signal(SIGPIPE, SIG_IGN);
+  holdfast::alerts::Teller teller(socket);
+  while (!holdfast::alerts::stop) teller.watch(holdfast::alerts::stop);
+  return 0;
+}

@@ -1,0 +1,181 @@
+#include "frontends/alerts/story.h"
+
+#include <algorithm>
+#include <cstdio>
+
+#include "base/crc32c.h"
+#include "holdfast/named.h"
+
+namespace holdfast::alerts {
+namespace {
+
+// Then it is told what is still down.
+constexpr Duration failover_patience = Duration::seconds(60);
+// What passes by itself is no news.
+constexpr Duration warning_patience = Duration::seconds(120);
+constexpr int32_t node_down = 1;
+
+using client::find_named;
+
+bool says(const api::Status& status, const std::string& warning) {
+  const auto& all = status.warnings();
+  return std::find(all.begin(), all.end(), warning) != all.end();
+}
+
+// The states of nodes and groups are told in their own way, and the numbers in these change.
+bool is_told_otherwise(const std::string& warning) {
+  return warning.starts_with("group '") || warning.starts_with("resource '") ||
+         warning.starts_with("only one node") || warning.find("' is down") != std::string::npos ||
+         warning.find("is being drained") != std::string::npos ||
+         warning.find("' is in maintenance") != std::string::npos ||
+         warning.find("is leaving the cluster") != std::string::npos;
+}
+
+std::string seconds(Duration time) {
+  char text[32];
+  snprintf(text, sizeof text, "%.1f s", static_cast<double>(time.ms()) / 1000);
+  return text;
+}
+
+// Short, and the same on every node.
+std::string object_of(const std::string& warning) {
+  return std::to_string(crc32c(warning.data(), warning.size()));
+}
+std::string id_of_warning(const std::string& warning) {
+  return "warning/" + object_of(warning);
+}
+
+std::string id_of_group(const api::GroupStatus& group, const char* what) {
+  return "group/" + group.name() + "/" + std::to_string(group.generation()) + "/" + what;
+}
+
+}  // namespace
+
+std::vector<Alert> Story::look(const api::Status& status, Instant now) {
+  std::vector<Alert> out;
+  if (before_) {
+    look_at_nodes(status, now, &out);
+    look_at_groups(status, &out);
+  }
+  look_at_warnings(status, now, &out);
+  before_ = status;
+  seen_at_ = now;
+  return out;
+}
+
+void Story::look_at_nodes(const api::Status& status, Instant now, std::vector<Alert>* out) {
+  for (const auto& node : status.nodes()) {
+    const auto* was = find_named(before_->nodes(), node.name());
+    if (!was) continue;
+    const std::string life = "node/" + node.name() + "/" + std::to_string(node.incarnation());
+    // One that was stopped on purpose has a longer warning; so has one that is away, until its maintenance
+    // ends.
+    if ((was->state() != node_down || was->maintenance_until_ms() != 0) && node.state() == node_down &&
+        says(status, "node '" + node.name() + "' is down")) {
+      Loss& loss = lost_[node.name()];
+      loss.since = seen_at_;
+      for (const auto& group : before_->groups())
+        if (group.owner() == node.name()) loss.groups[group.name()] = "";
+    }
+    if (was->state() == node_down && node.state() != node_down) {
+      lost_.erase(node.name());
+      if (down_.erase(node.name()) != 0)
+        out->push_back({life + "/up", Level::info, "node", node.name(),
+                        "node " + node.name() + " is back in " + status.cluster_name(), "", true});
+    }
+  }
+  for (auto it = lost_.begin(); it != lost_.end();) {
+    auto& [name, loss] = *it;
+    bool all = true;
+    for (auto& [group, state] : loss.groups) {
+      const auto* g = find_named(status.groups(), group);
+      state = g && g->owner() != name ? g->state_text() : "Offline";
+      all = all && (state == "Online" || state == "Failed");
+    }
+    const auto* node = find_named(status.nodes(), name);
+    if (node && (all || now - loss.since >= failover_patience)) {
+      out->push_back(tell_loss(status, *node, loss, now));
+      down_.insert(name);
+      it = lost_.erase(it);
+    } else {
+      it = node ? std::next(it) : lost_.erase(it);
+    }
+  }
+}
+
+Alert Story::tell_loss(const api::Status& status, const api::NodeStatus& node, const Loss& loss,
+                       Instant now) {
+  Alert out{"node/" + node.name() + "/" + std::to_string(node.incarnation()) + "/down",
+            Level::warning,
+            "node",
+            node.name(),
+            "",
+            "",
+            false,
+            true};
+  size_t down = 0;
+  for (const auto& [name, state] : loss.groups) {
+    const auto* group = find_named(status.groups(), name);
+    if (!group) continue;
+    down += state == "Online" ? 0 : 1;
+    out.text += name +
+                (state == "Online" ? " runs on " + group->owner() : " is " + state + ": " + group->reason()) +
+                "\n";
+  }
+  const size_t all = loss.groups.size();
+  out.subject = "node " + node.name() + " of " + status.cluster_name() + " is down";
+  if (down > 0) {
+    out.level = Level::error;
+    out.subject += ", and " + std::to_string(down) + " of its " + std::to_string(all) + " groups with it";
+  } else if (all > 0) {
+    out.subject += "; its " + std::to_string(all) + (all == 1 ? " group runs" : " groups run") +
+                   " elsewhere after " + seconds(now - loss.since);
+  }
+  out.text += "Why and how long: holdfast postmortem\n";
+  return out;
+}
+
+void Story::look_at_groups(const api::Status& status, std::vector<Alert>* out) {
+  for (const auto& group : status.groups()) {
+    const auto* was = find_named(before_->groups(), group.name());
+    if (!was) continue;
+    const std::string of = group.name() + " of " + status.cluster_name();
+    const bool failed = group.state_text() == "Failed", had_failed = was->state_text() == "Failed";
+    if (failed && !had_failed)
+      out->push_back({id_of_group(group, "failed"), Level::error, "group", group.name(),
+                      "group " + of + " failed",
+                      group.reason() + "\nholdfast why group " + group.name() + "\n", false, true});
+    if (had_failed && group.state_text() == "Online")
+      out->push_back({id_of_group(group, "online"), Level::info, "group", group.name(),
+                      "group " + of + " is online again, on " + group.owner(), "", true});
+    // The loss of a node tells of its groups itself, and a planned move is no news.
+    const auto* left = find_named(status.nodes(), was->owner());
+    const bool moved = !was->owner().empty() && !group.owner().empty() && group.owner() != was->owner();
+    if (moved && left && left->state() != node_down && group.reason().find("failed") != std::string::npos)
+      out->push_back({id_of_group(group, "moved"), Level::warning, "group", group.name(),
+                      "group " + of + " has moved from " + was->owner() + " to " + group.owner(),
+                      group.reason() + "\nholdfast postmortem " + group.name() + "\n", false});
+  }
+}
+
+void Story::look_at_warnings(const api::Status& status, Instant now, std::vector<Alert>* out) {
+  std::map<std::string, Instant> present;
+  for (const auto& warning : status.warnings()) {
+    if (is_told_otherwise(warning)) continue;
+    const auto known = warned_.find(warning);
+    const Instant since = known == warned_.end() ? now : known->second;
+    present[warning] = since;
+    if (now - since < warning_patience || !told_.insert(warning).second) continue;
+    out->push_back({id_of_warning(warning), Level::warning, "warning", object_of(warning),
+                    status.cluster_name() + ": " + warning, "holdfast cluster status\n", false, true});
+  }
+  warned_ = std::move(present);
+  std::erase_if(told_, [&](const std::string& warning) {
+    if (warned_.contains(warning)) return false;
+    out->push_back({id_of_warning(warning) + std::string(over_mark), Level::warning, "warning",
+                    object_of(warning), status.cluster_name() + ": this is over: " + warning, "", true});
+    return true;
+  });
+}
+
+}  // namespace holdfast::alerts

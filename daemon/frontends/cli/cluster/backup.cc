@@ -1,0 +1,171 @@
+// `holdfast backup`: the cluster database and the files of its resources in one file, and back.
+#include "ops/backup/backup.h"
+
+#include <iostream>
+#include <nlohmann/json.hpp>
+
+#include "base/io/read_file.h"
+#include "base/version.h"
+#include "frontends/cli/common/actions.h"
+#include "frontends/cli/common/apply.h"
+#include "frontends/cli/objects/checkpoint_files.h"
+#include "model/configuration/backup.h"
+#include "model/state/nodes.h"
+#include "ops/backup/backup_files.h"
+#include "ops/session/files.h"
+#include "ops/session/output.h"
+#include "ops/session/read.h"
+#include "ops/session/service.h"
+
+namespace holdfast::cli {
+namespace {
+
+Result<disk::Backup> read_backup(const std::string& file) {
+  HOLDFAST_TRY(const auto bytes, read_file(file));
+  auto backup = core::decode_backup(bytes);
+  if (backup) return backup;
+  Error error = backup.error();
+  error.message = file + ": " + error.message;
+  return fail(error);
+}
+
+Json names_of(const core::Tree& tree, const char* root) {
+  return Json(tree.children(root));
+}
+
+Json files_of(const disk::Backup& backup, const core::Tree& tree) {
+  Json out = Json::array();
+  for (const auto& files : backup.files()) {
+    const auto version = core::version_of(tree, files.resource(), files.version());
+    out.push_back({{"resource", files.resource()},
+                   {"version", files.version()},
+                   {"wall_time_ms", version->wall_time_ms},
+                   {"files", version->files},
+                   {"bytes", files.data().size()}});
+  }
+  return out;
+}
+
+}  // namespace
+
+int backup_create(Context& c, const BackupOptions& o) {
+  if (o.scheduled) return scheduled_backup(c);
+  if (o.file.empty())
+    return report(
+        c,
+        {ErrorCode::invalid_argument, 0, "FILE is required", "holdfast backup create /root/cluster.backup"},
+        exit_usage);
+  auto client = connect(c);
+  if (!client) return report_service(c, client.error());
+  Status complete;
+  const auto backup = read_cluster(c, *client, o.files, &complete);
+  if (!backup) return report_service(c, backup.error());
+  // For root alone: it holds whatever the database does.
+  if (auto written = write_new_file(o.file, core::encode_backup(*backup), 0600); !written)
+    return report(c, written.error());
+  tell_withheld(c, tree_of(*backup));
+  if (!complete) {
+    complete.error().message = "Wrote " + o.file + ". " + complete.error().message;
+    return report(c, complete.error());
+  }
+  if (c.json)
+    print_json(c.out, Json{{"done", true},
+                           {"file", o.file},
+                           {"sequence", backup->state().sequence()},
+                           {"files", backup->files_size()}});
+  else
+    c.out << "wrote the database as of update " << backup->state().sequence() << ", and the files of "
+          << backup->files_size() << " resources, to " << o.file << "\n";
+  return exit_ok;
+}
+
+int backup_inspect(Context& c, const BackupOptions& o) {
+  auto backup = read_backup(o.file);
+  if (!backup) return report(c, backup.error());
+  const auto tree = tree_of(*backup);
+  Json nodes = Json::array();
+  for (const auto& node : core::all_nodes(tree)) nodes.push_back(node.name);
+  const Json json = {{"good", true},
+                     {"cluster_name", tree.text("cluster", "Name")},
+                     {"cluster_id", tree.text("cluster", "Id")},
+                     {"sequence", backup->state().sequence()},
+                     {"wall_time_ms", backup->wall_time_ms()},
+                     {"node", backup->node()},
+                     {"software", backup->software()},
+                     {"nodes", nodes},
+                     {"groups", names_of(tree, "groups")},
+                     {"resources", names_of(tree, "resources")},
+                     {"files", files_of(*backup, tree)},
+                     {"missing_files", std::vector<std::string>(backup->missing_files().begin(),
+                                                                backup->missing_files().end())}};
+  if (c.json) {
+    print_json(c.out, json);
+    return exit_ok;
+  }
+  const auto joined = [](const Json& names) {
+    std::string out;
+    for (const auto& name : names) out += (out.empty() ? "" : ", ") + name.get<std::string>();
+    return out.empty() ? std::string("none") : out;
+  };
+  c.out << "Cluster:      " << tree.text("cluster", "Name") << " (" << tree.text("cluster", "Id") << ")\n"
+        << "Made:         " << wall_time(backup->wall_time_ms()) << " on " << backup->node() << ", by "
+        << backup->software() << "\n"
+        << "As of:        update " << backup->state().sequence() << "\n"
+        << "Nodes:        " << joined(nodes) << "\n"
+        << "Groups:       " << joined(json["groups"]) << "\n"
+        << "Resources:    " << joined(json["resources"]) << "\n"
+        << (backup->files().empty() ? "Files of:     no resource\n" : "Files of\n");
+  for (const auto& files : json["files"])
+    c.out << "  " << files["resource"].get<std::string>() << ": " << files["files"] << " files of "
+          << wall_time(files["wall_time_ms"]) << ", " << files["bytes"] << " bytes\n";
+  if (!backup->missing_files().empty())
+    c.out << "The backup is incomplete. It lacks the files of: " << joined(json["missing_files"]) << "\n";
+  else
+    c.out << "It is whole, and its database is sound.\n";
+  return exit_ok;
+}
+
+int backup_restore(Context& c, const RestoreOptions& o) {
+  auto backup = read_backup(o.apply.file);
+  if (!backup) return report(c, backup.error());
+  auto then = core::configuration_of(tree_of(*backup));
+  core::keep_given_disks(tree_of(*backup), &then);
+  std::map<std::string, std::string> names;
+  for (const auto& text : o.nodes) {
+    const size_t equals = text.find('=');
+    if (equals == std::string::npos || equals == 0)
+      return report(
+          c, {ErrorCode::invalid_argument, 0, "'" + text + "' is not OLD=NEW", "OLD= leaves the node out"},
+          exit_usage);
+    names[text.substr(0, equals)] = text.substr(equals + 1);
+  }
+  core::rename_nodes(names, &then);
+  auto client = connect(c);
+  if (!client) return report_service(c, client.error());
+  auto tree = read_database(*client);
+  if (!tree) return report_service(c, tree.error());
+  std::string what = "the cluster is configured as in " + o.apply.file;
+  if (!o.group.empty()) {
+    auto partly = core::with_group_of(then, o.group, core::configuration_of(*tree));
+    if (!partly) return report(c, partly.error());
+    then = std::move(*partly);
+    what = "group '" + o.group + "' is configured as in " + o.apply.file;
+  }
+  if (o.files)
+    warn_of_missing_files(c, *backup);
+  else
+    backup->clear_files();
+  FileRestore files(c, *client, *backup, o);
+  files.hold_back(*tree, &then);
+  Json result;
+  ApplyOptions back = o.apply;
+  back.stored = true;
+  int exit_code =
+      confirm_and_apply(c, *client, plan_changes(*client, then, back), back.dry_run, what, &result);
+  if (exit_code != exit_ok) return exit_code;
+  exit_code = files.run(&result["files"]);
+  if (c.json) print_json(c.out, result);
+  return exit_code;
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,172 @@
+// cluster destroy: forget the cluster on this host. The quorum is wiped first, while it is still known where
+// it is.
+#include <unistd.h>
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <ostream>
+
+#include "frontends/cli/cluster/new_node.h"
+#include "frontends/cli/common/actions.h"
+#include "netaddr/names/hosts.h"
+#include "netaddr/names/registration.h"
+#include "ops/session/files.h"
+#include "ops/session/output.h"
+#include "ops/session/redact.h"
+#include "ops/session/service.h"
+#include "storage/files/file_seal.h"
+#include "storage/files/resource_files.h"
+#include "storage/files/saved_files.h"
+#include "storage/replica/replica.h"
+
+namespace holdfast::cli {
+namespace {
+
+// In node maintenance, monitors and their resources outlive holdfastd.
+Status check_monitors_stopped(const NodeConfig& c) {
+  std::vector<std::string> directories{c.monitor_dir()};
+  for (const auto& name : list_directory(c.monitor_dir() + "/monitors").value_or(std::vector<std::string>{}))
+    directories.push_back(c.monitor_dir() + "/monitors/" + name);
+  for (const auto& directory : directories) {
+    const int lock = open((directory + "/monitor.lock").c_str(), O_RDONLY | O_CLOEXEC);
+    if (lock < 0) continue;
+    const bool runs = flock(lock, LOCK_SH | LOCK_NB) != 0;
+    close(lock);
+    if (runs)
+      return fail(ErrorCode::busy, "a resource monitor is still running, and so may its resources", 0,
+                  "Stop them in order: systemctl start holdfastd && systemctl stop holdfastd");
+  }
+  return {};
+}
+
+Status stop_service(const Context& context, const NodeConfig& c, bool force) {
+  if (context.environment.has_systemd() && context.config_path == default_config_path) {
+    auto stopped =
+        context.environment.run({"systemctl", "disable", "--now", service_unit}, Duration::seconds(600));
+    if (stopped.exit_code != 0 && !force)
+      return fail(ErrorCode::busy, "the service did not stop: " + stopped.output.substr(0, 400), 0,
+                  "journalctl -u holdfastd -n 50; --force goes on all the same");
+  }
+  std::string socket = context.socket.empty() ? c.socket_path() : context.socket;
+  if (!force && client::Client::connect(socket, Duration::seconds(2), "holdfast"))
+    return fail(ErrorCode::busy, "the service still runs", 0, "stop it: 'systemctl stop holdfastd'");
+  return force ? Status() : check_monitors_stopped(c);
+}
+
+// What is to be done elsewhere about this node, in one sentence; empty: nothing.
+std::string left_elsewhere(const Context& context, const NodeConfig& c) {
+  const std::string evict = "'holdfast node evict " + c.node_name + "' there";
+  auto client = client::Client::connect(socket_here(context), Duration::seconds(2), "holdfast");
+  auto status = client ? client->status(Duration::seconds(5)) : Result<api::Status>(fail(client.error()));
+  if (!status || (status->nodes().empty() && status->phase_reason().find("evicted") == std::string::npos))
+    return "If 'holdfast node list' on another node still has '" + c.node_name + "': " + evict + ".";
+  const bool others = std::any_of(status->nodes().begin(), status->nodes().end(),
+                                  [&](const auto& node) { return node.name() != c.node_name; });
+  return others ? "The other nodes still know '" + c.node_name + "': " + evict + "." : "";
+}
+
+// Names of the cluster in hosts files of this machine, as far as its copy of the database knows them.
+void forget_names(const NodeConfig& c, std::vector<std::string>* removed, std::vector<std::string>* left) {
+  const auto tree = Replica::load_tree(c.state_dir + "/replica.db", "resources");
+  if (!tree) return;  // it never was a member
+  for (const auto& resource : tree->children("resources")) {
+    const std::string key = "resources/" + resource;
+    if (tree->text(key, "Type") != "network-name") continue;
+    const auto names = names::Registration::from_published(tree->list(key, "Published"));
+    if (names.hosts_file.empty() || !exists(names.hosts_file)) continue;
+    const std::string what = names.records.name + " in " + names.hosts_file;
+    const auto gone = names::put_into_hosts(names.hosts_file, resource, {});
+    gone ? removed->push_back(what) : left->push_back(what + " (" + gone.error().text() + ")");
+  }
+}
+
+// Removes Holdfast's own files by name. Saved copies and the files of other programs stay, and are listed in
+// `kept`.
+void remove_state(const NodeConfig& c, std::vector<std::string>* removed, std::vector<std::string>* left,
+                  std::vector<std::string>* kept) {
+  if (!exists(c.state_dir)) return;
+  std::vector<std::string> gone;
+  const auto remove = [&](const std::string& path, Status (*how)(const std::string&)) {
+    if (!exists(path)) return;
+    const Status done = how(path);
+    done ? gone.push_back(path) : left->push_back(path + " (" + done.error().text() + ")");
+  };
+  for (const char* name :
+       {"replica.db", "replica.db-wal", "replica.db-shm", "replica.db-journal", "replica.db.damaged",
+        "replica.db.damaged-wal", "peers.toml", "peers.toml.holdfast-new"})
+    remove(c.state_dir + "/" + name, remove_file);
+  remove(file_records_dir(c.state_dir), remove_tree);
+  if (c.quorum.kind == "local" && c.quorum.device.starts_with(c.state_dir + "/"))
+    remove(c.quorum.device, remove_file);
+  // Release 0.1.0 kept the records of its monitors here.
+  const std::string monitors = c.state_dir + "/monitors/";
+  const auto remove_records = [&](const std::string& directory) {
+    for (const char* name : {"/resources.json", "/monitor.lock"}) remove(directory + name, remove_file);
+  };
+  remove_records(c.state_dir);
+  for (const auto& name : list_directory(monitors).value_or(std::vector<std::string>{})) {
+    if (!exists(monitors + name + "/monitor.lock")) continue;
+    remove_records(monitors + name);
+    rmdir((monitors + name).c_str());
+  }
+  for (const auto& directory : {monitors, saved_files_dir(c.state_dir)})
+    rmdir(directory.c_str());  // only if empty
+  if (rmdir(c.state_dir.c_str()) == 0) return removed->push_back(c.state_dir);
+  removed->insert(removed->end(), gone.begin(), gone.end());
+  for (const auto& name : list_directory(c.state_dir).value_or(std::vector<std::string>{""}))
+    kept->push_back(to_utf8(c.state_dir + "/" + name));
+}
+
+}  // namespace
+
+int cluster_destroy(Context& context, const DestroyOptions& o) {
+  auto refuse = [&](Error error) {
+    error.message = "cannot destroy the cluster on this host: " + error.message;
+    return report(context, error);
+  };
+  if (!context.environment.is_root())
+    return refuse({ErrorCode::permission, 0, "this changes the host", "run it as root"});
+  auto c = load_node_config(context.config_path);
+  if (!c) return refuse(c.error());
+  std::string question = "This stops node '" + c->node_name + "' of cluster '" + c->cluster_name +
+                         "' and deletes its configuration, keys and local database";
+  if (o.wipe_quorum) question += ", and wipes the quorum device " + redact(c->quorum.device);
+  if (int no = confirm(context, question)) return no;
+  const std::string elsewhere = o.wipe_quorum ? "" : left_elsewhere(context, *c);
+  if (auto stopped = stop_service(context, *c, o.force); !stopped) return refuse(stopped.error());
+  if (o.wipe_quorum)
+    if (auto wiped = context.environment.wipe_quorum(*c); !wiped) return refuse(wiped.error());
+
+  std::vector<std::string> removed, left, kept;
+  for (const char* name : {"authority.pem", "node.pem", "node.key", "authority.key",
+                           pki::next_authority_key_file, checkpoint_key_file}) {
+    std::string path = c->tls_dir + "/" + name;
+    if (!exists(path)) continue;
+    unlink(path.c_str()) == 0 ? removed.push_back(path) : left.push_back(path);
+  }
+  rmdir(c->tls_dir.c_str());
+  forget_names(*c, &removed, &left);
+  remove_state(*c, &removed, &left, &kept);
+  unlink(context.config_path.c_str()) == 0 ? removed.push_back(context.config_path)
+                                           : left.push_back(context.config_path);
+  if (context.json) {
+    print_json(context.out, Json{{"done", left.empty()},
+                                 {"removed", removed},
+                                 {"left", left},
+                                 {"kept", kept},
+                                 {"quorum_wiped", o.wipe_quorum}});
+  } else {
+    for (const auto& path : removed) context.out << "removed " << path << "\n";
+    for (const auto& path : kept) context.out << "kept    " << one_line(path) << "\n";
+    for (const auto& path : left) context.err << "holdfast: not removed: " << path << "\n";
+    if (o.wipe_quorum)
+      context.out << "wiped   " << redact(c->quorum.device) << "\n";
+    else if (!elsewhere.empty())
+      context.out << elsewhere << "\n";
+  }
+  return left.empty() ? exit_ok : exit_failed;
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,102 @@
+// `holdfast group drill`, for a person: who could take a group, and how long that would take.
+#include <cstdio>
+#include <iostream>
+#include <nlohmann/json.hpp>
+
+#include "check/cluster/drill.h"
+#include "model/properties/bounds.h"
+#include "model/properties/timing.h"
+#include "ops/history/failovers.h"
+#include "ops/history/takeover_time.h"
+#include "ops/session/output.h"
+#include "ops/session/read.h"
+#include "ops/session/service.h"
+
+namespace holdfast::cli {
+namespace {
+
+// Failovers are rare.
+constexpr uint32_t days_measured = 90;
+
+// What is known of the time that takeovers take.
+struct Measured {
+  std::vector<Failover> failovers;
+  Duration until_start;
+
+  std::optional<TakeoverTime> of(const std::string& group) const {
+    return expected_takeover(group, failovers, until_start);
+  }
+};
+Result<Measured> measure(Context& c) {
+  HOLDFAST_TRY(auto client, connect(c));
+  HOLDFAST_TRY(const auto settings, read_database(client, "cluster", 1));
+  HOLDFAST_TRY(auto known, known_failovers(c, client, days_measured, Detail::steps));
+  return Measured{std::move(known), core::takeover_unguarded_from(core::timing_from(settings))};
+}
+
+Json to_json(const std::optional<TakeoverTime>& time) {
+  if (!time) return nullptr;
+  return {{"expected_ms", time->expected.ms()}, {"failovers", time->failovers}, {"moves", time->moves}};
+}
+
+std::string takeover_text(const TakeoverTime& time) {
+  const auto count = [](size_t n, const char* what) {
+    return std::to_string(n) + " " + what + (n == 1 ? "" : "s");
+  };
+  char seconds[32];
+  snprintf(seconds, sizeof seconds, "%.1f s", static_cast<double>(time.expected.ms()) / 1000);
+  return std::string("when its node dies, about ") + seconds + " until it is online elsewhere (measured: " +
+         count(time.failovers + time.moves, time.failovers != 0 ? "failover" : "move") + ")";
+}
+
+Json to_json(const std::string& group, const std::vector<Verdict>& verdicts,
+             const std::optional<TakeoverTime>& time) {
+  Json nodes = Json::array();
+  for (const auto& v : verdicts)
+    nodes.push_back({{"node", v.node}, {"owner", v.owner}, {"ready", v.ready}, {"why", v.why}});
+  return {{"group", group}, {"nodes", nodes}, {"takeover", to_json(time)}};
+}
+
+void print(std::ostream& out, const std::string& group, const std::vector<Verdict>& verdicts,
+           const std::optional<TakeoverTime>& time) {
+  out << "group " << one_line(group) << (time ? ": " + takeover_text(*time) : "") << "\n";
+  Table table({"NODE", "COULD TAKE IT"});
+  for (const auto& v : verdicts) {
+    if (v.ready) table.row({v.node, v.owner ? "has it" : "yes"});
+    for (size_t i = 0; i < v.why.size(); ++i)
+      table.row({i == 0 ? v.node : "", (i == 0 ? "no: " : "    ") + one_line(v.why[i])});
+  }
+  table.print(out, "  ");
+}
+
+}  // namespace
+
+int group_drill(Context& c, const DrillOptions& o) {
+  if (o.scheduled) return scheduled_drill(c);
+  const auto measured = measure(c);
+  if (!measured) return report_service(c, measured.error());
+  auto client = connect(c);
+  if (!client) return report_service(c, client.error());
+  const auto status = client->overview(service_timeout);
+  if (!status) return report_service(c, status.error());
+  std::vector<api::GroupStatus> groups;
+  for (const auto& group : status->groups())
+    if (o.group.empty() || group.name() == o.group) groups.push_back(group);
+  if (groups.empty() && !o.group.empty())
+    groups.emplace_back().set_name(o.group);  // the service says what was meant
+  bool ready = true;
+  Json all = Json::array();
+  for (const auto& group : groups) {
+    const auto verdicts = drill(c, *client, group);
+    if (!verdicts) return report_service(c, verdicts.error());
+    for (const auto& v : *verdicts) ready = ready && v.ready;
+    if (c.json)
+      all.push_back(to_json(group.name(), *verdicts, measured->of(group.name())));
+    else
+      print(c.out, group.name(), *verdicts, measured->of(group.name()));
+  }
+  if (c.json) print_json(c.out, Json{{"ready", ready}, {"groups", all}});
+  return ready ? exit_ok : exit_failed;
+}
+
+}  // namespace holdfast::cli

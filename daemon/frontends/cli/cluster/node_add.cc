@@ -1,0 +1,144 @@
+// node add: a place in the database and a one-time token. The cluster keeps only the hash of the secret in
+// it.
+#include <charconv>
+#include <ctime>
+#include <nlohmann/json.hpp>
+#include <ostream>
+
+#include "base/io/read_file.h"
+#include "frontends/cli/common/actions.h"
+#include "holdfast/named.h"
+#include "ops/session/files.h"
+#include "ops/session/output.h"
+#include "ops/session/service.h"
+
+namespace holdfast::cli {
+
+namespace {
+
+// What only nodes with the authority's key have: this one signs the certificate of the new one.
+struct Authority {
+  NodeConfig config;
+  std::string fingerprint;
+};
+
+Result<Authority> find_authority(const Context& context) {
+  HOLDFAST_TRY(auto config, load_node_config(context.config_path));
+  HOLDFAST_TRY(const auto authority, read_file(config.tls_dir + "/authority.pem"));
+  if (!exists(config.tls_dir + "/authority.key"))
+    return fail(ErrorCode::not_found, "the authority key is not on this node", 0,
+                "run it where the cluster was created, or on a node that 'holdfast cluster authority' names");
+  return Authority{std::move(config), pki::fingerprint(authority)};
+}
+
+Result<api::Command> addition_of(const NodeAddOptions& o) {
+  if (!is_plain_name(o.name))
+    return fail(ErrorCode::invalid_argument, "the name is not allowed", 0,
+                "1 to 63 letters, digits, '-', '.', '_'");
+  api::Command command;
+  command.set_verb(api::Command::NODE_ADD);
+  command.set_object(o.name);
+  auto* addresses = command.add_properties();
+  addresses->set_name("Addresses");
+  addresses->set_is_list(true);
+  for (const auto& text : o.addresses) {
+    HOLDFAST_TRY(const auto address, parse_network_address(text));
+    addresses->add_list(address.text());
+  }
+  return command;
+}
+
+}  // namespace
+
+int node_add(Context& context, const NodeAddOptions& o) {
+  auto refuse = [&](Error error, int code) {
+    error.message = "cannot add node '" + o.name + "': " + error.message;
+    return report(context, error, code);
+  };
+  auto addition = addition_of(o);
+  if (!addition) return refuse(addition.error(), exit_usage);
+  api::Command& command = *addition;
+  const auto authority = find_authority(context);
+  if (!authority) return refuse(authority.error(), exit_failed);
+  const NodeConfig& config = authority->config;
+
+  pki::Token token;
+  token.secret = pki::random_token_secret();
+  token.node_name = o.name;
+  token.cluster_id = config.cluster_id;
+  token.authority_fingerprint = authority->fingerprint;
+  token.expires_unix = context.environment.unix_time() + int64_t{60} * o.valid_minutes;
+  // Most others cannot sign, so this node's addresses are of use.
+  for (const auto& n : config.networks) token.addresses.push_back(host_port(n.address, n.port));
+  auto add = [&](const char* name, const std::string& value) {
+    auto* p = command.add_properties();
+    p->set_name(name);
+    p->set_value(value);
+  };
+  add("EnrollmentHash", pki::hash_secret(token.secret));
+  add("EnrollmentExpires", std::to_string(token.expires_unix * 1000));  // the database counts milliseconds
+
+  auto client = connect(context, Whom::here);  // the token leads the new node to this service
+  if (!client) return report_service(context, client.error());
+  auto response = client->command(command, service_timeout);
+  if (!response) return report_service(context, response.error());
+  const std::string& id = response->text();
+  auto [end, bad] = std::from_chars(id.data(), id.data() + id.size(), token.node.value);
+  if (bad != std::errc() || end != id.data() + id.size() || token.node.is_none())
+    return refuse({ErrorCode::internal, 0, "the service answered without a node id ('" + id + "')",
+                   "look whether it was added: 'holdfast node list'"},
+                  exit_failed);
+  std::string text = pki::encode_token(token);
+  if (context.json) {
+    print_json(context.out, Json{{"done", true},
+                                 {"node_name", o.name},
+                                 {"node_id", token.node.value},
+                                 {"token", text},
+                                 {"expires_unix", token.expires_unix},
+                                 {"command", "holdfast cluster join " + text}});
+    return exit_ok;
+  }
+  time_t expires = static_cast<time_t>(token.expires_unix);
+  tm local{};
+  localtime_r(&expires, &local);
+  char when[32];
+  strftime(when, sizeof when, "%F %T", &local);
+  context.out << "Node '" << o.name << "' (id " << token.node.value << ") may join once, until " << when
+              << ". On that host, as root:\n\n  holdfast cluster join " << text
+              << "\n\nThe token is a secret until it was used.\n";
+  return exit_ok;
+}
+
+int node_replace(Context& context, const NodeAddOptions& typed) {
+  const auto refuse = [&](Error error) {
+    error.message = "cannot replace node '" + typed.name + "': " + error.message;
+    return report(context, error);
+  };
+  // Before anything is taken away.
+  if (const auto authority = find_authority(context); !authority) return refuse(authority.error());
+  auto client = connect(context, Whom::here);
+  if (!client) return report_service(context, client.error());
+  const auto status = client->status(service_timeout);
+  if (!status) return report_service(context, status.error());
+  const auto* node = client::find_named(status->nodes(), typed.name);
+  if (!node)
+    return refuse({ErrorCode::not_found, 0, "there is no such node",
+                   "one that was evicted already comes back by 'holdfast node add " + typed.name + "'"});
+  NodeAddOptions o = typed;
+  if (o.addresses.empty()) o.addresses.assign(node->addresses().begin(), node->addresses().end());
+  if (const auto addition = addition_of(o); !addition) return refuse(addition.error());
+  if (int no =
+          confirm(context, "This removes the machine of node '" + o.name +
+                               "' from the cluster for good and revokes its certificate. A new one takes "
+                               "its place, with its addresses"))
+    return no;
+  api::Command eviction;
+  eviction.set_verb(api::Command::NODE_EVICT);
+  eviction.set_object(o.name);
+  eviction.set_force(o.force);
+  if (const auto evicted = client->command(eviction, service_timeout); !evicted)
+    return refuse(evicted.error());
+  return node_add(context, o);
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,180 @@
+// `holdfast quorum verify` and `rebuild`: the quorum LUN without the service.
+#include <iostream>
+#include <nlohmann/json.hpp>
+
+#include "base/io/read_file.h"
+#include "frontends/cli/common/actions.h"
+#include "frontends/cli/common/apply.h"
+#include "model/configuration/backup.h"
+#include "model/configuration/rebuild.h"
+#include "model/lun/store.h"
+#include "model/state/nodes.h"
+#include "ops/backup/backup.h"
+#include "ops/session/output.h"
+#include "ops/session/redact.h"
+#include "ops/session/service.h"
+#include "storage/files/file_seal.h"
+#include "storage/quorum/quorum_device.h"
+#include "storage/replica/replica.h"
+
+namespace holdfast::cli {
+namespace {
+
+std::string replica_path(const NodeConfig& config) {
+  return config.state_dir + "/replica.db";
+}
+
+Json json_of(const QuorumFindings& f, uint64_t replica) {
+  Json problems = Json::array(), updates = Json::array();
+  for (const auto& problem : f.problems) problems.push_back(problem);
+  for (const auto& u : f.updates)
+    updates.push_back({{"sequence", u.sequence()},
+                       {"epoch", u.epoch()},
+                       {"wall_time_ms", u.wall_time_ms()},
+                       {"cause", u.cause()}});
+  return {{"cluster_id", f.head.superblock.cluster_id()},
+          {"cluster_name", f.head.superblock.cluster_name()},
+          {"epoch", f.head.superblock.epoch()},
+          {"alive", f.alive},
+          {"good", f.usable},
+          {"checkpoint", f.checkpoint_sequence},
+          {"last_sequence", f.last_sequence},
+          {"replica", replica},
+          {"log_used_bytes", f.log_used_bytes},
+          {"log_size_bytes", f.head.superblock.log_size_bytes()},
+          {"problems", problems},
+          {"updates", updates}};
+}
+
+// A replica is a backup without files.
+Result<disk::Backup> read_state(const NodeConfig& config, const std::string& file) {
+  disk::Backup backup;
+  if (file.empty()) {
+    HOLDFAST_TRY(*backup.mutable_state(), Replica::load(replica_path(config)));
+  } else {
+    HOLDFAST_TRY(const auto bytes, read_file(file));
+    HOLDFAST_TRY(backup, core::decode_backup(bytes));
+  }
+  core::Tree tree;
+  HOLDFAST_CHECK(tree.load(backup.state().tree()));
+  if (tree.text("cluster", "Id") == config.cluster_id) return backup;
+  return fail(ErrorCode::foreign,
+              "it is the database of another cluster, '" + tree.text("cluster", "Name") + "'", 0,
+              "'holdfast backup restore' takes over its configuration");
+}
+
+// As they are to lie on the LUN: what it still holds of them is found to be the same.
+Status seal_files(const NodeConfig& config, disk::Backup* backup) {
+  FileSeal seal(config.tls_dir);
+  HOLDFAST_CHECK(seal.refresh());
+  core::Tree tree;
+  HOLDFAST_CHECK(tree.load(backup->state().tree()));
+  for (auto& files : *backup->mutable_files()) {
+    HOLDFAST_TRY(*files.mutable_data(), seal.seal(files.data()));
+    // decode_backup() has found it
+    const auto version = core::version_of(tree, files.resource(), files.version());
+    core::name_content(files.resource(), *version, files.data(), Sequence{backup->state().sequence()}, &tree);
+  }
+  *backup->mutable_state()->mutable_tree() = tree.to_proto();
+  return {};
+}
+
+}  // namespace
+
+int quorum_verify(Context& c, const VerifyOptions& o) {
+  auto config = load_node_config(c.config_path);
+  if (!config) return report(c, config.error());
+  if (!o.device.empty()) config->quorum.device = o.device;
+  auto found = verify_quorum(*config);
+  if (!found) return report(c, found.error());
+  // What this node could restore it from.
+  const auto replica = Replica::load(replica_path(*config));
+  const uint64_t known = replica ? replica->sequence() : 0;
+  if (c.json) {
+    print_json(c.out, json_of(*found, known));
+    return found->usable ? exit_ok : exit_failed;
+  }
+  const auto& s = found->head.superblock;
+  c.out << "Cluster:      " << s.cluster_name() << " (" << s.cluster_id() << "), epoch " << s.epoch()
+        << (found->alive           ? ", in use"
+            : s.orderly_shutdown() ? ", ended in an orderly way"
+                                   : ", not in use")
+        << "\n"
+        << "Checkpoint:   update " << found->checkpoint_sequence << "\n"
+        << "Log:          up to update " << found->last_sequence << ", " << (found->log_used_bytes >> 10)
+        << " of " << (s.log_size_bytes() >> 10) << " KiB used\n"
+        << "Replica here: " << (replica ? "update " + std::to_string(known) : replica.error().message)
+        << "\n";
+  const size_t shown = std::min<size_t>(o.updates, found->updates.size());
+  for (size_t i = found->updates.size() - shown; i < found->updates.size(); ++i) {
+    const auto& u = found->updates[i];
+    c.out << "  " << u.sequence() << "  " << wall_time(u.wall_time_ms()) << "  " << u.cause() << "\n";
+  }
+  for (const auto& problem : found->problems) c.out << "  ! " << problem << "\n";
+  c.out << (found->usable ? found->problems.empty() ? "nothing is damaged\n"
+                            : found->files_damaged
+                                ? "the cluster can start, but checkpointed files are damaged\n"
+                                : "damaged, but all that was acknowledged is there: the next start mends it\n"
+                          : "the cluster would not start from it: 'holdfast quorum rebuild --help'\n");
+  return found->usable ? exit_ok : exit_failed;
+}
+
+int quorum_rebuild(Context& c, const RebuildOptions& o) {
+  if (!c.environment.is_root())
+    return report(c, {ErrorCode::permission, 0, "the quorum LUN can be rebuilt by root only", ""});
+  auto config = load_node_config(c.config_path);
+  if (!config) return report(c, config.error());
+  if (connect(c, Whom::here))
+    return report(c, {ErrorCode::busy, 0, "the cluster service runs on this node",
+                      "stop it on every node first: 'systemctl stop holdfastd'"});
+  if (auto other = connect(c))
+    if (const auto status = other->overview(service_timeout); status && status->epoch() != 0)
+      return report(c, {ErrorCode::busy, 0,
+                        "Cannot rebuild the quorum: the cluster runs on node '" + status->node_name() + "'",
+                        "Run on every node: systemctl stop holdfastd"});
+  auto backup = read_state(*config, o.from);
+  if (!backup) return report(c, backup.error());
+  const auto own = read_state(*config, "");
+  std::vector<std::string> notes;
+  if (!own)
+    notes.push_back("Cannot compare the nodes of the backup with the local replica: " + own.error().message);
+  const disk::Checkpoint replica = own ? own->state() : disk::Checkpoint();
+  auto state = core::with_current_members(backup->state(), &replica, config->node, &notes);
+  if (!state) return report(c, state.error());
+  *backup->mutable_state() = std::move(*state);
+  for (const auto& note : notes) c.err << "holdfast: " << one_line(note) << "\n";
+  warn_of_missing_files(c, *backup);
+  // A holder that still writes would be robbed.
+  if (auto content = c.environment.inspect_quorum(*config); content && content->alive)
+    return report(c, {ErrorCode::busy, 0, "the quorum LUN is in use: its beacon moves",
+                      "stop the service on every node"});
+  core::Tree tree;
+  if (auto loaded = tree.load(backup->state().tree()); !loaded) return report(c, loaded.error());
+  tell_withheld(
+      c, tree,
+      "it is lost by this: take the backup of an administrator, or set it anew when the cluster runs");
+  const std::string what = "update " + std::to_string(backup->state().sequence()),
+                    source = o.from.empty() ? "the replica of this node" : o.from;
+  std::vector<std::string> nodes;
+  for (const auto& node : core::all_nodes(tree)) nodes.push_back(node.name);
+  if (int no =
+          confirm(c, "This overwrites the quorum LUN " + redact(config->quorum.device) + " with " + source +
+                         ", as of " + what + ". Later changes are lost. The cluster will have the nodes " +
+                         joined(nodes, ", ") + ". holdfastd must be stopped on all of them"))
+    return no;
+  if (auto sealed = seal_files(*config, &*backup); !sealed) return report(c, sealed.error());
+  const auto without = rebuild_quorum(*config, *backup, replica, o.force);
+  if (!without) return report(c, without.error());
+  if (c.json) {
+    print_json(c.out, Json{{"done", true}, {"state", what}, {"files_lost", *without}, {"nodes", nodes}});
+    return exit_ok;
+  }
+  c.out << "the quorum LUN holds the database as of " << what << "\n";
+  for (const auto& resource : *without)
+    c.out << "  the files of resource '" << resource
+          << "' are lost: it starts with those that its node has\n";
+  c.out << "  next: 'systemctl start holdfastd' on every node\n";
+  return exit_ok;
+}
+
+}  // namespace holdfast::cli

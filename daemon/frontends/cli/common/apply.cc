@@ -1,0 +1,124 @@
+// `holdfast cluster export`, `apply`, `confirm`, `log` and `rollback`: the configuration as a whole, and its
+// history.
+#include <algorithm>
+#include <iostream>
+#include <nlohmann/json.hpp>
+
+#include "frontends/cli/common/actions.h"
+#include "frontends/cli/common/apply.h"
+#include "frontends/cli/common/configuration_file.h"
+#include "frontends/cli/common/slips.h"
+#include "model/configuration/past.h"
+#include "model/properties/secrets.h"
+#include "ops/session/output.h"
+#include "ops/session/read.h"
+#include "ops/session/service.h"
+
+namespace holdfast::cli {
+
+int confirm_and_apply(Context& c, client::Client& client, const Result<api::Apply>& changes, bool dry_run,
+                      const std::string& done, Json* result) {
+  if (!changes) return report_service(c, changes.error());
+  const auto finish = [&](uint64_t sequence, const std::string& text) {
+    if (result != nullptr) *result = changes_json(*changes, sequence);
+    if (!c.json) c.out << text << "\n";
+    if (c.json && result == nullptr) print_json(c.out, changes_json(*changes, sequence));
+    return exit_ok;
+  };
+  if (changes->commands().empty())
+    return finish(0, "nothing to change: the cluster is configured so already");
+  if (!c.json)
+    for (api::Command command : changes->commands()) {
+      core::hide_secrets(&command);
+      c.out << "  " << core::describe(command) << "\n";
+    }
+  const auto valid = submit_changes(client, *changes, true);
+  if (!valid) return report(c, valid.error());
+  if (!valid->message().empty() && (dry_run || c.json || !c.yes))
+    c.err << "holdfast: " << one_line(valid->message()) << "\n";
+  if (dry_run) return finish(0, "nothing was changed: the cluster would take it");
+
+  const std::string count = std::to_string(changes->commands_size());
+  if (int no = confirm(c, "This makes " + count + (count == "1" ? " change" : " changes at once"))) return no;
+  const auto response = submit_changes(client, *changes, false);
+  if (!response) return report_service(c, response.error());
+  std::string text = done + ", as update " + std::to_string(response->sequence());
+  if (!response->message().empty()) text += "\n  " + response->message();
+  if (changes->confirm_s() != 0)
+    text += "\n  'holdfast confirm' within " + std::to_string(changes->confirm_s()) +
+            " s keeps it; otherwise it is undone";
+  return finish(response->sequence(), text);
+}
+
+void tell_withheld(Context& c, const core::Tree& tree, const std::string& next) {
+  const auto withheld = core::withheld_in(tree);
+  if (withheld.empty()) return;
+  std::string names = withheld.front();
+  for (size_t i = 1; i < withheld.size(); ++i) names += ", " + withheld[i];
+  c.err << "holdfast: not in it, as only administrators see it: " << one_line(names) << "\n  next: " << next
+        << "\n";
+}
+
+int cluster_export(Context& c, const NoOptions&) {
+  auto client = connect(c);
+  if (!client) return report_service(c, client.error());
+  auto tree = read_database(*client);
+  if (!tree) return report_service(c, tree.error());
+  tell_withheld(c, *tree);
+  const auto configuration = core::configuration_of(*tree);
+  if (c.json)
+    print_json(c.out, to_json(configuration));
+  else
+    c.out << to_toml(configuration);
+  return exit_ok;
+}
+
+int apply_file(Context& c, const ApplyOptions& o) {
+  auto text = read_input(c, o.file);
+  if (!text) return report(c, text.error());
+  auto wanted = parse_configuration(*text, o.file);
+  if (!wanted) return report(c, wanted.error());
+  for (const auto& slip : slips_in(*wanted)) c.err << "holdfast: " << one_line(slip) << "\n";
+  auto client = connect(c);
+  if (!client) return report_service(c, client.error());
+  return confirm_and_apply(c, *client, plan_changes(*client, *wanted, o), o.dry_run,
+                           "the cluster is configured as " + o.file + " says");
+}
+
+int confirm_change(Context& c, const NoOptions&) {
+  api::Command command;
+  command.set_verb(api::Command::CLUSTER_CONFIRM);
+  return run_command(c, command, false, "the change stays");
+}
+
+int show_log(Context& c, const LogOptions& o) {
+  auto client = connect(c);
+  if (!client) return report_service(c, client.error());
+  auto log = read_change_log(*client, o);
+  if (!log) return report(c, log.error());
+  if (c.json) {
+    print_json(c.out, to_json(*log));
+    return exit_ok;
+  }
+  // People paste this into tickets. Programs, which may want to put a value back, read the JSON.
+  for (auto& update : *log->history.mutable_updates()) {
+    for (auto& change : *update.mutable_changes()) core::hide_secrets(&change);
+    const std::string node = log->origin(update);
+    c.out << update.sequence() << "  " << wall_time(update.wall_time_ms())
+          << (node.empty() ? "" : "  " + node) << "  " << update.cause() << "\n";
+    for (const auto& change : update.changes()) c.out << "      " << change_text(c.out, change) << "\n";
+  }
+  if (log->history.updates().empty()) c.out << "nothing that this node knows of\n";
+  if (log->history.more())
+    c.out << "there is more: --before " << log->history.updates().rbegin()->sequence() << "\n";
+  return exit_ok;
+}
+
+int rollback(Context& c, const RollbackOptions& o) {
+  auto client = connect(c);
+  if (!client) return report_service(c, client.error());
+  return confirm_and_apply(c, *client, plan_rollback(*client, o.sequence, o.apply), o.apply.dry_run,
+                           "the cluster is configured as after update " + std::to_string(o.sequence));
+}
+
+}  // namespace holdfast::cli

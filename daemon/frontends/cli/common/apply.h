@@ -1,0 +1,26 @@
+// Leading the cluster to another configuration: what `apply`, `rollback` and `backup restore` have in common.
+#pragma once
+
+#include <string>
+
+#include "holdfast/client.h"
+#include "model/configuration/configuration.h"
+#include "ops/configuration/changes.h"
+#include "ops/session/context.h"
+#include "ops/session/output.h"
+
+namespace holdfast::cli {
+
+// Shows the planned changes, asks for confirmation and commits them. Returns the exit code.
+// If `result` is not null, it receives the JSON instead of the output.
+int confirm_and_apply(Context& context, client::Client& client, const Result<api::Apply>& changes,
+                      bool dry_run, const std::string& done, Json* result = nullptr);
+
+// Says on `err` what a file that was made of `tree` lacks, as who made it may not see it, and what comes of
+// that.
+void tell_withheld(Context& context, const core::Tree& tree,
+                   const std::string& next =
+                       "in this cluster it stays as it is; for another one, have an "
+                       "administrator make the file");
+
+}  // namespace holdfast::cli

@@ -1,0 +1,71 @@
+#include "frontends/cli/common/slips.h"
+
+#include <algorithm>
+
+namespace holdfast::cli {
+namespace {
+
+// Less than this is meant in another unit: a sixtieth of what is usual, and less than a second. Where a tenth
+// of a second may still be meant, less than that.
+uint64_t shortest_plausible_ms(const core::Property& p) {
+  constexpr uint64_t second_ms = 1000, tenth_ms = 100;
+  const bool is_limit = p.name.ends_with("Timeout");
+  // Without a default an agent's or a unit's own limit counts, which is long as well.
+  const bool own_limit = is_limit && p.default_number == 0;
+  const uint64_t long_ms = is_limit ? 10'000 : 60'000;
+  if (p.unit != "ms") return 0;
+  if (own_limit) return second_ms;
+  if (p.default_number >= long_ms) return std::min(second_ms, p.default_number / 60);
+  return p.default_number >= second_ms || p.name.ends_with("StartDelay") ? tenth_ms : 0;
+}
+
+bool is_short(uint64_t given, const core::Property& p) {
+  return given != 0 && given < shortest_plausible_ms(p);
+}
+
+}  // namespace
+
+std::optional<Error> slip_of_the_unit(core::Scope scope, const std::string& type,
+                                      const std::vector<api::Property>& properties) {
+  for (const auto& p : properties) {
+    const std::string& text = p.value();
+    if (text.empty() || text.size() > 3 || text.find_first_not_of("0123456789") != std::string::npos)
+      continue;
+    const uint64_t given = std::stoull(text);
+    bool known = false, slip = true;
+    for (const auto& one : core::all_properties()) {
+      const bool of_type = scope == core::Scope::resource && one.scope == core::Scope::parameter &&
+                           (type.empty() || one.type == type);
+      if ((one.scope != scope && !of_type) || one.name != p.name()) continue;
+      known = true;
+      slip = slip && is_short(given, one);
+    }
+    if (!known || !slip) continue;
+    return Error{ErrorCode::invalid_argument, 0,
+                 p.name() + "=" + text + " is " + text + " ms, which is surely a slip",
+                 "give the unit: " + text + "s, or " + text + "ms if it is meant so"};
+  }
+  return std::nullopt;
+}
+
+std::vector<std::string> slips_in(const core::Configuration& configuration) {
+  std::vector<std::string> out;
+  const auto look = [&](core::Scope scope, const std::map<std::string, core::Settings>& objects) {
+    for (const auto& [name, settings] : objects) {
+      const auto type = settings.find("Type");
+      for (const auto& [property, value] : settings) {
+        const core::Property* known =
+            core::find_property(scope, type == settings.end() ? "" : type->second.text(), property);
+        if (known == nullptr || !value.has_number() || !is_short(value.number(), *known)) continue;
+        const std::string number = std::to_string(value.number());
+        out.push_back(property + " of '" + name + "' is " + number + " ms; if it is a slip, write \"" +
+                      number + "s\"");
+      }
+    }
+  };
+  look(core::Scope::group, configuration.groups);
+  look(core::Scope::resource, configuration.resources);
+  return out;
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,413 @@
+// `holdfast db`: keys and values, for applications and administrators.
+#include <algorithm>
+#include <iostream>
+#include <nlohmann/json.hpp>
+#include <set>
+
+#include "base/io/read_file.h"
+#include "base/text/saved_text.h"
+#include "frontends/cli/common/actions.h"
+#include "frontends/cli/common/json_lines.h"
+#include "model/configuration/past.h"
+#include "model/database/access.h"
+#include "model/properties/fields.h"
+#include "model/properties/property.h"
+#include "model/properties/secrets.h"
+#include "model/schema/raw_changes.h"
+#include "ops/session/output.h"
+#include "ops/session/read.h"
+#include "ops/session/service.h"
+
+namespace holdfast::cli {
+namespace {
+
+using core::Edit;
+
+struct Assignment {
+  std::string name;
+  tree::Value value;
+};
+
+Result<tree::Value> value_of(const std::string& text, const std::string& type) {
+  tree::Value out;
+  if (type == "number") {
+    if (text.empty() || text.size() > 19 || text.find_first_not_of("0123456789") != std::string::npos)
+      return fail(ErrorCode::invalid_argument, "'" + text + "' is no whole number");
+    out.set_number(std::stoull(text));
+  } else if (type == "list") {
+    out = core::list_value(core::split_list(text));
+  } else {
+    out.set_text(text);
+  }
+  return out;
+}
+
+Result<Assignment> assignment(const std::string& text, const std::string& type) {
+  const size_t equals = text.find('=');
+  if (equals == std::string::npos || equals == 0)
+    return fail(ErrorCode::invalid_argument, "'" + text + "' is not Name=Value");
+  HOLDFAST_TRY(auto value, value_of(text.substr(equals + 1), type));
+  return Assignment{text.substr(0, equals), std::move(value)};
+}
+
+int no_such_key(Context& c, const std::string& key) {
+  return report(c, {ErrorCode::not_found, 0, "there is no key '" + key + "' that this user may read",
+                    "'holdfast db list' shows what there is"});
+}
+
+int change(Context& c, client::Client& client, const tree::Transaction& transaction,
+           const std::string& done) {
+  auto response = client.transact(transaction, "", service_timeout);
+  if (!response) {
+    Error error = response.error();
+    if (error.code == ErrorCode::conflict && error.hint.empty())
+      error.hint = "read it again, and decide anew";
+    return report(c, error, client.descriptor() >= 0 ? exit_failed : exit_code_of(error));
+  }
+  if (c.json)
+    print_json(c.out, Json{{"done", true}, {"sequence", response->sequence()}});
+  else
+    c.out << done << ", as update " << response->sequence() << "\n";
+  return exit_ok;
+}
+
+void print_values(std::ostream& out, const core::Tree::Key& key, const std::string& indent) {
+  for (const auto& [name, value] : key.values) out << indent << name << " = " << core::display(value) << "\n";
+}
+
+// What an exported file holds, as a tree.
+Result<core::Tree> parse_export(const std::string& text, const std::string& file) {
+  Lines lines;
+  HOLDFAST_TRY(const auto json, parse_json<nlohmann::json>(text, file, &lines));
+  if (json.is_discarded() && !text.empty()) return fail(json_trouble(text, file));
+  if (!json.is_object())
+    return fail(ErrorCode::invalid_argument, file + " is no export of the database", 0,
+                "'holdfast db export' makes one");
+  tree::Tree proto;
+  for (const auto& [path, values] : json.items()) {
+    auto* key = proto.add_keys();
+    key->set_path(path);
+    if (!values.is_object())
+      return fail(ErrorCode::invalid_argument,
+                  file + ":" + std::to_string(lines[path]) + ": '" + path + "' holds no values");
+    for (const auto& [name, value] : values.items()) {
+      auto read = value_from_json(value);
+      if (!read) {
+        Error error = read.error();
+        error.message = file + ":" + std::to_string(lines[path + "." + name]) + ": '" + name + "' of '" +
+                        path + "': " + error.message;
+        return fail(error);
+      }
+      (*key->mutable_values())[name] = std::move(*read);
+    }
+  }
+  core::Tree tree;
+  HOLDFAST_CHECK(tree.load(proto));
+  return tree;
+}
+
+// What the file says that the database does not; with `exact` also what it does not say.
+std::vector<core::ChangeNotice> changes_to(const core::Tree& present, const core::Tree& wanted, bool exact) {
+  using Kind = core::ChangeNotice::Kind;
+  auto changes = core::changes_between(present, wanted);
+  if (!exact)
+    std::erase_if(changes,
+                  [](const auto& n) { return n.kind == Kind::key_deleted || n.kind == Kind::value_deleted; });
+  return changes;
+}
+
+Json json_of(const std::vector<core::ChangeNotice>& changes) {
+  Json out = Json::array();
+  for (const auto& n : changes) out.push_back(to_json(core::past_change(n)));
+  return out;
+}
+
+struct Compared {
+  client::Client client;
+  std::vector<core::ChangeNotice> changes;
+};
+Result<Compared> compare(Context& c, const DatabaseOptions& o, int* exit_code) {
+  *exit_code = exit_failed;
+  HOLDFAST_TRY(const auto text, read_input(c, o.file));
+  HOLDFAST_TRY(const auto wanted, parse_export(text, o.file));
+  auto client = connect(c);
+  if (!client) *exit_code = exit_code_of(client.error());
+  if (!client) return fail(client.error());
+  // The file speaks of what is below its keys, and of nothing else.
+  core::Tree present;
+  tree::Tree proto;
+  std::string last;
+  for (const auto& key : wanted.subtree("")) {
+    if (!last.empty() && core::at_or_below(key, last)) continue;
+    if (wanted.key(key).values.empty() && !wanted.children(key).empty() && !o.exact) continue;
+    last = key;
+    HOLDFAST_TRY(const auto part, client->read_tree(key, service_timeout));
+    proto.MergeFrom(part);
+  }
+  HOLDFAST_CHECK(present.load(proto));
+  return Compared{std::move(*client), changes_to(present, wanted, o.exact)};
+}
+
+// Shows the changes and makes them; `edit` holds what has to be true.
+int make_changes(Context& c, client::Client& client, const std::vector<core::ChangeNotice>& changes,
+                 Edit edit, bool dry_run, const std::string& done) {
+  using Kind = core::ChangeNotice::Kind;
+  for (const auto& n : changes) {
+    if (!c.json) c.out << change_text(c.out, core::past_change(n)) << "\n";
+    if (n.kind == Kind::key_created) edit.create(n.key);
+    if (n.kind == Kind::key_deleted) edit.remove(n.key);
+    if (n.kind == Kind::value_deleted) edit.unset(n.key, n.name);
+    if (n.kind == Kind::value_set) edit.set(n.key, n.name, n.new_value);
+  }
+  if (edit.empty() || dry_run) {
+    if (c.json)
+      print_json(c.out, Json{{"done", edit.empty()}, {"sequence", 0}});
+    else
+      c.out << (edit.empty() ? "nothing to change" : "nothing was changed") << "\n";
+    return exit_ok;
+  }
+  const auto replaced = std::count_if(changes.begin(), changes.end(), [](const auto& n) {
+    return n.kind == Kind::key_deleted || n.old_value.kind_case() != tree::Value::KIND_NOT_SET;
+  });
+  if (replaced != 0)
+    if (int no = confirm_on_terminal(
+            c, "This overwrites or deletes " + std::to_string(replaced) + " values and keys"))
+      return no;
+  return change(c, client, edit.done(), done);
+}
+
+}  // namespace
+
+int database_list(Context& c, const DatabaseOptions& o) {
+  auto client = connect(c);
+  if (!client) return report_service(c, client.error());
+  auto proto = client->read_tree(o.key, service_timeout, o.recursive ? 0 : 1);
+  if (!proto) return report(c, proto.error());
+  if (c.json) {
+    print_json(c.out, to_json(*proto));
+    return exit_ok;
+  }
+  core::Tree tree;
+  if (auto loaded = tree.load(*proto); !loaded) return report(c, loaded.error());
+  if (!o.key.empty() && !tree.exists(o.key)) return no_such_key(c, o.key);
+  if (!o.recursive) {
+    print_values(c.out, tree.key(o.key), "");
+    for (const auto& child : tree.children(o.key)) c.out << child << "/\n";
+    return exit_ok;
+  }
+  for (const auto& path : tree.subtree(o.key)) {
+    c.out << path << "/\n";
+    print_values(c.out, tree.key(path), "    ");
+  }
+  return exit_ok;
+}
+
+int database_get(Context& c, const DatabaseOptions& o) {
+  auto client = connect(c);
+  if (!client) return report_service(c, client.error());
+  auto tree = read_database(*client, o.key, 1);
+  if (!tree) return report(c, tree.error());
+  const core::Tree::Key* key = tree->find(o.key);
+  if (!key) return no_such_key(c, o.key);
+  Json values = Json::object();
+  for (const auto& [name, value] : key->values)
+    if (o.items.empty() || std::find(o.items.begin(), o.items.end(), name) != o.items.end())
+      values[name] = value_json(value);
+  for (const auto& name : o.items) {
+    const tree::Value* value = key->find(name);
+    if (!value)
+      return report(c, {ErrorCode::not_found, 0, "'" + o.key + "' has no value '" + name + "'",
+                        "'holdfast db list " + o.key + "' shows what it has"});
+    // Bytes and lines as they are, for scripts.
+    if (!c.json && value->has_binary()) c.out << value->binary();
+    if (!c.json && value->has_list())
+      for (const auto& item : value->list().items()) c.out << item << "\n";
+    if (!c.json && !value->has_binary() && !value->has_list()) c.out << core::display(*value) << "\n";
+  }
+  if (c.json)
+    print_json(c.out, values);
+  else if (o.items.empty())
+    print_values(c.out, *key, "");
+  return exit_ok;
+}
+
+int database_set(Context& c, const DatabaseOptions& o) {
+  Edit edit;
+  if (o.fresh) edit.require_absent(o.key);
+  for (const auto& text : o.expected) {
+    // "Name=" alone: it is not set.
+    if (text.size() > 1 && text.find('=') == text.size() - 1) {
+      edit.require_unset(o.key, text.substr(0, text.size() - 1));
+      continue;
+    }
+    auto expected = assignment(text, o.type);
+    if (!expected) return report(c, expected.error(), exit_usage);
+    edit.require_equal(o.key, expected->name, expected->value);
+  }
+  for (const auto& text : o.items) {
+    auto set = assignment(text, o.type);
+    if (!set) return report(c, set.error(), exit_usage);
+    edit.set(o.key, set->name, set->value);
+  }
+  for (const auto& text : o.files) {
+    const size_t equals = text.find('=');
+    if (equals == std::string::npos || equals == 0)
+      return report(c, {ErrorCode::invalid_argument, 0, "'" + text + "' is not Name=FILE", ""}, exit_usage);
+    auto content = read_file(text.substr(equals + 1));
+    if (!content) return report(c, content.error());
+    tree::Value value;
+    value.set_binary(*content);
+    edit.set(o.key, text.substr(0, equals), std::move(value));
+  }
+  if (o.items.empty() && o.files.empty()) edit.create(o.key);
+  auto client = connect(c);
+  if (!client) return report_service(c, client.error());
+  return change(c, *client, edit.done(), "set '" + o.key + "'");
+}
+
+int database_delete(Context& c, const DatabaseOptions& o) {
+  auto client = connect(c);
+  if (!client) return report_service(c, client.error());
+  auto tree = read_database(*client, o.key, 1);
+  if (!tree) return report(c, tree.error());
+  if (!tree->exists(o.key)) return no_such_key(c, o.key);
+  Edit edit;
+  edit.require_key(o.key);
+  for (const auto& name : o.items) {
+    if (!tree->find_value(o.key, name))
+      return report(c, {ErrorCode::not_found, 0, "'" + o.key + "' has no value '" + name + "'", ""});
+    edit.unset(o.key, name);
+  }
+  if (o.items.empty()) {
+    if (!tree->children(o.key).empty() && !o.recursive)
+      return report(
+          c, {ErrorCode::busy, 0, "'" + o.key + "' has keys below it", "--recursive deletes them too"});
+    edit.remove(o.key);
+  }
+  if (int no = confirm_on_terminal(
+          c, o.items.empty() ? "This deletes the key '" + o.key + "' and everything below it"
+                             : "This deletes " + joined(o.items, ", ") + " from the key '" + o.key + "'"))
+    return no;
+  return change(c, *client, edit.done(), "deleted from the database");
+}
+
+int database_watch(Context& c, const DatabaseOptions& o) {
+  auto client = connect(c);
+  if (!client) return report_service(c, client.error());
+  api::Subscribe wanted;
+  wanted.add_keys(o.key);
+  if (auto sent = client->subscribe(wanted, service_timeout); !sent) return report_service(c, sent.error());
+  const auto watched = client->for_each_event([&](const api::Event& event) {
+    if (event.dropped() > 0 && !c.json)
+      c.out << event.dropped() << " changes before this one were lost: read the keys again\n";
+    if (c.json)
+      c.out << to_json(event).dump(-1, ' ', false, Json::error_handler_t::replace) << "\n";
+    else
+      c.out << event.sequence() << " " << change_text(c.out, event.change()) << "  (" << event.cause()
+            << ")\n";
+    c.out << std::flush;
+    return static_cast<bool>(c.out);
+  });
+  return watched ? exit_ok : report_service(c, watched.error());
+}
+
+int database_access(Context& c, const DatabaseOptions& o) {
+  auto client = connect(c);
+  if (!client) return report_service(c, client.error());
+  const std::string name(core::access_name);
+  if (o.clear)
+    return change(c, *client, Edit().require_key(o.key).unset(o.key, name).done(),
+                  "'" + o.key + "' is as the key above it");
+  if (!o.items.empty())
+    return change(c, *client, Edit().set(o.key, name, o.items).done(), "set who may use '" + o.key + "'");
+  auto tree = read_database(*client, o.key, 1);
+  if (!tree) return report(c, tree.error());
+  if (!tree->exists(o.key)) return no_such_key(c, o.key);
+  const auto entries = tree->list(o.key, name);
+  if (c.json) {
+    print_json(c.out, Json(entries));
+    return exit_ok;
+  }
+  for (const auto& entry : entries) c.out << entry << "\n";
+  if (entries.empty()) c.out << "nothing of its own: as the key above it\n";
+  return exit_ok;
+}
+
+int database_export(Context& c, const DatabaseOptions& o) {
+  auto client = connect(c);
+  if (!client) return report_service(c, client.error());
+  auto proto = client->read_tree(o.key, service_timeout);
+  if (!proto) return report(c, proto.error());
+  if (proto->keys().empty()) return no_such_key(c, o.key);
+  print_json(c.out, to_json(*proto));
+  return exit_ok;
+}
+
+int database_diff(Context& c, const DatabaseOptions& o) {
+  int exit_code = exit_ok;
+  DatabaseOptions exact = o;
+  exact.exact = true;
+  auto compared = compare(c, exact, &exit_code);
+  if (!compared) return report(c, compared.error(), exit_code);
+  if (c.json) {
+    print_json(c.out, json_of(compared->changes));
+    return exit_ok;
+  }
+  for (const auto& n : compared->changes) c.out << change_text(c.out, core::past_change(n)) << "\n";
+  if (compared->changes.empty()) c.out << "the database is as " << o.file << " says\n";
+  return exit_ok;
+}
+
+int database_import(Context& c, const DatabaseOptions& o) {
+  int exit_code = exit_ok;
+  auto compared = compare(c, o, &exit_code);
+  if (!compared) return report(c, compared.error(), exit_code);
+  // What was withheld from who made the file stays as it is.
+  std::erase_if(compared->changes, [&](const auto& n) {
+    const bool stays = n.kind == core::ChangeNotice::Kind::value_set && core::is_withheld(n.new_value);
+    if (stays)
+      c.err << "holdfast: not in the file, so it stays as it is: " << one_line(n.name + " of " + n.key)
+            << "\n";
+    return stays;
+  });
+  std::set<std::string> skipped_keys;
+  const size_t skipped = std::erase_if(compared->changes, [&](const auto& n) {
+    // Commands may write these values, but their old contents must not come back.
+    const bool report = (n.key == "cluster" || n.key.starts_with("nodes/")) &&
+                        (n.name.find("Authority") != std::string::npos || n.name == core::node::BackupTime ||
+                         n.name == core::node::BackupProblem);
+    if (!report && !core::is_runtime_state(n.key, n.name) && !skipped_keys.contains(n.key)) return false;
+    if (n.name.empty()) skipped_keys.insert(n.key);
+    return true;
+  });
+  if (skipped != 0)
+    c.err << "holdfast: Skipped " << skipped
+          << " changes to runtime state, such as owners and members. Only the cluster writes that state.\n";
+  return make_changes(c, compared->client, compared->changes, {}, o.dry_run, "imported " + o.file);
+}
+
+int database_rollback(Context& c, const DatabaseOptions& o) {
+  if (!core::is_application_key(o.key))
+    return report(c,
+                  {ErrorCode::invalid_argument, 0, "'" + o.key + "' is no key of applications",
+                   "'holdfast rollback' leads the configuration back"},
+                  exit_usage);
+  auto client = connect(c);
+  if (!client) return report_service(c, client.error());
+  const auto present = read_database(*client, o.key);
+  if (!present) return report_service(c, present.error());
+  core::Tree then = *present;
+  if (auto back = go_back(*client, o.sequence, o.key, true, &then); !back) return report(c, back.error());
+  auto changes = core::changes_between(*present, then);
+  // An update may have changed other keys too: they stay.
+  std::erase_if(changes, [&](const auto& n) { return !core::at_or_below(n.key, o.key); });
+  // What an application writes meanwhile is not lost.
+  uint64_t newest = 0;
+  for (const auto& key : present->subtree(o.key)) newest = std::max(newest, present->key(key).changed_at);
+  Edit edit;
+  edit.require_unchanged(o.key, Sequence{newest});
+  return make_changes(c, *client, changes, std::move(edit), o.dry_run,
+                      "'" + o.key + "' is as after update " + std::to_string(o.sequence));
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,146 @@
+// disk dismount: takes a file system off this node, whoever holds it, by the same steps as the resource type
+// filesystem. For people who have to do by hand what the cluster does not own.
+#include <nlohmann/json.hpp>
+#include <ostream>
+
+#include "frontends/cli/common/actions.h"
+#include "fs-hooks/dismount/above.h"
+#include "fs-hooks/dismount/dismount.h"
+#include "fs-hooks/dismount/hidden.h"
+#include "ops/session/output.h"
+#include "ops/session/service.h"
+
+namespace holdfast::cli {
+namespace {
+
+constexpr Duration gone_within = Duration::seconds(1);
+
+struct Picture {
+  std::vector<fs::Mount> mounts;
+  std::vector<fs::ForeignMount> foreign;
+  std::vector<fs::Above> above;
+  std::vector<fs::Holder> holders;
+  bool active = false;  // mounted, or still in use without it
+  bool mounted() const { return !mounts.empty() || !foreign.empty(); }
+};
+
+Picture look(dev_t device) {
+  Picture p{{}, fs::find_foreign_mounts(device), fs::find_above(device), fs::find_holders(device), false};
+  p.active = !fs::is_gone(device);
+  if (p.active)
+    for (auto& holder : fs::find_hidden_holders(device)) p.holders.push_back(std::move(holder));
+  // Who holds only what lies on it ends with that.
+  for (const auto& above : p.above)
+    for (auto& holder : above.device == 0 ? std::vector<fs::Holder>() : fs::find_holders(above.device)) {
+      holder.how += " on " + above.name;
+      p.holders.push_back(std::move(holder));
+    }
+  for (auto& mount : fs::read_mounts())
+    if (mount.device == device) p.mounts.push_back(std::move(mount));
+  return p;
+}
+
+Json to_json(const std::string& device, const Picture& p) {
+  Json mounts = Json::array(), above = Json::array(), holders = Json::array();
+  for (const auto& m : p.mounts)
+    mounts.push_back({{"mount_point", m.mount_point}, {"type", m.type}, {"pid", 0}});
+  for (const auto& m : p.foreign)
+    mounts.push_back({{"mount_point", m.mount.mount_point}, {"type", m.mount.type}, {"pid", m.pid}});
+  for (const auto& a : p.above) above.push_back(a.text());
+  for (const auto& h : p.holders)
+    holders.push_back({{"pid", h.process.pid},
+                       {"command", h.process.command},
+                       {"unit", h.unit},
+                       {"how", h.how},
+                       {"untouchable", h.untouchable}});
+  return {
+      {"device", device}, {"active", p.active}, {"mounts", mounts}, {"above", above}, {"holders", holders}};
+}
+
+void print(std::ostream& out, const std::string& device, const Picture& p) {
+  if (!p.mounted()) {
+    out << device << (p.active ? " is not mounted, but still in use\n" : " is not mounted\n");
+    if (!p.active) return;
+  }
+  Table mounts({"MOUNT POINT", "TYPE", "SEEN BY"});
+  for (const auto& m : p.mounts) mounts.row({m.mount_point, m.type, "everybody"});
+  for (const auto& m : p.foreign)
+    mounts.row({m.mount.mount_point, m.mount.type, "the namespace of pid " + std::to_string(m.pid)});
+  if (p.mounted()) mounts.print(out);
+  for (const auto& a : p.above) out << "on it lies: " << a.text() << "\n";
+  if (p.holders.empty()) {
+    out << "nobody holds it\n";
+    return;
+  }
+  out << "\n";
+  Table holders({"PID", "COMMAND", "UNIT", "HOLDS"});
+  for (const auto& h : p.holders)
+    holders.row({std::to_string(h.process.pid), h.process.command, h.unit,
+                 std::string(h.how) + (h.untouchable ? " (never touched)" : "")});
+  holders.print(out);
+}
+
+// The cluster ends its own file systems itself, and would take this for a failure.
+Result<std::string> resource_with(Context& context, dev_t device) {
+  HOLDFAST_TRY(auto client, client::Client::connect(context.socket, service_timeout, "holdfast"));
+  HOLDFAST_TRY(auto status, client.status(service_timeout));
+  for (const auto& resource : status.resources())
+    for (const auto& text : resource.published())
+      if (text.starts_with("Device=/dev/"))
+        if (auto number = fs::block_device_number(text.substr(7)); number && *number == device)
+          return resource.name();
+  return std::string();
+}
+
+}  // namespace
+
+int disk_dismount(Context& context, const DismountOptions& o) {
+  auto refuse = [&](Error error) {
+    error.message = "cannot dismount " + o.device + ": " + error.message;
+    return report(context, error);
+  };
+  auto device = fs::block_device_number(o.device);
+  if (!device) {
+    if (device.error().hint.empty())
+      device.error().hint = "name the device, not where it is mounted: 'findmnt' shows both";
+    return refuse(device.error());
+  }
+  const Picture before = look(*device);
+  if (o.explain || !before.mounted()) {
+    if (context.json)
+      print_json(context.out, to_json(o.device, before));
+    else
+      print(context.out, o.device, before);
+    return exit_ok;
+  }
+  if (auto config = load_node_config(context.config_path); config && context.socket.empty())
+    context.socket = config->socket_path();
+  if (auto resource = resource_with(context, *device); resource && !resource->empty() && !o.force)
+    return refuse(
+        Error{ErrorCode::busy, 0, "it belongs to resource '" + *resource + "'",
+              "'holdfast resource offline " + *resource + "' ends it; --force does it past the cluster"});
+  if (int no = confirm(
+          context, "This takes " + o.device + " from " +
+                       (before.holders.empty() ? "nobody" : describe(before.holders)) +
+                       (o.kill ? "; who does not end is killed" : "; who cannot go on without it is killed")))
+    return no;
+  fs::DismountSettings settings;
+  settings.detach = true;
+  if (o.kill) settings.take = {};
+  settings.progress = [&](const std::string& text) { context.err << text << "\n"; };
+  auto outcome = fs::dismount(*device, settings);
+  if (!outcome) return refuse(outcome.error());
+  const bool free = fs::wait_until_gone(*device, gone_within);
+  if (!free && !outcome->shut_down)
+    return refuse(
+        Error{ErrorCode::busy, 0, "it is unmounted, but somebody still uses it. " + outcome->text, ""});
+  if (context.json)
+    print_json(
+        context.out,
+        Json{{"device", o.device}, {"forced", outcome->forced}, {"free", free}, {"text", outcome->text}});
+  else
+    context.out << o.device << (free ? " is free. " : " is dismounted. ") << outcome->text << "\n";
+  return exit_ok;
+}
+
+}  // namespace holdfast::cli

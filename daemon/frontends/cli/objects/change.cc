@@ -1,0 +1,305 @@
+#include <algorithm>
+#include <optional>
+#include <sstream>
+
+#include "frontends/cli/common/actions.h"
+#include "frontends/cli/common/slips.h"
+#include "frontends/cli/common/time_zone.h"
+#include "iscsi/block/disk_name.h"
+#include "model/database/tree.h"
+#include "model/properties/fields.h"
+#include "model/properties/property.h"
+#include "ops/session/read.h"
+#include "ops/session/redact.h"
+#include "ops/session/service.h"
+
+namespace holdfast::cli {
+namespace {
+
+using C = api::Command;
+
+api::Command make(C::Verb verb, const ChangeOptions& o) {
+  api::Command command;
+  command.set_verb(verb);
+  command.set_object(o.object);
+  command.set_target(o.target);
+  command.set_force(o.force);
+  return command;
+}
+
+void add(api::Command& command, const char* name, const std::string& value) {
+  auto* p = command.add_properties();
+  p->set_name(name);
+  p->set_value(value);
+}
+
+// Every property of this name is a list.
+bool is_list(const std::string& name) {
+  const auto& all = core::all_properties();
+  return std::any_of(all.begin(), all.end(), [&](const auto& p) { return p.name == name; }) &&
+         std::all_of(all.begin(), all.end(),
+                     [&](const auto& p) { return p.name != name || p.kind == core::PropertyType::list; });
+}
+
+// Of a list each line is an item, whatever commas it has. One line of anything else is a value as it would be
+// typed.
+Status add_from_file(Context& context, const std::string& given, std::vector<api::Property>* out) {
+  const size_t equals = given.find('=');
+  if (equals == std::string::npos || equals == 0)
+    return fail(ErrorCode::invalid_argument, "'" + given + "' is not Name=FILE", 0,
+                "for example --from-file Environment=/root/shop.env; - is standard input");
+  HOLDFAST_TRY(const std::string text, read_input(context, given.substr(equals + 1)));
+  std::vector<std::string> lines;
+  std::istringstream all(text);
+  for (std::string line; std::getline(all, line);) {
+    if (line.ends_with('\r')) line.pop_back();
+    if (!line.empty()) lines.push_back(line);
+  }
+  if (lines.empty())
+    return fail(ErrorCode::invalid_argument, given.substr(equals + 1) + " is empty", 0,
+                "--unset leads back to the default");
+  api::Property& p = out->emplace_back();
+  p.set_name(given.substr(0, equals));
+  p.set_is_list(lines.size() > 1 || is_list(p.name()));
+  if (!p.is_list())
+    p.set_value(lines.front());
+  else
+    p.mutable_list()->Assign(lines.begin(), lines.end());
+  return {};
+}
+
+// Not out of a status, which takes the longer the more groups there are.
+template <core::Field F>
+auto read_field(client::Client& client, const std::string& path, const F& field) {
+  return client.read_tree(path, service_timeout, 1).map([&](const tree::Tree& read) {
+    core::Tree::Key found;
+    for (const auto& key : read.keys())
+      if (key.path() == path) found.values.insert(key.values().begin(), key.values().end());
+    return found.get(field);
+  });
+}
+
+// " on n2": where a group is.
+Remark place_of(const std::string& group, const char* word = " on ") {
+  return [group, word](client::Client& client) -> Result<std::string> {
+    HOLDFAST_TRY(const auto owner, read_field(client, core::group_path(group), core::group::Owner));
+    HOLDFAST_TRY(const auto name, read_field(client, core::node_path(NodeId{owner}), core::node::Name));
+    return name.empty() ? name : word + name;
+  };
+}
+// The same for the group of a resource.
+Remark place_of_resource(const std::string& resource) {
+  return [resource](client::Client& client) -> Result<std::string> {
+    HOLDFAST_TRY(const auto group, read_field(client, core::resource_path(resource), core::resource::Group));
+    return place_of(group)(client);
+  };
+}
+
+// Where the groups are that a node had, since a node is empty before they run elsewhere.
+Remark fate_of_groups(Context& context, const std::string& node) {
+  if (context.json || context.wait_seconds == 0) return {};
+  auto client = connect(context);
+  auto before = client ? client->overview(service_timeout) : Result<api::Status>(fail(client.error()));
+  if (!before) return {};  // the command itself will say so
+  std::vector<std::string> had;
+  for (const auto& group : before->groups())
+    if (group.owner() == node) had.push_back(group.name());
+  return [had, node](client::Client& after) -> Result<std::string> {
+    HOLDFAST_TRY(const auto status, after.overview(service_timeout));
+    std::string out;
+    for (const auto& group : status.groups()) {
+      if (std::find(had.begin(), had.end(), group.name()) == had.end()) continue;
+      out += (out.empty() ? "; " : ", ") + ("group '" + group.name() + "' ") +
+             (group.owner() == node ? "stays there" : "is " + group.state_text() + " on " + group.owner());
+    }
+    return out.empty() ? "; it had no groups" : out;
+  };
+}
+
+int run(Context& context, api::Command command, const ChangeOptions& o, bool waits, const std::string& done,
+        const Remark& where = {}) {
+  auto properties = parse_properties(o.properties, o.unset);
+  if (!properties) return report(context, properties.error(), exit_usage);
+  for (const auto& given : o.from_file)
+    if (auto added = add_from_file(context, given, &*properties); !added)
+      return report(context, added.error(), exit_usage);
+  const bool of_group = command.verb() == C::GROUP_CREATE || command.verb() == C::GROUP_SET;
+  const bool of_resource = command.verb() == C::RESOURCE_CREATE || command.verb() == C::RESOURCE_SET ||
+                           command.verb() == C::RESOURCE_TYPE_SET;
+  if (of_group || of_resource)
+    if (auto slip =
+            slip_of_the_unit(of_group ? core::Scope::group : core::Scope::resource, o.type, *properties))
+      return report(context, *slip, exit_usage);
+  for (auto& p : *properties) *command.add_properties() = std::move(p);
+  return run_command(context, std::move(command), waits, done, where);
+}
+
+int set(Context& context, C::Verb verb, const ChangeOptions& o, const std::string& what) {
+  if (o.properties.empty() && o.unset.empty() && o.from_file.empty())
+    return report(context,
+                  {ErrorCode::invalid_argument, 0, "no property is given",
+                   "Name=Value, --from-file Name=FILE, or --unset Name"},
+                  exit_usage);
+  return run(context, make(verb, o), o, false, "set properties of " + what);
+}
+
+std::string named(const char* kind, const ChangeOptions& o) {
+  return std::string(kind) + " '" + o.object + "'";
+}
+
+}  // namespace
+
+int cluster_set(Context& c, const ChangeOptions& o) {
+  ChangeOptions with_rule = o;
+  for (auto& property : with_rule.properties)
+    if (property.rfind("TimeZone=", 0) == 0 && property.size() > 9)
+      property = "TimeZone=" + time_zone_rule(property.substr(9));
+  return set(c, C::CLUSTER_SET, with_rule, "the cluster");
+}
+
+int cluster_maintenance(Context& c, const ChangeOptions& o) {
+  bool good = o.object.empty() || o.object.rfind("group:", 0) == 0 || o.object.rfind("resource:", 0) == 0;
+  if (!good)
+    return report(c,
+                  {ErrorCode::invalid_argument, 0, "'" + o.object + "' cannot be in maintenance",
+                   "nothing for the cluster, group:NAME or resource:NAME"},
+                  exit_usage);
+  auto command = make(C::CLUSTER_MAINTENANCE, o);
+  add(command, "Maintenance", o.off ? "0" : "1");
+  std::string what = o.object.empty() ? "the cluster" : o.object;
+  return run(
+      c, command, o, false,
+      o.off ? "maintenance of " + what + " is over" : what + " is in maintenance: watched, not acted on");
+}
+
+int cluster_upgrade(Context& c, const ChangeOptions& o) {
+  return run(c, make(C::CLUSTER_UPGRADE, o), o, false, "the functional level is what every node speaks");
+}
+
+int cluster_shutdown(Context& c, const ChangeOptions& o) {
+  if (int no = confirm(c, "This takes every group offline and stops the service on every node")) return no;
+  return run(c, make(C::CLUSTER_SHUTDOWN, o), o, true, "the cluster shuts down");
+}
+
+int quorum_move(Context& c, const ChangeOptions& o) {
+  return run(c, make(C::QUORUM_MOVE, o), o, true, "the quorum moved to " + o.target);
+}
+
+int quorum_replace(Context& c, const ChangeOptions& typed) {
+  auto device = read_word(c, typed.target);
+  if (!device) return report(c, device.error(), exit_usage);
+  ChangeOptions o = typed;
+  o.target = disk::name_for_every_boot(*device);
+  if (int no = confirm_on_terminal(c, "This overwrites the LUN " + redact(o.target) + " with the quorum"))
+    return no;
+  return run(c, make(C::QUORUM_REPLACE, o), o, true, "the quorum lies on " + redact(o.target) + " now");
+}
+
+int node_pause(Context& c, const ChangeOptions& o) {
+  auto command = make(C::NODE_PAUSE, o);
+  add(command, "Drain", o.drain ? "1" : "0");
+  return run(c, command, o, o.drain, "paused " + named("node", o),
+             o.drain ? fate_of_groups(c, o.object) : Remark());
+}
+int node_resume(Context& c, const ChangeOptions& o) {
+  return run(c, make(C::NODE_RESUME, o), o, false, "resumed " + named("node", o));
+}
+int node_maintenance(Context& c, const ChangeOptions& o) {
+  if (o.off == (o.seconds != 0))
+    return report(c, {ErrorCode::invalid_argument, 0, "for how long?", "--for 10m, or --off"}, exit_usage);
+  const std::string node = named("node", o), time = std::to_string(o.seconds) + " s";
+  if (!o.off || o.force)
+    if (int no = confirm(
+            c, o.off ? "Unless " + node + " is switched off, its programs may run on two nodes after this"
+                     : "For " + time + " nobody takes over the groups of " + node + ", even if it dies"))
+      return no;
+  auto command = make(C::NODE_MAINTENANCE, o);
+  add(command, "Seconds", std::to_string(o.seconds));
+  return run(c, command, o, true,
+             o.off ? "the maintenance of " + node + " is over"
+                   : "for " + time + " the resources of " + node +
+                         " outlive a restart or crash of its service, and nobody takes them over");
+}
+int node_stop(Context& c, const ChangeOptions& o) {
+  return run(c, make(C::NODE_STOP, o), o, true, "stopped " + named("node", o), fate_of_groups(c, o.object));
+}
+int node_evict(Context& c, const ChangeOptions& o) {
+  if (int no = confirm(
+          c, "This removes node '" + o.object + "' from the cluster for good and revokes its certificate"))
+    return no;
+  return run(c, make(C::NODE_EVICT, o), o, false, "evicted " + named("node", o));
+}
+
+int group_create(Context& c, const ChangeOptions& o) {
+  if (!o.from_template.empty()) return group_from_template(c, o);
+  return run(c, make(C::GROUP_CREATE, o), o, false, "created " + named("group", o));
+}
+int group_delete(Context& c, const ChangeOptions& o) {
+  if (o.force)
+    if (int no = confirm(c, "This deletes group '" + o.object + "' with all its resources")) return no;
+  return run(c, make(C::GROUP_DELETE, o), o, false, "deleted " + named("group", o));
+}
+int group_set(Context& c, const ChangeOptions& o) {
+  return set(c, C::GROUP_SET, o, named("group", o));
+}
+int group_online(Context& c, const ChangeOptions& o) {
+  return run(c, make(C::GROUP_ONLINE, o), o, true, named("group", o) + " is online", place_of(o.object));
+}
+int group_offline(Context& c, const ChangeOptions& o) {
+  return run(c, make(C::GROUP_OFFLINE, o), o, true, named("group", o) + " is offline");
+}
+int group_move(Context& c, const ChangeOptions& o) {
+  return run(c, make(C::GROUP_MOVE, o), o, true, "moved " + named("group", o), place_of(o.object, " to "));
+}
+
+int resource_create(Context& c, const ChangeOptions& o) {
+  auto command = make(C::RESOURCE_CREATE, o);
+  add(command, "Group", o.group);
+  add(command, "Type", o.type);
+  return run(c, command, o, false, "created " + named("resource", o) + " in group '" + o.group + "'");
+}
+int resource_delete(Context& c, const ChangeOptions& o) {
+  if (int no =
+          confirm_on_terminal(c, "This deletes " + named("resource", o) +
+                                     " with its settings and all stored versions of its checkpointed files"))
+    return no;
+  return run(c, make(C::RESOURCE_DELETE, o), o, false, "deleted " + named("resource", o));
+}
+int resource_set(Context& c, const ChangeOptions& o) {
+  return set(c, C::RESOURCE_SET, o, named("resource", o));
+}
+int resource_online(Context& c, const ChangeOptions& o) {
+  return run(c, make(C::RESOURCE_ONLINE, o), o, true, named("resource", o) + " is online",
+             place_of_resource(o.object));
+}
+int resource_offline(Context& c, const ChangeOptions& o) {
+  return run(c, make(C::RESOURCE_OFFLINE, o), o, true, named("resource", o) + " is offline");
+}
+int resource_move(Context& c, const ChangeOptions& o) {
+  return run(c, make(C::RESOURCE_MOVE, o), o, true,
+             "moved " + named("resource", o) + " to group '" + o.target + "'");
+}
+int resource_type_set(Context& c, const ChangeOptions& o) {
+  return set(c, C::RESOURCE_TYPE_SET, o, named("resource type", o));
+}
+
+int resource_fail(Context& c, const ChangeOptions& o) {
+  return run(c, make(C::RESOURCE_FAIL, o), o, false, "played a failure of " + named("resource", o));
+}
+
+int resource_feedback(Context& c, const FeedbackOptions& o) {
+  api::Command command;
+  command.set_verb(C::RESOURCE_FEEDBACK);
+  command.set_object(o.resource);
+  command.set_target(o.node);
+  if (o.score >= 0) add(command, "Score", std::to_string(o.score));
+  if (o.veto) add(command, "Veto", "1");
+  if (!o.text.empty()) add(command, "Text", o.text);
+  if (o.seconds != 0) add(command, "Seconds", std::to_string(o.seconds));
+  const std::string about = "resource '" + o.resource + "' about node '" + o.node + "'";
+  return run_command(c, command, false,
+                     (command.properties().empty() ? "nothing is known any more of what " : "noted what ") +
+                         about + " says");
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,89 @@
+// `holdfast group create --template` and `holdfast group templates`.
+#include <iostream>
+#include <nlohmann/json.hpp>
+
+#include "frontends/cli/common/actions.h"
+#include "frontends/cli/common/apply.h"
+#include "frontends/cli/objects/template.h"
+#include "ops/session/read.h"
+#include "ops/session/service.h"
+
+namespace holdfast::cli {
+namespace {
+
+Json to_json(const Template& one) {
+  Json parameters = Json::array();
+  for (const auto& p : one.parameters)
+    parameters.push_back(
+        {{"name", p.name}, {"help", p.help}, {"default", p.standard ? Json(*p.standard) : Json()}});
+  return {{"name", one.name}, {"file", one.file}, {"about", one.about}, {"parameters", parameters}};
+}
+
+void print(std::ostream& out, const Template& one) {
+  out << one_line(one.name) << ": " << one_line(one.about) << "\n";
+  Table table({"PARAMETER", "DEFAULT", "MEANING"});
+  for (const auto& p : one.parameters)
+    table.row({one_line(p.name), p.standard ? one_line(*p.standard) : "required", one_line(p.help)});
+  table.print(out, "  ");
+}
+
+// What the group and its resources would be called is free.
+Status add(const core::Configuration& fresh, core::Configuration* to) {
+  for (const auto& [name, settings] : fresh.groups)
+    if (!to->groups.emplace(name, settings).second)
+      return fail(ErrorCode::already_exists, "there is a group '" + name + "' already", 0,
+                  "choose another name");
+  for (const auto& [name, settings] : fresh.resources)
+    if (!to->resources.emplace(name, settings).second)
+      return fail(ErrorCode::already_exists, "there is a resource '" + name + "' already", 0,
+                  "choose another name for the group");
+  return {};
+}
+
+}  // namespace
+
+int group_from_template(Context& c, const ChangeOptions& o) {
+  if (!o.from_file.empty())
+    return report(c,
+                  {ErrorCode::invalid_argument, 0, "--from-file does not go with --template",
+                   "set that property when the group is there"},
+                  exit_usage);
+  const auto from = find_template(o.from_template);
+  if (!from) return report(c, from.error(), exit_usage);
+  const auto fresh = fill_in(*from, o.object, o.properties);
+  if (!fresh) return report(c, fresh.error(), exit_usage);
+  auto client = connect(c);
+  if (!client) return report_service(c, client.error());
+  const auto tree = read_database(*client);
+  if (!tree) return report_service(c, tree.error());
+  auto wanted = core::configuration_of(*tree);
+  if (const auto added = add(*fresh, &wanted); !added) return report(c, added.error());
+  const int exit_code = confirm_and_apply(c, *client, plan_changes(*client, wanted, {}), false,
+                                          "created group '" + o.object + "'");
+  if (exit_code == exit_ok && !c.json)
+    c.out << "  next: 'holdfast group drill " << one_line(o.object) << "', then 'holdfast group online "
+          << one_line(o.object) << "'\n";
+  return exit_code;
+}
+
+int group_templates(Context& c, const ShowOptions& o) {
+  std::vector<Template> chosen;
+  if (o.object.empty()) {
+    chosen = all_templates();
+  } else {
+    auto one = find_template(o.object);
+    if (!one) return report(c, one.error());
+    chosen.push_back(std::move(*one));
+  }
+  if (c.json) {
+    Json out = Json::array();
+    for (const auto& one : chosen) out.push_back(to_json(one));
+    print_json(c.out, out);
+    return exit_ok;
+  }
+  for (const auto& one : chosen) print(c.out, one);
+  if (chosen.empty()) c.out << "no templates are installed\n";
+  return exit_ok;
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,192 @@
+#include "frontends/cli/objects/template.h"
+
+#include <algorithm>
+#include <cctype>
+#include <filesystem>
+#include <map>
+#include <set>
+#include <sstream>
+
+#include "base/io/read_file.h"
+#include "build_config.h"
+#include "config/toml.h"
+#include "config/toml_text.h"
+#include "frontends/cli/common/configuration_file.h"
+
+namespace holdfast::cli {
+namespace {
+
+namespace files = std::filesystem;
+
+constexpr const char* table_of_parameters = "[parameters]";
+
+std::vector<files::path> folders() {
+  std::error_code ignored;
+  const files::path program = files::read_symlink("/proc/self/exe", ignored);
+  return {"/etc/holdfast/templates",
+          (program.parent_path() / HOLDFAST_TEMPLATES_FROM_BINDIR).lexically_normal()};
+}
+
+std::string comment_at_the_head(const std::string& text) {
+  std::string out;
+  std::istringstream lines(text);
+  for (std::string line; std::getline(lines, line) && line.starts_with('#');) {
+    const size_t begin = line.find_first_not_of("# \t");
+    if (begin != std::string::npos) out += (out.empty() ? "" : " ") + line.substr(begin);
+  }
+  return out;
+}
+
+// Their lines stay, empty, so that errors name the lines of the file.
+std::string without_parameters(const std::string& text) {
+  std::string out;
+  bool within = false;
+  std::istringstream lines(text);
+  for (std::string line; std::getline(lines, line);) {
+    if (line.starts_with('[')) within = line.starts_with(table_of_parameters);
+    out += (within ? "" : line) + "\n";
+  }
+  return out;
+}
+
+Result<Template::Parameter> parameter_of(const std::string& file, const std::string& name,
+                                         const toml::node& node) {
+  if (const auto* help = node.as_string()) return Template::Parameter{name, help->get(), std::nullopt};
+  const auto* table = node.as_table();
+  const auto* help = table == nullptr ? nullptr : table->get_as<std::string>("help");
+  const auto* standard = table == nullptr ? nullptr : table->get_as<std::string>("default");
+  if (help == nullptr || standard == nullptr)
+    return fail(ErrorCode::invalid_argument,
+                file + ": parameter '" + name + "' is neither a text nor { help = \"…\", default = \"…\" }");
+  return Template::Parameter{name, help->get(), standard->get()};
+}
+
+using Values = std::map<std::string, std::string>;
+
+// `quoted`: each value as it stands within quotes in a file of TOML. Braces around anything but a name are
+// none of ours.
+Result<std::string> replace(const std::string& text, const Values& values, bool quoted,
+                            const std::string& file) {
+  std::string out;
+  for (size_t at = 0; at < text.size();) {
+    size_t end = at + 1;
+    while (text[at] == '{' && end < text.size() && std::isalnum(static_cast<unsigned char>(text[end]))) ++end;
+    if (text[at] != '{' || end == at + 1 || end == text.size() || text[end] != '}') {
+      out += text[at++];
+      continue;
+    }
+    const std::string name = text.substr(at + 1, end - at - 1);
+    const auto value = values.find(name);
+    if (value == values.end())
+      return fail(ErrorCode::invalid_argument, file + ": {" + name + "} is no parameter of this template");
+    const std::string inside = quoted ? toml_text::quoted(value->second) : "";
+    out += quoted ? inside.substr(1, inside.size() - 2) : value->second;
+    at = end + 1;
+  }
+  return out;
+}
+
+Error not_given(const Template& from, const Template::Parameter& parameter) {
+  return {ErrorCode::invalid_argument, 0,
+          "template '" + from.name + "' needs " + parameter.name + " (" + parameter.help + ")",
+          "add " + parameter.name + "=…; 'holdfast group templates " + from.name + "' lists all of them"};
+}
+
+// Of the group: what is no parameter. It does not start by itself, so that nodes can be asked before.
+Result<core::Settings> settings_of_group(const Template& from, Values rest) {
+  rest.emplace("PersistentState", "0");
+  core::Settings out;
+  for (const auto& [name, value] : rest) {
+    core::PropertyInput input;
+    input.text = value;
+    auto read = core::read_setting(core::Scope::group, "", name, input);
+    if (!read)
+      return fail(ErrorCode::invalid_argument,
+                  "'" + name + "' is no parameter of template '" + from.name +
+                      "', and as a property of the group: " + read.error().message,
+                  0, "'holdfast group templates " + from.name + "' lists its parameters");
+    if (read->kind_case() != tree::Value::KIND_NOT_SET) out[name] = std::move(*read);
+  }
+  return out;
+}
+
+}  // namespace
+
+Result<Template> parse_template(const std::string& text, const std::string& file) {
+  const auto parsed = toml::parse(text);
+  if (!parsed)
+    return fail(ErrorCode::invalid_argument, file + ":" + std::to_string(parsed.error().source().begin.line) +
+                                                 ": " + std::string(parsed.error().description()));
+  Template out{files::path(file).stem(), file, comment_at_the_head(text), {}, without_parameters(text)};
+  const auto* parameters = parsed.table().get_as<toml::table>("parameters");
+  if (parameters == nullptr)
+    return fail(ErrorCode::invalid_argument,
+                file + " is no template: it has no table " + table_of_parameters);
+  for (const auto& [name, node] : *parameters) {
+    HOLDFAST_TRY(auto parameter, parameter_of(file, std::string(name.str()), node));
+    out.parameters.push_back(std::move(parameter));
+  }
+  return out;
+}
+
+std::vector<Template> all_templates() {
+  std::vector<Template> out;
+  std::set<std::string> known;
+  for (const auto& folder : folders()) {
+    std::vector<files::path> found;
+    std::error_code ignored;
+    for (const auto& entry : files::directory_iterator(folder, ignored))
+      if (entry.path().extension() == ".toml") found.push_back(entry.path());
+    std::sort(found.begin(), found.end());
+    for (const auto& path : found)
+      if (auto text = read_file(path); text && known.insert(path.stem()).second)
+        if (auto one = parse_template(*text, path)) out.push_back(std::move(*one));
+  }
+  return out;
+}
+
+Result<Template> find_template(const std::string& name) {
+  if (name.find('/') != std::string::npos) {
+    const auto text = read_file(name);
+    if (!text) return fail(ErrorCode::not_found, "the template " + name + " cannot be read");
+    return parse_template(*text, name);
+  }
+  for (const auto& folder : folders())
+    if (const auto text = read_file(folder / (name + ".toml")))
+      return parse_template(*text, folder / (name + ".toml"));
+  std::string known;
+  for (const auto& one : all_templates()) known += (known.empty() ? "" : ", ") + one.name;
+  return fail(ErrorCode::not_found, "there is no template '" + name + "'", 0,
+              known.empty() ? "give the path of one" : "there are " + known + "; or give the path of one");
+}
+
+Result<core::Configuration> fill_in(const Template& from, const std::string& group,
+                                    const std::vector<std::string>& given) {
+  Values rest;
+  for (const auto& pair : given) {
+    const size_t equals = pair.find('=');
+    if (equals == std::string::npos || equals == 0)
+      return fail(ErrorCode::invalid_argument, "'" + pair + "' is not Name=Value");
+    rest[pair.substr(0, equals)] = pair.substr(equals + 1);
+  }
+  Values values = {{"group", group}};
+  for (const auto& parameter : from.parameters) {
+    auto typed = rest.extract(parameter.name);
+    if (!typed && !parameter.standard) return fail(not_given(from, parameter));
+    if (typed) {
+      values[parameter.name] = typed.mapped();
+      continue;
+    }
+    HOLDFAST_TRY(values[parameter.name], replace(*parameter.standard, {{"group", group}}, false, from.file));
+  }
+  HOLDFAST_TRY(const std::string text, replace(from.text, values, true, from.file));
+  HOLDFAST_TRY(auto out, parse_configuration(text, from.file));
+  if (out.groups.size() != 1 || out.groups.count(group) == 0 || !out.cluster.empty() || !out.types.empty())
+    return fail(ErrorCode::invalid_argument,
+                from.file + " makes something else than one group [groups.\"{group}\"] and its resources");
+  HOLDFAST_TRY(const auto more, settings_of_group(from, std::move(rest)));
+  for (const auto& [name, value] : more) out.groups[group][name] = value;
+  return out;
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,135 @@
+#include <algorithm>
+#include <iostream>
+#include <optional>
+#include <utility>
+
+#include "base/text/nearest.h"
+#include "base/version.h"
+#include "build_config.h"
+#include "frontends/cli/complete.h"
+#include "frontends/cli/time_option.h"
+#include "frontends/cli/verbs.h"
+
+namespace holdfast::cli {
+namespace {
+
+// CLI11 only says that a verb is missing; the word that was meant to be one is worth more.
+std::string unknown_verb(const CLI::App* app, const std::vector<std::string>& words) {
+  const CLI::App* const root = app;
+  bool is_value = false;  // of the option before it
+  for (const auto& word : words) {
+    if (std::exchange(is_value, false) || word.empty()) continue;
+    if (word[0] == '-') {
+      const CLI::Option* option = app->get_option_no_throw(word);
+      if (option == nullptr) option = root->get_option_no_throw(word);
+      is_value = option != nullptr && option->get_items_expected_max() > 0;
+      continue;
+    }
+    auto verbs = app->get_subcommands([](const CLI::App*) { return true; });
+    if (verbs.empty()) return "";
+    std::vector<std::string> known;
+    for (auto* verb : verbs) known.push_back(verb->get_name());
+    auto found = std::find(known.begin(), known.end(), word);
+    if (found != known.end()) {
+      app = verbs[static_cast<size_t>(found - known.begin())];
+      continue;
+    }
+    std::string like = nearest_word(word, known), all;
+    for (const auto& k : known) all += (all.empty() ? "" : ", ") + k;
+    return "there is no '" + word + "' here" + (like.empty() ? "" : ", did you mean '" + like + "'?") + " (" +
+           all + ")";
+  }
+  return "";
+}
+
+// Behind the verb it would be taken for where a group shall go: `group online web --node n2`.
+std::optional<Error> misplaced_node(const CLI::App& app, const Registry& registry,
+                                    const std::vector<std::string>& words) {
+  const auto names_node = [](const std::string& word) {
+    return word == "--node" || word.starts_with("--node=");
+  };
+  const auto verb = std::find(words.begin(), words.end(), app.get_subcommands().front()->get_name());
+  if (std::none_of(words.begin(), verb, names_node))
+    return Error{ErrorCode::invalid_argument, 0, "--node says here whose service is asked",
+                 "it stands before the verb for that: 'holdfast --node NAME …'"};
+  const std::string name =
+      registry.chosen_verb->get_parent()->get_name() + " " + registry.chosen_verb->get_name();
+  if (registry.only_here.count(registry.chosen_verb))
+    return Error{ErrorCode::invalid_argument, 0, "'" + name + "' is about the machine on which it runs",
+                 "run it on that node, without --node"};
+  if (!registry.context.socket.empty())
+    return Error{ErrorCode::invalid_argument, 0, "--socket and --node both say whose service is asked",
+                 "give one of them"};
+  return std::nullopt;
+}
+
+}  // namespace
+
+void declare(CLI::App& app, Registry& registry) {
+  Context& context = registry.context;
+  app.description("holdfast: groups of disks, addresses and programs that move between nodes");
+  app.name("holdfast");
+  app.require_subcommand(1);
+  app.fallthrough();  // --json and the like may stand anywhere in the line
+  app.set_version_flag("--version", "holdfast " + version_text());
+  app.add_flag("--json", context.json, "JSON with stable field names (" HOLDFAST_DOC_DIR "/cli.md)");
+  app.add_flag("-y,--yes", context.yes, "do not ask");
+  takes_time(app.add_option("--wait", context.wait_seconds,
+                            "seconds to wait for online, offline, move, stop, join, or 5m; 0: only order it")
+                 ->capture_default_str(),
+             "s", 0, 86400);
+  app.add_option("--socket", context.socket,
+                 "socket of the service; default $HOLDFAST_SOCKET or the configured one");
+  app.add_option("--node", context.node,
+                 "ask the service of this node; stands before the verb. Without it another node answers when "
+                 "this one's service cannot (root)");
+  app.add_option("--config", context.config_path, "configuration of this node")->capture_default_str();
+  app.footer(
+      "Exit codes: 0 done, 1 failed, 2 wrong usage, 3 service not reachable, 4 not done in time (may still "
+      "happen).\n"
+      "Start with 'holdfast cluster create --help' or 'holdfast cluster status'. Manual: holdfast(8), and "
+      "the "
+      "pages in " HOLDFAST_DOC_DIR ": first-hour.md leads from bare machines to a group that moves.");
+  add_cluster_verbs(&app, registry);
+  add_host_verbs(&app, registry);
+  add_node_verbs(&app, registry);
+  add_group_verbs(&app, registry);
+  add_resource_verbs(&app, registry);
+  add_type_verbs(&app, registry);
+  add_alert_verbs(&app, registry);
+  add_database_verbs(&app, registry);
+  add_other_verbs(&app, registry);
+}
+
+int run_cli(std::vector<std::string> arguments, Context& context) {
+  CLI::App app;
+  Registry registry{context, {}, nullptr, {}};
+  declare(app, registry);
+  if (!arguments.empty() && arguments.front() == complete_option) {
+    arguments.erase(arguments.begin());
+    return complete(app, context, std::move(arguments));
+  }
+  auto words = arguments;
+  std::reverse(arguments.begin(), arguments.end());  // the order CLI11 wants
+  try {
+    app.parse(arguments);
+  } catch (const CLI::ParseError& error) {
+    // Help and version arrive here too, with exit code 0.
+    if (error.get_exit_code() == 0) {
+      app.exit(error, context.out, context.err);
+      return exit_ok;
+    }
+    // Of a value that does not suit its option the error itself says more.
+    const bool of_value = error.get_name() == "ValidationError" || error.get_name() == "ConversionError";
+    const std::string what = of_value ? "" : unknown_verb(&app, words);
+    return report(context,
+                  {ErrorCode::invalid_argument, 0, what.empty() ? error.what() : what,
+                   "add --help to see what it takes"},
+                  exit_usage);
+  }
+  if (!context.node.empty())
+    if (auto refused = misplaced_node(app, registry, words)) return report(context, *refused, exit_usage);
+  return registry.chosen();
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,58 @@
+// `holdfast postmortem`: reads what all nodes wrote into the journal of this one.
+#include <iomanip>
+#include <iostream>
+#include <nlohmann/json.hpp>
+#include <sstream>
+
+#include "frontends/cli/common/actions.h"
+#include "ops/history/failovers.h"
+#include "ops/history/postmortem.h"
+#include "ops/session/output.h"
+#include "ops/session/service.h"
+
+namespace holdfast::cli {
+namespace {
+
+std::string after(int64_t begun_us, int64_t time_us) {
+  std::ostringstream out;
+  out << "+" << std::fixed << std::setprecision(3) << static_cast<double>(time_us - begun_us) / 1e6;
+  return out.str();
+}
+
+void print(std::ostream& out, const Failover& f) {
+  out << "Group '" << f.group << "' went from " << f.from << " to " << f.to << ", "
+      << wall_time(static_cast<uint64_t>(f.begun_us / 1000)) << "\n"
+      << "First cause:  " << f.first_cause << "\n"
+      << "Online after: "
+      << (f.ended_us ? after(f.begun_us, f.ended_us).substr(1) + " s, counted from " + f.counted_from
+                     : std::string("nothing came online there"))
+      << "\n\n";
+  Table steps({"AT", "TOOK", "STEP", "WHAT"});
+  for (const auto& s : f.steps)
+    steps.row({after(f.begun_us, s.begun_us), after(s.begun_us, s.ended_us).substr(1), s.name, s.text});
+  steps.print(out);
+  out << "\nAll nodes:\n";
+  for (const auto& e : f.timeline)
+    out << "  " << after(f.begun_us, e.time_us) << " " << e.node << " " << e.kind << " " << e.object << ": "
+        << (e.old_value.empty() ? "" : e.old_value + " -> ") << e.value
+        << (e.cause.empty() ? "" : " (" + e.cause + ")") << "\n";
+}
+
+}  // namespace
+
+int postmortem(Context& c, const PostmortemOptions& o) {
+  auto client = connect(c);
+  if (!client) return report_service(c, client.error());
+  const auto found = select_failovers(c, *client, o);
+  if (!found) return report_service(c, found.error());
+  if (o.list) {
+    Table table({"ID", "FROM", "TO", "WHY"});
+    for (const auto& f : *found) table.row({f.id, f.from, f.to, f.reason});
+    c.json ? print_json(c.out, summary_json(*found)) : table.print(c.out);
+    return exit_ok;
+  }
+  c.json ? print_json(c.out, to_json(found->back())) : print(c.out, found->back());
+  return exit_ok;
+}
+
+}  // namespace holdfast::cli

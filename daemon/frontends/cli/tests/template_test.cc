@@ -1,0 +1,70 @@
+#include "frontends/cli/objects/template.h"
+
+#include <gtest/gtest.h>
+
+#include <filesystem>
+
+namespace holdfast::cli {
+namespace {
+
+const std::string packaged = HOLDFAST_SOURCE_DIR "/packaging/templates/";
+
+std::string text(const core::Configuration& c, const std::string& resource, const char* name) {
+  return core::display(c.resources.at(resource).at(name));
+}
+
+TEST(Templates, ThoseOfThePackageMakeOneGroupEach) {
+  int count = 0;
+  for (const auto& entry : std::filesystem::directory_iterator(packaged)) {
+    const auto one = find_template(entry.path());
+    ASSERT_TRUE(one) << one.error().text();
+    EXPECT_FALSE(one->about.empty());
+    std::vector<std::string> given;
+    for (const auto& parameter : one->parameters)
+      if (!parameter.standard)
+        given.push_back(parameter.name + (parameter.name == "Address" ? "=192.0.2.80" : "=x"));
+    const auto made = fill_in(*one, "shop", given);
+    ASSERT_TRUE(made) << made.error().text();
+    EXPECT_EQ(made->groups.count("shop"), 1u);
+    for (const auto& [name, settings] : made->resources) EXPECT_TRUE(name.starts_with("shop-")) << name;
+    ++count;
+  }
+  EXPECT_GE(count, 4);
+}
+
+TEST(Templates, FillsInWhatIsGivenAndItsDefaults) {
+  const auto one = find_template(packaged + "postgresql.toml");
+  ASSERT_TRUE(one);
+  auto made = fill_in(*one, "db",
+                      {"Device=naa.6001405", "Address=192.0.2.80", "Version=17", "PreferredOwners=n1,n2"});
+  ASSERT_TRUE(made) << made.error().text();
+  EXPECT_EQ(text(*made, "db-service", "Unit"), "postgresql@17-main");
+  EXPECT_EQ(text(*made, "db-fs", "MountPoint"), "/srv/db");
+  EXPECT_EQ(core::display(made->groups.at("db").at("PreferredOwners")), "n1,n2");
+  made = fill_in(*one, "db", {"Address=192.0.2.80", "Version=17"});
+  ASSERT_FALSE(made);
+  EXPECT_NE(made.error().text().find("needs Device"), std::string::npos) << made.error().text();
+  made = fill_in(*one, "db", {"Device=naa.6001405", "Address=192.0.2.80", "Version=17", "Verson=16"});
+  ASSERT_FALSE(made);
+  EXPECT_NE(made.error().text().find("'Verson' is no parameter"), std::string::npos) << made.error().text();
+}
+
+TEST(Templates, WhatIsFilledInStaysText) {
+  const std::string head = "# An address.\n[parameters]\nAddress = \"one\"\n\n[groups.\"{group}\"]\n";
+  const std::string resource =
+      "[resources.\"{group}-app\"]\nGroup = \"{group}\"\nType = \"generic-program\"\nCommandLine = ";
+  const auto one = parse_template(head + resource + "\"{Address}\"\n", "one.toml");
+  ASSERT_TRUE(one) << one.error().text();
+  const std::string odd = "a\"] b\\ {group} # c";
+  const auto made = fill_in(*one, "g", {"Address=" + odd});
+  ASSERT_TRUE(made) << made.error().text();
+  EXPECT_EQ(text(*made, "g-app", "CommandLine"), odd);
+  const auto wrong = parse_template(head + resource + "\"{Adress}\"\n", "one.toml");
+  ASSERT_TRUE(wrong);
+  EXPECT_NE(fill_in(*wrong, "g", {"Address=x"}).error().text().find("{Adress}"), std::string::npos);
+  EXPECT_FALSE(parse_template("[groups.x]\n", "one.toml"));
+  EXPECT_FALSE(parse_template("[parameters\n", "one.toml"));
+}
+
+}  // namespace
+}  // namespace holdfast::cli

@@ -1,0 +1,82 @@
+// holdfast-metrics [--socket PATH] [--listen ADDRESS:PORT] [--file PATH [--every SECONDS]]: the cluster for
+// Prometheus, at http://ADDRESS:PORT/metrics, or as a file for the textfile collector of node_exporter.
+#include <signal.h>
+#include <sys/stat.h>
+
+#include <cstdio>
+#include <exception>
+#include <fstream>
+
+#include <CLI/CLI.hpp>
+
+#include "frontends/metrics/scrape_handler.h"
+#include "frontends/metrics/source.h"
+#include "holdfast/client.h"
+
+namespace {
+
+using holdfast::metrics::Source;
+
+// Whoever reads it gets the old file or the new one.
+bool write_file(const Source& source, const std::string& path) {
+  const std::string fresh = path + ".new";
+  std::ofstream out(fresh, std::ios::binary | std::ios::trunc);
+  out << source.collect();
+  out.close();
+  if (out && chmod(fresh.c_str(), 0644) == 0 && rename(fresh.c_str(), path.c_str()) == 0) return true;
+  fprintf(stderr, "holdfast-metrics: %s cannot be written: %m\n", path.c_str());
+  return false;
+}
+
+// True when it was asked to end.
+bool wait(const sigset_t& ends, int seconds) {
+  const timespec limit{seconds, 0};
+  return sigtimedwait(&ends, nullptr, &limit) > 0;
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  std::string socket = holdfast::client::default_socket(), listen, file;
+  int every_s = 15;
+  CLI::App app("the state of the cluster for Prometheus");
+  app.add_option("--socket", socket, "of the cluster service")->capture_default_str();
+  auto* port = app.add_option("--listen", listen, "ADDRESS:PORT that answers /metrics, such as 0.0.0.0:7421");
+  app.add_option("--file", file,
+                 "written for the textfile collector of node_exporter; its name ends with .prom")
+      ->excludes(port);
+  app.add_option("--every", every_s, "seconds between two writes")
+      ->check(CLI::Range(1, 3600))
+      ->capture_default_str();
+  CLI11_PARSE(app, argc, argv);
+  if (listen.empty() && file.empty()) listen = "127.0.0.1:7421";
+
+  // Blocked before any thread starts, so that one place waits for them.
+  sigset_t ends;
+  sigemptyset(&ends);
+  sigaddset(&ends, SIGTERM);
+  sigaddset(&ends, SIGINT);
+  pthread_sigmask(SIG_BLOCK, &ends, nullptr);
+  const Source source(socket);
+  if (!file.empty()) {
+    bool written = true;
+    do written = write_file(source, file);
+    while (!wait(ends, every_s));
+    return written ? 0 : 1;
+  }
+  try {
+    holdfast::metrics::ScrapeHandler handler(source);
+    CivetServer server({"listening_ports", listen, "num_threads", "2"});
+    server.addHandler("/metrics", handler);
+    while (!wait(ends, 3600)) {
+    }
+  } catch (const std::exception& error) {
+    fprintf(stderr,
+            "holdfast-metrics: cannot answer at %s: %s\n"
+            "  next: --listen takes an address of this machine and a free port, such as 0.0.0.0:7421; "
+            "'ss -ltnp' shows the ports in use\n",
+            listen.c_str(), error.what());
+    return 1;
+  }
+  return 0;
+}

@@ -1,0 +1,144 @@
+#include "journal/journal_reader.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <spawn.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <utility>
+
+#include "base/time/clock.h"
+#include "journal/journal_pipe.h"
+
+namespace holdfast {
+namespace {
+
+constexpr Duration first_pause = Duration::seconds(10), longest_pause = Duration::seconds(3600);
+// One that lived longer did not end because of the journal's files.
+constexpr Duration fine_after = Duration::seconds(2 * 3600);
+constexpr int answer_within_ms = 60'000;  // journald may have much to write down before
+
+Result<pid_t> spawn_process(int socket, int changed) {
+  // Not by that name: who looks for holdfastd means the service.
+  const char* argv[] = {"holdfast-journal", "--read-journal", nullptr};
+  posix_spawn_file_actions_t actions;
+  posix_spawn_file_actions_init(&actions);
+  posix_spawn_file_actions_adddup2(&actions, socket, 0);
+  posix_spawn_file_actions_adddup2(&actions, changed, 1);
+  posix_spawn_file_actions_addclosefrom_np(&actions, 3);
+  posix_spawnattr_t attributes;
+  posix_spawnattr_init(&attributes);
+  sigset_t none;
+  sigemptyset(&none);
+  posix_spawnattr_setsigmask(&attributes, &none);
+  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
+  pid_t pid = 0;
+  const int code =
+      posix_spawn(&pid, "/proc/self/exe", &actions, &attributes, const_cast<char**>(argv), environ);
+  posix_spawnattr_destroy(&attributes);
+  posix_spawn_file_actions_destroy(&actions);
+  if (code != 0) return fail(ErrorCode::io, "the process that reads the journal cannot be started", code);
+  return pid;
+}
+
+}  // namespace
+
+JournalReader::JournalReader(std::function<void(const std::string&)> trouble)
+    : trouble_(std::move(trouble)),
+      changed_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
+      pause_(first_pause, longest_pause) {}
+
+JournalReader::~JournalReader() {
+  if (process_ != 0) end();
+  close(changed_);
+}
+
+void JournalReader::changed() const {
+  eventfd_t ignored;
+  eventfd_read(changed_, &ignored);
+}
+
+Result<journal::Answer> JournalReader::read(const JournalSelection& selection, const std::string& cursor,
+                                            int entries_max, size_t bytes_max) {
+  journal::Search search;
+  for (const auto& unit : selection.units) search.add_units(unit);
+  search.set_priority(selection.priority);
+  search.set_after(cursor);
+  search.set_entries_max(entries_max);
+  search.set_bytes_max(bytes_max);
+  HOLDFAST_TRY(auto found, ask(search));
+  return std::move(*found.mutable_answer());
+}
+
+Result<std::string> JournalReader::newest_from(const std::string& node) {
+  journal::Search search;
+  search.set_newest_from(node);
+  HOLDFAST_TRY(const auto found, ask(search));
+  return found.newest();
+}
+
+Result<journal::Found> JournalReader::ask(const journal::Search& search) {
+  if (process_ == 0) HOLDFAST_CHECK(start());
+  journal::Found found;
+  Status told = write_message(socket_, search);
+  pollfd answer{socket_, POLLIN, 0};
+  if (told && poll(&answer, 1, answer_within_ms) == 0)
+    told = fail(ErrorCode::timeout, "nothing was found in the journal within a minute");
+  if (told) told = read_message(socket_, &found);
+  if (!told) {
+    if (boottime_now() - started_at_ > fine_after) pause_.start_anew();
+    return rest("the process that reads the journal " + end(),
+                "'journalctl --verify' names the file that is damaged; it may be moved away");
+  }
+  if (!found.damaged().empty() && damaged_.insert(found.damaged()).second)
+    trouble_(
+        found.damaged() +
+        " cannot be read to its end, so other nodes may miss entries that are in it ('journalctl --verify' "
+        "says more; the file may be moved away)");
+  if (!found.error().empty()) return fail(ErrorCode::io, found.error());
+  return found;
+}
+
+Status JournalReader::start() {
+  if (boottime_now() < start_at_) return last_;
+  int pair[2];
+  if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0)
+    return fail(ErrorCode::io, "cannot make a socket pair", errno);
+  auto started = spawn_process(pair[1], changed_);
+  close(pair[1]);
+  if (!started) {
+    close(pair[0]);
+    return rest(started.error().text(), "");
+  }
+  socket_ = pair[0];
+  process_ = *started;
+  started_at_ = boottime_now();
+  return {};
+}
+
+tl::unexpected<Error> JournalReader::rest(const std::string& why, const std::string& hint) {
+  start_at_ = boottime_now() + pause_.next();
+  last_ = fail(ErrorCode::io, why, 0, hint);
+  return fail(last_.error());
+}
+
+std::string JournalReader::end() {
+  close(std::exchange(socket_, -1));
+  int status = 0;
+  // It may wait for a disk, and this thread does not wait with it for long.
+  const pid_t pid = std::exchange(process_, 0);
+  for (int i = 0; i < 100; ++i) {
+    if (waitpid(pid, &status, WNOHANG) == pid)
+      return WIFSIGNALED(status) ? std::string("was ended by ") + strsignal(WTERMSIG(status)) : "has ended";
+    if (i == 50) kill(pid, SIGKILL);
+    usleep(10'000);
+  }
+  return "hangs";
+}
+
+}  // namespace holdfast

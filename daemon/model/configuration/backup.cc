@@ -1,0 +1,99 @@
+#include "model/configuration/backup.h"
+
+#include "base/bytes.h"
+#include "base/crc32c.h"
+#include "model/lun/store.h"
+#include "model/properties/fields.h"
+#include "model/schema/schema.h"
+
+namespace holdfast::core {
+namespace {
+
+constexpr char backup_magic[] = "HFBACKUP";  // 8 bytes
+constexpr uint16_t format_without_files = 1, format_with_files = 2;
+constexpr size_t backup_header_bytes =
+    24;  // backup_magic 8 | version 2 | zero 2 | CRC-32C of the payload 4 | its length 8
+
+std::string group_of(const Settings& resource) {
+  auto it = resource.find(resource::Group.name);
+  return it == resource.end() ? std::string() : display(it->second);
+}
+
+}  // namespace
+
+std::string encode_backup(const disk::Backup& backup) {
+  const std::string payload = backup.SerializeAsString();
+  std::string out(backup_header_bytes, '\0');
+  out.replace(0, 8, backup_magic, 8);
+  // An older release takes what it can read, and refuses what it would lose.
+  put_le(as_u8(out) + 8, backup.files().empty() ? format_without_files : format_with_files, 2);
+  put_le(as_u8(out) + 12, crc32c(payload.data(), payload.size()), 4);
+  put_le(as_u8(out) + 16, payload.size(), 8);
+  return out + payload;
+}
+
+Result<disk::Backup> decode_backup(const std::string& bytes) {
+  if (bytes.size() < backup_header_bytes || bytes.compare(0, 8, backup_magic, 8) != 0)
+    return fail(ErrorCode::corrupt, "it is no backup of a cluster", 0, "'holdfast backup create' makes one");
+  const uint64_t version = get_le(as_u8(bytes) + 8, 2), size = get_le(as_u8(bytes) + 16, 8);
+  if (version < format_without_files || version > format_with_files)
+    return fail(ErrorCode::version, "the backup has format " + std::to_string(version) +
+                                        ", this release reads up to " + std::to_string(format_with_files));
+  if (size != bytes.size() - backup_header_bytes)
+    return fail(ErrorCode::corrupt, "the backup is not whole: " + std::to_string(bytes.size()) + " of " +
+                                        std::to_string(size + backup_header_bytes) + " bytes are there");
+  if (crc32c(bytes.data() + backup_header_bytes, size) != get_le(as_u8(bytes) + 12, 4))
+    return fail(ErrorCode::corrupt, "the backup fails its checksum");
+  disk::Backup backup;
+  if (!backup.ParseFromArray(bytes.data() + backup_header_bytes, static_cast<int>(size)))
+    return fail(ErrorCode::corrupt, "the backup cannot be decoded");
+  Tree tree;
+  HOLDFAST_CHECK(tree.load(backup.state().tree()));
+  HOLDFAST_CHECK(check_schema(tree));
+  for (const auto& files : backup.files()) {
+    const auto version = version_of(tree, files.resource(), files.version());
+    if (!version || crc32c(files.data().data(), files.data().size()) != version->crc)
+      return fail(ErrorCode::corrupt, "the files of resource '" + files.resource() +
+                                          "' in the backup are not "
+                                          "those that its database names");
+  }
+  return backup;
+}
+
+void rename_nodes(const std::map<std::string, std::string>& names, Configuration* configuration) {
+  const auto rename = [&](Settings& settings, std::string_view property) {
+    auto it = settings.find(property);
+    if (it == settings.end()) return;
+    std::vector<std::string> out;
+    for (const auto& node : it->second.list().items()) {
+      auto other = names.find(node);
+      if (other == names.end())
+        out.push_back(node);
+      else if (!other->second.empty())
+        out.push_back(other->second);
+    }
+    it->second = list_value(std::move(out));
+  };
+  for (auto& [name, group] : configuration->groups) rename(group, group::PreferredOwners);
+  for (auto& [name, resource] : configuration->resources) rename(resource, resource::PossibleOwners);
+}
+
+Result<Configuration> with_group_of(const Configuration& then, const std::string& group,
+                                    Configuration present) {
+  auto found = then.groups.find(group);
+  if (found == then.groups.end())
+    return fail(ErrorCode::not_found, "there is no group '" + group + "' in it");
+  present.groups[group] = found->second;
+  std::erase_if(present.resources, [&](const auto& entry) { return group_of(entry.second) == group; });
+  for (const auto& [name, resource] : then.resources) {
+    if (group_of(resource) != group) continue;
+    auto [there, fresh] = present.resources.emplace(name, resource);
+    if (!fresh)
+      return fail(ErrorCode::already_exists,
+                  "resource '" + name + "' belongs to group '" + group_of(there->second) + "' now", 0,
+                  "move it back, or delete it there");
+  }
+  return present;
+}
+
+}  // namespace holdfast::core

@@ -1,0 +1,24 @@
+// A backup of the cluster database as a file: one header, then a disk::Backup. docs/formats/backup.md.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "base/error.h"
+#include "model/configuration/configuration.h"
+#include "proto/disk.pb.h"
+
+namespace holdfast::core {
+
+std::string encode_backup(const disk::Backup& backup);
+// corrupt: it is no backup, not whole, or its content breaks the rules of the database; version: of a newer
+// release.
+Result<disk::Backup> decode_backup(const std::string& bytes);
+
+// Other names for nodes, in the lists of owners; an empty one leaves the node out.
+void rename_nodes(const std::map<std::string, std::string>& names, Configuration* configuration);
+// `present`, but with this group and its resources as in `then`. not_found: `then` has no such group.
+Result<Configuration> with_group_of(const Configuration& then, const std::string& group,
+                                    Configuration present);
+
+}  // namespace holdfast::core

@@ -1,0 +1,230 @@
+#include <algorithm>
+#include <set>
+
+#include "model/configuration/configuration.h"
+#include "model/properties/fields.h"
+#include "model/properties/secrets.h"
+#include "model/state/dependency_graph.h"
+#include "model/state/facts.h"
+
+namespace holdfast::core {
+namespace {
+
+using C = api::Command;
+using Objects = std::map<std::string, Settings>;
+
+const Value* find(const Settings& settings, std::string_view name) {
+  auto it = settings.find(name);
+  return it == settings.end() ? nullptr : &it->second;
+}
+std::string text(const Settings& settings, std::string_view name) {
+  const Value* value = find(settings, name);
+  return value ? display(*value) : std::string();
+}
+std::vector<std::string> items(const Settings& settings, std::string_view name) {
+  const Value* value = find(settings, name);
+  if (!value || !value->has_list()) return {};
+  return {value->list().items().begin(), value->list().items().end()};
+}
+
+api::Command command(C::Verb verb, const std::string& object, bool force = false) {
+  api::Command out;
+  out.set_verb(verb);
+  out.set_object(object);
+  out.set_force(force);
+  return out;
+}
+
+void give(api::Command& command, std::string_view name, const Value& value) {
+  auto* p = command.add_properties();
+  p->set_name(std::string(name));
+  p->set_is_list(value.has_list());
+  if (value.has_list())
+    *p->mutable_list() = value.list().items();
+  else
+    p->set_value(display(value));
+}
+
+// An empty list says no more than none.
+bool says_nothing(const Value* value) {
+  return !value || (value->has_list() && value->list().items().empty());
+}
+bool same(const Value* a, const Value* b) {
+  if (says_nothing(a) || says_nothing(b)) return says_nothing(a) && says_nothing(b);
+  return same_value(*a, *b);
+}
+
+bool contains(Names names, std::string_view name) {
+  return std::find(names.begin(), names.end(), name) != names.end();
+}
+
+// What leads from one set of settings to the other, but for those that `skip` names.
+void change(api::Command set, const Settings& from, const Settings& to, Names skip,
+            std::vector<api::Command>* out) {
+  for (const auto& [name, wanted] : to) {
+    // What was withheld from who made the file stays as it is.
+    const Value* now = find(from, name);
+    const Value value = now == nullptr ? wanted : with_hidden_of(*now, wanted);
+    if (!contains(skip, name) && !same(now, &value)) give(set, name, value);
+  }
+  for (const auto& [name, value] : from)
+    if (!contains(skip, name) && !says_nothing(&value) && !find(to, name)) {
+      auto* p = set.add_properties();
+      p->set_name(name);
+      p->set_unset(true);
+    }
+  if (!set.properties().empty()) out->push_back(std::move(set));
+}
+
+class Difference {
+ public:
+  Difference(const Configuration& from, const Configuration& to) : from_(from), to_(to) {
+    for (const auto& [name, settings] : from.resources)
+      if (!stays(name)) gone_.insert(name);
+  }
+
+  std::vector<api::Command> run() {
+    delete_resources();
+    for (const auto& [name, settings] : from_.groups)
+      if (!to_.groups.count(name)) out_.push_back(command(C::GROUP_DELETE, name));
+    change(command(C::CLUSTER_SET, ""), from_.cluster, to_.cluster, {}, &out_);
+    for (const auto& [name, settings] : to_.types)
+      change(command(C::RESOURCE_TYPE_SET, name, true), settings_of(from_.types, name), settings, {}, &out_);
+    for (const auto& [name, settings] : from_.types)
+      if (!to_.types.count(name)) change(command(C::RESOURCE_TYPE_SET, name, true), settings, {}, {}, &out_);
+    groups();
+    create_resources();
+    for (const auto& [name, settings] : to_.resources) {
+      if (!from_.resources.count(name) || gone_.count(name)) continue;
+      Settings before = from_.resources.at(name);
+      if (const auto rest = remaining_needs_.find(name); rest != remaining_needs_.end())
+        before[std::string(resource::Dependencies.name)] = list_value(rest->second);
+      if (text(before, resource::Group) != text(settings, resource::Group)) {
+        out_.push_back(command(C::RESOURCE_MOVE, name, true));
+        out_.back().set_target(text(settings, resource::Group));
+      }
+      change(command(C::RESOURCE_SET, name), before, settings, {resource::Group, resource::Type}, &out_);
+    }
+    return std::move(out_);
+  }
+
+ private:
+  // One whose type changes is another resource.
+  bool stays(const std::string& name) const {
+    auto now = to_.resources.find(name);
+    return now != to_.resources.end() &&
+           text(now->second, resource::Type) == text(from_.resources.at(name), resource::Type);
+  }
+  static const Settings& settings_of(const Objects& objects, const std::string& name) {
+    static const Settings none;
+    auto it = objects.find(name);
+    return it == objects.end() ? none : it->second;
+  }
+
+  void delete_resources() {
+    // Whoever stays lets go of those that are deleted; what it needs instead may not exist yet.
+    for (const auto& [name, settings] : from_.resources) {
+      if (gone_.count(name)) continue;
+      auto needs = items(settings, resource::Dependencies);
+      const size_t before = needs.size();
+      std::erase_if(needs, [&](const std::string& item) {
+        const auto names = failover::providers_named({item});
+        return std::any_of(names.begin(), names.end(), [&](const auto& n) { return gone_.count(n) != 0; });
+      });
+      if (needs.size() == before) continue;
+      remaining_needs_[name] = needs;
+      out_.push_back(command(C::RESOURCE_SET, name));
+      give(out_.back(), resource::Dependencies, list_value(needs));
+    }
+    for (const auto& name : providers_first(from_.resources, gone_, true))
+      out_.push_back(command(C::RESOURCE_DELETE, name));
+  }
+
+  void groups() {
+    for (const auto& [name, settings] : to_.groups) {
+      if (from_.groups.count(name)) {
+        change(command(C::GROUP_SET, name), from_.groups.at(name), settings,
+               {group::PersistentState, group::Dependencies}, &out_);
+        continue;
+      }
+      auto create = command(C::GROUP_CREATE, name);
+      for (const auto& [property, value] : settings)
+        if (property != group::Dependencies && !says_nothing(&value)) give(create, property, value);
+      out_.push_back(std::move(create));
+    }
+    // When all of them exist.
+    for (const auto& [name, settings] : to_.groups) {
+      const Value* wanted = find(settings, group::Dependencies);
+      if (same(find(settings_of(from_.groups, name), group::Dependencies), wanted)) continue;
+      out_.push_back(command(C::GROUP_SET, name));
+      give(out_.back(), group::Dependencies, wanted ? *wanted : list_value({}));
+    }
+  }
+
+  void create_resources() {
+    std::set<std::string> fresh;
+    for (const auto& [name, settings] : to_.resources)
+      if (!from_.resources.count(name) || gone_.count(name)) fresh.insert(name);
+    for (const auto& name : providers_first(to_.resources, fresh, false)) {
+      auto create = command(C::RESOURCE_CREATE, name, true);
+      for (const auto& [property, value] : to_.resources.at(name))
+        if (!says_nothing(&value)) give(create, property, value);
+      out_.push_back(std::move(create));
+    }
+  }
+
+  // `names` in the order in which they can be created; reversed, in which they can be deleted. A circle is
+  // left to the cluster to refuse.
+  static std::vector<std::string> providers_first(const Objects& all, const std::set<std::string>& names,
+                                                  bool reversed) {
+    std::vector<std::string> out;
+    std::set<std::string> left = names;
+    const std::vector<std::string> sorted(names.begin(), names.end());
+    const failover::DependencyGraph graph(sorted, [&](size_t i) {
+      return failover::providers_named(items(all.at(sorted[i]), resource::Dependencies));
+    });
+    for (const size_t i : graph.providers_first) out.push_back(std::move(left.extract(sorted[i]).value()));
+    out.insert(out.end(), left.begin(), left.end());
+    if (reversed) std::reverse(out.begin(), out.end());
+    return out;
+  }
+
+  const Configuration& from_;
+  const Configuration& to_;
+  std::set<std::string> gone_;
+  std::map<std::string, std::vector<std::string>> remaining_needs_;  // after the deletions
+  std::vector<api::Command> out_;
+};
+
+}  // namespace
+
+std::vector<api::Command> difference(const Configuration& from, const Configuration& to) {
+  return Difference(from, to).run();
+}
+
+std::string describe(const api::Command& command) {
+  static constexpr struct {
+    C::Verb verb;
+    const char* what;
+  } verbs[] = {{C::CLUSTER_SET, "set the cluster"},        {C::GROUP_CREATE, "create group"},
+               {C::GROUP_DELETE, "delete group"},          {C::GROUP_SET, "set group"},
+               {C::RESOURCE_CREATE, "create resource"},    {C::RESOURCE_DELETE, "delete resource"},
+               {C::RESOURCE_SET, "set resource"},          {C::RESOURCE_MOVE, "move resource"},
+               {C::RESOURCE_TYPE_SET, "set resource type"}};
+  std::string out = "change";
+  for (const auto& entry : verbs)
+    if (entry.verb == command.verb()) out = entry.what;
+  if (!command.object().empty()) out += " '" + command.object() + "'";
+  if (!command.target().empty()) out += " to '" + command.target() + "'";
+  const char* separator = ": ";
+  for (const auto& p : command.properties()) {
+    out += separator + p.name() + "=";
+    separator = ", ";
+    if (p.unset()) out += "(default)";
+    if (!p.is_list()) out += p.value();
+    for (int i = 0; i < p.list_size(); ++i) out += (i ? "," : "") + p.list(i);
+  }
+  return out;
+}
+
+}  // namespace holdfast::core

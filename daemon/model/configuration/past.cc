@@ -1,0 +1,122 @@
+#include "model/configuration/past.h"
+
+#include <algorithm>
+
+#include "model/properties/fields.h"
+#include "model/properties/property.h"
+
+namespace holdfast::core {
+namespace {
+
+// "groups/web/History" -> {"groups", "web", "History"}; what is deeper stays in the last.
+struct Parts {
+  std::string_view root, object, rest;
+};
+Parts parts_of(std::string_view key) {
+  Parts out;
+  std::string_view* to[] = {&out.root, &out.object, &out.rest};
+  for (int i = 0; i < 3; ++i) {
+    const size_t slash = i == 2 ? std::string_view::npos : key.find('/');
+    *to[i] = key.substr(0, slash);
+    key.remove_prefix(slash == std::string_view::npos ? key.size() : slash + 1);
+  }
+  return out;
+}
+
+bool settable(Scope scope, std::string_view name) {
+  const Property* property = find_property(scope, {}, name);
+  return property && property->access == PropertyAccess::open;
+}
+
+}  // namespace
+
+bool is_configuration(std::string_view key, std::string_view name) {
+  const auto [root, object, rest] = parts_of(key);
+  const bool itself = name.empty();
+  if (root == "cluster") return rest.empty() && object.empty() && !itself && settable(Scope::cluster, name);
+  if (object.empty()) return false;  // "groups" itself comes and goes with its first and last child
+  if (root == "types") return rest.empty() && (itself || settable(Scope::resource_type, name));
+  if (root == "groups")
+    return rest.empty() && (itself || name == group::PersistentState || settable(Scope::group, name));
+  if (root == "resources")
+    return rest == "Parameters" ||
+           (rest.empty() &&
+            (itself || name == resource::Group || name == resource::Type || settable(Scope::resource, name)));
+  if (root == "nodes")
+    return rest.empty() && (itself || name == node::Name || name == node::Addresses || name == node::Port ||
+                            name == node::Paused);
+  return root == "revoked" && itself;
+}
+
+Past past_of(const wire::Update& update, const std::vector<ChangeNotice>& notices) {
+  Past out;
+  const auto add = [&](std::optional<tree::PastUpdate>& to, tree::PastChange change) {
+    if (!to) {
+      to.emplace();
+      to->set_sequence(update.sequence());
+      to->set_wall_time_ms(update.wall_time_ms());
+      to->set_origin(update.origin());
+      to->set_cause(update.cause());
+    }
+    *to->add_changes() = std::move(change);
+  };
+  for (const auto& notice : notices) {
+    if (is_application_key(notice.key)) {
+      add(out.applications, past_change(notice));
+    } else if (is_configuration(notice.key, notice.name)) {
+      auto change = past_change(notice);
+      for (auto it = change.mutable_deleted()->begin(); it != change.mutable_deleted()->end();)
+        it = is_configuration(notice.key, it->first) ? std::next(it) : change.mutable_deleted()->erase(it);
+      add(out.configuration, std::move(change));
+    }
+  }
+  return out;
+}
+
+std::vector<ChangeNotice> changes_between(const Tree& from, const Tree& to) {
+  using Kind = ChangeNotice::Kind;
+  std::vector<ChangeNotice> out;
+  to.visit({}, [&](const std::string& path, const Tree::Key& now) {
+    const Tree::Key* before = from.find(path);
+    if (!before) out.push_back({Kind::key_created, path, {}, {}, {}, {}});
+    for (const auto& [name, value] : now.values) {
+      const Value* old = before ? before->find(name) : nullptr;
+      if (!old || !same_value(*old, value))
+        out.push_back({Kind::value_set, path, name, old ? *old : Value(), value, {}});
+    }
+    return true;
+  });
+  from.visit({}, [&](const std::string& path, const Tree::Key& before) {
+    const Tree::Key* now = to.find(path);
+    if (!now) out.push_back({Kind::key_deleted, path, {}, {}, {}, before.values});
+    if (now)
+      for (const auto& [name, value] : before.values)
+        if (!now->find(name)) out.push_back({Kind::value_deleted, path, name, value, {}, {}});
+    return true;
+  });
+  return out;
+}
+
+void take_back(const tree::PastUpdate& update, Tree* tree) {
+  Edit edit;
+  using tree::Change;
+  for (auto change = update.changes().rbegin(); change != update.changes().rend(); ++change) {
+    switch (change->kind()) {
+      case Change::CREATE_KEY:
+        edit.remove(change->key());
+        break;
+      case Change::DELETE_KEY:
+        edit.create(change->key());
+        for (const auto& [name, value] : change->deleted()) edit.set(change->key(), name, value);
+        break;
+      default:
+        if (change->has_old_value())
+          edit.set(change->key(), change->name(), change->old_value());
+        else
+          edit.unset(change->key(), change->name());
+    }
+  }
+  tree->apply(edit.done(), Sequence{update.sequence()});
+}
+
+}  // namespace holdfast::core

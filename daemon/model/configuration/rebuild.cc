@@ -1,0 +1,128 @@
+#include "model/configuration/rebuild.h"
+
+#include <algorithm>
+
+#include "base/mutant.h"
+#include "model/database/paths.h"
+#include "model/lun/lineage.h"
+#include "model/properties/fields.h"
+#include "model/state/nodes.h"
+
+namespace holdfast::core {
+namespace {
+
+bool is_newer_state(const disk::Checkpoint& a, const disk::Checkpoint& b) {
+  return std::pair(state_of_replica(a).quorum_created_ms(), a.sequence()) >
+         std::pair(state_of_replica(b).quorum_created_ms(), b.sequence());
+}
+
+Transaction copy_membership(const Tree& from) {
+  Edit edit;
+  for (const char* root : {"nodes", "revoked"}) {
+    edit.remove(root).create(root);
+    from.visit(root, [&](const std::string& path, const Tree::Key& key) {
+      edit.create(path);
+      for (const auto& [name, value] : key.values) edit.set(path, name, value);
+      return true;
+    });
+  }
+  for (const auto name : Names{cluster::NextNode, cluster::NextAuthority}) {
+    if (const Value* value = from.find_value("cluster", name))
+      edit.set("cluster", name, *value);
+    else
+      edit.unset("cluster", name);
+  }
+  return edit.done();
+}
+
+std::vector<std::string> existing_nodes(const Tree& tree, std::vector<std::string> names) {
+  std::erase_if(names, [&](const std::string& name) { return node_named(tree, name).is_none(); });
+  return names;
+}
+
+Transaction forget_evicted_nodes(const Tree& tree, const Tree& replica, NodeId self,
+                                 std::vector<std::string>* notes) {
+  Edit edit;
+  tree.visit_children("groups", [&](std::string_view name, const Tree::Key& key) {
+    const std::string path = group_path(name);
+    if (key.find(group::PreferredOwners) != nullptr)
+      edit.set(path, group::PreferredOwners, existing_nodes(tree, key.get(group::PreferredOwners)));
+    if (const NodeId owner{key.get(group::Owner)}; !owner.is_none() && !tree.exists(node_path(owner)))
+      edit.unset(path, group::Owner).set(path, group::PreviousOwner, owner.value);
+  });
+  tree.visit_children("resources", [&](std::string_view name, const Tree::Key& key) {
+    if (key.get(resource::PossibleOwners).empty()) return;
+    const std::string path = resource_path(name);
+    auto owners = existing_nodes(tree, key.get(resource::PossibleOwners));
+    // An empty list would allow every node.
+    if (owners.empty()) {
+      const std::string lost = "All possible owners of resource '" + std::string(name) + "' were evicted. ";
+      owners = replica.get(path, resource::PossibleOwners);
+      if (owners.empty()) {
+        owners = {node_name(tree, self)};
+        edit.set(path, resource::PersistentState, false);
+        notes->push_back(lost + "The resource stays offline, with PossibleOwners=" + owners.front());
+      } else {
+        notes->push_back(lost + "The resource keeps PossibleOwners=" + display(list_value(owners)));
+      }
+    }
+    edit.set(path, resource::PossibleOwners, owners);
+  });
+  return edit.done();
+}
+
+}  // namespace
+
+Result<disk::Checkpoint> with_current_members(disk::Checkpoint source, const disk::Checkpoint* replica,
+                                              NodeId self, std::vector<std::string>* notes) {
+  Tree tree;
+  HOLDFAST_CHECK(tree.load(source.tree()));
+  if (replica != nullptr && is_newer_state(*replica, source)) {
+    Tree current;
+    HOLDFAST_CHECK(current.load(replica->tree()));
+    const Sequence now{source.sequence()};
+    tree.apply(copy_membership(current), now, Tree::Tell::nothing);
+    tree.apply(forget_evicted_nodes(tree, current, self, notes), now, Tree::Tell::nothing);
+    *source.mutable_tree() = tree.to_proto();
+  }
+  if (!tree.exists(node_path(self)))
+    return fail(ErrorCode::not_member,
+                "Cannot rebuild the quorum: this node (id " + std::to_string(self.value) +
+                    ") would not be a member of the cluster",
+                0, "Run the command on a member, or use a newer backup");
+  return source;
+}
+
+uint64_t highest_key_counter(const Tree& tree) {
+  uint64_t highest = tree.get("cluster", cluster::GenerationFloor);
+  tree.visit_children("groups", [&](std::string_view name, const Tree::Key& key) {
+    highest = std::max(highest, key.get(group::Generation));
+    for (const auto& resource : tree.resources_of(name))
+      highest = std::max(highest,
+                         key.get(group::Generation) + tree.get(resource_path(resource), resource::KeyOffset));
+  });
+  return highest;
+}
+
+void prepare_rebuilt_database(const disk::Superblock& superblock, uint64_t key_counter, Sequence now,
+                              Tree* tree) {
+  Edit edit;
+  if (!mutant(Mutant::rebuild_keeps_generations)) {
+    const uint64_t generation = std::max(key_counter, highest_key_counter(*tree)) + 1;
+    edit.set("cluster", cluster::GenerationFloor, generation);
+    for (const auto& name : tree->children("groups"))
+      edit.set(group_path(name), group::Generation, generation);
+    for (const auto& name : tree->children("resources")) edit.unset(resource_path(name), resource::KeyOffset);
+  }
+  for (const auto& name : tree->children("groups"))
+    for (const auto value : Names{group::MoveTo, group::MoveReason, group::MoveQuestion, group::Failed,
+                                  group::FailedSince, group::SettledGeneration})
+      edit.unset(group_path(name), value);
+  for (const auto name :
+       Names{cluster::Shutdown, cluster::QuorumMoveTo, cluster::QuorumReplaceBy, cluster::QuorumDevice})
+    edit.unset("cluster", name);
+  tree->apply(edit.done(), now, Tree::Tell::nothing);
+  tree->apply(add_start_marker(*tree, superblock.log_id(), superblock), now, Tree::Tell::nothing);
+}
+
+}  // namespace holdfast::core

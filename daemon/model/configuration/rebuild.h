@@ -1,0 +1,22 @@
+// The database with which a rebuilt quorum LUN starts.
+#pragma once
+
+#include "model/database/tree.h"
+#include "proto/disk.pb.h"
+
+namespace holdfast::core {
+
+// Returns `source` with the nodes, the revoked certificates and the next node id of `replica`, if that is
+// newer. `replica` may be null. Adds a line to `notes` for each resource that loses all its possible owners.
+// Fails if `self` would not be a member.
+Result<disk::Checkpoint> with_current_members(disk::Checkpoint source, const disk::Checkpoint* replica,
+                                              NodeId self, std::vector<std::string>* notes);
+
+// Returns the highest counter that the database has used in the reservation key of a data disk.
+uint64_t highest_key_counter(const Tree& tree);
+
+// Raises every generation above `key_counter`, cancels operations in progress and adds the start marker.
+void prepare_rebuilt_database(const disk::Superblock& superblock, uint64_t key_counter, Sequence now,
+                              Tree* tree);
+
+}  // namespace holdfast::core

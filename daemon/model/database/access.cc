@@ -1,0 +1,201 @@
+#include "model/database/access.h"
+
+#include <algorithm>
+#include <optional>
+#include <set>
+
+namespace holdfast::core {
+namespace {
+
+using tree::Change;
+
+struct Rights {
+  bool read = false, write = false;
+};
+
+// nullopt: malformed.
+std::optional<std::pair<std::string_view, Rights>> parse_entry(std::string_view entry) {
+  const size_t equals = entry.rfind('=');
+  if (equals == std::string_view::npos) return std::nullopt;
+  const auto whom = entry.substr(0, equals), rights = entry.substr(equals + 1);
+  const bool named = (whom.starts_with("user:") && whom.size() > 5) ||
+                     (whom.starts_with("group:") && whom.size() > 6) || whom == "*";
+  if (!named || (rights != "r" && rights != "rw")) return std::nullopt;
+  return std::pair{whom, Rights{true, rights == "rw"}};
+}
+
+bool names(std::string_view whom, const Asker& who) {
+  if (whom == "*") return true;
+  if (whom.starts_with("user:")) return whom.substr(5) == who.user;
+  return std::find(who.groups.begin(), who.groups.end(), whom.substr(6)) != who.groups.end();
+}
+
+// The key whose `Access` counts for `path`, which need not exist; empty: none.
+std::string guard_of(const Tree& tree, std::string_view path) {
+  for (std::string key(path); !key.empty(); key = parent_path(key))
+    if (tree.find_value(key, access_name)) return key;
+  return {};
+}
+
+Rights rights_by(const Value* access, const Asker& who) {
+  if (access == nullptr) return {true, false};
+  Rights out;
+  for (const auto& entry : access->list().items())
+    if (auto parsed = parse_entry(entry); parsed && names(parsed->first, who)) {
+      out.read = out.read || parsed->second.read;
+      out.write = out.write || parsed->second.write;
+    }
+  return out;
+}
+
+// `own` finds the `Access` of one key: of the nearest one that has it, the rights count.
+template <typename Own>
+bool may_read_by(std::string_view path, const Asker& who, Own&& own) {
+  if (who.administrator || !is_application_key(path)) return true;
+  for (std::string key(path); !key.empty(); key = parent_path(key))
+    if (const Value* access = own(key); access != nullptr) return rights_by(access, who).read;
+  return true;
+}
+
+Rights rights_at(const Tree& tree, const std::string& guard, const Asker& who) {
+  return rights_by(guard.empty() ? nullptr : tree.find_value(guard, access_name), who);
+}
+
+Status check_entries(const Change& change) {
+  if (change.kind() != Change::SET_VALUE || change.name() != access_name) return {};
+  const char* hint = "a list of user:NAME=r, user:NAME=rw, group:NAME=r, group:NAME=rw, *=r or *=rw";
+  if (!change.value().has_list())
+    return fail(ErrorCode::invalid_argument, "Access of '" + change.key() + "' is no list", 0, hint);
+  for (const auto& entry : change.value().list().items())
+    if (!parse_entry(entry))
+      return fail(ErrorCode::invalid_argument,
+                  "Access of '" + change.key() + "' has the entry '" + entry + "', which says nothing", 0,
+                  hint);
+  return {};
+}
+
+// What a parameter of a resource is may be a secret, and whoever may guess at it learns it.
+bool guesses_at_parameter(const tree::Precondition& p) {
+  return p.kind() == tree::Precondition::VALUE_EQUALS && p.key().starts_with("resources/") &&
+         p.key().ends_with("/Parameters");
+}
+
+// Judges a transaction of somebody who is no administrator.
+class Judge {
+ public:
+  Judge(const Tree& tree, const Asker& who) : tree_(tree), who_(who) {}
+
+  Status judge(Transaction* transaction) {
+    std::set<std::string> watched, deleted;
+    for (const auto& p : transaction->preconditions()) {
+      HOLDFAST_CHECK(need(p.key(), false));
+      if (guesses_at_parameter(p)) return refuse("compare the parameters in", p.key());
+      if (p.kind() == tree::Precondition::KEY_UNCHANGED) watched.insert(p.key());
+    }
+    for (const auto& change : transaction->changes()) {
+      HOLDFAST_CHECK(need(change.key(), true));
+      if (change.name() == access_name)
+        return fail(ErrorCode::permission, "only administrators change who may use '" + change.key() + "'", 0,
+                    "ask root or a member of group holdfast-admin");
+      if (change.kind() == Change::DELETE_KEY) deleted.insert(change.key());
+    }
+    HOLDFAST_CHECK(need_below(watched, false));
+    HOLDFAST_CHECK(need_below(deleted, true));
+    rely(transaction);
+    return {};
+  }
+
+ private:
+  tl::unexpected<Error> refuse(const std::string& what, const std::string& key) const {
+    const std::string name = who_.user.empty() ? "this user" : "user '" + who_.user + "'";
+    return fail(ErrorCode::permission, name + " may not " + what + " '" + key + "'", 0,
+                is_application_key(key) ? "an administrator can allow it: 'holdfast db access'"
+                                        : "only root and members of group holdfast-admin may");
+  }
+
+  Status need(const std::string& key, bool write) {
+    const std::string guard = guard_of(tree_, key);
+    const Rights rights = is_application_key(key) ? rights_at(tree_, guard, who_) : Rights{true, false};
+    if (!guard.empty()) relied_.insert(guard);
+    if (write ? rights.write : rights.read) return {};
+    return refuse(write ? "change" : "read", key);
+  }
+
+  // Each key is looked at once, however many of the roots it is below; only one with an `Access` of its own
+  // can differ from its root.
+  Status need_below(const std::set<std::string>& roots, bool write) {
+    const auto covered = [&](const std::string& root) {
+      for (std::string above = root; !above.empty();)
+        if (above = parent_path(above); roots.contains(above)) return true;
+      return false;
+    };
+    Status below;
+    for (const auto& root : roots) {
+      if (covered(root)) continue;
+      tree_.visit(root, [&](const std::string& key, const Tree::Key& values) {
+        if (values.find(access_name)) below = need(key, write);
+        return below.has_value();
+      });
+      HOLDFAST_CHECK(below);
+    }
+    return {};
+  }
+
+  // Before everything else: the refusal of another precondition tells what the value is.
+  void rely(Transaction* transaction) const {
+    Edit rights;
+    for (const auto& guard : relied_)
+      rights.require_equal(guard, std::string(access_name), *tree_.find_value(guard, access_name));
+    Transaction all = rights.done();
+    all.MergeFrom(*transaction);
+    *transaction = std::move(all);
+  }
+
+  const Tree& tree_;
+  const Asker& who_;
+  std::set<std::string> relied_;
+};
+
+}  // namespace
+
+bool may_read(const Tree& tree, std::string_view key, const Asker& who) {
+  return may_read_by(key, who, [&](const auto& at) { return tree.find_value(at, access_name); });
+}
+
+bool is_public(const Tree& tree, std::string_view key) {
+  return may_read(tree, key, {});
+}
+
+AccessBefore::AccessBefore(const Tree& after, const std::vector<ChangeNotice>& notices) : after_(after) {
+  // The first notice of a key tells how it was.
+  for (const auto& notice : notices) {
+    if (notice.kind == ChangeNotice::Kind::key_deleted || notice.kind == ChangeNotice::Kind::key_created) {
+      const auto held = notice.deleted.find(access_name);
+      changed_.emplace(notice.key, held == notice.deleted.end() ? Value() : held->second);
+    } else if (notice.name == access_name) {
+      changed_.emplace(notice.key, notice.old_value);
+    }
+  }
+}
+
+bool AccessBefore::may_read(std::string_view path, const Asker& who) const {
+  return may_read_by(path, who, [&](const auto& key) -> const Value* {
+    const auto changed = changed_.find(key);
+    if (changed == changed_.end()) return after_.find_value(key, access_name);
+    return changed->second.kind_case() == Value::KIND_NOT_SET ? nullptr : &changed->second;
+  });
+}
+
+Status hold_to_access(const Tree& tree, const Asker& who, Transaction* transaction) {
+  for (const auto& change : transaction->changes())
+    if (is_application_key(change.key())) HOLDFAST_CHECK(check_entries(change));
+  if (who.administrator) return {};
+  if (transaction->preconditions_size() > expectations_max)
+    return fail(ErrorCode::full,
+                "a transaction may expect " + std::to_string(expectations_max) +
+                    " things, this one expects " + std::to_string(transaction->preconditions_size()),
+                0, "split it, or expect that a key is unchanged: that holds for all below it");
+  return Judge(tree, who).judge(transaction);
+}
+
+}  // namespace holdfast::core

@@ -1,0 +1,219 @@
+// Tree: the cluster configuration database in memory. Keys are paths, each holds named, typed values.
+//
+// Pure and deterministic: the same transactions in the same order give the same tree on every node, byte for
+// byte (see digest()). A transaction is judged once, by the locker, with check(); apply() of a transaction
+// that passed check() against the same tree cannot fail. Not thread-safe: the core's thread owns it.
+//
+// Invariants:
+//   R1  every key's parent exists.
+//   R2  changed_at of a key is the sequence of the last transaction that touched it or created or deleted a
+//   child; newest_below is the same of the key and everything below it.
+//   R3  the index has each resource that names a group, and nothing else.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/error.h"
+#include "base/ids.h"
+#include "model/database/field.h"
+#include "model/database/paths.h"
+#include "proto/tree.pb.h"
+
+namespace holdfast::core {
+
+using tree::Transaction;
+
+// Limits of what a transaction may hold; check() names the one that is broken.
+struct TreeLimits {
+  static constexpr size_t path_bytes_max = 512;
+  static constexpr size_t name_bytes_max = 128;
+  static constexpr size_t value_bytes_max = 64 * 1024;
+  // A thousand groups with four thousand resources come back in one update.
+  static constexpr size_t changes_max = 65536, preconditions_max = 65536;
+  static constexpr size_t transaction_bytes_max = 2816 * 1024;
+  // As it is written: a checkpoint slot of the quorum LUN has 10 MiB.
+  static constexpr size_t tree_bytes_max = 9984 * 1024;
+  // Applications leave room for what the cluster has to write down about itself.
+  static constexpr size_t application_bytes_max = 7680 * 1024;
+};
+
+// Most names of a key differ in their first letter, and a call of memcmp costs more than the rest of a
+// search.
+struct ByName {
+  using is_transparent = void;  // NOLINT(readability-identifier-naming): the standard library's word
+  bool operator()(std::string_view a, std::string_view b) const {
+    if (!a.empty() && !b.empty() && a[0] != b[0]) return std::char_traits<char>::lt(a[0], b[0]);
+    return a < b;
+  }
+};
+using NamedValues = std::map<std::string, Value, ByName>;
+
+// One changed thing, for notification. `name` is empty when the key itself was created or deleted.
+struct ChangeNotice {
+  enum class Kind : uint8_t { key_created, key_deleted, value_set, value_deleted };
+  Kind kind;
+  std::string key;
+  std::string name;
+  Value old_value;  // kind not set when there was none
+  Value new_value;
+  NamedValues deleted;  // of key_deleted: what it held
+};
+
+// The same as a message.
+tree::PastChange past_change(const ChangeNotice& notice);
+
+class Tree {
+ public:
+  struct Key {
+    NamedValues values;
+    uint64_t changed_at = 0;
+    uint64_t newest_below = 0;
+
+    uint64_t get(const NumberField& field) const;
+    bool get(const FlagField& field) const;
+    std::string get(const TextField& field) const;
+    std::vector<std::string> get(const ListField& field) const;
+    // nullptr when absent; typed: the fallback when it is absent or of another kind.
+    const Value* find(std::string_view name) const;
+    std::string text(std::string_view name, std::string_view fallback = {}) const;
+    uint64_t number(std::string_view name, uint64_t fallback = 0) const;
+    std::vector<std::string> list(std::string_view name) const;
+  };
+
+  // nullptr when absent. The pointer lives until the next apply().
+  const Key* find(std::string_view path) const;
+  // One without values when it is absent: for who reads several values of a key.
+  const Key& key(std::string_view path) const;
+  const Value* find_value(std::string_view path, std::string_view name) const;
+  bool exists(std::string_view path) const { return find(path) != nullptr; }
+
+  template <Field F>
+  auto get(std::string_view path, const F& field) const {
+    return key(path).get(field);
+  }
+  // Of names that are known only when it runs; the fallback when the value is absent or of another kind.
+  std::string text(std::string_view path, std::string_view name, std::string_view fallback = {}) const;
+  uint64_t number(std::string_view path, std::string_view name, uint64_t fallback = 0) const;
+  std::vector<std::string> list(std::string_view path, std::string_view name) const;
+
+  // Names of the direct children of `path`, in byte order. "" = the root.
+  std::vector<std::string> children(std::string_view path) const;
+  // The same with their keys, which nobody has to look up then.
+  void visit_children(std::string_view path,
+                      const std::function<void(std::string_view name, const Key&)>& each) const;
+  // Of the children of "resources" those that name this group, in byte order, without a look at the others.
+  std::vector<std::string> resources_of(std::string_view group) const;
+  // All keys at or below `path`, in order.
+  std::vector<std::string> subtree(std::string_view path) const;
+  // The same for a look at each, without copies, until `each` returns false.
+  void visit(std::string_view path, const std::function<bool(const std::string&, const Key&)>& each) const;
+
+  // Do the preconditions hold, and is every change well formed and within the limits?
+  // conflict (precondition), invalid_argument (malformed), full (a limit).
+  Status check(const Transaction& transaction) const;
+  // How much apply() tells. Without new values: nor of the values of a key that it has just told as new.
+  enum class Tell : uint8_t { nothing, without_new_values, everything };
+  // Applies all changes as update `sequence`; returns what really changed, in order. Setting a value to what
+  // it is already changes nothing and gives no notice. Malformed changes (never after check()) are skipped.
+  std::vector<ChangeNotice> apply(const Transaction& transaction, Sequence sequence,
+                                  Tell tell = Tell::everything);
+
+  tree::Tree to_proto(std::string_view prefix = {}) const;
+  // A serialized message that has to_proto() as its field `number`, and nothing else: appended to another
+  // one it sets that field. It builds no message, which takes ten times as long.
+  std::string serialized_as_field(uint32_t number) const;
+  static tree::Key to_proto(const std::string& path, const Key& key);
+  // Replaces everything. corrupt when a path is malformed.
+  Status load(const tree::Tree& proto);
+
+  // CRC32C over a canonical form: equal trees have equal digests.
+  uint32_t digest() const;
+  // At least as many as to_proto() has when it is written out.
+  size_t bytes() const { return cluster_bytes_ + application_bytes_; }
+  size_t key_count() const { return keys_.size(); }
+
+  // Aborts when R1 or R3 does not hold.
+  void check_invariants() const;
+
+ private:
+  using Keys = std::map<std::string, Key, ByName>;
+  struct Applying {
+    Sequence sequence;
+    Tell tell;
+    std::vector<ChangeNotice> notices;
+  };
+  void set_value(Keys::iterator key, const tree::Change& change, Applying& update);
+  void delete_value(const tree::Change& change, Applying& update);
+  Keys::iterator create(std::string_view path, Applying& update);  // or finds it
+  void erase(const std::string& path, Applying& update);
+  void index(const Keys::value_type& key);
+  void unindex(const Keys::value_type& key);
+  void touch(Keys::iterator key, Sequence sequence);
+  void mark_above(std::string_view path, uint64_t sequence);
+  Status check_precondition(const tree::Precondition& precondition) const;
+  Status check_unchanged(const std::string& path, uint64_t since) const;
+  Status check_change(const tree::Change& change) const;
+  Status check_growth(const Transaction& transaction) const;
+  size_t& bytes_of(std::string_view path);
+  Keys keys_;
+  std::set<std::pair<std::string, std::string>> index_;  // group, resource
+  uint64_t newest_ = 0;                                  // newest_below of the root, which is no key
+  size_t cluster_bytes_ = 0, application_bytes_ = 0;
+};
+
+// Is `path` `root` or below it? Everything is below "".
+bool at_or_below(std::string_view path, std::string_view root);
+// Below a root that the cluster does not use itself: free for applications and administrators.
+bool is_application_key(std::string_view path);
+
+// Paths: "groups/web": components without '/', control characters, leading or trailing blanks; not "." or
+// "..".
+bool valid_path(std::string_view path);
+bool valid_component(std::string_view name);
+std::string parent_path(std::string_view path);
+
+bool same_value(const Value& a, const Value& b);
+// For people: text as it is, lists joined with ",", binary as "<n bytes>".
+std::string display(const Value& value);
+
+// A builder that reads like the change: Edit().require_key(key).set(key, group::Owner, 2).done().
+class Edit {
+ public:
+  Edit& create(std::string key);
+  Edit& remove(std::string key);
+  template <Field F, typename T>
+  Edit& set(std::string key, const F& field, T&& value) {
+    return set(std::move(key), field.name, F::stored(std::forward<T>(value)));
+  }
+  Edit& set(std::string key, std::string_view name, std::string text);
+  Edit& set(std::string key, std::string_view name, const char* text) {
+    return set(std::move(key), name, std::string(text));
+  }
+  Edit& set(std::string key, std::string_view name, uint64_t number);
+  Edit& set(std::string key, std::string_view name, std::vector<std::string> items);
+  Edit& set(std::string key, std::string_view name, Value value);
+  Edit& unset(std::string key, std::string_view name);
+  Edit& require_key(std::string key);
+  Edit& require_absent(std::string key);
+  template <Field F, typename T>
+  Edit& require_equal(std::string key, const F& field, T&& value) {
+    return require_equal(std::move(key), field.name, F::stored(std::forward<T>(value)));
+  }
+  Edit& require_equal(std::string key, std::string_view name, Value value);
+  Edit& require_unset(std::string key, std::string_view name);
+  Edit& require_unchanged(std::string key, Sequence since);
+  bool empty() const { return transaction_.changes_size() == 0; }
+  const Transaction& done() const { return transaction_; }
+
+ private:
+  Transaction transaction_;
+};
+
+}  // namespace holdfast::core

@@ -1,0 +1,97 @@
+#include "model/lun/lineage.h"
+
+#include <algorithm>
+
+#include "base/mutant.h"
+
+namespace holdfast::core {
+namespace {
+
+// A replica that is older than this many cluster starts counts as contained.
+constexpr size_t markers_kept = 16;
+constexpr NumberField marker_id{"Id"};
+constexpr NumberField marker_created{"QuorumCreated"};
+constexpr FlagField marker_rebuilt{"Rebuilt"};
+
+struct StartMarker {
+  uint64_t sequence = 0;
+  uint64_t id = 0;
+  uint64_t created_ms = 0;
+  bool rebuilt = false;
+};
+
+std::string marker_key(uint64_t id) {
+  return std::string(start_markers_key) + "/" + std::to_string(id);
+}
+
+// Newest first.
+std::vector<StartMarker> read_markers(const Tree& tree) {
+  std::vector<StartMarker> markers;
+  tree.visit_children(start_markers_key, [&](std::string_view, const Tree::Key& key) {
+    markers.push_back({key.changed_at, key.get(marker_id), key.get(marker_created), key.get(marker_rebuilt)});
+  });
+  std::sort(markers.begin(), markers.end(),
+            [](const auto& a, const auto& b) { return a.sequence > b.sequence; });
+  return markers;
+}
+
+// A replica without a marker was written by an earlier release. It counts unless the LUN was rebuilt.
+bool is_of_another_quorum(const wire::ReplicaState& replica, uint64_t created_ms, bool rebuilt) {
+  if (mutant(Mutant::replica_overrides_rebuild)) return false;
+  return replica.marker() == 0 ? rebuilt : replica.quorum_created_ms() != created_ms;
+}
+
+}  // namespace
+
+Transaction add_start_marker(const Tree& tree, uint64_t id, const disk::Superblock& superblock) {
+  Edit edit;
+  const auto markers = read_markers(tree);
+  for (size_t i = 0; i < markers.size(); ++i)
+    if (i + 1 >= markers_kept || markers[i].created_ms != superblock.created_wall_ms())
+      edit.remove(marker_key(markers[i].id));
+  const std::string key = marker_key(id);
+  edit.require_absent(key).set(key, marker_id, id).set(key, marker_created, superblock.created_wall_ms());
+  if (superblock.rebuilt()) edit.set(key, marker_rebuilt, true);
+  return edit.done();
+}
+
+uint64_t quorum_created_ms(const Tree& tree) {
+  const auto markers = read_markers(tree);
+  return markers.empty() ? 0 : markers.front().created_ms;
+}
+
+wire::ReplicaState state_of_replica(const disk::Checkpoint& replica) {
+  wire::ReplicaState state;
+  state.set_sequence(replica.sequence());
+  state.set_epoch(replica.last_epoch());
+  uint64_t newest = 0;
+  for (const auto& key : replica.tree().keys()) {
+    if (!at_or_below(key.path(), start_markers_key) || key.values().empty() || key.changed_at() < newest)
+      continue;
+    newest = key.changed_at();
+    for (const auto& [name, value] : key.values()) {
+      if (name == marker_id.name) state.set_marker(value.number());
+      if (name == marker_created.name) state.set_quorum_created_ms(value.number());
+    }
+  }
+  return state;
+}
+
+bool predates_rebuild(const wire::ReplicaState& replica, const disk::Superblock& superblock) {
+  return is_of_another_quorum(replica, superblock.created_wall_ms(), superblock.rebuilt());
+}
+
+ReplicaRelation relate_replica(const wire::ReplicaState& replica, const Tree& tree, Sequence committed) {
+  if (replica.sequence() == 0) return ReplicaRelation::contained;
+  const auto markers = read_markers(tree);
+  if (!markers.empty() && is_of_another_quorum(replica, markers.front().created_ms, markers.front().rebuilt))
+    return ReplicaRelation::rebuilt;
+  if (replica.sequence() > committed.value) return ReplicaRelation::diverged;
+  for (const auto& marker : markers) {
+    if (marker.id == replica.marker()) break;
+    if (marker.sequence <= replica.sequence()) return ReplicaRelation::diverged;
+  }
+  return ReplicaRelation::contained;
+}
+
+}  // namespace holdfast::core

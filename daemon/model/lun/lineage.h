@@ -1,0 +1,32 @@
+// Relates a node's replica to the history of the cluster.
+//
+// Sequence numbers and epochs repeat after the quorum LUN is rebuilt or rolled back, so they cannot show
+// whether two databases share a history. Each cluster start and each rebuild therefore adds a unique start
+// marker to the database. See docs/protocols/quorum.md, "The current LUN".
+#pragma once
+
+#include "model/database/tree.h"
+#include "proto/disk.pb.h"
+
+namespace holdfast::core {
+
+inline constexpr std::string_view start_markers_key = "cluster/Starts";
+
+// Returns the change that adds marker `id` for the quorum LUN with `superblock`, and removes the oldest ones.
+Transaction add_start_marker(const Tree& tree, uint64_t id, const disk::Superblock& superblock);
+
+// Returns the creation time of the quorum LUN in the newest marker, or 0 if there is no marker.
+uint64_t quorum_created_ms(const Tree& tree);
+
+wire::ReplicaState state_of_replica(const disk::Checkpoint& replica);
+
+bool predates_rebuild(const wire::ReplicaState& replica, const disk::Superblock& superblock);
+
+enum class ReplicaRelation : uint8_t {
+  contained,  // the database has all updates of the replica
+  rebuilt,    // the administrator has rebuilt the quorum since the replica was written
+  diverged,   // the replica has updates that the database has lost
+};
+ReplicaRelation relate_replica(const wire::ReplicaState& replica, const Tree& tree, Sequence committed);
+
+}  // namespace holdfast::core

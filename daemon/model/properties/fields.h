@@ -1,0 +1,125 @@
+// Everything that the cluster's own keys hold, by name and type: key.get(group::Owner). What may be set comes
+// from the one table (rows.inc); what the cluster writes down for itself is below. docs/formats/database.md
+// tells what each means.
+#pragma once
+
+#include "model/database/field.h"
+#include "model/properties/row.h"
+
+namespace holdfast::core {
+
+// What the absence of a value means.
+constexpr NumberField number_field(const Property& p) {
+  return {p.name, p.has_default ? p.default_number : 0, p.min, p.max};
+}
+constexpr FlagField flag_field(const Property& p) {
+  return {p.name, p.has_default && p.default_number != 0};
+}
+
+// clang-format off
+#define NUMBER(place, name, value, help, ...) \
+  namespace place { inline constexpr NumberField name = number_field(rows::number(rows::place, #name, value, help) __VA_ARGS__); }
+#define BOOLEAN(place, name, value, help, ...) \
+  namespace place { inline constexpr FlagField name = flag_field(rows::boolean(rows::place, #name, value, help) __VA_ARGS__); }
+#define TEXT(place, name, value, help, ...) \
+  namespace place { inline constexpr TextField name{#name, value}; }
+#define LIST(place, name, help, ...) \
+  namespace place { inline constexpr ListField name{#name}; }
+#define TIMED(place, name, member, help, ...) \
+  namespace place { inline constexpr NumberField name = number_field(rows::timed(#name, &Timing::member, help) __VA_ARGS__); }
+#include "model/properties/rows.inc"
+// clang-format on
+
+namespace cluster {
+inline constexpr NumberField NextNode{"NextNode"}, Structure{"Structure"}, GenerationFloor{"GenerationFloor"},
+    QuorumMoveTo{"QuorumMoveTo"};
+inline constexpr FlagField Shutdown{"Shutdown"};
+inline constexpr TextField QuorumReplaceBy{"QuorumReplaceBy"}, QuorumReplaceProblem{"QuorumReplaceProblem"},
+    QuorumDevice{"QuorumDevice"}, QuorumMoveResult{"QuorumMoveResult"}, NextAuthority{"NextAuthority"};
+}  // namespace cluster
+
+namespace node {
+inline constexpr NumberField EnrollmentExpires{"EnrollmentExpires"}, Joins{"Joins"}, Departures{"Departures"},
+    DeparturesSince{"DeparturesSince"}, DepartedJoins{"DepartedJoins"}, QuarantinedUntil{"QuarantinedUntil"};
+inline constexpr NumberField MaintenanceAsked{"MaintenanceAsked"}, MaintenanceSeconds{"MaintenanceSeconds"},
+    MaintenanceUntil{"MaintenanceUntil"}, MaintenanceChanges{"MaintenanceChanges"};
+inline constexpr NumberField AuthorityStep{"AuthorityStep"}, BackupTime{"BackupTime"};
+// The incarnation that wrote Joins, and the last Joins that was counted as a return for failback.
+inline constexpr NumberField JoinedAs{"JoinedAs"}, ReturnedJoins{"ReturnedJoins"};
+inline constexpr TextField BackupProblem{"BackupProblem"};
+inline constexpr FlagField Draining{"Draining"}, Stopping{"Stopping"}, HasAuthorityKey{"HasAuthorityKey"};
+// Hash of the used token and its certificate request. It lets an interrupted `cluster join` ask again.
+inline constexpr TextField EnrollmentRepeat{"EnrollmentRepeat"};
+inline constexpr TextField EnrollmentHash{"EnrollmentHash"}, CertificateRequest{"CertificateRequest"},
+    Certificate{"Certificate"};
+inline constexpr ListField Unreachable{"Unreachable"}, Obstacles{"Obstacles"},
+    FormerFingerprints{"FormerFingerprints"};
+}  // namespace node
+
+namespace revoked {
+inline constexpr TextField Node{"Node"};
+inline constexpr ListField WasIn{"WasIn"};
+}  // namespace revoked
+
+namespace group {
+inline constexpr NumberField Owner{"Owner"}, Generation{"Generation"}, PreviousOwner{"PreviousOwner"},
+    MoveTo{"MoveTo"}, ReleasedGeneration{"ReleasedGeneration"}, SettledGeneration{"SettledGeneration"},
+    StuckGeneration{"StuckGeneration"}, FailoverRequested{"FailoverRequested"}, FailbackTo{"FailbackTo"},
+    FailbackCount{"FailbackCount"}, FailbackSince{"FailbackSince"}, FailedSince{"FailedSince"},
+    FailoverCount{"FailoverCount"}, FailoverSince{"FailoverSince"};
+// See core/failover/placement/policy.h.
+inline constexpr NumberField FailbackNodes{"FailbackNodes"}, ColdStartSince{"ColdStartSince"},
+    ColdStartGeneration{"ColdStartGeneration"};
+inline constexpr FlagField Failed{"Failed"};
+inline constexpr TextField Reason{"Reason"}, MoveReason{"MoveReason"}, MoveQuestion{"MoveQuestion"};
+}  // namespace group
+
+namespace history {
+inline constexpr NumberField Time{"Time"}, From{"From"}, To{"To"};
+inline constexpr TextField Reason{"Reason"}, Question{"Question"};
+}  // namespace history
+
+namespace resource {
+inline constexpr NumberField KeyOffset{"KeyOffset"}, State{"State"}, StateGeneration{"StateGeneration"},
+    Restarts{"Restarts"}, FailRequest{"FailRequest"};
+// Its owner had it online for a while then, and ended it when the group was released.
+inline constexpr NumberField EndedGeneration{"EndedGeneration"};
+// How long it took to come online the last time.
+inline constexpr NumberField OnlineMs{"OnlineMs"};
+// Of a Device that was given as an iscsi:// URL: the identity that its LUN told then.
+inline constexpr TextField LunIdentity{"LunIdentity"};
+// Objects that the resource was configured with and may still use. See model/schema/claims.h.
+inline constexpr ListField FormerClaims{"FormerClaims"};
+inline constexpr TextField Message{"Message"};
+inline constexpr ListField Published{"Published"}, GivenDisk{"GivenDisk"};
+// The owner's report of its last capture of CheckpointFiles. It is valid only in the generation that it
+// names.
+inline constexpr NumberField CaptureGeneration{"CaptureGeneration"};
+inline constexpr ListField CapturePaths{"CapturePaths"};
+inline constexpr TextField CaptureProblem{"CaptureProblem"};
+}  // namespace resource
+
+namespace feedback {
+inline constexpr NumberField Score{"Score"}, Until{"Until"};
+inline constexpr FlagField Veto{"Veto"};
+inline constexpr TextField Text{"Text"};
+}  // namespace feedback
+
+namespace left {
+inline constexpr NumberField Since{"Since"}, Joins{"Joins"};
+inline constexpr TextField What{"What"};
+}  // namespace left
+
+namespace checkpoint {
+inline constexpr NumberField Number{"Number"}, Time{"Time"}, Node{"Node"}, Files{"Files"}, Token{"Token"},
+    Offset{"Offset"}, Size{"Size"}, Crc{"Crc"};
+inline constexpr ListField Paths{"Paths"};
+inline constexpr FlagField Restored{"Restored"};
+}  // namespace checkpoint
+
+namespace unconfirmed {
+inline constexpr NumberField Until{"Until"};
+inline constexpr TextField By{"By"}, Problem{"Problem"};
+}  // namespace unconfirmed
+
+}  // namespace holdfast::core

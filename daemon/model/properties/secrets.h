@@ -1,0 +1,48 @@
+// Decides what is secret. Every output for unprivileged users, logs and terminals passes through these
+// functions.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "model/database/tree.h"
+
+namespace holdfast::api {
+class Command;
+class Status;
+}  // namespace holdfast::api
+
+namespace holdfast::core {
+
+inline constexpr std::string_view secret_shown = "(only administrators see it)";  // instead
+
+// "DB_PASSWORD", "AWS_SECRET_ACCESS_KEY", "api-token".
+bool names_a_secret(std::string_view name);
+
+// A parameter of a resource of this type as everybody may see it. Hidden are what the table of properties
+// calls secret, items of lists (NAME=VALUE, as in Environment) and parameters of unknown types whose names
+// say that they are, and the login in the address of a LUN.
+// It stays of the same kind, so that a file with it can be read.
+Value for_everybody(std::string_view type, std::string_view name, const Value& value);
+// The same of any value of the database.
+Value for_everybody(const Tree& tree, std::string_view key, std::string_view name, const Value& value);
+// Replaces the login of each URL in `text` with `mark`.
+std::string without_logins(std::string text, std::string_view mark = secret_shown);
+// Returns the address of an alert recipient without the login and the path of a URL.
+std::string public_address(const std::string& address);
+// Removes the passwords of `resource` from a message of its plug-in.
+std::string without_secrets_of(const Tree& tree, const std::string& resource, std::string text);
+void hide_secrets(api::Command* command);
+void hide_secrets(api::Status* status);
+void hide_secrets(tree::PastChange* change);
+
+// Is something hidden in it?
+bool is_withheld(const Value& value);
+// What of the parameters is: "Environment of app".
+std::vector<std::string> withheld_in(const Tree& tree);
+// The way back: `shown`, which people may have edited, with what was hidden of `now`. Still withheld is what
+// `now` does not have.
+Value with_hidden_of(const Value& now, const Value& shown);
+
+}  // namespace holdfast::core

@@ -1,0 +1,81 @@
+#include "model/schema/conflicts.h"
+
+#include <set>
+
+#include "base/mutant.h"
+#include "model/schema/objects.h"
+#include "model/state/storage_stack.h"
+
+namespace holdfast::core {
+namespace {
+
+// A running group stays on its owner even if PossibleOwners no longer names that node.
+NodeSet nodes_running(const Tree& tree, const std::string& resource) {
+  const std::string group = tree.get(resource_path(resource), resource::Group);
+  NodeSet nodes = objects::possible_owners(tree, group);
+  const NodeId owner{tree.get(group_path(group), group::Owner)};
+  if (!owner.is_none() && resource_state(tree, resource) != ResourceState::offline) nodes.add(owner);
+  return nodes;
+}
+
+bool allows_sharing(const Tree& tree, const std::string& resource, const failover::Claim& claim) {
+  return claim.uniqueness != Uniqueness::cluster && tree.get(resource_path(resource), resource::AllowSharing);
+}
+
+bool collides(const Tree& tree, const failover::Claim& claim, NodeSet owners, const std::string& other) {
+  if (allows_sharing(tree, other, claim)) return false;
+  if (claim.uniqueness != Uniqueness::node) return true;
+  return !(owners & nodes_running(tree, other)).empty() && !mutant(Mutant::unit_claimed_twice);
+}
+
+}  // namespace
+
+std::string conflicting_resource(const Tree& tree, const std::string& resource, const failover::Claim& claim,
+                                 NodeSet owners) {
+  for (const auto& other : tree.children("resources"))
+    if (other != resource && failover::claim_of(tree, other).object == claim.object &&
+        collides(tree, claim, owners, other))
+      return other;
+  for (const auto& [object, other] : failover::former_claims(tree))
+    if (other != resource && object == claim.object && collides(tree, claim, owners, other)) return other;
+  return {};
+}
+
+std::string unfenced_mount_warning(const std::string& resource) {
+  return "file system '" + resource +
+         "' depends on no physical-disk, so no reservation protects it from a node that hangs. Add its disk: "
+         "holdfast resource set " +
+         resource + " Dependencies=DISK";
+}
+
+std::vector<std::string> unsafe_settings(const Tree& tree) {
+  std::vector<std::string> warnings;
+  auto claimed = failover::former_claims(tree);
+  const bool shared = node_ids(tree).size() > 1;
+  for (const auto& name : tree.children("resources")) {
+    if (shared && failover::is_unfenced_mount(tree, name)) warnings.push_back(unfenced_mount_warning(name));
+    const failover::Claim claim = failover::claim_of(tree, name);
+    if (claim.object.empty() || allows_sharing(tree, name, claim)) continue;
+    for (auto [other, end] = claimed.equal_range(claim.object); other != end; ++other) {
+      if (other->second == name || !collides(tree, claim, nodes_running(tree, name), other->second)) continue;
+      const bool former = failover::claim_of(tree, other->second).object != claim.object;
+      warnings.push_back(
+          "resources '" + other->second + "' and '" + name + "' have the same " + claim.description +
+          (former ? " until '" + other->second + "' is restarted" : ". Change or delete one of them"));
+      break;
+    }
+    claimed.emplace(claim.object, name);
+  }
+  return warnings;
+}
+
+std::string new_unsafe_settings(const Tree& before, const Tree& after) {
+  const auto old_warnings = unsafe_settings(before);
+  const std::set<std::string> known(old_warnings.begin(), old_warnings.end());
+  std::string text;
+  for (const auto& warning : unsafe_settings(after))
+    if (!known.contains(warning)) text.append(text.empty() ? "Warning: " : "; ").append(warning);
+  return text;
+}
+
+}  // namespace holdfast::core

@@ -1,0 +1,167 @@
+#include "model/schema/raw_changes.h"
+
+#include <algorithm>
+#include <set>
+
+#include "base/disk_identity.h"
+#include "base/mutant.h"
+#include "model/schema/claims.h"
+#include "model/schema/objects.h"
+#include "model/state/disks.h"
+#include "model/state/node_maintenance.h"
+
+namespace holdfast::core {
+namespace {
+
+bool is_one_of(std::string_view name, Names names) {
+  return std::find(names.begin(), names.end(), name) != names.end();
+}
+
+bool is_cluster_state(std::string_view name) {
+  using namespace cluster;
+  return is_one_of(name, {Id, FunctionalLevel, NextNode, Structure, GenerationFloor, Shutdown, QuorumMoveTo,
+                          QuorumMoveResult, QuorumReplaceBy, QuorumReplaceProblem, QuorumDevice});
+}
+
+// The commands `backup create` and `cluster authority` write the node values that are not listed here.
+bool is_node_state(std::string_view name) {
+  using namespace node;
+  return is_one_of(name, {Joins,
+                          JoinedAs,
+                          ReturnedJoins,
+                          Stopping,
+                          Draining,
+                          Departures,
+                          DeparturesSince,
+                          DepartedJoins,
+                          QuarantinedUntil,
+                          MaintenanceAsked,
+                          MaintenanceSeconds,
+                          MaintenanceUntil,
+                          MaintenanceChanges,
+                          Protection,
+                          Unreachable,
+                          Obstacles,
+                          Fingerprint,
+                          FormerFingerprints,
+                          Certificate,
+                          CertificateRequest,
+                          EnrollmentHash,
+                          EnrollmentExpires,
+                          EnrollmentRepeat});
+}
+
+bool is_group_state(std::string_view name) {
+  using namespace group;
+  return is_one_of(name, {Owner,           Generation,          PreviousOwner,      MoveTo,
+                          MoveReason,      MoveQuestion,        ReleasedGeneration, SettledGeneration,
+                          StuckGeneration, FailoverRequested,   FailbackTo,         FailbackNodes,
+                          ColdStartSince,  ColdStartGeneration, FailbackCount,      FailbackSince,
+                          Failed,          FailedSince,         FailoverCount,      FailoverSince,
+                          Reason});
+}
+
+bool is_resource_state(std::string_view name) {
+  using namespace resource;
+  return is_one_of(name, {State, StateGeneration, EndedGeneration, KeyOffset, Restarts, FailRequest, OnlineMs,
+                          Message, Published, FormerClaims, CaptureGeneration, CapturePaths, CaptureProblem});
+}
+
+Status check_raw_change(const Tree& before, const Tree& after, const tree::Change& change) {
+  const bool whole_key =
+      change.kind() == tree::Change::CREATE_KEY || change.kind() == tree::Change::DELETE_KEY;
+  if (change.kind() == tree::Change::CREATE_KEY && before.exists(change.key())) return {};
+  if (is_runtime_state(change.key(), whole_key ? "" : change.name()) ||
+      (!before.exists(change.key()) && is_runtime_state(change.key(), "")))
+    return fail(ErrorCode::permission,
+                "Cannot change " + (whole_key ? "" : change.name() + " of ") + "'" + change.key() +
+                    "': only the cluster writes its runtime state",
+                0, "Use the command for the object, such as 'holdfast group move' or 'holdfast node evict'");
+  if (change.kind() == tree::Change::DELETE_KEY && parent_path(change.key()).find('/') == std::string::npos &&
+      before.exists(change.key()) && after.exists(change.key()) && !is_application_key(change.key()))
+    return fail(
+        ErrorCode::permission,
+        "Cannot delete and create '" + change.key() + "' in one transaction: its runtime state would be lost",
+        0, "Use 'holdfast apply'");
+  return {};
+}
+
+void require_same(const Tree& tree, const std::string& key, Edit* edit) {
+  if (const Tree::Key* found = tree.find(key)) edit->require_unchanged(key, Sequence{found->newest_below});
+}
+
+std::string group_key_of(const Tree& tree, const std::string& resource) {
+  return group_path(tree.get(resource_path(resource), resource::Group));
+}
+
+bool same_instance(const Tree& before, const Tree& after, const std::string& resource) {
+  const std::string key = resource_path(resource);
+  return group_key_of(before, resource) == group_key_of(after, resource) &&
+         before.get(key, resource::Type) == after.get(key, resource::Type);
+}
+
+bool same_key_counter(const Tree& before, const Tree& after, const std::string& resource) {
+  return same_instance(before, after, resource) &&
+         same_disk(disk_of(before, resource), disk_of(after, resource));
+}
+
+// Checks the resources of `before`, and returns the highest key counter that their disks keep.
+Result<uint64_t> release_old_objects(const Tree& before, const Tree& after, Edit* edit) {
+  uint64_t floor = before.get("cluster", cluster::GenerationFloor);
+  for (const auto& name : before.children("resources")) {
+    const std::string key = resource_path(name);
+    const std::string group = group_key_of(before, name);
+    if (same_instance(before, after, name)) {
+      failover::keep_former_claim(before, name, failover::claim_of(after, name), edit);
+    } else if (failover::may_be_running(before, name) ||
+               in_maintenance(before, NodeId{before.get(group, group::Owner)})) {
+      return fail(
+          ErrorCode::busy,
+          "Cannot delete resource '" + name + "' or change its Group or Type: the resource may be running", 0,
+          "Stop it first: holdfast resource offline " + name);
+    }
+    if (same_key_counter(before, after, name)) continue;
+    require_same(before, key, edit);
+    require_same(before, group, edit);
+    floor = std::max(floor, before.get(group, group::Generation) + before.get(key, resource::KeyOffset));
+  }
+  return floor;
+}
+
+}  // namespace
+
+bool is_runtime_state(std::string_view key, std::string_view name) {
+  if (is_application_key(key) || mutant(Mutant::clients_write_runtime_state)) return false;
+  const std::string_view root = key.substr(0, key.find('/'));
+  const auto depth = std::count(key.begin(), key.end(), '/');
+  if (root == "unconfirmed" || root == "revoked") return true;
+  if (root == "cluster")
+    return depth == 0 ? name.empty() || is_cluster_state(name) : at_or_below(key, "cluster/Starts");
+  if (root == "nodes") return depth <= 1 && (name.empty() || is_node_state(name));
+  if (root == "types" || depth == 0) return false;
+  if (depth == 1) return root == "groups" ? is_group_state(name) : is_resource_state(name);
+  const std::string_view below = key.substr(key.find('/', root.size() + 1) + 1);
+  return is_one_of(below.substr(0, below.find('/')), {"History", "Left", "Checkpoints"});
+}
+
+Status protect_runtime_state(const Tree& before, const Tree& after, Transaction* transaction) {
+  for (const auto& change : transaction->changes()) HOLDFAST_CHECK(check_raw_change(before, after, change));
+  Edit edit;
+  HOLDFAST_TRY(const uint64_t floor, release_old_objects(before, after, &edit));
+  if (floor != before.get("cluster", cluster::GenerationFloor))
+    edit.set("cluster", cluster::GenerationFloor, floor);
+  for (const auto& name : after.children("resources")) {
+    if (same_key_counter(before, after, name)) continue;
+    const std::string key = resource_path(name);
+    if (floor != 0)
+      edit.set(key, resource::KeyOffset,
+               floor + 1 - std::min(floor, after.get(group_key_of(after, name), group::Generation)));
+    if (same_instance(before, after, name) || !before.exists(key)) continue;
+    for (const auto value : Names{resource::State, resource::StateGeneration, resource::EndedGeneration})
+      edit.unset(key, value);
+  }
+  transaction->MergeFrom(edit.done());
+  return {};
+}
+
+}  // namespace holdfast::core

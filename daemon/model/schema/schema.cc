@@ -1,0 +1,214 @@
+#include "model/schema/schema.h"
+
+#include <algorithm>
+
+#include "base/disk_identity.h"
+#include "model/properties/fields.h"
+#include "model/properties/property.h"
+#include "model/properties/timing.h"
+#include "model/schema/objects.h"
+#include "model/schema/raw_changes.h"
+#include "model/state/dependency_graph.h"
+#include "model/state/disks.h"
+#include "model/state/facts.h"
+
+namespace holdfast::core {
+namespace {
+
+using namespace objects;
+
+tl::unexpected<Error> broken(const char* invariant, std::string what) {
+  return fail(ErrorCode::corrupt, std::string(invariant) + ": " + std::move(what));
+}
+
+template <typename Item>
+bool has_twice(const std::vector<Item>& list) {
+  for (size_t i = 0; i < list.size(); ++i)
+    for (size_t k = 0; k < i; ++k)
+      if (list[i] == list[k]) return true;
+  return false;
+}
+
+Status check_names(std::vector<std::string> names, const char* what) {
+  for (auto& name : names)
+    std::transform(name.begin(), name.end(), name.begin(),
+                   [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; });
+  std::sort(names.begin(), names.end());
+  auto twice = std::adjacent_find(names.begin(), names.end());
+  if (twice != names.end()) return broken("S3", std::string("two ") + what + " are named '" + *twice + "'");
+  return {};
+}
+
+Status check_node_list(const Tree& tree, const std::string& key, std::string_view name) {
+  auto list = tree.list(key, name);
+  if (has_twice(list)) return broken("S4", std::string(name) + " of '" + key + "' names a node twice");
+  for (const auto& item : list)
+    if (nodes_of_list(tree, {item}).empty())
+      return broken("S4", std::string(name) + " of '" + key + "' names the unknown node '" + item + "'");
+  return {};
+}
+
+// S7, for every value of `key` that is in the table.
+Status check_values(const Tree& tree, const std::string& key, Scope scope, std::string_view type) {
+  const auto* node = tree.find(key);
+  if (!node) return {};
+  for (const auto& [name, value] : node->values) {
+    const Property* p = find_property(scope, type, name);
+    if (!p || (p->scope == Scope::parameter) != (scope == Scope::parameter)) continue;
+    PropertyInput input{value.has_list() ? "" : display(value),
+                        {value.list().items().begin(), value.list().items().end()},
+                        value.has_list()};
+    auto parsed = parse_value(*p, input);
+    if (!parsed) return broken("S7", "'" + key + "': " + parsed.error().message);
+    if (!same_value(*parsed, value)) return broken("S7", name + " of '" + key + "' has the wrong type");
+  }
+  return {};
+}
+
+Status check_nodes(const Tree& tree) {
+  uint64_t next = tree.get("cluster", cluster::NextNode);
+  auto nodes = all_nodes(tree);
+  if (nodes.size() != tree.children("nodes").size()) return broken("S2", "a key below 'nodes' is no node id");
+  std::vector<std::string> names, fingerprints;
+  for (const auto& node : nodes) {
+    if (node.id.value >= next)
+      return broken("S1", "NextNode is " + std::to_string(next) + " but '" + node.key + "' exists");
+    if (node.name.empty()) return broken("S2", "'" + node.key + "' has no Name");
+    names.push_back(node.name);
+    if (auto fingerprint = tree.get(node.key, node::Fingerprint); !fingerprint.empty()) {
+      if (tree.exists("revoked/" + fingerprint))
+        return broken("S2", "the certificate of '" + node.name + "' is revoked");
+      fingerprints.push_back(fingerprint);
+    }
+    HOLDFAST_CHECK(check_values(tree, node.key, Scope::node, {}));
+  }
+  if (has_twice(fingerprints)) return broken("S2", "two nodes have one certificate");
+  return check_names(std::move(names), "nodes");
+}
+
+Status check_groups(const Tree& tree) {
+  for (const auto& name : tree.children("groups")) {
+    std::string key = group_path(name);
+    for (const auto reference : Names{group::Owner, group::MoveTo}) {
+      NodeId id{tree.number(key, reference)};
+      if (!id.is_none() && !tree.exists(node_path(id)))
+        return broken("S4", std::string(reference) + " of '" + key + "' is the unknown node " +
+                                std::to_string(id.value));
+    }
+    HOLDFAST_CHECK(check_node_list(tree, key, group::PreferredOwners));
+    for (const auto& other : tree.get(key, group::Dependencies))
+      if (other == name || !tree.exists(group_path(other)))
+        return broken("S4", "'" + key + "' starts after '" + other + "', which is no other group");
+    HOLDFAST_CHECK(check_values(tree, key, Scope::group, {}));
+  }
+  return check_names(tree.children("groups"), "groups");
+}
+
+Status check_resources(const Tree& tree) {
+  std::vector<std::string> disks;
+  std::vector<IpBytes> addresses;
+  const auto names = tree.children("resources");
+  const failover::DependencyGraph graph(names, [&](size_t i) {
+    return failover::providers_named(tree.get(resource_path(names[i]), resource::Dependencies));
+  });
+  const bool has_cycle = graph.providers_first.size() < names.size();
+  for (const auto& name : names) {
+    std::string key = resource_path(name), group = tree.get(key, resource::Group),
+                type = tree.get(key, resource::Type);
+    if (group.empty() || !tree.exists(group_path(group)))
+      return broken("S5", "the group '" + group + "' of '" + key + "' does not exist");
+    if (type.empty()) return broken("S5", "'" + key + "' has no Type");
+    const auto dependencies = failover::providers_named(tree.get(key, resource::Dependencies));
+    if (has_twice(dependencies)) return broken("S6", "'" + key + "' depends on something twice");
+    for (const auto& provider : dependencies) {
+      if (!tree.exists(resource_path(provider)))
+        return broken("S6", "'" + key + "' depends on '" + provider + "', which does not exist");
+      if (tree.get(resource_path(provider), resource::Group) != group)
+        return broken("S6", "'" + key + "' depends on '" + provider + "' of another group");
+    }
+    if (auto cycle = has_cycle ? dependency_cycle(tree, name, dependencies) : ""; !cycle.empty())
+      return broken("S6", "dependencies go round: " + cycle);
+    HOLDFAST_CHECK(check_node_list(tree, key, resource::PossibleOwners));
+    HOLDFAST_CHECK(check_values(tree, key, Scope::resource, type));
+    HOLDFAST_CHECK(check_values(tree, key + "/Parameters", Scope::parameter, type));
+    if (type == "physical-disk") disks.push_back(tree.get(key + "/Parameters", physical_disk::Device));
+    if (type == "ip-address")
+      if (auto ip = parse_ip(tree.get(key + "/Parameters", ip_address::Address))) addresses.push_back(*ip);
+  }
+  if (has_twice(disks)) return broken("S9", "two resources have one disk");
+  if (has_twice(addresses)) return broken("S10", "two resources have one address");
+  return check_names(tree.children("resources"), "resources");
+}
+
+// S9 however a disk is written, for those that a change gives. What an earlier release let in stays.
+Status check_given_disks(const Tree& before, const Tree& after) {
+  for (const auto& name : after.children("resources")) {
+    const std::string key = resource_path(name);
+    const auto device_in = [&](const Tree& tree) {
+      return tree.get(key, resource::Type) == "physical-disk"
+                 ? tree.get(key + "/Parameters", physical_disk::Device)
+                 : "";
+    };
+    const std::string device = device_in(after);
+    if (device.empty() || device == device_in(before)) continue;
+    if (!is_known_everywhere(device))
+      return fail(
+          ErrorCode::invalid_argument, "'" + device + "' may be another disk on each node", 0,
+          "'holdfast resource set " + name + " Device=" + device + "' finds out which one it is here");
+    if (const auto other = other_with_disk(after, name, device); !other.empty())
+      return fail(ErrorCode::already_exists, "disk '" + device + "' belongs to resource '" + other + "'", 0,
+                  "a disk is one resource");
+  }
+  return {};
+}
+
+}  // namespace
+
+Status check_schema(const Tree& tree) {
+  if (tree.get("cluster", cluster::Id).empty() || tree.get("cluster", cluster::Name).empty())
+    return broken("S1", "the cluster has no Id or Name");
+  HOLDFAST_CHECK(check_values(tree, "cluster", Scope::cluster, {}));
+  if (auto timing = check_timing(timing_from(tree)); !timing) {
+    auto refusal = broken("S8", timing.error().message);
+    refusal.value().hint = timing.error().hint;
+    return refusal;
+  }
+  HOLDFAST_CHECK(check_nodes(tree));
+  HOLDFAST_CHECK(check_groups(tree));
+  for (const auto& type : tree.children("types"))
+    HOLDFAST_CHECK(check_values(tree, type_path(type), Scope::resource_type, {}));
+  return check_resources(tree);
+}
+
+bool changes_cluster_keys(const Transaction& transaction) {
+  return std::any_of(transaction.changes().begin(), transaction.changes().end(),
+                     [](const auto& change) { return !is_application_key(change.key()); });
+}
+
+Status hold_to_schema(const Tree& tree, Transaction* transaction) {
+  if (!changes_cluster_keys(*transaction)) return {};
+  // Not left to whoever orders it: by then its preconditions may hold, and nobody has judged the rest.
+  HOLDFAST_CHECK(tree.check(*transaction));
+  Tree changed = tree;
+  changed.apply(*transaction, Sequence{1}, Tree::Tell::nothing);
+  if (auto sound = check_schema(changed); !sound && check_schema(tree))
+    return fail(ErrorCode::invalid_argument, "the database would break: " + sound.error().message, 0,
+                sound.error().hint.empty() ? "use the command for it, which keeps the rest in step"
+                                           : sound.error().hint);
+  HOLDFAST_CHECK(check_given_disks(tree, changed));
+  HOLDFAST_CHECK(protect_runtime_state(tree, changed, transaction));
+  // As any command that changes how objects refer to each other: it was judged against this tree.
+  const Value* structure = tree.find_value("cluster", cluster::Structure);
+  const uint64_t counter = tree.get("cluster", cluster::Structure);
+  Edit rely;
+  if (structure)
+    rely.require_equal("cluster", cluster::Structure, *structure);
+  else
+    rely.require_unset("cluster", cluster::Structure);
+  rely.set("cluster", cluster::Structure, counter + 1);
+  transaction->mutable_preconditions()->MergeFrom(rely.done().preconditions());
+  transaction->mutable_changes()->MergeFrom(rely.done().changes());
+  return {};
+}
+
+}  // namespace holdfast::core

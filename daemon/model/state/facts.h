@@ -1,0 +1,90 @@
+// Facts: groups, resources and nodes as the failover manager reads them out of the database, defaults
+// applied. Plain values, read anew for each decision; nothing here decides. Keys: docs/formats/database.md.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/time/time.h"
+#include "model/database/tree.h"
+#include "model/properties/fields.h"
+#include "model/state/nodes.h"
+
+namespace holdfast::core::failover {
+
+struct ResourceFacts {
+  std::string name;
+  std::string group;
+  std::string type;
+  std::vector<std::vector<std::string>> needs;  // one of each must be online
+  std::vector<std::string> dependencies;        // all that these name
+  std::optional<bool> persistent;               // absent: as its group
+  bool maintenance = false;
+  uint64_t key_offset = 0;      // added to the group's generation in the keys of its disk
+  uint64_t restart_action = 2;  // 0 DontRestart, 1 RestartNoNotify, 2 RestartNotify
+  uint64_t restart_threshold = 3;
+  Duration restart_period;
+  Duration restart_delay;
+  Duration pending_timeout;
+  uint64_t looks_alive_ms = 0;
+  uint64_t is_alive_ms = 0;
+  uint64_t retry_period_ms = 0;  // `infinite`: never
+  Duration deadlock_timeout;
+  std::optional<bool> separate_monitor;  // absent: as its type
+};
+
+struct GroupFacts {
+  bool exists = false;
+  std::string name;
+  NodeId owner;
+  uint64_t generation = 0;
+  NodeId previous_owner;
+  NodeId move_to;                    // none: no planned move
+  uint64_t released_generation = 0;  // == generation: the owner has ended everything and starts nothing
+  uint64_t failover_requested = 0;   // == generation: the owner cannot run it any more
+  uint64_t stuck_generation = 0;     // == generation: it failed since something of it could not be ended
+  // == generation - 1: when its last owner released it, no node that was removed before could run it any
+  // more.
+  uint64_t settled_generation = 0;
+  bool persistent = false;
+  bool failed = false;
+  bool maintenance = false;  // of the group or of the whole cluster
+  Duration start_delay;
+  std::vector<std::string> dependencies;  // groups that are online before it starts
+
+  bool moving() const { return !move_to.is_none() && move_to != owner; }
+  bool released() const { return generation != 0 && released_generation == generation; }
+  bool failover_wanted() const { return generation != 0 && failover_requested == generation; }
+  bool stuck() const { return failed && generation != 0 && stuck_generation == generation; }
+  // That of an evicted node's groups, which have none.
+  NodeId last_owner() const { return owner.is_none() ? previous_owner : owner; }
+  bool settled() const { return settled_generation != 0 && settled_generation + 1 == generation; }
+};
+
+// One item of a resource's Dependencies: "disk" is one alternative, "ip1|ip2" are two.
+std::vector<std::string> alternatives(std::string_view dependency);
+// All that Dependencies name.
+std::vector<std::string> providers_named(const std::vector<std::string>& dependencies);
+
+ResourceFacts read_resource(const Tree& tree, const std::string& resource);
+GroupFacts read_group(const Tree& tree, const std::string& group);
+// Disks, and file systems on them: they are taken from a removed node at the target, whatever it still runs.
+bool guarded(const Tree& tree, const ResourceFacts& resource);
+// Name of the resource monitor that is to run it (local_monitors.h). `alone`: when nobody decided otherwise,
+// it gets one of its own.
+std::string monitor_of(const Tree& tree, const ResourceFacts& resource, bool alone);
+// Is any of its resources wanted online, or the group itself?
+bool wanted_online(const Tree& tree, const GroupFacts& group, const std::vector<std::string>& resources);
+
+// group -> its resources, in byte order.
+using GroupIndex = std::map<std::string, std::vector<std::string>, std::less<>>;
+GroupIndex index_groups(const Tree& tree);
+const std::vector<std::string>& resources_in(const GroupIndex& index, std::string_view group);
+
+std::vector<std::string> resources_with(const Tree& tree, const TextField& field, std::string_view value);
+
+}  // namespace holdfast::core::failover

@@ -1,0 +1,67 @@
+#include "model/state/group_state.h"
+
+#include "base/mutant.h"
+#include "model/properties/fields.h"
+#include "model/state/facts.h"
+#include "model/state/node_maintenance.h"
+
+namespace holdfast::core {
+
+ResourceState resource_state(const Tree& tree, std::string_view resource, NodeSet members) {
+  const std::string path = resource_path(resource);
+  const std::string group = group_path(tree.get(path, resource::Group));
+  uint64_t generation = tree.get(group, group::Generation);
+  NodeId owner{tree.get(group, group::Owner)};
+  if (generation == 0 || tree.get(path, resource::StateGeneration) != generation ||
+      !(members.contains(owner) || in_maintenance(tree, owner)))
+    return ResourceState::offline;
+  switch (uint64_t state = tree.number(path, resource::State, 3)) {
+    case 2:
+    case 4:
+    case 129:
+    case 130:
+      return static_cast<ResourceState>(state);
+    default:
+      return ResourceState::offline;
+  }
+}
+
+ResourceState resource_state(const Tree& tree, std::string_view resource) {
+  return resource_state(tree, resource, NodeSet(~uint64_t{0}));
+}
+
+GroupState derive_group_state(const Tree& tree, std::string_view group, NodeSet members) {
+  return derive_group_state(tree, group, members, tree.resources_of(group));
+}
+
+GroupState derive_group_state(const Tree& tree, std::string_view group, NodeSet members,
+                              const std::vector<std::string>& resources) {
+  bool any_failed = tree.get(group_path(group), group::Failed), any_pending = false;
+  size_t online = 0;
+  for (const auto& resource : resources) {
+    ResourceState state = resource_state(tree, resource, members);
+    any_failed |= state == ResourceState::failed;
+    any_pending |= state == ResourceState::online_pending || state == ResourceState::offline_pending;
+    online += state == ResourceState::online;
+  }
+  if (any_failed) return GroupState::failed;
+  if (any_pending) return GroupState::pending;
+  if (online == 0) return GroupState::offline;
+  return online == resources.size() ? GroupState::online : GroupState::partial_online;
+}
+
+std::string running_in_maintenance(const Tree& tree, const std::vector<std::string>& resources) {
+  if (mutant(Mutant::moves_despite_maintenance)) return {};
+  for (const auto& name : resources) {
+    if (!tree.get(resource_path(name), resource::Maintenance)) continue;
+    const ResourceState state = resource_state(tree, name);
+    if (state != ResourceState::offline && state != ResourceState::failed) return name;
+  }
+  return {};
+}
+
+GroupState derive_group_state(const Tree& tree, std::string_view group) {
+  return derive_group_state(tree, group, NodeSet(~uint64_t{0}));
+}
+
+}  // namespace holdfast::core

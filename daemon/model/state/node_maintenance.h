@@ -1,0 +1,22 @@
+// What the database says of the maintenance of a node. core/cluster/maintenance.h decides when it begins and
+// ends.
+#pragma once
+
+#include <string>
+
+#include "base/ids.h"
+#include "base/time/time.h"
+#include "model/database/tree.h"
+
+namespace holdfast::core {
+
+// Its resources may run although it is no member.
+bool in_maintenance(const Tree& tree, NodeId node);
+// For people: "until tue 10:15".
+std::string maintenance_end(const Tree& tree, NodeId node);
+
+// Each holds only if nobody has changed that maintenance since `tree`.
+void begin_maintenance(const Tree& tree, NodeId node, Duration length, uint64_t wall_ms, Edit* edit);
+void end_maintenance(const Tree& tree, NodeId node, Edit* edit);
+
+}  // namespace holdfast::core

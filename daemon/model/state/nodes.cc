@@ -1,0 +1,47 @@
+#include "model/state/nodes.h"
+
+#include <algorithm>
+#include <charconv>
+
+#include "model/properties/fields.h"
+
+namespace holdfast::core {
+
+NodeId node_id_from(std::string_view text) {
+  uint64_t id = 0;
+  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), id);
+  if (error != std::errc() || end != text.data() + text.size() || id < 1 || id > nodes_max) return {};
+  return std::to_string(id) == text ? NodeId{id} : NodeId{};
+}
+
+std::vector<NodeRecord> all_nodes(const Tree& tree) {
+  std::vector<NodeRecord> out;
+  for (const auto& child : tree.children("nodes")) {
+    std::string key = "nodes/" + child;
+    if (NodeId id = node_id_from(child); !id.is_none()) out.push_back({id, tree.get(key, node::Name), key});
+  }
+  // Byte order of the keys is not the order of ids.
+  std::sort(out.begin(), out.end(), [](const auto& a, const auto& b) { return a.id < b.id; });
+  return out;
+}
+
+NodeSet node_ids(const Tree& tree) {
+  NodeSet out;
+  for (const auto& child : tree.children("nodes"))
+    if (NodeId id = node_id_from(child); !id.is_none()) out.add(id);
+  return out;
+}
+
+NodeId node_named(const Tree& tree, std::string_view name) {
+  for (NodeId id : node_ids(tree))
+    if (tree.get(node_path(id), node::Name) == name) return id;
+  return {};
+}
+
+std::string node_name(const Tree& tree, NodeId id) {
+  if (id.is_none()) return "no node";
+  std::string name = tree.get(node_path(id), node::Name);
+  return name.empty() ? "node " + std::to_string(id.value) : name;
+}
+
+}  // namespace holdfast::core

@@ -1,0 +1,30 @@
+// The nodes of a tree: where they are kept and how to read them. docs/formats/database.md, "nodes".
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/ids.h"
+#include "model/database/paths.h"
+#include "model/database/tree.h"
+
+namespace holdfast::core {
+
+struct NodeRecord {
+  NodeId id;
+  std::string name;
+  std::string key;  // "nodes/3"
+};
+
+// The id that is written in decimal as the database does ("7", not "07"); none for anything else.
+NodeId node_id_from(std::string_view text);
+// In order of id. Keys that are no id are left out; check_schema() reports them.
+std::vector<NodeRecord> all_nodes(const Tree& tree);
+NodeSet node_ids(const Tree& tree);
+// None when no node has this name.
+NodeId node_named(const Tree& tree, std::string_view name);
+// "n1", or "node 7" when it has no name, or "no node".
+std::string node_name(const Tree& tree, NodeId id);
+
+}  // namespace holdfast::core

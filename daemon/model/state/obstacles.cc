@@ -1,0 +1,135 @@
+#include "model/state/obstacles.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "model/properties/fields.h"
+#include "model/state/facts.h"
+#include "model/state/group_state.h"
+#include "model/state/nodes.h"
+#include "model/state/parameters.h"
+
+namespace holdfast::core {
+namespace {
+
+// The rest would say much the same.
+constexpr size_t reasons_kept = 100, groups_named = 3;
+constexpr size_t names_bytes_max = 32 << 10;  // a value has 64 KiB
+
+// "'web'", "'web', 'db' and 3 more groups".
+std::string some_of(const std::vector<std::string>& groups) {
+  std::string out;
+  for (size_t i = 0; i < std::min(groups.size(), groups_named); ++i)
+    out += (i == 0 ? "'" : ", '") + groups[i] + "'";
+  if (groups.size() > groups_named)
+    out += " and " + std::to_string(groups.size() - groups_named) + " more groups";
+  return out;
+}
+
+// As the present owner has them. Its own dependencies come first, then the rest of the group: a program may
+// lie on a file system that it depends on by way of others.
+void add_providers(const Tree& tree, const std::vector<std::string>& group,
+                   const std::vector<std::string>& without_programs, const std::string& resource,
+                   monitor::Order* order) {
+  auto providers = failover::read_resource(tree, resource).dependencies;
+  std::set<std::string> listed(providers.begin(), providers.end());
+  // No built-in type needs the values of unrelated programs, and a group may have a thousand of them.
+  const bool built_in = is_builtin_type(tree.get(resource_path(resource), resource::Type));
+  for (const auto& other : built_in ? without_programs : group)
+    if (listed.insert(other).second) providers.push_back(other);
+  if (!listed.contains(resource)) providers.push_back(resource);
+  for (const auto& provider : providers) {
+    auto* p = order->add_providers();
+    p->set_name(provider);
+    p->set_value(tree.get(resource_path(provider), resource::Type));
+    for (const auto& item : tree.get(resource_path(provider), resource::Published)) p->add_list(item);
+  }
+}
+
+}  // namespace
+
+bool may_own(const Tree& tree, const std::string& resource, const std::string& node) {
+  const auto possible = tree.get(resource_path(resource), resource::PossibleOwners);
+  return possible.empty() || std::find(possible.begin(), possible.end(), node) != possible.end();
+}
+
+std::vector<std::string> names_of(const std::vector<Obstacle>& obstacles) {
+  std::vector<std::string> out;
+  size_t bytes = 0;
+  for (const auto& obstacle : obstacles) {
+    if (obstacle.resource.empty() || (!out.empty() && out.back() == obstacle.resource)) continue;
+    bytes += obstacle.resource.size();
+    if (bytes > names_bytes_max) break;
+    out.push_back(obstacle.resource);
+  }
+  return out;
+}
+
+// "RESOURCE/WHY": names have no slash.
+std::vector<std::string> reasons_of(const std::vector<Obstacle>& obstacles) {
+  std::vector<std::string> out;
+  for (size_t i = 0; i < std::min(obstacles.size(), reasons_kept); ++i)
+    out.push_back(obstacles[i].resource + "/" + obstacles[i].why);
+  return out;
+}
+
+std::vector<Obstacle> read_obstacles(const Tree& tree, const std::string& node_key) {
+  return parse_obstacles(tree.get(node_key, node::Obstacles));
+}
+
+std::vector<Obstacle> parse_obstacles(const std::vector<std::string>& reasons) {
+  std::vector<Obstacle> out;
+  for (const auto& text : reasons)
+    if (const size_t slash = text.find('/'); slash != std::string::npos)
+      out.push_back({text.substr(0, slash), text.substr(slash + 1)});
+  return out;
+}
+
+std::vector<std::string> obstacle_warnings(const Tree& tree, const std::string& node_key,
+                                           const std::vector<Obstacle>& obstacles) {
+  const std::string name = tree.get(node_key, node::Name);
+  std::vector<std::string> out;
+  std::map<std::string, std::vector<std::string>> groups;  // by what keeps them away
+  for (const auto& [resource, why] : obstacles) {
+    if (resource.empty()) {
+      out.push_back("node '" + name + "': " + why);
+      continue;
+    }
+    const std::string group = tree.get(resource_path(resource), resource::Group);
+    const NodeId owner{tree.get(group_path(group), group::Owner)};
+    if (group.empty() || !may_own(tree, resource, name) || node_path(owner) == node_key) continue;
+    auto& concerned = groups[why];
+    if (std::find(concerned.begin(), concerned.end(), group) == concerned.end()) concerned.push_back(group);
+  }
+  for (const auto& [why, concerned] : groups)
+    out.push_back("node '" + name + "' could not take " + some_of(concerned) + ": " + why);
+  return out;
+}
+
+std::vector<monitor::Order> orders_to_foresee(const Tree& tree, NodeId node, const std::string& group) {
+  std::vector<monitor::Order> out;
+  const std::string node_here = node_name(tree, node);
+  const auto groups = failover::index_groups(tree);
+  auto without_programs = groups;
+  for (auto& entry : without_programs)
+    std::erase_if(entry.second, [&](const auto& name) {
+      return tree.get(resource_path(name), resource::Type) == "generic-program";
+    });
+  for (const auto& name : tree.children("resources")) {
+    const std::string path = resource_path(name), its_group = tree.get(path, resource::Group);
+    if (!group.empty() && its_group != group) continue;
+    const auto state = resource_state(tree, name, NodeSet::of(node));
+    const bool idle = state == ResourceState::offline || state == ResourceState::failed;
+    if (!idle || !may_own(tree, name, node_here)) continue;
+    monitor::Order& order = out.emplace_back();
+    order.set_resource(name);
+    order.set_type(tree.get(path, resource::Type));
+    add_parameters(tree, name, &order);
+    add_providers(tree, failover::resources_in(groups, its_group),
+                  failover::resources_in(without_programs, its_group), name, &order);
+  }
+  return out;
+}
+
+}  // namespace holdfast::core

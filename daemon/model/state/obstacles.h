@@ -1,0 +1,39 @@
+// Obstacle: what would keep a node from taking a resource, found before anybody needs it there: a disk that
+// no path leads to, a unit that starts at boot, a program that is not installed. A node that has one gets the
+// group only when no other is left, and the status names it.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "model/database/tree.h"
+#include "proto/monitor.pb.h"
+
+namespace holdfast::core {
+
+struct Obstacle {
+  std::string resource;  // empty: it concerns the node as a whole, and no placement
+  std::string why;       // without numbers that change all the time: each new text is an update
+  bool operator==(const Obstacle&) const = default;
+};
+
+// As the database keeps them (nodes/N: Unreachable, Obstacles): names for placement, reasons for people.
+std::vector<std::string> names_of(const std::vector<Obstacle>& obstacles);
+std::vector<std::string> reasons_of(const std::vector<Obstacle>& obstacles);
+
+std::vector<Obstacle> read_obstacles(const Tree& tree, const std::string& node_key);
+// Texts as reasons_of() and `holdfast-monitor --preflight` write them; others are left out.
+std::vector<Obstacle> parse_obstacles(const std::vector<std::string>& reasons);
+
+// What a status says of a node that is up: one sentence for each reason, with the groups that it concerns.
+std::vector<std::string> obstacle_warnings(const Tree& tree, const std::string& node_key,
+                                           const std::vector<Obstacle>& obstacles);
+
+// Whether the node named so is among the possible owners of the resource.
+bool may_own(const Tree& tree, const std::string& resource, const std::string& node);
+
+// What the node could be asked to bring online and does not have: for `holdfast-monitor --preflight`. Of
+// `group` alone, if one is given.
+std::vector<monitor::Order> orders_to_foresee(const Tree& tree, NodeId node, const std::string& group = {});
+
+}  // namespace holdfast::core

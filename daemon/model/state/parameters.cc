@@ -1,0 +1,20 @@
+#include "model/state/parameters.h"
+
+#include "model/database/paths.h"
+
+namespace holdfast::core {
+
+void add_parameters(const Tree& tree, const std::string& resource, monitor::Order* order) {
+  const Tree::Key* parameters = tree.find(parameters_path(resource));
+  if (parameters == nullptr) return;
+  for (const auto& [name, value] : parameters->values) {
+    auto* p = order->add_parameters();
+    p->set_name(name);
+    if (value.has_list())
+      for (const auto& item : value.list().items()) p->add_list(item);
+    else
+      p->set_value(display(value));
+  }
+}
+
+}  // namespace holdfast::core

@@ -1,0 +1,104 @@
+#include "model/state/storage_stack.h"
+#include "base/mutant.h"
+#include "model/properties/bounds.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <map>
+#include <set>
+
+namespace holdfast::core::failover {
+namespace {
+
+using Providers = std::function<std::vector<std::string>(const std::string&)>;
+
+// Returns `pending` and every resource that these resources depend on.
+std::set<std::string> closure_of(std::vector<std::string> pending, const Providers& providers) {
+  std::set<std::string> seen;
+  while (!pending.empty()) {
+    const auto [name, is_new] = seen.insert(pending.back());
+    pending.pop_back();
+    if (!is_new) continue;
+    for (auto& provider : providers(*name)) pending.push_back(std::move(provider));
+  }
+  return seen;
+}
+
+std::vector<std::string> direct_providers(const Tree& tree, const std::string& name) {
+  return providers_named(tree.get(resource_path(name), resource::Dependencies));
+}
+
+}  // namespace
+
+std::vector<std::string> indirect_disks(const Tree& tree, const ResourceFacts& resource) {
+  auto all = closure_of(resource.dependencies,
+                        [&](const std::string& name) { return direct_providers(tree, name); });
+  for (const auto& direct : resource.dependencies) all.erase(direct);
+  std::erase_if(all, [&](const std::string& name) {
+    return tree.get(resource_path(name), resource::Type) != "physical-disk";
+  });
+  return {all.begin(), all.end()};
+}
+
+bool is_unfenced_mount(const Tree& tree, const std::string& resource) {
+  if (tree.get(resource_path(resource), resource::Type) != "filesystem" ||
+      mutant(Mutant::unfenced_mount_outlives_lease))
+    return false;
+  std::map<std::string, bool> known;
+  const std::function<bool(const std::string&)> needs_disk = [&](const std::string& name) {
+    const auto [entry, is_new] = known.emplace(name, false);
+    if (!is_new) return entry->second;
+    const Tree::Key& key = tree.key(resource_path(name));
+    const auto needs = key.get(resource::Dependencies);
+    entry->second = key.get(resource::Type) == "physical-disk" ||
+                    std::any_of(needs.begin(), needs.end(), [&](const auto& need) {
+                      const auto either = alternatives(need);
+                      return std::all_of(either.begin(), either.end(), needs_disk);
+                    });
+    return entry->second;
+  };
+  return !needs_disk(resource);
+}
+
+Duration time_to_suspend(const Tree& tree, NodeId node) {
+  int64_t count = 0;
+  bool unmounts = false;
+  for (const auto& group : tree.children("groups")) {
+    if (tree.get(group_path(group), group::Owner) != node.value) continue;
+    for (const auto& resource : tree.resources_of(group)) {
+      ++count;
+      unmounts = unmounts || is_unfenced_mount(tree, resource);
+    }
+  }
+  return hold_each * count + (unmounts ? terminate_max : Duration());
+}
+
+void order_nested_mounts(const Tree& tree, std::vector<ResourceFacts>& resources,
+                         const std::function<bool(const ResourceFacts&)>& counts) {
+  const auto is_mount = [](const ResourceFacts& resource) { return resource.type == "filesystem"; };
+  if (std::count_if(resources.begin(), resources.end(), is_mount) < 2) return;
+  std::multimap<std::filesystem::path, ResourceFacts*> mounts;
+  for (auto& resource : resources) {
+    if (!is_mount(resource)) continue;
+    const std::filesystem::path point =
+        tree.get(parameters_path(resource.name), filesystem::MountPoint) + "/";
+    mounts.emplace(point.lexically_normal().parent_path(), &resource);
+  }
+  std::map<std::string, std::string> outer_of;
+  const auto providers = [&](const std::string& name) {
+    auto all = direct_providers(tree, name);
+    if (const auto outer = outer_of.find(name); outer != outer_of.end()) all.push_back(outer->second);
+    return all;
+  };
+  for (const auto& [point, inner] : mounts)
+    for (auto above = point.parent_path(); above.has_relative_path(); above = above.parent_path()) {
+      const auto outer = mounts.find(above);
+      if (outer == mounts.end() || !counts(*outer->second)) continue;
+      if (closure_of({outer->second->name}, providers).contains(inner->name)) continue;
+      outer_of[inner->name] = outer->second->name;
+      inner->needs.push_back({outer->second->name});
+      break;
+    }
+}
+
+}  // namespace holdfast::core::failover

@@ -1,0 +1,27 @@
+// Relations between storage resources that their direct dependencies do not state.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "model/state/facts.h"
+
+namespace holdfast::core::failover {
+
+// Returns the physical disks that `resource` depends on only through other resources.
+std::vector<std::string> indirect_disks(const Tree& tree, const ResourceFacts& resource);
+
+// True for a file system that can start without a reserved disk. Its monitor unmounts it when the lease
+// expires, and the next owner waits `terminate_max` longer.
+bool is_unfenced_mount(const Tree& tree, const std::string& resource);
+
+// How long `node` needs to suspend or stop its resources after its lease has expired.
+Duration time_to_suspend(const Tree& tree, NodeId node);
+
+// Makes each file system of a group need the nearest file system above its mount point for which `counts` is
+// true. Adds no need that would close a cycle.
+void order_nested_mounts(const Tree& tree, std::vector<ResourceFacts>& resources,
+                         const std::function<bool(const ResourceFacts&)>& counts);
+
+}  // namespace holdfast::core::failover

@@ -1,0 +1,244 @@
+#include "monitor/plugin_test/conformance.h"
+
+#include <fcntl.h>
+#include <malloc.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <fstream>
+
+#include "base/io/file_io.h"
+#include "base/process/process.h"
+#include "base/time/clock.h"
+#include "monitor/plugin_test/trial.h"
+#include "monitor/runtime/monitor.h"
+
+namespace holdfast::monitor {
+namespace {
+
+// What resource.h asks for.
+constexpr int64_t looks_alive_us = 5'000, is_alive_us = 300'000, terminate_us = 1'000'000;
+// A call that ran beside terminate is given up after this (resource_end.cc).
+constexpr Duration settle_timeout = Duration::milliseconds(500);
+constexpr Duration cycles_max = Duration::seconds(60);
+constexpr int warm_up = 10;
+constexpr size_t heap_noise = 32;  // bytes a cycle
+
+struct Usage {
+  size_t descriptors = 0, threads = 0, heap = 0, processes = 0;
+};
+
+size_t entries_of(const char* folder) {
+  std::error_code ignored;
+  return static_cast<size_t>(std::distance(std::filesystem::directory_iterator(folder, ignored), {}));
+}
+
+// What iscsi/transports/helper_spawner.h keeps for the next disk.
+bool is_of_the_library(const ProcessInfo& process) {
+  return process.command == "holdfast-spawn" || (process.command == "holdfast-scsi" && process.state == 'Z');
+}
+
+Usage usage() {
+  const auto memory = mallinfo2();
+  Usage out{entries_of("/proc/self/fd"), entries_of("/proc/self/task"), memory.uordblks + memory.hblkhd, 0};
+  std::error_code ignored;
+  for (const auto& thread : std::filesystem::directory_iterator("/proc/self/task", ignored)) {
+    std::ifstream children(thread.path() / "children");
+    for (pid_t pid; children >> pid;)
+      if (const auto child = read_process(pid); child && !is_of_the_library(*child)) ++out.processes;
+  }
+  return out;
+}
+
+std::string tell(const Trial::Answer& answer) {
+  return answer.text.empty() ? "result " + std::to_string(answer.code) : answer.text;
+}
+
+class Conformance {
+ public:
+  Conformance(const Plugin& plugin, Findings& findings, const Trial::Parameters& parameters,
+              const std::string& state_dir)
+      : plugin_(plugin),
+        f_(findings),
+        bare_(plugin, findings, {}, state_dir),
+        trial_(plugin, findings, parameters, state_dir) {}
+
+  void run(int cycles) {
+    f_.check("name", [&] { name(); });
+    f_.check("open without parameters", [&] { open_bare(); });
+    if (!need("open", trial_.open())) return;
+    f_.check("terminate what never was online", [&] { terminate_twice(); });
+    if (!need("online", trial_.online())) return;
+    f_.check("event descriptor", [&] { event_descriptor(); });
+    f_.check("looks_alive", [&] { expect(trial_.looks_alive()); });
+    f_.check("is_alive", [&] { expect(trial_.is_alive()); });
+    f_.check("hold and release", [&] { hold(); });
+    f_.check("offline", [&] { expect(trial_.offline()); });
+    f_.check("online again", [&] {
+      expect(trial_.online());
+      expect(trial_.is_alive());
+    });
+    f_.check("terminate, twice", [&] { terminate_twice(); });
+    f_.check("terminate beside online", [&] { race(); });
+    f_.check("unknown control verb", [&] { control(); });
+    f_.check("close", [&] {
+      trial_.close();
+      nothing_left();
+    });
+    f_.check("nothing leaks", [&] { cycle(cycles); });
+    f_.check("looks_alive within 5 ms", [&] { in_time("looks_alive", looks_alive_us); });
+    f_.check("is_alive within 300 ms", [&] { in_time("is_alive", is_alive_us); });
+    f_.check("terminate within 1 s", [&] { in_time("terminate", terminate_us); });
+  }
+
+ private:
+  void expect(const Trial::Answer& answer) {
+    if (!answer.ok()) f_.failed(tell(answer));
+  }
+  // Without it the rest makes no sense.
+  bool need(const char* check, const Trial::Answer& answer) {
+    f_.check(check, [&] {
+      if (!answer.ok()) f_.failed(tell(answer) + "; nothing else was tried: give its parameters with --set");
+    });
+    return answer.ok();
+  }
+
+  void name() {
+    const std::string type = plugin_.table->type, file = std::filesystem::path(plugin_.path).stem();
+    if (type != file) f_.failed("the file must be called " + type + ".so");
+    if (type.empty() || type.size() > 64 || type.find_first_of("/, ") != std::string::npos)
+      f_.failed("'" + type + "' is no name for a type");
+    if (plugin_.table->description == nullptr || plugin_.table->description[0] == 0)
+      f_.noted("it has no description");
+  }
+
+  void open_bare() {
+    const auto answer = bare_.open();
+    if (answer.ok())
+      bare_.close();
+    else if (answer.text.size() < 10)
+      f_.failed("its error explains nothing: '" + answer.text + "'");
+  }
+
+  void terminate_twice() {
+    for (int i = 0; i < 2; ++i) expect(trial_.terminate());
+  }
+
+  void event_descriptor() {
+    const int fd = trial_.event_fd();
+    if (fd < 0) return f_.noted("it has none: failures are noticed by polling only");
+    pollfd p{fd, POLLIN, 0};
+    if (fcntl(fd, F_GETFD) < 0)
+      f_.failed("descriptor " + std::to_string(fd) + " is not open");
+    else if (poll(&p, 1, 0) > 0)
+      f_.failed("it says that the resource has failed already");
+  }
+
+  void hold() {
+    if (!plugin_.unguarded()) return f_.skipped("the type is guarded by reservations");
+    expect(trial_.hold());
+    expect(trial_.release());
+    expect(trial_.is_alive());
+  }
+
+  void race() {
+    for (int ms : {0, 1, 5, 20}) {
+      const auto race = trial_.terminate_beside_online(Duration::milliseconds(ms));
+      expect(race.terminate);
+      if (race.online_took > Duration::milliseconds(ms) + settle_timeout)
+        f_.noted("online went on for " + std::to_string(race.online_took.ms()) +
+                 " ms: let it look at host->cancelled");
+    }
+    expect(trial_.online());
+    expect(trial_.offline());
+  }
+
+  void control() {
+    if (plugin_.table->control == nullptr) return f_.skipped("it has no control verbs");
+    if (trial_.control("no-such-verb").ok()) f_.noted("it accepts any verb");
+  }
+
+  void nothing_left() {
+    for (const auto& note : trial_.noted_for_sweep()) f_.failed("a note for the sweep is left: " + note);
+    if (const size_t left = usage().processes; left > 0)
+      f_.failed(std::to_string(left) + " processes are left, or not waited for");
+  }
+
+  void one_cycle() {
+    expect(trial_.open());
+    expect(trial_.online());
+    expect(trial_.looks_alive());
+    expect(trial_.is_alive());
+    expect(trial_.offline());
+    trial_.close();
+  }
+
+  void cycle(int cycles) {
+    const Instant until = boottime_now() + cycles_max;
+    for (int i = 0; i < warm_up && boottime_now() < until; ++i) one_cycle();
+    const Usage before = usage();
+    int done = 0;
+    for (; done < cycles && boottime_now() < until; ++done) one_cycle();
+    Usage after = usage();
+    for (int i = 0; i < 100 && after.threads > before.threads; ++i, after = usage()) usleep(10'000);
+    if (done == 0) return f_.skipped("a cycle takes too long");
+    const std::string in = " in " + std::to_string(done) + " cycles";
+    const auto grown = [&](size_t from, size_t to, const char* what) {
+      if (to > from) f_.failed(std::to_string(to - from) + " " + what + in);
+    };
+    grown(before.descriptors, after.descriptors, "descriptors more");
+    grown(before.threads, after.threads, "threads more");
+    grown(before.processes, after.processes, "processes more");
+    if (after.heap > before.heap + heap_noise * static_cast<size_t>(done))
+      f_.failed(std::to_string((after.heap - before.heap) / static_cast<size_t>(done)) +
+                " bytes of memory more in each cycle");
+  }
+
+  void in_time(const char* entry, int64_t limit_us) {
+    auto times = trial_.times(entry);
+    if (times.empty()) return f_.skipped("it was not called");
+    std::sort(times.begin(), times.end());
+    const int64_t median = times[times.size() / 2], worst = times.back();
+    if (median > limit_us)
+      f_.failed("it takes " + std::to_string(median) + " µs");
+    else if (worst > limit_us)
+      f_.noted("it once took " + std::to_string(worst) + " µs");
+  }
+
+  const Plugin& plugin_;
+  Findings& f_;
+  Trial bare_, trial_;
+};
+
+}  // namespace
+
+int conformance_main(const std::vector<std::string>& arguments) {
+  if (arguments.size() < 3) return exit_usage;
+  const int cycles = atoi(arguments[1].c_str());
+  Findings findings(Duration::milliseconds(atoi(arguments[2].c_str())));
+  Trial::Parameters parameters;
+  for (size_t i = 3; i < arguments.size(); ++i) {
+    const size_t equals = arguments[i].find('=');
+    if (equals == std::string::npos) return exit_usage;
+    parameters.emplace_back(arguments[i].substr(0, equals), arguments[i].substr(equals + 1));
+  }
+  prctl(PR_SET_CHILD_SUBREAPER, 1);  // as a monitor: what a plug-in starts stays its own
+  char state_dir[] = "/tmp/holdfast-test-XXXXXX";
+  if (mkdtemp(state_dir) == nullptr) return exit_usage;
+  Result<Plugin> plugin = fail(ErrorCode::internal, "");
+  findings.check("interface", [&] {
+    plugin = load_plugin(arguments[0]);
+    if (!plugin) findings.failed(plugin.error().text());
+  });
+  if (plugin) Conformance(*plugin, findings, parameters, state_dir).run(cycles);
+  if (const Status removed = remove_tree(state_dir); !removed)
+    fprintf(stderr, "%s\n", removed.error().text().c_str());
+  _exit(findings.good() ? 0 : 1);  // no destructors of the plug-in
+}
+
+}  // namespace holdfast::monitor

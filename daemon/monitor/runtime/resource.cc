@@ -1,0 +1,475 @@
+#include "monitor/runtime/resource.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/text/utf8.h"
+#include "base/time/clock.h"
+#include "base/time/resource_times.h"
+#include "monitor/runtime/context.h"
+#include "monitor/runtime/culprit.h"
+
+namespace holdfast::monitor {
+namespace {
+
+// Who only opens a resource may leave them out.
+Duration or_default(uint32_t ms, Duration otherwise) {
+  return ms == 0 ? otherwise : Duration::milliseconds(ms);
+}
+
+uint64_t next_online_number() {
+  static uint64_t number = 0;  // main loop only
+  return ++number;
+}
+
+}  // namespace
+
+Resource::Resource(Surroundings& around, std::string name, std::string type, const Plugin& plugin)
+    : around_(around), name_(std::move(name)), type_(std::move(type)), plugin_(plugin) {}
+
+Resource::~Resource() = default;
+
+State Resource::state() const {
+  if (const auto* down = std::get_if<Down>(&life_)) return down->as;
+  if (std::holds_alternative<ComingUp>(life_)) return State::ONLINE_PENDING;
+  if (std::holds_alternative<Up>(life_)) return State::ONLINE;
+  if (std::holds_alternative<GoingDown>(life_)) return State::OFFLINE_PENDING;
+  return ending() != nullptr ? ending()->as : State::OFFLINE;
+}
+
+bool Resource::active() const {
+  return state() != State::OFFLINE && state() != State::FAILED;
+}
+
+bool Resource::closing() const {
+  return closed() || (call_ && call_->step == Step::close) ||
+         (!waiting_.empty() && waiting_.back().action() == Order::CLOSE);
+}
+
+bool Resource::incomplete() const {
+  if (ending() != nullptr) return ending()->incomplete;
+  const auto* down = std::get_if<Down>(&life_);
+  return down != nullptr && down->incomplete;
+}
+
+std::optional<Report> Resource::describe() const {
+  if (closed() || (call_ && call_->step == Step::close)) return std::nullopt;
+  // An online may follow on an open by itself.
+  const bool unclear = ending() != nullptr || incomplete() || (call_ && !active());
+  const auto* up = std::get_if<Up>(&life_);
+  return make_report(current_.order(), state(), 0, up != nullptr ? up->said : failure_, unclear);
+}
+
+void Resource::report(uint64_t order, State state, uint32_t error, const std::string& message, bool dirty) {
+  if (state == State::FAILED) failure_ = message;
+  around_.report(make_report(order, state, error, message, dirty));
+}
+
+Report Resource::make_report(uint64_t order, State state, uint32_t error, const std::string& message,
+                             bool dirty) const {
+  Report r;
+  r.set_resource(name_);
+  r.set_order(order);
+  r.set_state(state);
+  r.set_progress(progress_);
+  r.set_error(error);
+  r.set_message(to_utf8(message, text_bytes_max));
+  r.set_held(grip_ == Grip::held || grip_ == Grip::releasing);
+  r.set_generation(generation_);
+  r.set_dirty(dirty);
+  if (glue_)
+    for (const auto& [name, value] : glue_->published()) {
+      auto* p = r.add_published();
+      p->set_name(to_utf8(name, text_bytes_max));
+      p->set_value(to_utf8(value, text_bytes_max));
+    }
+  return r;
+}
+
+Resource::Work Resource::entry(int (*function)(void*, holdfast_answer*)) const {
+  return [function, instance = instance_] {
+    holdfast_answer answer{};
+    Outcome outcome;
+    outcome.code = function(instance, &answer);
+    answer.text[sizeof answer.text - 1] = 0;
+    outcome.text = answer.text;
+    outcome.dirty = answer.dirty != 0;
+    return outcome;
+  };
+}
+
+// R3, R4. False = refused, and reported so.
+bool Resource::due(const Order& order, Instant now) {
+  if (order.expires_boottime_ns() != 0 && now.ns > static_cast<int64_t>(order.expires_boottime_ns())) {
+    int64_t late_ms = (now.ns - static_cast<int64_t>(order.expires_boottime_ns())) / 1'000'000;
+    report(order.order(), state(), code_of(ErrorCode::cancelled),
+           "The order came " + std::to_string(late_ms) + " ms after it had expired and was not executed.");
+    return false;
+  }
+  if (order.generation() != 0 && order.generation() < generation_) {
+    report(order.order(), state(), code_of(ErrorCode::conflict),
+           "The order is of ownership generation " + std::to_string(order.generation()) +
+               ", but generation " + std::to_string(generation_) + " is known already: not executed.");
+    return false;
+  }
+  if (order.action() == Order::ONLINE && (plugin_.unguarded() || order.stop_with_lease()) &&
+      !around_.lease.valid(now)) {
+    report(order.order(), state(), code_of(ErrorCode::not_member),
+           "This node's working lease has lapsed: nothing that no reservation guards is brought online.");
+    return false;
+  }
+  return true;
+}
+
+void Resource::order(const Order& order, Instant now) {
+  touch();
+  if (order.action() == Order::TERMINATE) {
+    if (!due(order, now)) return;
+    generation_ = std::max<uint64_t>(generation_, order.generation());
+    cancel_waiting("a terminate order overtook it");
+    terminate({.order = order.order(), .state = State::OFFLINE, .message = "It was terminated."}, now);
+    return;
+  }
+  waiting_.push_back(order);
+  next(now);
+}
+
+void Resource::cancel_waiting(const std::string& why) {
+  std::list<Order> kept;
+  for (const auto& o : waiting_) {
+    if (o.action() == Order::CLOSE) {
+      kept.push_back(o);
+    } else {
+      report(o.order(), state(), code_of(ErrorCode::cancelled), "The order was not executed: " + why + ".");
+    }
+  }
+  waiting_ = std::move(kept);
+}
+
+void Resource::end(const std::string& why, Instant now) {
+  touch();
+  cancel_waiting("the monitor ends");
+  waiting_.clear();
+  const bool told =
+      ending() != nullptr && !ending()->verdicts.empty() && ending()->verdicts.back().message == why;
+  if (!active() || told) return;
+  terminate({.order = 0, .state = State::OFFLINE, .message = why}, now);
+}
+
+void Resource::next(Instant now) {
+  ask_for_reason(now);
+  while (!call_ && ending() == nullptr && !waiting_.empty() && !closed()) {
+    // OPEN and CLOSE free the instance, which a hold or release may still be using.
+    const Order::Action action = waiting_.front().action();
+    if (urgent_calls_ > 0 && (action == Order::OPEN || action == Order::CLOSE)) return;
+    Order order = std::move(waiting_.front());
+    waiting_.pop_front();
+    if (due(order, now)) start(order, now);
+  }
+}
+
+void Resource::start(const Order& order, Instant now) {
+  const Order::Action action = order.action();
+  if ((action == Order::OPEN || action == Order::CLOSE) && active()) {
+    waiting_.push_front(order);
+    terminate({.state = State::OFFLINE, .silent = true}, now);
+    return;
+  }
+  // What could not be opened before may be all right now.
+  const bool opens = action == Order::OPEN || (action == Order::ONLINE && instance_ == nullptr);
+  if (!opens && action != Order::CLOSE && instance_ == nullptr)
+    return report(order.order(), state(), code_of(ErrorCode::not_found),
+                  "The resource is not open in this monitor.");
+  current_ = order;
+  generation_ = std::max<uint64_t>(generation_, order.generation());
+  if (action == Order::OPEN || action == Order::ONLINE) {
+    pending_timeout_ = or_default(order.pending_timeout_ms(), pending_timeout_default);
+    looks_alive_every_ = or_default(order.looks_alive_ms(), looks_alive_default);
+    is_alive_every_ = or_default(order.is_alive_ms(), is_alive_default);
+    deadlock_timeout_ = or_default(order.deadlock_timeout_ms(), deadlock_timeout_default);
+  }
+  switch (opens ? Order::OPEN : action) {
+    case Order::OPEN:
+      return open(order, now);
+    case Order::ONLINE:
+      return online(order, now);
+    case Order::OFFLINE:
+      return offline(order, now);
+    case Order::CONTROL:
+      return control(order, now);
+    case Order::CLOSE:
+      return close(order, now);
+    default:
+      return report(order.order(), state(), code_of(ErrorCode::invalid_argument),
+                    "This monitor does not know the order.");
+  }
+}
+
+void Resource::make_lanes() {
+  worker_ = around_.make_lane("w:" + name_, false);
+  urgent_ = around_.make_lane("u:" + name_, true);
+  std::weak_ptr<Resource> weak = weak_from_this();
+  Inbox& inbox = around_.inbox;
+  auto on_main = [weak, &inbox](auto what) {
+    inbox.post([weak, what] {
+      const auto self = weak.lock();
+      if (!self) return;
+      self->touch();
+      what(*self);
+    });
+  };
+  glue_ = std::make_shared<HostGlue>(
+      name_, around_.ledger, around_.lease,
+      GlueSinks{
+          [on_main](std::string text) {
+            on_main([text](Resource& r) {
+              if (!r.call_ || r.call_->given_up || !takes_long(r.call_->step)) return;
+              r.call_->deadline = boottime_now() + r.pending_timeout_;
+              ++r.progress_;
+              r.report(r.current_.order(), r.state(), 0, text);
+            });
+          },
+          [on_main](std::string text) { on_main([text](Resource& r) { r.failed(text, boottime_now()); }); },
+          [on_main](int priority, std::string text) {
+            on_main([priority, text](Resource& r) {
+              r.around_.log(static_cast<uint32_t>(priority), r.name_, text);
+            });
+          }});
+}
+
+void Resource::open(const Order& order, Instant now) {
+  if (!worker_) make_lanes();
+  void* old = std::exchange(instance_, nullptr);
+  auto context = std::make_shared<Context>(order, around_.identity);
+  call(Step::open, now, [table = plugin_.table, old, context, glue = glue_] {
+    if (old != nullptr) table->close(old);
+    holdfast_answer answer{};
+    Outcome outcome;
+    outcome.code = table->open(glue->host(), context->get(), &outcome.instance, &answer);
+    answer.text[sizeof answer.text - 1] = 0;
+    outcome.text = answer.text;
+    return outcome;
+  });
+}
+
+void Resource::online(const Order& order, Instant now) {
+  // online_generation differs only when the core skipped the offline in between: refuse rather than guess.
+  if (std::holds_alternative<Up>(life_))
+    return report(order.order(), State::ONLINE, 0, "It is online already.");
+  life_ = ComingUp{};
+  stop_with_lease_ = order.stop_with_lease();
+  online_number_ = next_online_number();
+  auto context = std::make_shared<Context>(order, around_.identity);
+  call(Step::online, now, [table = plugin_.table, instance = instance_, context, glue = glue_] {
+    holdfast_answer answer{};
+    Outcome outcome;
+    outcome.code = table->online(instance, context->get(), &outcome.event_fd, &answer);
+    answer.text[sizeof answer.text - 1] = 0;
+    outcome.text = answer.text;
+    if (outcome.code == HOLDFAST_PENDING) outcome.code = glue->wait_completion(&outcome.text);
+    return outcome;
+  });
+  report(order.order(), State::ONLINE_PENDING, 0, "");
+}
+
+void Resource::offline(const Order& order, Instant now) {
+  // Whoever believed that it is offline would start it elsewhere beside what is left.
+  if (!active() && incomplete())
+    return terminate({.order = order.order(),
+                      .state = State::OFFLINE,
+                      .message = "What could not be ended before has ended."},
+                     now);
+  if (!active()) {
+    life_ = Down{};
+    return report(order.order(), State::OFFLINE, 0, "It is offline already.");
+  }
+  // What is held cannot end in an orderly way: it is frozen.
+  if (grip_ != Grip::free)
+    return terminate({.order = order.order(),
+                      .state = State::OFFLINE,
+                      .message = "It was ended by force, since it was held after the lease had lapsed."},
+                     now);
+  life_ = GoingDown{};
+  call(Step::offline, now, [work = entry(plugin_.table->offline), glue = glue_] {
+    Outcome outcome = work();
+    if (outcome.code == HOLDFAST_PENDING) outcome.code = glue->wait_completion(&outcome.text);
+    return outcome;
+  });
+  report(order.order(), State::OFFLINE_PENDING, 0, "");
+}
+
+void Resource::control(const Order& order, Instant now) {
+  if (plugin_.table->control == nullptr)
+    return report(order.order(), state(), code_of(ErrorCode::unsupported),
+                  "Resources of type '" + type_ + "' have no control verbs.");
+  call(Step::control, now, [table = plugin_.table, instance = instance_, verb = order.control()] {
+    holdfast_answer answer{};
+    Outcome outcome;
+    outcome.code = table->control(instance, verb.c_str(), &answer);
+    answer.text[sizeof answer.text - 1] = 0;
+    outcome.text = answer.text;
+    return outcome;
+  });
+}
+
+void Resource::close(const Order& order, Instant now) {
+  if (instance_ == nullptr) {
+    life_ = Closed{};
+    return report(order.order(), State::OFFLINE, 0, "It is closed.");
+  }
+  call(Step::close, now, [table = plugin_.table, instance = std::exchange(instance_, nullptr)] {
+    table->close(instance);
+    return Outcome{};
+  });
+}
+
+const char* Resource::name_of(Step step) {
+  switch (step) {
+    case Step::open:
+      return "open";
+    case Step::online:
+      return "online";
+    case Step::offline:
+      return "offline";
+    case Step::looks_alive:
+      return "looks_alive";
+    case Step::is_alive:
+    case Step::event:
+      return "is_alive";
+    case Step::control:
+      return "control";
+    case Step::close:
+      break;
+  }
+  return "close";
+}
+
+void Resource::call(Step step, Instant now, Work work) {
+  HOLDFAST_ASSERT(!call_);  // R1
+  const uint64_t number = ++calls_;
+  call_ = Call{step, number, now + pending_timeout_, {}};
+  // Online and offline may take long as long as they report progress: PendingTimeout ends them first.
+  call_->patience.begin(takes_long(step) ? Instant::infinite() : now + deadlock_timeout_);
+  Inbox& inbox = around_.inbox;
+  worker_->post([self = shared_from_this(), number, step, glue = glue_, work = std::move(work), &inbox] {
+    CallMark mark(self->name_, name_of(step));
+    // A terminate may have overtaken the call before this thread got to it. (Close must run all the same: the
+    // instance has been handed to it.)
+    bool overtaken = step != Step::close && step != Step::open && glue->host()->cancelled(glue->host()) != 0;
+    Outcome outcome =
+        overtaken ? Outcome{.code = HOLDFAST_CANCELLED, .text = "terminate overtook it"} : work();
+    inbox.post([self, number, outcome] { self->finished(number, outcome); });
+  });
+}
+
+void Resource::finished(uint64_t number, Outcome outcome) {
+  touch();
+  if (!call_ || number != call_->number) return;
+  const Instant now = boottime_now();
+  const Call call = *std::exchange(call_, std::nullopt);
+  if (call.step == Step::open && outcome.code == HOLDFAST_OK) instance_ = outcome.instance;
+  if (call.given_up) return finished_late(call.step, now);
+  const uint64_t order = current_.order();
+  const auto code = static_cast<uint32_t>(outcome.code);
+  switch (call.step) {
+    case Step::open:
+      life_ = Down{outcome.code == HOLDFAST_OK ? State::OFFLINE : State::FAILED, incomplete()};
+      if (current_.action() == Order::ONLINE && outcome.code == HOLDFAST_OK)
+        waiting_.push_front(current_);
+      else
+        report(order, state(), code, outcome.text);
+      break;
+    case Step::online:
+      finished_online(std::move(outcome), now);
+      break;
+    case Step::offline:
+      finished_offline(outcome, now);
+      break;
+    case Step::looks_alive:
+    case Step::is_alive:
+    case Step::event:
+      finished_check(call.step, outcome, now);
+      break;
+    case Step::control:
+      report(order, state(), code, outcome.text);
+      break;
+    case Step::close:
+      life_ = Closed{};
+      report(order, State::OFFLINE, 0, "It is closed.");
+      break;
+  }
+  next(now);
+}
+
+// Of an operation that was terminated.
+void Resource::finished_late(Step step, Instant now) {
+  // R2: what came up beside terminate, wholly or in part, is ended again.
+  if (step == Step::online) {
+    if (ending() != nullptr)
+      ending()->again = true;
+    else
+      terminate({.state = state(), .silent = true}, now);
+  }
+  if (ending() == nullptr && glue_) glue_->set_cancelled(false);
+  settle(now);
+  if (step == Step::close) life_ = Closed{};
+  next(now);
+}
+
+void Resource::finished_online(Outcome outcome, Instant now) {
+  if (outcome.code != HOLDFAST_OK) {
+    // Half of it may be up.
+    terminate({.order = current_.order(),
+               .state = State::FAILED,
+               .error = static_cast<uint32_t>(outcome.code),
+               .message = outcome.text},
+              now);
+    return;
+  }
+  Up up;
+  up.event_fd = outcome.event_fd;
+  up.looks_alive_at = next_check(now, looks_alive_every_);
+  up.is_alive_at = next_check(now, is_alive_every_);
+  up.said = outcome.text;
+  up.published = glue_->published();
+  life_ = std::move(up);
+  report(current_.order(), State::ONLINE, 0, outcome.text);
+}
+
+void Resource::finished_offline(const Outcome& outcome, Instant now) {
+  if (outcome.code != HOLDFAST_OK)
+    return terminate({.order = current_.order(),
+                      .state = State::OFFLINE,
+                      .error = static_cast<uint32_t>(outcome.code),
+                      .message = "It could not be taken offline in an orderly way and was ended by force: " +
+                                 outcome.text},
+                     now);
+  life_ = Down{};
+  glue_->clear_published();
+  report(current_.order(), State::OFFLINE, 0, outcome.text, outcome.dirty);
+}
+
+void Resource::finished_check(Step step, const Outcome& outcome, Instant now) {
+  auto* up = std::get_if<Up>(&life_);
+  if (up == nullptr) return;
+  if (step == Step::is_alive) up->is_alive_at = next_check(now, is_alive_every_);
+  up->looks_alive_at = next_check(now, looks_alive_every_);
+  if (outcome.code == HOLDFAST_OK && glue_->published() != up->published) {  // it has found something out
+    up->published = glue_->published();
+    report(0, State::ONLINE, 0, up->said);
+  }
+  if (step == Step::event) return failed(outcome.text.empty() ? "It reported a failure." : outcome.text, now);
+  if (outcome.code == HOLDFAST_OK || grip_ != Grip::free) return;
+  failed(outcome.text.empty() ? "Its check failed." : outcome.text, now, static_cast<uint32_t>(outcome.code));
+}
+
+void Resource::failed(const std::string& why, Instant now, uint32_t error) {
+  if (!std::holds_alternative<Up>(life_)) return;
+  // At once, so that the service can prepare; Failed follows when it has ended.
+  ++progress_;
+  report(0, State::OFFLINE_PENDING, error, why);
+  terminate({.order = 0, .state = State::FAILED, .error = error, .message = why}, now);
+}
+
+}  // namespace holdfast::monitor

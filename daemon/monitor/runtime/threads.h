@@ -1,0 +1,60 @@
+// What the threads of the monitor share: one main loop, and lanes (base/threads/lane.h) on which plug-ins are
+// called. Lanes never touch the monitor's state; they post their results into the inbox of the main loop.
+#pragma once
+
+#include <algorithm>
+#include <atomic>
+#include <functional>
+#include <memory>
+
+#include "base/mutant.h"
+#include "base/threads/lane.h"
+#include "base/time/clock.h"
+#include "base/time/time.h"
+
+namespace holdfast::monitor {
+
+// Work for the main loop, from any thread.
+class Inbox {
+ public:
+  virtual ~Inbox() = default;
+  virtual void post(std::function<void()> work) = 0;
+};
+
+// One with a descriptor, which is readable while there is some.
+class EventInbox final : public Inbox {
+ public:
+  EventInbox();
+  ~EventInbox() override;
+  void post(std::function<void()> work) override;
+  // Runs some of it, and more as long as it is before `until`.
+  void run(Instant until);
+  int fd() const { return fd_; }
+
+ private:
+  struct State;
+  std::unique_ptr<State> state_;
+  int fd_;
+};
+
+// The node's working lease, renewed by grants on the main loop; read from every thread.
+class Lease {
+ public:
+  // Only a later one than all before changes anything.
+  void renew(Instant until) { until_ns_ = std::max(until_ns_.load(), until.ns); }
+  // By a maintenance; the newest one counts.
+  void prolong(Instant until) { prolonged_ns_ = until.ns; }
+  // The service is gone: the others take its next life for the end of the lease that this one had.
+  void keep_only_prolonged() { until_ns_ = 0; }
+  Instant prolonged_until() const { return Instant{prolonged_ns_.load()}; }
+  Instant until() const {
+    return mutant(Mutant::lapsed_lease_ignored) ? boottime_now() + Duration::seconds(60)
+                                                : std::max(Instant{until_ns_.load()}, prolonged_until());
+  }
+  bool valid(Instant now) const { return until() > now; }
+
+ private:
+  std::atomic<int64_t> until_ns_{0}, prolonged_ns_{0};
+};
+
+}  // namespace holdfast::monitor

@@ -1,0 +1,86 @@
+#include "ops/backup/backup.h"
+#include "base/version.h"
+#include "model/configuration/backup.h"
+#include "ops/configuration/file_versions.h"
+#include "ops/session/output.h"
+#include "ops/session/service.h"
+
+namespace holdfast::cli {
+namespace {
+
+constexpr uint64_t files_bytes_max = 1 << 30;  // a backup is one message
+constexpr int attempts_max = 3;
+
+Result<disk::Backup> read_state(Context& c, client::Client& client) {
+  api::Request request;
+  request.mutable_read_tree();
+  HOLDFAST_TRY(auto answer, client.call(std::move(request), service_timeout));
+  HOLDFAST_TRY(const auto status, client.status(service_timeout));
+  if (answer.tree().keys().empty())
+    return fail(ErrorCode::not_member, "this node does not know the database: it is " + status.phase(), 0,
+                "run it on a node that is a member");
+  disk::Backup backup;
+  backup.set_wall_time_ms(static_cast<uint64_t>(c.environment.unix_time()) * 1000);
+  backup.set_node(status.node_name());
+  backup.set_software(version_text());
+  backup.mutable_state()->set_sequence(answer.sequence());
+  backup.mutable_state()->set_last_epoch(status.epoch());
+  *backup.mutable_state()->mutable_tree() = std::move(*answer.mutable_tree());
+  return backup;
+}
+
+// The newest of each resource. On the quorum LUN they may be sealed; here they are not, so that another
+// cluster can take them, and the database of the backup names them as they are here.
+Status add_files(client::Client& client, disk::Backup* backup) {
+  core::Tree tree = tree_of(*backup);
+  uint64_t total = 0;
+  Status complete;
+  for (const auto& resource : tree.children("resources")) {
+    const auto version = core::version_of(tree, resource, 0);
+    if (!version) continue;
+    auto read = total + version->place.size_bytes > files_bytes_max
+                    ? fail(ErrorCode::full, "a backup holds at most 1 GiB of files")
+                    : read_version(client, resource, version->number);
+    if (!read) {
+      backup->add_missing_files(resource);
+      if (complete) complete = fail(read.error().code, "The backup is incomplete", 0, read.error().hint);
+      complete.error().message +=
+          ". Cannot read the files of resource '" + resource + "': " + read.error().message;
+      continue;
+    }
+    std::string data = std::move(*read);
+    total += version->place.size_bytes;
+    core::name_content(resource, *version, data, Sequence{backup->state().sequence()}, &tree);
+    auto* files = backup->add_files();
+    files->set_resource(resource);
+    files->set_version(version->number);
+    files->set_data(std::move(data));
+  }
+  *backup->mutable_state()->mutable_tree() = tree.to_proto();
+  return complete;
+}
+
+}  // namespace
+
+core::Tree tree_of(const disk::Backup& backup) {
+  core::Tree tree;
+  (void)tree.load(backup.state().tree());  // decode_backup() has loaded it too
+  return tree;
+}
+
+Result<disk::Backup> read_cluster(Context& c, client::Client& client, bool with_files, Status* complete) {
+  for (int attempt = 1;; ++attempt) {
+    HOLDFAST_TRY(auto backup, read_state(c, client));
+    *complete = with_files ? add_files(client, &backup) : Status();
+    // A running resource may have replaced a version during the read.
+    if (*complete || attempt == attempts_max || client.descriptor() < 0) return backup;
+  }
+}
+
+void warn_of_missing_files(Context& c, const disk::Backup& backup) {
+  for (const auto& resource : backup.missing_files())
+    c.err << "holdfast: The backup is incomplete: it lacks the files of resource '" << one_line(resource)
+          << "' (" << one_line(joined(core::paths_of(tree_of(backup), resource), ", ")) << ")\n";
+}
+
+}  // namespace holdfast::cli

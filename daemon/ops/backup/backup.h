@@ -1,0 +1,21 @@
+// What `holdfast backup create` and the daily backup have in common.
+#pragma once
+
+#include "holdfast/client.h"
+#include "model/database/tree.h"
+#include "ops/session/context.h"
+#include "proto/disk.pb.h"
+
+namespace holdfast::cli {
+
+core::Tree tree_of(const disk::Backup& backup);
+// The database as of one update and, `with_files`, the newest files of each resource.
+// Leaves out the files that cannot be read, and sets `complete` to an error that names them.
+Result<disk::Backup> read_cluster(Context& c, client::Client& client, bool with_files, Status* complete);
+// Prints the resources whose checkpointed files the backup lacks.
+void warn_of_missing_files(Context& c, const disk::Backup& backup);
+
+// `holdfast backup create --scheduled`, as holdfast-backup.timer runs it on every node.
+int scheduled_backup(Context& c);
+
+}  // namespace holdfast::cli

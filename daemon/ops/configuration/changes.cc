@@ -1,0 +1,47 @@
+#include "ops/configuration/changes.h"
+#include "ops/session/read.h"
+#include "ops/session/service.h"
+
+namespace holdfast::cli {
+
+Result<api::Apply> plan_changes(client::Client& client, core::Configuration wanted,
+                                const ApplyOptions& options) {
+  HOLDFAST_TRY(const auto tree, read_database(client));
+  const auto present = core::configuration_of(tree);
+  core::keep_given_disks(tree, &wanted);
+  api::Apply changes;
+  changes.set_stored(options.stored);
+  changes.set_confirm_s(options.confirm_s);
+  for (auto& command : core::difference(present, wanted)) {
+    const bool deletes =
+        command.verb() == api::Command::RESOURCE_DELETE || command.verb() == api::Command::GROUP_DELETE;
+    if (deletes && options.force) command.set_force(true);
+    *changes.add_commands() = std::move(command);
+  }
+  if (options.confirm_s != 0)
+    for (auto& command : core::difference(wanted, present)) *changes.add_undo() = std::move(command);
+  return changes;
+}
+
+Result<api::Apply> plan_rollback(client::Client& client, uint64_t sequence, ApplyOptions options) {
+  HOLDFAST_TRY(auto tree, read_database(client));
+  HOLDFAST_CHECK(go_back(client, sequence, "", false, &tree));
+  options.stored = true;
+  return plan_changes(client, core::configuration_of(tree), options);
+}
+
+Result<api::Response> submit_changes(client::Client& client, api::Apply changes, bool dry_run) {
+  if (changes.commands().empty()) return api::Response();
+  changes.set_only_judge(dry_run);
+  HOLDFAST_TRY(auto response, client.apply(changes, service_timeout));
+  if (dry_run) response.clear_sequence();
+  return response;
+}
+
+client::Json changes_json(const api::Apply& changes, uint64_t sequence) {
+  auto steps = client::Json::array();
+  for (const auto& command : changes.commands()) steps.push_back(core::describe(command));
+  return {{"done", steps.empty() || sequence != 0}, {"changes", steps}, {"sequence", sequence}};
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,191 @@
+#include "ops/history/postmortem.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <ctime>
+#include <set>
+#include <string_view>
+#include <utility>
+
+namespace holdfast::cli {
+namespace {
+
+constexpr int64_t second = 1'000'000;
+// What leads to a failover lies so close before it: a regroup with a slow quorum LUN, restarts of a resource.
+constexpr int64_t before_max = 120 * second;
+constexpr int64_t after_max = 900 * second;
+
+std::string id_of(const std::string& group, int64_t time_us) {
+  const time_t at = static_cast<time_t>(time_us / second);
+  tm utc{};
+  gmtime_r(&at, &utc);
+  char text[32];
+  strftime(text, sizeof text, "%Y%m%dT%H%M%S", &utc);
+  return group + "@" + text;
+}
+
+bool is_trouble(const Noted& event) {
+  return event.kind == "REGROUP" && event.value != "join" && event.value != "configuration" &&
+         event.value != "told-by-peer";
+}
+
+// "n1 was not heard for 1000 ms": so much earlier it was.
+struct Silence {
+  std::string of;  // empty: nobody was silent
+  int64_t us = 0;
+};
+Silence silence_in(const std::string& cause) {
+  static constexpr std::string_view words = " not heard for ";
+  const size_t at = cause.find(words);
+  if (at == std::string::npos) return {};
+  return {cause.substr(0, cause.rfind(' ', at - 1)),
+          strtoll(cause.c_str() + at + words.size(), nullptr, 10) * 1000};
+}
+
+// Values of the database are many, and tell nothing of a failover that its events do not.
+bool is_detail(const Noted& event) {
+  return event.kind == "VALUE" || event.kind == "KEY_CREATED" || event.kind == "KEY_DELETED";
+}
+
+class Story {
+ public:
+  Story(const std::vector<Noted>& events, size_t owner, int64_t until,
+        const std::map<std::string, std::string>& types, const std::map<std::string, std::string>& groups)
+      : events_(events), owner_(owner), until_(until), types_(types), groups_(groups) {}
+
+  Failover tell(Failover out) {
+    out_ = std::move(out);
+    const int64_t placed = events_[owner_].time_us;
+    find_beginning(placed);
+    int64_t at = out_.begun_us;
+    if (regroup_ < events_.size()) at = membership_steps(at);
+    add("placement", at, placed, events_[owner_].node + ": " + out_.reason);
+    resource_steps(placed);
+    for (const auto& event : events_)
+      if (event.time_us >= noticed_us_ && event.time_us <= std::max(out_.ended_us, placed))
+        out_.timeline.push_back(event);
+    return std::move(out_);
+  }
+
+ private:
+  void add(std::string name, int64_t begun, int64_t ended, std::string text) {
+    out_.steps.push_back({std::move(name), begun, std::max(begun, ended), std::move(text)});
+  }
+  bool of_group(const Noted& event) const {
+    auto group = groups_.find(event.object);
+    return event.kind == "RESOURCE_STATE" && group != groups_.end() && group->second == out_.group;
+  }
+
+  void begin_with(size_t i) {
+    const Noted& event = events_[i];
+    const Silence silence = silence_in(event.cause);
+    noticed_us_ = event.time_us;
+    out_.begun_us = event.time_us - silence.us;
+    if (!silence.of.empty())
+      out_.counted_from = "the last sign of life of " + silence.of;
+    else
+      out_.counted_from =
+          event.kind == "REGROUP" ? "when " + event.node + " noticed" : "the failure of " + event.object;
+    out_.first_cause = event.node + ": " + event.object + " " + event.value + ": " + event.cause;
+  }
+
+  void find_beginning(int64_t placed) {
+    noticed_us_ = out_.begun_us = placed;
+    out_.counted_from = "the change of its owner";
+    out_.first_cause = out_.reason;
+    size_t first = owner_, removed = SIZE_MAX;
+    for (; first > 0 && events_[first - 1].time_us >= placed - before_max; --first)
+      if (removed == SIZE_MAX && events_[first - 1].kind == "NODE_REMOVED" &&
+          events_[first - 1].object == out_.from)
+        removed = first - 1;
+    if (removed == SIZE_MAX) {
+      // The failures in a row that ended here.
+      for (size_t i = first; i < owner_; ++i)
+        if (of_group(events_[i]) && events_[i].value == "Failed") return begin_with(i);
+      return;
+    }
+    // The first sign since everything was well. Where only this node's events are known, another may have
+    // noticed first.
+    size_t told = SIZE_MAX;
+    for (size_t i = removed + 1; i-- > first && events_[i].value != "ready";) {
+      if (is_trouble(events_[i])) regroup_ = i;
+      if (events_[i].kind == "REGROUP" && events_[i].value == "told-by-peer") told = i;
+    }
+    if (regroup_ == SIZE_MAX) regroup_ = told;
+    if (regroup_ != SIZE_MAX) begin_with(regroup_);
+  }
+
+  int64_t membership_steps(int64_t at) {
+    add("detection", at, events_[regroup_].time_us, out_.first_cause);
+    at = events_[regroup_].time_us;
+    static constexpr struct {
+      const char *kind, *value, *name;
+    } ends[] = {{"QUORUM_STATE", "won", "arbitration"},
+                {"VIEW", "", "regroup"},
+                {"CLUSTER_STATE", "ready", "recovery"}};
+    size_t i = regroup_;
+    for (const auto& end : ends) {
+      for (size_t k = i; k <= owner_; ++k) {
+        const Noted& event = events_[k];
+        if (event.kind != end.kind || (*end.value && event.value != end.value)) continue;
+        add(end.name, at, event.time_us, event.node + ": " + event.value + ", " + event.cause);
+        at = event.time_us;
+        i = k;
+        break;
+      }
+    }
+    return at;
+  }
+
+  void resource_steps(int64_t placed) {
+    int64_t at = placed;
+    std::set<std::string> online;
+    for (size_t i = owner_; i < events_.size() && events_[i].time_us < until_; ++i) {
+      const Noted& event = events_[i];
+      if (!of_group(event) || event.value != "Online" || event.node != out_.to) continue;
+      if (!online.insert(event.object).second) continue;  // a restart later on
+      auto type = types_.find(event.object);
+      add(type == types_.end() ? "resource" : type->second, at, event.time_us, event.object + " is online");
+      out_.ended_us = at = event.time_us;
+    }
+  }
+
+  const std::vector<Noted>& events_;
+  size_t owner_;
+  int64_t until_;
+  const std::map<std::string, std::string>&types_, &groups_;
+  size_t regroup_ = SIZE_MAX;
+  int64_t noticed_us_ = 0;  // when the first event of it was written
+  Failover out_;
+};
+
+}  // namespace
+
+std::vector<Failover> find_failovers(std::vector<Noted> events,
+                                     const std::map<std::string, std::string>& types,
+                                     const std::map<std::string, std::string>& groups) {
+  std::erase_if(events, is_detail);
+  std::stable_sort(events.begin(), events.end(),
+                   [](const auto& a, const auto& b) { return a.time_us < b.time_us; });
+  std::vector<Failover> out;
+  for (size_t i = 0; i < events.size(); ++i) {
+    const Noted& move = events[i];
+    if (move.kind != "GROUP_OWNER" || move.old_value.empty() || move.old_value == "no node") continue;
+    int64_t until = move.time_us + after_max;
+    for (size_t next = i + 1; next < events.size(); ++next)
+      if (events[next].kind == move.kind && events[next].object == move.object) {
+        until = std::min(until, events[next].time_us);
+        break;
+      }
+    Failover f;
+    f.id = id_of(move.object, move.time_us);
+    f.group = move.object;
+    f.from = move.old_value;
+    f.to = move.value;
+    f.reason = move.cause;
+    out.push_back(Story(events, i, until, types, groups).tell(std::move(f)));
+  }
+  return out;
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,55 @@
+#include "ops/nodes/preflight.h"
+
+#include "holdfast/elsewhere.h"
+#include "ops/configuration/file_versions.h"
+#include "ops/session/read.h"
+#include "ops/session/service.h"
+
+namespace holdfast::cli {
+namespace {
+
+// Plug-ins may take so long to look.
+constexpr Duration look_timeout = Duration::seconds(70);
+
+}  // namespace
+
+Result<client::Client> connect_to(const Context& context, const std::string& node) {
+  std::string ignored;
+  return client::connect_anywhere({context.config_path, node}, service_timeout, "holdfast", &ignored);
+}
+
+Result<api::Foresight> foresee(client::Client& client, const std::string& node, const std::string& group,
+                               bool closely) {
+  api::Request request;
+  request.mutable_foresight()->set_group(group);
+  request.mutable_foresight()->set_closely(closely);
+  HOLDFAST_TRY(auto response, client.call(std::move(request), look_timeout));
+  if (!response.has_foresight())
+    return fail(ErrorCode::version, "node " + node + " is of a release that cannot look ahead", 0,
+                "upgrade it first");
+  return std::move(*response.mutable_foresight());
+}
+
+Result<std::vector<std::string>> resources_with_files(client::Client& client) {
+  HOLDFAST_TRY(const auto tree, read_database(client, "resources"));
+  std::vector<std::string> names;
+  for (const auto& name : tree.children("resources"))
+    if (!core::paths_of(tree, name).empty() && !core::versions_of(tree, name).empty()) names.push_back(name);
+  return names;
+}
+
+std::vector<api::Obstacle> try_files(client::Client& client, const std::vector<std::string>& resources) {
+  std::vector<api::Obstacle> out;
+  for (const auto& resource : resources)
+    if (const auto files = read_version(client, resource, 0); !files) {
+      out.emplace_back().set_resource(resource);
+      out.back().set_why("its files cannot be restored: " + files.error().text());
+    }
+  return out;
+}
+
+std::string text_of(const api::Obstacle& obstacle) {
+  return (obstacle.resource().empty() ? "" : "'" + obstacle.resource() + "': ") + obstacle.why();
+}
+
+}  // namespace holdfast::cli

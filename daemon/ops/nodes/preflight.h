@@ -1,0 +1,21 @@
+// What a node finds when it looks now whether it could take resources that it does not have.
+#pragma once
+
+#include "holdfast/client.h"
+#include "ops/session/context.h"
+
+namespace holdfast::cli {
+
+// A connection to the service of this node, whichever it is.
+Result<client::Client> connect_to(const Context& context, const std::string& node);
+// `group`: only what belongs to it; empty: everything. `closely`: its shared disks and networks too.
+Result<api::Foresight> foresee(client::Client& client, const std::string& node, const std::string& group,
+                               bool closely = false);
+// Returns the resources that have a version on the quorum LUN.
+Result<std::vector<std::string>> resources_with_files(client::Client& client);
+// Has the node read the newest files of each, by its own paths and key.
+std::vector<api::Obstacle> try_files(client::Client& client, const std::vector<std::string>& resources);
+// What is in the way, with the resource that it is about.
+std::string text_of(const api::Obstacle& obstacle);
+
+}  // namespace holdfast::cli

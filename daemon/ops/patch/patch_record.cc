@@ -1,0 +1,71 @@
+#include "ops/patch/patch_record.h"
+
+#include "model/database/tree.h"
+#include "ops/session/service.h"
+
+namespace holdfast::cli {
+namespace {
+
+constexpr const char* key = "patch";
+constexpr const char* run_name = "Run";
+
+Status change(client::Client& client, const core::Edit& edit, const std::string& why) {
+  Status changed = client.transact(edit.done(), why, service_timeout).map([](auto&&) {});
+  if (!changed && changed.error().code == ErrorCode::conflict)
+    return fail(ErrorCode::conflict, "somebody else has begun or gone on with a patch meanwhile", 0,
+                "holdfast db get patch");
+  return changed;
+}
+
+void put(core::Edit& edit, const PatchRecord& r) {
+  edit.set(key, "Access", std::vector<std::string>{"user:root=rw"});
+  edit.set(key, run_name, r.run).set(key, "Begun", r.begun);
+  edit.set(key, "Command", r.command).set(key, "Ssh", r.ssh).set(key, "Reboot", r.reboot);
+  edit.set(key, "Limit", r.limit_s).set(key, "Done", r.done);
+  edit.set(key, "Away", r.away).set(key, "BootId", r.boot_id).set(key, "Obstacles", r.obstacles);
+}
+
+}  // namespace
+
+Result<std::optional<PatchRecord>> read_patch(client::Client& client) {
+  HOLDFAST_TRY(const auto proto, client.read_tree(key, service_timeout));
+  core::Tree tree;
+  HOLDFAST_CHECK(tree.load(proto));
+  const core::Tree::Key& found = tree.key(key);
+  PatchRecord r;
+  r.run = found.text(run_name);
+  if (r.run.empty()) return std::nullopt;
+  r.begun = found.text("Begun");
+  r.command = found.list("Command");
+  r.ssh = found.list("Ssh");
+  r.reboot = found.text("Reboot");
+  r.limit_s = found.number("Limit");
+  r.done = found.list("Done");
+  r.away = found.text("Away");
+  r.boot_id = found.text("BootId");
+  r.obstacles = found.list("Obstacles");
+  return r;
+}
+
+Status begin_patch(client::Client& client, const PatchRecord& record) {
+  core::Edit edit;
+  edit.require_unset(key, run_name);
+  put(edit, record);
+  return change(client, edit, "the nodes are patched one after the other");
+}
+
+Status write_patch(client::Client& client, const PatchRecord& record, const std::string& run) {
+  core::Edit edit;
+  edit.require_equal(key, run_name, core::text_value(run));
+  put(edit, record);
+  return change(client, edit, record.away.empty() ? "a node is patched" : record.away + " is patched");
+}
+
+Status forget_patch(client::Client& client, const std::string& run) {
+  core::Edit edit;
+  edit.require_equal(key, run_name, core::text_value(run));
+  edit.remove(key);
+  return change(client, edit, "no patch is under way any more");
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,358 @@
+#include "ops/patch/patch_run.h"
+
+#include <algorithm>
+#include <iostream>
+#include <nlohmann/json.hpp>
+#include <set>
+
+#include "base/text/shell_word.h"
+#include "base/time/clock.h"
+#include "holdfast/named.h"
+#include "ops/nodes/preflight.h"
+#include "ops/session/follow.h"
+#include "ops/session/output.h"
+#include "ops/session/service.h"
+
+namespace holdfast::cli {
+namespace {
+
+constexpr Duration look_every = Duration::seconds(2), ask_limit = Duration::seconds(30);
+// A node that joins or leaves makes one of some milliseconds.
+constexpr Duration regroup_patience = Duration::seconds(20);
+// This node's own command is a child of this one: what it installs would be torn by an end in the middle.
+constexpr Duration without_end = Duration::seconds(int64_t{365} * 86400);
+constexpr int killed_late = 137;  // by the limit of its run
+constexpr int32_t node_up = 0, node_down = 1, node_joining = 3;
+
+constexpr const char* boot_id_script = "cat /proc/sys/kernel/random/boot_id";
+// Debian's packages leave the file; needrestart(1) sees a kernel that is newer than the one that runs.
+constexpr const char* is_due_script =
+    "PATH=$PATH:/usr/sbin:/sbin; if [ -e /run/reboot-required ] || "
+    "{ command -v needrestart >/dev/null && needrestart -b -k 2>/dev/null | grep -q 'KSTA: [23]'; }; "
+    "then echo due; else echo fine; fi";
+
+api::Command order(api::Command::Verb verb, const std::string& node) {
+  api::Command out;
+  out.set_verb(verb);
+  out.set_object(node);
+  if (verb != api::Command::NODE_PAUSE) return out;
+  auto* drain = out.add_properties();
+  drain->set_name("Drain");
+  drain->set_value("1");
+  return out;
+}
+
+}  // namespace
+
+std::string line_of(const std::vector<std::string>& words) {
+  std::string out;
+  for (const auto& word : words) out += (out.empty() ? "" : " ") + shell_word(word);
+  return out;
+}
+
+void Patch::tell(const std::string& node, const char* step, const std::string& text) const {
+  if (c_.json)
+    c_.out << Json{{"node", node}, {"step", step}, {"text", text}}.dump(-1, ' ', false,
+                                                                        Json::error_handler_t::replace)
+           << "\n";
+  else
+    c_.out << node
+           << (node.empty()                    ? ""
+               : std::string(step) == "output" ? " | "
+                                               : ": ")
+           << one_line(text) << "\n";
+  c_.out.flush();  // somebody waits for it
+}
+
+Result<api::Status> settled_status(Context& c) {
+  for (const Instant end = boottime_now() + regroup_patience;;) {
+    HOLDFAST_TRY(auto client, connect(c));
+    HOLDFAST_TRY(auto status, client.overview(service_timeout));
+    if (status.phase() != "regroup" || boottime_now() >= end) return status;
+    sleep_for(Duration::milliseconds(200));
+  }
+}
+
+Status Patch::send(const api::Command& command) const {
+  HOLDFAST_TRY(auto client, connect(c_));
+  return client.command(command, service_timeout).map([](auto&&) {});
+}
+
+Result<std::string> Patch::ask(const std::string& node, const char* script) const {
+  if (node != own_) return remote_.ask(node, script, ask_limit).map(trimmed);
+  const ProgramResult done = c_.environment.run({"sh", "-c", script}, ask_limit);
+  if (done.exit_code != 0) return fail(ErrorCode::io, "cannot look at this machine: " + done.output);
+  return trimmed(done.output);
+}
+
+Status Patch::wait_until(const std::string& node, const std::string& what,
+                         const std::function<std::string()>& missing) const {
+  const Instant end = boottime_now() + limit();
+  std::string said;
+  for (;;) {
+    const std::string still = missing();
+    if (still.empty()) return {};
+    if (boottime_now() >= end)
+      return fail(ErrorCode::timeout,
+                  what + " within " + std::to_string(record_.limit_s) + " s: " + one_line(still));
+    if (still != said) tell(node, "wait", "waiting: " + still);
+    said = still;
+    sleep_for(look_every);
+  }
+}
+
+std::vector<std::string> Patch::nodes_left(const api::Status& status) const {
+  std::vector<std::string> out;
+  const auto& done = record_.done;
+  for (const auto& node : status.nodes())
+    if (node.name() != own_ && std::find(done.begin(), done.end(), node.name()) == done.end())
+      out.push_back(node.name());
+  if (std::find(done.begin(), done.end(), own_) == done.end()) out.push_back(own_);
+  std::stable_partition(out.begin(), out.end(), [&](const auto& name) { return name == record_.away; });
+  return out;
+}
+
+Status Patch::others_are_up(const api::Status& status, const std::string& node) const {
+  if (status.phase() != "member")
+    return fail(ErrorCode::busy, "the cluster regroups: " + status.phase_reason());
+  if (status.maintenance())
+    return fail(ErrorCode::busy, "the cluster is in maintenance, so no group would move", 0,
+                "holdfast cluster maintenance --off");
+  for (const auto& other : status.nodes())
+    if (other.name() != node && other.state() != node_up)
+      return fail(ErrorCode::busy,
+                  "node " + other.name() + " is " + other.state_text() + ", and no second one may be away", 0,
+                  "bring it back, or evict it: 'holdfast cluster check', 'holdfast node resume " +
+                      other.name() + "'");
+  return {};
+}
+
+Status Patch::can_be_spared(const std::string& node, std::vector<std::string>* moves) const {
+  HOLDFAST_TRY(auto client, connect(c_));
+  api::WhatIf supposed;
+  *supposed.add_commands() = order(api::Command::NODE_PAUSE, node);
+  auto forecast = client.what_if(supposed, service_timeout);
+  if (!forecast) {
+    Error error = forecast.error();
+    error.message = "the cluster cannot do without node " + node + ": " + error.message;
+    return fail(error);
+  }
+  for (const auto& move : forecast->moves()) {
+    if (move.to().empty())
+      return fail(ErrorCode::busy,
+                  "the cluster cannot do without node " + node + ": no other one would take group '" +
+                      move.group() + "'",
+                  0, "holdfast why group " + move.group());
+    if (moves) moves->push_back(move.group() + " to " + move.to());
+  }
+  return {};
+}
+
+Result<std::vector<std::string>> Patch::obstacles_of(const std::string& node) const {
+  HOLDFAST_TRY(auto client, connect_to(c_, node));
+  HOLDFAST_TRY(const auto found, foresee(client, node, ""));
+  std::vector<std::string> out;
+  for (const auto& obstacle : found.obstacles()) out.push_back(text_of(obstacle));
+  return out;
+}
+
+Status Patch::check(const api::Status& status) const {
+  HOLDFAST_CHECK(others_are_up(status, record_.away));
+  for (const auto& node : nodes_left(status)) {
+    if (node == record_.away) continue;
+    if (node != own_) HOLDFAST_CHECK(remote_.check(node, status.cluster_id()));
+    // While one is away this says nothing of the time when it is back.
+    if (record_.away.empty()) HOLDFAST_CHECK(can_be_spared(node, nullptr));
+  }
+  return {};
+}
+
+Status Patch::show_plan(const api::Status& status) const {
+  const char* reboot = record_.reboot == "always"  ? "; it reboots"
+                       : record_.reboot == "never" ? ""
+                                                   : "; it reboots if the system asks for it";
+  for (const auto& node : nodes_left(status)) {
+    std::vector<std::string> moves;
+    if (record_.away.empty()) HOLDFAST_CHECK(can_be_spared(node, &moves));
+    tell(node, "plan",
+         (moves.empty() ? "has no group to move" : "groups move: " + joined(moves, ", ")) +
+             "; then: " + line_of(record_.command) + reboot +
+             (node == own_ && *reboot ? ", which is left to you, as this command runs here" : ""));
+  }
+  return {};
+}
+
+Status Patch::save() {
+  HOLDFAST_TRY(auto client, connect(c_));
+  return write_patch(client, record_, record_.run);
+}
+
+Status Patch::drain(const std::string& node) {
+  HOLDFAST_TRY(const auto before, settled_status(c_));
+  HOLDFAST_CHECK(others_are_up(before, node));
+  std::set<std::string> online;
+  for (const auto& group : before.groups())
+    if (group.state_text() == "Online") online.insert(group.name());
+  tell(node, "drain", "its groups move away");
+  api::Command command = order(api::Command::NODE_PAUSE, node);
+  command.set_wait_ms(static_cast<uint32_t>(limit().ms()));
+  HOLDFAST_CHECK(send(command));
+  // It is empty before they run elsewhere.
+  HOLDFAST_CHECK(wait_until(node, "its groups are not online elsewhere", [&]() -> std::string {
+    const auto now = settled_status(c_);
+    if (!now) return now.error().text();
+    for (const auto& group : now->groups())
+      if (online.contains(group.name()) && group.state_text() != "Online")
+        return "group '" + group.name() + "' is " + group.state_text() + ": " + group.reason();
+    return "";
+  }));
+  HOLDFAST_TRY(const auto after, settled_status(c_));
+  return others_are_up(after, node);
+}
+
+Status Patch::run_command(const std::string& node) const {
+  tell(node, "command", line_of(record_.command));
+  const bool here = node == own_;
+  const auto done =
+      follow(here ? record_.command : remote_.command(node, record_.command), here ? without_end : limit(),
+             [&](const std::string& line) { tell(node, "output", line); });
+  if (done.late)
+    return fail(ErrorCode::timeout, "the command has not ended within " + std::to_string(record_.limit_s) +
+                                        " s, and may still run there");
+  if (!here && done.exit_code == ssh_failed)
+    return fail(ErrorCode::connection_lost,
+                "ssh has failed or the command ended with 255; it may still run there");
+  if (done.exit_code == 127) return fail(ErrorCode::not_found, "there is no program " + record_.command[0]);
+  if (done.exit_code != 0)
+    return fail(ErrorCode::io, "the command ended with " + std::to_string(done.exit_code));
+  return {};
+}
+
+// What has to change when it boots, if it has to.
+Status Patch::mark_reboot(const std::string& node) {
+  if (record_.reboot == "never") return {};
+  if (record_.reboot == "needed") {
+    HOLDFAST_TRY(const auto answer, ask(node, is_due_script));
+    if (!answer.ends_with("due")) return {};
+  }
+  HOLDFAST_TRY(record_.boot_id, ask(node, boot_id_script));
+  return {};
+}
+
+Result<Patch::Outcome> Patch::reboot(const std::string& node) const {
+  const auto now = ask(node, boot_id_script);
+  if (now && *now != record_.boot_id) return Outcome::done;
+  if (node == own_) {
+    HOLDFAST_CHECK(now.map([](auto&&) {}));
+    return Outcome::reboot_is_yours;
+  }
+  if (now) {
+    HOLDFAST_TRY(const auto others, settled_status(c_));  // the command may have taken long
+    HOLDFAST_CHECK(others_are_up(others, node));
+    tell(node, "reboot", "it reboots");
+    // The connection may end before the answer.
+    const auto done = c_.environment.run(remote_.command(node, {"systemctl", "reboot"}), ask_limit);
+    if (done.exit_code != 0 && done.exit_code != ssh_failed && done.exit_code != killed_late)
+      return fail(ErrorCode::io, "it does not reboot: " + one_line(cut(trimmed(done.output), 300)));
+  }
+  HOLDFAST_CHECK(wait_until(node, "it has not come back", [&]() -> std::string {
+    const auto boot = ask(node, boot_id_script);
+    if (!boot) return "it cannot be reached by ssh yet";
+    return *boot == record_.boot_id ? "it has not gone down yet" : "";
+  }));
+  return Outcome::done;
+}
+
+// Healthy first: from then on it gets groups.
+Status Patch::bring_back(const std::string& node) const {
+  const auto state_of = [&]() -> Result<api::NodeStatus> {
+    HOLDFAST_TRY(const auto now, settled_status(c_));
+    const auto* found = client::find_named(now.nodes(), node);
+    if (!found) return fail(ErrorCode::not_found, "it is in the cluster no more");
+    return *found;
+  };
+  HOLDFAST_CHECK(wait_until(node, "it is not well", [&]() -> std::string {
+    const auto state = state_of();
+    if (!state) return state.error().text();
+    if (state->state() == node_down || state->state() == node_joining)
+      return "it is " + state->state_text() + " in the cluster";
+    const auto found = obstacles_of(node);
+    if (!found) return found.error().text();
+    for (const auto& obstacle : *found)
+      if (std::find(record_.obstacles.begin(), record_.obstacles.end(), obstacle) == record_.obstacles.end())
+        return "it could not take every group: " + obstacle;
+    return "";
+  }));
+  HOLDFAST_CHECK(send(order(api::Command::NODE_RESUME, node)));
+  HOLDFAST_CHECK(wait_until(node, "it takes no groups", [&]() -> std::string {
+    const auto state = state_of();
+    if (!state) return state.error().text();
+    return state->state() == node_up ? "" : "it is " + state->state_text() + " in the cluster";
+  }));
+  tell(node, "back", "it is well and takes groups again");
+  return {};
+}
+
+Result<Patch::Outcome> Patch::treat(const std::string& node, bool skip) {
+  if (record_.away != node) {
+    HOLDFAST_CHECK(can_be_spared(node, nullptr));
+    HOLDFAST_TRY(record_.obstacles, obstacles_of(node));
+    record_.away = node;
+    if (auto saved = save(); !saved) {
+      record_.away.clear();  // nothing has happened to it
+      return fail(saved.error());
+    }
+  }
+  if (skip) record_.boot_id.clear();
+  if (!skip && record_.boot_id.empty()) {
+    HOLDFAST_CHECK(drain(node));
+    HOLDFAST_CHECK(run_command(node));
+    HOLDFAST_CHECK(mark_reboot(node));
+    HOLDFAST_CHECK(save());  // it also says whether this is still the one who works on it
+  }
+  if (!record_.boot_id.empty()) {
+    HOLDFAST_TRY(const auto outcome, reboot(node));
+    if (outcome != Outcome::done) return outcome;
+  }
+  HOLDFAST_CHECK(bring_back(node));
+  record_.done.push_back(node);
+  record_.away.clear();
+  record_.boot_id.clear();
+  record_.obstacles.clear();
+  HOLDFAST_CHECK(save());
+  return Outcome::done;
+}
+
+int Patch::stop(const std::string& node, const Error& error) const {
+  Error out = error;
+  out.message = "stopped at node " + node + ": " + error.message +
+                (record_.done.empty() ? "; no node is done" : "; done: " + joined(record_.done, ", "));
+  const std::string go_on = record_.away == node
+                                ? "node " + node +
+                                      " takes no groups until this is settled. Look at it, then 'holdfast "
+                                      "cluster patch --resume' does "
+                                      "it there again, and 'holdfast cluster patch --skip' takes it as done"
+                                : std::string("'holdfast cluster patch --resume' goes on there");
+  out.hint = (error.hint.empty() ? "" : error.hint + "; ") + go_on;
+  return report(c_, out, error.code == ErrorCode::timeout ? exit_timeout : exit_failed);
+}
+
+int Patch::go_on(const std::vector<std::string>& nodes, bool skip) {
+  for (const auto& node : nodes) {
+    const auto outcome = treat(node, skip && node == record_.away);
+    if (!outcome) return stop(node, outcome.error());
+    if (*outcome == Outcome::reboot_is_yours) {
+      tell(node, "your-reboot",
+           "all others are done, and this one is empty and has to reboot: 'systemctl reboot', and when it "
+           "is back: 'holdfast cluster patch --resume'");
+      return exit_ok;
+    }
+  }
+  auto client = connect(c_);
+  if (!client) return report_service(c_, client.error());
+  if (auto gone = forget_patch(*client, record_.run); !gone) return report_service(c_, gone.error());
+  tell("", "done", "every node is done: " + joined(record_.done, ", "));
+  return exit_ok;
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,84 @@
+#include "ops/report/report_nodes.h"
+
+#include <algorithm>
+#include <filesystem>
+
+#include "base/io/file_io.h"
+#include "base/text/shell_word.h"
+#include "ops/nodes/preflight.h"
+#include "ops/report/report_parts.h"
+#include "ops/session/files.h"
+
+namespace holdfast::cli {
+namespace {
+
+// Each program of a report has 20 s, and on a sick node several use them up.
+constexpr Duration report_limit = Duration::seconds(240), unpack_limit = Duration::seconds(60);
+
+// A release that knows no --around makes its usual report.
+std::string report_script(const std::string& around) {
+  const std::string plain = "holdfast report --output \"$made/report.tar.gz\"";
+  return "made=$(mktemp -d) || exit 1; trap 'rm -rf \"$made\"' EXIT HUP TERM; { " +
+         (around.empty() ? "" : plain + " --around " + shell_word(around) + " || ") + plain +
+         "; } >\"$made/said\" 2>&1; cat \"$made/report.tar.gz\" 2>/dev/null || { cat \"$made/said\"; exit 1; "
+         "}";
+}
+
+Status unpack(const Context& context, const std::string& archive, const std::string& node,
+              const std::string& folder) {
+  const std::string file = folder + ".tar.gz";
+  HOLDFAST_CHECK(write_new_file(file, archive, 0600));
+  const auto done = context.environment.run(
+      {"tar", "-C", folder, "--strip-components=1", "--no-same-owner", "-xzf", file}, unpack_limit);
+  std::error_code ignored;  // all of it is removed with the folder around it
+  std::filesystem::remove(file, ignored);
+  if (done.exit_code != 0) return fail(ErrorCode::corrupt, "its report cannot be unpacked: " + done.output);
+  // There is none where whoever ssh makes of the caller may not read it.
+  if (const auto config = load_node_config(folder + "/holdfast.toml"); config && config->node_name != node)
+    return fail(ErrorCode::conflict, "ssh leads to node " + config->node_name);
+  return {};
+}
+
+std::vector<std::string> files_in(const std::string& folder) {
+  std::vector<std::string> out;
+  std::error_code ignored;  // a folder that cannot be read has no parts
+  for (const auto& entry : std::filesystem::directory_iterator(folder, ignored))
+    out.push_back(entry.path().filename());
+  std::sort(out.begin(), out.end());
+  return out;
+}
+
+// Of a report that is of no use.
+void empty(const std::string& folder) {
+  // The next report fails with an error if a file stays in its way.
+  for (const auto& name : files_in(folder)) (void)remove_tree(folder + "/" + name);
+}
+
+}  // namespace
+
+NodeReport collect_from_node(const Context& context, const Remote& remote, const std::string& node,
+                             const std::string& folder, const std::string& around) {
+  NodeReport out{node, {}, {}};
+  const std::string own = folder + "/" + node;
+  if (auto made = make_dir(own, 0700); !made) {
+    out.missing.push_back({"", made.error().text()});
+    return out;
+  }
+  const auto archive = remote.ask(node, report_script(around), report_limit);
+  const Status unpacked = archive ? unpack(context, *archive, node, own) : fail(archive.error());
+  if (unpacked) {
+    out.parts = files_in(own);
+    return out;
+  }
+  empty(own);
+  Collection parts(context, own);
+  parts.missing("", "it makes no report of its own: " + unpacked.error().text());
+  collect_from_service(connect_to(context, node), parts);
+  parts.program("journal.txt", {"journalctl", "--no-pager", "-o", "short-precise", "-n", "20000",
+                                "_SYSTEMD_UNIT=holdfastd.service", "HOLDFAST_ORIGIN=" + node});
+  out.parts = parts.stored();
+  out.missing = parts.missing();
+  return out;
+}
+
+}  // namespace holdfast::cli

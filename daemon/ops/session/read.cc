@@ -1,0 +1,56 @@
+#include "ops/session/read.h"
+
+#include <istream>
+#include <iterator>
+
+#include "base/io/read_file.h"
+#include "base/text/saved_text.h"
+#include "model/configuration/past.h"
+#include "ops/session/service.h"
+
+namespace holdfast::cli {
+
+Result<core::Tree> read_database(client::Client& client, const std::string& key, uint32_t depth) {
+  HOLDFAST_TRY(const auto proto, client.read_tree(key, service_timeout, depth));
+  core::Tree tree;
+  HOLDFAST_CHECK(tree.load(proto));
+  return tree;
+}
+
+Result<std::string> read_input(Context& context, const std::string& file) {
+  if (file == "-")
+    return text_of(std::string(std::istreambuf_iterator<char>(context.in), {}), "standard input");
+  HOLDFAST_TRY(std::string bytes, read_file(file));
+  return text_of(std::move(bytes), file);
+}
+
+Result<std::string> read_word(Context& context, const std::string& word) {
+  if (word != "-") return word;
+  HOLDFAST_TRY(const std::string text, read_input(context, word));
+  const std::string line = text.substr(0, text.find_first_of("\r\n"));
+  if (line.empty()) return fail(ErrorCode::invalid_argument, "the first line of standard input is empty");
+  return line;
+}
+
+Status go_back(client::Client& client, uint64_t sequence, const std::string& key, bool applications,
+               core::Tree* tree) {
+  api::HistoryRequest wanted;
+  wanted.set_prefix(key);
+  wanted.set_applications(applications);
+  wanted.set_after(sequence);
+  wanted.set_limit(1000);
+  for (bool more = true; more;) {
+    HOLDFAST_TRY(const auto history, client.history(wanted, service_timeout));
+    if (history.since() > sequence)
+      return fail(ErrorCode::not_found,
+                  "the node that answers does not know the state after update " + std::to_string(sequence) +
+                      ": its history begins with update " + std::to_string(history.since()),
+                  0, "another one may remember more: 'holdfast --node NAME …'");
+    for (const auto& update : history.updates()) core::take_back(update, tree);
+    more = history.more();
+    if (more) wanted.set_before(history.updates().rbegin()->sequence());
+  }
+  return {};
+}
+
+}  // namespace holdfast::cli

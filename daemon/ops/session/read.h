@@ -1,0 +1,25 @@
+// What a verb reads before it decides: the database, and a file that it was given.
+#pragma once
+
+#include <string>
+
+#include "holdfast/client.h"
+#include "model/database/tree.h"
+#include "ops/session/context.h"
+
+namespace holdfast::cli {
+
+// The keys at and below `key`, as far as this user may read them; depth 1: down to its children, 0: all.
+Result<core::Tree> read_database(client::Client& client, const std::string& key = {}, uint32_t depth = 0);
+// "-": standard input.
+Result<std::string> read_input(Context& context, const std::string& file);
+
+// A word that may be a secret: "-" is the first line of standard input, which no list of processes shows.
+Result<std::string> read_word(Context& context, const std::string& word);
+
+// Leads `tree` back to how it was after update `sequence`: the configuration, or the keys of `applications`,
+// at and below `key`. not_found: this node does not remember it.
+Status go_back(client::Client& client, uint64_t sequence, const std::string& key, bool applications,
+               core::Tree* tree);
+
+}  // namespace holdfast::cli

@@ -1,0 +1,72 @@
+#include "ops/session/remote.h"
+
+#include <nlohmann/json.hpp>
+
+#include "base/text/shell_word.h"
+#include "ops/session/output.h"
+
+namespace holdfast::cli {
+namespace {
+
+constexpr const char* answer_mark = "-- holdfast --\n";
+constexpr Duration check_limit = Duration::seconds(30);
+
+Error without_way(const std::string& node, const std::string& what) {
+  return {ErrorCode::unreachable, 0, "ssh does not get to node " + node + ": " + one_line(cut(what, 300)),
+          "'ssh -o BatchMode=yes " + node + " true' has to work without a question; --ssh User=… and " +
+              "~/.ssh/config say how"};
+}
+
+}  // namespace
+
+std::string trimmed(std::string text) {
+  while (!text.empty() && (text.back() == '\n' || text.back() == '\r')) text.pop_back();
+  return text;
+}
+
+std::vector<std::string> Remote::command(const std::string& node,
+                                         const std::vector<std::string>& words) const {
+  // ssh goes by the first value that it gets: nobody is there to answer a question, and the rest may be set.
+  std::vector<std::string> out{"ssh", "-o", "BatchMode=yes"};
+  for (const auto& option : options_) out.insert(out.end(), {"-o", option});
+  for (const char* option :
+       {"ConnectTimeout=10", "ServerAliveInterval=15", "ServerAliveCountMax=4", "LogLevel=ERROR"})
+    out.insert(out.end(), {"-o", option});
+  std::string line;
+  for (const auto& word : words) line += (line.empty() ? "" : " ") + shell_word(word);
+  out.insert(out.end(), {"--", node, line});
+  return out;
+}
+
+Result<std::string> Remote::ask(const std::string& node, const std::string& script, Duration limit) const {
+  const std::string marked = std::string("printf '%s\\n' '-- holdfast --'; ") + script;
+  const ProgramResult done = context_.environment.run(command(node, {"sh", "-c", marked}), limit);
+  if (done.exit_code == 127 && done.output.empty())
+    return fail(ErrorCode::not_found, "there is no program ssh", 0, "apt install openssh-client");
+  const size_t mark = done.output.find(answer_mark);
+  if (done.exit_code == ssh_failed || mark == std::string::npos)
+    return fail(without_way(node, trimmed(done.output)));
+  std::string answer = done.output.substr(mark + std::string(answer_mark).size());
+  if (done.exit_code != 0)
+    return fail(ErrorCode::io, "on node " + node + ": " + one_line(cut(trimmed(answer), 300)));
+  return answer;
+}
+
+Status Remote::check(const std::string& node, const std::string& cluster_id) const {
+  HOLDFAST_TRY(const auto answer,
+               ask(node, "holdfast --json cluster status 2>/dev/null || true", check_limit));
+  const Json status = Json::parse(answer, nullptr, false);
+  const auto text = [&](const char* name) {
+    return status.is_object() && status.contains(name) && status[name].is_string()
+               ? status[name].get<std::string>()
+               : std::string();
+  };
+  if (text("cluster_id") == cluster_id && text("node_name") == node) return {};
+  return fail(ErrorCode::conflict,
+              "ssh leads to another machine for node " + node + ": " +
+                  (text("node_name").empty() ? "no service of the cluster answers there"
+                                             : "node " + one_line(text("node_name")) + " answers there"),
+              0, "~/.ssh/config can say where it is: Host " + node + ", HostName ADDRESS");
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,160 @@
+#include "ops/session/service.h"
+
+#include <iostream>
+#include <nlohmann/json.hpp>
+
+#include "holdfast/elsewhere.h"
+#include "ops/session/output.h"
+
+namespace holdfast::cli {
+
+int report(Context& context, const Error& error, int exit_code) {
+  if (context.json) {
+    print_json(context.err, Json{{"error", std::string(to_string(error.code))},
+                                 {"message", error.message},
+                                 {"errno", error.os_errno},
+                                 {"hint", error.hint},
+                                 {"exit_code", exit_code}});
+    return exit_code;
+  }
+  Error plain = error;
+  plain.hint.clear();
+  context.err << "holdfast: " << plain.text() << "\n";
+  if (!error.hint.empty()) context.err << "  next: " << error.hint << "\n";
+  return exit_code;
+}
+
+int confirm(Context& context, const std::string& question) {
+  if (context.yes) return exit_ok;
+  if (!context.interactive)
+    return report(
+        context,
+        {ErrorCode::invalid_argument, 0, question + ": nobody is there to ask", "repeat it with --yes"},
+        exit_usage);
+  context.err << question << ". Go on? [y/N] " << std::flush;
+  std::string answer;
+  std::getline(context.in, answer);
+  if (answer == "y" || answer == "Y" || answer == "yes") return exit_ok;
+  return report(context, {ErrorCode::cancelled, 0, "nothing was changed", ""});
+}
+
+std::string socket_here(const Context& context) {
+  if (!context.socket.empty()) return context.socket;
+  // Another runtime folder in the configuration means another socket; without a readable file, the usual one.
+  if (!getenv("HOLDFAST_SOCKET"))
+    if (auto config = load_node_config(context.config_path)) return config->socket_path();
+  return client::default_socket();
+}
+
+namespace {
+
+Result<client::Client> connect_here(const Context& context) {
+  return client::Client::connect(socket_here(context), service_timeout, context.program);
+}
+
+void say_who_answers(Context& context, const std::string& node, const std::string& why) {
+  if (std::exchange(context.answered_elsewhere, node) == node) return;
+  const std::string text = "node " + node + " answers, since this one's service does not help: " + why;
+  if (context.json)
+    context.err << Json{{"node", node}, {"notice", text}}.dump(-1, ' ', false, Json::error_handler_t::replace)
+                << "\n";
+  else
+    context.err << "holdfast: " << text << "\n";
+}
+
+}  // namespace
+
+Result<client::Client> connect(Context& context, Whom whom) {
+  if (whom == Whom::here || !context.socket.empty()) return connect_here(context);
+  const client::Wish wish{context.config_path, context.node, whom == Whom::member};
+  std::string why;
+  auto client = client::connect_anywhere(wish, service_timeout, context.program, &why);
+  if (client && context.node.empty() && !client->node().empty())
+    say_who_answers(context, client->node(), why);
+  return client;
+}
+
+std::string own_name(const Context& context, const api::Status& status) {
+  if (context.node.empty() && context.answered_elsewhere.empty()) return status.node_name();
+  auto config = load_node_config(context.config_path);
+  return config ? config->node_name : status.node_name();
+}
+
+int exit_code_of(const Error& error) {
+  switch (error.code) {
+    case ErrorCode::unreachable:
+    case ErrorCode::connection_lost:
+      return exit_unreachable;
+    case ErrorCode::timeout:
+      return exit_timeout;
+    default:
+      return exit_failed;
+  }
+}
+
+int report_service(Context& context, const Error& error) {
+  // With a configuration that it cannot read the service does not start.
+  if (auto config = load_node_config(context.config_path);
+      error.code == ErrorCode::unreachable && !config && config.error().code == ErrorCode::invalid_argument)
+    return report(context, config.error(), exit_unreachable);
+  return report(context, error, exit_code_of(error));
+}
+
+Result<std::vector<api::Property>> parse_properties(const std::vector<std::string>& given,
+                                                    const std::vector<std::string>& unset) {
+  std::vector<api::Property> out;
+  for (const auto& text : given) {
+    auto equals = text.find('=');
+    if (equals == std::string::npos || equals == 0)
+      return fail(
+          ErrorCode::invalid_argument, "'" + text + "' is not Name=Value", 0,
+          "for example RestartThreshold=3, PreferredOwners=n1,n2, 'CommandLine=/usr/bin/app --port 80'");
+    out.emplace_back().set_name(text.substr(0, equals));
+    out.back().set_value(text.substr(equals + 1));
+  }
+  for (const auto& name : unset) {
+    out.emplace_back().set_name(name);
+    out.back().set_unset(true);
+  }
+  return out;
+}
+
+client::Json command_json(const std::string& object, const api::Response& response) {
+  return {{"done", true},
+          {"object", object},
+          {"message", response.message()},
+          {"text", response.text()},
+          {"sequence", response.sequence()}};
+}
+
+int run_command(Context& context, api::Command command, bool waits, const std::string& done,
+                const Remark& where) {
+  auto client = connect(context);
+  if (!client) return report_service(context, client.error());
+  if (waits) command.set_wait_ms(context.wait_seconds * 1000);
+  auto response = client->command(command, service_timeout);
+  if (!response) {
+    Error error = response.error();
+    // What the service refuses is no matter of reaching it, even when a device behind it does not answer.
+    bool answered = client->descriptor() >= 0;
+    if (error.code == ErrorCode::timeout && error.hint.empty())
+      error.hint = "it may still happen: 'holdfast cluster status', 'holdfast events'";
+    return report(context, error,
+                  answered && error.code != ErrorCode::timeout ? exit_failed : exit_code_of(error));
+  }
+  if (context.json) {
+    print_json(context.out, command_json(command.object(), *response));
+    return exit_ok;
+  }
+  bool asked_only = waits && context.wait_seconds == 0;
+  context.out << done;
+  if (asked_only) context.out << ": ordered, not waited for";
+  // A node that was stopped may have been the one that answered; then it has been said all the same.
+  if (where && !asked_only)
+    if (const auto remark = where(*client)) context.out << one_line(*remark);
+  context.out << "\n";
+  if (!response->message().empty()) context.out << "  " << response->message() << "\n";
+  return exit_ok;
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,284 @@
+// How what runs outside is kept in mind, held and ended.
+#include <signal.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/time/clock.h"
+#include "resources/common/containers/engine_sockets.h"
+#include "resources/common/containers/outside.h"
+#include "resources/common/containers/who.h"
+
+namespace holdfast::units {
+namespace {
+
+constexpr Duration systemd_patience = Duration::milliseconds(4000);
+constexpr Duration engine_stop_timeout = Duration::seconds(20);  // on a machine that has much to end
+constexpr Duration unclear_after = Duration::seconds(8);
+constexpr Duration between_looks = Duration::milliseconds(20);
+
+std::string join(const std::vector<std::string>& words) {
+  std::string out;
+  for (const auto& word : words) out += (out.empty() ? "" : " ") + word;
+  return out.size() > 100 ? out.substr(0, 97) + "..." : out;
+}
+
+std::string base_name(const std::string& path) {
+  return path.substr(path.rfind('/') + 1);
+}
+
+// What systemd made it ends, too.
+struct Note {
+  std::string kind, key, detail;
+};
+Note note_of(const std::string& group) {
+  const std::string name = base_name(group);
+  if (name.ends_with(".scope") || name.ends_with(".service"))
+    return {"unit", name, group.substr(ControlGroup::root().size())};
+  return {"cgroup", group, ""};
+}
+// The container may be gone when it is run: that is no failure. Who is told that another removes it waits for
+// that, since its name is taken until then.
+std::vector<std::string> until_done(const std::vector<std::string>& command) {
+  std::vector<std::string> out = {
+      "/bin/sh", "-c", "while \"$@\" 2>&1 | grep -q 'already in progress'; do sleep 0.2; done", "sh"};
+  out.insert(out.end(), command.begin(), command.end());
+  return out;
+}
+Note note_of(const std::vector<std::string>& command) {
+  Note out = {"command", join(command), ""};
+  for (const auto& word : until_done(command)) out.detail += "a" + word + "\n";
+  return out;
+}
+
+void signal_all(const std::map<pid_t, uint64_t>& processes, int number) {
+  for (const auto& [pid, start] : processes)
+    if (runs(pid, start)) ::kill(pid, number);
+}
+
+}  // namespace
+
+void Outside::add(const std::string& group, Group found) {
+  std::lock_guard lock(mutex_);
+  auto [it, fresh] = groups_.try_emplace(group);
+  Group& known = it->second;
+  if (!found.what.empty() || fresh) known.what = found.what.empty() ? base_name(group) : found.what;
+  if (!found.warning.empty()) known.warning = found.warning;
+  if (known.end_command.empty() && !found.end_command.empty()) {
+    known.end_command = found.end_command;
+    const Note note = note_of(known.end_command);
+    owner_.record(note.kind, note.key, note.detail);
+  }
+  if (!fresh) return;
+  const Note note = note_of(group);
+  owner_.record(note.kind, note.key, note.detail);
+  if (frozen_) freeze(group, known, true);
+}
+
+void Outside::add(const ProcessInfo& process) {
+  std::lock_guard lock(mutex_);
+  if (!processes_.emplace(process.pid, process.start_ticks).second) return;
+  owner_.record("process", key_of(process.pid, process.start_ticks), mark_);
+  if (frozen_) ::kill(process.pid, SIGSTOP);
+}
+
+// A container stays in mind: it may have been restarted by hand, and is the same one then.
+void Outside::drop_ended() {
+  std::lock_guard lock(mutex_);
+  std::erase_if(processes_, [&](const auto& process) {
+    if (runs(process.first, process.second)) return false;
+    owner_.forget("process", key_of(process.first, process.second));
+    return true;
+  });
+  std::erase_if(groups_, [&](const auto& known) {
+    if (!container_id(known.first).empty() || ControlGroup::at(known.first).populated()) return false;
+    owner_.forget(note_of(known.first).kind, note_of(known.first).key);
+    return true;
+  });
+}
+
+// systemd may start commands in the group of a service, but not in others.
+void Outside::freeze(const std::string& path, Group& group, bool frozen) {
+  if (!frozen) {
+    if (auto freezer = std::move(group.freezer)) freezer->thaw();
+    if (auto hold = std::move(group.hold)) hold->let_go();
+  } else if (!path.ends_with(".service")) {
+    group.hold = std::make_unique<Hold>(path);
+  } else {
+    group.freezer = std::make_unique<Freezer>(path.substr(ControlGroup::root().size()));
+    (void)group.freezer->freeze();
+  }
+}
+
+// An engine tells of a container only when it runs. Until then it may be the resource's.
+void Outside::hold_unknown() {
+  std::set<std::string> unknown;
+  if (frozen_ && std::any_of(asked_.begin(), asked_.end(), is_open))
+    for (const auto& container : running_containers())
+      for (const auto& asked : asked_)
+        if (asked.request.of == Request::Of::container && is_open(asked) && may_answer(container, asked) &&
+            !told_.contains({asked.client, container.id}))
+          unknown.insert(container.group);
+  std::lock_guard lock(mutex_);
+  if (!frozen_) unknown.clear();  // by now
+  std::erase_if(suspects_, [&](const auto& suspect) {
+    if (unknown.contains(suspect.first)) return false;
+    suspect.second->let_go();
+    return true;
+  });
+  for (const auto& group : unknown)
+    if (!groups_.contains(group) && !suspects_.contains(group) && !is_being_made(group))
+      suspects_.emplace(group, std::make_unique<Hold>(group));
+}
+
+void Outside::freeze_all(bool frozen) {
+  std::lock_guard lock(mutex_);
+  frozen_ = frozen;
+  for (auto& [path, group] : groups_) freeze(path, group, frozen);
+  for (const auto& [path, hold] : suspects_) hold->let_go();
+  suspects_.clear();
+  signal_all(processes_, frozen ? SIGSTOP : SIGCONT);
+}
+
+void Outside::freeze() {
+  freeze_all(true);
+  look();  // what is found now is frozen at once
+  tending_.wake();
+}
+
+void Outside::thaw() {
+  freeze_all(false);
+}
+
+std::string Outside::kill(Duration limit) {
+  const Instant until = boottime_now() + limit;
+  {
+    // Also of one that has ended by itself: whoever was to remove it may have been killed.
+    std::lock_guard lock(mutex_);
+    for (auto& [path, group] : groups_) group.maker_knows = group.end_command.empty();
+  }
+  while (true) {
+    // Asked first: what becomes known after that is killed in the next round.
+    const bool more = expects();
+    const Instant begun = boottime_now();
+    if (more) look();
+    const Duration pause = pause_after(begun, between_looks);
+    kill_known();
+    tell_makers();
+    std::string left = running();
+    if (left.empty() && !more) {
+      forget_all();
+      return left;
+    }
+    if (boottime_now() >= until) return left.empty() ? "what an engine was asked to start" : left;
+    sleep_for(pause);
+  }
+}
+
+void Outside::kill_known() {
+  std::lock_guard lock(mutex_);
+  signal_all(processes_, SIGKILL);
+  for (auto& [path, group] : groups_) {
+    const ControlGroup known = ControlGroup::at(path);
+    if (known.populated()) group.maker_knows = false;
+    known.kill_all();
+    group.freezer.reset();
+    group.hold.reset();
+    (void)known.freeze(false);  // only now: what is held must not run again on its way out
+  }
+}
+
+// So that nobody starts it again, nor keeps its name. It may take long, and nobody waits for the lock: by
+// then everything was killed.
+void Outside::tell_makers() {
+  std::map<std::string, std::vector<std::string>> uninformed;
+  {
+    std::lock_guard lock(mutex_);
+    for (const auto& [path, group] : groups_)
+      if (!group.maker_knows) uninformed[path] = group.end_command;
+  }
+  for (const auto& [path, end_command] : uninformed) {
+    bool told = true;
+    if (path.ends_with(".service"))
+      told =
+          run_program({"systemctl", "stop", "--no-block", "--job-mode=ignore-dependencies", base_name(path)},
+                      systemd_patience)
+              .has_value();
+    if (!end_command.empty()) told = run_program(until_done(end_command), engine_stop_timeout).has_value();
+    std::lock_guard lock(mutex_);
+    if (auto it = groups_.find(path); it != groups_.end()) it->second.maker_knows = told;
+  }
+}
+
+std::string Outside::running() const {
+  std::lock_guard lock(mutex_);
+  std::string out;
+  for (const auto& [path, group] : groups_)
+    if (ControlGroup::at(path).populated() || !group.maker_knows)
+      out += (out.empty() ? "" : ", ") + group.what;
+  for (const auto& [pid, start] : processes_)
+    if (runs(pid, start)) out += (out.empty() ? "" : ", ") + ("pid " + std::to_string(pid));
+  return out;
+}
+
+std::vector<std::string> Outside::units() const {
+  std::lock_guard lock(mutex_);
+  std::vector<std::string> out;
+  for (const auto& [path, group] : groups_)
+    if (path.ends_with(".scope") || path.ends_with(".service")) out.push_back(base_name(path));
+  return out;
+}
+
+void Outside::forget_all() {
+  {
+    std::lock_guard lock(looking_);
+    for (auto& asked : asked_) drop_note(asked);
+  }
+  std::lock_guard lock(mutex_);
+  for (const auto& [path, group] : groups_) {
+    owner_.forget(note_of(path).kind, note_of(path).key);
+    if (!group.end_command.empty()) owner_.forget("command", note_of(group.end_command).key);
+  }
+  for (const auto& [pid, start] : processes_) owner_.forget("process", key_of(pid, start));
+  groups_.clear();
+  processes_.clear();
+}
+
+// The known clients are understood by their command lines. Once is enough: what was started may run for long.
+void Outside::look_for_talkers(Duration age) {
+  if (owner_.group.empty()) return;
+  std::vector<pid_t> heard;
+  for (const auto& [pid, since] : heard_) heard.push_back(pid);
+  for (const auto& [pid, engine] : talk_to_engines(heard, usual_engine_sockets(), age))
+    if (const auto process = read_process(pid); process && !is_client(process->command))
+      talkers_[process->command] = engine;
+}
+
+void Outside::say_unclear() {
+  std::string text;
+  for (const auto& asked : asked_)
+    if (asked.unclear || (asked.missed && boottime_now() > asked.since + unclear_after))
+      text +=
+          (text.empty() ? "" : " ") +
+          ("What '" + join(asked.command_line) +
+           "' started cannot be told from what others start: it would run on when this node is cut off. ") +
+          "To have it held and ended, " + asked.request.advice + ".";
+  for (const auto& [program, engine] : talkers_)
+    text +=
+        (text.empty() ? "" : " ") +
+        ("'" + program + "' talks to " + engine +
+         " by its socket: what it may have that start would run on when this node is cut off. ") +
+        "To have it held and ended, let 'docker run --name', 'podman run --name' or 'virsh start' start it.";
+  std::lock_guard lock(mutex_);
+  for (const auto& [path, group] : groups_)
+    if (!group.warning.empty()) text += (text.empty() ? "" : " ") + group.warning;
+  warning_ = text;
+}
+
+std::string Outside::warning() const {
+  std::lock_guard lock(mutex_);
+  return warning_;
+}
+
+}  // namespace holdfast::units

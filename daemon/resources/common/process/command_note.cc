@@ -1,0 +1,34 @@
+#include "resources/common/process/command_note.h"
+
+#include <sstream>
+
+namespace holdfast::program {
+
+std::string CommandNote::name() const {
+  std::string out;
+  for (const auto& word : argv) out += (out.empty() ? "" : " ") + word;
+  return out;
+}
+
+std::string CommandNote::text() const {
+  std::string out;
+  for (const auto& word : argv) out += "a" + word + "\n";
+  for (const auto& entry : environment) out += "e" + entry + "\n";
+  return out;
+}
+
+Result<CommandNote> CommandNote::parse(const std::string& text) {
+  CommandNote out;
+  std::stringstream lines(text);
+  for (std::string line; std::getline(lines, line);) {
+    const char kind = line.empty() ? '\0' : line[0];
+    if (kind != 'a' && kind != 'e')
+      return fail(ErrorCode::corrupt, "the sweep file has a command that cannot be read");
+    (kind == 'a' ? out.argv : out.environment).push_back(line.substr(1));
+  }
+  if (out.argv.empty() || !out.argv.front().starts_with("/"))
+    return fail(ErrorCode::corrupt, "the sweep file has a command without a program");
+  return out;
+}
+
+}  // namespace holdfast::program

@@ -1,0 +1,249 @@
+#include "resources/common/process/service.h"
+
+#include <signal.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "base/time/clock.h"
+#include "resources/common/process/command_note.h"
+#include "resources/common/process/outside.h"
+
+namespace holdfast::program {
+namespace {
+
+constexpr Duration checks_apart = Duration::milliseconds(1000);
+// A service that has no process and does not run so long after its start never will.
+constexpr Duration settle_max = Duration::milliseconds(1500);
+constexpr Duration between_looks = Duration::milliseconds(200);
+
+// For the sweep file: the mark alone tells whose a process is.
+constexpr const char* any_process = "0 0";
+
+}  // namespace
+
+Result<OnLapse> parse_on_lapse(const std::string& text) {
+  static const std::pair<const char*, OnLapse> known[] = {{"auto", OnLapse::automatic},
+                                                          {"freeze", OnLapse::freeze},
+                                                          {"stop", OnLapse::stop},
+                                                          {"keep", OnLapse::keep}};
+  for (const auto& [name, value] : known)
+    if (text == name) return value;
+  return fail(ErrorCode::invalid_argument,
+              "the property OnLeaseLapse = '" + text + "' is none of auto, freeze, stop, keep");
+}
+
+Result<std::string> Service::online(const sdk::Context& context, int*) {
+  HOLDFAST_TRY(Plan made, plan(context));
+  Lock actions = wait_for_action();
+  if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
+  HOLDFAST_CHECK(prepare(context, std::move(made)));
+  HOLDFAST_CHECK(end_earlier());
+  HOLDFAST_CHECK(start());
+  settle_outside(host_, *outside_, warning_);
+  if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
+  begin_watch();
+  return plan_->what + " runs.";
+}
+
+// Everything that it could leave behind is on record before it is begun.
+Status Service::prepare(const sdk::Context& context, Plan made) {
+  {
+    std::lock_guard lock(mutex_);
+    plan_ = std::make_shared<const Plan>(std::move(made));
+    tree_ = {0, fresh_mark(), ControlGroup::make(plan_->control_group, context.resource())};
+    orphans_ = std::make_shared<Orphans>();
+    outside_ = look_outside(host_, tree_);
+    start_group_ = 0;
+    running_ = false;
+  }
+  stop_failed_ = false;
+  checked_at_.assign(plan_->checks.size(), boottime_now());
+  HOLDFAST_CHECK(host_.record("process", any_process, tree_.mark));
+  if (!tree_.control_group.path().empty()) HOLDFAST_CHECK(host_.record("cgroup", tree_.control_group.path()));
+  CommandNote note{plan_->stop.argv, plan_->stop.environment};
+  if (!plan_->stop.limit_name.empty())
+    note.environment.push_back(plan_->stop.limit_name + "=" + std::to_string(CommandNote::limit.ms()));
+  return host_.record("command", note.name(), note.text());
+}
+
+// What runs already was started by somebody else: it could neither be frozen nor killed exactly.
+Status Service::end_earlier() {
+  const Status probed =
+      check(plan_->probe, host_.pending("Looking whether " + plan_->what + " runs already."));
+  if (!probed) switch (probed.error().code) {
+      case ErrorCode::not_found:
+        return {};
+      case ErrorCode::invalid_argument:
+      case ErrorCode::permission:
+      case ErrorCode::unsupported:
+      case ErrorCode::cancelled:
+      case ErrorCode::timeout:
+        return probed;
+      default:
+        break;
+    }
+  host_.warn(plan_->what +
+             (probed ? " runs already, and was not started by the cluster"
+                     : " is neither running nor stopped (" + probed.error().text() + ")") +
+             ": it is stopped, then started");
+  return stop(plan_->stop.limit, host_.pending("Stopping what ran already of " + plan_->what + "."));
+}
+
+Status Service::start() {
+  const Instant until = boottime_now() + plan_->start.limit;
+  HOLDFAST_TRY(output_, Output::make([host = host_](const std::string& line) { host.info(line); }));
+  HOLDFAST_TRY(auto end,
+               run(Verb::start, plan_->start, *output_, host_.pending("Starting " + plan_->what + ".")));
+  HOLDFAST_CHECK(plan_->judge(Verb::start, end));
+  HOLDFAST_CHECK(await_running(until));
+  std::lock_guard lock(mutex_);
+  running_ = true;
+  return {};
+}
+
+// Some return from "start" before the service answers.
+Status Service::await_running(Instant until) {
+  const GoOn go_on = host_.pending("Waiting until " + plan_->what + " runs.");
+  for (const Instant begun = boottime_now(); go_on();) {
+    const Status alive = check(plan_->checks.front(), go_on);
+    if (alive || alive.error().code != ErrorCode::not_found) return alive;
+    const Instant now = boottime_now();
+    if (now >= until || (now - begun > settle_max && !has_daemons()))
+      return fail(ErrorCode::io, plan_->what + " was started, but does not run: " + alive.error().text(), 0,
+                  "see the journal of this node");
+    host_.sleep(between_looks);
+  }
+  return fail(ErrorCode::cancelled, "terminate overtook online");
+}
+
+Result<ActionEnd> Service::run(Verb verb, const Call& call, Output& output, const GoOn& go_on) {
+  ProgramSettings settings{call.argv, call.environment, "/", "", tree_.mark};
+  if (!call.limit_name.empty())
+    settings.environment.push_back(call.limit_name + "=" + std::to_string(call.limit.ms()));
+  pid_t direct = 0;
+  ActionHooks hooks;
+  hooks.admit = [&](pid_t child) { return admit(direct = child, verb); };
+  hooks.meanwhile = [&] { orphans_->tend(tree_, direct); };
+  hooks.leave = [&] {
+    orphans_->tend(tree_, direct);  // a quick verb has ended before anybody waited for it
+    std::lock_guard lock(mutex_);
+    action_ = 0;
+  };
+  hooks.go_on = go_on;
+  hooks.paused = [&] { return frozen(); };
+  static constexpr const char* names[] = {"start", "stop", "check"};
+  return run_action(std::move(settings), output, call.limit,
+                    std::string(names[static_cast<int>(verb)]) + " of " + plan_->what, hooks);
+}
+
+Status Service::check(const Call& call, const GoOn& go_on) {
+  HOLDFAST_TRY(auto output, Output::make({}));
+  HOLDFAST_TRY(auto end, run(Verb::check, call, *output, go_on));
+  return plan_->judge(Verb::check, end);
+}
+
+Status Service::stop(Duration limit, const GoOn& go_on) {
+  Call call = plan_->stop;
+  call.limit = limit;
+  HOLDFAST_TRY(auto output, Output::make([host = host_](const std::string& line) { host.info(line); }));
+  HOLDFAST_TRY(auto end, run(Verb::stop, call, *output, go_on));
+  return plan_->judge(Verb::stop, end);
+}
+
+Result<sdk::Ended> Service::offline() {
+  watching_ = false;
+  Lock actions = wait_for_action();
+  if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook offline");
+  end_watch();
+  if (!plan_) return sdk::Ended{};
+  if (const Status stopped = stop(plan_->stop.limit, host_.pending("Stopping " + plan_->what + "."));
+      !stopped) {
+    stop_failed_ = true;
+    return fail(stopped.error());
+  }
+  HOLDFAST_CHECK(kill_all());
+  forget();
+  return sdk::Ended{};
+}
+
+Status Service::is_alive() {
+  Lock actions = wait_for_action();
+  if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook the check");
+  if (!plan_) return fail(ErrorCode::not_found, "It does not run.");
+  warning_.tell(host_, *outside_);
+  return check(due_check(), [this] { return !host_.cancelled(); });
+}
+
+// The usual check; a deeper one when its time has come.
+const Call& Service::due_check() {
+  const Instant now = boottime_now();
+  for (size_t i = plan_->checks.size() - 1; i > 0; --i) {
+    if (now - checked_at_[i] < plan_->checks[i].every) continue;
+    checked_at_[i] = now;
+    return plan_->checks[i];
+  }
+  return plan_->checks.front();
+}
+
+// Empty when terminate came meanwhile.
+Service::Lock Service::wait_for_action() const {
+  Lock lock(actions_, std::defer_lock);
+  while (!host_.cancelled() && !lock.try_lock_for(std::chrono::milliseconds(20))) {
+  }
+  return lock;
+}
+
+void Service::forget() {
+  host_.forget("process", any_process);
+  host_.forget("command", CommandNote{plan_->stop.argv, {}}.name());
+  if (!tree_.control_group.path().empty()) host_.forget("cgroup", tree_.control_group.path());
+  output_.reset();
+  std::lock_guard lock(mutex_);
+  outside_.reset();
+  tree_.control_group.remove();
+  tree_ = {};
+  plan_.reset();
+  running_ = false;
+}
+
+// A daemon that ends is no failure by itself (a helper of "start" may end late): the usual check decides.
+void Service::watch() {
+  while (watching_) {
+    if (!orphans_->take_ended()) {
+      if (!orphans_->await()) return;
+      orphans_->tend(tree_, [this] {
+        std::lock_guard lock(mutex_);
+        return action_;
+      }());
+      continue;
+    }
+    Lock actions(actions_, std::defer_lock);
+    while (watching_ && !actions.try_lock_for(std::chrono::milliseconds(20))) {
+    }
+    if (!watching_) return;
+    const Status alive = check(plan_->checks.front(), [this] { return watching_ && !host_.cancelled(); });
+    actions.unlock();
+    if (!alive && watching_ && !held_) host_.failed(alive.error().text());
+    // Whose processes come and go all the time is not checked all the time.
+    for (const Instant until = boottime_now() + checks_apart; watching_ && boottime_now() < until;)
+      usleep(20'000);
+  }
+}
+
+void Service::begin_watch() {
+  watching_ = true;
+  watch_ = std::make_unique<std::thread>([this] { watch(); });
+}
+
+void Service::end_watch() {
+  watching_ = false;
+  if (!watch_) return;
+  orphans_->stop();
+  watch_->join();
+  watch_.reset();
+}
+
+}  // namespace holdfast::program

@@ -1,0 +1,132 @@
+// How a service is held and ended by force.
+#include <signal.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <chrono>
+
+#include "base/time/clock.h"
+#include "resources/common/process/service.h"
+
+namespace holdfast::program {
+namespace {
+
+constexpr Duration orderly_limit = Duration::milliseconds(3500);
+// On a machine that has anything to spare both take milliseconds.
+constexpr Duration kill_limit = Duration::milliseconds(3000);
+constexpr Duration action_limit = Duration::milliseconds(4000);  // a verb that is under way is killed, too
+
+}  // namespace
+
+Result<sdk::Ended> Service::terminate() {
+  watching_ = false;
+  if (held_) {  // a verb that is frozen does not notice that it is unwanted
+    std::lock_guard lock(mutex_);
+    if (action_ != 0) kill(action_, SIGKILL);
+  }
+  Lock actions(actions_, std::defer_lock);
+  if (!actions.try_lock_for(std::chrono::milliseconds(action_limit.ms())))
+    return fail(ErrorCode::busy,
+                "a verb of its executable was killed but does not end (it waits for a device)");
+  end_watch();
+  if (!plan_) {
+    held_ = false;
+    return sdk::Ended{};
+  }
+  return stop_by_force();
+}
+
+// First in an orderly way, as long as this node may act and nothing says that it does not work. What runs
+// then is killed. Its own "stop" has to take away what is no process, and finds nobody any more who resists.
+Result<sdk::Ended> Service::stop_by_force() {
+  Status stopped;
+  const bool may_act = !held_ && !stop_failed_ && host_.lease_valid();
+  if (may_act) stopped = stop(orderly_limit, [this] { return host_.lease_valid(); });
+  const Status killed = kill_all();
+  held_ = false;
+  HOLDFAST_CHECK(killed);
+  if (!may_act || !stopped) stopped = stop(plan_->stop.limit, {});
+  HOLDFAST_CHECK(kill_all());
+  std::string text;
+  if (!stopped) {
+    if (const Status alive = check(plan_->probe, {}); alive || alive.error().code != ErrorCode::not_found)
+      return fail(ErrorCode::busy,
+                  plan_->what + " cannot be stopped: " + stopped.error().text() + "; " +
+                      (alive ? "it still runs" : alive.error().text()),
+                  0, "stop it by hand on this node");
+    text = "It was ended by force: " + stopped.error().text();
+  }
+  forget();
+  return sdk::Ended{text, false};
+}
+
+Status Service::kill_all() {
+  const Instant begun = boottime_now(), until = begun + kill_limit;
+  outside_->look();  // as long as those run who can tell what is theirs
+  bool dead = tree_.kill_and_wait(kill_limit);
+  // "stop" must not find a zombie and wait for it to end.
+  while (dead && orphans_->tend(tree_, 0) > 0 && (dead = boottime_now() < until)) let_killed_end(begun);
+  std::string who = outside_->kill(kill_limit);
+  if (dead && who.empty()) return {};
+  for (const auto& process : tree_.processes()) who += (who.empty() ? "" : ", ") + describe(process);
+  return fail(ErrorCode::busy,
+              "processes of " + plan_->what + " were killed but do not end (they wait for a device): " + who);
+}
+
+// Between fork and exec.
+Status Service::admit(pid_t child, Verb verb) {
+  std::lock_guard lock(mutex_);
+  action_ = child;
+  if (verb == Verb::start) start_group_ = child;
+  const ControlGroup& group = tree_.control_group;
+  const bool grouped = !group.path().empty() && group.add(child);
+  if (!frozen()) return {};
+  if (!grouped || !group.freeze(true)) kill(child, SIGSTOP);
+  return {};
+}
+
+bool Service::has_daemons() const {
+  const auto processes = tree_.processes();
+  return !outside_->running().empty() || std::any_of(processes.begin(), processes.end(), [&](const auto& p) {
+    return p.group != start_group_ && p.group != action_;
+  });
+}
+
+Status Service::freeze(bool frozen) {
+  if (action_ != 0 && tree_.control_group.path().empty()) kill(action_, frozen ? SIGSTOP : SIGCONT);
+  HOLDFAST_CHECK(tree_.freeze(frozen));
+  frozen ? outside_->freeze() : outside_->thaw();
+  return {};
+}
+
+Status Service::hold() {
+  std::lock_guard lock(mutex_);
+  held_ = true;
+  if (!plan_) return {};  // what begins now is frozen by admit()
+  const bool begun = start_group_ != 0;
+  switch (plan_->on_lapse) {
+    case OnLapse::keep:
+      return {};
+    case OnLapse::stop:
+      if (begun) return fail(ErrorCode::unsupported, plan_->what + " is stopped then (OnLeaseLapse)");
+      break;
+    case OnLapse::automatic:
+      if (begun && !running_)
+        return fail(ErrorCode::unsupported, plan_->what + " was being started: what it has is not known");
+      if (begun && !has_daemons())
+        return fail(ErrorCode::unsupported, plan_->what + " has no daemon that could be frozen");
+      break;
+    case OnLapse::freeze:
+      break;
+  }
+  return freeze(true);
+}
+
+Status Service::release() {
+  std::lock_guard lock(mutex_);
+  held_ = false;
+  if (!plan_ || plan_->on_lapse == OnLapse::keep) return {};
+  return freeze(false);
+}
+
+}  // namespace holdfast::program

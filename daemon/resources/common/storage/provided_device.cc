@@ -1,0 +1,95 @@
+#include "resources/common/storage/provided_device.h"
+
+#include <filesystem>
+#include <vector>
+
+#include "base/disk_identity.h"
+#include "base/io/file_io.h"
+#include "base/text/shell_word.h"
+#include "fs-hooks/mounts/mounts.h"
+#include "iscsi/block/disk_name.h"
+#include "iscsi/block/partitions.h"
+#include "kmod/user/gate.h"
+
+namespace holdfast::storage {
+namespace {
+
+// The values that a physical-disk publishes.
+struct ProvidedDisk {
+  std::string device, identity;
+  disk::Partitions partitions;
+};
+
+std::vector<ProvidedDisk> provided_disks(const sdk::Context& context) {
+  std::vector<ProvidedDisk> disks;
+  for (const std::string prefix : {"", "Indirect"}) {
+    const auto values = [&](const char* name) {
+      return context.all_provided((prefix + name).c_str(), "physical-disk");
+    };
+    auto devices = values("Device"), identities = values("Identity"), partitions = values("Partitions");
+    identities.resize(devices.size());
+    partitions.resize(devices.size());
+    for (size_t i = 0; i < devices.size(); ++i)
+      disks.push_back({devices[i], identities[i], disk::read_partitions(partitions[i])});
+  }
+  return disks;
+}
+
+// The kernel's names of a disk and of its partitions would bypass the write gate.
+std::string published_name(const std::vector<ProvidedDisk>& disks, const std::string& configured) {
+  const auto identity = disk::identify(configured);
+  for (const auto& provided : disks) {
+    const auto partition = provided.partitions.find(disk::partition_meant(configured, provided.identity));
+    if (partition != provided.partitions.end()) return partition->second;
+    if (identity && same_disk(*identity, provided.identity)) return provided.device;
+  }
+  return configured;
+}
+
+// Follows partitions, device mapper and MD down to the disks. `entry` is a block device in /sys.
+Status check_stack(const std::string& entry, const std::vector<ProvidedDisk>& disks, bool* bypasses_gate) {
+  std::error_code error;
+  const std::filesystem::path real = std::filesystem::canonical(entry, error);
+  if (error) return fail(ErrorCode::io, "Cannot read " + entry, error.value());
+  const std::string name = real.filename(), identity = disk::identity_of("/sys", name);
+  for (const auto& provided : disks) {
+    if (provided.device == "/dev/" + name) return {};
+    if (identity.empty() || !same_disk(identity, provided.identity)) continue;
+    *bypasses_gate |= gates::is_gate_name(disk::attribute(disk::block_folder(provided.device) + "/dm/name"));
+    return {};
+  }
+  if (!disk::attribute(real / "partition").empty())
+    return check_stack(real.parent_path(), disks, bypasses_gate);
+  HOLDFAST_TRY(const auto lower, list_directory(real / "slaves"));
+  if (lower.empty())
+    return fail(ErrorCode::foreign, "/dev/" + name + " is not a disk that the resource depends on");
+  for (const auto& device : lower)
+    HOLDFAST_CHECK(check_stack(real / "slaves" / device, disks, bypasses_gate));
+  return {};
+}
+
+}  // namespace
+
+Result<ProvidedDevice> provided_device(const sdk::Context& context, const std::string& configured) {
+  const auto disks = provided_disks(context);
+  if (disks.empty()) return ProvidedDevice{configured, ""};
+  ProvidedDevice found{published_name(disks, configured), ""};
+  HOLDFAST_TRY(const dev_t number, fs::block_device_number(found.node));
+  bool bypasses_gate = false;
+  if (const Status checked =
+          check_stack("/sys/dev/block/" + fs::device_number_text(number), disks, &bypasses_gate);
+      !checked)
+    return fail(checked.error().code, "Cannot use device " + configured + ": " + checked.error().text(), 0,
+                "Use a name in /dev/disk/by-id, or add the disk to Dependencies. Show the disks of the "
+                "device: lsblk -s -o NAME,WWN " +
+                    shell_word(configured));
+  if (bypasses_gate)
+    found.warning = "Device " + configured +
+                    " bypasses the write gate of its disk, so its writes are not blocked during a regroup";
+  else if (disks.size() > 1 && configured.starts_with("/dev/sd"))
+    found.warning =
+        "Device " + configured + " may be a different disk on the next node. Use a name in /dev/disk/by-id";
+  return found;
+}
+
+}  // namespace holdfast::storage

@@ -1,0 +1,63 @@
+#include "resources/common/systemd/end.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+
+#include "base/time/clock.h"
+#include "resources/common/containers/control_group.h"
+#include "resources/common/systemd/bus.h"
+#include "resources/common/systemd/latch.h"
+#include "resources/common/systemd/unit.h"
+
+namespace holdfast::units {
+namespace {
+
+// At first, since processes have to be killed again and again meanwhile. A busy machine takes longer.
+constexpr Duration first_patience = Duration::milliseconds(200);
+constexpr Duration most_patience = Duration::milliseconds(2000);
+
+// Now, whoever it has an order with; it takes back a start that waits, and a restart by systemd's own
+// Restart=.
+void stop_now(const Unit& unit, Duration patience) {
+  if (!has_ended(unit)) (void)Bus::shared().begin_job("StopUnit", unit.name, "ignore-dependencies", patience);
+}
+
+// True when none of them can start the unit again.
+bool triggers_ended(const Unit& unit, Duration patience) {
+  bool ended = true;
+  for (const auto& name : unit.triggered_by) {
+    auto trigger = read_state(name, patience);
+    if (trigger) stop_now(*trigger, patience);
+    ended = ended && trigger && has_ended(*trigger);
+  }
+  return ended;
+}
+
+}  // namespace
+
+Status end_at_once(const std::string& name, const std::string& control_group, Duration limit) {
+  const Instant until = boottime_now() + limit;
+  std::string known = control_group;
+  for (Duration patience = first_patience;; patience = std::min(patience * 2, most_patience)) {
+    ControlGroup group(known);
+    group.kill_all();
+    (void)group.freeze(false);  // only now: what is held must not run again on its way out
+    auto unit = read_state(name, patience);
+    if (unit && !unit->control_group.empty()) known = unit->control_group;
+    if (unit && triggers_ended(*unit, patience) && has_ended(*unit) && !ControlGroup(known).populated()) {
+      if (unit->active == "failed") (void)reset_failed(name, patience);
+      return lift_latch(name, std::max(until - boottime_now(), patience));
+    }
+    if (unit) stop_now(*unit, patience);
+    if (boottime_now() >= until)
+      return fail(ErrorCode::busy,
+                  unit ? name + " was killed and is still " + unit->active + " (" + unit->sub +
+                             "): one of its processes waits for a device"
+                       : "the processes of " + name +
+                             " were killed, but systemd does not answer: " + unit.error().text());
+    usleep(5000);
+  }
+}
+
+}  // namespace holdfast::units

@@ -1,0 +1,120 @@
+#include "resources/common/systemd/needs.h"
+
+#include <fcntl.h>
+#include <linux/openat2.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <filesystem>
+#include <map>
+#include <sstream>
+
+#include "base/crc32c.h"
+#include "resources/common/systemd/bus.h"
+
+namespace holdfast::units {
+namespace {
+
+constexpr size_t file_bytes_max = 64 << 10, fingerprint_bytes_max = 3000;
+constexpr const char* elsewhere = "mounted";
+
+// systemd needs no entry for a user or group that is given as one.
+std::string unless_number(const std::string& text) {
+  return text.find_first_not_of("0123456789") == std::string::npos ? "" : text;
+}
+
+// A secret is often kept by its folder alone.
+bool all_may_reach(int file) {
+  std::error_code error;
+  auto path = std::filesystem::read_symlink("/proc/self/fd/" + std::to_string(file), error);
+  for (struct stat folder{}; path.has_relative_path();) {
+    path = path.parent_path();
+    if (stat(path.c_str(), &folder) != 0 || (folder.st_mode & S_IXOTH) == 0) return false;
+  }
+  return !error;
+}
+
+// Empty: it is not there, or not of the installed system. No mount is entered: it may be the group's, and
+// hang.
+std::string checksum_of(const std::string& path) {
+  const std::string top = path.substr(0, 5);
+  if (top != "/etc/" && top != "/usr/") return {};
+  const int folder = open(top.c_str(), O_PATH | O_CLOEXEC);
+  open_how how{.flags = O_RDONLY | O_CLOEXEC | O_NONBLOCK, .mode = 0, .resolve = RESOLVE_NO_XDEV};
+  const auto file =
+      static_cast<int>(syscall(SYS_openat2, folder, path.c_str() + top.size(), &how, sizeof how));
+  const int error = errno;
+  close(folder);
+  if (file < 0) return error == ENOENT ? "" : elsewhere;
+  struct stat about {};
+  std::string text(file_bytes_max, 0);
+  const bool open_to_all = fstat(file, &about) == 0 && (about.st_mode & S_IROTH) != 0 && all_may_reach(file);
+  const ssize_t size = open_to_all ? read(file, text.data(), text.size()) : -1;
+  close(file);
+  return size < 0 ? "private" : std::to_string(crc32c(text.data(), static_cast<size_t>(size)));
+}
+
+std::map<std::string, std::string> checksums_in(const std::string& fingerprint) {
+  std::map<std::string, std::string> out;
+  std::istringstream items(fingerprint);
+  for (std::string item; items >> item;)
+    if (const size_t colon = item.find(':'); colon != std::string::npos)
+      out[item.substr(colon + 1)] = item.substr(0, colon);
+  return out;
+}
+
+}  // namespace
+
+Result<Needs> read_needs(const std::string& name, Duration limit) {
+  HOLDFAST_TRY(Properties all, Bus::shared().all_properties(object_of(name), limit));
+  Needs out;
+  for (const auto& unit : all["Requires"].list)
+    if (unit.ends_with(".service") || unit.ends_with(".socket")) out.units.push_back(unit);
+  if (all["DynamicUser"].number == 0) {
+    out.user = unless_number(all["User"].text);
+    out.group = unless_number(all["Group"].text);
+  }
+  const auto add = [](const std::vector<std::string>& paths, std::vector<std::string>& to) {
+    for (const auto& path : paths)
+      if (path.starts_with("/") && path.find_first_of("*?[") == std::string::npos) to.push_back(path);
+  };
+  add(all["EnvironmentFiles"].list, out.paths);
+  if (!all["RootDirectory"].text.empty() || !all["RootImage"].text.empty()) return out;
+  add({all["WorkingDirectory"].text}, out.paths);
+  for (const char* commands : {"ExecStartPre", "ExecStart", "ExecStartPost"})
+    add(all[commands].list, out.programs);
+  return out;
+}
+
+Result<std::string> fingerprint(const std::string& name, Duration limit) {
+  const Bus::Names names = {{"org.freedesktop.systemd1.Unit", "FragmentPath"},
+                            {"org.freedesktop.systemd1.Unit", "DropInPaths"},
+                            {"org.freedesktop.systemd1.Service", "EnvironmentFiles"}};
+  HOLDFAST_TRY(Properties all, Bus::shared().properties(object_of(name), names, limit));
+  std::vector<std::string> paths{all["FragmentPath"].text};
+  for (const char* more : {"DropInPaths", "EnvironmentFiles"})
+    paths.insert(paths.end(), all[more].list.begin(), all[more].list.end());
+  std::string out;
+  for (std::string& path : paths) {
+    if (path.starts_with("-")) path.erase(0, 1);
+    if (path.starts_with("/lib/")) path.insert(0, "/usr");  // as newer releases of systemd call the same file
+    const std::string checksum = checksum_of(path);
+    if (!checksum.empty() && out.size() < fingerprint_bytes_max)
+      out.append(out.empty() ? "" : " ").append(checksum).append(":").append(path);
+  }
+  return out;
+}
+
+std::string difference(const std::string& owners, const std::string& here) {
+  auto own = checksums_in(here);
+  for (const auto& [path, checksum] : checksums_in(owners)) {
+    const auto found = own.extract(path);
+    if (checksum == elsewhere) continue;
+    if (!found) return "the owner has " + path + ", and this node does not";
+    if (found.mapped() != checksum) return path + " differs from the owner's";
+  }
+  return own.empty() ? "" : "this node has " + own.begin()->first + ", and the owner does not";
+}
+
+}  // namespace holdfast::units

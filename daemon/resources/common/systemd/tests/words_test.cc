@@ -1,0 +1,98 @@
+#include "resources/common/systemd/words.h"
+
+#include <gtest/gtest.h>
+#include <sys/wait.h>
+
+#include "resources/common/containers/control_group.h"
+#include "resources/common/systemd/latch.h"
+
+namespace holdfast::units {
+namespace {
+
+Unit unit(const std::string& active, const std::string& result, int code = 0, int status = 0) {
+  Unit out;
+  out.name = "db.service";
+  out.load = "loaded";
+  out.active = active;
+  out.sub = "dead";
+  out.result = result;
+  out.exit_code = code;
+  out.exit_status = status;
+  return out;
+}
+
+bool says(const std::string& text, const std::string& part) {
+  return text.find(part) != std::string::npos;
+}
+
+TEST(Words, NamesOfServices) {
+  EXPECT_EQ(service_name("nginx").value(), "nginx.service");
+  EXPECT_EQ(service_name("nginx.service").value(), "nginx.service");
+  EXPECT_EQ(service_name("postgresql@15-main").value(), "postgresql@15-main.service");
+  EXPECT_EQ(service_name("org.example.thing").value(), "org.example.thing.service");
+  for (const char* bad : {"", ".service", "a b", "../x", "@x", "ä", "x/y"})
+    EXPECT_FALSE(service_name(bad)) << bad;
+  EXPECT_FALSE(service_name(std::string(300, 'x')));
+  EXPECT_TRUE(says(service_name("web.socket").error().text(), "socket"));
+  EXPECT_TRUE(says(service_name("postgresql@").error().text(), "template"));
+}
+
+TEST(Words, WhatCannotBeStarted) {
+  Unit u = unit("inactive", "success");
+  EXPECT_TRUE(usable(u));
+  u.load = "not-found";
+  EXPECT_TRUE(says(usable(u).error().text(), "does not exist on this node"));
+  u.load = "masked";
+  EXPECT_TRUE(says(usable(u).error().text(), "systemctl unmask db.service"));
+  u.load = "bad-setting";
+  EXPECT_TRUE(says(usable(u).error().text(), "systemctl status db.service"));
+}
+
+TEST(Words, WhatStartsAtBoot) {
+  Unit u = unit("inactive", "success");
+  EXPECT_TRUE(not_at_boot(u, {}));
+  u.file_state = "enabled";
+  EXPECT_TRUE(says(not_at_boot(u, {"multi-user.target"}).error().text(), "(systemctl disable db.service)"));
+  u.file_state = "static";
+  std::string text = not_at_boot(u, {"all.service", "multi-user.target"}).error().text();
+  EXPECT_TRUE(says(text, "started by all.service, which is started by multi-user.target")) << text;
+}
+
+TEST(Words, WhyItIsNotUp) {
+  std::string text = what_happened(unit("failed", "exit-code", CLD_EXITED, 3));
+  EXPECT_TRUE(says(text, "exited with status 3 (Result=exit-code). See: journalctl -u db.service")) << text;
+  text = what_happened(unit("deactivating", "signal", CLD_KILLED, 9));
+  EXPECT_TRUE(says(text, "killed by signal 9 (KILL)")) << text;
+  text = what_happened(unit("failed", "timeout"));
+  EXPECT_TRUE(says(text, "longer than its unit allows")) << text;
+  text = what_happened(unit("failed", "exit-code"));
+  EXPECT_TRUE(says(text, "one of its commands did")) << text;
+  text = what_happened(unit("inactive", "success", CLD_EXITED, 0));
+  EXPECT_TRUE(says(text, "RemainAfterExit")) << text;
+  text = what_happened(unit("inactive", "success"));
+  EXPECT_TRUE(says(text, "outside the cluster")) << text;
+  Unit skipped = unit("inactive", "success");
+  skipped.condition = false;
+  EXPECT_TRUE(says(what_happened(skipped), "Condition"));
+  EXPECT_TRUE(says(what_happened(unit("active", "success")), "Restart="));
+}
+
+TEST(Words, WhereAUnitWillHaveItsControlGroup) {
+  Unit u = unit("inactive", "success");
+  for (auto [slice, path] : {std::pair{"system.slice", "/system.slice/db.service"},
+                             std::pair{"system-post.slice", "/system.slice/system-post.slice/db.service"},
+                             std::pair{"-.slice", "/db.service"}}) {
+    u.slice = slice;
+    EXPECT_EQ(control_group_of(u), path);
+  }
+  u.control_group = "/elsewhere";
+  EXPECT_EQ(control_group_of(u), "/elsewhere");
+}
+
+TEST(Words, ALatchHasANameOfItsOwn) {
+  EXPECT_EQ(latch_name("a.service"), "holdfast-a_2eservice.slice");
+  EXPECT_NE(latch_name("a-b.service"), latch_name("a_b.service"));
+}
+
+}  // namespace
+}  // namespace holdfast::units

@@ -1,0 +1,21 @@
+// What people write and read about units. Pure.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/error.h"
+#include "resources/common/systemd/unit.h"
+
+namespace holdfast::units {
+
+// "nginx" → "nginx.service". invalid_argument: what cannot be the name of a service, or is one of a template.
+Result<std::string> service_name(const std::string& text);
+// That the unit cannot be started at all, and what to do.
+Status usable(const Unit& unit);
+// That it would be started at boot too, beside the cluster. `chain`: by whom, from started_at_boot().
+Status not_at_boot(const Unit& unit, const std::vector<std::string>& chain);
+// Why a unit is not up, as a sentence with the exit status and where to read more.
+std::string what_happened(const Unit& unit);
+
+}  // namespace holdfast::units

@@ -1,0 +1,286 @@
+// Resource type filesystem: mounts, checks, and dismounts in bounded time, whoever holds it.
+#include <errno.h>
+#include <sys/mount.h>
+#include <unistd.h>
+
+#include <cstdlib>
+#include <filesystem>
+#include <mutex>
+
+#include "base/text/shell_word.h"
+#include "base/time/clock.h"
+#include "fs-hooks/dismount/dismount.h"
+#include "fs-hooks/mounts/device_tag.h"
+#include "fs-hooks/mounts/fstab.h"
+#include "health.h"
+#include "iscsi/block/partitions.h"
+#include "mount_options.h"
+#include "prepare.h"
+#include "resources/common/storage/provided_device.h"
+#include "sdk/plugin.h"
+#include "sdk/preflight.h"
+
+namespace holdfast::files {
+namespace {
+
+constexpr Duration statfs_limit = Duration::milliseconds(5000);
+constexpr Duration terminate_flush = Duration::milliseconds(1500);
+constexpr Duration terminate_take = Duration::milliseconds(300);
+constexpr Duration terminate_kill = Duration::milliseconds(500);
+constexpr Duration gone_patience = Duration::milliseconds(500);
+constexpr int corrupted_errno = EUCLEAN;  // what ext4 and xfs answer for a damaged file system
+
+struct Settings {
+  std::string device;       // "" = from the provider
+  std::string mount_point;  // as the kernel writes it
+  std::string type;
+  MountOptions options;
+  bool check = true;
+  Duration mount_limit, check_limit, ask, take, kill, flush;
+
+  static Result<Settings> read(const sdk::Context& context) {
+    Settings s;
+    s.device = context.text("Device");
+    HOLDFAST_TRY(const std::string point, context.required("MountPoint"));
+    if (point.starts_with("/")) s.mount_point = fs::real_path(point);
+    if (s.mount_point.empty() || s.mount_point == "/")
+      return fail(ErrorCode::invalid_argument,
+                  "the property MountPoint = '" + point + "' must be an absolute path below /");
+    s.type = context.text("FileSystemType", "auto");
+    if (s.type != "auto" && s.type != "ext4" && s.type != "xfs")
+      return fail(ErrorCode::invalid_argument,
+                  "the property FileSystemType = '" + s.type + "' is none of auto, ext4, xfs");
+    s.options = parse_mount_options(context.text("MountOptions"));
+    HOLDFAST_TRY(s.check, context.boolean("CheckOnMount", true));
+    HOLDFAST_TRY(s.mount_limit, context.milliseconds("MountTimeout", 60000, 100, 3600000));
+    HOLDFAST_TRY(s.check_limit, context.milliseconds("CheckTimeout", 600000, 100, 86400000));
+    HOLDFAST_TRY(s.ask, context.milliseconds("HolderNotice", 1000, 0, 600000));
+    HOLDFAST_TRY(s.take, context.milliseconds("HolderTake", 1000, 0, 600000));
+    HOLDFAST_TRY(s.kill, context.milliseconds("HolderKill", 1000, 0, 600000));
+    HOLDFAST_TRY(s.flush, context.milliseconds("FlushTimeout", 120000, 100, 3600000));
+    return s;
+  }
+};
+
+class Filesystem : public sdk::Instance {
+ public:
+  static Result<std::unique_ptr<Filesystem>> open(sdk::Host host, const sdk::Context& context) {
+    HOLDFAST_CHECK(Settings::read(context).map([](auto&&) {}));
+    return std::unique_ptr<Filesystem>(new Filesystem(host));
+  }
+  ~Filesystem() override { (void)terminate(); }
+
+  Result<std::string> online(const sdk::Context& context, int*) override {
+    HOLDFAST_TRY(Settings settings, Settings::read(context));
+    HOLDFAST_TRY(const std::string named, device_of(settings, context));
+    HOLDFAST_TRY(const auto provided, storage::provided_device(context, named));
+    const std::string& node = provided.node;
+    HOLDFAST_TRY(dev_t device, fs::block_device_number(node));
+    HOLDFAST_CHECK(refuse_when_mounted(device, node, settings.mount_point));
+    HOLDFAST_TRY(std::string type, decide_type(node, settings.type));
+    if (settings.check && !settings.options.read_only())
+      HOLDFAST_CHECK(
+          check_file_system(node, type, settings.check_limit, host_.pending("Checking " + node + ".")));
+    HOLDFAST_CHECK(refuse_to_hide_mounts(settings.mount_point));  // after the check, which can take minutes
+    std::error_code error;
+    std::filesystem::create_directories(settings.mount_point, error);
+    if (error) return fail(ErrorCode::io, "cannot make the directory " + settings.mount_point, error.value());
+    HOLDFAST_CHECK(host_.record("mount", settings.mount_point, fs::device_number_text(device)));
+    {
+      std::lock_guard lock(mutex_);
+      settings_ = settings;
+      device_ = device;
+      active_ = true;
+    }
+    Status mounted = mount_it(node, type, settings);
+    if (host_.cancelled()) {
+      // The terminate that ran beside this may have found nothing yet; the next one must look again.
+      std::lock_guard lock(mutex_);
+      active_ = true;
+      (void)host_.record("mount", settings.mount_point, fs::device_number_text(device));
+      return fail(ErrorCode::cancelled, "terminate overtook online");
+    }
+    if (!mounted) return fail(mounted.error());
+    {
+      std::lock_guard lock(mutex_);
+      errors_ = errors_found(device);
+    }
+    if (const std::string why =
+            turn_on_quotas(type, settings.options.data, settings.mount_point, settings.mount_limit);
+        !why.empty())
+      host_.warn("There are no quotas on " + settings.mount_point + ": " + why);
+    host_.publish("MountPoint", settings.mount_point);
+    host_.publish("Device", node);
+    if (!provided.warning.empty()) host_.publish("Warning", provided.warning);
+    host_.publish("FileSystemType", type);
+    return node + " (" + type + ") is mounted on " + settings.mount_point + ".";
+  }
+
+  // The device belongs to another node for now: what is on it is looked at when it comes.
+  static Status preflight(const sdk::Context& context) {
+    HOLDFAST_TRY(const Settings settings, Settings::read(context));
+    const std::string& point = settings.mount_point;
+    if (const int line = fs::fstab_line(point, true); line != 0)
+      return fail(ErrorCode::busy,
+                  "line " + std::to_string(line) + " of /etc/fstab mounts something on " + point + " at boot",
+                  0, fs::how_to_take_out(line));
+    for (const auto& mount : fs::read_mounts())
+      if (mount.mount_point == point)
+        return fail(ErrorCode::busy, mount.source + " is mounted on " + point + " already", 0,
+                    "umount " + shell_word(point));
+    HOLDFAST_CHECK(refuse_to_hide_mounts(point));
+    if (access((point + "/").c_str(), F_OK) != 0 && errno == ENOTDIR)
+      return fail(ErrorCode::busy, "a file is in the way of the mount point " + point, 0,
+                  "move it away; this shows it: namei -l " + shell_word(point));
+    const bool checks =
+        settings.check && (settings.type == "ext4" || context.of_owner("FileSystemType") == "ext4");
+    return checks ? sdk::installed(context, "e2fsck", "e2fsprogs") : Status{};
+  }
+
+  Result<sdk::Ended> offline() override {
+    auto [active, settings, device] = current();
+    if (!active) return sdk::Ended{};
+    fs::DismountSettings how;
+    how.flush = settings.flush;
+    how.ask = settings.ask;
+    how.take = settings.take;
+    how.kill = settings.kill;
+    how.progress = [this](const std::string& text) { host_.progress(text); };
+    how.cancelled = [this] { return host_.cancelled(); };
+    how.go_on = host_.pending("Unmounting " + settings.mount_point + ".");
+    return end(how, device, settings);
+  }
+
+  Result<sdk::Ended> terminate() override {
+    auto [active, settings, device] = current();
+    if (!active) return sdk::Ended{};
+    fs::DismountSettings how;
+    how.flush = terminate_flush;
+    how.ask = {};
+    how.take = settings.take.ns > 0 ? terminate_take : Duration{};
+    how.kill = terminate_kill;
+    how.detach = true;
+    return end(how, device, settings);
+  }
+
+  Status looks_alive() override {
+    auto [active, settings, device] = current();
+    for (const auto& mount : fs::read_mounts()) {
+      if (!active || mount.device != device || mount.mount_point != settings.mount_point) continue;
+      if (settings.options.read_only()) return {};
+      if (mount.read_only)
+        return fail(ErrorCode::io, "The kernel made the file system on " + settings.mount_point +
+                                       " read-only after an error.");
+      return look_at_errors(device, settings);
+    }
+    return fail(ErrorCode::not_found, settings.mount_point + " is no longer mounted.");
+  }
+
+  Status is_alive() override {
+    HOLDFAST_CHECK(looks_alive());
+    const Current now = current();
+    return answers(now.settings.mount_point, now.device, statfs_limit);
+  }
+
+  Result<std::string> control(const std::string& verb) override {
+    if (verb != "list-holders") return Instance::control(verb);
+    auto [active, settings, device] = current();
+    if (!active) return std::string("It is not mounted.");
+    auto holders = fs::find_holders(device);
+    return holders.empty() ? "Nobody holds " + settings.mount_point + "."
+                           : "Held by " + fs::describe(holders, 20) + ".";
+  }
+
+ private:
+  explicit Filesystem(sdk::Host host) : host_(host) {}
+
+  static Result<std::string> device_of(const Settings& settings, const sdk::Context& context) {
+    std::string node = settings.device;
+    if (node.empty()) node = context.provided("Device", "volume-group").value_or("");
+    // Of several volumes one has to be named: the disks that they lie on are not meant.
+    if (node.empty() && !context.provided("VolumeGroup")) {
+      node = context.provided("Device", "physical-disk").value_or("");
+      const auto partitions =
+          disk::read_partitions(context.provided("Partitions", "physical-disk").value_or(""));
+      if (!partitions.empty()) return choose_partition(node, partitions);
+    }
+    if (node.empty())
+      return fail(ErrorCode::invalid_argument,
+                  "no Device is set for '" + context.resource() +
+                      "' and no physical-disk, nor a volume-group with one volume, that it depends on has "
+                      "published one",
+                  0, "set Device, such as /dev/GROUP/VOLUME");
+    HOLDFAST_TRY(node, fs::find_tagged_device(node));
+    if (!node.starts_with("/"))
+      return fail(ErrorCode::unsupported, node + " is not a block device of this node and cannot be mounted");
+    return node;
+  }
+
+  Status mount_it(const std::string& node, const std::string& type, const Settings& settings) {
+    HOLDFAST_TRY(int error,
+                 run_in_helper(
+                     [&] {
+                       return mount(node.c_str(), settings.mount_point.c_str(), type.c_str(),
+                                    settings.options.flags, settings.options.data.c_str()) == 0
+                                  ? 0
+                                  : errno;
+                     },
+                     settings.mount_limit, "mounting " + node, host_.pending("Mounting " + node + ".")));
+    if (error == corrupted_errno)
+      return fail(ErrorCode::corrupt, "the file system on " + node + " is damaged", error,
+                  repair_advice(type));
+    if (error != 0)
+      return fail(ErrorCode::io, "cannot mount " + node + " (" + type + ") on " + settings.mount_point, error,
+                  "see the kernel's messages");
+    return {};
+  }
+
+  // ext4 goes on after an error where it was told to (errors=continue, the default of mkfs).
+  Status look_at_errors(dev_t device, const Settings& settings) {
+    const uint64_t found = errors_found(device);
+    if (std::lock_guard lock(mutex_); found == errors_) return {};
+    const Status changes = takes_changes(settings.mount_point, statfs_limit);
+    if (!changes && changes.error().code == ErrorCode::timeout) return {};  // asked again
+    HOLDFAST_CHECK(changes);
+    {
+      std::lock_guard lock(mutex_);
+      errors_ = found;
+    }
+    host_.warn("The kernel has found errors in the file system on " + settings.mount_point +
+               ", and goes on. Take it offline soon, and " + repair_advice("ext4") + ".");
+    return {};
+  }
+
+  Result<sdk::Ended> end(const fs::DismountSettings& how, dev_t device, const Settings& settings) {
+    HOLDFAST_TRY(auto outcome, fs::dismount(device, how));
+    if (!outcome.shut_down && !fs::wait_until_gone(device, gone_patience))
+      return fail(ErrorCode::busy,
+                  "the file system of " + settings.mount_point + " is still active. " + outcome.text);
+    std::lock_guard lock(mutex_);
+    active_ = false;
+    host_.forget("mount", settings.mount_point);
+    return sdk::Ended{outcome.text, outcome.forced || outcome.detached};
+  }
+
+  struct Current {
+    bool active;
+    Settings settings;
+    dev_t device;
+  };
+  Current current() {
+    std::lock_guard lock(mutex_);
+    return {active_, settings_, device_};
+  }
+
+  sdk::Host host_;
+  std::mutex mutex_;  // guards what follows
+  Settings settings_;
+  dev_t device_ = 0;
+  bool active_ = false;
+  uint64_t errors_ = 0;  // that were known when it was last looked at
+};
+
+}  // namespace
+}  // namespace holdfast::files
+
+HOLDFAST_PLUGIN(holdfast::files::Filesystem, "filesystem", "a mounted file system", 0)

@@ -1,0 +1,160 @@
+#include "prepare.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <sstream>
+#include <vector>
+
+#include "fs-hooks/dismount/dismount.h"
+#include "fs-hooks/mounts/superblock.h"
+
+namespace holdfast::files {
+namespace {
+
+constexpr Duration look_limit = Duration::seconds(10);
+
+// Both ends of it are zero, as far as any file system, volume or database begins and ends.
+bool is_blank(const std::string& node) {
+  constexpr int blank = 0, used = 1;
+  const auto found = run_in_helper(
+      [&] {
+        constexpr off_t examined = 1 << 20, piece = 4096;
+        const int device = open(node.c_str(), O_RDONLY | O_CLOEXEC);
+        const off_t size = lseek(device, 0, SEEK_END);
+        for (const off_t start : {off_t{0}, std::max<off_t>(0, size - examined)})
+          for (off_t at = start; at < std::min(size, start + examined); at += piece) {
+            char bytes[piece];
+            const ssize_t got = pread(device, bytes, sizeof bytes, at);
+            if (got <= 0) return used;
+            for (ssize_t i = 0; i < got; ++i)
+              if (bytes[i] != 0) return used;
+          }
+        return size > 0 ? blank : used;
+      },
+      look_limit, "reading " + node);
+  return found && *found == blank;
+}
+
+// Whoever follows advice must not destroy what is there: a file system is made on an empty device only.
+Error no_file_system(const std::string& node) {
+  const std::string what = node + " holds neither an ext4 nor an xfs file system";
+  if (const std::string content = disk::describe_content(node, look_limit); !content.empty())
+    return {ErrorCode::foreign, 0, what + ", but " + content, "set Device to what is meant"};
+  if (is_blank(node))
+    return {ErrorCode::foreign, 0, what + ": it is empty", "make one with mkfs, once, on one node"};
+  return {ErrorCode::foreign, 0, what + ", but data that nobody recognizes",
+          "find out whose they are before anybody writes there"};
+}
+
+}  // namespace
+
+Status refuse_when_mounted(dev_t device, const std::string& node, const std::string& mount_point) {
+  for (const auto& mount : fs::read_mounts()) {
+    if (mount.device == device)
+      return fail(ErrorCode::busy, node + " is mounted already, on " + mount.mount_point, 0,
+                  "unmount it, and remove it from fstab");
+    if (mount.mount_point == mount_point)
+      return fail(ErrorCode::busy, mount_point + " is the mount point of " + mount.source + " already");
+  }
+  for (const auto& foreign : fs::find_foreign_mounts(device))
+    return fail(ErrorCode::busy, node + " is mounted already, on " + foreign.mount.mount_point +
+                                     " in the mount namespace of pid " + std::to_string(foreign.pid));
+  if (!fs::is_gone(device))
+    return fail(ErrorCode::busy, node + " is still in use, though it is not mounted", 0,
+                "'holdfast disk dismount --explain " + node + "' shows who has to end");
+  return {};
+}
+
+Status refuse_to_hide_mounts(const std::string& mount_point) {
+  for (const auto& mount : fs::read_mounts())
+    if (mount.mount_point.starts_with(mount_point + "/"))
+      return fail(ErrorCode::busy,
+                  "Cannot mount on " + mount_point + ": that would hide the mount on " + mount.mount_point, 0,
+                  "Put both file systems into one group, or unmount the inner file system");
+  return {};
+}
+
+Result<std::string> choose_partition(const std::string& disk, const disk::Partitions& partitions) {
+  std::string found, listed;
+  for (const auto& [number, device] : partitions) {
+    HOLDFAST_TRY(const auto superblock, fs::read_superblock(device));
+    if (superblock.type.empty()) continue;
+    found = listed.empty() ? device : "";
+    listed += (listed.empty() ? "" : ", ") + std::to_string(number) + " (" + superblock.type + ")";
+  }
+  if (!found.empty()) return found;
+  return fail(
+      ErrorCode::invalid_argument,
+      disk + " has " + std::to_string(partitions.size()) + " partitions, " +
+          (listed.empty() ? "none with an ext4 or xfs file system" : "and several can be mounted: " + listed),
+      0, "set Device, such as /dev/disk/by-id/wwn-…-part1");
+}
+
+Result<std::string> decide_type(const std::string& node, const std::string& wanted) {
+  HOLDFAST_TRY(auto found, fs::read_superblock(node));
+  if (found.type.empty()) return fail(no_file_system(node));
+  if (wanted != "auto" && wanted != found.type)
+    return fail(ErrorCode::foreign, node + " holds an " + found.type +
+                                        " file system, but the property FileSystemType says " + wanted);
+  return found.type;
+}
+
+std::string repair_advice(const std::string& type) {
+  return "with nothing online but its disk, run " + std::string(type == "xfs" ? "xfs_repair" : "e2fsck -f") +
+         " on the Device that 'holdfast resource show' tells of that";
+}
+
+Status check_file_system(const std::string& node, const std::string& type, Duration limit,
+                         const GoOn& go_on) {
+  if (type != "ext4") return {};
+  HOLDFAST_TRY(auto found, fs::read_superblock(node));
+  if (found.needs_recovery) {
+    HOLDFAST_CHECK(
+        run_program({"e2fsck", "-p", "-E", "journal_only", node}, limit, go_on).map([](auto&&) {}));
+    HOLDFAST_TRY(found, fs::read_superblock(node));
+  }
+  if (!found.has_errors && !found.needs_recovery && found.was_unmounted) return {};
+  HOLDFAST_TRY(auto outcome, run_program({"e2fsck", "-p", node}, limit, go_on));
+  // 0 clean, 1 and 2 repaired, 4 errors left, 8 and more: it could not do its work.
+  if (outcome.exit_code <= 3) return {};
+  std::string said = outcome.output.substr(0, 300);
+  for (char& c : said)
+    if (c == '\n') c = ' ';
+  if ((outcome.exit_code & 4) != 0)
+    return fail(ErrorCode::corrupt,
+                "the file system on " + node + " has errors that cannot be repaired automatically: " + said,
+                0, repair_advice(type));
+  return fail(ErrorCode::io, "e2fsck could not check " + node + " (exit status " +
+                                 std::to_string(outcome.exit_code) + "): " + said);
+}
+
+std::string turn_on_quotas(const std::string& type, const std::string& options,
+                           const std::string& mount_point, Duration limit) {
+  std::vector<std::string> kinds;
+  std::istringstream items(options);
+  for (std::string item; std::getline(items, item, ',');) {
+    item = item.substr(0, item.find('='));
+    if (item == "usrquota" || item == "usrjquota" || item == "quota") kinds.emplace_back("-u");
+    if (item == "grpquota" || item == "grpjquota") kinds.emplace_back("-g");
+  }
+  if (type != "ext4" || kinds.empty()) return {};
+  const auto quotaon = [&](std::vector<std::string> command) {
+    command.insert(command.begin(), "quotaon");
+    command.insert(command.end(), kinds.begin(), kinds.end());
+    command.push_back(mount_point);
+    return run_program(command, limit);
+  };
+  const auto done = quotaon({});
+  if (!done)
+    return done.error().code == ErrorCode::not_found ? "the package quota is missing" : done.error().text();
+  // It also complains when they are on already.
+  const auto state = quotaon({"-p"});
+  if (state && state->output.find("is on") != std::string::npos &&
+      state->output.find("is off") == std::string::npos)
+    return {};
+  return done->output.substr(0, 300);
+}
+
+}  // namespace holdfast::files

@@ -1,0 +1,1 @@
+holdfast_plugin(generic-program SOURCES generic_program.cc LINK holdfast_program)

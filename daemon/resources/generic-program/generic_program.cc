@@ -1,0 +1,215 @@
+// Resource type generic-program: runs a program and watches it. docs/resource-types.md has its properties.
+#include <poll.h>
+#include <signal.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <mutex>
+
+#include "base/process/process.h"
+#include "base/time/clock.h"
+#include "resources/common/process/command_line.h"
+#include "resources/common/process/output.h"
+#include "resources/common/process/outside.h"
+#include "resources/common/process/process_tree.h"
+#include "resources/common/process/spawn.h"
+#include "sdk/plugin.h"
+#include "sdk/preflight.h"
+
+namespace holdfast::program {
+namespace {
+
+constexpr Duration kill_limit = Duration::milliseconds(1000);
+constexpr Duration outside_limit = Duration::milliseconds(3000);
+constexpr Duration progress_every = Duration::milliseconds(500);
+
+std::string how_it_ended(const siginfo_t& info) {
+  if (info.si_code == CLD_EXITED) return "exited with status " + std::to_string(info.si_status);
+  return std::string("was killed by signal ") + std::to_string(info.si_status) + " (" +
+         (sigabbrev_np(info.si_status) != nullptr ? sigabbrev_np(info.si_status) : "?") + ")";
+}
+
+class GenericProgram : public sdk::Instance {
+ public:
+  static Result<std::unique_ptr<GenericProgram>> open(sdk::Host host, const sdk::Context& context) {
+    std::unique_ptr<GenericProgram> made(new GenericProgram(host));
+    HOLDFAST_CHECK(made->configure(context));
+    return made;
+  }
+  ~GenericProgram() override { (void)terminate(); }
+
+  Result<std::string> online(const sdk::Context& context, int* event_fd) override {
+    HOLDFAST_CHECK(configure(context));
+    HOLDFAST_TRY(auto output, Output::make([host = host_](const std::string& line) { host.info(line); }));
+    settings_.mark = fresh_mark();
+    auto control_group = ControlGroup::make(control_group_, context.resource());
+    auto pid =
+        spawn(settings_, output->write_end(), [&](pid_t child) { return prepare(child, control_group); });
+    output->close_write_end();
+    std::shared_ptr<units::Outside> outside;
+    {
+      std::lock_guard lock(mutex_);
+      if (!pid) {
+        forget();
+        return fail(pid.error());
+      }
+      if (tree_.leader != *pid) return fail(ErrorCode::cancelled, "terminate overtook online");
+      output_ = std::move(output);
+      pidfd_ = static_cast<int>(syscall(SYS_pidfd_open, *pid, 0));
+      *event_fd = pidfd_;
+      outside = outside_;
+    }
+    host_.publish("ProcessId", std::to_string(*pid));
+    settle_outside(host_, *outside, warning_);
+    return "Process " + std::to_string(*pid) + " was started.";
+  }
+
+  static Result<std::string> preflight(const sdk::Context& context) {
+    HOLDFAST_TRY(const std::string line, context.required("CommandLine"));
+    HOLDFAST_TRY(const auto argv, split_command_line(line));
+    HOLDFAST_CHECK(sdk::installed(context, argv.front()));
+    HOLDFAST_CHECK(sdk::user_known(context.text("User")));
+    const Status folder = sdk::present(context, context.text("CurrentDirectory"));
+    return folder ? "" : folder.error().text();  // a checkpoint may bring it
+  }
+
+  Result<sdk::Ended> offline() override {
+    pid_t leader;
+    {
+      std::lock_guard lock(mutex_);
+      leader = tree_.leader;
+    }
+    if (leader == 0) return sdk::Ended{};
+    kill(-leader, stop_signal_);
+    Instant until = boottime_now() + stop_timeout_, next_progress = boottime_now() + progress_every;
+    bool in_time = false;
+    while (!host_.cancelled() && !(in_time = leader_ended()) && boottime_now() < until) {
+      pollfd p{pidfd_, POLLIN, 0};
+      poll(&p, 1, 20);
+      if (boottime_now() >= next_progress) {
+        host_.progress("It was asked to end and has not yet.");
+        next_progress = boottime_now() + progress_every;
+      }
+    }
+    if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook offline");
+    HOLDFAST_TRY(auto ended, terminate());
+    if (!in_time)
+      return sdk::Ended{"It did not end within " + std::to_string(stop_timeout_.ms()) + " ms and was killed.",
+                        true};
+    return ended;
+  }
+
+  Result<sdk::Ended> terminate() override {
+    std::unique_ptr<Output> output;
+    std::lock_guard lock(mutex_);
+    held_ = false;
+    if (tree_.leader == 0) return sdk::Ended{};
+    outside_->look();  // as long as those run who can tell what is theirs
+    const bool dead = tree_.kill_and_wait(kill_limit);
+    if (const std::string left = outside_->kill(outside_limit); !left.empty())
+      return fail(ErrorCode::busy, left + " was killed and does not end");
+    if (!dead)
+      return fail(ErrorCode::busy, "processes of group " + std::to_string(tree_.leader) +
+                                       " were killed but do not end (they wait for a device)");
+    output = std::move(output_);
+    if (pidfd_ >= 0) close(std::exchange(pidfd_, -1));
+    forget();
+    return sdk::Ended{};
+  }
+
+  Status is_alive() override {
+    std::lock_guard lock(mutex_);
+    siginfo_t info{};
+    if (tree_.leader == 0) return fail(ErrorCode::not_found, "The program does not run.");
+    // WNOWAIT: the number must stay taken until the group has been killed.
+    if (waitid(P_PID, static_cast<id_t>(tree_.leader), &info, WEXITED | WNOHANG | WNOWAIT) == 0 &&
+        info.si_pid != 0)
+      return fail(ErrorCode::io, settings_.argv[0] + " (process " + std::to_string(tree_.leader) + ") " +
+                                     how_it_ended(info) + ".");
+    if (outside_) warning_.tell(host_, *outside_);
+    return {};
+  }
+
+  Status hold() override {
+    std::lock_guard lock(mutex_);
+    held_ = true;
+    HOLDFAST_CHECK(tree_.freeze(true));
+    if (outside_) outside_->freeze();
+    return {};
+  }
+  Status release() override {
+    std::lock_guard lock(mutex_);
+    held_ = false;
+    if (outside_) outside_->thaw();
+    return tree_.freeze(false);
+  }
+
+ private:
+  explicit GenericProgram(sdk::Host host) : host_(host) {}
+
+  Status configure(const sdk::Context& context) {
+    HOLDFAST_TRY(std::string line, context.required("CommandLine"));
+    HOLDFAST_TRY(settings_.argv, split_command_line(line));
+    settings_.directory = context.text("CurrentDirectory");
+    settings_.environment = context.list("Environment");
+    settings_.user = context.text("User");
+    HOLDFAST_TRY(const bool named, context.boolean("UseNetworkName", false));
+    const std::string name = context.provided("Name", "network-name").value_or("");
+    settings_.host_name = named ? name.substr(0, name.find('.')) : "";
+    HOLDFAST_TRY(stop_signal_, parse_signal(context.text("StopSignal", "TERM")));
+    HOLDFAST_TRY(stop_timeout_, context.milliseconds("StopTimeout", 30000, 0, 3600000));
+    control_group_ = context.text("ControlGroup", "auto");
+    return {};
+  }
+
+  // The child waits; after this it is on record, and frozen with the others should the lease lapse.
+  Status prepare(pid_t child, const ControlGroup& control_group) {
+    auto info = read_process(child);
+    if (!info) return fail(ErrorCode::internal, "the new process " + std::to_string(child) + " disappeared");
+    record_key_ = std::to_string(child) + " " + std::to_string(info->start_ticks);
+    std::lock_guard lock(mutex_);
+    HOLDFAST_CHECK(host_.record("process", record_key_, settings_.mark));
+    tree_ = {child, settings_.mark, {}};
+    if (!control_group.path().empty() && control_group.add(child)) {
+      tree_.control_group = control_group;
+      HOLDFAST_CHECK(host_.record("cgroup", control_group.path()));
+    }
+    outside_ = look_outside(host_, tree_);
+    if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
+    if (held_) return tree_.freeze(true);
+    return {};
+  }
+
+  void forget() {
+    if (!record_key_.empty()) host_.forget("process", record_key_);
+    record_key_.clear();
+    outside_.reset();
+    if (!tree_.control_group.path().empty()) host_.forget("cgroup", tree_.control_group.path());
+    tree_.control_group.remove();
+    tree_ = {};
+  }
+
+  bool leader_ended() { return !is_alive(); }
+
+  sdk::Host host_;
+  ProgramSettings settings_;
+  int stop_signal_ = SIGTERM;
+  Duration stop_timeout_;
+  std::string control_group_;
+
+  std::mutex mutex_;  // guards what follows
+  ProcessTree tree_;
+  std::shared_ptr<units::Outside> outside_;
+  OutsideWarning warning_;
+  std::string record_key_;
+  bool held_ = false;
+  int pidfd_ = -1;
+  std::unique_ptr<Output> output_;
+};
+
+}  // namespace
+}  // namespace holdfast::program
+
+HOLDFAST_PLUGIN(holdfast::program::GenericProgram, "generic-program", "runs and watches a program",
+                HOLDFAST_UNGUARDED)

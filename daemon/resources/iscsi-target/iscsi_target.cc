@@ -1,0 +1,140 @@
+// Resource type iscsi-target: disks of the group, served to initiators by the kernel's own target. They see
+// the same units on every node, and take a failover for a connection that broke.
+#include <unistd.h>
+
+#include <cerrno>
+#include <mutex>
+
+#include "base/process/process.h"
+#include "lio.h"
+#include "resources/common/storage/provided_device.h"
+#include "sdk/plugin.h"
+#include "sdk/preflight.h"
+#include "units.h"
+
+namespace holdfast::lio {
+namespace {
+
+constexpr Duration left_over_limit = Duration::milliseconds(10000);
+constexpr Duration terminate_limit = Duration::milliseconds(2500);
+constexpr Duration modprobe_limit = Duration::seconds(5);
+
+struct Settings {
+  Target target;
+  Duration limit;
+
+  static Result<Settings> read(const sdk::Context& context) {
+    Settings s;
+    HOLDFAST_TRY(s.target.name, context.required("Target"));
+    HOLDFAST_TRY(auto port, context.number("Port", 3260, 1, 65535));
+    HOLDFAST_TRY(s.limit, context.milliseconds("CommandTimeout", 30000, 1000, 3600000));
+    for (const auto& address : context.all_provided("Address", "ip-address"))
+      s.target.portals.push_back(portal(address, port));
+    auto units = context.list("LogicalUnits");
+    if (units.empty()) {
+      if (auto device = context.provided("Device")) units.push_back("0=" + *device);
+    }
+    HOLDFAST_TRY(s.target.units, parse_units(units, s.target.name));
+    s.target.initiators = context.list("Initiators");
+    if (s.target.initiators.empty())
+      return fail(
+          ErrorCode::invalid_argument,
+          "the property Initiators of resource '" + context.resource() + "' is not set", 0,
+          "list the names in /etc/iscsi/initiatorname.iscsi of those who may use it, or * for anybody");
+    s.target.credentials_file = context.text("CredentialsFile");
+    HOLDFAST_CHECK(check_words(s.target));
+    if (s.target.initiators == std::vector<std::string>{"*"}) s.target.initiators.clear();
+    return s;
+  }
+};
+
+class IscsiTarget : public sdk::Instance {
+ public:
+  static Result<std::unique_ptr<IscsiTarget>> open(sdk::Host host, const sdk::Context& context) {
+    HOLDFAST_CHECK(Settings::read(context).map([](auto&&) {}));
+    return std::unique_ptr<IscsiTarget>(new IscsiTarget(host));
+  }
+  ~IscsiTarget() override { (void)terminate(); }
+
+  Result<std::string> online(const sdk::Context& context, int*) override {
+    HOLDFAST_TRY(Settings settings, Settings::read(context));
+    const Target& target = settings.target;
+    if (target.portals.empty())
+      return fail(ErrorCode::invalid_argument, "'" + context.resource() + "' depends on no ip-address", 0,
+                  "initiators need one that goes where the group goes");
+    if (target.units.empty())
+      return fail(ErrorCode::invalid_argument,
+                  "'" + context.resource() + "' has no LogicalUnits and depends on no disk");
+    for (auto& unit : settings.target.units) {
+      HOLDFAST_TRY(const auto provided, storage::provided_device(context, unit.device));
+      unit.device = provided.node;
+      if (!provided.warning.empty()) host_.publish("Warning", provided.warning);
+    }
+    // Of an attempt that ended half way.
+    HOLDFAST_CHECK(end_target(target.name, left_over_limit, host_.pending("Removing what is left of it.")));
+    HOLDFAST_CHECK(host_.record("target", target.name));
+    set_current(settings);
+    auto started = start_target(target, settings.limit, host_.pending("Serving " + target.name + "."));
+    if (host_.cancelled()) {
+      // The terminate that ran beside this may have found nothing yet; the next one must look again.
+      (void)host_.record("target", target.name);
+      set_current(settings);
+      return fail(ErrorCode::cancelled, "terminate overtook online");
+    }
+    if (!started) return fail(started.error());
+    host_.publish("Target", target.name);
+    return target.name + " is served at " + target.portals.front() + ".";
+  }
+
+  static Status preflight(const sdk::Context& context) {
+    HOLDFAST_TRY(const Settings settings, Settings::read(context));
+    const std::string& credentials = settings.target.credentials_file;
+    if (!credentials.empty() && access(credentials.c_str(), R_OK) != 0)
+      return fail(ErrorCode::not_found, "the file " + credentials + " with the credentials is missing", errno,
+                  sdk::how_to_copy(credentials));
+    const auto module = run_program({"modprobe", "-n", "-q", "iscsi_target_mod"}, modprobe_limit);
+    if (module && module->exit_code == 0) return {};
+    return fail(ErrorCode::unsupported, "this kernel has no iSCSI target, the module iscsi_target_mod", 0,
+                "boot one that has it: apt install linux-image-amd64");
+  }
+
+  Result<sdk::Ended> offline() override {
+    const auto settings = current();
+    return end(settings, settings.limit,
+               host_.pending("Ending the sessions of " + settings.target.name + "."));
+  }
+
+  Result<sdk::Ended> terminate() override { return end(current(), terminate_limit, {}); }
+
+  Status looks_alive() override { return check_target(current().target); }
+  Status is_alive() override { return looks_alive(); }
+
+ private:
+  explicit IscsiTarget(sdk::Host host) : host_(host) {}
+
+  Result<sdk::Ended> end(const Settings& settings, Duration limit, const GoOn& go_on) {
+    if (settings.target.name.empty()) return sdk::Ended{};
+    HOLDFAST_CHECK(end_target(settings.target.name, limit, go_on));
+    host_.forget("target", settings.target.name);
+    set_current({});
+    return sdk::Ended{};
+  }
+
+  Settings current() {
+    std::lock_guard lock(mutex_);
+    return settings_;
+  }
+  void set_current(const Settings& settings) {
+    std::lock_guard lock(mutex_);
+    settings_ = settings;
+  }
+
+  sdk::Host host_;
+  std::mutex mutex_;   // guards what follows
+  Settings settings_;  // without a name while it is offline
+};
+
+}  // namespace
+}  // namespace holdfast::lio
+
+HOLDFAST_PLUGIN(holdfast::lio::IscsiTarget, "iscsi-target", "disks of the group for iSCSI initiators", 0)

@@ -1,0 +1,175 @@
+// Resource type network-name: the name that clients use for a group, kept in the domain name system by
+// dynamic updates. The service takes back what no resource stands for any more
+// (daemon/service/host/name_keeper.h).
+#include <unistd.h>
+
+#include <cerrno>
+#include <map>
+#include <mutex>
+#include <tuple>
+
+#include "base/text/shell_word.h"
+#include "base/time/clock.h"
+#include "netaddr/names/hosts.h"
+#include "netaddr/names/registration.h"
+#include "netaddr/names/update.h"
+#include "sdk/plugin.h"
+#include "sdk/preflight.h"
+
+namespace holdfast::names {
+namespace {
+
+// Records vanish when somebody edits the zone or old ones are scavenged.
+constexpr Duration look_again = Duration::seconds(300);
+constexpr Duration try_again = Duration::seconds(15);
+constexpr Duration preflight_limit = Duration::seconds(4);
+
+struct Settings : Registration {
+  std::string resource;
+  bool require_dns = false;
+  Duration limit;
+
+  static Result<Settings> read(const sdk::Context& context) {
+    Settings s;
+    HOLDFAST_TRY(s.records.name, context.required("Name"));
+    if (!is_host_name(s.records.name))
+      return fail(ErrorCode::invalid_argument,
+                  "the property Name = '" + s.records.name + "' is no name with a domain", 0,
+                  "for example db.example.com");
+    HOLDFAST_TRY(s.records.ttl_s, context.number("TimeToLive", 60, 0, 604800));
+    HOLDFAST_TRY(s.records.reverse, context.boolean("ReverseRecords", true));
+    s.records.server = context.text("DnsServer");
+    s.records.zone = context.text("DnsZone");
+    for (const auto& word : {s.records.server, s.records.zone})
+      if (word.find_first_of("\n;") != std::string::npos)
+        return fail(ErrorCode::invalid_argument, "'" + word + "' names neither a server nor a zone");
+    s.key_file = context.text("KeyFile");
+    s.resource = context.resource();
+    s.hosts_file = context.text("HostsFile");
+    if (!s.hosts_file.empty() && !s.hosts_file.starts_with("/"))
+      return fail(ErrorCode::invalid_argument,
+                  "the property HostsFile = '" + s.hosts_file + "' is no absolute path", 0,
+                  "it is /etc/hosts");
+    HOLDFAST_TRY(s.require_dns, context.boolean("RequireDNS", false));
+    HOLDFAST_TRY(s.limit, context.milliseconds("UpdateTimeout", 10000, 100, 600000));
+    for (const auto& text : context.all_provided("Address", "ip-address")) {
+      HOLDFAST_TRY(auto address, netaddr::Address::parse(text));
+      s.records.addresses.push_back(address);
+    }
+    return s;
+  }
+};
+
+class NetworkName : public sdk::Instance {
+ public:
+  static Result<std::unique_ptr<NetworkName>> open(sdk::Host host, const sdk::Context& context) {
+    HOLDFAST_CHECK(Settings::read(context).map([](auto&&) {}));
+    return std::unique_ptr<NetworkName>(new NetworkName(host));
+  }
+
+  Result<std::string> online(const sdk::Context& context, int*) override {
+    HOLDFAST_TRY(Settings settings, Settings::read(context));
+    if (settings.records.addresses.empty())
+      return fail(ErrorCode::invalid_argument, "'" + context.resource() + "' depends on no ip-address", 0,
+                  "the name stands for the addresses in its Dependencies");
+    if (!settings.hosts_file.empty())
+      HOLDFAST_CHECK(put_into_hosts(settings.hosts_file, settings.resource, settings.records));
+    auto told = tell(settings, host_.pending("Registering " + settings.records.name + "."));
+    if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
+    if (!told && settings.require_dns) return fail(told.error());
+    if (!told)
+      host_.warn(told.error().text() + "; trying again every " + std::to_string(try_again.ms() / 1000) +
+                 " s");
+    std::lock_guard lock(mutex_);
+    settings_ = settings;
+    next_look_ = boottime_now() + (told ? look_again : try_again);
+    for (const auto& item : settings.to_published()) {
+      const size_t equals = item.find('=');
+      host_.publish(item.substr(0, equals).c_str(), item.substr(equals + 1));
+    }
+    return told ? settings.records.name + " is registered." : told.error().text();
+  }
+
+  static Result<std::string> preflight(const sdk::Context& context) {
+    HOLDFAST_TRY(const Settings settings, Settings::read(context));
+    if (!settings.key_file.empty() && access(settings.key_file.c_str(), R_OK) != 0)
+      return fail(ErrorCode::not_found, "the key " + settings.key_file + " for the name server is missing",
+                  errno, sdk::how_to_copy(settings.key_file));
+    HOLDFAST_CHECK(sdk::installed(context, "nsupdate", "bind9-dnsutils"));
+    const Status answers = answers_updates(settings);
+    if (!answers && settings.require_dns) return fail(answers.error());
+    return answers ? "" : answers.error().text();
+  }
+
+  // Records and entries stay: the addresses that they name go where the group goes.
+  Result<sdk::Ended> offline() override { return sdk::Ended{}; }
+  Result<sdk::Ended> terminate() override { return sdk::Ended{}; }
+
+  Status looks_alive() override { return {}; }
+
+  // A name server that is down harms nobody who knows the address: no failure.
+  Status is_alive() override {
+    std::unique_lock lock(mutex_);
+    // One that may not act must not take the name back from its next owner.
+    if (boottime_now() < next_look_ || !host_.lease_valid()) return {};
+    const Settings settings = settings_;
+    lock.unlock();
+    const GoOn go_on = [this] { return !host_.cancelled(); };
+    Status fine = run(settings, forward_question(settings.records), go_on);
+    if (!fine) {
+      fine = tell(settings, go_on);
+      const std::string what =
+          fine ? settings.records.name + " was registered anew: the name server had other records for it"
+               : fine.error().text();
+      if (what != said_) host_.warn(what);  // once, however long it lasts
+      said_ = what;
+    }
+    lock.lock();
+    next_look_ = boottime_now() + (fine ? look_again : try_again);
+    return {};
+  }
+
+ private:
+  explicit NetworkName(sdk::Host host) : host_(host) {}
+
+  Status tell(const Settings& settings, const GoOn& go_on) {
+    HOLDFAST_CHECK(run(settings, forward_update(settings.records), go_on));
+    if (!settings.records.reverse) return {};
+    for (const auto& address : settings.records.addresses)
+      if (auto done = run(settings, reverse_update(settings.records, address), go_on); !done)
+        host_.warn("the reverse record of " + address.to_string() + ": " + done.error().text() +
+                   ", ignoring");
+    return {};
+  }
+
+  // Each server and key once for all names: a preflight has a process of its own, and one time limit for all.
+  static Status answers_updates(const Settings& settings) {
+    static std::map<std::tuple<std::string, std::string, std::string>, bool> asked;
+    const Records& records = settings.records;
+    const std::string zone =
+        records.zone.empty() ? records.name.substr(records.name.find('.') + 1) : records.zone;
+    const auto [answer, fresh] = asked.try_emplace({records.server, zone, settings.key_file});
+    if (fresh)
+      answer->second =
+          tell_server(empty_update(records), settings.key_file, preflight_limit, zone, {}).has_value();
+    if (answer->second) return {};
+    return fail(ErrorCode::unreachable, "the name server takes no update of " + zone + " from this node", 0,
+                "it does not answer, or refuses the key; this says which: nsupdate -d" +
+                    (settings.key_file.empty() ? "" : " -k " + shell_word(settings.key_file)));
+  }
+
+  static Status run(const Settings& settings, const std::string& script, const GoOn& go_on) {
+    return tell_server(script, settings.key_file, settings.limit, settings.records.name, go_on);
+  }
+
+  sdk::Host host_;
+  std::mutex mutex_;  // guards what follows
+  Settings settings_;
+  Instant next_look_;
+  std::string said_;  // of is_alive only
+};
+
+}  // namespace
+}  // namespace holdfast::names
+
+HOLDFAST_PLUGIN(holdfast::names::NetworkName, "network-name", "a name in the domain name system", 0)

@@ -1,0 +1,59 @@
+#include "grace.h"
+
+#include <atomic>
+#include <cerrno>
+#include <fstream>
+
+#include "base/io/read_file.h"
+
+namespace holdfast::nfs {
+namespace {
+
+constexpr const char* lock_manager = "/proc/fs/lockd/nlm_end_grace";
+
+std::atomic<int> sharing = 0;  // exports that wait in the server's own grace
+
+bool locks_are_in_grace() {
+  return read_file(lock_manager).value_or("").starts_with("N");
+}
+
+Status end(const char* file) {
+  // EBUSY: it is over.
+  if ((std::ofstream(file) << "Y" << std::flush) || errno == EBUSY || errno == ENOENT) return {};
+  return fail(ErrorCode::io, std::string(file) + " does not end the grace period", errno);
+}
+
+}  // namespace
+
+Result<std::unique_ptr<Grace>> Grace::begin(bool serves_others, const Run& run) {
+  if (auto module = gates::Grant::open(); module && (*module)->begin_nfs_grace()) {
+    HOLDFAST_CHECK(end_grace_of_locks());
+    return std::unique_ptr<Grace>(new Grace(std::move(*module)));
+  }
+  // Once after each boot this unit ends the grace period when the node itself has nobody to tell.
+  HOLDFAST_CHECK(run({"systemctl", "start", "rpc-statd-notify.service"}).map([](auto&&) {}));
+  if (!locks_are_in_grace() && !serves_others)
+    HOLDFAST_CHECK(run({"systemctl", "restart", "nfs-server.service"}).map([](auto&&) {}));
+  if (locks_are_in_grace()) return std::unique_ptr<Grace>(new Grace(nullptr));
+  return fail(ErrorCode::unsupported,
+              "the NFS server of this node runs already, and lets nobody take up locks of before", 0,
+              "the kernel module holdfast makes that possible");
+}
+
+Grace::Grace(std::unique_ptr<gates::Grant> module) : module_(std::move(module)) {
+  if (!module_) ++sharing;
+}
+
+Grace::~Grace() {
+  if (!module_ && --sharing == 0) (void)end_grace_of_locks();
+}
+
+Status end_grace_of_locks() {
+  return end(lock_manager);
+}
+
+Status end_grace_of_version_4() {
+  return end("/proc/fs/nfsd/v4_end_grace");
+}
+
+}  // namespace holdfast::nfs

@@ -1,0 +1,210 @@
+#include "lock_keeper.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <sys/eventfd.h>
+#include <sys/inotify.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <filesystem>
+#include <fstream>
+
+#include "base/io/file_io.h"
+#include "base/io/read_file.h"
+#include "base/time/clock.h"
+
+namespace holdfast::nfs {
+namespace {
+
+namespace files = std::filesystem;
+
+constexpr Duration write_limit = Duration::seconds(5);
+constexpr Duration recovery_limit = Duration::seconds(30);  // until the first address is there
+// A client that lives answers at once, or after 2 or 6 s if a packet was lost. Others lose their locks.
+constexpr Duration tell_limit = Duration::seconds(10);
+constexpr Duration address_poll = Duration::milliseconds(100);
+// A client that was told finds its connection broken, and makes a new one after 3 s, then after 6 s more. An
+// address that has not come by then either is that of another group.
+constexpr Duration reclaim_time = Duration::seconds(15);
+// statd notes a client once: that one which it knows has connected shows in the table of sockets alone, which
+// takes milliseconds to read.
+constexpr Duration first_server_poll = Duration::seconds(1), further_server_poll = Duration::seconds(5);
+
+// -1: until statd notes a client.
+int pause_ms(const LockHolders& holders, bool recovering) {
+  if (recovering) return static_cast<int>(address_poll.ms());
+  if (holders.clients.empty()) return -1;
+  return static_cast<int>((holders.servers.empty() ? first_server_poll : further_server_poll).ms());
+}
+
+// The tool of nfs-utils tells the kernel which state it announced. Locks that this node has elsewhere, as a
+// client, would count as those of an earlier boot then. And it refuses an address without a name.
+constexpr const char* notify = R"sh(
+  state=/proc/sys/fs/nfs/nsm_local_state
+  [ ! -e $state ] || mount --bind /dev/null $state
+  mount --bind "$2/hosts" /etc/hosts
+  exec sm-notify -d -f -m 1 -v "$1" -P "$2"
+)sh";
+
+// Clients listen to a state that they have not heard yet. Odd: the server is up.
+int new_state() {
+  return static_cast<int>((time(nullptr) << 1 & 0x7fffffff) | 1);
+}
+
+// The folder as sm-notify wants it.
+Status write_notify_list(const std::string& folder, const std::string& server, const LockHolders& holders) {
+  std::error_code error;
+  HOLDFAST_CHECK(remove_tree(folder));
+  for (const char* part : {"/sm", "/sm.bak"}) files::create_directories(folder + part, error);
+  const int state = new_state();
+  std::ofstream(folder + "/state", std::ios::binary)
+      .write(reinterpret_cast<const char*>(&state), sizeof state);
+  bool written = static_cast<bool>(std::ofstream(folder + "/hosts")
+                                   << server << " " << server << "\n"
+                                   << read_file("/etc/hosts").value_or("") << std::flush);
+  for (const auto& [name, noted] : holders.clients)
+    written &= static_cast<bool>(std::ofstream(folder + "/sm/" + name) << noted << "\n" << std::flush);
+  return written ? Status{} : fail(ErrorCode::io, "cannot write below " + folder, errno);
+}
+
+// In a helper, since the disk below may be gone. A reader sees the old file or the new one, also after a
+// power cut.
+Status replace_durably(const std::string& path, const std::string& text, const GoOn& go_on) {
+  const std::string fresh = path + ".new", folder = files::path(path).parent_path();
+  const std::string what = "writing " + path;
+  const auto write_it = [&] {
+    unlink(fresh.c_str());
+    const int file = open(fresh.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (file < 0) return errno;
+    if (const ssize_t written = write(file, text.data(), text.size());
+        written != static_cast<ssize_t>(text.size()))
+      return written < 0 ? errno : ENOSPC;
+    if (fsync(file) != 0 || rename(fresh.c_str(), path.c_str()) != 0) return errno;
+    const int directory = open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return directory >= 0 && fsync(directory) == 0 ? 0 : errno;
+  };
+  HOLDFAST_TRY(const int error, run_in_helper(write_it, write_limit, what, go_on));
+  return error == 0 ? Status{} : fail(ErrorCode::io, what, error);
+}
+
+// Clients may write in its folder: a pipe, a link or a huge file of theirs in its place is none.
+std::string read_own(const std::string& path) {
+  constexpr off_t bytes_max = 16 << 20;
+  struct stat file {};
+  const bool own = lstat(path.c_str(), &file) == 0 && S_ISREG(file.st_mode) && file.st_uid == 0 &&
+                   file.st_size <= bytes_max;
+  return own ? read_file(path).value_or("") : "";
+}
+
+std::string last_line(std::string output) {
+  while (!output.empty() && output.back() == '\n') output.pop_back();
+  return output.substr(output.rfind('\n') + 1);
+}
+
+std::string names_of(const LockHolders& holders) {
+  std::string out;
+  for (const auto& [name, noted] : holders.clients) out += (out.empty() ? "" : ", ") + name;
+  return out;
+}
+
+}  // namespace
+
+LockKeeper::LockKeeper(sdk::Host host, std::string file, std::string id)
+    : host_(host),
+      file_(std::move(file)),
+      folder_("/run/holdfast/nfs-notify-" + id),
+      earlier_(read_lock_holders(read_own(file_))),
+      stop_fd_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {}
+
+LockKeeper::~LockKeeper() {
+  eventfd_write(stop_fd_, 1);
+  if (thread_.joinable()) thread_.join();
+  close(stop_fd_);
+}
+
+void LockKeeper::start(std::unique_ptr<Grace> grace) {
+  grace_ = std::move(grace);
+  kept_ = earlier_;
+  thread_ = std::thread([this] { run(); });
+}
+
+bool LockKeeper::goes_on() {
+  pollfd stop{stop_fd_, POLLIN, 0};
+  return poll(&stop, 1, 0) == 0;
+}
+
+void LockKeeper::run() {
+  const int changes = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
+  inotify_add_watch(changes, statd_folder().c_str(), IN_CLOSE_WRITE | IN_CREATE | IN_DELETE | IN_MOVE);
+  std::set<std::string> to_tell = has_to_tell() ? earlier_.servers : std::set<std::string>{};
+  Instant until = boottime_now() + recovery_limit;
+  bool recovering = !to_tell.empty();
+  while (goes_on()) {
+    for (auto server = to_tell.begin(); server != to_tell.end();) {
+      if (!is_local(*server)) {
+        ++server;
+        continue;
+      }
+      tell(*server);
+      server = to_tell.erase(server);
+      until = boottime_now() + reclaim_time;
+    }
+    const bool recovered = recovering && boottime_now() >= until;
+    if (recovered) {
+      recovering = false;
+      to_tell.clear();
+      grace_.reset();
+    }
+    LockHolders now = find_lock_holders();
+    // Those of before count until they had their time: this node may fail, too.
+    if (recovering) now.clients.insert(earlier_.clients.begin(), earlier_.clients.end());
+    // A client that does nothing for some minutes has no connection, and its locks all the same. An
+    // address that goes later on stays on record: it does so before its export at every move.
+    if (!now.clients.empty())
+      for (const auto& server : kept_.servers)
+        if (!recovered || is_local(server)) now.servers.insert(server);
+    keep(now);
+    std::array<pollfd, 2> wake{{{stop_fd_, POLLIN, 0}, {changes, POLLIN, 0}}};
+    poll(wake.data(), wake.size(), pause_ms(now, recovering));
+    std::array<char, 4096> ignored;
+    while (read(changes, ignored.data(), ignored.size()) > 0) continue;
+  }
+  grace_.reset();
+  close(changes);
+}
+
+void LockKeeper::keep(const LockHolders& holders) {
+  if (holders == kept_) return;
+  const Status done = replace_durably(file_, to_text(holders), [this] { return goes_on(); });
+  if (done) kept_ = holders;
+  if (!done && !warned_ && goes_on())
+    host_.warn("The next owner will not know which NFS clients have locks: " + done.error().text());
+  warned_ = !done;
+}
+
+void LockKeeper::tell(const std::string& server) {
+  const Status listed = write_notify_list(folder_, server, earlier_);
+  const auto told = run_program({"unshare", "--mount", "sh", "-c", notify, "sh", server, folder_}, tell_limit,
+                                [this] { return goes_on(); });
+  if (!goes_on()) return;
+  // It takes each client that has answered off its list.
+  LockHolders silent;
+  std::error_code error;
+  for (const auto& [name, noted] : earlier_.clients)
+    if (files::exists(folder_ + "/sm.bak/" + name, error) || files::exists(folder_ + "/sm/" + name, error))
+      silent.clients[name] = noted;
+  if (listed && silent.clients.empty())
+    host_.info("NFS clients ask " + server + " for their locks again: " + names_of(earlier_) + ".");
+  else
+    host_.warn("NFS clients that had locks could not be told that " + server +
+               " has moved, and may believe that they still have them: " + names_of(silent) +
+               (listed ? "" : "; " + listed.error().text()) + "; " +
+               (told ? "sm-notify said: " + last_line(told->output) : told.error().text()));
+}
+
+}  // namespace holdfast::nfs

@@ -1,0 +1,291 @@
+// Resource type nfs-export: a directory that the kernel's NFS server gives to clients, under a file-system id
+// that is the same on every node, so that clients go on with what they have open.
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <fstream>
+#include <mutex>
+#include <sstream>
+
+#include "base/process/process.h"
+#include "base/stable_id.h"
+#include "base/time/clock.h"
+#include "fs-hooks/mounts/mounts.h"
+#include "fs-hooks/nfs/exports.h"
+#include "grace.h"
+#include "lock_keeper.h"
+#include "sdk/plugin.h"
+#include "sdk/preflight.h"
+
+namespace holdfast::nfs {
+namespace {
+
+constexpr Duration terminate_limit = Duration::milliseconds(1500);
+constexpr Duration restart_patience = Duration::seconds(1), restart_limit = Duration::seconds(20);
+
+struct Settings {
+  std::string directory;
+  std::string mounted;  // the file system on which it lies; empty: none of the group's
+  std::vector<std::string> clients;
+  std::string options;
+  std::string id;  // the same on every node
+  Duration limit;
+
+  static Result<Settings> read(const sdk::Context& context) {
+    Settings s;
+    s.mounted = context.provided("MountPoint", "filesystem").value_or("");
+    s.directory = context.text("Directory", s.mounted);
+    while (s.directory.size() > 1 && s.directory.back() == '/') s.directory.pop_back();
+    if (!(fs::real_path(s.directory) + "/").starts_with(s.mounted + "/")) s.mounted = "";
+    if (!s.directory.empty() && !s.directory.starts_with("/"))
+      return fail(ErrorCode::invalid_argument,
+                  "the property Directory = '" + s.directory + "' is no absolute path");
+    s.clients = context.list("Clients");
+    if (s.clients.empty())
+      return fail(ErrorCode::invalid_argument,
+                  "the property Clients of resource '" + context.resource() + "' is not set", 0,
+                  "for example Clients=192.0.2.0/24");
+    s.options = context.text("ExportOptions", "rw,sync,no_subtree_check");
+    s.id = stable_id(context.cluster_id() + "/" + context.resource());
+    if (s.options.find("fsid=") == std::string::npos) s.options += ",fsid=" + s.id;
+    HOLDFAST_TRY(s.limit, context.milliseconds("CommandTimeout", 30000, 100, 3600000));
+    return s;
+  }
+};
+
+class NfsExport : public sdk::Instance {
+ public:
+  static Result<std::unique_ptr<NfsExport>> open(sdk::Host host, const sdk::Context& context) {
+    HOLDFAST_CHECK(Settings::read(context).map([](auto&&) {}));
+    return std::unique_ptr<NfsExport>(new NfsExport(host));
+  }
+  ~NfsExport() override { (void)terminate(); }
+
+  Result<std::string> online(const sdk::Context& context, int*) override {
+    HOLDFAST_TRY(Settings settings, Settings::read(context));
+    struct stat directory {};
+    if (settings.directory.empty())
+      return fail(ErrorCode::invalid_argument,
+                  "no Directory is set for '" + context.resource() + "' and it depends on no filesystem");
+    if (stat(settings.directory.c_str(), &directory) != 0 || !S_ISDIR(directory.st_mode))
+      return fail(ErrorCode::not_found, "there is no directory " + settings.directory + " to export", errno);
+    // Another export may be about to start the same server, or to start it anew.
+    static std::mutex server;
+    const std::lock_guard one_by_one(server);
+    std::shared_ptr<LockKeeper> keeper;
+    if (!settings.mounted.empty())
+      keeper = std::make_shared<LockKeeper>(
+          host_, settings.mounted + "/.holdfast-nfs-locks-" + settings.id.substr(0, 8), settings.id);
+    HOLDFAST_TRY(auto grace, start_server(settings, keeper && keeper->has_to_tell()));
+    {
+      std::lock_guard lock(mutex_);
+      settings_ = settings;
+      device_ = directory.st_dev;
+    }
+    const std::string note = fs::export_note(settings.directory, directory.st_dev);
+    HOLDFAST_CHECK(host_.record("export", settings.directory, note));
+    for (const auto& client : settings.clients) HOLDFAST_CHECK(export_to(client, settings));
+    if (keeper) {
+      std::lock_guard lock(mutex_);
+      keeper_ = keeper;
+      keeper->start(std::move(grace));
+    }
+    if (host_.cancelled()) {
+      // The terminate that ran beside this may have found nothing yet; the next one must look again.
+      (void)host_.record("export", settings.directory, note);
+      return fail(ErrorCode::cancelled, "terminate overtook online");
+    }
+    host_.publish("Directory", settings.directory);
+    return settings.directory + " is exported.";
+  }
+
+  static Status preflight(const sdk::Context& context) {
+    return sdk::installed(context, "exportfs", "nfs-kernel-server");
+  }
+
+  Result<sdk::Ended> offline() override {
+    const auto now = current();
+    return end(now, now.settings.limit,
+               host_.pending("Taking back the export of " + now.settings.directory + "."));
+  }
+
+  Result<sdk::Ended> terminate() override { return end(current(), terminate_limit, {}); }
+
+  Status looks_alive() override {
+    return patiently([this] { return exports(); });
+  }
+
+  Status is_alive() override {
+    return patiently([this]() -> Status {
+      HOLDFAST_CHECK(exports());
+      if (lets_in()) return {};
+      return fail(ErrorCode::not_found, "rpc.mountd of this node does not run: no client gets in.");
+    });
+  }
+
+ private:
+  // A server that is being restarted, by hand or with its package, has its exports again afterwards.
+  Status patiently(const std::function<Status()>& check) const {
+    const Instant until = boottime_now() + restart_limit;
+    Status found = check();
+    for (bool again = true; !found && again && host_.sleep(restart_patience); found = check()) {
+      const auto jobs = run_program({"systemctl", "list-jobs", "--no-legend", "nfs*"}, restart_limit,
+                                    [this] { return !host_.cancelled(); });
+      again = jobs && jobs->exit_code == 0 && jobs->output.find("start") != std::string::npos &&
+              boottime_now() < until;
+    }
+    return found;
+  }
+
+  Status exports() {
+    if (!serves()) return fail(ErrorCode::not_found, "The NFS server of this node does not run.");
+    const auto there = fs::exported_now();
+    for (const auto& exported : current().exports)
+      if (std::find(there.begin(), there.end(), exported) == there.end())
+        return fail(ErrorCode::not_found,
+                    exported.path + " is no longer exported to " + exported.client + ".");
+    return {};
+  }
+
+  explicit NfsExport(sdk::Host host) : host_(host) {}
+
+  static bool serves() {
+    int threads = 0;
+    std::ifstream("/proc/fs/nfsd/threads") >> threads;
+    return threads > 0;
+  }
+
+  // The kernel asks a program whether a client may have an export. nfsv4.exportd is the one of servers that
+  // speak version 4 only.
+  static bool lets_in() {
+    const auto pids = all_processes();
+    return std::any_of(pids.begin(), pids.end(), [](pid_t pid) {
+      const auto process = read_process(pid);
+      return process && process->state != 'Z' &&
+             (process->command == "rpc.mountd" || process->command == "nfsv4.exportd");
+    });
+  }
+
+  // As the table of exportfs has a client: IPv6 without brackets, and a host by its full name.
+  std::string name_in_table(std::string client, Duration limit) const {
+    if (client.find(':') != std::string::npos) {
+      std::erase_if(client, [](char c) { return c == '[' || c == ']'; });
+      return client;
+    }
+    const auto found =
+        run_program({"getent", "ahosts", client}, limit, [this] { return !host_.cancelled(); });
+    std::istringstream words(found && found->exit_code == 0 ? found->output : "");
+    std::string address, socket, name;
+    return words >> address >> socket >> name ? name : client;
+  }
+
+  // exportfs ends with 0 for a name that does not resolve, and with 1 for a slip in /etc/exports: what counts
+  // is its table.
+  Status export_to(const std::string& client, const Settings& settings) {
+    const auto before = fs::exported_now();
+    HOLDFAST_TRY(const auto outcome,
+                 run({"exportfs", "-i", "-o", settings.options, client + ":" + settings.directory}, settings,
+                     "Exporting " + settings.directory + "."));
+    fs::Export found{settings.directory, client};
+    const auto now = fs::exported_now();
+    for (const auto& exported : now)
+      if (exported.path == settings.directory &&
+          std::find(before.begin(), before.end(), exported) == before.end())
+        found = exported;
+    const auto is_there = [&] { return std::find(now.begin(), now.end(), found) != now.end(); };
+    if (!is_there()) found.client = name_in_table(client, settings.limit);
+    if (!is_there())
+      return fail(ErrorCode::io,
+                  "the NFS server does not take '" + client + "' as a client of " + settings.directory +
+                      (outcome.output.empty() ? "" : ": " + outcome.output.substr(0, 300)),
+                  0, "a host has to be known to this node: 'getent hosts " + client + "'");
+    {
+      std::lock_guard lock(mutex_);
+      if (std::find(exports_.begin(), exports_.end(), found) == exports_.end()) exports_.push_back(found);
+    }
+    if (auto kept = fs::keep_exported(found, settings.options, settings.mounted); !kept)
+      host_.warn("'exportfs -ra' would end this export: " + kept.error().text());
+    return {};
+  }
+
+  // It serves exports of other groups and of nobody as well, so it is started and never stopped.
+  Result<std::unique_ptr<Grace>> start_server(const Settings& settings, bool locks_were_held) {
+    const bool served = serves(), serves_others = served && !fs::exported_now().empty();
+    if (!served || !lets_in()) HOLDFAST_CHECK(start_all_of_it(settings));
+    std::unique_ptr<Grace> grace;
+    if (locks_were_held) {
+      auto begun = Grace::begin(serves_others, [&](const auto& command) {
+        return run(command, settings, "Letting NFS clients take up their locks.");
+      });
+      if (begun) grace = std::move(*begun);
+      if (!begun) host_.warn("NFS clients lose the locks that they had: " + begun.error().text());
+    }
+    if (served && (serves_others || !grace)) return grace;
+    // Of version 4 nobody can take up here what another node gave, and of version 3 only who had any locks:
+    // waiting for that, 90 and 50 s, helps nobody.
+    for (const Status& ended : {end_grace_of_version_4(), grace ? Status{} : end_grace_of_locks()})
+      if (!ended) host_.warn("The NFS server keeps its clients waiting: " + ended.error().text());
+    return grace;
+  }
+
+  Status start_all_of_it(const Settings& settings) {
+    HOLDFAST_TRY(const auto outcome,
+                 run({"systemctl", "start", "nfs-server.service"}, settings, "Starting the NFS server."));
+    if (!serves())
+      return fail(ErrorCode::not_found, "the NFS server of this node does not run: " + outcome.output, 0,
+                  "'systemctl status nfs-server' says why");
+    if (!lets_in())
+      return fail(ErrorCode::not_found,
+                  "rpc.mountd of this node does not run, so no client gets in: " + outcome.output, 0,
+                  "'systemctl status nfs-mountd' says why");
+    return {};
+  }
+
+  Result<ProgramOutcome> run(const std::vector<std::string>& argv, const Settings& settings,
+                             const std::string& text) {
+    auto outcome = run_program(argv, settings.limit, host_.pending(text));
+    if (!outcome && outcome.error().code == ErrorCode::not_found)
+      return fail(ErrorCode::not_found, argv[0] + " is not installed on this node", 0,
+                  "apt install nfs-kernel-server");
+    return outcome;
+  }
+
+  struct Current {
+    Settings settings;
+    std::vector<fs::Export> exports;
+    dev_t device;
+  };
+  Current current() {
+    std::lock_guard lock(mutex_);
+    return {settings_, exports_, device_};
+  }
+
+  // Clients find their files where the group goes; what they have open here must not keep the file system.
+  // After a crash of the monitor its sweep does the same, before it dismounts.
+  Result<sdk::Ended> end(const Current& now, Duration limit, const GoOn& go_on) {
+    std::shared_ptr<LockKeeper> keeper;
+    {
+      std::lock_guard lock(mutex_);
+      std::swap(keeper, keeper_);
+    }
+    keeper.reset();  // before clients lose their locks here: the next owner has to know them
+    for (const auto& exported : now.exports)
+      HOLDFAST_CHECK(fs::end_export(exported, now.device, limit, go_on));
+    host_.forget("export", now.settings.directory);
+    std::lock_guard lock(mutex_);
+    exports_.clear();
+    return sdk::Ended{};
+  }
+
+  sdk::Host host_;
+  std::mutex mutex_;  // guards what follows
+  Settings settings_;
+  std::vector<fs::Export> exports_;  // none while it is offline
+  dev_t device_ = 0;
+  std::shared_ptr<LockKeeper> keeper_;
+};
+
+}  // namespace
+}  // namespace holdfast::nfs
+
+HOLDFAST_PLUGIN(holdfast::nfs::NfsExport, "nfs-export", "a directory for NFS clients", 0)

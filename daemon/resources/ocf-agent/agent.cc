@@ -1,0 +1,56 @@
+#include "agent.h"
+
+#include <unistd.h>
+
+#include <cstdlib>
+#include <filesystem>
+#include <vector>
+
+#include "base/text/nearest.h"
+
+namespace holdfast::ocf {
+namespace {
+
+std::vector<std::string> names_in(const std::string& directory) {
+  std::vector<std::string> out;
+  std::error_code ignored;
+  for (const auto& entry : std::filesystem::directory_iterator(directory, ignored))
+    out.push_back(entry.path().filename());
+  return out;
+}
+
+bool plain(const std::string& name) {
+  return !name.empty() && name[0] != '.' && name.find('/') == std::string::npos;
+}
+
+}  // namespace
+
+std::string ocf_root() {
+  const char* set = getenv("OCF_ROOT");
+  return set != nullptr && set[0] == '/' ? set : "/usr/lib/ocf";
+}
+
+Result<Agent> Agent::find(const std::string& text, const std::string& root) {
+  const std::string rest = text.starts_with("ocf:") ? text.substr(4) : text;
+  const size_t colon = rest.find(':');
+  Agent out;
+  out.provider = rest.substr(0, colon);
+  if (colon != std::string::npos) out.type = rest.substr(colon + 1);
+  if (!plain(out.provider) || !plain(out.type) || out.type.find(':') != std::string::npos)
+    return fail(ErrorCode::invalid_argument, "the property Agent = '" + text + "' names no agent", 0,
+                "write it as ocf:heartbeat:IPaddr2");
+  const std::string all = root + "/resource.d";
+  out.path = all + "/" + out.provider + "/" + out.type;
+  if (access(out.path.c_str(), X_OK) == 0 && std::filesystem::is_regular_file(out.path)) return out;
+  std::string hint = "install its package, such as: apt install resource-agents";
+  if (const auto types = names_in(all + "/" + out.provider); !types.empty()) {
+    if (const std::string near = nearest_word(out.type, types); !near.empty())
+      hint = "did you mean " + out.provider + ":" + near + "?";
+  } else if (const std::string near = nearest_word(out.provider, names_in(all)); !near.empty()) {
+    hint = "did you mean " + near + ":" + out.type + "?";
+  }
+  return fail(ErrorCode::not_found, "there is no agent " + out.name() + " on this node (" + out.path + ")", 0,
+              hint);
+}
+
+}  // namespace holdfast::ocf

@@ -1,0 +1,92 @@
+#include "meta_data.h"
+
+#include <expat.h>
+
+#include <charconv>
+#include <cstring>
+#include <memory>
+
+#include "base/text/utf8.h"
+
+namespace holdfast::ocf {
+namespace {
+
+constexpr std::string_view last_tag = "</resource-agent>";
+
+std::string attribute(const char** attributes, const char* name) {
+  for (; *attributes != nullptr; attributes += 2)
+    if (strcmp(attributes[0], name) == 0) return attributes[1];
+  return "";
+}
+
+bool is_true(const std::string& text) {
+  return text == "1" || text == "true" || text == "yes";
+}
+
+// Newer releases of expat warn of the name that older ones have.
+template <typename Parser>
+auto line_of(Parser parser) {
+  if constexpr (requires { XML_GetCurrentLineNumber64(parser); })
+    return XML_GetCurrentLineNumber64(parser);
+  else
+    return XML_GetCurrentLineNumber(parser);
+}
+
+void begin_element(void* data, const char* element, const char** attributes) {
+  auto& out = *static_cast<MetaData*>(data);
+  const std::string name = attribute(attributes, "name");
+  if (strcmp(element, "parameter") == 0 && !name.empty()) {
+    out.parameters.push_back({name, is_true(attribute(attributes, "required"))});
+  } else if (strcmp(element, "content") == 0 && !out.parameters.empty()) {
+    if (!attribute(attributes, "default").empty()) out.parameters.back().required = false;
+  } else if (strcmp(element, "action") == 0) {
+    const std::string role = attribute(attributes, "role");
+    if (role == "Master" || role == "Promoted") return;
+    out.actions.push_back({name, atoi(attribute(attributes, "depth").c_str()),
+                           parse_interval(attribute(attributes, "timeout")),
+                           parse_interval(attribute(attributes, "interval"))});
+  }
+}
+
+}  // namespace
+
+Duration MetaData::timeout(const std::string& action, Duration otherwise, int depth) const {
+  for (const auto& a : actions)
+    if (a.name == action && a.depth == depth && a.timeout && a.timeout->ns > 0) return *a.timeout;
+  return otherwise;
+}
+
+std::optional<Duration> parse_interval(const std::string& text) {
+  int64_t number = 0;
+  const char* end = text.data() + text.size();
+  auto [unit, error] = std::from_chars(text.data(), end, number);
+  if (error != std::errc() || number < 0 || number > 1'000'000'000) return std::nullopt;
+  while (unit < end && *unit == ' ') ++unit;
+  const std::string_view rest(unit, static_cast<size_t>(end - unit));
+  if (rest.empty() || rest == "s" || rest == "sec") return Duration::seconds(number);
+  if (rest == "ms" || rest == "msec") return Duration::milliseconds(number);
+  if (rest == "m" || rest == "min") return Duration::seconds(number * 60);
+  if (rest == "h" || rest == "hr") return Duration::seconds(number * 3600);
+  return std::nullopt;
+}
+
+Result<MetaData> parse_meta_data(const std::string& text) {
+  size_t begin = text.find("<?xml");
+  if (begin == std::string::npos) begin = text.find("<resource-agent");
+  const size_t end = text.rfind(last_tag);
+  if (begin == std::string::npos || end == std::string::npos || end < begin)
+    return fail(ErrorCode::corrupt, "its meta-data is no description of a resource agent");
+  const std::string xml = to_utf8(text.substr(begin, end + last_tag.size() - begin));
+  std::unique_ptr<XML_ParserStruct, void (*)(XML_Parser)> parser(XML_ParserCreate("UTF-8"), XML_ParserFree);
+  if (!parser) return fail(ErrorCode::internal, "cannot make an XML parser");
+  MetaData out;
+  XML_SetUserData(parser.get(), &out);
+  XML_SetStartElementHandler(parser.get(), begin_element);
+  if (XML_Parse(parser.get(), xml.data(), static_cast<int>(xml.size()), 1) != XML_STATUS_OK)
+    return fail(ErrorCode::corrupt, std::string("its meta-data is damaged: ") +
+                                        XML_ErrorString(XML_GetErrorCode(parser.get())) + " in line " +
+                                        std::to_string(line_of(parser.get())));
+  return out;
+}
+
+}  // namespace holdfast::ocf

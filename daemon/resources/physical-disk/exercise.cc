@@ -1,0 +1,295 @@
+#include "exercise.h"
+
+#include <algorithm>
+
+#include "base/time/clock.h"
+#include "build_config.h"
+#include "iscsi/probe/signatures.h"
+#include "patience.h"
+
+namespace holdfast::disk {
+namespace {
+
+constexpr auto type = scsi::ReservationType::write_exclusive_registrants_only;
+// Within what was found to be empty, and before the first partition of any table that somebody makes.
+constexpr size_t block_bytes = 4096;
+constexpr uint64_t block_at = scsi::examined_head_bytes - block_bytes;
+constexpr Duration poll = Duration::milliseconds(50);
+// A node that holds the disk registers again and again, which the disk counts. So many times say that it has
+// come further than taking it, which registers some times as well, by each path.
+constexpr uint32_t signs_at_least = 4, signs_of_path = 3;
+
+class Exercise {
+ public:
+  Exercise(Luns& luns, const ExerciseOrder& order)
+      : luns_(luns),
+        order_(order),
+        own_(exercise_key(order.tag, order.self)),
+        other_(exercise_key(order.tag, order.other)) {}
+
+  ExerciseSteps hold_and_lose() {
+    const bool held = step("register", join()) &&
+                      step("clear what an earlier check left", clear_leftovers()) &&
+                      step("reserve", take({})) && step("it is empty", read_zeros());
+    const bool lost = held && step("write until another node takes it", write_until_refused());
+    if (lost) steps_.back().remark = std::to_string(written_) + " writes";
+    if (lost) step("no write is taken any more", refused_everywhere());
+    // Now the other one may let go of the disk, whatever went wrong here.
+    if (const Status told = held ? tell_end() : Status{}; !told) step("end", told);
+    if (const Status left = leave(); !left) step("clean up", left);
+    return std::move(steps_);
+  }
+
+  ExerciseSteps take_from_other() {
+    const bool held = step("the other node writes", wait_for_writer()) && step("it is empty", read_zeros()) &&
+                      step("writes are refused", refused_everywhere()) && step("register", join());
+    const Instant begun = boottime_now();
+    const bool taken = held && step("take it over", take(other_));
+    if (taken) steps_.back().remark = std::to_string((boottime_now() - begun).ms()) + " ms";
+    if (taken) step("write", write_by(serving()));
+    // Not released before that: a write that was held up would find the disk in other hands.
+    if (taken && !step("the other node has ended", wait_for_end())) return std::move(steps_);
+    if (const Status left = leave(); !left) step("clean up", left);
+    return std::move(steps_);
+  }
+
+ private:
+  bool step(const char* name, Status result) {
+    steps_.push_back({name, std::move(result), {}});
+    return steps_.back().result.has_value();
+  }
+  scsi::Lun& serving() { return *luns_[serving_]; }
+  Status opened(scsi::Lun& lun) const { return lun.is_open() ? Status{} : lun.open(order_.command_limit); }
+
+  // Asks until it is so. Whatever fails on the way is asked again: the other node resets the unit, and that
+  // ends commands and sessions.
+  template <typename Ask>
+  Status wait_until(const Ask& is_so, const Error& otherwise) {
+    const Instant until = boottime_now() + order_.patience;
+    for (; boottime_now() < until; sleep_for(poll)) {
+      if (!opened(serving())) continue;
+      if (const Result<bool> so = is_so(serving()); so && *so) return {};
+    }
+    return fail(otherwise);
+  }
+
+  Status nobody_else(scsi::Lun& lun) const {
+    HOLDFAST_TRY(const auto registered, lun.read_keys(order_.command_limit));
+    for (const auto key : registered.keys)
+      if (!is_exercise_key(key, order_.tag))
+        return fail(ErrorCode::conflict, "the disk is registered by " + describe_key(key, order_.tag));
+    return {};
+  }
+
+  // Registers only where this node is not registered yet: a resource could have come online here meanwhile,
+  // and its key must stay.
+  Status join() {
+    Status result = fail(ErrorCode::unreachable, "no path to the disk works");
+    for (size_t i = 0; i < luns_.size(); ++i) {
+      scsi::Lun& lun = *luns_[i];
+      if (const Status open = opened(lun); !open) {
+        if (!result) result = open;
+        continue;
+      }
+      HOLDFAST_CHECK(nobody_else(lun));
+      Status joined = lun.register_key({}, own_, order_.command_limit);
+      if (!joined) joined = lun.register_key(own_, own_, order_.command_limit);  // of an earlier exercise
+      if (!joined) return joined;
+      if (!result && !lun.stands_by()) {
+        serving_ = i;
+        result = {};
+      }
+    }
+    return result;
+  }
+
+  Status clear_leftovers() {
+    HOLDFAST_TRY(const auto registered, serving().read_keys(order_.command_limit));
+    for (const auto key : registered.keys) {
+      if (key == own_) continue;
+      const Status gone = serving().preempt(own_, key, type, false, order_.command_limit);
+      if (!gone && gone.error().code != ErrorCode::conflict) return gone;  // a conflict: it went by itself
+    }
+    return {};
+  }
+
+  Status take(ReservationKey victim) {
+    Claim claim{own_, victim, order_.identity, order_.command_limit,
+                std::make_shared<std::atomic<bool>>(false)};
+    claim.is_registered = true;
+    const auto attempt = [&](Duration, bool* answered) -> Status {
+      HOLDFAST_CHECK(join());  // an attempt that fails unregisters
+      Taken taken;
+      Status done = acquire(luns_, claim, &taken);
+      if (done) serving_ = taken.serving;
+      *answered = *claim.answered;
+      return done;
+    };
+    return take_patiently(attempt, order_.patience, [] { return true; });
+  }
+
+  Status read_zeros() {
+    std::vector<uint8_t> seen(block_bytes, 1);
+    HOLDFAST_CHECK(wait_until(
+        [&](scsi::Lun& lun) {
+          return lun.read(block_at, seen.data(), seen.size(), order_.command_limit).map([] { return true; });
+        },
+        {ErrorCode::unreachable, 0, "the disk cannot be read", ""}));
+    if (seen == zeros_) return {};
+    return fail(ErrorCode::foreign, "somebody has written to the disk meanwhile");
+  }
+
+  // Ok; conflict: it was refused; or what keeps that from being known.
+  Status write_by(scsi::Lun& lun) {
+    Status done = fail(ErrorCode::unreachable, "the disk does not answer");
+    const Instant until = boottime_now() + order_.patience;
+    while (boottime_now() < until) {
+      if (const Status open = opened(lun); !open) {
+        done = open;
+        sleep_for(poll);
+        continue;
+      }
+      done = lun.write(block_at, zeros_.data(), zeros_.size(), order_.command_limit);
+      if (done || done.error().code == ErrorCode::conflict) return done;
+      // A unit that was reset or preempted has written nothing, and takes writes of who has looked since.
+      if (lun.is_open()) (void)lun.read_reservation(order_.command_limit);
+    }
+    return done;
+  }
+
+  Status write_until_refused() {
+    const Instant until = boottime_now() + order_.patience;
+    for (Instant sign; boottime_now() < until; ++written_) {
+      if (const Status done = write_by(serving()); !done) {
+        if (done.error().code != ErrorCode::conflict) return done;
+        return written_ > 0 ? Status{} : fail(ErrorCode::conflict, "not even the first write was taken");
+      }
+      if (boottime_now() < sign + poll) continue;
+      sign = boottime_now();
+      // None once the other node is about to take it: LIO with one processor may spin for ever when it
+      // preempts a registration that a command is using.
+      if (!is_registered(serving(), other_).value_or(true)) give_sign(serving());
+    }
+    return fail(ErrorCode::timeout, "no other node took the disk");
+  }
+
+  Result<bool> is_registered(scsi::Lun& lun, ReservationKey key) const {
+    HOLDFAST_TRY(const auto registered, lun.read_keys(order_.command_limit));
+    return std::count(registered.keys.begin(), registered.keys.end(), key) > 0;
+  }
+
+  // Fails when the disk has been taken, which the next command tells anyway.
+  void give_sign(scsi::Lun& lun) const { (void)lun.register_key(own_, own_, order_.command_limit); }
+
+  // The other node holds the disk, and has gone on since `first` (0: it was not seen yet).
+  bool has_gone_on(const scsi::Reservation& now, uint32_t* first) const {
+    if (now.key != other_ || now.type != type) return false;
+    if (*first == 0) *first = now.generation;
+    return now.generation - *first >= signs_at_least + signs_of_path * luns_.size();
+  }
+
+  Status wait_for_writer() {
+    uint32_t first = 0;
+    return wait_until(
+        [&](scsi::Lun& lun) {
+          return lun.read_reservation(order_.command_limit).map([&](const auto& now) {
+            return has_gone_on(now, &first);
+          });
+        },
+        {ErrorCode::timeout, 0, "the other node did not begin to write", ""});
+  }
+
+  Status refused_everywhere() {
+    const auto refused = [&](scsi::Lun& lun) -> Status {
+      const Status done = write_by(lun);
+      if (!done && done.error().code == ErrorCode::conflict) return {};
+      if (!done) return done;
+      return fail(ErrorCode::conflict, "the storage takes writes of a node that has not reserved the disk", 0,
+                  "a node that was removed could write to such a disk: keep no data there "
+                  "(" HOLDFAST_DOC_DIR "/storage.md)");
+    };
+    for (int again = 0; again < 3; ++again) {
+      HOLDFAST_CHECK(refused(serving()));
+      for (auto& lun : luns_)
+        if (lun.get() != &serving() && opened(*lun) && !lun->stands_by()) HOLDFAST_CHECK(refused(*lun));
+    }
+    return {};
+  }
+
+  // By registering, which is not for writing any more, once the other node has finished taking the disk.
+  // Nothing of an earlier session can come late then: the login of this one has ended it.
+  Status tell_end() {
+    uint32_t first = 0;
+    return wait_until(
+        [&](scsi::Lun& lun) -> Result<bool> {
+          HOLDFAST_TRY(const auto now, lun.read_reservation(order_.command_limit));
+          if (now.key != other_) return true;  // it waits no more, or never has
+          if (has_gone_on(now, &first)) (void)lun.register_key({}, own_, order_.command_limit);
+          return false;
+        },
+        {ErrorCode::timeout, 0, "the other node keeps the disk reserved", ""});
+  }
+
+  Status wait_for_end() {
+    return wait_until(
+        [&](scsi::Lun& lun) -> Result<bool> {
+          give_sign(lun);
+          return is_registered(lun, other_);
+        },
+        {ErrorCode::timeout, 0,
+         "it does not say that its writes have ended: the disk stays reserved, so that none comes late",
+         "the next check of this disk clears that, or 'holdfast disk release'"});
+  }
+
+  // Who unregisters gives the reservation back as well. Of anybody else nothing is touched.
+  Status leave() {
+    for (auto& lun : luns_)
+      if (opened(*lun)) (void)lun->register_key(own_, {}, order_.command_limit);
+    return wait_until(
+        [&](scsi::Lun& lun) -> Result<bool> {
+          HOLDFAST_TRY(const bool stays, is_registered(lun, own_));
+          if (!stays) return true;
+          // Some targets keep the registration of a connection that broke.
+          (void)lun.register_key({}, own_, order_.command_limit);
+          (void)lun.preempt(own_, own_, type, false, order_.command_limit);
+          (void)lun.register_key(own_, {}, order_.command_limit);
+          return false;
+        },
+        {ErrorCode::timeout, 0, "a key of this check stays registered: " + to_string(own_),
+         "the next check of this disk clears that, or 'holdfast disk release'"});
+  }
+
+  Luns& luns_;
+  const ExerciseOrder& order_;
+  const ReservationKey own_, other_;
+  const std::vector<uint8_t> zeros_ = std::vector<uint8_t>(block_bytes);
+  size_t serving_ = 0;
+  uint64_t written_ = 0;
+  ExerciseSteps steps_;
+};
+
+}  // namespace
+
+Result<std::string> why_not_free(scsi::Lun& lun, uint16_t tag, Duration limit) {
+  HOLDFAST_TRY(const auto can, lun.capabilities(limit));
+  if (!can.persistent_reservations || !can.supports(type))
+    return "it has no persistent reservations of type 5";
+  HOLDFAST_TRY(auto registered, lun.read_keys(limit));
+  HOLDFAST_TRY(const auto now, lun.read_reservation(limit));
+  if (now.held()) registered.keys.push_back(now.key);
+  for (const auto key : registered.keys)
+    if (!is_exercise_key(key, tag)) return "it is reserved or registered by " + describe_key(key, tag);
+  HOLDFAST_TRY(const auto contents, scsi::read_contents(lun, limit));
+  if (!contents.empty()) return "it holds data: " + contents.front().text();
+  return std::string();
+}
+
+ExerciseSteps hold_and_lose(Luns& luns, const ExerciseOrder& order) {
+  return Exercise(luns, order).hold_and_lose();
+}
+
+ExerciseSteps take_from_other(Luns& luns, const ExerciseOrder& order) {
+  return Exercise(luns, order).take_from_other();
+}
+
+}  // namespace holdfast::disk

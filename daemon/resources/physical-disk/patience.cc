@@ -1,0 +1,55 @@
+#include "patience.h"
+
+#include "base/mutant.h"
+#include "base/time/clock.h"
+
+namespace holdfast::disk {
+namespace {
+
+constexpr Duration between = Duration::milliseconds(200);
+
+bool went_silent(ErrorCode code) {
+  return code == ErrorCode::timeout || code == ErrorCode::connection_lost || code == ErrorCode::unreachable ||
+         code == ErrorCode::busy;
+}
+
+int likelihood(const Error& error) {
+  return error.code == ErrorCode::busy ? 2 : went_silent(error.code) ? 1 : 0;
+}
+
+}  // namespace
+
+bool is_likelier_to_pass(const Error& one, const Error& other) {
+  return likelihood(one) > likelihood(other);
+}
+
+Status wait_for_earlier_writes(const std::string& disk, const std::function<Status()>& drain,
+                               const GoOn& go_on) {
+  if (mutant(Mutant::registers_before_drain)) return {};
+  for (const Instant until = boottime_now() + Duration::seconds(10);; sleep_for(between)) {
+    const Status drained = drain();
+    if (drained) return {};
+    if (!go_on()) return fail(ErrorCode::cancelled, "terminate overtook online");
+    if (boottime_now() >= until)
+      return fail(ErrorCode::busy,
+                  "Cannot reserve disk " + disk +
+                      ": earlier writes of this node may still be pending: " + drained.error().text(),
+                  0, "Stop the programs that use the disk, and check its paths: multipath -ll");
+  }
+}
+
+Status take_patiently(const Attempt& attempt, Duration limit, const GoOn& go_on) {
+  const Instant until = boottime_now() + limit;
+  bool answered = false;
+  while (true) {
+    const Status taken = attempt(until - boottime_now(), &answered);
+    // A controller that takes over from the other one says that it is busy, for up to a minute.
+    const bool asks_to_wait = !taken && taken.error().code == ErrorCode::busy;
+    if (taken || (!asks_to_wait && (!answered || !went_silent(taken.error().code)))) return taken;
+    if (boottime_now() >= until) return taken;
+    if (!go_on()) return fail(ErrorCode::cancelled, "terminate overtook online");
+    sleep_for(between);
+  }
+}
+
+}  // namespace holdfast::disk

@@ -1,0 +1,443 @@
+// Resource type physical-disk: owns a disk by a persistent reservation. A loss is reported and never repaired
+// from here: reserving again is an order of the core, after it has proven the quorum anew. Nor is a
+// reservation ever given back from here: see acquire.h.
+#include <algorithm>
+#include <mutex>
+#include <set>
+
+#include "acquire.h"
+#include "base/text/shell_word.h"
+#include "base/time/clock.h"
+#include "fs-hooks/mounts/fstab.h"
+#include "iscsi/block/disk.h"
+#include "iscsi/block/disk_name.h"
+#include "iscsi/block/disk_size.h"
+#include "iscsi/block/drain.h"
+#include "iscsi/block/multipath.h"
+#include "iscsi/block/partitions.h"
+#include "iscsi/scsi/join.h"
+#include "kmod/user/gate.h"
+#include "left_mounts.h"
+#include "patience.h"
+#include "sdk/plugin.h"
+
+namespace holdfast::disk {
+namespace {
+
+constexpr Duration gate_limit = Duration::seconds(2);
+// In a terminate: whoever looked at the device just now lets go of it at once, and nobody else does.
+constexpr Duration gate_again = Duration::milliseconds(300);
+
+std::string initiator_of(const sdk::Context& context) {
+  return context.text("InitiatorName", "iqn.2026-11.holdfast:" + context.node_name());
+}
+
+Result<std::shared_ptr<LunWorker>> worker_for(const std::vector<std::string>& paths,
+                                              const std::string& initiator, int64_t isid_qualifier) {
+  std::vector<scsi::Attachment> attachments;
+  for (const auto& path : paths) {
+    HOLDFAST_TRY(auto attachment, scsi::Attachment::parse(path));
+    attachment.initiator_name = initiator;
+    attachment.isid_qualifier = static_cast<uint32_t>(isid_qualifier);
+    attachments.push_back(std::move(attachment));
+  }
+  return std::make_shared<LunWorker>(std::move(attachments));
+}
+
+// In a session of its own: a login with the number of another one would end that.
+Status answers(const Device& device, const std::string& initiator) {
+  constexpr int64_t own_session = 904;
+  static constexpr Duration login_limit = Duration::seconds(2);
+  HOLDFAST_TRY(const auto worker, worker_for(device.paths, initiator, own_session));
+  const auto log_in = [](Luns& luns) {
+    Status opened;
+    for (const auto& lun : luns)
+      if ((opened = lun->open(login_limit))) break;
+    return opened;
+  };
+  if (worker->run(log_in, login_limit * static_cast<int64_t>(device.paths.size() + 1))) return {};
+  return fail(ErrorCode::unreachable, "it cannot log in to " + device.identity, 0,
+              "this says why: holdfast disk probe " + shell_word(device.identity));
+}
+
+class PhysicalDisk : public sdk::Instance {
+ public:
+  static Result<std::unique_ptr<PhysicalDisk>> open(sdk::Host host, const sdk::Context& context) {
+    std::unique_ptr<PhysicalDisk> made(new PhysicalDisk(host));
+    HOLDFAST_CHECK(made->configure(context));
+    return made;  // its disk need not be attached yet
+  }
+  ~PhysicalDisk() override { (void)terminate(); }
+
+  Result<std::string> online(const sdk::Context& context, int*) override {
+    HOLDFAST_CHECK(configure(context));
+    ReservationKey own{context.reservation_key()}, victim{context.victim_key()};
+    if (own.is_none()) return fail(ErrorCode::invalid_argument, "the order carries no reservation key");
+    // A service of an earlier release, whose plug-ins have been replaced while it runs, gives what people
+    // typed.
+    HOLDFAST_TRY(const std::string identity, identify(text_));
+    HOLDFAST_TRY(Device device, find_device(identity));
+    HOLDFAST_CHECK(end_left_mounts(device, host_, gate_limit));
+    const auto drain = [&]() -> Status {
+      HOLDFAST_TRY(device, find_device(identity));  // paths can fail or return during the wait
+      return drain_writes(device, gate_limit);
+    };
+    HOLDFAST_CHECK(
+        wait_for_earlier_writes(std::string(device.identity), drain, [this] { return !host_.cancelled(); }));
+    initiator_ = initiator_of(context);
+    HOLDFAST_TRY(isid_qualifier_, context.number("IsidQualifier", 1, 0, 65535));
+    const std::vector<std::string> working(
+        device.paths.begin(), device.paths.begin() + static_cast<long>(std::max<size_t>(1, device.working)));
+    HOLDFAST_TRY(auto worker, make_worker(working));
+    {
+      std::lock_guard lock(mutex_);
+      device_ = device;
+      worker_ = worker;
+      own_ = own;
+      leaving_ = false;
+    }
+    HOLDFAST_CHECK(host_.record("device", device.identity));
+    HOLDFAST_TRY(const Taken taken, take(*worker, {own, victim, device.identity, command_limit_,
+                                                   std::make_shared<std::atomic<bool>>(false)}));
+    joined_.clear();
+    for (size_t i = 0; i < working.size(); ++i)
+      if (taken.registered[i]) joined_.insert(working[i]);
+    // What is used when nobody made one device of them.
+    std::swap(device.paths.front(), device.paths[taken.serving]);
+    {
+      std::lock_guard lock(mutex_);
+      device_ = device;
+    }
+    keep_to_registered_paths(device);
+    HOLDFAST_CHECK(set_read_only(device, false, gate_limit));
+    // It may have grown while another node had it; a file system that is larger than its disk is not mounted.
+    if (auto grown = grow(*worker, device, ""); !grown) host_.warn(grown.error().text());
+    token_ = context.gate_token();
+    generation_ = context.generation();
+    HOLDFAST_TRY(std::string node, make_gate(device, context));
+    HOLDFAST_CHECK(publish_partitions(device, node));
+    if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
+    std::lock_guard lock(mutex_);
+    good_at_ = boottime_now();
+    host_.publish("Device", node);
+    host_.publish("Identity", device.identity);
+    return "Disk " + device.identity + " is reserved for this node.";
+  }
+
+  // Of a disk that the kernel attaches the service knows by itself whether a path leads to it.
+  static Status preflight(const sdk::Context& context) {
+    const auto device =
+        identify(context.text("Device")).and_then([](const auto& identity) { return find_device(identity); });
+    if (!device) return {};
+    if (!device->kernel()) return answers(*device, initiator_of(context));
+    auto names = device->paths;
+    names.push_back(device->multipath);
+    for (const auto& name : names)
+      if (const int line = fs::fstab_line_of_device(name); line != 0)
+        return fail(
+            ErrorCode::busy,
+            "line " + std::to_string(line) + " of /etc/fstab mounts disk " + device->identity + " at boot", 0,
+            fs::how_to_take_out(line));
+    return {};
+  }
+
+  Result<sdk::Ended> offline() override {
+    auto [worker, device, own, gate] = leave();
+    if (!worker) return sdk::Ended{};
+    if (gate.empty()) HOLDFAST_CHECK(gates::remove_parts(plain_name(device), gate_limit));
+    if (!gate.empty()) {
+      HOLDFAST_CHECK(gates::drain_gate(gate, gate_limit));
+      HOLDFAST_CHECK(gates::remove_gate(gate, gate_limit));
+    }
+    if (in_use(device)) return fail(ErrorCode::busy, "disk " + device.node() + " is still in use");
+    protect(device);
+    forget();
+    return sdk::Ended{};
+  }
+
+  Result<sdk::Ended> terminate() override {
+    auto [worker, device, own, gate] = leave();
+    if (!worker) return sdk::Ended{};
+    if (gate.empty()) gates::remove_parts_later(plain_name(device), gate_limit);
+    // Closed first: nothing of what still uses it reaches the disk any more.
+    std::string left;
+    if (!gate.empty()) {
+      if (auto closed = gates::close_gate(gate, gate_limit); !closed) left = closed.error().text();
+      if (left.empty() && !gates::remove_gate(gate, gate_again))
+        left = "Its write gate " + gate + " is still in use, and closed.";
+    }
+    // Writes in the multipath queue would block their processes until a path returns.
+    if (!device.multipath.empty())
+      if (auto drained = drain_writes(device, gate_again); !drained) host_.warn(drained.error().text());
+    protect(device);
+    forget();
+    if (!left.empty()) return sdk::Ended{left, true};
+    if (in_use(device))
+      return sdk::Ended{"Disk " + device.node() + " is still in use; the next owner's PREEMPT ends that.",
+                        true};
+    return sdk::Ended{};
+  }
+
+  Status is_alive() override {
+    auto [worker, device, own, gate] = current();
+    if (!worker) return fail(ErrorCode::not_found, "The disk is not reserved.");
+    const auto checked = worker->run(
+        [own = own, limit = command_limit_](Luns& luns) {
+          Status answer;
+          for (const auto& lun : luns)  // one path that works is enough
+            if ((answer = verify(*lun, own, limit)) || answer.error().code == ErrorCode::conflict) break;
+          return answer;
+        },
+        command_limit_ * static_cast<int64_t>(joined_.size() + 1));
+    if (checked) {
+      join_paths(device, own);
+      if (auto grown = grow(*worker, device, gate); !grown) host_.warn(grown.error().text());
+    }
+    std::lock_guard lock(mutex_);
+    if (checked) {
+      good_at_ = boottime_now();
+      return {};
+    }
+    // Somebody else has it: certain. No answer: wait a while, paths come back.
+    if (checked.error().code == ErrorCode::conflict) return checked;
+    if (boottime_now() - good_at_ < tolerance_) {
+      host_.warn(checked.error().text() + "; trying again");
+      return {};
+    }
+    stop_queueing(device);
+    return fail(checked.error().code, "The disk has not answered for " +
+                                          std::to_string((boottime_now() - good_at_).ms()) +
+                                          " ms: " + checked.error().text());
+  }
+
+  Result<std::string> control(const std::string& verb) override {
+    if (verb != "read-status") return Instance::control(verb);
+    auto [worker, device, own, gate] = current();
+    if (!worker) return std::string("The disk is not reserved by this node.");
+    auto text = std::make_shared<std::string>();
+    HOLDFAST_CHECK(worker->run(
+        [own = own, text, limit = command_limit_](Luns& luns) -> Status {
+          scsi::Lun& lun = *luns.front();
+          if (!lun.is_open()) HOLDFAST_CHECK(lun.open(limit));
+          HOLDFAST_TRY(auto now, lun.read_reservation(limit));
+          HOLDFAST_TRY(auto registered, lun.read_keys(limit));
+          *text = now.held() ? "held by " + describe_key(now.key, own.tag()) + ", " +
+                                   std::string(scsi::to_string(now.type))
+                             : "held by nobody";
+          *text += "; registered:";
+          for (auto key : registered.keys) *text += " " + to_string(key);
+          return {};
+        },
+        command_limit_ + command_limit_));
+    return device.identity + ": " + *text;
+  }
+
+ private:
+  explicit PhysicalDisk(sdk::Host host) : host_(host) {}
+
+  Result<Taken> take(LunWorker& worker, const Claim& claim) {
+    auto paths = std::make_shared<Taken>();
+    const auto attempt = [&](Duration limit, bool* answered) {
+      paths = std::make_shared<Taken>();  // an attempt that was given up may still write its own
+      const Status taken =
+          worker.run([claim, paths](Luns& luns) { return acquire(luns, claim, paths.get()); }, limit);
+      *answered = *claim.answered;
+      if (!taken && *answered) host_.progress("Taking disk " + claim.identity + ": " + taken.error().text());
+      return taken;
+    };
+    HOLDFAST_CHECK(take_patiently(attempt, acquire_limit_, [this] { return !host_.cancelled(); }));
+    return *paths;
+  }
+
+  // A path that is away now may not write when it comes back, until it is registered. dm-multipath would use
+  // it at once, and the file system would get the error.
+  void keep_to_registered_paths(const Device& device) {
+    map_is_behind_ = false;
+    if (device.multipath.empty()) return;
+    for (const auto& path : device.paths) {
+      const bool may_write = joined_.contains(path);
+      if (may_write == is_path_of(device.multipath, path)) continue;
+      const Status done = may_write ? take_in_path(path, gate_limit) : leave_out_path(path, gate_limit);
+      if (done) continue;
+      host_.warn(done.error().text() + "; trying again");
+      map_is_behind_ = true;
+    }
+  }
+
+  // Follows a LUN that was enlarged: its paths, their map and the write gate.
+  Status grow(LunWorker& worker, const Device& device, const std::string& gate) {
+    if (!device.kernel()) return {};
+    auto size = std::make_shared<uint64_t>(0);
+    HOLDFAST_CHECK(worker.run(
+        [size, limit = command_limit_](Luns& luns) -> Status {
+          Status asked = fail(ErrorCode::unreachable, "no path to the disk is open");
+          for (const auto& lun : luns) {
+            if (!lun->is_open() || lun->stands_by()) continue;
+            const auto told = lun->measure(limit);
+            if (told) *size = *told;
+            asked = told.map([](uint64_t) {});
+            if (told) break;
+          }
+          return asked;
+        },
+        command_limit_ * 2));
+    const std::string used = gate.empty() ? device.node() : gate_device_;
+    const uint64_t before = bytes_of(used);
+    if (*size <= before) return {};
+    for (const auto& path : joined_)
+      if (bytes_of(path) < *size) HOLDFAST_CHECK(rescan_size(path, gate_limit));
+    if (!device.multipath.empty() && bytes_of(device.multipath) < *size)
+      HOLDFAST_CHECK(enlarge_multipath(device.multipath, gate_limit));
+    if (!gate.empty()) {
+      HOLDFAST_CHECK(gates::grow_gate(gate, device.node(), token_, generation_, gate_limit));
+      // The new table knows nothing of a terminate that closed the old one meanwhile.
+      std::lock_guard lock(mutex_);
+      if (leaving_) return gates::close_gate(gate, gate_limit);
+    }
+    host_.info("Disk " + device.identity + " has grown from " + std::to_string(before >> 20) + " to " +
+               std::to_string(bytes_of(used) >> 20) +
+               " MiB. What lies on it can grow now: 'holdfast disk grow " + resource_ + "'.");
+    return {};
+  }
+
+  static std::string plain_name(const Device& device) { return gates::gate_name(device.identity, 0, 0); }
+
+  // A disk that is used as it is has the kernel's own.
+  Status publish_partitions(const Device& device, const std::string& node) {
+    if (!device.kernel()) {
+      host_.publish("Partitions", "");
+      return {};
+    }
+    const bool as_it_is = gate_.empty() && device.multipath.empty();
+    HOLDFAST_TRY(const auto partitions, open_partitions(node,
+                                                        as_it_is        ? ""
+                                                        : gate_.empty() ? plain_name(device)
+                                                                        : gate_,
+                                                        gate_limit));
+    host_.publish("Partitions", to_text(partitions));
+    return {};
+  }
+
+  Status configure(const sdk::Context& context) {
+    resource_ = context.resource();
+    HOLDFAST_TRY(text_, context.required("Device"));
+    HOLDFAST_TRY(command_limit_, context.milliseconds("CommandTimeout", 2000, 50, 60000));
+    HOLDFAST_TRY(acquire_limit_, context.milliseconds("AcquireTimeout", 90000, 100, 600000));
+    HOLDFAST_TRY(tolerance_, context.milliseconds("UnreachableTolerance", 45000, 0, 600000));
+    return {};
+  }
+
+  Result<std::shared_ptr<LunWorker>> make_worker(const std::vector<std::string>& paths) const {
+    return worker_for(paths, initiator_, isid_qualifier_);
+  }
+
+  // A path that is not registered may not write. One that appears is registered by the service (disk_guard.h)
+  // before anybody uses it; this is for one that came back as what it was, and for what the service could not
+  // do then.
+  void join_paths(const Device& device, ReservationKey own) {
+    if (!device.kernel()) return;
+    const auto now = find_paths(device.identity);
+    if (!now) return;
+    const std::set<std::string> working(now->paths.begin(),
+                                        now->paths.begin() + static_cast<long>(now->working));
+    std::erase_if(joined_, [&](const auto& path) { return !working.contains(path); });
+    bool one_more = false;
+    for (const auto& path : working) {
+      if (joined_.contains(path)) continue;
+      auto worker = make_worker({path});
+      auto ours = std::make_shared<bool>(false);
+      Status done = worker ? (*worker)->run(
+                                 [own, ours, limit = command_limit_](Luns& luns) {
+                                   auto joined = scsi::join_own(*luns.front(), own.tag(), own.node(), limit);
+                                   *ours = joined.value_or(false);
+                                   return joined.map([](bool) {});
+                                 },
+                                 command_limit_ * 3)
+                           : tl::unexpected(worker.error());
+      if (!done)
+        host_.warn("path " + path + " cannot be registered: " + done.error().text() + "; trying again");
+      if (!done || !*ours) continue;
+      joined_.insert(path);
+      one_more = true;
+      host_.info("Path " + path + " leads to the disk again.");
+    }
+    if (one_more || map_is_behind_) keep_to_registered_paths(*now);
+  }
+
+  // What dependents use: the write gate where the kernel has one, else the disk itself.
+  Result<std::string> make_gate(const Device& device, const sdk::Context& context) {
+    // Of a URL only what may be seen: it can carry a password.
+    if (!device.kernel()) return device.identity;
+    if (device.working > 1 && device.multipath.empty())
+      host_.warn("disk " + device.identity + " has " + std::to_string(device.working) +
+                 " paths, but only one of them is used: dm-multipath (package multipath-tools) makes one "
+                 "device of them");
+    if (context.gate_token() == 0) return device.node();
+    const std::string name = gates::gate_name(device.identity, context.generation(), context.gate_token());
+    // Of an attempt that ended half way.
+    HOLDFAST_CHECK(gates::remove_gate(name, gate_limit));
+    HOLDFAST_CHECK(host_.record("gate", name));
+    {
+      std::lock_guard lock(mutex_);
+      gate_ = name;
+    }
+    HOLDFAST_TRY(auto gate, gates::make_gate(name, device.node(), context.gate_token(), context.generation(),
+                                             gate_limit));
+    gate_device_ = gate.device;
+    return gate.device;
+  }
+
+  // Whoever writes to it now would do so behind its next owner's back. The reservation stops that too, once
+  // another node has it.
+  void protect(const Device& device) {
+    if (auto done = set_read_only(device, true, gate_limit); !done) host_.warn(done.error().text());
+  }
+
+  struct Current {
+    std::shared_ptr<LunWorker> worker;
+    Device device;
+    ReservationKey own;
+    std::string gate;
+  };
+  Current current() {
+    std::lock_guard lock(mutex_);
+    return {worker_, device_, own_, gate_};
+  }
+  // From now on nothing may open the gate again.
+  Current leave() {
+    std::lock_guard lock(mutex_);
+    leaving_ = true;
+    return {worker_, device_, own_, gate_};
+  }
+  void forget() {
+    std::lock_guard lock(mutex_);
+    if (worker_) host_.forget("device", device_.identity);
+    if (!gate_.empty()) host_.forget("gate", gate_);
+    gate_.clear();
+    worker_.reset();
+  }
+
+  sdk::Host host_;
+  std::string text_;
+  Duration command_limit_, acquire_limit_, tolerance_;
+  // Touched by serialised calls only.
+  std::string initiator_;
+  int64_t isid_qualifier_ = 1;
+  std::set<std::string> joined_;  // paths that are registered
+  bool map_is_behind_ = false;    // multipathd has not done what it was told about one
+  std::string resource_, gate_device_;
+  uint64_t token_ = 0, generation_ = 0;  // of the write gate
+
+  std::mutex mutex_;  // guards what follows
+  Device device_;
+  std::shared_ptr<LunWorker> worker_;
+  ReservationKey own_;
+  std::string gate_;  // its name; empty: there is none
+  bool leaving_ = false;
+  Instant good_at_;
+};
+
+}  // namespace
+}  // namespace holdfast::disk
+
+HOLDFAST_PLUGIN(holdfast::disk::PhysicalDisk, "physical-disk", "a disk, owned by a persistent reservation", 0)

@@ -1,0 +1,361 @@
+// Resource type systemd-unit: runs a service of systemd. docs/resource-types.md has its properties.
+#include <algorithm>
+#include <atomic>
+#include <mutex>
+#include <optional>
+#include <set>
+
+#include "base/time/clock.h"
+#include "preflight.h"
+#include "resources/common/containers/control_group.h"
+#include "resources/common/containers/freezer.h"
+#include "resources/common/containers/outside.h"
+#include "resources/common/process/outside_warning.h"
+#include "resources/common/systemd/boot.h"
+#include "resources/common/systemd/bus.h"
+#include "resources/common/systemd/end.h"
+#include "resources/common/systemd/latch.h"
+#include "resources/common/systemd/needs.h"
+#include "resources/common/systemd/words.h"
+#include "sdk/plugin.h"
+
+namespace holdfast {
+namespace {
+
+// Questions to systemd: a check must not take long, an order may have to wait for a daemon-reload.
+constexpr Duration check_patience = Duration::milliseconds(250);
+constexpr Duration order_patience = Duration::seconds(20);
+constexpr Duration files_every = Duration::seconds(30);
+constexpr Duration end_limit = Duration::seconds(8);
+constexpr Duration progress_every = Duration::milliseconds(1000);
+// For what it has others start, such as containers: to be there, and to be gone.
+constexpr Duration outside_start = Duration::seconds(30);
+constexpr Duration outside_end = Duration::seconds(3);
+
+class SystemdUnit : public sdk::Instance {
+ public:
+  static Result<std::unique_ptr<SystemdUnit>> open(sdk::Host host, const sdk::Context& context) {
+    std::unique_ptr<SystemdUnit> made(new SystemdUnit(host));
+    HOLDFAST_CHECK(made->configure(context));
+    return made;
+  }
+  ~SystemdUnit() override { (void)terminate(); }
+
+  Result<std::string> online(const sdk::Context& context, int* event_fd) override {
+    HOLDFAST_CHECK(configure(context));
+    HOLDFAST_TRY(units::Unit unit, units::read_unit(name_, order_patience));
+    HOLDFAST_CHECK(units::usable(unit));
+    name_ = unit.name;  // systemd tells of its end by this one, not by an alias
+    HOLDFAST_TRY(auto boot, units::started_at_boot(unit, order_patience));
+    HOLDFAST_CHECK(units::not_at_boot(unit, boot));
+    HOLDFAST_CHECK(take(unit));
+    HOLDFAST_CHECK(units::set_latch(name_, order_patience));
+    // Started before its group was complete, it may use what lies below a mount point instead of what is
+    // mounted there.
+    if (!units::has_ended(unit)) {
+      host_.warn(name_ + " runs already, started by somebody else: it is stopped and started anew.");
+      HOLDFAST_CHECK(
+          units::stop_unit(name_, patience(stop_timeout_, "It ran already and is being stopped.")));
+    }
+    HOLDFAST_CHECK(begin());
+    // Forgets failures of before, which count towards the unit's StartLimitBurst=.
+    HOLDFAST_CHECK(units::reset_failed(name_, order_patience));
+    auto started = units::start_unit(name_, patience(start_timeout_, "systemd is starting it."));
+    if (!started && started.error().code == ErrorCode::cancelled && !host_.cancelled())
+      return fail(ErrorCode::timeout, name_ + " has not started within " +
+                                          std::to_string(start_timeout_.ms()) +
+                                          " ms (StartTimeout). See: journalctl -u " + name_);
+    if (!started) return fail(started.error());
+    HOLDFAST_TRY(unit, units::read_unit(name_, order_patience));
+    if (*started == "dependency") unit.result = *started;
+    if (!units::is_up(unit.active)) return fail(ErrorCode::io, units::what_happened(unit));
+    HOLDFAST_CHECK(started_as(unit));
+    // terminate() may reset the members at any time.
+    const auto external = outside();
+    const auto watch = [this] {
+      const std::lock_guard lock(mutex_);
+      return watch_;
+    }();
+    if (!external || !watch) return fail(ErrorCode::cancelled, "terminate overtook online");
+    external->settle(outside_start, [this] { return !host_.cancelled() && !end_seen(); });
+    if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
+    latch_outside(external->units(), order_patience);
+    *event_fd = watch->fd();
+    publish_files();
+    warning_.start_anew();
+    warning_.tell(host_, *external);
+    if (external->warning().empty() && !had_processes_) {
+      const std::string warning =
+          name_ +
+          " has no process that stays, so nobody would notice that what it started has failed. If another "
+          "unit runs the program, name that one (of Debian's postgresql: postgresql@VERSION-CLUSTER)";
+      host_.warn(warning);
+      host_.publish("Warning", warning);
+    }
+    return name_ + " is " + unit.active + " (" + unit.sub + ").";
+  }
+
+  static Result<std::string> preflight(const sdk::Context& context) { return unit_preflight(context); }
+
+  Result<sdk::Ended> offline() override {
+    // From here on the shutdown of the machine may stop it too: that is what is wanted.
+    HOLDFAST_CHECK(units::lift_latch(name_, order_patience));
+    latch_outside({}, order_patience);
+    HOLDFAST_TRY(units::Unit unit, units::read_state(name_, order_patience));
+    // A socket would start it again at the next connection; not one whose stop is ordered. That is not
+    // awaited: at a shutdown its turn comes after the cluster's service.
+    for (const auto& trigger : unit.triggered_by)
+      HOLDFAST_CHECK(
+          units::Bus::shared().begin_job("StopUnit", trigger, "replace", order_patience).map([](auto&&) {}));
+    auto stopped = units::stop_unit(name_, patience(stop_timeout_, "systemd is stopping it."));
+    if (!stopped && host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook offline");
+    if (!stopped && stopped.error().code != ErrorCode::cancelled) return fail(stopped.error());
+    HOLDFAST_TRY(unit, units::read_state(name_, order_patience));
+    if (unit.active == "failed") {
+      HOLDFAST_TRY(unit, units::read_unit(name_, order_patience));
+    }
+    sdk::Ended ended;
+    const auto external = outside();  // null after terminate()
+    if (!stopped) {
+      ended = {name_ + " did not stop within " + std::to_string(stop_timeout_.ms()) +
+                   " ms (StopTimeout) and was killed.",
+               true};
+    } else if (unit.result == "timeout") {
+      ended = {units::what_happened(unit), true};
+    } else if (units::ControlGroup(control_group()).populated()) {
+      ended = {
+          "Processes that " + name_ + " left behind when it stopped were killed (see KillMode= of the unit).",
+          true};
+    } else if (const std::string left = external ? external->running() : ""; !left.empty()) {
+      ended = {left + ", which " + name_ + " left behind when it stopped, was killed.", true};
+    }
+    HOLDFAST_CHECK(terminate());
+    return ended;
+  }
+
+  Result<sdk::Ended> terminate() override {
+    std::lock_guard one_at_a_time(ending_);
+    std::string control_group;
+    std::shared_ptr<units::Outside> outside;
+    {
+      std::lock_guard lock(mutex_);
+      if (!taken_) return sdk::Ended{};
+      control_group = control_group_;
+      outside = outside_;
+      freezer_.reset();
+    }
+    outside->look();  // as long as those run who can tell what is theirs
+    HOLDFAST_CHECK(units::end_at_once(name_, control_group, end_limit));
+    if (const std::string left = outside->kill(outside_end); !left.empty())
+      return fail(ErrorCode::busy, left + " of " + name_ + " was killed and does not end");
+    latch_outside({}, check_patience);
+    std::lock_guard lock(mutex_);
+    taken_ = begun_ = held_ = false;
+    watch_.reset();
+    outside_.reset();
+    host_.forget("unit", name_);
+    return sdk::Ended{};
+  }
+
+  Status is_alive() override {
+    if (auto end = end_seen()) {
+      units::Unit unit = units::unit_from(name_, *end);
+      if (end->empty())  // it ended while systemd could not tell
+        if (auto now = units::read_unit(name_, check_patience)) unit = *now;
+      return fail(ErrorCode::io, units::what_happened(unit));
+    }
+    auto state = units::read_state(name_, check_patience);
+    if (state) {
+      silent_ = false;
+      if (units::is_up(state->active)) {
+        // A unit that is made of an init script stays active whatever becomes of its daemon.
+        if (!forks_ || units::ControlGroup(control_group()).populated()) {
+          if (const auto started = outside()) {
+            warning_.tell(host_, *started);
+            latch_outside(started->units(), check_patience);
+          }
+          if (boottime_now() >= files_due_) publish_files();
+          return {};
+        }
+        return fail(ErrorCode::io, "All processes of " + name_ + " are gone, though systemd calls it " +
+                                       state->active + ".");
+      }
+      auto whole = units::read_unit(name_, check_patience);
+      return fail(ErrorCode::io, whole ? units::what_happened(*whole) : name_ + " is " + state->active + ".");
+    }
+    // systemd is busy (daemon-reload, daemon-reexec) or in trouble. The service is not, as long as it runs.
+    if (had_processes_ && !units::ControlGroup(control_group()).populated())
+      return fail(ErrorCode::io, "all processes of " + name_ +
+                                     " are gone, and systemd does not say why: " + state.error().text());
+    if (!silent_.exchange(true))
+      host_.warn("systemd does not say how " + name_ + " is; its processes run. " + state.error().text());
+    return {};
+  }
+
+  Status hold() override {
+    std::lock_guard lock(mutex_);
+    held_ = true;
+    if (!begun_) return {};  // online waits for the release
+    freezer_ = std::make_unique<units::Freezer>(control_group_);
+    auto frozen = freezer_->freeze();
+    outside_->freeze();
+    // One without processes has nothing to freeze, and nothing that could do harm.
+    if (!frozen && up_ && !had_processes_) return {};
+    return frozen;
+  }
+  Status release() override {
+    std::lock_guard lock(mutex_);
+    held_ = false;
+    if (auto freezer = std::move(freezer_)) freezer->thaw();
+    if (outside_) outside_->thaw();
+    return {};
+  }
+
+ private:
+  explicit SystemdUnit(sdk::Host host) : host_(host) {}
+
+  Status configure(const sdk::Context& context) {
+    HOLDFAST_TRY(std::string text, context.required("Unit"));
+    HOLDFAST_TRY(name_, units::service_name(text));
+    HOLDFAST_TRY(start_timeout_, context.milliseconds("StartTimeout", 0, 0, 86'400'000));
+    HOLDFAST_TRY(stop_timeout_, context.milliseconds("StopTimeout", 0, 0, 86'400'000));
+    return {};
+  }
+
+  // For the preflight of the other nodes. When systemd is busy it is left to the next check.
+  void publish_files() {
+    const auto files = units::fingerprint(name_, check_patience);
+    files_due_ = boottime_now() + (files ? files_every : Duration{});
+    if (files && !files->empty()) host_.publish(unit_files, *files);
+  }
+
+  // Notes it for the sweep; from here on terminate ends it.
+  Status take(const units::Unit& unit) {
+    std::lock_guard lock(mutex_);
+    if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
+    control_group_ = units::control_group_of(unit);
+    up_ = had_processes_ = false;
+    HOLDFAST_CHECK(host_.record("unit", name_, control_group_));
+    taken_ = true;
+    outside_ = look_outside();
+    return {};
+  }
+
+  std::shared_ptr<units::Outside> look_outside() const {
+    auto note = [host = host_, name = name_, control_group = control_group_](
+                    const std::string& kind, const std::string& key, const std::string& detail) {
+      (void)host.record(kind.c_str(), key, detail);
+      // The last note is swept first: a unit that lives would start the rest again.
+      (void)host.record("unit", name, control_group);
+    };
+    auto forget = [host = host_](const std::string& kind, const std::string& key) {
+      host.forget(kind.c_str(), key);
+    };
+    return std::make_shared<units::Outside>(
+        units::Outside::Owner{units::ControlGroup(control_group_).path(),
+                              [name = name_] { return units::invocation_of(name); }, note, forget});
+  }
+
+  // A shutdown stops the scope of a container by itself, as it would the unit. These and no others wait for
+  // the cluster; what systemd does not take now is tried at the next check.
+  void latch_outside(const std::vector<std::string>& wanted, Duration limit) {
+    const std::lock_guard lock(latching_);
+    std::erase_if(latched_, [&](const std::string& unit) {
+      return std::find(wanted.begin(), wanted.end(), unit) == wanted.end() && units::lift_latch(unit, limit);
+    });
+    for (const auto& unit : wanted)
+      if (!latched_.contains(unit) && units::set_latch(unit, limit)) latched_.insert(unit);
+  }
+
+  // Waits while the node's lease has lapsed: what has not begun to start needs no freezing.
+  Status begin() {
+    while (true) {
+      {
+        std::lock_guard lock(mutex_);
+        if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
+        if (!held_) {
+          begun_ = true;
+          return {};
+        }
+      }
+      (void)host_.sleep(Duration::milliseconds(20));
+    }
+  }
+
+  Status started_as(const units::Unit& unit) {
+    std::lock_guard lock(mutex_);
+    if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
+    if (!unit.control_group.empty() && unit.control_group != control_group_) {
+      control_group_ = unit.control_group;
+      outside_ = look_outside();
+    }
+    units::ControlGroup group(control_group_);
+    if (unit.main_pid != 0 && !group.exists())
+      return fail(ErrorCode::unsupported,
+                  "this node has no control groups of version 2, so " + name_ +
+                      " could not be frozen when the node is cut off",
+                  0, "boot with systemd.unified_cgroup_hierarchy=1");
+    had_processes_ = group.populated();
+    forks_ = had_processes_ && unit.type == "forking";
+    up_ = true;
+    watch_ = units::Bus::shared().watch(name_);
+    return {};
+  }
+
+  // Goes on until terminate comes or the limit is over (0: none but the unit's own), and reports progress
+  // meanwhile.
+  units::GoOn patience(Duration limit, std::string doing) const {
+    Instant until = limit.ns == 0 ? Instant::infinite() : boottime_now() + limit;
+    return [this, until, doing = std::move(doing), next = boottime_now() + progress_every]() mutable {
+      Instant now = boottime_now();
+      if (now >= next) {
+        host_.progress(doing);
+        next = now + progress_every;
+      }
+      return !host_.cancelled() && now < until;
+    };
+  }
+
+  std::string control_group() {
+    std::lock_guard lock(mutex_);
+    return control_group_;
+  }
+
+  std::shared_ptr<units::Outside> outside() {
+    std::lock_guard lock(mutex_);
+    return outside_;
+  }
+
+  std::optional<units::Properties> end_seen() {
+    std::lock_guard lock(mutex_);
+    return watch_ ? units::Bus::shared().end_of(*watch_) : std::nullopt;
+  }
+
+  sdk::Host host_;
+  Instant files_due_;
+  std::string name_;
+  Duration start_timeout_, stop_timeout_;
+  std::atomic<bool> silent_ = false;  // systemd did not answer the last check
+
+  std::mutex latching_;
+  std::set<std::string> latched_;
+
+  std::mutex ending_;  // terminate comes from two threads when offline does not end
+  std::mutex mutex_;   // guards what follows
+  std::string control_group_;
+  bool taken_ = false;  // ours to end
+  bool begun_ = false;  // its start was ordered
+  bool up_ = false;
+  std::atomic<bool> had_processes_ = false;  // once it was up
+  std::atomic<bool> forks_ = false;          // the same, and they are daemons
+  bool held_ = false;
+  std::shared_ptr<units::Watch> watch_;
+  std::unique_ptr<units::Freezer> freezer_;  // while it is held
+  std::shared_ptr<units::Outside> outside_;
+  program::OutsideWarning warning_;
+};
+
+}  // namespace
+}  // namespace holdfast
+
+HOLDFAST_PLUGIN(holdfast::SystemdUnit, "systemd-unit", "runs a service of systemd", HOLDFAST_UNGUARDED)

@@ -1,0 +1,234 @@
+// Resource type volume-group: the volumes of an LVM group whose disks this node owns. What makes it exclusive
+// are the reservations and write gates of those disks; LVM itself is told of nothing but the gates.
+#include <unistd.h>
+
+#include <algorithm>
+#include <mutex>
+
+#include "iscsi/block/disk_name.h"
+#include "iscsi/block/partitions.h"
+#include "kmod/user/gate.h"
+#include "lvm.h"
+#include "sdk/plugin.h"
+#include "sdk/preflight.h"
+#include "volumes.h"
+
+namespace holdfast::volumes {
+namespace {
+
+constexpr Duration left_over_limit = Duration::milliseconds(2000);
+constexpr Duration cut_off_limit = Duration::milliseconds(2500);
+
+struct Settings {
+  std::string group;
+  std::vector<std::string> disks;  // gates; empty in open
+  Duration limit;
+
+  static Result<Settings> read(const sdk::Context& context) {
+    Settings s;
+    HOLDFAST_TRY(s.group, context.required("VolumeGroup"));
+    if (!is_group_name(s.group))
+      return fail(ErrorCode::invalid_argument,
+                  "the property VolumeGroup = '" + s.group + "' is no name of a volume group", 0,
+                  "give the name that 'vgs' shows");
+    HOLDFAST_TRY(s.limit, context.milliseconds("CommandTimeout", 60000, 1000, 3600000));
+    s.disks = context.all_provided("Device", "physical-disk");
+    for (const auto& partitions : context.all_provided("Partitions", "physical-disk"))
+      for (const auto& [number, device] : disk::read_partitions(partitions)) s.disks.push_back(device);
+    return s;
+  }
+};
+
+class VolumeGroupResource : public sdk::Instance {
+ public:
+  static Result<std::unique_ptr<VolumeGroupResource>> open(sdk::Host host, const sdk::Context& context) {
+    HOLDFAST_CHECK(Settings::read(context).map([](auto&&) {}));
+    return std::unique_ptr<VolumeGroupResource>(new VolumeGroupResource(host));
+  }
+  ~VolumeGroupResource() override { (void)terminate(); }
+
+  Result<std::string> online(const sdk::Context& context, int*) override {
+    HOLDFAST_TRY(Settings settings, Settings::read(context));
+    HOLDFAST_CHECK(check_disks(settings, context.resource()));
+    const Lvm lvm(settings.disks, settings.limit,
+                  host_.pending("Activating volume group " + settings.group + "."));
+    HOLDFAST_TRY(VolumeGroup found, lvm.read(settings.group));
+    HOLDFAST_CHECK(check_group(settings, found));
+    if (found.activated_at_boot) {
+      HOLDFAST_CHECK(lvm.run({"vgchange", "--setautoactivation", "n", settings.group}).map([](auto&&) {}));
+      host_.info("Volume group " + settings.group + " is no longer activated by every node that boots.");
+    }
+    // Of an attempt that ended half way, or activated behind the cluster's back when the disks appeared.
+    HOLDFAST_CHECK(remove_volumes(found.id, left_over_limit, [this] { return !host_.cancelled(); }));
+    HOLDFAST_CHECK(host_.record("volumes", found.id, settings.group));
+    set_current(settings, found);
+    // Where lvm.conf names the groups that a boot may activate (volume_list), LVM would leave this one out
+    // and say nothing.
+    auto activated = lvm.run({"vgchange", "--config", "activation/volume_list=[\"" + settings.group + "\"]",
+                              "--activate", "y", settings.group});
+    if (host_.cancelled()) {
+      // The terminate that ran beside this may have found nothing yet; the next one must look again.
+      (void)host_.record("volumes", found.id, settings.group);
+      set_current(settings, found);
+      return fail(ErrorCode::cancelled, "terminate overtook online");
+    }
+    if (!activated) return fail(activated.error());
+    // Some are left out on purpose: snapshots of thin volumes, and what 'lvchange --setactivationskip y' was
+    // said of.
+    std::erase_if(found.volumes, [&](const auto& v) { return !is_active(v, active_volumes(found.id)); });
+    set_current(settings, found);
+    host_.publish("VolumeGroup", settings.group);
+    if (const std::string warning = behind_gates(settings) ? against_changes() : ""; !warning.empty())
+      host_.publish("Warning", warning);
+    // A file system needs no Device of its own when there is only one that could be meant.
+    if (found.volumes.size() == 1)
+      host_.publish("Device", "/dev/" + settings.group + "/" + found.volumes.front().name);
+    return "Volume group " + settings.group + " is active, with " + std::to_string(found.volumes.size()) +
+           " volumes.";
+  }
+
+  static Status preflight(const sdk::Context& context) { return sdk::installed(context, "lvm", "lvm2"); }
+
+  Result<sdk::Ended> offline() override {
+    auto [settings, group] = current();
+    if (group.id.empty()) return sdk::Ended{};
+    // Thin pools and snapshots go layer by layer: only one that no longer gets smaller is stuck.
+    const GoOn go_on = host_.pending("Deactivating volume group " + settings.group + ".");
+    Status removed;
+    for (size_t before = SIZE_MAX, left = active_volumes(group.id).size(); left < before;
+         before = left, left = active_volumes(group.id).size())
+      removed = remove_volumes(group.id, left_over_limit, go_on);
+    HOLDFAST_CHECK(removed);
+    forget(group);
+    return sdk::Ended{};
+  }
+
+  Result<sdk::Ended> terminate() override {
+    auto [settings, group] = current();
+    if (group.id.empty()) return sdk::Ended{};
+    auto done = cut_off_volumes(group.id, cut_off_limit);
+    forget(group);
+    if (!done) return sdk::Ended{done.error().text(), true};
+    return sdk::Ended{};
+  }
+
+  Status looks_alive() override {
+    auto [settings, group] = current();
+    const auto active = active_volumes(group.id);
+    for (const auto& volume : group.volumes)
+      if (!is_active(volume, active) && still_exists(settings, volume))
+        return fail(ErrorCode::not_found,
+                    "Volume " + volume.name + " of group " + settings.group + " is no longer active.");
+    return {};
+  }
+
+  Status is_alive() override { return looks_alive(); }
+
+ private:
+  explicit VolumeGroupResource(sdk::Host host) : host_(host) {}
+
+  static Status check_disks(const Settings& settings, const std::string& resource) {
+    if (settings.disks.empty())
+      return fail(
+          ErrorCode::invalid_argument, "'" + resource + "' depends on no physical-disk", 0,
+          "make one for each disk of volume group " + settings.group + ", and give them all as Dependencies");
+    for (const auto& disk : settings.disks)
+      if (!disk.starts_with("/dev/"))
+        return fail(ErrorCode::unsupported, disk + " is not a block device of this node");
+    return {};
+  }
+
+  static Status check_group(const Settings& settings, const VolumeGroup& found) {
+    const std::string name = "volume group " + settings.group;
+    if (found.disks_missing > 0)
+      return fail(
+          ErrorCode::not_found,
+          name + " has " + std::to_string(found.disks_missing) + " more disks than the resource depends on",
+          0, "each of its disks ('vgs -o +devices') needs a physical-disk in Dependencies");
+    if (!found.lock_type.empty())
+      return fail(ErrorCode::unsupported,
+                  name + " is shared by several nodes at once (lock type " + found.lock_type + ")", 0,
+                  "when none of them uses it any more: vgchange --lock-type none " + settings.group);
+    if (!found.system_id.empty())
+      return fail(ErrorCode::unsupported,
+                  name + " may be used by " + found.system_id + " alone (its system ID)", 0,
+                  "there: vgchange --systemid '' " + settings.group);
+    return {};
+  }
+
+  static bool behind_gates(const Settings& settings) {
+    return std::any_of(settings.disks.begin(), settings.disks.end(), [](const auto& disk) {
+      return gates::is_gate_name(disk::attribute(disk::block_folder(disk) + "/dm/name"));
+    });
+  }
+
+  // Both lead to the same data, and nothing can be written but through the gate.
+  static std::string against_changes() {
+    const auto settings = run_program({"lvm", "lvmconfig", "--typeconfig", "full",
+                                       "devices/allow_changes_with_duplicate_pvs", "devices/use_devicesfile"},
+                                      Duration::seconds(5));
+    const auto is = [&](const char* set) {
+      return settings && settings->output.find(set) != std::string::npos;
+    };
+    if (is("use_devicesfile=1") && access("/etc/lvm/devices/system.devices", F_OK) == 0)
+      return "LVM's devices file leads its commands past the write gates: give them --devices with the "
+             "Device that each "
+             "disk publishes, or add the line 'devices/use_devicesfile=0' to /etc/lvm/lvmlocal.conf";
+    if (is("duplicate_pvs=0"))
+      return "LVM on this node refuses to extend or add volumes, since it sees each disk twice, with its "
+             "write gate: add the line 'devices/allow_changes_with_duplicate_pvs=1' to "
+             "/etc/lvm/lvmlocal.conf";
+    return {};
+  }
+
+  // Of a pool only internal parts are active, such as "…-tpool".
+  static bool is_active(const LogicalVolume& volume, const std::vector<Volume>& active) {
+    return std::any_of(active.begin(), active.end(),
+                       [&](const auto& a) { return a.id.starts_with(volume.id); });
+  }
+
+  // One that an administrator removed or merged is no failure. Only asked about volumes that are not active.
+  bool still_exists(const Settings& settings, const LogicalVolume& volume) {
+    const auto now = Lvm(settings.disks, settings.limit, {}).read(settings.group);
+    if (!now) {
+      host_.warn(now.error().text());
+      return true;
+    }
+    if (std::any_of(now->volumes.begin(), now->volumes.end(),
+                    [&](const auto& v) { return v.id == volume.id; }))
+      return true;
+    std::lock_guard lock(mutex_);
+    std::erase_if(found_.volumes, [&](const auto& v) { return v.id == volume.id; });
+    return false;
+  }
+
+  struct Current {
+    Settings settings;
+    VolumeGroup group;
+  };
+  Current current() {
+    std::lock_guard lock(mutex_);
+    return {settings_, found_};
+  }
+  void set_current(const Settings& settings, const VolumeGroup& found) {
+    std::lock_guard lock(mutex_);
+    settings_ = settings;
+    found_ = found;
+  }
+  void forget(const VolumeGroup& group) {
+    std::lock_guard lock(mutex_);
+    host_.forget("volumes", group.id);
+    found_ = {};
+  }
+
+  sdk::Host host_;
+  std::mutex mutex_;  // guards what follows
+  Settings settings_;
+  VolumeGroup found_;  // its id is empty while it is offline
+};
+
+}  // namespace
+}  // namespace holdfast::volumes
+
+HOLDFAST_PLUGIN(holdfast::volumes::VolumeGroupResource, "volume-group",
+                "the volumes of an LVM group on owned disks", 0)

@@ -1,0 +1,106 @@
+#include "resources/volume-group/volumes.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <fstream>
+#include <iterator>
+
+#include "base/time/clock.h"
+
+namespace holdfast::volumes {
+namespace {
+
+constexpr size_t id_size = 32;
+constexpr Duration first_try_max = Duration::milliseconds(1000);
+
+std::string first_line(const std::filesystem::path& path) {
+  std::ifstream file(path);
+  std::string line;
+  std::getline(file, line);
+  return line;
+}
+
+// dmsetup stops at the first that is in use: each gets a call of its own.
+void dmsetup(std::vector<std::string> verb, const std::vector<Volume>& on, Duration limit,
+             const GoOn& go_on) {
+  verb.insert(verb.begin(), "dmsetup");
+  // A hanging udev must not keep anybody.
+  verb.emplace_back("--noudevsync");
+  const Instant until = boottime_now() + limit;
+  for (const auto& volume : on) {
+    const Duration left = until - boottime_now();
+    if (left.ns <= 0) return;
+    verb.push_back(volume.name);
+    (void)run_program(verb, left, go_on);  // its effect is looked up afterwards
+    verb.pop_back();
+  }
+}
+
+// What cannot fail for being in use is one call for all: each by itself would take the time of the others.
+void dmsetup_at_once(std::vector<std::string> verb, const std::vector<Volume>& on, Duration limit) {
+  verb.insert(verb.begin(), "dmsetup");
+  verb.emplace_back("--noudevsync");
+  for (const auto& volume : on) verb.push_back(volume.name);
+  (void)run_program(verb, limit, {});  // its effect is looked up afterwards
+}
+
+}  // namespace
+
+std::string plain_id(std::string printed) {
+  printed.erase(std::remove(printed.begin(), printed.end(), '-'), printed.end());
+  return printed;
+}
+
+std::vector<Volume> active_volumes(const std::string& group_id, const std::string& sys) {
+  std::vector<Volume> out;
+  const std::string prefix = "LVM-" + group_id;
+  std::error_code ignored;
+  for (const auto& entry : std::filesystem::directory_iterator(sys + "/block", ignored)) {
+    const std::string uuid = first_line(entry.path() / "dm/uuid");
+    if (group_id.size() != id_size || !uuid.starts_with(prefix)) continue;
+    const std::filesystem::path holders = entry.path() / "holders";
+    const bool carries =
+        std::filesystem::exists(holders, ignored) && !std::filesystem::is_empty(holders, ignored);
+    out.push_back({uuid.substr(prefix.size()), first_line(entry.path() / "dm/name"), carries});
+  }
+  std::sort(out.begin(), out.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
+  return out;
+}
+
+Status remove_volumes(const std::string& group_id, Duration limit, const GoOn& go_on) {
+  const Instant until = boottime_now() + limit;
+  while (true) {
+    const auto left = active_volumes(group_id);
+    if (left.empty()) return {};
+    const Instant now = boottime_now();
+    if (now >= until)
+      return fail(
+          ErrorCode::busy, "volume /dev/mapper/" + left.front().name + " is still in use", 0,
+          "'holdfast disk dismount --explain /dev/mapper/" + left.front().name + "' shows who has to end");
+    if (go_on && !go_on()) return fail(ErrorCode::cancelled, "removing volumes was cancelled");
+    // What lies on top has to go before what it lies on.
+    std::vector<Volume> topmost;
+    std::copy_if(left.begin(), left.end(), std::back_inserter(topmost),
+                 [](const auto& v) { return !v.carries; });
+    dmsetup({"remove"}, topmost, until - now, go_on);
+    // Whoever looked at one just now lets go of it at once.
+    if (active_volumes(group_id).size() == left.size()) usleep(20'000);
+  }
+}
+
+Status cut_off_volumes(const std::string& group_id, Duration limit) {
+  const Instant until = boottime_now() + limit;
+  if (remove_volumes(group_id, std::min(limit, first_try_max))) return {};
+  const auto left = active_volumes(group_id);
+  const auto rest = [&] { return std::max(until - boottime_now(), Duration::milliseconds(500)); };
+  dmsetup_at_once({"wipe_table", "--noflush", "--nolockfs"}, left, rest());
+  dmsetup_at_once({"remove", "--deferred"}, left, rest());
+  const auto stuck = active_volumes(group_id);
+  if (stuck.empty()) return {};
+  return fail(ErrorCode::busy,
+              "volume /dev/mapper/" + stuck.front().name + " is still in use; it answers with errors");
+}
+
+}  // namespace holdfast::volumes

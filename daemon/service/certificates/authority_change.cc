@@ -1,0 +1,100 @@
+#include "service/certificates/authority_change.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <utility>
+
+#include "base/io/read_file.h"
+#include "config/node_config.h"
+#include "model/properties/fields.h"
+#include "model/state/nodes.h"
+#include "pki/pki.h"
+
+namespace holdfast {
+namespace {
+
+using Step = core::AuthorityStep;
+
+// The command has left the new key beside the old one, on the node where it was typed.
+Status change_key(const std::string& tls_dir, const std::string& authority_pem) {
+  const auto fits = [&](const Result<std::string>& key) {
+    return key && pki::check_matches_key(authority_pem, *key);
+  };
+  const std::string path = tls_dir + "/authority.key", next = tls_dir + "/" + pki::next_authority_key_file;
+  if (const auto key = read_file(next); fits(key)) {
+    HOLDFAST_CHECK(write_config_file(*key, path));
+    unlink(next.c_str());
+  } else if (!fits(read_file(path)) && unlink(path.c_str()) != 0 && errno != ENOENT) {
+    return fail(ErrorCode::io, path + " cannot be removed", errno);
+  }
+  return {};
+}
+
+}  // namespace
+
+AuthorityChange::AuthorityChange(asio::io_context& io, std::string tls_dir, std::string authority_pem,
+                                 NodeId self, Ways ways)
+    : tls_dir_(std::move(tls_dir)),
+      authority_pem_(std::move(authority_pem)),
+      self_(self),
+      ways_(std::move(ways)),
+      results_(io) {}
+
+void AuthorityChange::look(const core::Tree& tree, const std::string& certificate_pem) {
+  const auto all = authority_step(tree);
+  const std::string own = core::node_path(self_);
+  if (!all || busy_ || !tree.exists(own)) return;
+  const std::string next = tree.get("cluster", core::cluster::NextAuthority);
+  // Anything may stand in the database.
+  if (pki::certificates_in(next) != std::vector{next})
+    return ended(fail(ErrorCode::corrupt, "NextAuthority is no certificate", 0,
+                      "'holdfast cluster authority --replace'"));
+  if (!authority_pem_.starts_with(next)) return believe(next + authority_pem_);
+  const Step step = authority_pem_ == next                        ? Step::believes_new
+                    : pki::check_signed_by(certificate_pem, next) ? Step::has_certificate
+                                                                  : Step::believes_both;
+  core::Edit edit;
+  if (tree.get(own, core::node::AuthorityStep) != static_cast<uint64_t>(step)) {
+    edit.require_key(own).set(own, core::node::AuthorityStep, static_cast<uint64_t>(step));
+    propose(edit, next, "node '" + core::node_name(tree, self_) + "' goes on to the next authority");
+  } else if (step == Step::has_certificate && *all >= Step::has_certificate) {
+    believe(next);
+  } else if (*all == Step::believes_new) {
+    edit.unset("cluster", core::cluster::NextAuthority);
+    for (const auto& node : core::all_nodes(tree)) edit.unset(node.key, core::node::AuthorityStep);
+    propose(edit, next, "the certificate authority has been replaced");
+  }
+}
+
+void AuthorityChange::believe(const std::string& authority_pem) {
+  busy_ = true;
+  const bool another = pki::fingerprint(authority_pem) != pki::fingerprint(authority_pem_);
+  lane_.post([this, results = results_, tls_dir = tls_dir_, authority_pem, another] {
+    Status written = another ? change_key(tls_dir, authority_pem) : Status();
+    const std::string path = tls_dir + "/authority.pem";
+    if (written) written = write_config_file(authority_pem, path);
+    if (written && chmod(path.c_str(), 0644) != 0)
+      written = fail(ErrorCode::io, "cannot let all read " + path, errno);
+    results.post([this, written, authority_pem] {
+      const Status used = written ? ways_.believe(authority_pem) : written;
+      if (used) authority_pem_ = authority_pem;
+      ended(used);
+    });
+  });
+}
+
+// The answer comes within a step of the core. Whatever it is, the next look sees what is left to do.
+void AuthorityChange::propose(core::Edit& edit, const std::string& next, std::string cause) {
+  busy_ = true;
+  ways_.propose(edit.require_equal("cluster", core::cluster::NextAuthority, next).done(), std::move(cause),
+                [this, results = results_](const Status&) { results.post([this] { ended({}); }); });
+}
+
+void AuthorityChange::ended(const Status& step) {
+  busy_ = false;
+  ways_.notice(step ? "" : "it cannot go on to the next authority: " + step.error().text());
+}
+
+}  // namespace holdfast

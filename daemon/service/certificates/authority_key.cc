@@ -1,0 +1,220 @@
+#include "service/certificates/authority_key.h"
+
+#include <utility>
+
+#include "base/io/read_file.h"
+#include "build_config.h"
+#include "config/node_config.h"
+#include "journal/journal.h"
+#include "model/properties/fields.h"
+#include "model/state/nodes.h"
+#include "pki/certificate_life.h"
+#include "storage/files/file_seal.h"
+
+namespace holdfast {
+namespace {
+
+constexpr int copies = 2;
+// People may bring the file, or take it away.
+constexpr Duration read_again = Duration::seconds(60);
+// Until then a node that was given a copy has said that it has it.
+constexpr Duration give_again = Duration::seconds(60);
+
+std::string path_in(const std::string& tls_dir) {
+  return tls_dir + "/authority.key";
+}
+
+// Open on the node that made the cluster, sealed where it is a copy.
+Result<std::string> open_key(const FileSeal& seal, const std::string& stored,
+                             const std::string& authority_pem) {
+  HOLDFAST_TRY(std::string key, seal.open(stored));
+  HOLDFAST_CHECK(pki::check_matches_key(authority_pem, key));
+  return key;
+}
+
+// What is wrong with the cluster's key for files is told when that is needed.
+FileSeal read_seal(const std::string& tls_dir) {
+  FileSeal seal(tls_dir);
+  (void)seal.refresh();
+  return seal;
+}
+
+// `known` is the key in memory, if any. It replaces a copy whose checkpoint key has been removed.
+Result<std::string> read_key(const std::string& tls_dir, const std::string& authority_pem,
+                             const std::string& known = {}) {
+  const std::string path = path_in(tls_dir);
+  HOLDFAST_TRY(const std::string stored, read_file(path));
+  const FileSeal seal = read_seal(tls_dir);
+  auto key = open_key(seal, stored, authority_pem);
+  if (!key && key.error().code == ErrorCode::not_found && !known.empty()) key = known;
+  if (!key) {
+    key.error().message = path + ": " + key.error().message;
+    return key;
+  }
+  // The key that sealed it will be taken away one day.
+  if (pki::is_box(stored) && !seal.key_name().empty() && pki::box_key_name(stored) != seal.key_name()) {
+    const auto anew = seal.seal(*key);
+    if (const Status kept = anew ? write_config_file(*anew, path) : fail(anew.error()); !kept)
+      log(Priority::warning, kept.error().text() + ": it stays sealed with an older key, ignoring");
+  }
+  return key;
+}
+
+Status keep_copy(const std::string& tls_dir, const std::string& authority_pem, const std::string& sealed) {
+  if (read_key(tls_dir, authority_pem)) return {};
+  HOLDFAST_CHECK(open_key(read_seal(tls_dir), sealed, authority_pem));
+  HOLDFAST_CHECK(write_config_file(sealed, path_in(tls_dir)));
+  log(Priority::notice, "this node keeps a copy of the authority's key");
+  return {};
+}
+
+}  // namespace
+
+AuthorityKey::AuthorityKey(asio::io_context& io, std::string tls_dir, std::string authority_pem, NodeId self,
+                           Ways ways)
+    : tls_dir_(std::move(tls_dir)),
+      authority_pem_(std::move(authority_pem)),
+      self_(self),
+      ways_(std::move(ways)),
+      key_timer_(io),
+      results_(io) {
+  read();
+  follow_checkpoint_key();
+}
+
+void AuthorityKey::read() {
+  read_at_ = now_ + read_again;
+  lane_.post([this, results = results_, tls_dir = tls_dir_, authority = authority_pem_,
+              known = authority_ ? authority_->private_key_pem : ""] {
+    results.post([this, authority, key = read_key(tls_dir, authority, known)] {
+      if (authority == authority_pem_) found(key);
+    });
+  });
+}
+
+void AuthorityKey::follow_checkpoint_key() {
+  lane_.post([this, results = results_, tls_dir = tls_dir_] {
+    results.post([this, text = read_file(tls_dir + "/" + checkpoint_key_file).value_or("")] {
+      key_timer_.expires_after(std::chrono::seconds(1));
+      key_timer_.async_wait([this, results = results_](asio::error_code cancelled) {
+        if (!cancelled) results.post([this] { follow_checkpoint_key(); });
+      });
+      const size_t hash = std::hash<std::string>{}(text);
+      if (std::exchange(checkpoint_key_hash_, hash) != hash) read();
+    });
+  });
+}
+
+void AuthorityKey::turn_to(std::string authority_pem) {
+  if (authority_pem == authority_pem_) return;
+  authority_pem_ = std::move(authority_pem);
+  authority_.reset();
+  ways_.have(authority_);
+  known_ = false;
+  give_at_ = {};
+  read();
+}
+
+void AuthorityKey::found(Result<std::string> key) {
+  known_ = true;
+  const std::string trouble = key || key.error().code == ErrorCode::not_found ? "" : key.error().text();
+  if (trouble != std::exchange(trouble_, trouble) && !trouble.empty())
+    log(Priority::warning, "this node cannot sign certificates: " + trouble);
+  if (key.has_value() == authority_.has_value()) return;
+  authority_.reset();
+  if (key) authority_ = pki::KeyPair{authority_pem_, std::move(*key)};
+  ways_.have(authority_);
+}
+
+void AuthorityKey::take(const std::string& sealed_key) {
+  lane_.post([tls_dir = tls_dir_, authority = authority_pem_, sealed_key] {
+    if (auto kept = keep_copy(tls_dir, authority, sealed_key); !kept)
+      log(Priority::warning, "this node keeps no copy of the authority's key: " + kept.error().text());
+  });
+  read();
+}
+
+void AuthorityKey::look(const core::Tree& tree, NodeSet members, Instant now) {
+  now_ = now;
+  if (now >= read_at_) read();
+  const std::string own = core::node_path(self_);
+  if (!known_ || telling_ || !renewal_is_known(tree) || !tree.exists(own)) return;
+  if (tree.get(own, core::node::HasAuthorityKey) != authority_.has_value()) return tell(tree);
+  // The status warns only after a node has confirmed that the key is missing.
+  if (authority_nodes(tree).empty() && tree.find_value(own, core::node::HasAuthorityKey) == nullptr)
+    return tell(tree);
+  if ((authority_nodes(tree) & members).lowest() != self_) return;
+  // A node that does not believe the new one yet would be shut out.
+  if (authority_step(tree) == core::AuthorityStep::none) return;
+  sign(tree);
+  give_copy(tree, members);
+}
+
+void AuthorityKey::tell(const core::Tree& tree) {
+  const bool has = authority_.has_value();
+  const std::string own = core::node_path(self_);
+  core::Edit edit;
+  edit.require_key(own);
+  edit.set(own, core::node::HasAuthorityKey, has);
+  telling_ = true;
+  ways_.propose(edit.done(),
+                "node '" + core::node_name(tree, self_) + (has ? "' has" : "' lacks") + " the CA key",
+                [this, results = results_](const Status&) {  // the next check retries a failed update
+                  results.post([this] { telling_ = false; });
+                });
+}
+
+void AuthorityKey::sign(const core::Tree& tree) {
+  if (signing_ != 0) return;
+  const std::vector<RenewalRequest> requests = renewal_requests(tree);
+  if (requests.empty()) refused_.clear();
+  for (const auto& request : requests) {
+    if (refused_.contains(request.csr_pem)) continue;
+    ++signing_;
+    lane_.post([this, results = results_, authority = *authority_, request,
+                cluster = tree.get("cluster", core::cluster::Id), life = certificate_life(tree)] {
+      results.post([this, request,
+                    certificate = pki::sign_csr(authority, request.csr_pem, request.node_name, request.node,
+                                                cluster, life)] { answer(request, certificate); });
+    });
+  }
+}
+
+void AuthorityKey::answer(const RenewalRequest& request, const Result<std::string>& certificate_pem) {
+  const std::string whose = "the certificate of node '" + request.node_name + "' ";
+  if (!certificate_pem) {
+    --signing_;
+    refused_.insert(request.csr_pem);
+    return log(Priority::warning, whose + "cannot be renewed: " + certificate_pem.error().text());
+  }
+  ways_.propose(answer_renewal(request, *certificate_pem), whose + "is renewed",
+                [this, results = results_, whose](const Status& done) {
+                  if (!done) log(Priority::warning, whose + "is not renewed yet: " + done.error().text());
+                  results.post([this] { --signing_; });
+                });
+}
+
+// A node whose disk is full keeps none: the next time it is another one's turn.
+void AuthorityKey::give_copy(const core::Tree& tree, NodeSet members) {
+  const NodeSet having = authority_nodes(tree), others = members - having;
+  if (having.size() >= copies || others.empty() || now_ < give_at_) return;
+  give_at_ = now_ + give_again;
+  NodeSet next;
+  for (const NodeId node : others)
+    if (node > given_to_) next.add(node);
+  given_to_ = (next.empty() ? others : next).lowest();
+  lane_.post(
+      [this, results = results_, tls_dir = tls_dir_, key = authority_->private_key_pem, to = given_to_] {
+        results.post([this, to, sealed = read_seal(tls_dir).seal(key)] {
+          const std::string trouble = !sealed            ? sealed.error().text()
+                                      : !is_for(*sealed) ? "the cluster has no key for files to seal it with"
+                                                         : "";
+          if (trouble.empty()) return ways_.give(to, *sealed);
+          if (trouble != std::exchange(not_given_, trouble))
+            log(Priority::warning, "no other node gets a copy of the authority's key: " + trouble +
+                                       " (" HOLDFAST_DOC_DIR "/runbooks/checkpoint-key.md)");
+        });
+      });
+}
+
+}  // namespace holdfast

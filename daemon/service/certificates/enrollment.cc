@@ -1,0 +1,103 @@
+#include "service/certificates/enrollment.h"
+
+#include "base/error.h"
+#include "model/properties/fields.h"
+#include "model/state/nodes.h"
+#include "pki/certificate_life.h"
+#include "service/certificates/renewal.h"
+
+namespace holdfast {
+namespace {
+
+// Comparison whose time does not tell how much of a guess was right.
+bool same_secret(const std::string& a, const std::string& b) {
+  if (a.size() != b.size() || a.empty()) return false;
+  unsigned char difference = 0;
+  for (size_t i = 0; i < a.size(); ++i) difference |= static_cast<unsigned char>(a[i] ^ b[i]);
+  return difference == 0;
+}
+
+// Addresses of a node in the order of `networks`.
+std::vector<std::string> ordered_addresses(const core::Tree& tree, const std::string& key,
+                                           const std::vector<NodeConfig::Network>& networks) {
+  std::vector<std::string> out;
+  for (const auto& network : networks) {
+    out.emplace_back();
+    for (const auto& text : tree.get(key, core::node::Addresses))
+      if (text.rfind(network.name + "=", 0) == 0) out.back() = text.substr(network.name.size() + 1);
+  }
+  return out;
+}
+
+}  // namespace
+
+Result<EnrollmentPlan> plan_enrollment(const pki::EnrollAsk& ask, const core::Tree& tree,
+                                       const NodeConfig& own, const pki::KeyPair& authority,
+                                       int64_t now_unix) {
+  const std::string key = "nodes/" + std::to_string(ask.node.value);
+  const std::string hash = tree.get(key, core::node::EnrollmentHash);
+  // Until the node has run for the first time, the host that used the token can repeat the identical request.
+  const std::string request_hash = pki::hash_secret(ask.secret + ask.csr_pem);
+  const bool repeated = !tree.find_value(key, core::node::Joins) &&
+                        same_secret(tree.get(key, core::node::EnrollmentRepeat), request_hash);
+  // One answer for all wrong tokens: whoever guesses learns nothing.
+  if (!tree.exists(key) || tree.get(key, core::node::Name) != ask.node_name ||
+      !(repeated || same_secret(hash, pki::hash_secret(ask.secret))))
+    return fail(ErrorCode::permission,
+                "the token is not valid: unknown, used already, or replaced by a newer one", 0,
+                "make a new one: 'holdfast node evict " + ask.node_name + "', then 'holdfast node add'");
+  if (!repeated && static_cast<int64_t>(tree.get(key, core::node::EnrollmentExpires)) < now_unix * 1000)
+    return fail(ErrorCode::permission, "the token for node '" + ask.node_name + "' has expired", 0,
+                "make a new one: 'holdfast node evict " + ask.node_name + "', then 'holdfast node add'");
+
+  if (authority_step(tree))
+    return fail(
+        ErrorCode::busy, "the certificate authority of the cluster is being replaced", 0,
+        "make a new token after that: 'holdfast node evict " + ask.node_name + "', then 'holdfast node add'");
+
+  EnrollmentPlan plan;
+  HOLDFAST_TRY(plan.answer.certificate_pem, pki::sign_csr(authority, ask.csr_pem, ask.node_name, ask.node,
+                                                          own.cluster_id, certificate_life(tree)));
+  plan.answer.authority_pem = authority.certificate_pem;
+
+  NodeConfig config = own;
+  config.node_name = ask.node_name;
+  config.node = ask.node;
+  config.peers.clear();
+  auto addresses = ordered_addresses(tree, key, own.networks);
+  for (size_t i = 0; i < config.networks.size(); ++i) {
+    config.networks[i].address = addresses[i];
+    if (uint64_t port = tree.number(key, core::node::Port); port != 0)
+      config.networks[i].port = static_cast<uint16_t>(port);
+  }
+  for (const auto& node : core::all_nodes(tree)) {
+    if (node.id == ask.node) continue;
+    NodeConfig::Peer peer;
+    peer.name = node.name;
+    peer.node = node.id;
+    peer.addresses = ordered_addresses(tree, node.key, own.networks);
+    peer.port = static_cast<uint16_t>(tree.number(node.key, core::node::Port, default_port));
+    config.peers.push_back(std::move(peer));
+  }
+  if (config.quorum.kind == "lun" && config.quorum.device.rfind("iscsi://", 0) == 0)
+    config.quorum.initiator_name = default_initiator_name(own.cluster_name, ask.node_name);
+  if (config.quorum.kind == "local")
+    return fail(ErrorCode::unsupported, "this cluster has a local quorum: it serves one node only", 0,
+                "create the cluster on a shared LUN");
+  plan.answer.config_text = to_toml(config);
+
+  core::Edit edit;
+  if (repeated)
+    edit.require_equal(key, core::node::EnrollmentRepeat, request_hash).require_unset(key, core::node::Joins);
+  else
+    edit.require_equal(key, core::node::EnrollmentHash, hash);
+  plan.transaction = edit.set(key, core::node::EnrollmentRepeat, request_hash)
+                         .require_unset("cluster", core::cluster::NextAuthority)
+                         .unset(key, core::node::EnrollmentHash)
+                         .unset(key, core::node::EnrollmentExpires)
+                         .set(key, core::node::Fingerprint, pki::fingerprint(plan.answer.certificate_pem))
+                         .done();
+  return plan;
+}
+
+}  // namespace holdfast

@@ -1,0 +1,150 @@
+#include "service/certificates/own_certificate.h"
+
+#include <time.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/io/read_file.h"
+#include "journal/journal.h"
+#include "model/properties/fields.h"
+#include "model/state/nodes.h"
+
+namespace holdfast {
+namespace {
+
+constexpr Duration pause_min = Duration::seconds(5), pause_max = Duration::seconds(600);
+// People get so long to see to it, or a sixth of a shorter life.
+constexpr int64_t warning_s = 30 * 86400;
+// A node that was off for long renews first what it then has no reason to speak of.
+constexpr Duration quiet_at_first = Duration::seconds(30);
+
+std::string date(int64_t unix_time) {
+  const time_t time = unix_time;
+  tm parts{};
+  char text[sizeof "2026-12-24"];
+  gmtime_r(&time, &parts);
+  strftime(text, sizeof text, "%Y-%m-%d", &parts);
+  return text;
+}
+
+// What counts is in node.key; a crash may have come before its copy.
+Status copy_for_people(const std::string& tls_dir, const std::string& certificate_pem) {
+  const std::string path = tls_dir + "/node.pem";
+  if (const auto there = read_file(path); there && *there == certificate_pem) return {};
+  return write_config_file(certificate_pem, path);
+}
+
+Result<OwnCertificate::Request> make_request(const std::string& node_name) {
+  OwnCertificate::Request out;
+  HOLDFAST_TRY(out.key_pem, pki::make_private_key());
+  HOLDFAST_TRY(out.csr_pem, pki::make_csr(out.key_pem, node_name));
+  return out;
+}
+
+}  // namespace
+
+OwnCertificate::OwnCertificate(asio::io_context& io, const NodeConfig& config, pki::Credentials credentials,
+                               Ways ways)
+    : config_(config),
+      credentials_(std::move(credentials)),
+      ways_(std::move(ways)),
+      pause_(pause_min, pause_max),
+      results_(io) {
+  if (const auto life = pki::life_of(credentials_.own.certificate_pem)) life_ = *life;
+  lane_.post([tls_dir = config_.tls_dir, certificate = credentials_.own.certificate_pem] {
+    if (auto copied = copy_for_people(tls_dir, certificate); !copied)
+      log(Priority::warning, copied.error().text() + ", ignoring");
+  });
+}
+
+void OwnCertificate::look(const core::Tree& tree, NodeSet members, Instant now, int64_t now_unix) {
+  now_ = now;
+  if (warn_from_.is_never()) warn_from_ = now + quiet_at_first;
+  warn(tree, members, now_unix);
+  const std::string key = core::node_path(config_.node);
+  if (busy_ || now < again_at_ || !renewal_is_known(tree) || !tree.exists(key)) return;
+  const std::string asked = tree.get(key, core::node::CertificateRequest),
+                    issued = tree.get(key, core::node::Certificate);
+  const Duration life = certificate_life(tree);
+  if (!issued.empty() && is_for_this_node(issued)) return install(issued, life);
+  const bool of_old_authority =
+      authority_step(tree) == core::AuthorityStep::believes_both &&
+      !pki::check_signed_by(in_use(), tree.get("cluster", core::cluster::NextAuthority));
+  if (of_old_authority || (now_unix >= pki::renewal_due_unix(life_, life) && now >= renew_from_)) {
+    if (next_.csr_pem.empty() || asked != next_.csr_pem) ask();
+  } else if (!asked.empty() || !issued.empty()) {
+    busy_ = true;
+    propose(end_renewal(config_.node), "has its next certificate");
+  }
+}
+
+// Anything may stand in the database.
+bool OwnCertificate::is_for_this_node(const std::string& certificate_pem) const {
+  if (next_.key_pem.empty() || !pki::check_matches_key(certificate_pem, next_.key_pem)) return false;
+  const auto identity = pki::read_identity(certificate_pem);
+  return identity && identity->node == config_.node && identity->node_name == config_.node_name &&
+         identity->cluster_id == config_.cluster_id &&
+         pki::check_signed_by(certificate_pem, credentials_.authority_pem);
+}
+
+void OwnCertificate::ask() {
+  busy_ = true;
+  lane_.post([this, results = results_, name = config_.node_name, before = next_] {
+    const auto made = before.csr_pem.empty() ? make_request(name) : before;
+    results.post([this, made] {
+      if (!made) return ended(fail(made.error()));
+      next_ = *made;
+      propose(ask_for_renewal(config_.node, next_.csr_pem), "asks for its next certificate");
+    });
+  });
+}
+
+void OwnCertificate::install(const std::string& certificate_pem, Duration life) {
+  busy_ = true;
+  const pki::KeyPair own{certificate_pem, next_.key_pem};
+  lane_.post([this, results = results_, tls_dir = config_.tls_dir, own, life] {
+    Status written = write_config_file(pki::key_file_text(own), tls_dir + "/node.key");
+    if (written) written = copy_for_people(tls_dir, own.certificate_pem);
+    results.post([this, written, own, life] {
+      const Status used = written ? ways_.use(own) : written;
+      if (!used) return ended(used);
+      credentials_.own = own;
+      life_ = *pki::life_of(own.certificate_pem);
+      next_ = {};
+      renew_from_ = now_ + life / 3;
+      log(Priority::notice, "this node has its next certificate, until " + date(life_.ends_unix));
+      propose(end_renewal(config_.node), "has its next certificate");
+    });
+  });
+}
+
+// The answer comes within a step of the core.
+void OwnCertificate::propose(core::Transaction change, const char* what) {
+  ways_.propose(
+      std::move(change), "node '" + config_.node_name + "' " + what,
+      [this, results = results_](const Status& done) { results.post([this, done] { ended(done); }); });
+}
+
+void OwnCertificate::ended(const Status& step) {
+  busy_ = false;
+  const std::string trouble = step ? "" : step.error().text();
+  if (step)
+    pause_.start_anew();
+  else
+    again_at_ = now_ + pause_.next();
+  if (trouble != std::exchange(trouble_, trouble) && !trouble.empty())
+    log(Priority::warning, "the certificate of this node is not renewed yet: " + trouble + ", trying again");
+}
+
+void OwnCertificate::warn(const core::Tree& tree, NodeSet members, int64_t now_unix) {
+  const int64_t end = life_.ends_unix, sixth = (end - life_.issued_unix) / 6;
+  std::string why;
+  if (end - now_unix < std::min(warning_s, sixth) && now_ >= warn_from_)
+    why = "the certificate of this node ends on " + date(end) +
+          " and has not been renewed: " + (trouble_.empty() ? why_not_renewed(tree, members) : trouble_);
+  if (why != std::exchange(said_, why) && !why.empty()) log(Priority::warning, why);
+  ways_.notice(why);
+}
+
+}  // namespace holdfast

@@ -1,0 +1,101 @@
+#include "service/certificates/renewal.h"
+
+#include <algorithm>
+
+#include "model/properties/fields.h"
+#include "model/state/nodes.h"
+#include "pki/pki.h"
+
+namespace holdfast {
+namespace {
+
+constexpr uint64_t level_of_renewal = 3;
+// Older ones are refused with their node's id, which no node ever gets again.
+constexpr size_t former_max = 4;
+
+}  // namespace
+
+bool renewal_is_known(const core::Tree& tree) {
+  return tree.get("cluster", core::cluster::FunctionalLevel) >= level_of_renewal;
+}
+
+Duration certificate_life(const core::Tree& tree) {
+  return Duration::seconds(60 * static_cast<int64_t>(tree.get("cluster", core::cluster::CertificateLife)));
+}
+
+std::vector<RenewalRequest> renewal_requests(const core::Tree& tree) {
+  std::vector<RenewalRequest> out;
+  for (const auto& node : core::all_nodes(tree))
+    if (std::string csr = tree.get(node.key, core::node::CertificateRequest); !csr.empty())
+      out.push_back({node.id, node.name, std::move(csr), tree.get(node.key, core::node::Fingerprint),
+                     tree.get(node.key, core::node::FormerFingerprints)});
+  return out;
+}
+
+core::Transaction ask_for_renewal(NodeId node, const std::string& csr_pem) {
+  const std::string key = core::node_path(node);
+  return core::Edit()
+      .require_key(key)
+      .set(key, core::node::CertificateRequest, csr_pem)
+      .unset(key, core::node::Certificate)
+      .done();
+}
+
+core::Transaction answer_renewal(const RenewalRequest& request, const std::string& certificate_pem) {
+  const std::string key = core::node_path(request.node);
+  std::vector<std::string> former = request.former_fingerprints;
+  former.insert(former.begin(), request.fingerprint);
+  former.resize(std::min(former.size(), former_max));
+  return core::Edit()
+      .require_equal(key, core::node::CertificateRequest, request.csr_pem)
+      .require_equal(key, core::node::Fingerprint, request.fingerprint)
+      .unset(key, core::node::CertificateRequest)
+      .set(key, core::node::Certificate, certificate_pem)
+      .set(key, core::node::Fingerprint, pki::fingerprint(certificate_pem))
+      .set(key, core::node::FormerFingerprints, former)
+      .done();
+}
+
+core::Transaction end_renewal(NodeId node) {
+  const std::string key = core::node_path(node);
+  return core::Edit()
+      .require_key(key)
+      .unset(key, core::node::CertificateRequest)
+      .unset(key, core::node::Certificate)
+      .done();
+}
+
+std::optional<core::AuthorityStep> authority_step(const core::Tree& tree) {
+  if (tree.get("cluster", core::cluster::NextAuthority).empty()) return std::nullopt;
+  auto least = static_cast<uint64_t>(core::AuthorityStep::believes_new);
+  for (const auto& node : core::all_nodes(tree))
+    if (!tree.get(node.key, core::node::Fingerprint).empty())  // else it has not joined yet
+      least = std::min(least, tree.get(node.key, core::node::AuthorityStep));
+  return static_cast<core::AuthorityStep>(least);
+}
+
+NodeSet authority_nodes(const core::Tree& tree) {
+  NodeSet out;
+  for (const auto& node : core::all_nodes(tree))
+    if (tree.get(node.key, core::node::HasAuthorityKey)) out.add(node.id);
+  return out;
+}
+
+std::string why_not_renewed(const core::Tree& tree, NodeSet members) {
+  if (!renewal_is_known(tree))
+    return "it renews itself when every node runs this release: update them, then 'holdfast cluster upgrade'";
+  if (authority_step(tree) == core::AuthorityStep::none)
+    return "the authority is being replaced, and a node does not know yet: 'holdfast cluster authority'";
+  const NodeSet having = authority_nodes(tree);
+  if (having.empty())
+    return "no node has the authority's key: put your copy of authority.key into /etc/holdfast/tls of a "
+           "node, or "
+           "'holdfast cluster authority --replace'";
+  const std::string name = core::node_name(tree, (having & members).lowest());
+  if ((having & members).empty())
+    return "no node that has the authority's key is up: start '" + core::node_name(tree, having.lowest()) +
+           "'";
+  return "'" + name + "' has the authority's key, its journal says more: journalctl -u holdfastd";
+}
+
+}  // namespace holdfast

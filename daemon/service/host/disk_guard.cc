@@ -1,0 +1,60 @@
+#include "service/host/disk_guard.h"
+
+#include <algorithm>
+
+#include "iscsi/block/disk.h"
+#include "iscsi/scsi/join.h"
+#include "journal/journal.h"
+#include "model/state/disks.h"
+#include "storage/replica/replica.h"
+
+namespace holdfast {
+namespace {
+
+constexpr Duration guard_timeout = Duration::seconds(2);
+
+void join(const NodeConfig& config, const std::string& path, const std::string& resource) {
+  auto attachment = scsi::Attachment::parse(path);
+  if (!attachment) return;
+  auto joined = scsi::join_own(*scsi::make_lun(*attachment), cluster_tag(config.cluster_id), config.node,
+                               guard_timeout);
+  if (!joined)
+    log(Priority::warning,
+        "resource " + resource + ": path " + path + " cannot be registered: " + joined.error().text());
+  else if (*joined)
+    log(Priority::notice, "resource " + resource + ": " + path + " is one more path to its disk");
+}
+
+void guard(const NodeConfig& config, const std::string& only) {
+  auto tree = Replica::load_tree(config.state_dir + "/replica.db", "resources");
+  if (!tree) return;  // a node that never was a member; a damaged copy is reported where it is replaced
+  for (const auto& name : tree->children("resources")) {
+    const std::string identity = core::disk_of(*tree, name);
+    if (identity.empty()) continue;  // no disk, or nobody knows which one
+    auto device = disk::find_paths(identity);
+    if (!device || !device->kernel()) continue;
+    if (!only.empty()) {
+      if (std::find(device->paths.begin(), device->paths.end(), only) == device->paths.end()) continue;
+      if (disk::in_use(*device)) {
+        join(config, only, name);
+        continue;
+      }
+      device->paths = {only};
+    }
+    if (disk::in_use(*device)) continue;
+    if (auto done = disk::set_read_only(*device, true, guard_timeout); !done)
+      log(Priority::warning, "resource " + name + ": " + done.error().text());
+  }
+}
+
+}  // namespace
+
+void guard_disks(const NodeConfig& config) {
+  guard(config, "");
+}
+
+void guard_new_disk(const NodeConfig& config, const std::string& path) {
+  guard(config, path);
+}
+
+}  // namespace holdfast

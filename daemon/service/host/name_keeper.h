@@ -1,0 +1,43 @@
+// NameKeeper: names that no network-name stands for any more do not stay behind. When a name was changed, got
+// other addresses or was deleted, the node that had its group takes the old records from the name server, and
+// every node corrects its hosts file. Nothing here blocks.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/threads/lane.h"
+#include "model/database/tree.h"
+#include "netaddr/names/registration.h"
+
+namespace holdfast {
+
+class NameKeeper {
+ public:
+  // An update was committed while this node is in the cluster; `tree` has it already.
+  void follow(const std::vector<core::ChangeNotice>& notices, const core::Tree& tree, NodeId self,
+              NodeSet members);
+  // From time to time, while this node knows the whole database.
+  void look(const core::Tree& tree, NodeId self, NodeSet members);
+
+ private:
+  struct Former {
+    names::Registration what;  // of one address, which no resource has under this name any more
+    NodeId owner;              // of the group
+  };
+  struct Names;
+  static Names read(const core::Tree& tree);
+  void correct_hosts(const Names& now);
+
+  bool looked_ = false;  // into all hosts_files_
+  std::map<std::string, names::Registration>
+      registered_;  // by resource, when hosts files were looked at last
+  std::vector<Former> former_;
+  std::set<std::string> hosts_files_ = {"/etc/hosts"};
+  ThreadLane lane_{"names", false};
+};
+
+}  // namespace holdfast

@@ -1,0 +1,94 @@
+#include "service/host/own_heap.h"
+
+#include <malloc.h>
+#include <semaphore.h>
+#include <unistd.h>
+
+#include <atomic>
+#include <cstdlib>
+#include <functional>
+#include <new>
+#include <utility>
+
+#include "base/threads/lane.h"
+#include "base/time/clock.h"
+
+// Sanitizers have a heap and an operator delete of their own.
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+void holdfast::keep_to_own_heap() {}
+void holdfast::keep_large_blocks() {}
+#else
+
+extern "C" char end;  // of the program's data, see end(3)
+
+namespace holdfast {
+namespace {
+
+constexpr int heaps_max = 64;  // more than there are threads; glibc would go by the number of processors
+constexpr Duration collect_for = Duration::milliseconds(10);
+// Every beacon leaves something, and to wake a thread costs more than to keep it for a while.
+constexpr size_t worth_freeing_bytes = 64 << 10;
+
+// In the place of the object, for which malloc() never gives less.
+struct Freed {
+  Freed* next;
+};
+std::atomic<Freed*> left = nullptr;
+std::atomic<size_t> left_bytes = 0;
+sem_t something_left;
+std::atomic<bool> apart = false;
+thread_local bool is_main = false;
+
+// glibc has the main thread's heap between the data and the program break.
+bool is_of_main_heap(const void* object) {
+  const std::less<const void*> before;
+  return before(&end, object) && before(object, sbrk(0));
+}
+
+void release(void* object) {
+  if (!apart || object == nullptr || is_main == is_of_main_heap(object)) return free(object);
+  const size_t bytes = malloc_usable_size(object);  // takes no lock
+  Freed* next = left.load();
+  while (!left.compare_exchange_weak(next, new (object) Freed{next})) continue;
+  const size_t before = left_bytes.fetch_add(bytes);
+  if (before < worth_freeing_bytes && before + bytes >= worth_freeing_bytes) sem_post(&something_left);
+}
+
+[[noreturn]] void free_what_is_left() {
+  while (true) {
+    sem_wait(&something_left);
+    sleep_for(collect_for);
+    left_bytes = 0;
+    for (Freed* one = left.exchange(nullptr); one != nullptr;) free(std::exchange(one, one->next));
+  }
+}
+
+}  // namespace
+
+void keep_to_own_heap() {
+  mallopt(M_ARENA_MAX, heaps_max);
+  sem_init(&something_left, 0, 0);
+  ThreadLane("free", true).post(free_what_is_left);
+  is_main = true;
+  apart = true;
+}
+
+void keep_large_blocks() {
+  static bool kept = false;
+  if (std::exchange(kept, true)) return;
+  mallopt(M_MMAP_THRESHOLD, 16 << 20);
+  mallopt(M_TRIM_THRESHOLD, 32 << 20);
+}
+
+}  // namespace holdfast
+
+// NOLINTBEGIN(misc-new-delete-overloads): the library's operator new is malloc()
+void operator delete(void* object) noexcept {
+  holdfast::release(object);
+}
+void operator delete(void* object, size_t) noexcept {
+  holdfast::release(object);
+}
+// NOLINTEND(misc-new-delete-overloads)
+
+#endif

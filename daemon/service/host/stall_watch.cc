@@ -1,0 +1,98 @@
+#include "service/host/stall_watch.h"
+
+#include <fcntl.h>
+#include <sys/epoll.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cinttypes>
+#include <cstdio>
+#include <ctime>
+
+#include "base/time/clock.h"
+#include "journal/journal.h"
+
+namespace holdfast {
+namespace {
+
+constexpr Duration too_long = Duration::milliseconds(20);
+constexpr Duration look_again = Duration::milliseconds(50);  // the file costs a microsecond
+constexpr Duration count_again = Duration::milliseconds(1);  // most steps are shorter than the two calls
+
+thread_local StallWatch* watch = nullptr;
+
+// What the thread computed. Kernels leave out what a hypervisor took away from the processor.
+Duration computed() {
+  timespec t{};
+  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t);
+  return Duration::seconds(t.tv_sec) + Duration{t.tv_nsec};
+}
+
+// How often it slept until something came: a lock, a disk, a page.
+long sleeps() {
+  rusage usage{};
+  getrusage(RUSAGE_THREAD, &usage);
+  return usage.ru_nvcsw;
+}
+
+}  // namespace
+
+StallWatch::StallWatch() : statistics_(open("/proc/thread-self/schedstat", O_RDONLY | O_CLOEXEC)) {
+  watch = this;
+  woke();
+}
+StallWatch::~StallWatch() {
+  watch = nullptr;
+  if (statistics_ >= 0) close(statistics_);
+}
+
+// "RUN WAITED SLICES", in nanoseconds.
+Duration StallWatch::waited_for_processor() const {
+  char text[128] = "";
+  int64_t ns = 0;
+  if (pread(statistics_, text, sizeof text - 1, 0) <= 0 || sscanf(text, "%*d %" SCNd64, &ns) != 1) return {};
+  return Duration{ns};
+}
+
+void StallWatch::begin(Instant now) {
+  begun_ = counted_at_ = now;
+  computed_ = computed();
+  sleeps_ = sleeps();
+  if (now - looked_at_ < look_again) return;
+  looked_at_ = now;
+  waited_ = waited_for_processor();
+}
+
+void StallWatch::woke() {
+  if (watch != nullptr) watch->begin(boottime_now());
+}
+
+void StallWatch::done(const char* what) {
+  if (watch == nullptr) return;
+  const Instant now = boottime_now();
+  if (now - watch->begun_ > too_long) watch->judge(what, now - watch->begun_);
+  watch->begun_ = now;
+  if (now - watch->counted_at_ >= count_again) watch->begin(now);
+}
+
+void StallWatch::judge(const char* what, Duration took) const {
+  const Duration computing = computed() - computed_;
+  const Duration away = sleeps() == sleeps_ ? computing : took - (waited_for_processor() - waited_);
+  if (away <= too_long) return;
+  log(Priority::warning, "heartbeats waited " + std::to_string(away.ms()) + " ms for: " + what + " (" +
+                             std::to_string(computing.ms()) + " ms of it computing)");
+}
+
+}  // namespace holdfast
+
+// NOLINTBEGIN(bugprone-reserved-identifier, readability-identifier-naming): the linker's names
+extern "C" int __real_epoll_wait(int fd, epoll_event* events, int count, int timeout_ms);
+extern "C" int __wrap_epoll_wait(int fd, epoll_event* events, int count, int timeout_ms) {
+  holdfast::StallWatch::done("sockets and timers of the service");
+  const int ready = __real_epoll_wait(fd, events, count, timeout_ms), error = errno;
+  if (timeout_ms != 0) holdfast::StallWatch::woke();
+  errno = error;
+  return ready;
+}
+// NOLINTEND(bugprone-reserved-identifier, readability-identifier-naming)

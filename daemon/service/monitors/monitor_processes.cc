@@ -1,0 +1,286 @@
+#include "service/monitors/monitor_processes.h"
+
+#include <poll.h>
+#include <signal.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <asio.hpp>
+#include <atomic>
+#include <deque>
+#include <filesystem>
+#include <thread>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/bytes.h"
+#include "base/io/file_io.h"
+#include "base/process/doomed.h"
+#include "base/time/clock.h"
+#include "service/monitors/spawn.h"
+#include "service/monitors/state_folders.h"
+
+namespace holdfast {
+namespace {
+
+// One that lost the service ends its resources and exits within this, or is killed.
+constexpr Duration ending_max = Duration::seconds(5);
+
+class Connection : public std::enable_shared_from_this<Connection> {
+ public:
+  Connection(asio::io_context& io, int descriptor, std::function<void(const monitor::FromMonitor&)> heard,
+             std::function<void()> hung_up)
+      : socket_(io, asio::local::stream_protocol(), descriptor),
+        heard_(std::move(heard)),
+        hung_up_(std::move(hung_up)) {}
+
+  void read() {
+    asio::async_read(socket_, asio::buffer(head_),
+                     [self = shared_from_this()](asio::error_code error, size_t) {
+                       if (self->closed_) return;
+                       const size_t size = get_le(self->head_, sizeof self->head_);
+                       if (error || size > monitor_frame_bytes_max) return self->hung_up_();
+                       self->body_.resize(size);
+                       self->read_body();
+                     });
+  }
+
+  void send(const monitor::ToMonitor& message) {
+    std::string frame(sizeof head_, '\0');
+    message.AppendToString(&frame);
+    put_le(as_u8(frame), frame.size() - sizeof head_, sizeof head_);
+    queue_.push_back(std::move(frame));
+    if (!writing_) write();
+  }
+
+  void close() {
+    closed_ = true;
+    asio::error_code ignored;
+    socket_.close(ignored);
+  }
+
+ private:
+  void read_body() {
+    asio::async_read(socket_, asio::buffer(body_),
+                     [self = shared_from_this()](asio::error_code error, size_t) {
+                       if (self->closed_) return;
+                       monitor::FromMonitor message;
+                       if (error || !message.ParseFromString(self->body_)) return self->hung_up_();
+                       self->heard_(message);
+                       if (!self->closed_) self->read();
+                     });
+  }
+
+  void write() {
+    writing_ = true;
+    asio::async_write(socket_, asio::buffer(queue_.front()),
+                      [self = shared_from_this()](asio::error_code error, size_t) {
+                        if (self->closed_ || error) return;  // the reader notices the end
+                        self->writing_ = false;
+                        self->queue_.pop_front();
+                        if (!self->queue_.empty()) self->write();
+                      });
+  }
+
+  asio::local::stream_protocol::socket socket_;
+  const std::function<void(const monitor::FromMonitor&)> heard_;
+  const std::function<void()> hung_up_;
+  bool closed_ = false, writing_ = false;
+  uint8_t head_[4];
+  std::string body_;
+  std::deque<std::string> queue_;
+};
+
+class Process : public MonitorProcess {
+ public:
+  Process(pid_t pid, std::shared_ptr<Connection> connection) : pid_(pid), connection_(std::move(connection)) {
+    connection_->read();
+  }
+  ~Process() override { connection_->close(); }
+  uint32_t pid() const override { return static_cast<uint32_t>(pid_); }
+  void send(const monitor::ToMonitor& message) override { connection_->send(message); }
+  // For another thread: waits until it has ended or kills it, and tells how that was.
+  virtual std::function<std::string()> ending() const = 0;
+
+ protected:
+  const pid_t pid_;
+
+ private:
+  const std::shared_ptr<Connection> connection_;
+};
+
+constexpr const char* stuck_in_kernel = "a thread of it hangs in the kernel";
+
+// Not waited for before bury(), so its number is nobody else's.
+class Child final : public Process {
+ public:
+  using Process::Process;
+  void kill() override { ::kill(pid_, SIGKILL); }
+  bool can_act() const override { return holdfast::can_act(pid_); }
+  std::function<std::string()> ending() const override {
+    return [pid = pid_]() -> std::string {
+      int status = 0;
+      if (!end_child(pid, ending_max, &status)) return stuck_in_kernel;
+      if (WIFSIGNALED(status)) return "it was ended by signal " + std::to_string(WTERMSIG(status));
+      return "it exited with status " + std::to_string(WEXITSTATUS(status));
+    };
+  }
+};
+
+class Adopted final : public Process {
+ public:
+  Adopted(pid_t pid, std::shared_ptr<Connection> connection, Descriptor pidfd)
+      : Process(pid, std::move(connection)), pidfd_(std::make_shared<Descriptor>(std::move(pidfd))) {}
+  void kill() override { kill(*pidfd_); }
+  bool can_act() const override { return !ends_within(*pidfd_, {}) && holdfast::can_act(pid_); }
+  std::function<std::string()> ending() const override {
+    return [pidfd = pidfd_]() -> std::string {
+      if (ends_within(*pidfd, ending_max)) return "it has ended";
+      kill(*pidfd);
+      return ends_within(*pidfd, Duration::seconds(1)) ? "it was killed" : stuck_in_kernel;
+    };
+  }
+
+ private:
+  static void kill(const Descriptor& pidfd) {
+    syscall(SYS_pidfd_send_signal, pidfd.get(), SIGKILL, nullptr, 0);
+  }
+  static bool ends_within(const Descriptor& pidfd, Duration limit) {
+    pollfd ended{pidfd.get(), POLLIN, 0};
+    return poll(&ended, 1, static_cast<int>(limit.ms())) > 0;
+  }
+  const std::shared_ptr<Descriptor> pidfd_;
+};
+
+// Does the work on a thread of its own, and brings what came of it back.
+template <typename Work, typename Done>
+Pending elsewhere(asio::io_context& io, Work work, Done done) {
+  auto answer = std::make_shared<Done>(std::move(done));
+  std::thread([&io, guard = asio::make_work_guard(io), work = std::move(work),
+               weak = std::weak_ptr<Done>(answer)] {
+    asio::post(io, [weak, result = work()] {
+      if (const auto wanted = weak.lock()) (*wanted)(result);
+    });
+  }).detach();
+  return answer;
+}
+
+// A sweep that ends with whoever wants it.
+class Sweep {
+ public:
+  ~Sweep() {
+    over_ = true;
+    if (const pid_t pid = running_; pid > 0) kill(pid, SIGKILL);
+    if (thread_.joinable()) thread_.join();
+  }
+  template <typename Work>
+  void begin(Work work) {
+    thread_ = std::thread([this, work = std::move(work)] {
+      work([this](pid_t pid) {
+        running_ = pid;
+        if (over_) kill(pid, SIGKILL);
+      });
+    });
+  }
+  void ended() { running_ = 0; }
+
+ private:
+  std::atomic<bool> over_ = false;
+  std::atomic<pid_t> running_ = 0;
+  std::thread thread_;
+};
+
+}  // namespace
+
+Instant MonitorProcesses::now() const {
+  return boottime_now();
+}
+
+Pending MonitorProcesses::after(Duration d, std::function<void()> what) {
+  auto timer = std::make_shared<asio::steady_timer>(io_, std::chrono::nanoseconds(d.ns));
+  timer->async_wait([what = std::move(what), weak = std::weak_ptr(timer)](asio::error_code error) {
+    if (!error && !weak.expired()) what();
+  });
+  return timer;
+}
+
+Result<std::unique_ptr<MonitorProcess>> MonitorProcesses::start(
+    const MonitorLinkConfig& config, std::function<void(const monitor::FromMonitor&)> heard,
+    std::function<void()> hung_up) {
+  if (!config.name.empty()) {
+    mkdir(config.left_root.c_str(), 0700);
+    mkdir(config.state_dir.c_str(), 0700);
+  }
+  int pair[2];
+  if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0)
+    return fail(ErrorCode::io, "the resource monitor cannot be started: no socketpair", errno);
+  std::vector<std::string> command = {program_, "--fd", "3"};
+  if (!config.name.empty()) command.insert(command.end(), {"--name", config.name});
+  if (!config.watchdog.empty())
+    command.insert(command.end(), {config.watchdog_later ? "--watchdog-later" : "--watchdog", config.watchdog,
+                                   std::to_string(config.watchdog_s)});
+  const auto pid = spawn_monitor(std::move(command), pair[1], config.gate_descriptor);
+  close(pair[1]);
+  if (!pid) {
+    close(pair[0]);
+    return fail(pid.error());
+  }
+  auto connection = std::make_shared<Connection>(io_, pair[0], std::move(heard), std::move(hung_up));
+  return std::make_unique<Child>(*pid, std::move(connection));
+}
+
+std::unique_ptr<MonitorProcess> MonitorProcesses::adopt(
+    const monitor::Handover& handover, std::function<void(const monitor::FromMonitor&)> heard,
+    std::function<void()> hung_up) {
+  const auto found = std::find_if(survivors_.begin(), survivors_.end(),
+                                  [&](const Survivor& one) { return one.handover.pid() == handover.pid(); });
+  HOLDFAST_ASSERT(found != survivors_.end());
+  Survivor survivor = std::move(*found);
+  survivors_.erase(found);
+  return std::make_unique<Adopted>(
+      static_cast<pid_t>(handover.pid()),
+      std::make_shared<Connection>(io_, survivor.socket.release(), std::move(heard), std::move(hung_up)),
+      std::move(survivor.process));
+}
+
+Pending MonitorProcesses::bury(std::unique_ptr<MonitorProcess> process, const MonitorLinkConfig& config,
+                               std::function<void(const Burial&)> done) {
+  const auto ending = static_cast<const Process&>(*process).ending();
+  process.reset();
+  const auto wait_and_clear = [ending, program = program_, config] {
+    return Burial{ending(), clear_folder(program, config.state_dir, config.left_root)};
+  };
+  return elsewhere(io_, wait_and_clear, std::move(done));
+}
+
+Pending MonitorProcesses::clear(const MonitorLinkConfig& config,
+                                std::function<void(const Result<LeftByFolder>&)> done) {
+  return elsewhere(
+      io_, [program = program_, config] { return clear_folder(program, config.state_dir, config.left_root); },
+      std::move(done));
+}
+
+Pending MonitorProcesses::sweep(const std::vector<std::string>& folders, Duration patience,
+                                std::function<void(const Result<LeftByFolder>&)> done) {
+  auto sweep = std::make_shared<Sweep>();
+  const auto answer = [done = std::move(done),
+                       weak = std::weak_ptr(sweep)](const Result<LeftByFolder>& left) {
+    if (const auto wanted = weak.lock()) done(left);
+  };
+  sweep->begin([this, folders, patience, answer, &sweep = *sweep](const std::function<void(pid_t)>& begun) {
+    auto left = sweep_again(program_, folders, patience, begun);
+    sweep.ended();
+    asio::post(io_, [answer, left = std::move(left)] { answer(left); });
+  });
+  return sweep;
+}
+
+void MonitorProcesses::forget(const std::string& folder) {
+  (void)remove_tree(folder);  // the next start of the service tries again
+}
+
+}  // namespace holdfast

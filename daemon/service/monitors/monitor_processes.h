@@ -1,0 +1,44 @@
+// MonitorProcesses: resource monitors as processes of this machine, each joined by a socketpair over which it
+// speaks in frames. What blocks (waiting for a process, sweeps) has threads of its own.
+#pragma once
+
+#include "service/monitors/pool/monitor_host.h"
+#include "service/monitors/survivors.h"
+
+namespace asio {
+class io_context;
+}
+
+namespace holdfast {
+
+class MonitorProcesses final : public MonitorHost {
+ public:
+  // `program`: of the monitors and of their sweep. `survivors`: those that may be adopted.
+  MonitorProcesses(asio::io_context& io, std::string program, std::vector<Survivor> survivors = {})
+      : io_(io), program_(std::move(program)), survivors_(std::move(survivors)) {}
+
+  std::vector<Survivor>& survivors() { return survivors_; }
+
+  Instant now() const override;
+  Pending after(Duration d, std::function<void()> what) override;
+  Result<std::unique_ptr<MonitorProcess>> start(const MonitorLinkConfig& config,
+                                                std::function<void(const monitor::FromMonitor&)> heard,
+                                                std::function<void()> hung_up) override;
+  std::unique_ptr<MonitorProcess> adopt(const monitor::Handover& handover,
+                                        std::function<void(const monitor::FromMonitor&)> heard,
+                                        std::function<void()> hung_up) override;
+  Pending bury(std::unique_ptr<MonitorProcess> process, const MonitorLinkConfig& config,
+               std::function<void(const Burial&)> done) override;
+  Pending clear(const MonitorLinkConfig& config,
+                std::function<void(const Result<LeftByFolder>&)> done) override;
+  Pending sweep(const std::vector<std::string>& folders, Duration patience,
+                std::function<void(const Result<LeftByFolder>&)> done) override;
+  void forget(const std::string& folder) override;
+
+ private:
+  asio::io_context& io_;
+  const std::string program_;
+  std::vector<Survivor> survivors_;
+};
+
+}  // namespace holdfast

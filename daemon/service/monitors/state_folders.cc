@@ -1,0 +1,159 @@
+#include "service/monitors/state_folders.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <filesystem>
+#include <fstream>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "base/io/file_io.h"
+#include "base/process/doomed.h"
+#include "service/monitors/spawn.h"
+
+namespace holdfast {
+namespace {
+
+constexpr int status_damaged = 2;  // of the sweep
+constexpr const char* left_prefix = "/left.";
+constexpr Duration command_patience_min = Duration::seconds(5);
+// Its resources wait for the first sweep. Whatever that has not come to by then is left.
+constexpr Duration quick_sweep_max = Duration::seconds(20), slow_sweep_max = Duration::seconds(600);
+
+Error unknown_remains() {
+  return {
+      ErrorCode::corrupt, 0, "what an earlier monitor ran is not known: its sweep file is damaged",
+      "see the journal of holdfastd; restart this machine, or end by hand what is left and remove the file"};
+}
+
+// The ledger names it. What the sweep did not come to has no reason yet.
+Result<std::vector<core::Left>> read_left(const std::string& folder) {
+  std::vector<core::Left> out;
+  const std::string path = folder + "/resources.json";
+  std::ifstream file(path);
+  if (!file && access(path.c_str(), F_OK) != 0) return out;
+  const auto json = nlohmann::json::parse(file, nullptr, false);
+  if (!json.is_object() || !json.contains("entries")) return fail(unknown_remains());
+  for (const auto& entry : json["entries"]) {
+    const std::string kind = entry.value("kind", ""), why = entry.value("left", "");
+    if (kind == "device") continue;  // for people
+    out.push_back({entry.value("resource", ""),
+                   why.empty() ? kind + " " + entry.value("key", "") + " was not ended in time" : why});
+  }
+  return out;
+}
+
+Result<LeftByFolder> run_sweep(const std::string& program, const std::vector<std::string>& folders,
+                               Duration command_patience, Duration limit,
+                               const std::function<void(pid_t)>& begun) {
+  std::vector<std::string> command = {program, "--sweep", "--patience",
+                                      std::to_string(command_patience.ms() / 1000)};
+  command.insert(command.end(), folders.begin(), folders.end());
+  HOLDFAST_TRY(const pid_t pid, spawn_monitor(std::move(command), -1, -1));
+  if (begun) begun(pid);
+  int status = 0;
+  const bool ended = end_child(pid, limit, &status);
+  if (ended && WIFEXITED(status) && WEXITSTATUS(status) == status_damaged) return fail(unknown_remains());
+  LeftByFolder left;
+  if (ended && WIFEXITED(status) && WEXITSTATUS(status) == 0) return left;
+  for (const auto& folder : folders) {
+    HOLDFAST_TRY(auto found, read_left(folder));
+    if (!found.empty()) left[folder] = std::move(found);
+  }
+  return left;
+}
+
+// Out of the way of the next monitor, into a new folder.
+Result<std::string> set_aside(const std::string& state_dir, const std::string& root) {
+  mkdir(root.c_str(), 0700);
+  std::string folder;
+  for (int number = 1;; ++number) {
+    folder = root + left_prefix + std::to_string(number);
+    if (mkdir(folder.c_str(), 0700) == 0) break;
+    if (errno != EEXIST) return fail(ErrorCode::io, "the folder " + folder + " cannot be made", errno);
+  }
+  // The lock goes along: it may be held by what is left of the monitor in the kernel.
+  for (const char* name : {"/resources.json", "/monitor.lock"})
+    if (rename((state_dir + name).c_str(), (folder + name).c_str()) != 0 && errno != ENOENT)
+      return fail(ErrorCode::io, state_dir + name + " cannot be moved to " + folder, errno);
+  return folder;
+}
+
+// A lock that is still held after the sweep belongs to what hangs in the kernel: the next monitor makes
+// another.
+void renew_lock(const std::string& state_dir) {
+  const std::string path = state_dir + "/monitor.lock";
+  const int fd = open(path.c_str(), O_RDWR | O_CLOEXEC);
+  if (fd < 0) return;
+  if (flock(fd, LOCK_EX | LOCK_NB) != 0) unlink(path.c_str());
+  close(fd);
+}
+
+Result<LeftByFolder> clear_folders(const std::string& program, const std::vector<std::string>& folders,
+                                   const std::string& root) {
+  HOLDFAST_TRY(auto found, run_sweep(program, folders, command_patience_min, quick_sweep_max, {}));
+  LeftByFolder out;
+  for (const auto& folder : folders) {
+    auto left = found.find(folder);
+    if (left == found.end()) {
+      renew_lock(folder);
+    } else if (folder.starts_with(root + left_prefix)) {
+      out.insert(*left);
+    } else {
+      HOLDFAST_TRY(const std::string aside, set_aside(folder, root));
+      out[aside] = left->second;
+    }
+  }
+  return out;
+}
+
+Result<LeftByFolder> clear_below(const std::string& program, const std::string& state_dir,
+                                 const std::set<std::string>& spared) {
+  std::vector<std::string> folders = all_folders(state_dir);
+  std::erase_if(folders, [&](const auto& folder) { return spared.contains(folder); });
+  if (folders.empty()) return LeftByFolder();
+  HOLDFAST_TRY(auto left, clear_folders(program, folders, folders_of_others(state_dir)));
+  // A directory that stays lists no resources, and the next start tries again.
+  for (const auto& folder : folders)
+    if (folder != state_dir && !left.count(folder)) (void)remove_tree(folder);
+  return left;
+}
+
+}  // namespace
+
+std::vector<std::string> all_folders(const std::string& state_dir) {
+  std::vector<std::string> folders = {state_dir};
+  std::error_code ignored;
+  for (const auto& other : std::filesystem::directory_iterator(folders_of_others(state_dir), ignored))
+    folders.push_back(other.path());
+  return folders;
+}
+
+Result<LeftByFolder> clear_folder(const std::string& program, const std::string& state_dir,
+                                  const std::string& root) {
+  return clear_folders(program, {state_dir}, root);
+}
+
+Result<LeftByFolder> sweep_again(const std::string& program, const std::vector<std::string>& folders,
+                                 Duration patience, const std::function<void(pid_t)>& begun) {
+  return run_sweep(program, folders, patience, slow_sweep_max, begun);
+}
+
+Result<LeftByFolder> clear_all(const std::string& program, const std::string& state_dir,
+                               const std::string& former, const std::set<std::string>& spared) {
+  HOLDFAST_TRY(auto left, clear_below(program, state_dir, spared));
+  const std::string lock = former + "/monitor.lock";
+  if (access(lock.c_str(), F_OK) != 0) return left;
+  HOLDFAST_TRY(auto older, clear_below(program, former, {}));
+  unlink(lock.c_str());  // what could not be ended was set aside
+  left.merge(older);
+  return left;
+}
+
+}  // namespace holdfast

@@ -1,0 +1,145 @@
+#include "service/quorum_disk/lun_executor.h"
+
+#include <utility>
+
+#include "base/mutant.h"
+#include "base/time/clock.h"
+#include "model/properties/bounds.h"
+
+namespace holdfast {
+namespace {
+
+using core::LunOp;
+using core::LunResult;
+using scsi::ReservationType;
+
+LunResult execute_op(scsi::Lun& lun, const LunOp& op) {
+  LunResult r;
+  r.token = op.token;
+  auto take = [&](const Status& status) {
+    if (!status) {
+      r.code = status.error().code;
+      r.message = status.error().text();
+    }
+  };
+  if (op.kind != LunOp::Kind::open && op.kind != LunOp::Kind::close && !lun.is_open()) {
+    r.code = ErrorCode::connection_lost;
+    r.message = "the session to the quorum LUN is closed";
+    return r;
+  }
+  auto read_reservation = [&] {
+    auto held = lun.read_reservation(op.deadline);
+    if (!held) return take(fail(held.error()));
+    r.holder = held->held() ? held->key : ReservationKey{};
+    r.write_exclusive = held->type == ReservationType::write_exclusive;
+    r.holder_known = true;
+  };
+  switch (op.kind) {
+    case LunOp::Kind::open: {
+      lun.close();
+      auto opened = lun.open(op.deadline);
+      take(opened);
+      if (!opened) break;
+      r.lun_bytes = lun.size_bytes();
+      auto capabilities = lun.capabilities(op.deadline);
+      if (capabilities) {
+        r.preempt_and_abort = capabilities->may_abort();
+        r.write_protected = capabilities->write_protected;
+        r.identities = capabilities->identities;
+      } else {
+        take(fail(capabilities.error()));
+      }
+      if (!lun.is_open() && r.ok()) r.code = ErrorCode::connection_lost;
+      break;
+    }
+    case LunOp::Kind::close:
+      lun.close();
+      break;
+    case LunOp::Kind::register_key:
+      take(lun.register_key(op.own, op.other, op.deadline));
+      break;
+    case LunOp::Kind::register_ignore:
+      take(lun.register_ignore(op.own, op.deadline));
+      break;
+    case LunOp::Kind::reserve:
+      take(lun.reserve(op.own, ReservationType::write_exclusive, op.deadline));
+      break;
+    case LunOp::Kind::preempt: {
+      bool abort = op.abort;
+      if (mutant(Mutant::asks_again_for_abort)) {
+        auto capabilities = lun.capabilities(op.deadline);
+        abort = capabilities && capabilities->may_abort();
+      }
+      take(lun.preempt(op.own, op.other, ReservationType::write_exclusive, abort, op.deadline));
+      break;
+    }
+    case LunOp::Kind::read_keys: {
+      auto keys = lun.read_keys(op.deadline);
+      if (keys)
+        r.keys = std::move(keys->keys);
+      else
+        take(fail(keys.error()));
+      break;
+    }
+    case LunOp::Kind::read_reservation:
+      read_reservation();
+      break;
+    case LunOp::Kind::lun_reset:
+      take(lun.lun_reset(op.deadline));
+      break;
+    case LunOp::Kind::read:
+      r.data.resize(op.size_bytes);
+      take(lun.read(op.offset_bytes, r.data.data(), r.data.size(), op.deadline));
+      break;
+    case LunOp::Kind::write: {
+      const uint64_t attentions = lun.unit_attention_count();
+      take(lun.write(op.offset_bytes, op.data.data(), op.data.size(), op.deadline));
+      if (!op.then_read_reservation || r.session_lost() || !lun.is_open()) break;
+      read_reservation();
+      // The target may have restarted between the two, with the reservations of long ago.
+      if (r.ok() && lun.unit_attention_count() != attentions)
+        take(fail(ErrorCode::unit_attention, "the target had something to tell after the write"));
+      break;
+    }
+  }
+  // Whatever closed the session, the core must learn that it is closed.
+  if (!r.ok() && op.kind != LunOp::Kind::open && op.kind != LunOp::Kind::close && !lun.is_open() &&
+      !r.session_lost())
+    r.code = ErrorCode::connection_lost;
+  return r;
+}
+
+}  // namespace
+
+LunResult LunExecutor::run(const LunOp& op) {
+  Status status;
+  if (op.kind == LunOp::Kind::open && !op.device.empty() && op.device != device_) {
+    auto other = find_ ? find_(op.device) : fail(ErrorCode::unsupported, "there is no other device");
+    if (other) {
+      if (lun_) lun_->close();
+      lun_ = std::move(*other);
+      device_ = op.device;
+      read_only_until_ = {};
+    } else {
+      status = fail(other.error());
+    }
+  }
+  if (status && !lun_) status = fail(ErrorCode::connection_lost, "there is no session");
+  if (status && (read_only_until_.is_never() || boottime_now() >= read_only_until_)) {
+    LunResult done = execute_op(*lun_, op);
+    if (!done.write_protected && !(op.kind == LunOp::Kind::write && done.code == ErrorCode::permission))
+      return done;
+    // A node that cannot write cannot own the quorum. Some targets show the protection only by refusing a
+    // write, so the LUN stays closed until another node has had time to take the quorum.
+    lun_->close();
+    read_only_until_ = boottime_now() + core::forming_patience * 2;
+  }
+  if (status) status = fail(ErrorCode::unreachable, "the LUN is write protected");
+  LunResult result;
+  result.token = op.token;
+  result.code = status.error().code;
+  result.message = status.error().text();
+  return result;
+}
+
+}  // namespace holdfast

@@ -1,0 +1,32 @@
+// QuorumDisk: executes the core's LunOps on the quorum LUN, one after the other, on a thread of its own (a
+// LUN that hangs must never hold the core). It repeats nothing and reconnects never by itself.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "config/node_config.h"
+#include "iscsi/scsi/lun.h"
+#include "iscsi/scsi/paths_lun.h"
+#include "service/quorum_disk/lun_executor.h"
+
+namespace holdfast {
+
+class QuorumDisk {
+ public:
+  // Both functions are called from the disk's thread.
+  QuorumDisk(std::unique_ptr<scsi::Lun> lun, std::function<void(core::LunResult)> completed,
+             LunExecutor::Find find = {});
+  // Waits for a running command at most `patience`; a thread stuck in the kernel is then left behind.
+  ~QuorumDisk();
+  QuorumDisk(const QuorumDisk&) = delete;
+  QuorumDisk& operator=(const QuorumDisk&) = delete;
+
+  void execute(core::LunOp op);
+
+ private:
+  struct State;
+  std::shared_ptr<State> state_;
+};
+
+}  // namespace holdfast

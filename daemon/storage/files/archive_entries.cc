@@ -1,0 +1,107 @@
+#include "storage/files/archive_entries.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <set>
+
+#include "storage/files/safe_paths.h"
+
+namespace holdfast {
+namespace {
+
+std::string name_or_number(const char* name, int64_t id) {
+  return name && *name ? name : std::to_string(id);
+}
+
+}  // namespace
+
+tl::unexpected<Error> archive_error(const std::string& action, archive* a, ErrorCode code) {
+  const char* cause = archive_error_string(a);
+  return fail(code, action + (cause ? std::string(": ") + cause : ""));
+}
+
+std::string entry_path(archive_entry* entry) {
+  const char* name = archive_entry_pathname(entry);
+  std::string path = name ? name : "";
+  while (path.size() > 1 && path.back() == '/') path.pop_back();
+  return path;
+}
+
+ArchivedFile describe_entry(archive_entry* entry) {
+  ArchivedFile out;
+  out.path = entry_path(entry);
+  const auto type = archive_entry_filetype(entry);
+  if (type == AE_IFDIR) out.kind = ArchivedFile::Kind::folder;
+  if (type == AE_IFLNK) out.kind = ArchivedFile::Kind::link;
+  out.mode = archive_entry_perm(entry);
+  out.owner = name_or_number(archive_entry_uname(entry), archive_entry_uid(entry));
+  out.group = name_or_number(archive_entry_gname(entry), archive_entry_gid(entry));
+  out.modified_unix = static_cast<uint64_t>(std::max<time_t>(0, archive_entry_mtime(entry)));
+  if (const char* target = archive_entry_symlink(entry)) out.content = target;
+  if (archive_entry_acl_types(entry) != 0)  // else it would say the mode again
+    if (char* text = archive_entry_acl_to_text(entry, nullptr, ARCHIVE_ENTRY_ACL_STYLE_MARK_DEFAULT)) {
+      out.access = text;
+      free(text);
+    }
+  const char* name = nullptr;
+  const void* value = nullptr;
+  size_t size = 0;
+  archive_entry_xattr_reset(entry);
+  std::set<std::string> attributes;  // libarchive stores each attribute twice, in no fixed order
+  while (archive_entry_xattr_next(entry, &name, &value, &size) == ARCHIVE_OK)
+    attributes.insert(std::string(name) + "=" + std::string(static_cast<const char*>(value), size));
+  for (const auto& attribute : attributes) out.attributes += attribute + "\n";
+  return out;
+}
+
+Status visit_archive(const std::string& data,
+                     const std::function<Status(archive_entry*, std::string&)>& visit) {
+  const Archive from(archive_read_new());
+  const auto damaged = [&] {
+    return archive_error("Cannot read the archive", from.get(), ErrorCode::corrupt);
+  };
+  archive_read_support_format_tar(from.get());
+  archive_read_support_filter_zstd(from.get());
+  if (archive_read_open_memory(from.get(), data.data(), data.size()) != ARCHIVE_OK) return damaged();
+  size_t room = archive_content_bytes_max;
+  for (archive_entry* entry = nullptr;;) {
+    const int code = archive_read_next_header(from.get(), &entry);
+    if (code == ARCHIVE_EOF) return {};
+    if (code < ARCHIVE_WARN) return damaged();  // a warning means a name outside the locale's character set
+    const auto size = static_cast<size_t>(archive_entry_size(entry));
+    if (size > room) return fail(ErrorCode::corrupt, "Cannot read the archive: its files exceed 256 MiB");
+    room -= size;
+    std::string content(size, '\0');
+    for (size_t done = 0; done < size;) {
+      const la_ssize_t read = archive_read_data(from.get(), content.data() + done, size - done);
+      if (read < 0) return damaged();
+      if (read == 0) break;  // the rest of a sparse file is a hole
+      done += static_cast<size_t>(read);
+    }
+    HOLDFAST_CHECK(visit(entry, content));
+  }
+}
+
+DiskEntries::DiskEntries() {
+  archive_read_disk_set_standard_lookup(disk_.get());
+  archive_read_disk_set_symlink_physical(disk_.get());
+}
+
+Result<ArchiveEntry> DiskEntries::read(const std::string& path) {
+  HOLDFAST_TRY(const Location at, locate(path));
+  ArchiveEntry entry(archive_entry_new());
+  archive_entry_copy_pathname(entry.get(), path.c_str());
+  archive_entry_copy_sourcepath(entry.get(), at.path().c_str());
+  if (archive_read_disk_entry_from_file(disk_.get(), entry.get(), -1, nullptr) != ARCHIVE_OK)
+    return fail(ErrorCode::io, "Cannot read the metadata of " + path,
+                std::max(0, archive_errno(disk_.get())));
+  // These values change without a change of the content, and would make each capture a new version.
+  archive_entry_unset_atime(entry.get());
+  archive_entry_unset_ctime(entry.get());
+  archive_entry_unset_birthtime(entry.get());
+  if (archive_entry_filetype(entry.get()) == AE_IFDIR) archive_entry_unset_mtime(entry.get());
+  archive_entry_set_nlink(entry.get(), 1);
+  return entry;
+}
+
+}  // namespace holdfast

@@ -1,0 +1,113 @@
+#include "storage/files/file_scan.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <climits>
+
+#include "base/io/file_io.h"
+#include "storage/files/safe_paths.h"
+
+namespace holdfast {
+namespace {
+
+Status scan_at(int parent, const std::string& name, const std::string& path, FileScan* scan) {
+  if (path.size() >= PATH_MAX)
+    return fail(ErrorCode::io, "Cannot read " + path.substr(0, 200) + "...", ENAMETOOLONG);
+  const Descriptor file(openat(parent, name.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
+  struct statx s {};
+  if (file.get() < 0 || statx(file.get(), "", AT_EMPTY_PATH, STATX_BASIC_STATS, &s) != 0)
+    return errno == ENOENT ? Status{} : file_error("read", path);
+  const mode_t type = s.stx_mode & S_IFMT;
+  if (type != S_IFREG && type != S_IFDIR && type != S_IFLNK) {
+    scan->special.insert(path);
+    return {};
+  }
+  const auto ns = [](const statx_timestamp& t) {
+    return static_cast<int64_t>(static_cast<uint64_t>(t.tv_sec) * 1'000'000'000 + t.tv_nsec);
+  };
+  scan->files[path] = {type, s.stx_ino, type == S_IFDIR ? 0 : s.stx_size, ns(s.stx_mtime), ns(s.stx_ctime)};
+  if ((s.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0) scan->mount_points.insert(path);
+  if (type != S_IFDIR) return {};
+  const auto children = list_directory(file.path());
+  if (!children) return fail(ErrorCode::io, "Cannot list " + path, children.error().os_errno);
+  for (const auto& child : *children) {
+    if (is_left_behind(child)) {
+      (child.starts_with(staged_prefix) ? scan->staged : scan->old_copies).insert(path + "/" + child);
+      continue;
+    }
+    HOLDFAST_CHECK(scan_at(file.get(), child, path + "/" + child, scan));
+  }
+  return {};
+}
+
+// O_NONBLOCK: the file may have become a pipe since the scan.
+Result<Descriptor> open_for_reading(const std::string& path) {
+  HOLDFAST_TRY(const Location at, locate(path));
+  Descriptor file(open(at.path().c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
+  if (file.get() < 0) return file_error("open", path);
+  return file;
+}
+
+constexpr char old_copy_suffix[] = ".before-restore";
+
+}  // namespace
+
+std::string FileStamp::text() const {
+  if (type == S_IFDIR) return "directory";
+  return std::to_string(inode) + " " + std::to_string(size) + " " + std::to_string(modified_ns) + " " +
+         std::to_string(changed_ns);
+}
+
+bool is_left_behind(const std::string& name) {
+  return name.ends_with(old_copy_suffix) || name.starts_with(staged_prefix);
+}
+
+Result<FileScan> scan_files(const std::vector<std::string>& roots) {
+  FileScan scan;
+  for (const auto& root : roots) {
+    const auto at = locate(root);
+    if (!at && at.error().code == ErrorCode::not_found) continue;
+    if (!at) return fail(at.error());
+    HOLDFAST_CHECK(scan_at(at->directory.get(), at->name, root, &scan));
+    if (struct stat s{}; lstat((at->path() + old_copy_suffix).c_str(), &s) == 0)
+      scan.old_copies.insert(root + old_copy_suffix);
+  }
+  return scan;
+}
+
+Status read_pieces(const std::string& path, const std::function<Status(std::string_view)>& consume) {
+  HOLDFAST_TRY(const Descriptor file, open_for_reading(path));
+  std::string buffer(64 << 10, '\0');
+  while (const ssize_t size = read(file.get(), buffer.data(), buffer.size())) {
+    if (size < 0 && errno == EINTR) continue;
+    if (size < 0) return file_error("read", path);
+    HOLDFAST_CHECK(consume({buffer.data(), static_cast<size_t>(size)}));
+  }
+  return {};
+}
+
+Result<std::string> read_link(const std::string& path) {
+  HOLDFAST_TRY(const Location at, locate(path));
+  char target[PATH_MAX];
+  const ssize_t size = readlink(at.path().c_str(), target, sizeof target);
+  if (size < 0) return file_error("read the link", path);
+  return std::string(target, static_cast<size_t>(size));
+}
+
+Status sync_files(const std::vector<std::string>& paths) {
+  // For many files, one sync of each file system is faster.
+  const bool many = paths.size() > 32;
+  std::set<dev_t> synced;
+  for (const auto& path : paths) {
+    HOLDFAST_TRY(const Descriptor file, open_for_reading(path));
+    struct stat s {};
+    if (many && fstat(file.get(), &s) == 0 && !synced.insert(s.st_dev).second) continue;
+    if ((many ? syncfs(file.get()) : fsync(file.get())) != 0) return file_error("sync", path);
+  }
+  return {};
+}
+
+}  // namespace holdfast

@@ -1,0 +1,57 @@
+#include "storage/quorum/open_lun.h"
+
+#include "base/disk_identity.h"
+#include "iscsi/block/disk.h"
+#include "iscsi/block/disk_name.h"
+#include "iscsi/transports/helper_process.h"
+#include "storage/quorum/local_lun.h"
+
+namespace holdfast {
+namespace {
+
+Result<std::vector<scsi::Attachment>> find_paths(const std::string& device, std::string* identity) {
+  if (is_lun_url(device)) return scsi::Attachment::parse_all(device);
+  // What it was called at first may lead elsewhere by now.
+  if (identity->empty())
+    if (auto found = disk::identify(device)) *identity = *found;
+  const auto found = disk::find_device(*identity);
+  // A disk without an identity has one path, and what is wrong with any other is told when it is opened.
+  const std::vector<std::string> paths = found ? found->paths : std::vector<std::string>{device};
+  std::vector<scsi::Attachment> out;
+  for (const auto& path : paths) {
+    HOLDFAST_TRY(auto attachment, scsi::Attachment::parse(path));
+    attachment.is_one_of_several = paths.size() > 1;
+    out.push_back(std::move(attachment));
+  }
+  return out;
+}
+
+}  // namespace
+
+Result<std::unique_ptr<scsi::Lun>> make_quorum_lun(const NodeConfig::Quorum& quorum, uint32_t session,
+                                                   std::shared_ptr<scsi::PathBoard> board) {
+  if (quorum.kind == "local") return make_local_lun(quorum.device);
+  HOLDFAST_CHECK(scsi::Attachment::parse_all(quorum.device).map([](auto&&) {}));
+  return make_unit_lun(quorum.device, quorum.initiator_name, session, std::move(board));
+}
+
+Result<std::unique_ptr<scsi::Lun>> make_unit_lun(const std::string& device, const std::string& initiator_name,
+                                                 uint32_t session, std::shared_ptr<scsi::PathBoard> board) {
+  const auto find = [device, initiator_name, session,
+                     identity = std::string()]() mutable -> Result<std::vector<scsi::Attachment>> {
+    HOLDFAST_TRY(auto paths, find_paths(device, &identity));
+    for (auto& path : paths) {
+      path.initiator_name = initiator_name;
+      path.isid_qualifier = session;
+    }
+    return paths;
+  };
+  const auto make = [](const scsi::Attachment& path) {
+    // A command to a disk of the kernel may never return, and then nothing can end who sent it.
+    return path.kind == scsi::Attachment::Kind::block_device ? scsi::make_helper_lun(path)
+                                                             : scsi::make_lun(path);
+  };
+  return std::make_unique<scsi::PathsLun>(find, make, std::move(board));
+}
+
+}  // namespace holdfast

@@ -1,0 +1,256 @@
+#include "storage/quorum/quorum_device.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <deque>
+#include <filesystem>
+#include <sstream>
+
+#include "base/crc32c.h"
+#include "core/log/log_manager.h"
+#include "iscsi/probe/probe.h"
+#include "iscsi/scsi/reset.h"
+#include "model/lun/store.h"
+#include "model/properties/secrets.h"
+#include "storage/quorum/open_lun.h"
+
+namespace holdfast::cli {
+namespace {
+
+constexpr Duration command_deadline = Duration::milliseconds(5000);
+// A holder writes a beacon every 200 ms; five of them missed is as good as none.
+constexpr int beacon_watch_ms = 1000;
+
+// What both kinds have in common: bytes at the beginning.
+class Device {
+ public:
+  static Result<std::unique_ptr<Device>> open(const NodeConfig& c) {
+    auto d = std::make_unique<Device>();
+    d->name_ = core::without_logins(c.quorum.device, "***");
+    if (c.quorum.kind == "local") {
+      d->path_ = c.quorum.device;
+      return d;
+    }
+    // Not the service's own nexus: our look must not disturb its session.
+    const uint32_t session = 0x4c00 | (static_cast<uint32_t>(getpid()) & 0xff);
+    HOLDFAST_TRY(d->lun_, make_quorum_lun(c.quorum, session));
+    HOLDFAST_CHECK(d->lun_->open(command_deadline));
+    return d;
+  }
+  scsi::Lun* lun() { return lun_.get(); }
+  const std::string& name() const { return name_; }
+
+  // From `offset` on. Less than `size` when the device is smaller; empty when a local file does not exist.
+  Result<std::string> read(size_t size, uint64_t offset = 0) {
+    std::string bytes(size, '\0');
+    if (lun_) {
+      const uint64_t left = lun_->size_bytes() - std::min(offset, lun_->size_bytes());
+      bytes.resize(std::min<uint64_t>(size, left) / 4096 * 4096);
+      HOLDFAST_CHECK(lun_->read(offset, bytes.data(), bytes.size(), command_deadline));
+      return bytes;
+    }
+    int fd = ::open(path_.c_str(), O_RDONLY | O_CLOEXEC);
+    if (fd < 0 && errno == ENOENT) return std::string();
+    if (fd < 0) return fail(ErrorCode::io, "cannot read " + path_, errno);
+    ssize_t n = pread(fd, bytes.data(), size, static_cast<off_t>(offset));
+    int why = errno;
+    ::close(fd);
+    if (n < 0) return fail(ErrorCode::io, "cannot read " + path_, why);
+    bytes.resize(static_cast<size_t>(n));
+    return bytes;
+  }
+
+ private:
+  std::unique_ptr<scsi::Lun> lun_;
+  std::string path_, name_;
+};
+
+std::string superblock_text(const disk::Superblock& s) {
+  std::ostringstream out;
+  out << "cluster " << s.cluster_id() << " '" << s.cluster_name() << "' epoch " << s.epoch() << " holder "
+      << s.holder() << " members";
+  for (const auto& m : s.members()) out << " " << m.node();
+  out << " configured " << to_string(NodeSet(s.configured_nodes())) << " orderly " << s.orderly_shutdown()
+      << " log " << s.log_start_bytes() << "+" << s.log_size_bytes() << " format " << s.format_version();
+  if (!s.moved_to().empty()) out << " moved to " << s.moved_to();
+  if (!s.copy_of().empty()) out << " copy of " << s.copy_of();
+  return out.str();
+}
+
+Status look_at_reservations(scsi::Lun& lun, QuorumContent* content) {
+  HOLDFAST_TRY(auto what, lun.capabilities(command_deadline));
+  content->device = what.vendor + " " + what.product + ", " + std::to_string(lun.size_bytes() >> 20) + " MiB";
+  if (!what.persistent_reservations)
+    return fail(ErrorCode::unsupported, "the target has no SCSI-3 persistent reservations", 0,
+                "another target or LUN; 'holdfast disk probe' shows what each can");
+  HOLDFAST_TRY(auto reservation, lun.read_reservation(command_deadline));
+  if (reservation.held())
+    content->reservation = to_string(reservation.key) + " " + std::string(scsi::to_string(reservation.type));
+  HOLDFAST_TRY(auto keys, lun.read_keys(command_deadline));
+  for (auto key : keys.keys) content->registered_keys.push_back(to_string(key));
+  return {};
+}
+
+Result<QuorumContent> inspect(Device& device) {
+  QuorumContent content;
+  if (device.lun()) HOLDFAST_CHECK(look_at_reservations(*device.lun(), &content));
+  HOLDFAST_TRY(std::string head, device.read(core::head_bytes));
+  if (head.size() < core::head_bytes) {
+    content.blank = head.empty();
+    if (!head.empty()) content.foreign = "a file of " + std::to_string(head.size()) + " bytes";
+    return content;
+  }
+  auto view = core::decode_superblocks(head);
+  if (!view.valid) {
+    if (device.lun())
+      content.foreign = scsi::foreign_content(*device.lun()).value_or("");
+    else if (!view.blank)
+      content.foreign = "a file that is no quorum";
+    content.blank = content.foreign.empty();
+    return content;
+  }
+  content.cluster_id = view.superblock.cluster_id();
+  content.cluster_name = view.superblock.cluster_name();
+  content.epoch = view.superblock.epoch();
+  content.orderly = view.superblock.orderly_shutdown();
+  content.superblock_text = superblock_text(view.superblock);
+  poll(nullptr, 0, beacon_watch_ms);
+  HOLDFAST_TRY(std::string later, device.read(core::head_bytes));
+  content.alive = later != head;
+  return content;
+}
+
+// Takes the reservation from a dead holder, writes, and clears every registration.
+Status wipe_lun(scsi::Lun& lun, const NodeConfig& c, uint64_t epoch) {
+  auto own = ReservationKey::make(cluster_tag(c.cluster_id), epoch + 1, c.node);
+  HOLDFAST_CHECK(lun.register_ignore(own, command_deadline));
+  auto take = [&]() -> Status {
+    HOLDFAST_TRY(auto held, lun.read_reservation(command_deadline));
+    if (!held.held()) return lun.reserve(own, scsi::ReservationType::write_exclusive, command_deadline);
+    if (held.key == own) return {};
+    auto type = scsi::ReservationType::write_exclusive;
+    HOLDFAST_TRY(auto can, lun.capabilities(command_deadline));
+    HOLDFAST_CHECK(lun.preempt(own, held.key, type, can.may_abort(), command_deadline));
+    return can.may_abort() ? Status{} : scsi::reset_and_come_back(lun, command_deadline);
+  };
+  Status done = take();
+  const std::string zero(size_t{1} << 20, '\0');  // as much as `cluster create` checks for other data
+  // After a reset, the LUN accepts writes only when its reservation has been read again.
+  if (done) done = lun.read_reservation(command_deadline).map([](auto&&) {});
+  if (done) done = lun.write(0, zero.data(), zero.size(), command_deadline);
+  // clear() gives the reservation back with all registrations; when we got nowhere, only our own is
+  // withdrawn.
+  Status given_back = done ? lun.clear(own, command_deadline) : lun.register_key(own, {}, command_deadline);
+  return done ? given_back : done;
+}
+
+// A running cluster may overwrite older versions at any time, so only its newest versions are checked.
+Status verify_files(Device& device, const disk::Checkpoint& checkpoint, QuorumFindings* out) {
+  core::Tree tree;
+  HOLDFAST_CHECK(tree.load(checkpoint.tree()));
+  for (const auto& update : out->updates)
+    tree.apply(update.transaction(), Sequence{update.sequence()}, core::Tree::Tell::nothing);
+  for (const auto& resource : tree.children("resources")) {
+    const auto versions = core::versions_of(tree, resource);
+    for (const auto& version : versions) {
+      if (out->alive && version.number != versions.back().number) continue;
+      const auto [offset, size] = version.place;
+      uint32_t crc = 0;
+      std::string problem;
+      for (uint64_t at = 0; at < size && problem.empty(); at += core::log_read_bytes_max) {
+        const uint64_t part = std::min(core::log_read_bytes_max, size - at);
+        if (const auto bytes = device.read(core::round_up_block(part), offset + at))
+          crc = crc32c(bytes->data(), std::min<uint64_t>(part, bytes->size()), crc);
+        else
+          problem = "cannot be read: " + bytes.error().message;
+      }
+      if (problem.empty() && crc == version.crc) continue;
+      out->files_damaged = true;
+      out->problems.push_back("version " + std::to_string(version.number) + " of the files of resource '" +
+                              resource + "' " + (problem.empty() ? "fails its checksum" : problem));
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<QuorumContent> inspect_quorum(const NodeConfig& config) {
+  HOLDFAST_TRY(auto device, Device::open(config));
+  return inspect(*device);
+}
+
+Result<QuorumFindings> verify_quorum(const NodeConfig& config) {
+  HOLDFAST_TRY(auto device, Device::open(config));
+  QuorumFindings out;
+  std::optional<core::Beacon> beacon;
+  for (int look = 0; look < 2; ++look) {
+    if (look > 0) poll(nullptr, 0, beacon_watch_ms);
+    HOLDFAST_TRY(std::string head, device->read(core::head_bytes));
+    out.head = core::decode_superblocks(head);
+    if (head.size() < core::head_bytes || !out.head.valid)
+      return fail(ErrorCode::corrupt, device->name() + " holds no superblock of a cluster", 0,
+                  "'holdfast quorum rebuild' makes it anew from this node's replica");
+    auto seen = core::decode_beacon(head.data() + core::beacon_offset_bytes);
+    out.alive = look > 0 && seen && beacon && !(*seen == *beacon);
+    if (seen) beacon = *seen;
+  }
+  if (out.head.bad_copies > 0) out.problems.push_back("one of the two superblocks cannot be read");
+
+  // What a node does that forms the cluster from it, without its replica.
+  std::deque<core::LunOp> orders;
+  core::LunLane lane([&](core::LunOp op) { orders.push_back(std::move(op)); });
+  core::LogManager log(lane, [] { return false; });
+  std::optional<core::RecoveredLog> found;
+  log.recover(out.head.superblock, {true, nullptr, beacon ? beacon->logged : 0},
+              [&](core::RecoveredLog result) { found = std::move(result); });
+  while (!orders.empty()) {
+    const core::LunOp op = std::move(orders.front());
+    orders.pop_front();
+    core::LunResult result;
+    result.token = op.token;
+    auto bytes = device->read(op.size_bytes, op.offset_bytes);
+    if (bytes) {
+      result.data = std::move(*bytes);
+    } else {
+      result.code = bytes.error().code;
+      result.message = bytes.error().text();
+    }
+    lane.on_result(result, Instant{1});
+  }
+  if (!found) return fail(ErrorCode::internal, "the log of " + device->name() + " was not read to its end");
+  if (!found->status && found->status.error().code != ErrorCode::corrupt) return fail(found->status.error());
+  out.usable = found->status.has_value();
+  if (!out.usable) out.problems.push_back(found->status.error().text());
+  if (!found->remark.empty()) out.problems.push_back(found->remark);
+  out.checkpoint_sequence = found->checkpoint.sequence();
+  out.updates = std::move(found->updates);
+  out.last_sequence = out.updates.empty() ? out.checkpoint_sequence : out.updates.back().sequence();
+  out.log_used_bytes = log.used_bytes();
+  if (out.usable) HOLDFAST_CHECK(verify_files(*device, found->checkpoint, &out));
+  return out;
+}
+
+Status wipe_quorum(const NodeConfig& config) {
+  HOLDFAST_TRY(auto device, Device::open(config));
+  HOLDFAST_TRY(auto content, inspect(*device));
+  if (content.cluster_id.empty()) return {};  // nothing of ours is there
+  if (content.cluster_id != config.cluster_id)
+    return fail(ErrorCode::foreign,
+                device->name() + " belongs to another cluster, '" + content.cluster_name + "'", 0,
+                "it was left alone");
+  if (content.alive)
+    return fail(ErrorCode::busy, device->name() + " is in use: its beacon moves", 0,
+                "stop the other nodes: 'holdfast cluster shutdown'");
+  if (device->lun()) return wipe_lun(*device->lun(), config, content.epoch);
+  std::error_code error;
+  std::filesystem::remove(config.quorum.device, error);
+  if (error) return fail(ErrorCode::io, "cannot remove " + config.quorum.device, error.value());
+  return {};
+}
+
+}  // namespace holdfast::cli

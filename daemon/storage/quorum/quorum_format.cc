@@ -1,0 +1,265 @@
+#include "storage/quorum/quorum_format.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <ctime>
+#include <functional>
+#include <random>
+
+#include "base/crc32c.h"
+#include "base/version.h"
+#include "iscsi/probe/probe.h"
+#include "iscsi/scsi/clear_all.h"
+#include "model/configuration/rebuild.h"
+#include "model/database/tree.h"
+#include "model/lun/layout.h"
+#include "model/lun/lineage.h"
+#include "model/lun/store.h"
+#include "model/properties/fields.h"
+#include "model/schema/initial_database.h"
+#include "model/state/disks.h"
+#include "model/state/nodes.h"
+#include "storage/quorum/open_lun.h"
+
+namespace holdfast {
+namespace {
+
+constexpr Duration deadline = Duration::seconds(5);
+constexpr uint64_t local_bytes = core::quorum_lun_bytes_min;
+constexpr size_t write_bytes = 256 * 1024;
+
+Result<std::string> read_head(scsi::Lun& lun) {
+  std::string head(core::head_bytes, '\0');
+  HOLDFAST_CHECK(lun.read(0, head.data(), head.size(), deadline));
+  return head;
+}
+
+Status create_local_file(const std::string& path) {
+  int fd = open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+  if (fd < 0) return fail(ErrorCode::io, "the local quorum file " + path + " cannot be created", errno);
+  struct stat s;
+  Status status;
+  if (fstat(fd, &s) != 0 ||
+      (static_cast<uint64_t>(s.st_size) < local_bytes && ftruncate(fd, local_bytes) != 0))
+    status = fail(ErrorCode::io, "the local quorum file " + path + " cannot be made 32 MiB long", errno);
+  close(fd);
+  return status;
+}
+
+Status refuse_foreign(scsi::Lun& lun, const NodeConfig& config, const std::string& head) {
+  auto view = core::decode_superblocks(head);
+  if (view.valid)
+    return fail(
+        ErrorCode::foreign,
+        "the quorum device " + config.quorum.device + " holds cluster '" + view.superblock.cluster_name() +
+            "' (" + view.superblock.cluster_id() + "), epoch " + std::to_string(view.superblock.epoch()),
+        0, "'holdfast cluster destroy --wipe-quorum' on one of its nodes clears it; --force overwrites it");
+  if (config.quorum.kind == "local") return {};
+  if (auto found = scsi::foreign_content(lun))
+    return fail(ErrorCode::foreign, "the quorum device " + config.quorum.device + " holds " + *found, 0,
+                "choose another LUN; --force overwrites it");
+  return {};
+}
+
+// Open, large enough, ours to overwrite, reserved by nobody, and able to be a quorum.
+Result<std::unique_ptr<scsi::Lun>> take_device(const NodeConfig& config,
+                                               const std::function<Status(scsi::Lun&)>& ours,
+                                               bool take_reservation) {
+  if (config.quorum.kind == "local") HOLDFAST_CHECK(create_local_file(config.quorum.device));
+  HOLDFAST_TRY(auto lun, make_quorum_lun(config.quorum));
+  HOLDFAST_CHECK(lun->open(deadline));
+  if (lun->size_bytes() < core::quorum_lun_bytes_min)
+    return fail(ErrorCode::full,
+                "the quorum device " + config.quorum.device + " has " +
+                    std::to_string(lun->size_bytes() >> 20) + " MiB",
+                0, "a quorum LUN needs at least 32 MiB");
+  HOLDFAST_CHECK(ours(*lun));
+  HOLDFAST_TRY(auto held, lun->read_reservation(deadline));
+  // An ended cluster leaves its LUN reserved.
+  if (held.held() && take_reservation) HOLDFAST_CHECK(scsi::clear_all(*lun, deadline));
+  if (held.held() && !take_reservation)
+    return fail(ErrorCode::busy,
+                "key " + to_string(held.key) + " holds a reservation on " + config.quorum.device, 0,
+                "if nobody uses this LUN any more: --force");
+  HOLDFAST_TRY(auto capabilities, lun->capabilities(deadline));
+  if (!capabilities.persistent_reservations || !capabilities.supports(scsi::ReservationType::write_exclusive))
+    return fail(ErrorCode::unsupported,
+                "the quorum device " + config.quorum.device +
+                    " has no persistent reservations of type Write Exclusive",
+                0, "see 'holdfast disk probe " + config.quorum.device + "'");
+  return lun;
+}
+
+// Sets the layout and the identity of a new quorum LUN.
+disk::Superblock new_superblock(const scsi::Lun& lun) {
+  disk::Superblock out;
+  out.set_log_start_bytes(core::log_offset_bytes);
+  out.set_log_size_bytes(core::log_ring_bytes(lun.size_bytes()));
+  out.set_checkpoint_offset_bytes(core::checkpoint_offset_bytes);
+  out.set_checkpoint_size_bytes(core::checkpoint_slot_bytes);
+  out.set_format_version(core::lun_format_version);
+  out.set_created_wall_ms(static_cast<uint64_t>(time(nullptr)) * 1000);
+  // The id separates this log from the records that an earlier log left in the ring.
+  std::random_device random;
+  out.set_log_id(uint64_t{random()} << 32 | random());
+  return out;
+}
+
+Status write_padded(scsi::Lun& lun, uint64_t offset, std::string bytes) {
+  bytes.resize(core::round_up_block(bytes.size()), '\0');
+  for (size_t at = 0; at < bytes.size(); at += write_bytes)
+    HOLDFAST_CHECK(
+        lun.write(offset + at, bytes.data() + at, std::min(write_bytes, bytes.size() - at), deadline));
+  return {};
+}
+
+bool holds(scsi::Lun& lun, const core::FileVersion& version) {
+  std::string bytes(core::round_up_block(version.place.size_bytes), '\0');
+  for (size_t at = 0; at < bytes.size(); at += write_bytes)
+    if (!lun.read(version.place.offset_bytes + at, bytes.data() + at,
+                  std::min(write_bytes, bytes.size() - at), deadline))
+      return false;
+  return crc32c(bytes.data(), version.place.size_bytes) == version.crc;
+}
+
+// Skips the data disks that this node cannot read.
+uint64_t highest_key_on_disks(const NodeConfig& config, const core::Tree& tree) {
+  constexpr uint32_t session = 0x4d02;
+  uint64_t highest = 0;
+  for (const auto& resource : tree.children("resources")) {
+    const std::string disk = core::disk_of(tree, resource);
+    if (disk.empty()) continue;
+    const auto lun =
+        make_unit_lun(disk,
+                      tree.text(core::parameters_path(resource), core::physical_disk::InitiatorName,
+                                config.quorum.initiator_name),
+                      session);
+    if (!lun || !(*lun)->open(deadline)) continue;
+    const auto registered = (*lun)->read_keys(deadline);
+    if (!registered) continue;
+    for (const ReservationKey key : registered->keys)
+      if (key.tag() == cluster_tag(config.cluster_id)) highest = std::max(highest, key.counter());
+  }
+  return highest;
+}
+
+struct Piece {
+  uint64_t offset_bytes = 0;
+  std::string bytes;
+};
+
+// A quorum whose only state is `checkpoint`, as its view `epoch` would have left it after an orderly end.
+Status write_quorum(scsi::Lun& lun, disk::Superblock superblock, disk::Checkpoint checkpoint, uint64_t epoch,
+                    const std::string& device, const std::vector<Piece>& files = {}) {
+  core::Tree tree;
+  HOLDFAST_CHECK(tree.load(checkpoint.tree()));
+  const std::string zero(core::block_bytes, '\0');
+  // The superblocks come last: a format that ends half way leaves a LUN that is not a quorum.
+  for (int block = 0; block < 3; ++block)
+    HOLDFAST_CHECK(lun.write(block * core::block_bytes, zero.data(), zero.size(), deadline));
+  HOLDFAST_CHECK(lun.write(core::checkpoint_offset_bytes + core::checkpoint_slot_bytes, zero.data(),
+                           zero.size(), deadline));
+  for (const auto& piece : files) HOLDFAST_CHECK(write_padded(lun, piece.offset_bytes, piece.bytes));
+  HOLDFAST_CHECK(write_padded(lun, core::checkpoint_offset_bytes,
+                              core::encode_checkpoint(core::first_checkpoint(std::move(checkpoint), epoch))));
+
+  superblock.set_cluster_id(tree.get("cluster", core::cluster::Id));
+  superblock.set_cluster_name(tree.get("cluster", core::cluster::Name));
+  superblock.set_epoch(epoch);
+  superblock.set_holder((*core::node_ids(tree).begin()).value);
+  superblock.set_configured_nodes(core::node_ids(tree).bits());
+  superblock.set_orderly_shutdown(true);
+
+  for (int copy = 0; copy < 2; ++copy) {
+    auto block = core::encode_superblock(superblock, copy);
+    HOLDFAST_CHECK(lun.write(copy * core::block_bytes, block.data(), block.size(), deadline));
+  }
+  HOLDFAST_TRY(auto back, read_head(lun));
+  if (!core::decode_superblocks(back).valid)
+    return fail(ErrorCode::io, "the quorum device " + device + " did not keep what was written");
+  return {};
+}
+
+}  // namespace
+
+Status format_quorum(const NodeConfig& config, const FormatOptions& options) {
+  core::InitialCluster initial{options.cluster_id,  options.cluster_name,   functional_level_max,
+                               options.node_name,   options.node_addresses, options.port,
+                               options.fingerprint, options.time_zone};
+  HOLDFAST_CHECK(core::check_initial_cluster(initial));
+  const auto ours = [&](scsi::Lun& lun) -> Status {
+    HOLDFAST_TRY(auto head, read_head(lun));
+    return options.force ? Status{} : refuse_foreign(lun, config, head);
+  };
+  HOLDFAST_TRY(auto lun, take_device(config, ours, options.force));
+  core::Tree tree;
+  auto transaction = core::initial_database(initial);
+  HOLDFAST_CHECK(tree.check(transaction));
+  tree.apply(transaction, Sequence{1});
+  disk::Checkpoint checkpoint;
+  checkpoint.set_sequence(1);
+  checkpoint.set_last_epoch(1);
+  *checkpoint.mutable_tree() = tree.to_proto();
+  return write_quorum(*lun, new_superblock(*lun), std::move(checkpoint), 1, config.quorum.device);
+}
+
+Result<std::vector<std::string>> rebuild_quorum(const NodeConfig& config, const disk::Backup& source,
+                                                const disk::Checkpoint& replica, bool force) {
+  disk::Checkpoint state = source.state();
+  const auto& files = source.files();
+  core::Tree tree, known;
+  HOLDFAST_CHECK(tree.load(state.tree()));
+  HOLDFAST_CHECK(known.load(replica.tree()));
+  uint64_t epoch = std::max(state.last_epoch(), replica.last_epoch());
+  uint64_t created_ms = std::max(core::quorum_created_ms(tree), core::quorum_created_ms(known));
+  const auto ours = [&](scsi::Lun& lun) -> Status {
+    HOLDFAST_TRY(const auto capabilities, lun.capabilities(deadline));
+    for (const core::Tree* database : {&tree, &known})
+      HOLDFAST_CHECK(core::check_not_a_data_disk(*database, config.quorum.device, capabilities.identities));
+    HOLDFAST_TRY(auto head, read_head(lun));
+    const auto view = core::decode_superblocks(head);
+    epoch = std::max(epoch, view.superblock.epoch());
+    created_ms = std::max(created_ms, view.superblock.created_wall_ms());
+    if (force || (view.valid && view.superblock.cluster_id() == config.cluster_id)) return {};
+    HOLDFAST_TRY(const auto held, lun.read_reservation(deadline));
+    if (held.held() && held.type != scsi::ReservationType::write_exclusive)
+      return fail(ErrorCode::busy, "the LUN is reserved as a data disk by key " + to_string(held.key), 0,
+                  "Choose an unused LUN, or overwrite this LUN with --force");
+    return refuse_foreign(lun, config, head);
+  };
+  HOLDFAST_TRY(auto lun, take_device(config, ours, true));
+  state.set_last_epoch(++epoch);
+  disk::Superblock superblock = new_superblock(*lun);
+  superblock.set_rebuilt(true);
+  // The clock covers the disks that this node cannot read or does not know: groups move less than once a
+  // second.
+  const uint64_t key_counter =
+      std::max({superblock.created_wall_ms() / 1000, core::highest_key_counter(known),
+                highest_key_on_disks(config, tree)});
+  superblock.set_created_wall_ms(std::max(superblock.created_wall_ms(), created_ms + 1));
+  core::prepare_rebuilt_database(superblock, key_counter, Sequence{state.sequence()}, &tree);
+  const auto content = [&](const std::string& resource, const core::FileVersion& version) {
+    return std::find_if(files.begin(), files.end(), [&](const disk::BackupFiles& entry) {
+      return entry.resource() == resource && entry.version() == version.number;
+    });
+  };
+  std::vector<std::string> gone;
+  std::vector<Piece> pieces;
+  for (const auto& [resource, version] : core::relocate_versions(
+           core::file_region(superblock, lun->size_bytes()),
+           [&](const core::FileVersion&version) { return holds(*lun, version); },
+           [&](const std::string&resource, const core::FileVersion&version) {
+             return content(resource, version) != files.end();
+           },
+           Sequence{state.sequence()}, &tree, &gone))
+    pieces.push_back({version.place.offset_bytes, content(resource, version)->data()});
+  *state.mutable_tree() = tree.to_proto();
+  HOLDFAST_CHECK(write_quorum(*lun, superblock, std::move(state), epoch, config.quorum.device, pieces));
+  return gone;
+}
+
+}  // namespace holdfast

@@ -1,0 +1,264 @@
+#include "storage/replica/replica_file.h"
+
+#include <sqlite3.h>
+
+#include <memory>
+
+namespace holdfast {
+namespace {
+
+// History of the configuration, and of what applications keep.
+enum Kind : int { configuration = 0, applications = 1 };
+constexpr size_t history_bytes_max[] = {32 << 20, 8 << 20};
+constexpr size_t answer_bytes_max = 2 << 20;
+constexpr uint32_t entries_default = 100;
+
+// Prepared statements are kept: this is one use of them.
+struct Reset {
+  void operator()(sqlite3_stmt* statement) const { sqlite3_reset(statement); }
+};
+using Statement = std::unique_ptr<sqlite3_stmt, Reset>;
+
+void bind(sqlite3_stmt* statement, int at, const std::string& text, bool blob) {
+  const int size = static_cast<int>(text.size());
+  if (blob)
+    sqlite3_bind_blob(statement, at, text.data(), size, SQLITE_TRANSIENT);
+  else
+    sqlite3_bind_text(statement, at, text.data(), size, SQLITE_TRANSIENT);
+}
+void bind(sqlite3_stmt* statement, int at, uint64_t number) {
+  sqlite3_bind_int64(statement, at, static_cast<int64_t>(number));
+}
+
+// Another file would do better: not so where the disk is full or read-only.
+bool is_the_file(int extended_code) {
+  switch (extended_code) {
+    case SQLITE_IOERR_READ:  // a bad sector
+    case SQLITE_IOERR_SHORT_READ:
+      return true;
+    default:
+      break;
+  }
+  const int code = extended_code & 0xff;
+  return code == SQLITE_CORRUPT || code == SQLITE_NOTADB || code == SQLITE_ERROR;  // the last: other tables
+}
+
+bool concerns(const tree::PastUpdate& update, const std::string& prefix) {
+  for (const auto& change : update.changes())
+    if (core::at_or_below(change.key(), prefix)) return true;
+  return false;
+}
+
+}  // namespace
+
+ReplicaFile::~ReplicaFile() {
+  for (const auto& [sql, statement] : prepared_) sqlite3_finalize(statement);
+  sqlite3_close(handle_);
+}
+
+tl::unexpected<Error> ReplicaFile::failed() const {
+  return fail(is_the_file(sqlite3_extended_errcode(handle_)) ? ErrorCode::corrupt : ErrorCode::io,
+              std::string("the local replica failed: ") + sqlite3_errmsg(handle_));
+}
+
+Status ReplicaFile::run(const char* sql) {
+  if (sqlite3_exec(handle_, sql, nullptr, nullptr, nullptr) != SQLITE_OK) return failed();
+  return {};
+}
+
+Result<sqlite3_stmt*> ReplicaFile::prepare(const char* sql) {
+  sqlite3_stmt*& statement = prepared_[sql];
+  if (!statement && sqlite3_prepare_v2(handle_, sql, -1, &statement, nullptr) != SQLITE_OK) return failed();
+  return statement;
+}
+
+Status ReplicaFile::step_once(sqlite3_stmt* statement) {
+  if (sqlite3_step(statement) != SQLITE_DONE) return failed();
+  return {};
+}
+
+Status ReplicaFile::open(const std::string& path) {
+  if (sqlite3_open(path.c_str(), &handle_) != SQLITE_OK)
+    return fail(ErrorCode::io, "the local replica " + path + " cannot be opened: " + sqlite3_errmsg(handle_));
+  sqlite3_busy_timeout(handle_, 2000);
+  HOLDFAST_CHECK(run("PRAGMA journal_mode=WAL; PRAGMA synchronous=FULL;"));
+  return run(
+      "CREATE TABLE IF NOT EXISTS keys(path TEXT PRIMARY KEY, data BLOB) WITHOUT ROWID;"
+      "CREATE TABLE IF NOT EXISTS meta(name TEXT PRIMARY KEY, value INTEGER) WITHOUT ROWID;"
+      "CREATE TABLE IF NOT EXISTS history(kind INTEGER, sequence INTEGER, data BLOB, PRIMARY KEY(kind, "
+      "sequence)) "
+      "WITHOUT ROWID;");
+}
+
+Status ReplicaFile::begin() {
+  return run("BEGIN IMMEDIATE");
+}
+Status ReplicaFile::commit() {
+  return run("COMMIT");
+}
+void ReplicaFile::rollback() {
+  (void)run("ROLLBACK");  // of what has failed already
+}
+
+Status ReplicaFile::put(const std::string& path, const std::string& data) {
+  HOLDFAST_TRY(auto* raw, prepare(data.empty() ? "DELETE FROM keys WHERE path=?1"
+                                               : "INSERT OR REPLACE INTO keys(path,data) VALUES(?1,?2)"));
+  const Statement statement(raw);
+  bind(raw, 1, path, false);
+  if (!data.empty()) bind(raw, 2, data, true);
+  return step_once(raw);
+}
+
+Result<std::optional<uint64_t>> ReplicaFile::meta(const std::string& name) {
+  HOLDFAST_TRY(auto* raw, prepare("SELECT value FROM meta WHERE name=?1"));
+  const Statement statement(raw);
+  bind(raw, 1, name, false);
+  const int code = sqlite3_step(raw);
+  if (code == SQLITE_ROW) return std::optional(static_cast<uint64_t>(sqlite3_column_int64(raw, 0)));
+  if (code != SQLITE_DONE) return failed();
+  return std::optional<uint64_t>();
+}
+
+Status ReplicaFile::set_meta(const std::string& name, uint64_t value) {
+  HOLDFAST_TRY(auto* raw, prepare("INSERT OR REPLACE INTO meta VALUES(?1,?2)"));
+  const Statement statement(raw);
+  bind(raw, 1, name, false);
+  bind(raw, 2, value);
+  return step_once(raw);
+}
+
+Status ReplicaFile::set_sequence(Sequence sequence, uint64_t epoch) {
+  HOLDFAST_CHECK(set_meta("epoch", epoch));
+  return set_meta("sequence", sequence.value);
+}
+
+Status ReplicaFile::add(const core::Past& past) {
+  if (past.configuration) HOLDFAST_CHECK(add(configuration, *past.configuration));
+  if (past.applications) HOLDFAST_CHECK(add(applications, *past.applications));
+  return {};
+}
+
+Status ReplicaFile::add(int kind, const tree::PastUpdate& update) {
+  HOLDFAST_TRY(auto* raw, prepare("INSERT OR REPLACE INTO history VALUES(?1,?2,?3)"));
+  const Statement statement(raw);
+  const std::string data = update.SerializeAsString();
+  bind(raw, 1, static_cast<uint64_t>(kind));
+  bind(raw, 2, update.sequence());
+  bind(raw, 3, data, true);
+  HOLDFAST_CHECK(step_once(raw));
+  unshortened_[kind] += data.size();
+  return unshortened_[kind] > history_bytes_max[kind] / 8 ? shorten(kind) : Status{};
+}
+
+// Forgets the oldest, beyond what the history may hold.
+Status ReplicaFile::shorten(int kind) {
+  unshortened_[kind] = 0;
+  HOLDFAST_TRY(auto* raw,
+               prepare("SELECT sequence, LENGTH(data) FROM history WHERE kind=?1 ORDER BY sequence DESC"));
+  Statement statement(raw);
+  bind(raw, 1, static_cast<uint64_t>(kind));
+  size_t bytes = 0;
+  int code;
+  while ((code = sqlite3_step(raw)) == SQLITE_ROW) {
+    bytes += static_cast<size_t>(sqlite3_column_int64(raw, 1));
+    if (bytes <= history_bytes_max[kind]) continue;
+    const auto forgotten = static_cast<uint64_t>(sqlite3_column_int64(raw, 0));
+    statement.reset();
+    HOLDFAST_TRY(auto* remove, prepare("DELETE FROM history WHERE kind=?1 AND sequence<=?2"));
+    statement.reset(remove);
+    bind(remove, 1, static_cast<uint64_t>(kind));
+    bind(remove, 2, forgotten);
+    HOLDFAST_CHECK(step_once(remove));
+    return set_meta("since" + std::to_string(kind), forgotten);
+  }
+  if (code != SQLITE_DONE) return failed();
+  return {};
+}
+
+Status ReplicaFile::replace(const std::vector<std::pair<std::string, std::string>>& keys, Sequence sequence,
+                            uint64_t epoch, uint64_t wall_time_ms) {
+  HOLDFAST_TRY(const auto known, meta("sequence"));
+  if (!known) {
+    for (int kind : {configuration, applications})
+      HOLDFAST_CHECK(set_meta("since" + std::to_string(kind), sequence.value));
+  } else if (*known < sequence.value) {
+    tree::Tree proto;
+    for (const auto& [path, data] : keys)
+      if (!proto.add_keys()->ParseFromString(data))
+        return fail(ErrorCode::internal, "a key cannot be decoded");
+    core::Tree now;
+    HOLDFAST_CHECK(now.load(proto));
+    HOLDFAST_TRY(const auto stored, read());
+    core::Tree before;
+    HOLDFAST_CHECK(before.load(stored.tree()));
+    wire::Update update;
+    update.set_sequence(sequence.value);
+    update.set_wall_time_ms(wall_time_ms);
+    update.set_cause("while this node was away: updates " + std::to_string(*known + 1) + " to " +
+                     std::to_string(sequence.value));
+    auto past = core::past_of(update, core::changes_between(before, now));
+    for (auto* entry : {&past.configuration, &past.applications})
+      if (*entry) (*entry)->set_several(true);
+    HOLDFAST_CHECK(add(past));
+  } else {
+    // A checkpoint: what was committed after it comes again, unless it never happened.
+    HOLDFAST_CHECK(run(("DELETE FROM history WHERE sequence>" + std::to_string(sequence.value)).c_str()));
+  }
+  HOLDFAST_CHECK(run("DELETE FROM keys"));
+  for (const auto& [path, data] : keys) HOLDFAST_CHECK(put(path, data));
+  return set_sequence(sequence, epoch);
+}
+
+Result<disk::Checkpoint> ReplicaFile::read(const std::string& root) {
+  HOLDFAST_TRY(const auto sequence, meta("sequence"));
+  if (!sequence) return fail(ErrorCode::not_found, "the local replica is empty");
+  HOLDFAST_TRY(const auto epoch, meta("epoch"));
+  disk::Checkpoint out;
+  out.set_sequence(*sequence);
+  out.set_last_epoch(epoch.value_or(0));
+  // '0' is the character behind '/'.
+  HOLDFAST_TRY(auto* raw, prepare(root.empty() ? "SELECT data FROM keys ORDER BY path"
+                                               : "SELECT data FROM keys WHERE path=?1 OR (path>?1||'/' AND "
+                                                 "path<?1||'0') ORDER BY path"));
+  const Statement statement(raw);
+  if (!root.empty()) bind(raw, 1, root, false);
+  int code;
+  while ((code = sqlite3_step(raw)) == SQLITE_ROW)
+    if (!out.mutable_tree()->add_keys()->ParseFromArray(sqlite3_column_blob(raw, 0),
+                                                        sqlite3_column_bytes(raw, 0)))
+      return fail(ErrorCode::corrupt, "a key of the local replica cannot be decoded");
+  if (code != SQLITE_DONE) return failed();
+  return out;
+}
+
+Result<api::History> ReplicaFile::read_history(const api::HistoryRequest& request) {
+  const int kind = request.applications() ? applications : configuration;
+  HOLDFAST_TRY(auto* raw, prepare("SELECT data FROM history WHERE kind=?1 AND sequence>?2 AND sequence<?3 "
+                                  "ORDER BY sequence DESC"));
+  const Statement statement(raw);
+  bind(raw, 1, static_cast<uint64_t>(kind));
+  bind(raw, 2, request.after());
+  bind(raw, 3, request.before() ? request.before() : uint64_t{INT64_MAX});
+  const int limit = static_cast<int>(request.limit() ? request.limit() : entries_default);
+  api::History out;
+  size_t bytes = 0;
+  int code;
+  while ((code = sqlite3_step(raw)) == SQLITE_ROW) {
+    tree::PastUpdate update;
+    if (!update.ParseFromArray(sqlite3_column_blob(raw, 0), sqlite3_column_bytes(raw, 0)))
+      return fail(ErrorCode::corrupt, "the history of the local replica is damaged");
+    if (!concerns(update, request.prefix())) continue;
+    bytes += static_cast<size_t>(sqlite3_column_bytes(raw, 0));
+    if (out.updates_size() == limit || (bytes > answer_bytes_max && out.updates_size() > 0)) {
+      out.set_more(true);
+      break;
+    }
+    *out.add_updates() = std::move(update);
+  }
+  if (code != SQLITE_DONE && code != SQLITE_ROW) return failed();
+  HOLDFAST_TRY(const auto since, meta("since" + std::to_string(kind)));
+  out.set_since(since.value_or(0));
+  return out;
+}
+
+}  // namespace holdfast

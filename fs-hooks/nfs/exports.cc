@@ -1,0 +1,113 @@
+#include "fs-hooks/nfs/exports.h"
+
+#include <sys/sysmacros.h>
+
+#include <cstdio>
+#include <filesystem>
+#include <fstream>
+#include <iterator>
+#include <optional>
+#include <sstream>
+
+#include "base/io/read_file.h"
+#include "fs-hooks/mounts/mounts.h"
+#include "fs-hooks/mounts/place.h"
+
+namespace holdfast::fs {
+namespace {
+
+constexpr const char* server = "/proc/fs/nfsd";
+
+// Of a client's states file: "- 0x…: { type: open, …, superblock: "fd:03:12", … }", the device in
+// hexadecimal.
+bool has_open_on(const std::filesystem::path& client, dev_t device) {
+  char wanted[64];
+  snprintf(wanted, sizeof wanted, "superblock: \"%02x:%02x:", major(device), minor(device));
+  std::ifstream states(client / "states");
+  for (std::string line; std::getline(states, line);)
+    if (line.find(wanted) != std::string::npos) return true;
+  return false;
+}
+
+void end_clients(dev_t device) {
+  std::error_code ignored;
+  for (const auto& client : std::filesystem::directory_iterator(std::string(server) + "/clients", ignored))
+    if (has_open_on(client.path(), device)) std::ofstream(client.path() / "ctl") << "expire\n" << std::flush;
+}
+
+// The kernel can drop locks and open files only for a whole file system, not for one export.
+void release_state(const std::string& path, dev_t device) {
+  std::ofstream(std::string(server) + "/unlock_filesystem") << path << "\n" << std::flush;
+  end_clients(device);
+}
+
+// Uses only the mount table, because the file system of another export may hang.
+std::optional<std::string> exported_path_on(dev_t device) {
+  const auto mounts = read_mounts();
+  for (const auto& exported : exported_now()) {
+    const Mount* nearest = nullptr;
+    for (const auto& mount : mounts)
+      if ((mount.mount_point == "/" || (exported.path + "/").starts_with(mount.mount_point + "/")) &&
+          (nearest == nullptr || mount.mount_point.size() >= nearest->mount_point.size()))
+        nearest = &mount;
+    if (nearest != nullptr && nearest->device == device) return exported.path;
+  }
+  return std::nullopt;
+}
+
+Status flush(Duration limit, const GoOn& go_on) {
+  HOLDFAST_TRY(const auto flushed, run_program({"exportfs", "-f"}, limit, go_on));
+  return flushed.exit_code == 0 ? Status{} : fail(ErrorCode::io, "'exportfs -f' said: " + flushed.output);
+}
+
+}  // namespace
+
+std::vector<Export> find_exports(dev_t device) {
+  // There is none without a server.
+  const std::string held = read_file("/proc/net/rpc/nfsd.export/content").value_or("");
+  std::vector<Export> out;
+  const Place place(device);
+  for (auto& exported : parse_exports(held))
+    if (place.has(exported.path)) out.push_back(std::move(exported));
+  return out;
+}
+
+Status end_export(const Export& exported, dev_t device, Duration limit, const GoOn& go_on) {
+  // Else the server would ask for it again, and get it.
+  HOLDFAST_CHECK(withdraw(exported, limit));
+  const Status flushed = flush(limit, go_on);
+  if (!exported_path_on(device)) release_state(exported.path, device);
+  return flushed;
+}
+
+bool release_nfs_locks(dev_t device) {
+  const auto path = exported_path_on(device);
+  if (path) release_state(*path, device);
+  return path.has_value();
+}
+
+std::string export_note(const std::string& path, dev_t device) {
+  std::string note = device_number_text(device);
+  for (const auto& exported : exported_now())
+    if (exported.path == path) note += " " + exported.client;
+  return note;
+}
+
+Status end_exports_of(const std::string& path, const std::string& note, Duration limit) {
+  std::istringstream words(note);
+  std::string number;
+  words >> number;
+  HOLDFAST_TRY(const dev_t device, parse_device_number(number));
+  const std::vector<std::string> foreign_clients{std::istream_iterator<std::string>(words), {}};
+  Status ended;
+  for (const auto& exported : exports_of(path, foreign_clients))
+    if (const Status done = end_export(exported, device, limit, {}); !done) ended = done;
+  return ended;
+}
+
+Status end_exports_of_earlier_boots(Duration limit) {
+  HOLDFAST_TRY(const bool found, withdraw_those_of_earlier_boots(limit));
+  return found ? flush(limit, {}) : Status{};
+}
+
+}  // namespace holdfast::fs

@@ -1,0 +1,35 @@
+// File systems that the kernel's NFS server keeps busy: exports that clients use, and what they have open.
+#pragma once
+
+#include <sys/types.h>
+
+#include <vector>
+
+#include "base/error.h"
+#include "base/process/process.h"
+#include "base/time/time.h"
+#include "fs-hooks/nfs/etab.h"
+
+namespace holdfast::fs {
+
+// What the server holds now, not what /etc/exports says.
+std::vector<Export> find_exports(dev_t device);
+
+// Takes the export back, and with the last export of a file system also the locks and open files there.
+// Clients see a stale file handle until it is exported again, here or elsewhere. Kernels before 6.9 can only
+// end a client as a whole: it reopens its files on other exports, but loses its locks there.
+Status end_export(const Export& exported, dev_t device, Duration limit, const GoOn& go_on);
+
+// For a dismount: drops the locks and open files of the remaining exports on the device. Returns false if
+// the device has no export.
+bool release_nfs_locks(dev_t device);
+
+// Returns the cleanup note for a directory that is about to be exported: its device and its present clients.
+std::string export_note(const std::string& path, dev_t device);
+// Calls end_export() for each export that Holdfast has made since export_note() returned `note`.
+Status end_exports_of(const std::string& path, const std::string& note, Duration limit);
+
+// What this node exported before it lost its power, and would give to its clients of then.
+Status end_exports_of_earlier_boots(Duration limit);
+
+}  // namespace holdfast::fs

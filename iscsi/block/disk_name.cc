@@ -1,0 +1,138 @@
+#include "iscsi/block/disk_name.h"
+
+#include <stdlib.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <fstream>
+#include <vector>
+
+#include "base/disk_identity.h"
+#include "kmod/user/gate.h"
+
+namespace holdfast::disk {
+namespace {
+
+namespace files = std::filesystem;
+
+// "wwn-0x6001…", "scsi-36001…", "36001…": udev and multipath spell identities so. Empty: it is none.
+std::string spelled_otherwise(const std::string& text) {
+  std::string digits = to_lower_ascii(text);
+  if (digits.starts_with("wwn-0x")) digits.replace(0, 6, "3");
+  for (const char* prefix : {"scsi-", "dm-uuid-mpath-", "mpath-"})
+    if (digits.starts_with(prefix)) digits.erase(0, std::string(prefix).size());
+  if (digits.size() < 2 || digits.find_first_not_of("0123456789abcdef") != std::string::npos) return {};
+  const char type = digits.front();  // of the designator, as VPD page 0x83 counts them
+  digits.erase(0, 1);
+  if (type == '3' && digits.size() == (digits.front() == '6' ? 32u : 16u)) return "naa." + digits;
+  if (type == '2' && (digits.size() == 16 || digits.size() == 24 || digits.size() == 32))
+    return "eui." + digits;
+  return {};
+}
+
+// In the letters of the disk itself, if it is attached. The text in a t10 identity has both kinds.
+std::string in_its_letters(const std::string& identity, const std::string& sys) {
+  std::error_code ignored;
+  for (const auto& entry : files::directory_iterator(sys + "/block", ignored))
+    if (auto own = identity_of(sys, entry.path().filename()); same_letters(own, identity)) return own;
+  const std::string small = to_lower_ascii(identity);
+  return small.starts_with("t10.") ? "t10." + identity.substr(4) : small;
+}
+
+// What the kernel calls it at present, such as "sdb"; empty: it is not here. A service may have a private
+// /dev, and udev drops its links when it probes a disk that does not answer: /sys knows the disk all the
+// same.
+std::string kernel_name(const std::string& text, const std::string& sys, const std::string& dev) {
+  const std::string last = files::path(text).filename();
+  std::vector<std::string> paths{text};
+  if (!text.starts_with("/"))
+    paths = {dev + "/" + last, dev + "/mapper/" + last, dev + "/disk/by-id/" + last};
+  for (const auto& path : paths)
+    if (char* real = realpath(path.c_str(), nullptr); real != nullptr) {
+      std::string name = files::path(real).filename();
+      free(real);
+      return name;
+    }
+  std::error_code ignored;
+  for (const auto& entry : files::directory_iterator(sys + "/block", ignored))
+    if (const std::string name = entry.path().filename();
+        name == last || attribute(entry.path().string() + "/dm/name") == last)
+      return name;
+  return {};
+}
+
+tl::unexpected<Error> no_disk(std::string why) {
+  return fail(ErrorCode::unsupported, std::move(why), 0, "only whole SCSI disks can be clustered");
+}
+
+Result<std::string> identity_behind(const std::string& name, const std::string& text,
+                                    const std::string& sys) {
+  const std::string block = sys + "/block/" + name;
+  std::error_code ignored;
+  if (!files::exists(block, ignored))
+    return no_disk(
+        "'" + text + "' is " +
+        (files::exists(sys + "/class/block/" + name, ignored) ? "a partition, not a disk" : "no disk"));
+  const std::string mapped = attribute(block + "/dm/name"), uuid = attribute(block + "/dm/uuid");
+  if (!mapped.empty()) {
+    if (gates::is_part_name(mapped) || uuid.starts_with("part"))
+      return no_disk("'" + text + "' is a partition, not a disk");
+    if (!uuid.starts_with("mpath-") && !gates::is_gate_name(mapped))
+      return no_disk("'" + text + "' is the volume " + mapped + ", not a disk");
+    // Any of the paths will do.
+    for (const auto& path : files::directory_iterator(block + "/slaves", ignored))
+      return identity_behind(path.path().filename(), text, sys);
+    if (auto identity = spelled_otherwise(uuid); !identity.empty()) return identity;
+  }
+  if (name.starts_with("nvme"))
+    return fail(ErrorCode::unsupported, "'" + text + "' is an NVMe disk, and its reservations are not used",
+                0, "a cluster needs disks that the array gives out over SCSI: iSCSI, SAS or Fibre Channel");
+  if (name.starts_with("vd"))
+    return fail(ErrorCode::unsupported, "'" + text + "' is a virtio disk, which knows no reservations", 0,
+                "give it to the virtual machine as a SCSI device (virtio-scsi, device 'lun')");
+  if (!name.starts_with("sd")) return no_disk("'" + text + "' is no SCSI disk");
+  if (auto identity = identity_of(sys, name); !identity.empty()) return identity;
+  return no_disk("'" + text + "' tells no identity (VPD page 0x83)");
+}
+
+}  // namespace
+
+std::string attribute(const std::string& path) {
+  std::ifstream file(path);
+  std::string line;
+  std::getline(file, line);
+  while (!line.empty() && line.back() == ' ') line.pop_back();
+  return line;
+}
+
+std::string block_folder(const std::string& node) {
+  return "/sys/block/" + files::path(node).filename().string();
+}
+
+std::string identity_of(const std::string& sys, const std::string& name) {
+  std::string identity = attribute(sys + "/block/" + name + "/device/wwid");
+  return identity.empty() ? attribute(sys + "/block/" + name + "/wwid") : identity;
+}
+
+Result<std::string> identify(const std::string& text, const std::string& sys, const std::string& dev) {
+  if (is_lun_url(text)) return text;
+  if (is_disk_identity(text)) return in_its_letters(text, sys);
+  if (auto identity = spelled_otherwise(text); !identity.empty()) return in_its_letters(identity, sys);
+  // Elsewhere a look at a link may hang, as on a network file system.
+  const bool below_dev = files::path(text).lexically_normal().string().starts_with(dev + "/");
+  if (text.find('/') != std::string::npos && !below_dev)
+    return fail(ErrorCode::invalid_argument, "'" + text + "' is no path below " + dev);
+  if (const std::string name = kernel_name(text, sys, dev); !name.empty())
+    return identity_behind(name, text, sys);
+  if (auto identity = spelled_otherwise(files::path(text).filename()); !identity.empty()) return identity;
+  return fail(ErrorCode::not_found, "this machine has no disk '" + text + "'");
+}
+
+std::string name_for_every_boot(const std::string& text) {
+  constexpr std::string_view network_address = "naa.";
+  const auto identity = identify(text);
+  if (!identity || !identity->starts_with(network_address)) return text;
+  return "/dev/disk/by-id/wwn-0x" + identity->substr(network_address.size());
+}
+
+}  // namespace holdfast::disk

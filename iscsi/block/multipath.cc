@@ -1,0 +1,65 @@
+#include "iscsi/block/multipath.h"
+
+#include <filesystem>
+#include <thread>
+
+#include "base/process/process.h"
+#include "base/time/clock.h"
+#include "iscsi/block/disk_name.h"
+#include "kmod/user/maps.h"
+
+namespace holdfast::disk {
+namespace {
+
+std::string kernel_name_of_node(const std::string& node) {
+  return std::filesystem::path(node).filename();
+}
+
+std::string map_name(const std::string& device) {
+  return attribute(block_folder(device) + "/dm/name");
+}
+
+Status ask_multipathd(const std::vector<std::string>& words, Duration limit) {
+  std::vector<std::string> argv{"multipathd"};
+  argv.insert(argv.end(), words.begin(), words.end());
+  HOLDFAST_TRY(const auto told, run_program(argv, limit));
+  if (told.exit_code == 0 && told.output.starts_with("ok")) return {};
+  std::string asked;
+  for (const auto& word : argv) asked += (asked.empty() ? "" : " ") + word;
+  return fail(ErrorCode::io, "'" + asked + "' says: " + told.output.substr(0, told.output.find('\n')));
+}
+
+}  // namespace
+
+bool is_path_of(const std::string& device, const std::string& path) {
+  std::error_code ignored;
+  return std::filesystem::exists(block_folder(path) + "/holders/" + kernel_name_of_node(device), ignored);
+}
+
+Status leave_out_path(const std::string& path, Duration limit) {
+  return ask_multipathd({"del", "path", kernel_name_of_node(path)}, limit);
+}
+
+Status take_in_path(const std::string& path, Duration limit) {
+  return ask_multipathd({"add", "path", kernel_name_of_node(path)}, limit);
+}
+
+Status enlarge_multipath(const std::string& device, Duration limit) {
+  return ask_multipathd({"resize", "map", map_name(device)}, limit);
+}
+
+void stop_queueing(const Device& device) {
+  static constexpr Duration every = Duration::milliseconds(300), limit = Duration::seconds(2);
+  if (device.multipath.empty()) return;
+  // Detached: device mapper may keep it for longer than anybody wants to wait.
+  std::thread([device, map = map_name(device.multipath)] {
+    while (true) {
+      (void)gates::send_message(map, "fail_if_no_path", limit);  // the next one is as good
+      sleep_for(every);
+      const auto now = find_paths(device.identity);
+      if (!now || now->working > 0 || !in_use(device)) return;
+    }
+  }).detach();
+}
+
+}  // namespace holdfast::disk

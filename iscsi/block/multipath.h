@@ -1,0 +1,26 @@
+// dm-multipath, for a disk that this node owns: a path by which it may not write yet must not be in the map,
+// and what waits for a path of a lost disk has to end.
+#pragma once
+
+#include <string>
+
+#include "base/error.h"
+#include "base/time/time.h"
+#include "iscsi/block/disk.h"
+
+namespace holdfast::disk {
+
+// `device`: "/dev/dm-2".
+bool is_path_of(const std::string& device, const std::string& path);
+// `path`: "/dev/sdb". multipathd does it; an error has its words.
+Status leave_out_path(const std::string& path, Duration limit);
+Status take_in_path(const std::string& path, Duration limit);
+// `device`: "/dev/dm-2". Its paths have grown already.
+Status enlarge_multipath(const std::string& device, Duration limit);
+
+// Requests that find no working path fail from now on instead of waiting for one: whoever uses a lost disk
+// can end only so. Until a path works again, or nobody uses the disk any more; multipathd, which sets its own
+// policy again and again, then has its way.
+void stop_queueing(const Device& device);
+
+}  // namespace holdfast::disk

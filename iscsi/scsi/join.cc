@@ -1,0 +1,17 @@
+#include "iscsi/scsi/join.h"
+
+namespace holdfast::scsi {
+
+Result<bool> join_own(Lun& lun, uint16_t tag, NodeId node, Duration limit) {
+  if (!lun.is_open()) HOLDFAST_CHECK(lun.open(limit));
+  HOLDFAST_TRY(const auto before, lun.read_reservation(limit));
+  const ReservationKey own = before.key;
+  if (!before.held() || own.tag() != tag || own.node() != node) return false;
+  HOLDFAST_CHECK(lun.register_ignore(own, limit));
+  HOLDFAST_TRY(const auto after, lun.read_reservation(limit));
+  if (after.key == own) return true;
+  HOLDFAST_CHECK(lun.register_key(own, ReservationKey{}, limit));
+  return false;
+}
+
+}  // namespace holdfast::scsi

@@ -1,0 +1,132 @@
+#include "iscsi/transports/helper_spawner.h"
+
+#include <poll.h>
+#include <sched.h>
+#include <signal.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <array>
+#include <cerrno>
+#include <future>
+#include <mutex>
+
+#include "base/process/process.h"
+#include "base/threads/lane.h"
+#include "base/time/clock.h"
+#include "iscsi/transports/helper_messages.h"
+
+namespace holdfast::scsi {
+namespace {
+
+constexpr int own_socket = 3;
+
+struct Child {
+  pid_t parent;
+  int socket;
+
+  void begin(const char* name) const {
+    // The parent may have died before this took effect, hence the second look.
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    if (getppid() != parent || dup2(socket, own_socket) < 0) _exit(1);
+    prctl(PR_SET_NAME, name);
+    close_range(own_socket + 1, ~0U, 0);
+  }
+};
+
+int run_helper(void* child) {
+  static_cast<const Child*>(child)->begin("holdfast-scsi");
+  const bool known = [] {
+    const Descriptor self(static_cast<int>(syscall(SYS_pidfd_open, getpid(), 0)));
+    return send_descriptor(own_socket, 'h', self.get()).has_value();
+  }();
+  if (known) serve_helper(own_socket);
+  _exit(0);
+}
+
+// Who gets no helper finds its socket closed.
+[[noreturn]] void run_spawner(const Child& self) {
+  self.begin("holdfast-spawn");
+  reset_signals();
+  alignas(16) std::array<char, size_t{512} * 1024> stack;
+  while (true) {
+    pollfd order{own_socket, POLLIN, 0};
+    if (poll(&order, 1, -1) < 0) continue;
+    Descriptor socket;
+    if (!receive_exactly(own_socket, 1, boottime_now(), &socket)) _exit(0);
+    Child helper{self.parent, socket.get()};
+    // Not its own child: helpers at work outlive a spawner that ends.
+    clone(run_helper, stack.data() + stack.size(), CLONE_PARENT | SIGCHLD, &helper);
+  }
+}
+
+class Spawner {
+ public:
+  static Spawner& shared() {
+    static auto* one = new Spawner;  // its thread ends with the process
+    return *one;
+  }
+
+  Status order(int socket) {
+    const std::lock_guard lock(mutex_);
+    if (orders_.get() >= 0 && send_descriptor(orders_.get(), 'o', socket)) return {};
+    HOLDFAST_CHECK(start());
+    return send_descriptor(orders_.get(), 'o', socket);
+  }
+
+  // It still serves what was ordered.
+  void dismiss() {
+    const std::lock_guard lock(mutex_);
+    orders_ = Descriptor();
+    reap();
+  }
+
+  // Children of other threads are somebody else's.
+  void reap() {
+    parent_.post([] {
+      while (waitpid(-1, nullptr, WNOHANG | __WNOTHREAD) > 0) continue;
+    });
+  }
+
+ private:
+  Status start() {
+    std::array<int, 2> ends{};
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends.data()) != 0)
+      return fail(ErrorCode::internal, "there is no socket", errno);
+    orders_ = Descriptor(ends[0]);
+    const Descriptor its(ends[1]);
+    const auto forked = std::make_shared<std::promise<int>>();
+    parent_.post([forked, child = Child{getpid(), its.get()}] {
+      const pid_t pid = fork();
+      if (pid == 0) run_spawner(child);
+      forked->set_value(pid < 0 ? errno : 0);
+    });
+    if (const int error = forked->get_future().get(); error != 0)
+      return fail(ErrorCode::internal, "there is no process", error);
+    return {};
+  }
+
+  std::mutex mutex_;  // guards orders_
+  Descriptor orders_;
+  ThreadLane parent_{"scsi-helpers", false};  // of the spawner and all helpers, which die with their thread
+};
+
+}  // namespace
+
+Status order_helper(int socket) {
+  return Spawner::shared().order(socket);
+}
+
+void replace_helper_spawner() {
+  Spawner::shared().dismiss();
+}
+
+void kill_helper(const Descriptor& pidfd) {
+  syscall(SYS_pidfd_send_signal, pidfd.get(), SIGKILL, nullptr, 0);
+  Spawner::shared().reap();
+}
+
+}  // namespace holdfast::scsi

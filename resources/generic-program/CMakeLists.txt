@@ -1,1 +1,0 @@
-holdfast_plugin(generic-program SOURCES generic_program.cc LINK holdfast_service)
