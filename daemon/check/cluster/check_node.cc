@@ -5,7 +5,7 @@
 #include "ops/nodes/preflight.h"
 #include "ops/session/service.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 CheckedNode ask_node(const Context& c, const std::string& name) {
   CheckedNode out;
@@ -53,4 +53,4 @@ Result<CheckedCluster> check_cluster(const Context& c, client::Client& client) {
   return CheckedCluster{status.cluster_name(), std::move(nodes), std::move(found)};
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -9,7 +9,7 @@
 #include "ops/session/context.h"
 #include "proto/api.pb.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 struct CheckedNode {
   std::string name;
@@ -42,4 +42,4 @@ struct CheckedCluster {
 // Asks every node, and compares the answers.
 Result<CheckedCluster> check_cluster(const Context& context, client::Client& client);
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

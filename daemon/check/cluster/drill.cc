@@ -8,7 +8,7 @@
 #include "ops/session/read.h"
 #include "ops/session/service.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 Verdict judge(const Context& c, const std::string& group, const std::vector<std::string>& with_files,
@@ -61,4 +61,4 @@ Result<std::vector<Verdict>> drill(const Context& c, client::Client& client, con
   return out;
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -7,7 +7,7 @@
 #include "holdfast/client.h"
 #include "ops/session/context.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 struct Verdict {
   std::string node;
@@ -19,15 +19,4 @@ struct Verdict {
 Result<std::vector<Verdict>> drill(const Context& context, client::Client& client,
                                    const api::GroupStatus& group);
 
-struct DrillOptions {
-  std::string group;       // empty: all
-  bool scheduled = false;  // scheduled_drill()
-};
-int group_drill(Context&, const DrillOptions&);
-
-// Looks at every group that is wanted online, and tells what it found: the journal, and whoever gets alerts.
-// Only on the node that owns the quorum, so that of a timer on every node one speaks; elsewhere, and without
-// a cluster, it is quiet.
-int scheduled_drill(Context& context);
-
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -11,7 +11,7 @@
 #include "ops/session/redact.h"
 #include "ops/session/service.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 constexpr char item[] = "reservations";
@@ -132,4 +132,4 @@ Status exercise_disk(const Context& context, const std::vector<CheckedNode>& nod
   return {};
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -6,7 +6,7 @@
 
 #include "check/cluster/check_node.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 // `disk`: as people name it here. Each node has each part once: it holds the disk and loses it, and takes it
 // from another one. A disk that is in use or holds data is only read, and the report says so.
@@ -23,4 +23,4 @@ void judge_exercise(const std::string& disk, const DiskPart& held, const DiskPar
 // What each node says of the disk before anybody touches it. False: somebody said something against it.
 bool judge_spare_disk(const std::string& disk, const std::vector<DiskPart>& looks, CheckReport* report);
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

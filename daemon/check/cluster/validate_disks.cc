@@ -6,7 +6,7 @@
 #include "check/cluster/check_node.h"
 #include "check/report/most_frequent.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 struct Seen {
@@ -90,4 +90,4 @@ void judge_disks(const std::vector<CheckedNode>& nodes, CheckReport* report) {
     compare(resource.empty() ? "the quorum LUN" : "the disk of '" + resource + "'", all, report);
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -3,7 +3,7 @@
 #include "model/lun/store.h"
 #include "ops/session/read.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 void check_stored_versions(client::Client& client, const std::string& current,
@@ -49,4 +49,4 @@ std::vector<std::string> key_warnings(client::Client& client, const std::vector<
   return warnings;
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -5,7 +5,7 @@
 #include "base/text/shell_word.h"
 #include "check/cluster/check_node.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 // Heartbeats come every 100 ms, and 10 in a row may be missing; a network among nodes answers in less than 1.
@@ -82,4 +82,4 @@ void judge_networks(const std::vector<CheckedNode>& nodes, CheckReport* report) 
         judge_link(node, link, report);
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -7,7 +7,7 @@
 #include "check/report/most_frequent.h"
 #include "ops/nodes/preflight.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 std::string protection_of(const CheckedNode& node) {
@@ -130,4 +130,4 @@ CheckReport judge_nodes(const std::vector<CheckedNode>& nodes) {
   return out;
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -7,7 +7,7 @@
 #include "check/host/host_facts.h"
 #include "check/report/report.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 struct CheckedHost {
   std::string name;             // as it was given
@@ -44,4 +44,4 @@ struct HostCheckOptions {
 };
 int host_check(Context&, const HostCheckOptions&);
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

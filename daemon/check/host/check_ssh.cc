@@ -9,7 +9,7 @@
 #include "check/host/check_host.h"
 #include "config/node_config.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 constexpr Duration look_limit = Duration::seconds(90);
@@ -130,4 +130,4 @@ int check_by_ssh(Context& c, const CheckOptions& o) {
   return show_check(c, judge_hosts(hosts), "Machines for a cluster", o.html);
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

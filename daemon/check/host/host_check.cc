@@ -9,7 +9,7 @@
 #include "check/host/host_meeting.h"
 #include "ops/session/redact.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 bool resolves(const std::string& name) {
@@ -88,4 +88,4 @@ int host_check(Context& c, const HostCheckOptions& o) {
   return found.findings.empty() ? exit_ok : exit_failed;
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -5,7 +5,7 @@
 
 #include "base/error.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 template <typename T>
@@ -118,4 +118,4 @@ Result<HostFacts> read_host_facts(const std::string& output) {
   return fail(ErrorCode::not_found, "there is no answer of 'holdfast host check'");
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -9,7 +9,7 @@
 #include "ops/session/context.h"
 #include "ops/session/output.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 struct HostNetwork {
   std::string interface, address;
@@ -47,4 +47,4 @@ Result<HostFacts> read_host_facts(const std::string& output);
 // Of this machine, without the peers. Asks disks only what changes nothing, and only those that nobody uses.
 HostFacts look_at_host(const Context& context);
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -12,7 +12,7 @@
 #include "netaddr/socket_address.h"
 #include "netaddr/try_ports.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 // A question, and its answer, which is no longer.
@@ -156,4 +156,4 @@ Status meet(std::vector<HostPeer>* peers, uint16_t port, Duration time) {
   return {};
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -8,10 +8,10 @@
 #include "base/time/time.h"
 #include "check/host/host_facts.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 // Fills in what is wrong with the way to each peer. Blocks for `time`, also when all have been met: the
 // others may have begun later. Errors: the port is taken.
 Status meet(std::vector<HostPeer>* peers, uint16_t port, Duration time);
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -14,7 +14,7 @@
 #include "netaddr/netlink.h"
 #include "ops/session/files.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 constexpr Duration limit = Duration::seconds(3);
@@ -105,4 +105,4 @@ HostFacts look_at_host(const Context& context) {
   return out;
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -5,7 +5,7 @@
 #include "check/host/check_host.h"
 #include "check/report/most_frequent.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 struct SeenHostDisk {
@@ -86,4 +86,4 @@ void judge_host_disks(const std::vector<CheckedHost>& hosts, CheckReport* report
         "--login");
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -5,7 +5,7 @@
 #include "check/host/check_host.h"
 #include "check/report/most_frequent.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 struct OtherHosts {
@@ -86,4 +86,4 @@ CheckReport judge_hosts(const std::vector<CheckedHost>& hosts) {
   return out;
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

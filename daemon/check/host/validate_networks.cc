@@ -7,7 +7,7 @@
 #include "check/report/most_frequent.h"
 #include "netaddr/address.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 std::string subnet_of(const HostNetwork& network) {
@@ -107,4 +107,4 @@ void judge_host_networks(const std::vector<CheckedHost>& hosts, CheckReport* rep
         "fails");
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

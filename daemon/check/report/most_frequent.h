@@ -6,7 +6,7 @@
 #include <map>
 #include <vector>
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 // Of two that are as frequent the larger one.
 template <typename T>
@@ -27,4 +27,4 @@ T median(std::vector<T> all) {
   return all.empty() ? T{} : all[all.size() / 2];
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

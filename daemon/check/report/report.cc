@@ -6,7 +6,7 @@
 #include <iostream>
 #include <nlohmann/json.hpp>
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 std::string html(const std::string& text) {
@@ -111,10 +111,10 @@ int show_check(Context& context, const CheckReport& report, const std::string& t
   if (!html.empty()) {
     std::ofstream file(html, std::ios::trunc);
     file << page(report, title);
-    if (!file.flush()) return cli::report(context, {ErrorCode::io, errno, "cannot write " + html, ""});
+    if (!file.flush()) return ops::report(context, {ErrorCode::io, errno, "cannot write " + html, ""});
   }
   context.json ? print_json(context.out, to_json(report)) : print(context.out, report);
   return report.findings.empty() ? exit_ok : exit_failed;
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -13,7 +13,7 @@
 #include "ops/session/context.h"
 #include "ops/session/output.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 // What is borne, before there is a cluster and after.
 constexpr int64_t clocks_apart_ms = 5'000;
@@ -56,4 +56,4 @@ std::string page(const CheckReport& report, const std::string& title);
 int show_check(Context& context, const CheckReport& report, const std::string& title,
                const std::string& html);
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -4,6 +4,7 @@
 #include <ostream>
 
 #include "frontends/alerts/book.h"
+#include "frontends/cli/common/cli.h"
 #include "model/properties/property.h"
 #include "ops/session/service.h"
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "ops/session/context.h"
+#include "frontends/cli/common/cli.h"
 
 namespace holdfast::cli {
 

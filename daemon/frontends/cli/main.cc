@@ -8,8 +8,8 @@
 #include <cstdlib>
 #include <iostream>
 
+#include "frontends/cli/common/cli.h"
 #include "frontends/cli/screen.h"
-#include "ops/session/context.h"
 
 namespace {
 

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/text/utf8.h"
+#include "frontends/cli/common/cli.h"
 #include "ops/session/output.h"
 
 namespace holdfast::cli {

@@ -8,7 +8,7 @@
 #include <set>
 #include <string>
 
-#include "ops/session/context.h"
+#include "frontends/cli/common/cli.h"
 
 namespace holdfast::cli {
 

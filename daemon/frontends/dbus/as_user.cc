@@ -63,14 +63,14 @@ Result<api::Response> ask_as(uid_t user, const std::string& program, const api::
 
 Result<std::string> run_as(uid_t user, const std::string& program, const Operation& operation) {
   HOLDFAST_CHECK(become(user));
-  cli::Context context{.socket = client::default_socket(),
+  ops::Context context{.socket = client::default_socket(),
                        .program = program,
                        .out = std::cerr,
                        .err = std::cerr,
                        .in = std::cin,
-                       .environment = cli::real_environment()};
+                       .environment = ops::real_environment()};
   if (const char* config = getenv("HOLDFAST_CONFIG")) context.config_path = config;
-  HOLDFAST_TRY(auto service, cli::connect(context));
+  HOLDFAST_TRY(auto service, ops::connect(context));
   return operation(context, service);
 }
 

@@ -154,13 +154,13 @@ std::string json_text(const client::Json& json) {
 int on_events(sd_bus_message* m, void* self, sd_bus_error* error) {
   std::vector<std::string> kinds;
   if (int r = read_texts(m, [&](const char* kind) { kinds.emplace_back(kind); }); r < 0) return r;
-  const auto read = [kinds](const cli::Context&, client::Client& client) -> Result<std::string> {
-    HOLDFAST_TRY(const auto selection, cli::select_events(kinds, true));
+  const auto read = [kinds](const ops::Context&, client::Client& client) -> Result<std::string> {
+    HOLDFAST_TRY(const auto selection, ops::select_events(kinds, true));
     std::string lines;
     // On a busy cluster the stream never falls silent.
     const Instant deadline = boottime_now() + Duration::seconds(10);
-    HOLDFAST_CHECK(cli::read_events(client, selection, false, [&](const api::Event& event) {
-      lines += cli::json_line(event);
+    HOLDFAST_CHECK(ops::read_events(client, selection, false, [&](const api::Event& event) {
+      lines += ops::json_line(event);
       return boottime_now() < deadline;
     }));
     return lines;
@@ -169,21 +169,21 @@ int on_events(sd_bus_message* m, void* self, sd_bus_error* error) {
 }
 int on_check(sd_bus_message* m, void* self, sd_bus_error* error) {
   return begin_operation(m, self, error, true, [](const auto& context, auto& client) {
-    return cli::check_cluster(context, client).map([](const auto& found) {
+    return ops::check_cluster(context, client).map([](const auto& found) {
       return json_text(to_json(found.report));
     });
   });
 }
 int on_failovers(sd_bus_message* m, void* self, sd_bus_error* error) {
   return begin_operation(m, self, error, false, [](const auto& context, auto& client) {
-    return cli::select_failovers(context, client, {}).map(cli::summary_json).map(json_text);
+    return ops::select_failovers(context, client, {}).map(ops::summary_json).map(json_text);
   });
 }
 int on_postmortem(sd_bus_message* m, void* self, sd_bus_error* error) {
   const char* id = nullptr;
   if (int r = sd_bus_message_read(m, "s", &id); r < 0) return r;
   return begin_operation(m, self, error, false, [id = std::string(id)](const auto& context, auto& client) {
-    return cli::select_failovers(context, client, {id}).map([](const auto& found) {
+    return ops::select_failovers(context, client, {id}).map([](const auto& found) {
       return json_text(to_json(found.back()));
     });
   });
@@ -194,13 +194,13 @@ int on_log(sd_bus_message* m, void* self, sd_bus_error* error) {
   uint64_t before = 0;
   uint32_t limit = 0;
   if (int r = sd_bus_message_read(m, "stu", &key, &before, &limit); r < 0) return r;
-  if (limit < 1 || limit > cli::log_limit_max)
+  if (limit < 1 || limit > ops::log_limit_max)
     return sd_bus_error_setf(error, SD_BUS_ERROR_INVALID_ARGS,
                              "Cannot read the log: the limit is %u, but must be 1 to %u", limit,
-                             cli::log_limit_max);
-  const cli::LogOptions options{.key = key, .before = before, .limit = limit};
+                             ops::log_limit_max);
+  const ops::LogOptions options{.key = key, .before = before, .limit = limit};
   return begin_operation(m, self, error, true, [options](const auto&, auto& client) {
-    return cli::read_change_log(client, options).map([](const auto& log) { return json_text(to_json(log)); });
+    return ops::read_change_log(client, options).map([](const auto& log) { return json_text(to_json(log)); });
   });
 }
 
@@ -209,9 +209,9 @@ int on_rollback(sd_bus_message* m, void* self, sd_bus_error* error) {
   int dry_run = 0;
   if (int r = sd_bus_message_read(m, "tb", &sequence, &dry_run); r < 0) return r;
   return begin_operation(m, self, error, true, [=](const auto&, auto& client) -> Result<std::string> {
-    HOLDFAST_TRY(const auto changes, cli::plan_rollback(client, sequence, {}));
-    HOLDFAST_TRY(const auto response, cli::submit_changes(client, changes, dry_run != 0));
-    return json_text(cli::changes_json(changes, response.sequence()));
+    HOLDFAST_TRY(const auto changes, ops::plan_rollback(client, sequence, {}));
+    HOLDFAST_TRY(const auto response, ops::submit_changes(client, changes, dry_run != 0));
+    return json_text(ops::changes_json(changes, response.sequence()));
   });
 }
 

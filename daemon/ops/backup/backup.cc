@@ -5,7 +5,7 @@
 #include "ops/session/output.h"
 #include "ops/session/service.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 constexpr uint64_t files_bytes_max = 1 << 30;  // a backup is one message
@@ -83,4 +83,4 @@ void warn_of_missing_files(Context& c, const disk::Backup& backup) {
           << "' (" << one_line(joined(core::paths_of(tree_of(backup), resource), ", ")) << ")\n";
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

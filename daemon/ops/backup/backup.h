@@ -6,7 +6,7 @@
 #include "ops/session/context.h"
 #include "proto/disk.pb.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 core::Tree tree_of(const disk::Backup& backup);
 // The database as of one update and, `with_files`, the newest files of each resource.
@@ -18,4 +18,4 @@ void warn_of_missing_files(Context& c, const disk::Backup& backup);
 // `holdfast backup create --scheduled`, as holdfast-backup.timer runs it on every node.
 int scheduled_backup(Context& c);
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

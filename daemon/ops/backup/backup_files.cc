@@ -8,7 +8,7 @@
 #include "ops/session/read.h"
 #include "ops/session/service.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 constexpr Duration store_timeout = Duration::seconds(30);  // the cluster gives up after 20 s
@@ -103,4 +103,4 @@ int FileRestore::run(Json* told) {
   return exit_code;
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

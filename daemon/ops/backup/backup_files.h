@@ -11,7 +11,7 @@
 #include "ops/session/output.h"
 #include "proto/disk.pb.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 struct RestoreOptions {
   ApplyOptions apply;
@@ -46,4 +46,4 @@ class FileRestore {
   std::set<std::string> held_back_;
 };
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -17,7 +17,7 @@
 #include "ops/session/read.h"
 #include "ops/session/service.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 namespace files = std::filesystem;
@@ -119,4 +119,4 @@ int scheduled_backup(Context& c) {
   return noted ? exit_ok : report_service(c, noted.error());
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -2,7 +2,7 @@
 #include "ops/session/read.h"
 #include "ops/session/service.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 Result<api::Apply> plan_changes(client::Client& client, core::Configuration wanted,
                                 const ApplyOptions& options) {
@@ -44,4 +44,4 @@ client::Json changes_json(const api::Apply& changes, uint64_t sequence) {
   return {{"done", steps.empty() || sequence != 0}, {"changes", steps}, {"sequence", sequence}};
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

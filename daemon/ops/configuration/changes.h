@@ -5,7 +5,7 @@
 #include "holdfast/client.h"
 #include "model/configuration/configuration.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 struct ApplyOptions {
   std::string file;  // "-": standard input
@@ -25,4 +25,4 @@ Result<api::Response> submit_changes(client::Client& client, api::Apply changes,
 // `sequence` is the update that committed the changes, or 0 after a dry run.
 client::Json changes_json(const api::Apply& changes, uint64_t sequence);
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -1,6 +1,6 @@
 #include "ops/configuration/file_versions.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 constexpr Duration read_timeout = Duration::seconds(60);  // 16 MiB from a quorum LUN that is slow
@@ -27,4 +27,4 @@ Result<std::string> read_version(client::Client& client, const std::string& reso
   return std::move(*answer.mutable_files());
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -2,7 +2,7 @@
 #include "ops/session/output.h"
 #include "ops/session/service.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 std::string ChangeLog::origin(const tree::PastUpdate& update) const {
   return update.origin() == 0 ? "" : node_name(status, update.origin());
@@ -35,4 +35,4 @@ Json to_json(const ChangeLog& log) {
   return out;
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -4,7 +4,7 @@
 #include "holdfast/api_json.h"
 #include "holdfast/client.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 constexpr uint32_t log_limit_max = 10000;
 
@@ -25,4 +25,4 @@ struct ChangeLog {
 Result<ChangeLog> read_change_log(client::Client& client, const LogOptions& options);
 client::Json to_json(const ChangeLog& log);
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 constexpr EventKind kinds[] = {
@@ -39,4 +39,4 @@ bool is_internal_event(std::string_view name) {
                      [&](const EventKind& kind) { return kind.internal && kind.name == name; });
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -4,7 +4,7 @@
 #include <span>
 #include <string_view>
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 struct EventKind {
   std::string_view name;
@@ -16,4 +16,4 @@ std::span<const EventKind> event_kinds();
 // One that this release does not know, of a newer service, is none.
 bool is_internal_event(std::string_view kind);
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

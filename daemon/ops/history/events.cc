@@ -4,7 +4,7 @@
 #include "ops/session/output.h"
 #include "ops/session/service.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 Result<api::Subscribe> select_events(const std::vector<std::string>& kinds, bool with_history) {
   api::Subscribe selection;
@@ -34,4 +34,4 @@ std::string json_line(const api::Event& event) {
   return to_json(event).dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -5,7 +5,7 @@
 #include <vector>
 #include "holdfast/client.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 // Returns a subscription to these kinds of events, or to all kinds if `kinds` is empty.
 Result<api::Subscribe> select_events(const std::vector<std::string>& kinds, bool with_history);
@@ -15,4 +15,4 @@ Status read_events(client::Client& client, const api::Subscribe& selection, bool
                    const std::function<bool(const api::Event&)>& consume);
 std::string json_line(const api::Event& event);
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

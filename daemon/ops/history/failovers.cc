@@ -9,7 +9,7 @@
 #include "ops/session/output.h"
 #include "ops/session/service.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 constexpr Duration journal_limit = Duration::seconds(60);
@@ -128,4 +128,4 @@ Json summary_json(const std::vector<Failover>& failovers) {
   return all;
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -10,7 +10,7 @@
 #include "ops/history/postmortem.h"
 #include "ops/session/context.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 // Events of which kinds are read.
 enum class Detail {
@@ -32,4 +32,4 @@ Result<std::vector<Failover>> select_failovers(const Context& context, client::C
 client::Json to_json(const Failover& failover);
 client::Json summary_json(const std::vector<Failover>& failovers);
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <utility>
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 constexpr int64_t second = 1'000'000;
@@ -188,4 +188,4 @@ std::vector<Failover> find_failovers(std::vector<Noted> events,
   return out;
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

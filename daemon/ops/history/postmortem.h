@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 struct Noted {          // an event of the cluster, as a node wrote it into its journal
   int64_t time_us = 0;  // since 1970, by the clock of the node that looks
@@ -37,4 +37,4 @@ std::vector<Failover> find_failovers(std::vector<Noted> events,
                                      const std::map<std::string, std::string>& types,
                                      const std::map<std::string, std::string>& groups);
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 Duration median_duration(std::vector<int64_t> all_us) {
@@ -33,4 +33,4 @@ std::optional<TakeoverTime> expected_takeover(const std::string& group, const st
   return std::nullopt;
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -9,7 +9,7 @@
 #include "base/time/time.h"
 #include "ops/history/postmortem.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 struct TakeoverTime {
   Duration expected;     // from the last sign of life of the node to the last resource online
@@ -22,4 +22,4 @@ struct TakeoverTime {
 std::optional<TakeoverTime> expected_takeover(const std::string& group, const std::vector<Failover>& known,
                                               Duration until_start);
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -5,7 +5,7 @@
 #include "ops/session/read.h"
 #include "ops/session/service.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 // Plug-ins may take so long to look.
@@ -52,4 +52,4 @@ std::string text_of(const api::Obstacle& obstacle) {
   return (obstacle.resource().empty() ? "" : "'" + obstacle.resource() + "': ") + obstacle.why();
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -4,7 +4,7 @@
 #include "holdfast/client.h"
 #include "ops/session/context.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 // A connection to the service of this node, whichever it is.
 Result<client::Client> connect_to(const Context& context, const std::string& node);
@@ -18,4 +18,4 @@ std::vector<api::Obstacle> try_files(client::Client& client, const std::vector<s
 // What is in the way, with the resource that it is about.
 std::string text_of(const api::Obstacle& obstacle);
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -10,7 +10,7 @@
 #include "ops/session/service.h"
 #include "pki/pki.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 std::optional<Error> slip_in(const PatchOptions& o) {
@@ -120,4 +120,4 @@ int cluster_patch(Context& c, const PatchOptions& o) {
   return patch.go_on(nodes, o.skip);
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

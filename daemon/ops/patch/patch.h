@@ -7,7 +7,7 @@
 
 #include "ops/session/context.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 struct PatchOptions {
   std::vector<std::string> command, ssh;  // options as in ssh_config(5): "User=root"
@@ -17,4 +17,4 @@ struct PatchOptions {
 };
 int cluster_patch(Context&, const PatchOptions&);
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

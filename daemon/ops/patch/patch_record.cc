@@ -3,7 +3,7 @@
 #include "model/database/tree.h"
 #include "ops/session/service.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 constexpr const char* key = "patch";
@@ -68,4 +68,4 @@ Status forget_patch(client::Client& client, const std::string& run) {
   return change(client, edit, "no patch is under way any more");
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

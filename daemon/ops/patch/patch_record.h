@@ -10,7 +10,7 @@
 #include "base/error.h"
 #include "holdfast/client.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 struct PatchRecord {
   std::string run;                   // who works on it; whoever goes on with it writes another
@@ -32,4 +32,4 @@ Status begin_patch(client::Client& client, const PatchRecord& record);
 Status write_patch(client::Client& client, const PatchRecord& record, const std::string& run);
 Status forget_patch(client::Client& client, const std::string& run);
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

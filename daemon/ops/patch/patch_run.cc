@@ -13,7 +13,7 @@
 #include "ops/session/output.h"
 #include "ops/session/service.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 constexpr Duration look_every = Duration::seconds(2), ask_limit = Duration::seconds(30);
@@ -355,4 +355,4 @@ int Patch::go_on(const std::vector<std::string>& nodes, bool skip) {
   return exit_ok;
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

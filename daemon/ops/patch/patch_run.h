@@ -10,7 +10,7 @@
 #include "ops/session/context.h"
 #include "ops/session/remote.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 class Patch {
  public:
@@ -62,4 +62,4 @@ Result<api::Status> settled_status(Context& c);
 // The words as somebody would type them.
 std::string line_of(const std::vector<std::string>& words);
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

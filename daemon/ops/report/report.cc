@@ -18,7 +18,7 @@
 #include "ops/session/files.h"
 #include "ops/session/output.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 struct Contents {
@@ -139,4 +139,4 @@ int collect_report(Context& context, const CollectOptions& o) {
   return exit_ok;
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

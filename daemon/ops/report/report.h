@@ -6,7 +6,7 @@
 
 #include "ops/session/context.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 struct CollectOptions {
   std::string output;  // empty: holdfast-report-NODE-TIME.tar.gz here
@@ -16,4 +16,4 @@ struct CollectOptions {
 };
 int collect_report(Context&, const CollectOptions&);
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

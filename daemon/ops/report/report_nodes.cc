@@ -9,7 +9,7 @@
 #include "ops/report/report_parts.h"
 #include "ops/session/files.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 // Each program of a report has 20 s, and on a sick node several use them up.
@@ -81,4 +81,4 @@ NodeReport collect_from_node(const Context& context, const Remote& remote, const
   return out;
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -8,7 +8,7 @@
 #include "ops/session/context.h"
 #include "ops/session/remote.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 struct NodeReport {
   std::string node;
@@ -22,4 +22,4 @@ struct NodeReport {
 NodeReport collect_from_node(const Context& context, const Remote& remote, const std::string& node,
                              const std::string& folder, const std::string& around);
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

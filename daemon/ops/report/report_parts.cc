@@ -11,7 +11,7 @@
 #include "ops/session/redact.h"
 #include "ops/session/service.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 void Collection::text(const std::string& name, const std::string& content) {
   store(name, redact(content));
@@ -166,4 +166,4 @@ void collect_here(Context& context, int64_t around, Collection& parts) {
   if (around != 0) parts.program("journal-around.txt", journal_around(around));
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -10,7 +10,7 @@
 #include "ops/session/context.h"
 #include "ops/session/output.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 // Takes secrets out of what it stores.
 class Collection {
@@ -40,4 +40,4 @@ void collect_from_service(Result<client::Client> client, Collection& parts);
 // Everything about this machine. `around`: the time of a failover, with the whole journal of which; 0: none.
 void collect_here(Context& context, int64_t around, Collection& parts);
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -1,5 +1,5 @@
-// Context: what every verb of the holdfast command gets: options common to all, where to print, and the
-// outside world behind functions, so that tests can play it.
+// The caller of an operation: which service it asks, where progress and questions go, and its view of the
+// host, which tests replace.
 #pragma once
 
 #include <functional>
@@ -15,7 +15,7 @@
 #include "storage/quorum/quorum_device.h"
 #include "storage/quorum/quorum_format.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 // Part of the interface: docs/cli.md.
 enum ExitCode : int {
@@ -60,9 +60,6 @@ struct Context {
   Environment environment;
 };
 
-// Parses and runs. `arguments` without the program's name.
-int run_cli(std::vector<std::string> arguments, Context& context);
-
 // Prints "holdfast: MESSAGE" and what to do next to `err` (one JSON object with --json); returns the exit
 // code.
 int report(Context& context, const Error& error, int exit_code = exit_failed);
@@ -73,4 +70,4 @@ inline int confirm_on_terminal(Context& context, const std::string& question) {
   return context.interactive ? confirm(context, question) : exit_ok;
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -11,7 +11,7 @@
 #include "ops/session/follow.h"
 #include "storage/quorum/quorum_device.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 constexpr size_t output_bytes_max = 64 << 20;  // a journal of 20000 lines has about 4 MiB
@@ -61,4 +61,4 @@ Environment real_environment() {
   return e;
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -5,7 +5,7 @@
 
 #include <cerrno>
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 bool exists(const std::string& path) {
   return access(path.c_str(), F_OK) == 0;
@@ -40,4 +40,4 @@ std::vector<std::string> Undo::run() {
   return lines;
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

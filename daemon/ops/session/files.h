@@ -10,7 +10,7 @@
 #include "base/error.h"
 #include "base/io/file_io.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 bool exists(const std::string& path);
 // With parents (0755); the last part gets `mode`, unless it already contains files. `created` (may be null)
@@ -35,4 +35,4 @@ class Undo {
   std::vector<Step> steps_;
 };
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -12,7 +12,7 @@
 #include <cerrno>
 #include <utility>
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 constexpr int64_t look_every_ms = 1000;
@@ -96,4 +96,4 @@ ProgramEnd follow(const std::vector<std::string>& argv, Duration limit,
   return result;
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -8,7 +8,7 @@
 
 #include "base/time/time.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 struct ProgramEnd {
   int exit_code = 0;  // 127: there is no such program; 128 + n: killed by signal n
@@ -21,4 +21,4 @@ ProgramEnd run_to(const std::vector<std::string>& argv, Duration limit,
 ProgramEnd follow(const std::vector<std::string>& argv, Duration limit,
                   const std::function<void(const std::string& line)>& tell);
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

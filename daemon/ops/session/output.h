@@ -11,7 +11,7 @@
 #include "holdfast/api_json.h"
 #include "proto/api.pb.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 using client::Json;
 using client::node_name;
@@ -65,4 +65,4 @@ std::string cut(const std::string& text, size_t width);
 
 std::string joined(const std::vector<std::string>& all, const char* between);
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -8,7 +8,7 @@
 #include "model/configuration/past.h"
 #include "ops/session/service.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 Result<core::Tree> read_database(client::Client& client, const std::string& key, uint32_t depth) {
   HOLDFAST_TRY(const auto proto, client.read_tree(key, service_timeout, depth));
@@ -53,4 +53,4 @@ Status go_back(client::Client& client, uint64_t sequence, const std::string& key
   return {};
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -7,7 +7,7 @@
 #include "model/database/tree.h"
 #include "ops/session/context.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 // The keys at and below `key`, as far as this user may read them; depth 1: down to its children, 0: all.
 Result<core::Tree> read_database(client::Client& client, const std::string& key = {}, uint32_t depth = 0);
@@ -22,4 +22,4 @@ Result<std::string> read_word(Context& context, const std::string& word);
 Status go_back(client::Client& client, uint64_t sequence, const std::string& key, bool applications,
                core::Tree* tree);
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

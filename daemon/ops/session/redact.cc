@@ -6,7 +6,7 @@
 
 #include "model/properties/secrets.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 std::string redact_line(const std::string& line) {
@@ -61,4 +61,4 @@ void redact(nlohmann::ordered_json& json) {
   }
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -5,7 +5,7 @@
 #include "base/text/shell_word.h"
 #include "ops/session/output.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 constexpr const char* answer_mark = "-- holdfast --\n";
@@ -69,4 +69,4 @@ Status Remote::check(const std::string& node, const std::string& cluster_id) con
               0, "~/.ssh/config can say where it is: Host " + node + ", HostName ADDRESS");
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -7,7 +7,7 @@
 
 #include "ops/session/context.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 // ssh itself failed: nothing says what became of the command.
 constexpr int ssh_failed = 255;
@@ -33,4 +33,4 @@ class Remote {
   std::vector<std::string> options_;
 };
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

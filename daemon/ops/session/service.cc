@@ -6,7 +6,7 @@
 #include "holdfast/elsewhere.h"
 #include "ops/session/output.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 int report(Context& context, const Error& error, int exit_code) {
   if (context.json) {
@@ -157,4 +157,4 @@ int run_command(Context& context, api::Command command, bool waits, const std::s
   return exit_ok;
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -5,7 +5,7 @@
 #include "holdfast/client.h"
 #include "ops/session/context.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 constexpr Duration service_timeout = Duration::seconds(10);
 
@@ -40,4 +40,4 @@ using Remark = std::function<Result<std::string>(client::Client&)>;
 int run_command(Context& context, api::Command command, bool waits, const std::string& done,
                 const Remark& where = {});
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -8,7 +8,7 @@
 
 #include "base/text/utf8.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 size_t width(const std::string& text) {
@@ -326,4 +326,4 @@ std::string joined(const std::vector<std::string>& all, const char* between) {
   return out;
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -18,7 +18,7 @@
 #include "model/properties/secrets.h"
 #include "storage/quorum/open_lun.h"
 
-namespace holdfast::cli {
+namespace holdfast {
 namespace {
 
 constexpr Duration command_deadline = Duration::milliseconds(5000);
@@ -253,4 +253,4 @@ Status wipe_quorum(const NodeConfig& config) {
   return {};
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast

@@ -4,7 +4,7 @@
 #include "config/node_config.h"
 #include "model/lun/layout.h"
 
-namespace holdfast::cli {
+namespace holdfast {
 
 // What is known about a quorum device without touching its content.
 struct QuorumContent {
@@ -38,4 +38,4 @@ Result<QuorumFindings> verify_quorum(const NodeConfig& config);
 // gives all reservations back.
 Status wipe_quorum(const NodeConfig& config);
 
-}  // namespace holdfast::cli
+}  // namespace holdfast

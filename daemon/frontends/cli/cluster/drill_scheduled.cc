@@ -5,6 +5,7 @@
 #include "check/cluster/drill.h"
 #include "frontends/alerts/book.h"
 #include "frontends/alerts/deliver.h"
+#include "frontends/cli/common/cli.h"
 #include "ops/session/output.h"
 #include "ops/session/service.h"
 

@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "check/cluster/drill.h"
+#include "frontends/cli/common/cli.h"
 #include "model/properties/bounds.h"
 #include "model/properties/timing.h"
 #include "ops/history/failovers.h"

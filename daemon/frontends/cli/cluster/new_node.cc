@@ -12,6 +12,7 @@
 #include <set>
 
 #include "base/io/local_socket.h"
+#include "frontends/cli/common/cli.h"
 #include "ops/session/service.h"
 #include "storage/files/file_seal.h"
 

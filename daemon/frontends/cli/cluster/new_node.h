@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "ops/session/context.h"
+#include "frontends/cli/common/cli.h"
 #include "ops/session/files.h"
 
 namespace holdfast::cli {

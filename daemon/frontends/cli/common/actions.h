@@ -7,10 +7,10 @@
 
 #include "check/host/check_host.h"
 #include "frontends/cli/common/apply.h"
+#include "frontends/cli/common/cli.h"
 #include "ops/backup/backup_files.h"
 #include "ops/history/change_log.h"
 #include "ops/history/failovers.h"
-#include "ops/session/context.h"
 
 namespace holdfast::cli {
 
@@ -248,5 +248,16 @@ struct DismountOptions {
   bool explain = false, force = false, kill = false;
 };
 int disk_dismount(Context&, const DismountOptions&);
+
+struct DrillOptions {
+  std::string group;       // empty: all
+  bool scheduled = false;  // scheduled_drill()
+};
+int group_drill(Context&, const DrillOptions&);
+
+// Looks at every group that is wanted online, and tells what it found: the journal, and whoever gets alerts.
+// Only on the node that owns the quorum, so that of a timer on every node one speaks; elsewhere, and without
+// a cluster, it is quiet.
+int scheduled_drill(Context& context);
 
 }  // namespace holdfast::cli

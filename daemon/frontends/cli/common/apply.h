@@ -3,10 +3,10 @@
 
 #include <string>
 
+#include "frontends/cli/common/cli.h"
 #include "holdfast/client.h"
 #include "model/configuration/configuration.h"
 #include "ops/configuration/changes.h"
-#include "ops/session/context.h"
 #include "ops/session/output.h"
 
 namespace holdfast::cli {

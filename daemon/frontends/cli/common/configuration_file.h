@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "frontends/cli/common/cli.h"
 #include "model/configuration/configuration.h"
 #include "ops/session/output.h"
 

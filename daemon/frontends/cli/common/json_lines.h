@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/error.h"
+#include "frontends/cli/common/cli.h"
 #include "ops/session/output.h"
 
 namespace holdfast::cli {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/error.h"
+#include "frontends/cli/common/cli.h"
 #include "holdfast/client.h"
 #include "model/database/tree.h"
 #include "model/lun/store.h"

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdio>
 
+#include "frontends/cli/common/cli.h"
 #include "holdfast/named.h"
 #include "model/properties/bounds.h"
 #include "ops/session/output.h"

@@ -7,7 +7,7 @@
 #include <sstream>
 
 #include "fake_service.h"
-#include "ops/session/context.h"
+#include "frontends/cli/common/cli.h"
 #include "ops/session/files.h"
 
 namespace holdfast::cli::testing {

@@ -1,5 +1,6 @@
 // The list of event kinds is complete: each that the core tells is in it, and no other.
 #include "ops/history/event_kinds.h"
+#include "frontends/cli/common/cli.h"
 
 #include <gtest/gtest.h>
 

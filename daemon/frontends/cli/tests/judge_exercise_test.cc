@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "check/cluster/fencing.h"
+#include "frontends/cli/common/cli.h"
 
 namespace holdfast::cli {
 namespace {

@@ -7,6 +7,7 @@
 #include <sstream>
 
 #include "check/cluster/check_node.h"
+#include "frontends/cli/common/cli.h"
 
 namespace holdfast::cli {
 namespace {

@@ -1,4 +1,5 @@
 #include "ops/history/postmortem.h"
+#include "frontends/cli/common/cli.h"
 
 #include <gtest/gtest.h>
 
