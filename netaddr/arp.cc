@@ -14,7 +14,7 @@
 #include <memory>
 
 #include "base/bytes.h"
-#include "base/threads/lane.h"
+#include "base/threads/thread_pool.h"
 #include "base/time/clock.h"
 #include "netaddr/arp_socket.h"
 
@@ -81,7 +81,7 @@ Status ArpSocket::filter(std::span<sock_filter> code) {
 
 // To close a packet socket the kernel waits for all processors, some 15 ms: no takeover waits for that.
 ArpSocket::~ArpSocket() {
-  if (fd_ >= 0) ThreadLane("close", false).post([fd = fd_] { close(fd); });
+  if (fd_ >= 0) WorkerThread("close").post([fd = fd_] { close(fd); });
 }
 
 Status ArpSocket::request(const Interface& interface, const Address* sender, const Address& target) {

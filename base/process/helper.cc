@@ -16,7 +16,7 @@
 
 #include "base/io/local_socket.h"
 #include "base/process/process.h"
-#include "base/threads/lane.h"
+#include "base/threads/thread_pool.h"
 #include "base/time/clock.h"
 
 namespace holdfast {
@@ -73,7 +73,7 @@ class Helper {
   }
 
   const std::shared_ptr<Birth> birth_ = std::make_shared<Birth>();
-  ThreadLane lane_{"helper", false};  // until the end: a program may ask to die with its parent thread
+  WorkerThread lane_{"helper"};  // until the end: a program may ask to die with its parent thread
 };
 
 enum class Waited { ended, late, cancelled };

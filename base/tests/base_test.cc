@@ -21,8 +21,8 @@
 #include "base/process/process_table.h"
 #include "base/text/shell_word.h"
 #include "base/text/utf8.h"
-#include "base/threads/fair_pool.h"
 #include "base/threads/priority.h"
+#include "base/threads/thread_pool.h"
 #include "base/time/clock.h"
 #include "base/time/time.h"
 #include "base/version.h"
@@ -141,8 +141,8 @@ TEST(WaitingRoom, WhoCameLastIsCalledFirst) {
   EXPECT_EQ(steps, (std::vector{1, 2, 3, 3, 2, 1}));
 }
 
-TEST(FairPool, NoWorkIsLeftWaitingWhoeverGivesItWhen) {
-  FairPool pool("test", 3);
+TEST(ThreadPool, NoWorkIsLeftWaitingWhoeverGivesItWhen) {
+  ThreadPool pool("test", {.threads = 3});
   for (int round = 0; round < 2000; ++round) {
     const int pieces = 1 + round % 7;
     const auto left = std::make_shared<std::atomic<int>>(pieces);
@@ -156,8 +156,8 @@ TEST(FairPool, NoWorkIsLeftWaitingWhoeverGivesItWhen) {
   }
 }
 
-TEST(FairPool, NobodysLongWorkKeepsTheOthersWaiting) {
-  FairPool pool("test", 2);
+TEST(ThreadPool, NobodysLongWorkKeepsTheOthersWaiting) {
+  ThreadPool pool("test", {.threads = 2});
   std::promise<void> other, all;
   const auto other_done = other.get_future().share();
   std::atomic<int> done = 0;

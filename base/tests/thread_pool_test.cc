@@ -33,7 +33,7 @@ TEST(ThreadPool, WhatBlocksDelaysNothingAndItsThreadsAreGivenBack) {
   std::promise<void> let_go;
   const auto begun = std::make_shared<std::atomic<int>>(0);
   {
-    ThreadPool pool("tried", false, 2);
+    ThreadPool pool("tried", {.threads = 2, .grows = true});
     const std::shared_future<void> gate = let_go.get_future();
     for (int i = 0; i < 100; ++i) pool.post([begun, gate] { ++*begun, gate.wait(); });
     EXPECT_TRUE(comes_true([&] { return *begun == 100; }));
@@ -44,12 +44,12 @@ TEST(ThreadPool, WhatBlocksDelaysNothingAndItsThreadsAreGivenBack) {
 }
 
 TEST(ThreadPool, ALaneKeepsItsOrderAndFinishesWhenItIsGone) {
-  ThreadPool pool("lanes", false, 4);
+  ThreadPool pool("lanes", {.threads = 4, .grows = true});
   std::vector<int> done, wanted(10'000);
   std::iota(wanted.begin(), wanted.end(), 0);
   std::atomic<bool> finished = false;
   {
-    const auto lane = pool.make_lane();
+    const auto lane = pool.make_executor();
     for (const int i : wanted) lane->post([&done, i] { done.push_back(i); });
     lane->post([&] { finished = true; });
   }

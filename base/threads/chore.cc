@@ -93,7 +93,7 @@ class Chore::Schedule {
     }
   }
 
-  ThreadPool pool_{"chores", false, spare_threads};
+  ThreadPool pool_{"chores", {.threads = spare_threads, .grows = true}};
   std::mutex mutex_;
   std::condition_variable earlier_, stepped_;
   std::set<std::pair<Instant, Chore*>> waiting_;

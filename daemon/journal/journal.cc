@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "base/text/utf8.h"
-#include "base/threads/lane.h"
+#include "base/threads/thread_pool.h"
 
 namespace holdfast {
 namespace {
@@ -105,7 +105,7 @@ class Writer {
     std::atomic<uint64_t> dropped = 0;
   };
   std::shared_ptr<State> state_ = std::make_shared<State>();
-  ThreadLane lane_{"journal", false};
+  WorkerThread lane_{"journal"};
 };
 }  // namespace
 

@@ -5,7 +5,7 @@
 #include <map>
 #include <optional>
 
-#include "base/threads/task_queue.h"
+#include "base/threads/polling_worker.h"
 #include "journal/journal_reader.h"
 
 namespace holdfast {
@@ -183,8 +183,8 @@ class Worker {
 
 }  // namespace
 
-struct JournalExchange::State : TaskQueue<Worker> {
-  using TaskQueue::TaskQueue;
+struct JournalExchange::State : PollingWorker<Worker> {
+  using PollingWorker::PollingWorker;
 };
 
 JournalExchange::JournalExchange(std::function<void(NodeId, std::string)> send,

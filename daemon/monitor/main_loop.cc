@@ -239,10 +239,11 @@ bool MainLoop::others_ended() {
   return !watchdog_ || siblings_ended(state_dir_);
 }
 
-std::unique_ptr<Lane> MainLoop::make_lane(const std::string& name, bool urgent) {
-  if (!urgent) return std::make_unique<ThreadLane>(name, false);
-  if (!urgent_) urgent_.emplace("urgent", true, urgent_spare);
-  return urgent_->make_lane();
+std::unique_ptr<SerialExecutor> MainLoop::make_executor(const std::string& name, bool urgent) {
+  if (!urgent) return std::make_unique<WorkerThread>(name);
+  if (!urgent_)
+    urgent_.emplace("urgent", ThreadPool::Options{.threads = urgent_spare, .grows = true, .urgent = true});
+  return urgent_->make_executor();
 }
 
 void MainLoop::arm_timer(Instant at) {

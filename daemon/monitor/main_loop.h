@@ -38,7 +38,7 @@ class MainLoop final : private MonitorPorts {
  private:
   // MonitorPorts
   void send(const FromMonitor& message) override;
-  std::unique_ptr<Lane> make_lane(const std::string& name, bool urgent) override;
+  std::unique_ptr<SerialExecutor> make_executor(const std::string& name, bool urgent) override;
   const Plugin* loaded_plugin(const std::string& type) override { return plugins_->loaded(type); }
   Result<const Plugin*> find_plugin(const std::string& type) override { return plugins_->find(type); }
   bool others_ended() override;
@@ -64,7 +64,7 @@ class MainLoop final : private MonitorPorts {
   int signal_fd_;
   int lock_fd_ = -1;
   std::string state_dir_;
-  EventInbox inbox_;
+  LoopQueue inbox_;
   EventWatch events_;
   std::optional<ThreadPool> urgent_;  // for terminate, hold and release of all resources
   std::unique_ptr<Ledger> ledger_;

@@ -157,8 +157,8 @@ class Life : private TransportEvents, private OutputPorts {
   asio::steady_timer timer_, load_timer_, end_timer_;
   // What a sample asks the kernel may wait for a driver that keeps the network's lock.
   std::shared_ptr<LoadSampler> load_ = std::make_shared<LoadSampler>();
-  std::shared_ptr<ThreadLane> sampler_ = std::make_shared<ThreadLane>("sampler", false);
-  Postbox samples_;
+  std::shared_ptr<WorkerThread> sampler_ = std::make_shared<WorkerThread>("sampler");
+  LoopQueue samples_;
   std::unique_ptr<Foresight> foresight_;
   std::unique_ptr<DiskExercise> exercise_;
   std::unique_ptr<AuthorityKey> authority_;

@@ -4,7 +4,7 @@
 #include <memory>
 #include <thread>
 
-#include "base/threads/lane.h"
+#include "base/threads/thread_pool.h"
 #include "service/life.h"
 
 namespace holdfast {
@@ -38,7 +38,7 @@ class Service {
   asio::steady_timer restart_, watchdog_;
   std::unique_ptr<Life> life_;
   std::thread sweeper_;
-  ThreadLane notifier_{"notify", true};
+  WorkerThread notifier_{"notify", true};
   bool stopping_ = false, ready_ = false, sweeping_ = false;
   int lives_failed_ = 0;
   bool stood_still_ = false;  // the last life; see core::LifeEnded

@@ -15,7 +15,7 @@
 #include <mutex>
 
 #include "base/process/process.h"
-#include "base/threads/lane.h"
+#include "base/threads/thread_pool.h"
 #include "base/time/clock.h"
 #include "iscsi/transports/helper_messages.h"
 
@@ -111,7 +111,7 @@ class Spawner {
 
   std::mutex mutex_;  // guards orders_
   Descriptor orders_;
-  ThreadLane parent_{"scsi-helpers", false};  // of the spawner and all helpers, which die with their thread
+  WorkerThread parent_{"scsi-helpers"};  // of the spawner and all helpers, which die with their thread
 };
 
 }  // namespace

@@ -46,8 +46,8 @@ Monitor::Monitor(Scheduler& time, Machine& machine, Surroundings& around, const 
                 *file = entries;
                 return {};
               }),
-      monitor_(static_cast<monitor::MonitorPorts&>(*this), static_cast<monitor::Inbox&>(*this), ledger_,
-               start_queue(machine, faults), hello, machine.clock()) {
+      monitor_(static_cast<monitor::MonitorPorts&>(*this), inbox_, ledger_, start_queue(machine, faults),
+               hello, machine.clock()) {
   turn([](Instant) {});
 }
 

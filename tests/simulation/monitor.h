@@ -40,7 +40,7 @@ class Simulated;
 // What a state folder holds; it outlives the process.
 using LedgerFile = std::vector<monitor::LedgerEntry>;
 
-class Monitor final : public Process, private monitor::MonitorPorts, private monitor::Inbox {
+class Monitor final : public Process, private monitor::MonitorPorts {
  public:
   // `grant`: the gates of its disks are made with it; null: the kernel has none.
   Monitor(Scheduler& time, Machine& machine, Surroundings& around, const ResourceFaults& faults,
@@ -74,13 +74,15 @@ class Monitor final : public Process, private monitor::MonitorPorts, private mon
  private:
   // MonitorPorts
   void send(const monitor::FromMonitor& message) override;
-  std::unique_ptr<Lane> make_lane(const std::string&, bool) override { return Process::make_lane(); }
+  std::unique_ptr<SerialExecutor> make_executor(const std::string&, bool) override {
+    return Process::make_executor();
+  }
   const monitor::Plugin* loaded_plugin(const std::string& type) override;
   Result<const monitor::Plugin*> find_plugin(const std::string& type) override;
   bool others_ended() override { return true; }
   Status watch(const monitor::Resource&) override { return {}; }  // its plug-ins tell by host->fail
-  // Inbox
-  void post(std::function<void()> work) override;
+  void post(std::function<void()> work);
+  LoopQueue inbox_{[this](LoopQueue::Task task) { post(std::move(task)); }};
 
   // One round of the main loop.
   template <typename What>

@@ -10,7 +10,7 @@ namespace holdfast::sim {
 namespace {
 
 // What is posted runs on one fibre, one after the other.
-class FibreLane final : public Lane {
+class FibreLane final : public SerialExecutor {
  public:
   explicit FibreLane(Process& process) : process_(process) {}
   void post(std::function<void()> work) override {
@@ -103,7 +103,7 @@ void Process::sleep(Duration d) {
   }
 }
 
-std::unique_ptr<Lane> Process::make_lane() {
+std::unique_ptr<SerialExecutor> Process::make_executor() {
   return std::make_unique<FibreLane>(*this);
 }
 

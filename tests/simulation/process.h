@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/threads/lane.h"
+#include "base/threads/thread_pool.h"
 #include "base/time/clock.h"
 #include "simulation/fibre.h"
 #include "simulation/machine.h"
@@ -49,7 +49,7 @@ class Process : public TimeSource {
   // On a fibre: leaves it until `wake`, which `begin` is given, is called.
   using Wake = std::function<void()>;
   void wait_for(const std::function<void(Wake wake)>& begin);
-  std::unique_ptr<Lane> make_lane();
+  std::unique_ptr<SerialExecutor> make_executor();
 
   void stop() { stopped_ = true; }
   void go_on();

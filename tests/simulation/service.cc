@@ -159,11 +159,12 @@ std::unique_ptr<scsi::Lun> Service::make_lun(const std::string& device, uint32_t
 }
 
 Service::Disk Service::attach(uint32_t session) {
-  return {program_->make_lane(), std::make_shared<LunExecutor>(
-                                     session == 1 ? make_lun(quorum_device_, session) : nullptr,
-                                     [this, session](const std::string& device) {
-                                       return Result<std::unique_ptr<scsi::Lun>>(make_lun(device, session));
-                                     })};
+  return {
+      program_->make_executor(),
+      std::make_shared<LunExecutor>(session == 1 ? make_lun(quorum_device_, session) : nullptr,
+                                    [this, session](const std::string& device) {
+                                      return Result<std::unique_ptr<scsi::Lun>>(make_lun(device, session));
+                                    })};
 }
 
 void Service::end_life() {

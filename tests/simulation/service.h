@@ -106,7 +106,7 @@ class Service final : public Endpoint, private OutputPorts {
 
  private:
   struct Disk {  // as QuorumDisk has it, on a fibre
-    std::unique_ptr<Lane> lane;
+    std::unique_ptr<SerialExecutor> lane;
     std::shared_ptr<LunExecutor> executor;
   };
   void know_nodes_of(const core::Tree& tree);

@@ -2,12 +2,13 @@
 // One at a time: what else is asked waits, and its other node gives up.
 #pragma once
 
+#include <asio/io_context.hpp>
 #include <functional>
 #include <memory>
 
 #include "base/error.h"
-#include "base/threads/lane.h"
-#include "base/threads/postbox.h"
+#include "base/threads/loop_queue.h"
+#include "base/threads/thread_pool.h"
 #include "config/node_config.h"
 #include "model/database/tree.h"
 #include "proto/api.pb.h"
@@ -23,9 +24,9 @@ class DiskExercise {
   void run(std::shared_ptr<const core::Tree> tree, const api::ExerciseRequest& wanted, const Done& done);
 
  private:
-  Postbox results_;
+  LoopQueue results_;
   const NodeConfig config_;
-  ThreadLane lane_{"exercise", false};
+  WorkerThread lane_{"exercise"};
 };
 
 }  // namespace holdfast

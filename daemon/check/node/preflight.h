@@ -2,6 +2,7 @@
 // does not have (daemon/check/probes/preflight.h), and adds what the service itself knows.
 #pragma once
 
+#include <asio/io_context.hpp>
 #include <functional>
 #include <map>
 #include <memory>
@@ -9,8 +10,8 @@
 #include <vector>
 
 #include "base/error.h"
-#include "base/threads/lane.h"
-#include "base/threads/postbox.h"
+#include "base/threads/loop_queue.h"
+#include "base/threads/thread_pool.h"
 #include "base/time/time.h"
 #include "config/node_config.h"
 #include "model/database/tree.h"
@@ -51,7 +52,7 @@ class Foresight {
   void ask_plugins(std::shared_ptr<const core::Tree> tree, const std::string& group, const Look& beside,
                    const std::function<void(Result<Obstacles>)>& done);
 
-  Postbox results_;
+  LoopQueue results_;
   const NodeConfig config_;
   const monitor::Hello hello_;
   Obstacles found_;
@@ -60,7 +61,7 @@ class Foresight {
   uint64_t fingerprint_ = 0;  // of the cluster's structure and its failures, when it was looked at
   bool looking_ = false;
   std::string trouble_;  // that was logged
-  ThreadLane lane_{"foresight", false};
+  WorkerThread lane_{"foresight"};
 };
 
 }  // namespace holdfast

@@ -3,7 +3,7 @@
 #include <cctype>
 #include <memory>
 
-#include "base/threads/lane.h"
+#include "base/threads/thread_pool.h"
 #include "frontends/dbus/as_user.h"
 #include "frontends/dbus/polkit.h"
 
@@ -69,7 +69,7 @@ int Calls::begin(sd_bus_message* call, Question question, sd_bus_error* error) {
 void Calls::ask(uint64_t id) {
   const Call& call = calls_.at(id);
   // The thread gets copies: messages of sd-bus count their owners for one thread only.
-  ThreadLane("dbus call", false)
+  WorkerThread("dbus call")
       .post([this, id, user = call.user, allowed = call.allowed, question = call.question] {
         const std::string program = allowed ? "D-Bus for " + user_name(user) : "D-Bus";
         auto answer = std::make_shared<Result<api::Response>>(put(question, allowed ? 0 : user, program));

@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "base/error.h"
+#include "base/threads/loop_queue.h"
 #include "base/time/time.h"
 #include "frontends/dbus/as_user.h"
-#include "frontends/dbus/mailbox.h"
 #include "proto/api.pb.h"
 
 namespace holdfast::dbus {
@@ -34,7 +34,7 @@ int set_error(sd_bus_error* out, const Error& error);
 // Belongs to the thread of the bus.
 class Calls {
  public:
-  explicit Calls(Mailbox& mailbox) : mailbox_(mailbox) {}
+  explicit Calls(LoopQueue& mailbox) : mailbox_(mailbox) {}
   // For a handler of sd-bus to return: the reply follows. Users other than root may have some calls
   // under way each, so that nobody keeps others from theirs; more are refused with LimitsExceeded.
   int begin(sd_bus_message* call, Question question, sd_bus_error* error);
@@ -52,7 +52,7 @@ class Calls {
   // Replies with `error`, which it frees; null: the reply is sent.
   void end(uint64_t id, sd_bus_error* error);
 
-  Mailbox& mailbox_;
+  LoopQueue& mailbox_;
   std::map<uint64_t, Call> calls_;
   uint64_t next_ = 1;
 };

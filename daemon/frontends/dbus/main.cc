@@ -8,11 +8,12 @@
 #include <cstring>
 #include <future>
 
-#include "base/threads/lane.h"
+#include "base/threads/loop_queue.h"
+#include "base/threads/thread_pool.h"
+#include "base/time/clock.h"
 #include "base/version.h"
 #include "frontends/dbus/calls.h"
 #include "frontends/dbus/feed.h"
-#include "frontends/dbus/mailbox.h"
 #include "frontends/dbus/objects.h"
 
 namespace holdfast::dbus {
@@ -43,7 +44,13 @@ int run() {
   if ((r = sd_bus_set_exit_on_disconnect(bus, 1)) < 0 || (r = sd_bus_attach_event(bus, loop, 0)) < 0)
     return give_up("cannot use the system bus", r);
 
-  Mailbox mailbox(loop);
+  LoopQueue mailbox;
+  const auto on_tasks = [](sd_event_source*, int, uint32_t, void* queue) {
+    static_cast<LoopQueue*>(queue)->run(boottime_now());
+    return 0;
+  };
+  if ((r = sd_event_add_io(loop, nullptr, mailbox.fd(), EPOLLIN, on_tasks, &mailbox)) < 0)
+    return give_up("cannot make its event loop", r);
   Calls calls(mailbox);
   Objects objects(bus, calls);
   bool named = false;
@@ -56,7 +63,7 @@ int run() {
     // back.
     if (error < 0) sd_event_exit(loop, give_up("the system bus does not take what there is to tell", error));
   };
-  ThreadLane feed("cluster", false);
+  WorkerThread feed("cluster");
   feed.post([&] {
     follow([&](News news) {
       std::promise<void> taken;

@@ -20,7 +20,7 @@ bool opens(const Order& order) {
 
 }  // namespace
 
-Monitor::Monitor(MonitorPorts& ports, Inbox& inbox, Ledger& ledger, StartQueue starts, const Hello& hello,
+Monitor::Monitor(MonitorPorts& ports, LoopQueue& inbox, Ledger& ledger, StartQueue starts, const Hello& hello,
                  Instant now)
     : ports_(ports),
       inbox_(inbox),
@@ -34,7 +34,7 @@ Monitor::Monitor(MonitorPorts& ports, Inbox& inbox, Ledger& ledger, StartQueue s
               lease_,
               ledger,
               identity_,
-              [&ports](const std::string& name, bool urgent) { return ports.make_lane(name, urgent); },
+              [&ports](const std::string& name, bool urgent) { return ports.make_executor(name, urgent); },
               [&ports](const Report& report) {
                 FromMonitor message;
                 *message.mutable_report() = report;
@@ -179,8 +179,8 @@ void Monitor::order(const Order& order, Instant now) {
   it->second->order(order, now);
 }
 
-Lane& Monitor::loader() {
-  if (!loader_) loader_ = ports_.make_lane("loader", false);
+SerialExecutor& Monitor::loader() {
+  if (!loader_) loader_ = ports_.make_executor("loader", false);
   return *loader_;
 }
 

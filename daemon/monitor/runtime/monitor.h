@@ -36,7 +36,7 @@ class MonitorPorts {
  public:
   virtual ~MonitorPorts() = default;
   virtual void send(const FromMonitor& message) = 0;
-  virtual std::unique_ptr<Lane> make_lane(const std::string& name, bool urgent) = 0;
+  virtual std::unique_ptr<SerialExecutor> make_executor(const std::string& name, bool urgent) = 0;
   // Its event descriptor may be another one, or none. Errors: those of EventWatch.
   virtual Status watch(const Resource& resource) = 0;
   // The plug-in of a type; null: it has to be found first, which may take seconds and runs on a lane.
@@ -49,7 +49,7 @@ class MonitorPorts {
 
 class Monitor {
  public:
-  Monitor(MonitorPorts& ports, Inbox& inbox, Ledger& ledger, StartQueue starts, const Hello& hello,
+  Monitor(MonitorPorts& ports, LoopQueue& inbox, Ledger& ledger, StartQueue starts, const Hello& hello,
           Instant now);
   ~Monitor();
 
@@ -79,7 +79,7 @@ class Monitor {
   void grant(const Grant& grant, Instant now);
   void order(const Order& order, Instant now);
   void load(const std::string& resource, const std::string& type);
-  Lane& loader();
+  SerialExecutor& loader();
   void refuse(const Order& order, uint32_t error, const std::string& why);
   Instant alone_until() const;
   void pump_ending(Instant now);
@@ -88,7 +88,7 @@ class Monitor {
   void log(uint32_t priority, const std::string& resource, const std::string& text);
 
   MonitorPorts& ports_;
-  Inbox& inbox_;
+  LoopQueue& inbox_;
   const Hello hello_;
   const Identity identity_;
   const bool steered_clock_;  // of the service, which is of an older release
@@ -98,7 +98,7 @@ class Monitor {
   std::map<std::string, std::shared_ptr<Resource>> resources_;
   // Orders of resources whose plug-in is being loaded: a plug-in that hangs then must not stop this loop.
   std::map<std::string, std::vector<Order>> loading_;
-  std::unique_ptr<Lane> loader_;
+  std::unique_ptr<SerialExecutor> loader_;
   StartQueue starts_;
 
   bool lapsed_ = true;  // no lease yet: nothing to hold

@@ -207,10 +207,10 @@ void Resource::start(const Order& order, Instant now) {
 }
 
 void Resource::make_lanes() {
-  worker_ = around_.make_lane("w:" + name_, false);
-  urgent_ = around_.make_lane("u:" + name_, true);
+  worker_ = around_.make_executor("w:" + name_, false);
+  urgent_ = around_.make_executor("u:" + name_, true);
   std::weak_ptr<Resource> weak = weak_from_this();
-  Inbox& inbox = around_.inbox;
+  LoopQueue& inbox = around_.inbox;
   auto on_main = [weak, &inbox](auto what) {
     inbox.post([weak, what] {
       const auto self = weak.lock();
@@ -351,7 +351,7 @@ void Resource::call(Step step, Instant now, Work work) {
   call_ = Call{step, number, now + pending_timeout_, {}};
   // Online and offline may take long as long as they report progress: PendingTimeout ends them first.
   call_->patience.begin(takes_long(step) ? Instant::infinite() : now + deadlock_timeout_);
-  Inbox& inbox = around_.inbox;
+  LoopQueue& inbox = around_.inbox;
   worker_->post([self = shared_from_this(), number, step, glue = glue_, work = std::move(work), &inbox] {
     CallMark mark(self->name_, name_of(step));
     // A terminate may have overtaken the call before this thread got to it. (Close must run all the same: the

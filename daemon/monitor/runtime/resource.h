@@ -38,11 +38,11 @@ struct Identity {  // from Hello
 
 // What all resources of a monitor share.
 struct Surroundings {
-  Inbox& inbox;
+  LoopQueue& inbox;
   Lease& lease;
   Ledger& ledger;
   const Identity& identity;
-  std::function<std::unique_ptr<Lane>(const std::string& name, bool urgent)> make_lane;
+  std::function<std::unique_ptr<SerialExecutor>(const std::string& name, bool urgent)> make_executor;
   std::function<void(const Report&)> report;
   std::function<void(int priority, const std::string& resource, const std::string& text)> log;
   bool ending = false;  // the monitor: nobody will release what is held
@@ -209,8 +209,8 @@ class Resource : private ResourceLife, public std::enable_shared_from_this<Resou
   const Plugin& plugin_;
   std::shared_ptr<HostGlue> glue_;  // shared with a lane that may hang in the plug-in
   void* instance_ = nullptr;
-  std::unique_ptr<Lane> worker_;
-  std::unique_ptr<Lane> urgent_;
+  std::unique_ptr<SerialExecutor> worker_;
+  std::unique_ptr<SerialExecutor> urgent_;
 
   uint64_t generation_ = 0;
   uint64_t online_number_ = 0;

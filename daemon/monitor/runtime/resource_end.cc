@@ -61,7 +61,7 @@ void Resource::call_urgently(const char* name, int (*function)(void*, holdfast_a
     urgent_patience_.begin(now + deadlock_timeout_);
     urgent_call_ = name;
   }
-  Inbox& inbox = around_.inbox;
+  LoopQueue& inbox = around_.inbox;
   urgent_->post([self = shared_from_this(), name, work = entry(function), done = std::move(done), &inbox] {
     CallMark mark(self->name_, name);
     Outcome outcome = work();

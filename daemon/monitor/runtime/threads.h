@@ -1,5 +1,4 @@
-// What the threads of the monitor share: one main loop, and lanes (base/threads/lane.h) on which plug-ins are
-// called. Lanes never touch the monitor's state; they post their results into the inbox of the main loop.
+// The monitor calls plug-ins on worker threads, which share only this lease and the queue of the main loop.
 #pragma once
 
 #include <algorithm>
@@ -8,34 +7,12 @@
 #include <memory>
 
 #include "base/mutant.h"
-#include "base/threads/lane.h"
+#include "base/threads/loop_queue.h"
+#include "base/threads/thread_pool.h"
 #include "base/time/clock.h"
 #include "base/time/time.h"
 
 namespace holdfast::monitor {
-
-// Work for the main loop, from any thread.
-class Inbox {
- public:
-  virtual ~Inbox() = default;
-  virtual void post(std::function<void()> work) = 0;
-};
-
-// One with a descriptor, which is readable while there is some.
-class EventInbox final : public Inbox {
- public:
-  EventInbox();
-  ~EventInbox() override;
-  void post(std::function<void()> work) override;
-  // Runs some of it, and more as long as it is before `until`.
-  void run(Instant until);
-  int fd() const { return fd_; }
-
- private:
-  struct State;
-  std::unique_ptr<State> state_;
-  int fd_;
-};
 
 // The node's working lease, renewed by grants on the main loop; read from every thread.
 class Lease {

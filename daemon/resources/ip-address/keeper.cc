@@ -10,8 +10,8 @@
 #include <cerrno>
 #include <span>
 
-#include "base/threads/lane.h"
 #include "base/threads/priority.h"
+#include "base/threads/thread_pool.h"
 #include "base/time/clock.h"
 
 namespace holdfast::ip {

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "base/threads/lane.h"
+#include "base/threads/thread_pool.h"
 #include "iscsi/scsi/lun.h"
 
 namespace holdfast::disk {
@@ -25,7 +25,7 @@ class LunWorker {
 
  private:
   const std::shared_ptr<Luns> luns_ = std::make_shared<Luns>();  // used on the lane, and ended there
-  ThreadLane lane_{"lun", false};
+  WorkerThread lane_{"lun"};
   bool stuck_ = false;
 };
 

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "base/threads/fair_pool.h"
-#include "base/threads/postbox.h"
+#include "base/threads/loop_queue.h"
+#include "base/threads/thread_pool.h"
 
 namespace holdfast {
 
@@ -30,8 +30,8 @@ class Accounts {
   void look_up(const ucred& who, std::vector<gid_t> groups, std::function<void(Account)> found);
 
  private:
-  Postbox results_;
-  FairPool pool_{"accounts", 4};
+  LoopQueue results_;
+  ThreadPool pool_{"accounts", {.threads = 4}};
 };
 
 }  // namespace holdfast

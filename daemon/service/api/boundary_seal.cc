@@ -6,18 +6,18 @@
 namespace holdfast {
 
 BoundarySeal::BoundarySeal(asio::io_context& io, const std::string& tls_dir)
-    : io_(io), seal_(std::make_shared<FileSeal>(tls_dir)) {}
+    : seal_(std::make_shared<FileSeal>(tls_dir)), worker_("seal", io) {}
 
 template <typename T>
 void BoundarySeal::run(std::function<Result<T>(FileSeal&)> work, std::function<void(Result<T>)> then) {
-  lane_.post([&io = io_, alive = alive_, seal = seal_, work = std::move(work), then = std::move(then)] {
-    // What is wrong with the key file counts when the right key is missing; the file keeper tells it anyway.
-    (void)seal->refresh();
-    auto result = std::make_shared<Result<T>>(work(*seal));
-    asio::post(io, [alive, then, result] {
-      if (*alive) then(std::move(*result));
-    });
-  });
+  worker_.run(
+      [seal = seal_, work = std::move(work)] {
+        // What is wrong with the key file counts when the right key is missing; the file keeper tells it
+        // anyway.
+        (void)seal->refresh();
+        return work(*seal);
+      },
+      std::move(then));
 }
 
 void BoundarySeal::seal(api::Request request, std::function<void(Result<api::Request>)> then) {

@@ -7,7 +7,8 @@
 #include <memory>
 #include <string>
 
-#include "base/threads/lane.h"
+#include "base/threads/loop_queue.h"
+#include "base/threads/thread_pool.h"
 #include "proto/api.pb.h"
 #include "service/transport/transport.h"
 #include "storage/files/file_seal.h"
@@ -18,7 +19,6 @@ class BoundarySeal {
  public:
   // Everything is called on `io`, and nothing after the end of this object.
   BoundarySeal(asio::io_context& io, const std::string& tls_dir);
-  ~BoundarySeal() { *alive_ = false; }
 
   // What `give_files` of the request holds.
   void seal(api::Request request, std::function<void(Result<api::Request>)> then);
@@ -31,10 +31,8 @@ class BoundarySeal {
   template <typename T>
   void run(std::function<Result<T>(FileSeal&)> work, std::function<void(Result<T>)> then);
 
-  asio::io_context& io_;
   std::shared_ptr<FileSeal> seal_;  // of the thread
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
-  ThreadLane lane_{"seal", false};
+  Background worker_;
 };
 
 }  // namespace holdfast

@@ -34,7 +34,7 @@ bool is_lun_of_unknown_identity(const Property& p) {
 
 DiskFinder::DiskFinder(asio::io_context& io, std::string initiator_name,
                        std::function<void(core::ApiRequested)> deliver)
-    : io_(io), initiator_name_(std::move(initiator_name)), deliver_(std::move(deliver)) {}
+    : initiator_name_(std::move(initiator_name)), deliver_(std::move(deliver)), worker_("disk names", io) {}
 
 void DiskFinder::pass(core::ApiRequested request) {
   bool names_one = false;
@@ -48,7 +48,7 @@ void DiskFinder::pass(core::ApiRequested request) {
     disk::visit_named_disks(&request.request, [&](auto*) { names_one = true; });
   if (!names_one) return deliver_(std::move(request));
   auto asked = std::make_shared<core::ApiRequested>(std::move(request));
-  lane_.post([this, &io = io_, alive = alive_, asked, initiator_name = initiator_name_] {
+  const auto identify = [asked, initiator_name = initiator_name_] {
     if (!asked->asker.elsewhere) disk::find_named_disks(&asked->request);
     // A file may name many of them, and their target may be down.
     const Instant until = boottime_now() + request_max;
@@ -57,10 +57,9 @@ void DiskFinder::pass(core::ApiRequested request) {
       if (auto identity = identity_of_lun(property->value(), initiator_name); !identity.empty())
         property->set_disk(std::move(identity));
     });
-    asio::post(io, [this, alive, asked] {
-      if (*alive) deliver_(std::move(*asked));
-    });
-  });
+    return std::move(*asked);
+  };
+  worker_.run(identify, deliver_);
 }
 
 }  // namespace holdfast

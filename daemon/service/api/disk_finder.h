@@ -7,7 +7,8 @@
 #include <memory>
 #include <string>
 
-#include "base/threads/lane.h"
+#include "base/threads/loop_queue.h"
+#include "base/threads/thread_pool.h"
 #include "core/cluster/event.h"
 
 namespace asio {
@@ -22,15 +23,12 @@ class DiskFinder {
   // request names no disk, and not after the end of this object.
   DiskFinder(asio::io_context& io, std::string initiator_name,
              std::function<void(core::ApiRequested)> deliver);
-  ~DiskFinder() { *alive_ = false; }
   void pass(core::ApiRequested request);
 
  private:
-  asio::io_context& io_;
   const std::string initiator_name_;
   std::function<void(core::ApiRequested)> deliver_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
-  ThreadLane lane_{"disk names", false};
+  Background worker_;
 };
 
 }  // namespace holdfast

@@ -1,7 +1,6 @@
 #include "service/api/readers.h"
 
 #include <chrono>
-#include <future>
 #include <utility>
 
 #include "base/io/file_io.h"
@@ -9,11 +8,6 @@
 #include "model/configuration/backup.h"
 
 namespace holdfast {
-namespace {
-
-constexpr auto last_moment = std::chrono::seconds(2);
-
-}  // namespace
 
 struct Readers::Model {
   core::ReadModel reads;
@@ -25,8 +19,8 @@ struct Readers::Model {
 Readers::Readers(asio::io_context& io, const std::string& node, std::shared_ptr<Replica> replica, Send send)
     : results_(io),
       send_(std::move(send)),
-      administrators_(std::make_shared<FairPool>("answers-admin", 2)),
-      others_(std::make_shared<FairPool>("answers", 3)) {
+      administrators_(std::make_shared<ThreadPool>("answers-admin", ThreadPool::Options{.threads = 2})),
+      others_(std::make_shared<ThreadPool>("answers", ThreadPool::Options{.threads = 3})) {
   const auto tell = [results = results_, send = send_](uint64_t client, const api::Response& response) {
     results.post([send, client, bytes = response.SerializeAsString()] { send(client, bytes, true); });
   };
@@ -38,12 +32,8 @@ Readers::Readers(asio::io_context& io, const std::string& node, std::shared_ptr<
 
 Readers::~Readers() {
   results_.close();
-  auto done = std::make_shared<std::promise<void>>();
-  lane_.post([model = std::exchange(model_, nullptr), done]() mutable {
-    model.reset();
-    done->set_value();
-  });
-  done->get_future().wait_for(last_moment);
+  lane_.post([model = std::exchange(model_, nullptr)] {});
+  lane_.drain(Duration::seconds(2));
 }
 
 void Readers::set_aside(std::shared_ptr<const disk::Checkpoint> replica, disk::Backup header,

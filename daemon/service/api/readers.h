@@ -7,9 +7,8 @@
 
 #include <asio/io_context.hpp>
 
-#include "base/threads/fair_pool.h"
-#include "base/threads/lane.h"
-#include "base/threads/postbox.h"
+#include "base/threads/loop_queue.h"
+#include "base/threads/thread_pool.h"
 #include "core/cluster/read_model.h"
 #include "storage/replica/replica.h"
 
@@ -40,12 +39,12 @@ class Readers {
  private:
   struct Model;
 
-  Postbox results_;
+  LoopQueue results_;
   Send send_;
   std::shared_ptr<Model> model_;  // of the lane's thread
-  ThreadLane lane_{"readers", false};
+  WorkerThread lane_{"readers"};
   // An administrator's question waits for no one else's.
-  std::shared_ptr<FairPool> administrators_, others_;
+  std::shared_ptr<ThreadPool> administrators_, others_;
 };
 
 }  // namespace holdfast

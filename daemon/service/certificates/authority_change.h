@@ -4,11 +4,12 @@
 // look goes on. docs/protocols/transport.md.
 #pragma once
 
+#include <asio/io_context.hpp>
 #include <functional>
 #include <string>
 
-#include "base/threads/lane.h"
-#include "base/threads/postbox.h"
+#include "base/threads/loop_queue.h"
+#include "base/threads/thread_pool.h"
 #include "service/certificates/renewal.h"
 
 namespace holdfast {
@@ -39,8 +40,8 @@ class AuthorityChange {
   const NodeId self_;
   Ways ways_;
   bool busy_ = false;  // a step is under way
-  Postbox results_;
-  ThreadLane lane_{"next-authority", false};
+  LoopQueue results_;
+  WorkerThread lane_{"next-authority"};
 };
 
 }  // namespace holdfast

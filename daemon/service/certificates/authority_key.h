@@ -4,14 +4,15 @@
 // own.
 #pragma once
 
+#include <asio/io_context.hpp>
 #include <asio/steady_timer.hpp>
 #include <functional>
 #include <optional>
 #include <set>
 #include <string>
 
-#include "base/threads/lane.h"
-#include "base/threads/postbox.h"
+#include "base/threads/loop_queue.h"
+#include "base/threads/thread_pool.h"
 #include "pki/pki.h"
 #include "pki/sealed_box.h"
 #include "service/certificates/renewal.h"
@@ -66,8 +67,8 @@ class AuthorityKey {
   NodeId given_to_;
   std::string not_given_;  // why, that was logged
   asio::steady_timer key_timer_;
-  Postbox results_;
-  ThreadLane lane_{"authority", false};
+  LoopQueue results_;
+  WorkerThread lane_{"authority"};
 };
 
 }  // namespace holdfast

@@ -2,12 +2,13 @@
 // sessions show the new one, running ones live on. Keys and files have a thread of their own.
 #pragma once
 
+#include <asio/io_context.hpp>
 #include <cstdint>
 #include <functional>
 #include <string>
 
-#include "base/threads/lane.h"
-#include "base/threads/postbox.h"
+#include "base/threads/loop_queue.h"
+#include "base/threads/thread_pool.h"
 #include "base/time/backoff.h"
 #include "config/node_config.h"
 #include "pki/certificate_life.h"
@@ -60,8 +61,8 @@ class OwnCertificate {
   Instant warn_from_;
   std::string trouble_;  // of the last step
   std::string said_;
-  Postbox results_;
-  ThreadLane lane_{"certificate", false};
+  LoopQueue results_;
+  WorkerThread lane_{"certificate"};
 };
 
 }  // namespace holdfast

@@ -57,10 +57,7 @@ struct LastGasp::Kernel {
 };
 
 LastGasp::LastGasp(std::shared_ptr<gates::Grant> grant, Transport& transport, int networks)
-    : kernel_(std::make_shared<Kernel>()),
-      transport_(transport),
-      networks_(networks),
-      lane_("last-gasp", false) {
+    : kernel_(std::make_shared<Kernel>()), transport_(transport), networks_(networks), lane_("last-gasp") {
   kernel_->grant = std::move(grant);
   if (!restarts_after_panic())
     log(Priority::warning,

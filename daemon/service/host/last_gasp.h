@@ -7,7 +7,7 @@
 #include <string>
 
 #include "base/ids.h"
-#include "base/threads/lane.h"
+#include "base/threads/thread_pool.h"
 #include "base/time/time.h"
 #include "kmod/user/grant.h"
 #include "service/transport/transport.h"
@@ -33,7 +33,7 @@ class LastGasp {
     Instant until;
   };
   std::map<NodeId, Sealed> sealed_;
-  ThreadLane lane_;
+  WorkerThread lane_;
 };
 
 }  // namespace holdfast

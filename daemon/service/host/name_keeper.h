@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "base/threads/lane.h"
+#include "base/threads/thread_pool.h"
 #include "model/database/tree.h"
 #include "netaddr/names/registration.h"
 
@@ -37,7 +37,7 @@ class NameKeeper {
       registered_;  // by resource, when hosts files were looked at last
   std::vector<Former> former_;
   std::set<std::string> hosts_files_ = {"/etc/hosts"};
-  ThreadLane lane_{"names", false};
+  WorkerThread lane_{"names"};
 };
 
 }  // namespace holdfast

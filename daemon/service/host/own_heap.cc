@@ -10,7 +10,7 @@
 #include <new>
 #include <utility>
 
-#include "base/threads/lane.h"
+#include "base/threads/thread_pool.h"
 #include "base/time/clock.h"
 
 // Sanitizers have a heap and an operator delete of their own.
@@ -68,7 +68,7 @@ void release(void* object) {
 void keep_to_own_heap() {
   mallopt(M_ARENA_MAX, heaps_max);
   sem_init(&something_left, 0, 0);
-  ThreadLane("free", true).post(free_what_is_left);
+  WorkerThread("free", true).post(free_what_is_left);
   is_main = true;
   apart = true;
 }

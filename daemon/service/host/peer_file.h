@@ -6,19 +6,19 @@
 #include <string>
 #include <vector>
 
-#include "base/threads/lane.h"
+#include "base/threads/thread_pool.h"
 #include "service/transport/transport.h"
 
 namespace holdfast {
 
 class PeerFile {
  public:
-  explicit PeerFile(std::string path) : path_(std::move(path)), lane_("peer-file", false) {}
+  explicit PeerFile(std::string path) : path_(std::move(path)), lane_("peer-file") {}
   void keep(const std::vector<PeerConfig>& peers);
 
  private:
   std::string path_, text_;
-  ThreadLane lane_;
+  WorkerThread lane_;
 };
 
 }  // namespace holdfast

@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 
+#include "base/threads/thread_pool.h"
 #include "config/node_config.h"
 #include "iscsi/scsi/lun.h"
 #include "iscsi/scsi/paths_lun.h"
@@ -27,6 +28,7 @@ class QuorumDisk {
  private:
   struct State;
   std::shared_ptr<State> state_;
+  WorkerThread thread_{"quorum-disk"};
 };
 
 }  // namespace holdfast

@@ -2,6 +2,7 @@
 // known at once, long before a heartbeat is missed.
 #pragma once
 
+#include <asio/io_context.hpp>
 #include <asio/ip/address.hpp>
 #include <asio/posix/stream_descriptor.hpp>
 #include <functional>
@@ -9,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "base/threads/lane.h"
-#include "base/threads/postbox.h"
+#include "base/threads/loop_queue.h"
+#include "base/threads/thread_pool.h"
 #include "service/transport/context.h"
 
 namespace holdfast::transport {
@@ -32,8 +33,8 @@ class LinkWatch : public std::enable_shared_from_this<LinkWatch> {
   void learn(const std::vector<int>& state);
 
   asio::io_context& io_;
-  Postbox results_;
-  ThreadLane lane_{"links", false};
+  LoopQueue results_;
+  WorkerThread lane_{"links"};
   asio::posix::stream_descriptor netlink_;
   const std::vector<asio::ip::address> addresses_;
   std::vector<int> known_;  // -1 = not reported yet, 0 down, 1 up

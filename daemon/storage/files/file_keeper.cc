@@ -9,7 +9,7 @@
 #include <optional>
 
 #include "base/crc32c.h"
-#include "base/threads/task_queue.h"
+#include "base/threads/polling_worker.h"
 #include "storage/files/file_seal.h"
 #include "storage/files/resource_files.h"
 
@@ -225,8 +225,8 @@ class Worker {
 
 }  // namespace
 
-struct FileKeeper::State : TaskQueue<Worker> {
-  using TaskQueue::TaskQueue;
+struct FileKeeper::State : PollingWorker<Worker> {
+  using PollingWorker::PollingWorker;
 };
 
 FileKeeper::FileKeeper(const std::string& state_dir, const std::string& tls_dir,

@@ -13,7 +13,6 @@
 #include <mutex>
 #include <set>
 #include <string_view>
-#include <thread>
 
 #include "base/io/file_io.h"
 #include "base/threads/priority.h"
@@ -129,7 +128,7 @@ struct Replica::State {
   size_t queued_bytes = 0;
   bool behind = false;  // something was not written: only a whole tree helps
   std::chrono::steady_clock::time_point catch_up_at, pause_until;
-  bool stopping = false, stopped = false;
+  bool stopping = false;
   std::string last_trouble;
 
   void push(Work work) {
@@ -188,19 +187,15 @@ Replica::Replica(std::string path, std::function<void(const std::string&)> troub
   inherit_priority(state_->mutex);
   state_->path = std::move(path);
   state_->trouble = std::move(trouble);
-  std::thread([state = state_] {
-    state->work();
-    std::lock_guard lock(state->mutex);
-    state->stopped = true;
-    state->changed.notify_all();
-  }).detach();
+  thread_.post([state = state_] { state->work(); });
 }
 
 Replica::~Replica() {
   std::unique_lock lock(state_->mutex);
   state_->stopping = true;
   state_->changed.notify_all();
-  state_->changed.wait_for(lock, std::chrono::seconds(3), [&] { return state_->stopped; });
+  lock.unlock();
+  thread_.drain(Duration::seconds(3));
 }
 
 void Replica::write(const core::Tree& tree, const wire::Update& update,

@@ -12,6 +12,7 @@
 
 #include "base/error.h"
 #include "base/ids.h"
+#include "base/threads/thread_pool.h"
 #include "model/database/tree.h"
 #include "proto/api.pb.h"
 #include "proto/disk.pb.h"
@@ -47,6 +48,7 @@ class Replica {
  private:
   struct State;
   std::shared_ptr<State> state_;
+  WorkerThread thread_{"replica"};
 };
 
 }  // namespace holdfast

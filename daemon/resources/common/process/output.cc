@@ -12,8 +12,8 @@
 #include <span>
 #include <utility>
 
-#include "base/threads/lane.h"
 #include "base/threads/priority.h"
+#include "base/threads/thread_pool.h"
 #include "base/time/clock.h"
 
 namespace holdfast::program {
