@@ -6,6 +6,7 @@
 #include <sys/un.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
@@ -72,9 +73,7 @@ Status send_descriptor(int socket, char byte, int descriptor) {
 Result<std::string> receive_exactly(int socket, size_t bytes, Instant until, Descriptor* descriptor) {
   std::string out(bytes, '\0');
   for (size_t have = 0; have < bytes;) {
-    pollfd ready{socket, POLLIN, 0};
-    if (poll(&ready, 1, static_cast<int>(std::max<int64_t>((until - boottime_now()).ms(), 0))) == 0)
-      return fail(ErrorCode::timeout, "it does not answer");
+    if (!wait_ready(socket, POLLIN, until)) return fail(ErrorCode::timeout, "it does not answer");
     Message message(out.data() + have, bytes - have);
     const ssize_t got = recvmsg(socket, &message.header, MSG_CMSG_CLOEXEC | MSG_DONTWAIT);
     if (got < 0 && (errno == EINTR || errno == EAGAIN)) continue;
@@ -83,10 +82,28 @@ Result<std::string> receive_exactly(int socket, size_t bytes, Instant until, Des
     if (const cmsghdr* rights = CMSG_FIRSTHDR(&message.header); rights && rights->cmsg_type == SCM_RIGHTS) {
       int fd = -1;
       memcpy(&fd, CMSG_DATA(rights), sizeof fd);
-      *descriptor = Descriptor(fd);
+      Descriptor received(fd);
+      if (descriptor != nullptr) *descriptor = std::move(received);
     }
   }
   return out;
+}
+
+Result<std::pair<Descriptor, Descriptor>> socket_pair() {
+  std::array<int, 2> ends{};
+  if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) != 0)
+    return fail(ErrorCode::io, "Cannot create a socket pair", errno);
+  return std::pair(Descriptor(ends[0]), Descriptor(ends[1]));
+}
+
+bool wait_ready(int fd, short events, Instant deadline) {
+  while (true) {
+    const int64_t ns = std::max<int64_t>((deadline - boottime_now()).ns, 0);
+    const timespec timeout{ns / 1'000'000'000, ns % 1'000'000'000};
+    pollfd wanted{fd, events, 0};
+    const int ready = ppoll(&wanted, 1, &timeout, nullptr);
+    if (ready >= 0 || errno != EINTR) return ready != 0;
+  }
 }
 
 }  // namespace holdfast

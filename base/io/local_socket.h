@@ -44,4 +44,9 @@ Status send_descriptor(int socket, char byte, int descriptor);
 // Exactly so many bytes; `descriptor` gets one that came with them. Errors: timeout, connection_lost.
 Result<std::string> receive_exactly(int socket, size_t bytes, Instant until, Descriptor* descriptor);
 
+// Returns two connected stream sockets.
+Result<std::pair<Descriptor, Descriptor>> socket_pair();
+// Waits for poll events or an error on `fd`. Returns false at the deadline.
+bool wait_ready(int fd, short events, Instant deadline);
+
 }  // namespace holdfast

@@ -11,6 +11,7 @@
 #include <optional>
 
 #include "base/bytes.h"
+#include "base/io/frame.h"
 #include "base/time/clock.h"
 #include "base/version.h"
 #include "iscsi/block/named_disks.h"
@@ -20,18 +21,6 @@ namespace holdfast::client {
 namespace {
 
 constexpr size_t frame_bytes_max = 64 << 20;  // a status of 64 nodes and 5000 resources is about 8 MiB
-
-// 0: the time is up.
-int wait_for(int fd, short events, Instant deadline) {
-  for (;;) {
-    int64_t left_ms = (deadline - boottime_now()).ms() + 1;
-    if (left_ms <= 0) return 0;
-    pollfd p{fd, events, 0};
-    int n = poll(&p, 1, static_cast<int>(std::min<int64_t>(left_ms, INT32_MAX)));
-    if (n < 0 && errno == EINTR) continue;
-    return n;
-  }
-}
 
 Error cannot_connect(const std::string& socket, int why) {
   std::string name = "the cluster service on " + socket;
@@ -76,50 +65,23 @@ struct Client::Connection {
 
   Status send_frame(const std::string& payload, Instant deadline) {
     if (fd < 0) return fail(closed());
-    std::string frame(4, '\0');
-    put_le(as_u8(frame), payload.size(), 4);
-    frame += payload;
-    if (remote) {
-      Status sent = remote->write(frame, deadline);
-      if (!sent) drop();
-      return sent;
-    }
-    for (size_t done = 0; done < frame.size();) {
-      ssize_t n = ::send(fd, frame.data() + done, frame.size() - done, MSG_NOSIGNAL | MSG_DONTWAIT);
-      if (n >= 0) {
-        done += static_cast<size_t>(n);
-      } else if (errno == EAGAIN) {
-        if (wait_for(fd, POLLOUT, deadline) != 0) continue;
-        drop();
-        return fail(ErrorCode::timeout, "the cluster service does not take the request");
-      } else if (errno != EINTR) {
-        int why = errno;
-        drop();
-        return fail(ErrorCode::connection_lost, "the cluster service closed the connection", why);
-      }
-    }
-    return {};
+    const Status sent =
+        remote ? remote->write(make_frame(payload), deadline) : holdfast::send_frame(fd, payload, deadline);
+    if (sent) return {};
+    drop();
+    return fail(sent.error().code, "Cannot send a request to the " + service() + ": " + sent.error().text());
   }
 
   // On timeout what was received so far is kept.
   Result<api::Response> receive(Instant deadline) {
     for (;;) {
       if (fd < 0) return fail(closed());
-      if (received.size() >= 4) {
-        size_t size = get_le(as_u8(received), 4);
-        if (size > frame_bytes_max) {
-          drop();
-          return fail(ErrorCode::corrupt, "the answer claims " + std::to_string(size) + " bytes", 0,
-                      "is that socket really the cluster service's?");
-        }
-        if (received.size() >= 4 + size) {
-          api::Response response;
-          bool good = response.ParseFromArray(received.data() + 4, static_cast<int>(size));
-          received.erase(0, 4 + size);
-          if (good) return response;
-          drop();
-          return fail(ErrorCode::corrupt, "the cluster service's answer cannot be read");
-        }
+      if (const auto frame = take_frame(received, frame_bytes_max); !frame || *frame) {
+        if (api::Response response; frame && response.ParseFromString(**frame)) return response;
+        drop();
+        return fail(ErrorCode::corrupt,
+                    frame ? "the cluster service's answer cannot be read" : frame.error().message, 0,
+                    "is that socket really the cluster service's?");
       }
       char buffer[65536];
       if (remote) {
@@ -131,7 +93,7 @@ struct Client::Connection {
         if (got.error().code != ErrorCode::timeout) drop();
         return fail(got.error());
       }
-      if (wait_for(fd, POLLIN, deadline) == 0)
+      if (!wait_ready(fd, POLLIN, deadline))
         return fail(ErrorCode::timeout, "the cluster service did not answer in time");
       ssize_t n = ::recv(fd, buffer, sizeof buffer, MSG_DONTWAIT);
       if (n > 0) {

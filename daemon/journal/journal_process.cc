@@ -14,8 +14,8 @@
 #include <string>
 #include <utility>
 
+#include "base/io/frame.h"
 #include "journal/journal_file.h"
-#include "journal/journal_pipe.h"
 
 namespace holdfast {
 namespace {
@@ -101,7 +101,9 @@ void serve_journal(int socket, int changed) {
     }
     if (fds[0].revents == 0) continue;
     journal::Search search;
-    if (!read_message(socket, &search) || !write_message(socket, process.answer(search))) return;
+    const auto request = receive_frame(socket);
+    if (!request || !search.ParseFromString(*request)) return;
+    if (!send_frame(socket, process.answer(search).SerializeAsString())) return;
   }
 }
 

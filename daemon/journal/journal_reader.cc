@@ -12,8 +12,8 @@
 
 #include <utility>
 
+#include "base/io/frame.h"
 #include "base/time/clock.h"
-#include "journal/journal_pipe.h"
 
 namespace holdfast {
 namespace {
@@ -21,7 +21,7 @@ namespace {
 constexpr Duration first_pause = Duration::seconds(10), longest_pause = Duration::seconds(3600);
 // One that lived longer did not end because of the journal's files.
 constexpr Duration fine_after = Duration::seconds(2 * 3600);
-constexpr int answer_within_ms = 60'000;  // journald may have much to write down before
+constexpr Duration answer_timeout = Duration::seconds(60);  // journald may have much to write down before
 
 Result<pid_t> spawn_process(int socket, int changed) {
   // Not by that name: who looks for holdfastd means the service.
@@ -85,12 +85,10 @@ Result<std::string> JournalReader::newest_from(const std::string& node) {
 Result<journal::Found> JournalReader::ask(const journal::Search& search) {
   if (process_ == 0) HOLDFAST_CHECK(start());
   journal::Found found;
-  Status told = write_message(socket_, search);
-  pollfd answer{socket_, POLLIN, 0};
-  if (told && poll(&answer, 1, answer_within_ms) == 0)
-    told = fail(ErrorCode::timeout, "nothing was found in the journal within a minute");
-  if (told) told = read_message(socket_, &found);
-  if (!told) {
+  const auto answer = send_frame(socket_, search.SerializeAsString()).and_then([this] {
+    return receive_frame(socket_, boottime_now() + answer_timeout);
+  });
+  if (!answer || !found.ParseFromString(*answer)) {
     if (boottime_now() - started_at_ > fine_after) pause_.start_anew();
     return rest("the process that reads the journal " + end(),
                 "'journalctl --verify' names the file that is damaged; it may be moved away");

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/bytes.h"
+#include "base/io/frame.h"
 #include "base/io/local_socket.h"
 
 namespace holdfast::monitor {
@@ -35,15 +36,7 @@ Status FrameSocket::receive() {
 }
 
 Result<std::optional<std::string>> FrameSocket::next() {
-  if (in_.size() < 4) return std::nullopt;
-  auto size = static_cast<uint32_t>(get_le(as_u8(in_), 4));
-  if (size > frame_size_max)
-    return fail(ErrorCode::corrupt,
-                "a frame of " + std::to_string(size) + " bytes is beyond the limit of 16 MiB");
-  if (in_.size() < 4 + size_t{size}) return std::nullopt;
-  std::string message = in_.substr(4, size);
-  in_.erase(0, 4 + size_t{size});
-  return message;
+  return take_frame(in_, frame_size_max);
 }
 
 void FrameSocket::replace(int fd) {
@@ -56,10 +49,7 @@ void FrameSocket::replace(int fd) {
 }
 
 Status FrameSocket::send(const std::string& message, int descriptor) {
-  uint8_t header[4];
-  put_le(header, message.size(), 4);
-  out_.append(reinterpret_cast<char*>(header), 4);
-  out_ += message;
+  out_ += make_frame(message);
   if (descriptor >= 0) {
     HOLDFAST_CHECK(send_descriptor(fd_, out_[sent_], descriptor));
     ++sent_;

@@ -1,6 +1,7 @@
 #include "pki/enroll_client.h"
 
 #include "base/bytes.h"
+#include "base/io/frame.h"
 #include "base/time/clock.h"
 #include "pki/openssl.h"
 #include "pki/sealed_box.h"
@@ -26,9 +27,9 @@ Status check_server(const TlsClient& server, const Token& token) {
 }
 
 Result<std::string> receive(TlsClient& server, Instant deadline) {
-  std::string body(4, '\0');
-  HOLDFAST_CHECK(server.read_all(body.data(), 4, deadline));
-  size_t size = get_le(as_u8(body), 4);
+  std::string body(frame_prefix_bytes, '\0');
+  HOLDFAST_CHECK(server.read_all(body.data(), body.size(), deadline));
+  size_t size = frame_length(body);
   if (size > enroll_bytes_max)
     return fail(ErrorCode::corrupt, server.address() + " sent an answer that is too long");
   body.resize(size);
@@ -45,10 +46,7 @@ Result<EnrollAnswer> enroll_at(const std::string& address, const Token& token, c
   request.set_node(static_cast<uint32_t>(token.node.value));
   request.set_secret(token.secret);
   request.set_csr_pem(csr_pem);
-  std::string frame(4, '\0');
-  request.AppendToString(&frame);
-  put_le(as_u8(frame), frame.size() - 4, 4);
-  HOLDFAST_CHECK(server.write(frame, deadline));
+  HOLDFAST_CHECK(server.write(make_frame(request.SerializeAsString()), deadline));
   HOLDFAST_TRY(std::string body, receive(server, deadline));
   return check_enroll_answer(token, csr_pem, body);
 }

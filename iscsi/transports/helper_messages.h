@@ -141,10 +141,6 @@ inline Capabilities get_capabilities(FrameReader& in) {
   return c;
 }
 
-// Blocking, for the helper's end: one whole frame. False at the end of the connection.
-bool send_frame(int fd, const std::string& frame);
-bool receive_frame(int fd, std::string& frame);
-
 // Serves the LUN that the first frame names, until the other end closes. In helper_server.cc.
 void serve_helper(int fd);
 

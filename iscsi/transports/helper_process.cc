@@ -9,6 +9,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/io/frame.h"
 #include "iscsi/scsi/deadline.h"
 #include "iscsi/transports/helper_messages.h"
 #include "iscsi/transports/helper_spawner.h"
@@ -82,9 +83,10 @@ class HelperLun : public Lun {
     HOLDFAST_TRY([[maybe_unused]] std::string nothing, call(what, arguments, limit));
     return {};
   }
-  enum class Moved : uint8_t { all, timeout, broken };
-  Moved move(bool out, char* data, size_t size, const Deadline& deadline);
-  Moved exchange(const std::string& frame, std::string& reply, const Deadline& deadline);
+  Result<std::string> exchange(const std::string& request, Instant deadline) {
+    HOLDFAST_CHECK(send_frame(fd_, request, deadline));
+    return receive_frame(fd_, deadline);
+  }
 
   const Attachment attachment_;
   const std::string name_;
@@ -102,12 +104,9 @@ Result<Deadline> HelperLun::start(Duration limit) {
     return fail(ErrorCode::unreachable,
                 "The helper process for LUN " + name_ + " does not start: " + why.text());
   };
-  int ends[2];
-  if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
-    return fail(ErrorCode::internal, "The helper process for LUN " + name_ + " gets no socket", errno);
-  fd_ = ends[0];
-  const Status ordered = order_helper(ends[1]);
-  ::close(ends[1]);
+  HOLDFAST_TRY(auto ends, socket_pair());
+  fd_ = ends.first.release();
+  const Status ordered = order_helper(Descriptor(ends.second.release()).get());
   if (!ordered) return not_started(ordered.error());
   const Deadline deadline(limit);
   if (const auto came = receive_exactly(fd_, 1, now() + limit, &helper_); !came) {
@@ -116,7 +115,7 @@ Result<Deadline> HelperLun::start(Duration limit) {
   }
   FrameWriter which;
   put(which, attachment_);
-  if (std::string nothing; exchange(which.take(), nothing, deadline) != Moved::all)
+  if (!exchange(which.take(), now() + deadline.left()))
     return not_started({ErrorCode::timeout, 0, "it does not answer", ""});
   return deadline;
 }
@@ -128,35 +127,6 @@ void HelperLun::close() {
   if (helper_.get() >= 0) kill_helper(std::exchange(helper_, Descriptor()));
 }
 
-HelperLun::Moved HelperLun::move(bool out, char* data, size_t size, const Deadline& deadline) {
-  while (size > 0) {
-    pollfd p{fd_, static_cast<short>(out ? POLLOUT : POLLIN), 0};
-    timespec limit = deadline.left_timespec();
-    int ready = ppoll(&p, 1, &limit, nullptr);
-    if (ready < 0 && errno != EINTR) return Moved::broken;
-    if (ready == 0) return Moved::timeout;
-    if (ready < 0) continue;
-    ssize_t moved =
-        out ? send(fd_, data, size, MSG_NOSIGNAL | MSG_DONTWAIT) : recv(fd_, data, size, MSG_DONTWAIT);
-    if (moved < 0 && (errno == EAGAIN || errno == EINTR)) continue;
-    if (moved <= 0) return Moved::broken;
-    data += moved;
-    size -= static_cast<size_t>(moved);
-  }
-  return Moved::all;
-}
-
-HelperLun::Moved HelperLun::exchange(const std::string& frame, std::string& reply, const Deadline& deadline) {
-  uint8_t size[8];
-  put_le(size, frame.size(), 8);
-  Moved done = move(true, reinterpret_cast<char*>(size), sizeof size, deadline);
-  if (done == Moved::all) done = move(true, const_cast<char*>(frame.data()), frame.size(), deadline);
-  if (done == Moved::all) done = move(false, reinterpret_cast<char*>(size), sizeof size, deadline);
-  if (done != Moved::all) return done;
-  reply.resize(get_le(size, 8));
-  return move(false, reply.data(), reply.size(), deadline);
-}
-
 Result<std::string> HelperLun::call(HelperCall what, const Arguments& arguments, Duration limit) {
   if (fd_ < 0 || (!open_ && what != HelperCall::open))
     return fail(ErrorCode::unreachable, "No session to LUN " + name_ + " is open");
@@ -164,14 +134,14 @@ Result<std::string> HelperLun::call(HelperCall what, const Arguments& arguments,
   request.number(static_cast<uint64_t>(what)).number(static_cast<uint64_t>(limit.ns));
   for (uint64_t value : arguments.n) request.number(value);
   request.text(arguments.data);
-  std::string reply;
-  if (Moved done = exchange(request.take(), reply, Deadline(limit + grace)); done != Moved::all) {
+  const auto reply = exchange(request.take(), now() + limit + grace);
+  if (!reply) {
     close();
-    if (done == Moved::timeout)
+    if (reply.error().code == ErrorCode::timeout)
       return fail(ErrorCode::timeout, "LUN " + name_ + " keeps its helper process hanging; it was abandoned");
     return fail(ErrorCode::connection_lost, "The helper process of LUN " + name_ + " ended");
   }
-  FrameReader in(reply);
+  FrameReader in(*reply);
   bool ok = in.number() != 0;
   open_ = in.number() != 0;
   size_bytes_ = in.number();

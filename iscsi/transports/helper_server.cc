@@ -4,32 +4,11 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "base/io/frame.h"
 #include "iscsi/transports/helper_messages.h"
 
 namespace holdfast::scsi {
 namespace {
-
-bool send_all(int fd, const char* data, size_t size) {
-  while (size > 0) {
-    ssize_t sent = send(fd, data, size, MSG_NOSIGNAL);
-    if (sent < 0 && errno == EINTR) continue;
-    if (sent <= 0) return false;
-    data += sent;
-    size -= static_cast<size_t>(sent);
-  }
-  return true;
-}
-
-bool receive_all(int fd, char* data, size_t size) {
-  while (size > 0) {
-    ssize_t got = recv(fd, data, size, 0);
-    if (got < 0 && errno == EINTR) continue;
-    if (got <= 0) return false;
-    data += got;
-    size -= static_cast<size_t>(got);
-  }
-  return true;
-}
 
 struct Answer {
   FrameWriter values;
@@ -124,28 +103,15 @@ void answer(HelperCall call, FrameReader& in, Lun& lun, Answer& out) {
 
 }  // namespace
 
-bool send_frame(int fd, const std::string& frame) {
-  uint8_t size[8];
-  put_le(size, frame.size(), 8);
-  return send_all(fd, reinterpret_cast<char*>(size), sizeof size) && send_all(fd, frame.data(), frame.size());
-}
-
-bool receive_frame(int fd, std::string& frame) {
-  uint8_t size[8];
-  if (!receive_all(fd, reinterpret_cast<char*>(size), sizeof size)) return false;
-  frame.resize(get_le(size, 8));
-  return receive_all(fd, frame.data(), frame.size());
-}
-
 void serve_helper(int fd) {
-  std::string frame;
-  if (!receive_frame(fd, frame)) return;
-  FrameReader which(frame);
+  const auto attachment = receive_frame(fd);
+  if (!attachment) return;
+  FrameReader which(*attachment);
   const std::unique_ptr<Lun> made = make_lun(get_attachment(which));
   Lun& lun = *made;
   if (!send_frame(fd, {})) return;
-  while (receive_frame(fd, frame)) {
-    FrameReader in(frame);
+  while (const auto frame = receive_frame(fd)) {
+    FrameReader in(*frame);
     auto call = static_cast<HelperCall>(in.number());
     Answer out;
     answer(call, in, lun, out);

@@ -5,6 +5,7 @@
 #include <sys/socket.h>
 
 #include "base/bytes.h"
+#include "base/io/frame.h"
 #include "base/text/utf8.h"
 #include "proto/monitor.pb.h"
 
@@ -46,10 +47,7 @@ std::string frame_of(const std::string& resource, const std::string& call) {
   FromMonitor message;
   message.mutable_culprit()->set_resource(to_utf8(resource));
   message.mutable_culprit()->set_call(call);
-  std::string frame(4, '\0');
-  message.AppendToString(&frame);
-  put_le(as_u8(frame), frame.size() - 4, 4);
-  return frame;
+  return make_frame(message.SerializeAsString());
 }
 
 }  // namespace

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/io/frame.h"
 #include "base/text/utf8.h"
 #include "model/database/refusal.h"
 #include "service/api/accounts.h"
@@ -76,7 +77,7 @@ class ApiSocket::Impl : public std::enable_shared_from_this<Impl> {
  public:
   struct Client {
     std::shared_ptr<ApiStream> stream;
-    std::string head = std::string(4, '\0'), body;
+    std::string head = std::string(frame_prefix_bytes, '\0'), body;
     std::deque<std::string> queue;
     size_t queued = 0;
     uint64_t dropped = 0;
@@ -153,11 +154,7 @@ class ApiSocket::Impl : public std::enable_shared_from_this<Impl> {
     if (user_full)
       response =
           refusal(c.question, "user " + c.account.user + " has not read the answers to other questions");
-    std::string frame(4, '\0');
-    put_le(as_u8(frame), response.size(), 4);
-    frame += response;
-    c.queued += frame.size();
-    c.queue.push_back(std::move(frame));
+    c.queued += c.queue.emplace_back(make_frame(response)).size();
     if (!c.writing) write(id, it->second);
     if (!is_event) answered(id, it->second);
   }
@@ -255,17 +252,18 @@ class ApiSocket::Impl : public std::enable_shared_from_this<Impl> {
   }
 
   void read(uint64_t id, const std::shared_ptr<Client>& client) {
-    client->stream->read(client->head.data(), 4, [self = shared_from_this(), id, client](bool good) {
-      if (self->stopped_) return;
-      const size_t size = get_le(as_u8(client->head), 4);
-      if (!good || size > skipped_bytes_max) return self->close(id);
-      const size_t most = client->account.administrator ? request_bytes_max : reader_request_bytes_max;
-      if (size > most) return self->refuse_size(id, client, size, most);
-      client->body.resize(size);
-      client->stream->read(client->body.data(), size, [self, id, client](bool whole) {
-        if (!self->stopped_) whole ? self->take(id, client) : self->close(id);
-      });
-    });
+    client->stream->read(
+        client->head.data(), frame_prefix_bytes, [self = shared_from_this(), id, client](bool good) {
+          if (self->stopped_) return;
+          const size_t size = frame_length(client->head);
+          if (!good || size > skipped_bytes_max) return self->close(id);
+          const size_t most = client->account.administrator ? request_bytes_max : reader_request_bytes_max;
+          if (size > most) return self->refuse_size(id, client, size, most);
+          client->body.resize(size);
+          client->stream->read(client->body.data(), size, [self, id, client](bool whole) {
+            if (!self->stopped_) whole ? self->take(id, client) : self->close(id);
+          });
+        });
   }
 
   // Who has not sent all of it does not read an answer yet.

@@ -19,6 +19,7 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/io/file_io.h"
+#include "base/io/frame.h"
 #include "base/process/doomed.h"
 #include "base/time/clock.h"
 #include "service/monitors/spawn.h"
@@ -42,7 +43,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
     asio::async_read(socket_, asio::buffer(head_),
                      [self = shared_from_this()](asio::error_code error, size_t) {
                        if (self->closed_) return;
-                       const size_t size = get_le(self->head_, sizeof self->head_);
+                       const size_t size = frame_length(self->head_);
                        if (error || size > monitor_frame_bytes_max) return self->hung_up_();
                        self->body_.resize(size);
                        self->read_body();
@@ -50,10 +51,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   }
 
   void send(const monitor::ToMonitor& message) {
-    std::string frame(sizeof head_, '\0');
-    message.AppendToString(&frame);
-    put_le(as_u8(frame), frame.size() - sizeof head_, sizeof head_);
-    queue_.push_back(std::move(frame));
+    queue_.push_back(make_frame(message.SerializeAsString()));
     if (!writing_) write();
   }
 
@@ -90,7 +88,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   const std::function<void(const monitor::FromMonitor&)> heard_;
   const std::function<void()> hung_up_;
   bool closed_ = false, writing_ = false;
-  uint8_t head_[4];
+  std::string head_ = std::string(frame_prefix_bytes, '\0');
   std::string body_;
   std::deque<std::string> queue_;
 };

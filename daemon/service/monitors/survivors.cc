@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/io/frame.h"
 #include "base/time/clock.h"
 #include "base/time/lifetimes.h"
 #include "base/version.h"
@@ -17,10 +18,8 @@ namespace {
 Result<Survivor> hear(Descriptor socket, const std::string& folder, Instant until) {
   Survivor out;
   out.socket = std::move(socket);
-  HOLDFAST_TRY(const std::string head, receive_exactly(out.socket.get(), 4, until, &out.gates));
-  const size_t size = get_le(as_u8(head), head.size());
-  if (size > monitor_frame_bytes_max) return fail(ErrorCode::corrupt, "its answer is too long");
-  HOLDFAST_TRY(const std::string body, receive_exactly(out.socket.get(), size, until, &out.gates));
+  HOLDFAST_TRY(const std::string body,
+               receive_frame(out.socket.get(), until, monitor_frame_bytes_max, &out.gates));
   if (!out.handover.ParseFromString(body) || out.handover.hello().state_dir() != folder)
     return fail(ErrorCode::corrupt, "its answer makes no sense");
   const monitor::Hello& hello = out.handover.hello();

@@ -8,6 +8,7 @@
 #include <asio/write.hpp>
 
 #include "base/bytes.h"
+#include "base/io/frame.h"
 #include "proto/api.pb.h"
 #include "service/transport/wire/api_stream.h"
 
@@ -85,10 +86,7 @@ std::string api_refusal(const Verdict& verdict) {
                                            : away ? ErrorCode::unreachable
                                                   : ErrorCode::permission));
   response.set_message(verdict.text);
-  std::string frame(4, '\0');
-  response.AppendToString(&frame);
-  put_le(as_u8(frame), frame.size() - 4, 4);
-  return frame;
+  return make_frame(response.SerializeAsString());
 }
 
 void end_unwelcome_api_clients(Context& context) {

@@ -4,6 +4,7 @@
 #include <asio/write.hpp>
 
 #include "base/bytes.h"
+#include "base/io/frame.h"
 #include "pki/enroll.h"
 
 namespace holdfast::transport {
@@ -37,11 +38,11 @@ class Enrollment : public std::enable_shared_from_this<Enrollment> {
     timer_.async_wait([weak = weak_from_this()](const asio::error_code& error) {
       if (auto self = weak.lock(); self && !error) self->close();
     });
-    bytes_.resize(4);
+    bytes_.resize(frame_prefix_bytes);
     asio::async_read(*stream_, asio::buffer(bytes_),
                      [self = shared_from_this()](const asio::error_code& error, size_t) {
                        if (error) return;
-                       size_t size = get_le(as_u8(self->bytes_), 4);
+                       size_t size = frame_length(self->bytes_);
                        if (size > request_bytes_max) return self->close();
                        self->bytes_.resize(size);
                        self->read_request();
@@ -88,10 +89,7 @@ class Enrollment : public std::enable_shared_from_this<Enrollment> {
       reply.set_error(static_cast<uint32_t>(result.error().code));
       reply.set_message(result.error().text());
     }
-    std::string body = reply.SerializeAsString();
-    bytes_.assign(4, '\0');
-    put_le(as_u8(bytes_), body.size(), 4);
-    bytes_ += body;
+    bytes_ = make_frame(reply.SerializeAsString());
     asio::async_write(*stream_, asio::buffer(bytes_),
                       [self = shared_from_this()](const asio::error_code& error, size_t) {
                         if (error) return;
