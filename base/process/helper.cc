@@ -9,12 +9,16 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <sys/ioctl.h>
 #include <algorithm>
 #include <array>
 #include <atomic>
+#include <cstring>
 #include <memory>
 
+#include "base/io/file_io.h"
 #include "base/io/local_socket.h"
+#include "base/process/child.h"
 #include "base/process/process.h"
 #include "base/threads/thread_pool.h"
 #include "base/time/clock.h"
@@ -52,21 +56,16 @@ class Helper {
     std::atomic<int> error = 0;
   };
 
-  static int become(void* shared) {
-    Birth& birth = *static_cast<Birth*>(shared);
+  static int become(Birth& birth) {
     birth.pid = static_cast<pid_t>(syscall(SYS_getpid));
     sem_post(&birth.known);
     reset_signals();
-    _exit(birth.work() & 0xff);
+    return birth.work() & 0xff;
   }
 
   // Returns when the child has executed a program, or has ended.
   static void give_birth(Birth& birth) {
-    sigset_t all;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, nullptr);  // no handler of the parent must run in the child
-    alignas(16) std::array<char, size_t{512} * 1024> stack;
-    const pid_t pid = clone(become, stack.data() + stack.size(), sharing | SIGCHLD, &birth);
+    const pid_t pid = clone_child([&birth] { return become(birth); }, sharing);
     birth.error = errno;
     birth.pid = pid;
     sem_post(&birth.known);
@@ -79,7 +78,7 @@ class Helper {
 enum class Waited { ended, late, cancelled };
 
 // Waits until the child ended (`status` is set) or the deadline passed; reads `pipe_fd` meanwhile.
-Waited wait_until(pid_t pid, int pipe_fd, Instant deadline, const GoOn& go_on, std::string* output,
+Waited wait_until(pid_t pid, int pipe_fd, Instant deadline, const GoOn& go_on, const OutputSink& output,
                   int* status) {
   bool open_pipe = pipe_fd >= 0;
   int nap_ms = 1;  // without a pipe (its end may be kept by grandchildren) the child is polled
@@ -96,8 +95,8 @@ Waited wait_until(pid_t pid, int pipe_fd, Instant deadline, const GoOn& go_on, s
     ssize_t n = read(pipe_fd, chunk, sizeof chunk);
     if (n <= 0) {
       open_pipe = false;
-    } else if (output != nullptr && output->size() < 16384) {
-      output->append(chunk, static_cast<size_t>(n));
+    } else {
+      output({chunk, static_cast<size_t>(n)});
     }
   }
 }
@@ -129,6 +128,24 @@ Result<int> await_helper(pid_t pid, Duration limit, const std::string& what, con
     return fail(ErrorCode::internal,
                 "the helper for " + what + " was killed by signal " + std::to_string(WTERMSIG(status)));
   return WEXITSTATUS(status);
+}
+
+// A thread that acts for a user has only the effective ids of that user. The program must not regain the
+// others.
+bool drop_other_ids() {
+  const uid_t user = geteuid();
+  const gid_t group = getegid();
+  return user == getuid() ||
+         (syscall(SYS_setresgid, group, group, group) == 0 && syscall(SYS_setresuid, user, user, user) == 0);
+}
+
+// A file in memory, so that writing never waits for the program.
+Result<Descriptor> open_input(const std::string& text) {
+  Descriptor file(text.empty() ? open("/dev/null", O_RDWR | O_CLOEXEC) : memfd_create("input", MFD_CLOEXEC));
+  if (file.get() < 0) return file_error("open", "the input of a program");
+  HOLDFAST_CHECK(write_all(file.get(), text, "the input of a program"));
+  lseek(file.get(), 0, SEEK_SET);
+  return file;
 }
 
 // A helper that gets stuck must not keep the service's socket or a lock file open.
@@ -165,47 +182,55 @@ Result<int> run_in_helper(const std::function<int()>& work, Duration limit, cons
 }
 
 Result<int> run_in_copy(const std::function<int()>& work, Duration limit, const std::string& what) {
-  const pid_t pid = fork();
-  if (pid < 0) return fail(ErrorCode::internal, "cannot start a helper process for " + what, errno);
-  if (pid == 0) {
+  const pid_t pid = fork_child([&work] {
     close_inherited();
     reset_signals();
-    _exit(work() & 0xff);
-  }
+    return work();
+  });
+  if (pid < 0) return fail(ErrorCode::internal, "cannot start a helper process for " + what, errno);
   return await_helper(pid, limit, what, {});
 }
 
-Result<ProgramOutcome> run_program(const std::vector<std::string>& argv, Duration limit, const GoOn& go_on) {
+Result<ProgramOutcome> run_program(const std::vector<std::string>& argv, Duration limit, const GoOn& go_on,
+                                   const ProgramOptions& options) {
+  HOLDFAST_TRY(const Descriptor input, open_input(options.input));
   std::array<int, 2> ends{};
   if (argv.empty() || pipe2(ends.data(), O_CLOEXEC) != 0)
     return fail(ErrorCode::internal, "cannot make a pipe for a program", errno);
   const Descriptor output(ends[0]);
-  std::vector<char*> args;
-  for (const auto& a : argv) args.push_back(const_cast<char*>(a.c_str()));
-  args.push_back(nullptr);
+  const auto arguments = c_strings(argv), environment = c_strings(options.environment);
   const Helper helper([&] {
-    dup2(open("/dev/null", O_RDWR), 0);
+    dup2(input.get(), 0);
     dup2(ends[1], 1);
     dup2(ends[1], 2);
     close_inherited();
-    execvp(args[0], args.data());
-    return errno == ENOENT ? 127 : 126;
+    if (drop_other_ids())
+      execvpe(arguments[0], arguments.data(), options.environment.empty() ? environ : environment.data());
+    if (errno == ENOENT) return 127;
+    const std::string_view cause = strerrordesc_np(errno);
+    (void)!write(2, cause.data(), cause.size());
+    return 126;
   });
   close(ends[1]);  // the child has descriptors of its own
   if (helper.pid() < 0) return fail(ErrorCode::internal, "cannot start " + argv[0], helper.error());
+
   ProgramOutcome outcome;
+  const OutputSink collect = [&](std::string_view part) {
+    if (outcome.output.size() < 16384) outcome.output += part;
+    if (options.on_output) options.on_output(part);
+  };
   int status = 0;
-  if (auto how =
-          wait_until(helper.pid(), output.get(), boottime_now() + limit, go_on, &outcome.output, &status);
+  if (auto how = wait_until(helper.pid(), output.get(), boottime_now() + limit, go_on, collect, &status);
       how != Waited::ended)
     return not_ended(how, helper.pid(), limit, argv[0]);
-  // What it wrote just before it ended.
-  fcntl(output.get(), F_SETFL, O_NONBLOCK);
-  char chunk[4096];
-  for (ssize_t n; outcome.output.size() < 16384 && (n = read(output.get(), chunk, sizeof chunk)) > 0;)
-    outcome.output.append(chunk, static_cast<size_t>(n));
+  // Read only what is in the pipe now: a process that the program left behind may write for ever.
+  int pending = 0;
+  ioctl(output.get(), FIONREAD, &pending);
+  if (std::string rest(pending, '\0'); pending > 0 && read(output.get(), rest.data(), rest.size()) == pending)
+    collect(rest);
+  outcome.output.resize(std::min<size_t>(outcome.output.size(), 16384));
   outcome.exit_code = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
-  if (outcome.exit_code == 127)
+  if (outcome.exit_code == 127 && outcome.output.empty())
     return fail(ErrorCode::not_found, "the program " + argv[0] + " is not installed");
   return outcome;
 }

@@ -78,6 +78,12 @@ class SharedWithHelper {
   const uint64_t left_before_ = helpers_left_behind();
 };
 
+using OutputSink = std::function<void(std::string_view)>;
+struct ProgramOptions {
+  std::vector<std::string> environment;  // inherited if empty
+  std::string input;
+  OutputSink on_output;  // receives all output as it arrives
+};
 struct ProgramOutcome {
   int exit_code = 0;   // 128 + signal when killed
   std::string output;  // stdout and stderr together, cut at 16 KiB
@@ -85,6 +91,6 @@ struct ProgramOutcome {
 // Runs a program (argv[0] is looked up in PATH) with a deadline; the error is `not_found` when it cannot be
 // executed.
 Result<ProgramOutcome> run_program(const std::vector<std::string>& argv, Duration limit,
-                                   const GoOn& go_on = {});
+                                   const GoOn& go_on = {}, const ProgramOptions& options = {});
 
 }  // namespace holdfast

@@ -1,9 +1,8 @@
 #include "journal/journal_file.h"
+#include "base/process/process.h"
 
 #include <fcntl.h>
-#include <spawn.h>
 #include <sys/uio.h>
-#include <sys/wait.h>
 #include <systemd/sd-journal.h>
 #include <systemd/sd-login.h>
 #include <time.h>
@@ -117,14 +116,8 @@ bool is_there(const std::string& cursor) {
 
 // Waits until journald has written down all that it was sent.
 void synchronise() {
-  const char* argv[] = {"journalctl", "--sync", nullptr};
-  posix_spawn_file_actions_t actions;
-  posix_spawn_file_actions_init(&actions);
-  for (int fd : {0, 1, 2}) posix_spawn_file_actions_addopen(&actions, fd, "/dev/null", O_RDWR, 0);
-  pid_t pid = 0;
-  const int code = posix_spawnp(&pid, argv[0], &actions, nullptr, const_cast<char**>(argv), environ);
-  posix_spawn_file_actions_destroy(&actions);
-  if (code == 0) waitpid(pid, nullptr, 0);
+  // After a failure, the search only sees fewer of the newest entries.
+  (void)run_program({"journalctl", "--sync"}, Duration::seconds(55));
 }
 
 Status send(const std::vector<std::string>& fields) {

@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <spawn.h>
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
@@ -13,6 +12,7 @@
 #include <utility>
 
 #include "base/io/frame.h"
+#include "base/process/child.h"
 #include "base/time/clock.h"
 
 namespace holdfast {
@@ -22,29 +22,6 @@ constexpr Duration first_pause = Duration::seconds(10), longest_pause = Duration
 // One that lived longer did not end because of the journal's files.
 constexpr Duration fine_after = Duration::seconds(2 * 3600);
 constexpr Duration answer_timeout = Duration::seconds(60);  // journald may have much to write down before
-
-Result<pid_t> spawn_process(int socket, int changed) {
-  // Not by that name: who looks for holdfastd means the service.
-  const char* argv[] = {"holdfast-journal", "--read-journal", nullptr};
-  posix_spawn_file_actions_t actions;
-  posix_spawn_file_actions_init(&actions);
-  posix_spawn_file_actions_adddup2(&actions, socket, 0);
-  posix_spawn_file_actions_adddup2(&actions, changed, 1);
-  posix_spawn_file_actions_addclosefrom_np(&actions, 3);
-  posix_spawnattr_t attributes;
-  posix_spawnattr_init(&attributes);
-  sigset_t none;
-  sigemptyset(&none);
-  posix_spawnattr_setsigmask(&attributes, &none);
-  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
-  pid_t pid = 0;
-  const int code =
-      posix_spawn(&pid, "/proc/self/exe", &actions, &attributes, const_cast<char**>(argv), environ);
-  posix_spawnattr_destroy(&attributes);
-  posix_spawn_file_actions_destroy(&actions);
-  if (code != 0) return fail(ErrorCode::io, "the process that reads the journal cannot be started", code);
-  return pid;
-}
 
 }  // namespace
 
@@ -104,16 +81,12 @@ Result<journal::Found> JournalReader::ask(const journal::Search& search) {
 
 Status JournalReader::start() {
   if (boottime_now() < start_at_) return last_;
-  int pair[2];
-  if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0)
-    return fail(ErrorCode::io, "cannot make a socket pair", errno);
-  auto started = spawn_process(pair[1], changed_);
-  close(pair[1]);
-  if (!started) {
-    close(pair[0]);
-    return rest(started.error().text(), "");
-  }
-  socket_ = pair[0];
+  HOLDFAST_TRY(auto ends, socket_pair());
+  // The process has its own name, because a search for holdfastd must find only the service.
+  const auto started = start_program("/proc/self/exe", {"holdfast-journal", "--read-journal"},
+                                     {ends.second.get(), changed_, 2});
+  if (!started) return rest(started.error().text(), "");
+  socket_ = ends.first.release();
   process_ = *started;
   started_at_ = boottime_now();
   return {};

@@ -14,6 +14,7 @@
 #include <future>
 #include <mutex>
 
+#include "base/process/child.h"
 #include "base/process/process.h"
 #include "base/threads/thread_pool.h"
 #include "base/time/clock.h"
@@ -37,13 +38,10 @@ struct Child {
   }
 };
 
-int run_helper(void* child) {
-  static_cast<const Child*>(child)->begin("holdfast-scsi");
-  const bool known = [] {
-    const Descriptor self(static_cast<int>(syscall(SYS_pidfd_open, getpid(), 0)));
-    return send_descriptor(own_socket, 'h', self.get()).has_value();
-  }();
-  if (known) serve_helper(own_socket);
+int run_helper(const Child& child) {
+  child.begin("holdfast-scsi");
+  reset_signals();
+  if (send_descriptor(own_socket, 'h', open_pidfd(getpid()).get())) serve_helper(own_socket);
   _exit(0);
 }
 
@@ -51,7 +49,6 @@ int run_helper(void* child) {
 [[noreturn]] void run_spawner(const Child& self) {
   self.begin("holdfast-spawn");
   reset_signals();
-  alignas(16) std::array<char, size_t{512} * 1024> stack;
   while (true) {
     pollfd order{own_socket, POLLIN, 0};
     if (poll(&order, 1, -1) < 0) continue;
@@ -59,7 +56,7 @@ int run_helper(void* child) {
     if (!receive_exactly(own_socket, 1, boottime_now(), &socket)) _exit(0);
     Child helper{self.parent, socket.get()};
     // Not its own child: helpers at work outlive a spawner that ends.
-    clone(run_helper, stack.data() + stack.size(), CLONE_PARENT | SIGCHLD, &helper);
+    clone_child([&helper] { return run_helper(helper); }, CLONE_PARENT);
   }
 }
 
@@ -100,8 +97,7 @@ class Spawner {
     const Descriptor its(ends[1]);
     const auto forked = std::make_shared<std::promise<int>>();
     parent_.post([forked, child = Child{getpid(), its.get()}] {
-      const pid_t pid = fork();
-      if (pid == 0) run_spawner(child);
+      const pid_t pid = fork_child([&child]() -> int { run_spawner(child); });
       forked->set_value(pid < 0 ? errno : 0);
     });
     if (const int error = forked->get_future().get(); error != 0)

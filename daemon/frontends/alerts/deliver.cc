@@ -1,11 +1,6 @@
 #include "frontends/alerts/deliver.h"
 
-#include <poll.h>
 #include <signal.h>
-#include <spawn.h>
-#include <sys/mman.h>
-#include <sys/syscall.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -15,6 +10,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/io/file_io.h"
+#include "base/process/process.h"
 #include "base/text/utf8.h"
 #include "frontends/alerts/mail.h"
 
@@ -35,61 +31,12 @@ struct Program {
 };
 
 // Not in the list of processes: an address may be a password.
-Status run(const Program& program) {
-  const int in = memfd_create("alert", MFD_CLOEXEC), out = memfd_create("answer", MFD_CLOEXEC);
-  const bool written =
-      write(in, program.input.data(), program.input.size()) == static_cast<ssize_t>(program.input.size());
-  lseek(in, 0, SEEK_SET);
-  posix_spawn_file_actions_t files;
-  posix_spawn_file_actions_init(&files);
-  posix_spawn_file_actions_adddup2(&files, in, 0);
-  posix_spawn_file_actions_adddup2(&files, out, 1);
-  posix_spawn_file_actions_adddup2(&files, out, 2);
-  // This program ignores SIGPIPE, and its child would; scripts count on it in their pipes.
-  posix_spawnattr_t how;
-  posix_spawnattr_init(&how);
-  sigset_t ordinary;
-  sigemptyset(&ordinary);
-  sigaddset(&ordinary, SIGPIPE);
-  posix_spawnattr_setsigdefault(&how, &ordinary);
-  posix_spawnattr_setflags(&how, POSIX_SPAWN_SETSIGDEF);
-  std::vector<char*> argv, environment;
-  for (const auto& word : program.argv) argv.push_back(const_cast<char*>(word.c_str()));
-  argv.push_back(nullptr);
-  std::vector<std::string> all = program.environment;
-  all.emplace_back("PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin");
-  for (const auto& entry : all) environment.push_back(const_cast<char*>(entry.c_str()));
-  environment.push_back(nullptr);
-  pid_t pid = 0;
-  const int failed =
-      written ? posix_spawnp(&pid, argv[0], &files, &how, argv.data(), environment.data()) : errno;
-  posix_spawnattr_destroy(&how);
-  posix_spawn_file_actions_destroy(&files);
-  close(in);
-  Status result;
-  if (failed == ENOENT) {
-    result = fail(ErrorCode::not_found, program.argv[0] + " is not installed on this node");
-  } else if (failed != 0) {
-    result = fail(ErrorCode::io, "cannot run " + program.argv[0], failed);
-  } else {
-    pollfd end{static_cast<int>(syscall(SYS_pidfd_open, pid, 0)), POLLIN, 0};
-    const bool ended = poll(&end, 1, static_cast<int>(limit.ms())) > 0;
-    if (!ended) kill(pid, SIGKILL);
-    int status = 0;
-    waitpid(pid, &status, 0);
-    close(end.fd);
-    std::string said(output_max, '\0');
-    const ssize_t size = pread(out, said.data(), said.size(), 0);
-    said.resize(size > 0 ? static_cast<size_t>(size) : 0);
-    said.erase(said.find_last_not_of('\n') + 1);
-    if (!ended)
-      result = fail(ErrorCode::timeout,
-                    program.argv[0] + " did not end within " + std::to_string(limit.ms() / 1000) + " s");
-    else if (!WIFEXITED(status) || WEXITSTATUS(status) != 0)
-      result = fail(ErrorCode::io, program.argv[0] + " failed: " + in_one_line(said));
-  }
-  close(out);
-  return result;
+Status run(Program program) {
+  program.environment.emplace_back("PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin");
+  HOLDFAST_TRY(auto outcome, run_program(program.argv, limit, {}, {program.environment, program.input}));
+  if (outcome.exit_code == 0) return {};
+  outcome.output.erase(outcome.output.find_last_not_of('\n') + 1);
+  return fail(ErrorCode::io, program.argv[0] + " failed: " + in_one_line(outcome.output, output_max));
 }
 
 constexpr const char* json_time = "%Y-%m-%dT%H:%M:%SZ";

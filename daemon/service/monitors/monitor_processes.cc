@@ -20,9 +20,9 @@
 #include "base/bytes.h"
 #include "base/io/file_io.h"
 #include "base/io/frame.h"
+#include "base/process/child.h"
 #include "base/process/doomed.h"
 #include "base/time/clock.h"
-#include "service/monitors/spawn.h"
 #include "service/monitors/state_folders.h"
 
 namespace holdfast {
@@ -213,22 +213,18 @@ Result<std::unique_ptr<MonitorProcess>> MonitorProcesses::start(
     mkdir(config.left_root.c_str(), 0700);
     mkdir(config.state_dir.c_str(), 0700);
   }
-  int pair[2];
-  if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0)
-    return fail(ErrorCode::io, "the resource monitor cannot be started: no socketpair", errno);
+  HOLDFAST_TRY(auto ends, socket_pair());
   std::vector<std::string> command = {program_, "--fd", "3"};
   if (!config.name.empty()) command.insert(command.end(), {"--name", config.name});
   if (!config.watchdog.empty())
     command.insert(command.end(), {config.watchdog_later ? "--watchdog-later" : "--watchdog", config.watchdog,
                                    std::to_string(config.watchdog_s)});
-  const auto pid = spawn_monitor(std::move(command), pair[1], config.gate_descriptor);
-  close(pair[1]);
-  if (!pid) {
-    close(pair[0]);
-    return fail(pid.error());
-  }
-  auto connection = std::make_shared<Connection>(io_, pair[0], std::move(heard), std::move(hung_up));
-  return std::make_unique<Child>(*pid, std::move(connection));
+  std::vector<int> descriptors{0, 1, 2, ends.second.get()};
+  if (config.gate_descriptor >= 0) descriptors.push_back(config.gate_descriptor);
+  HOLDFAST_TRY(const pid_t pid, start_program(program_, command, descriptors));
+  auto connection =
+      std::make_shared<Connection>(io_, ends.first.release(), std::move(heard), std::move(hung_up));
+  return std::make_unique<Child>(pid, std::move(connection));
 }
 
 std::unique_ptr<MonitorProcess> MonitorProcesses::adopt(

@@ -14,8 +14,8 @@
 #include <utility>
 
 #include "base/io/file_io.h"
+#include "base/process/child.h"
 #include "base/process/doomed.h"
-#include "service/monitors/spawn.h"
 
 namespace holdfast {
 namespace {
@@ -55,7 +55,7 @@ Result<LeftByFolder> run_sweep(const std::string& program, const std::vector<std
   std::vector<std::string> command = {program, "--sweep", "--patience",
                                       std::to_string(command_patience.ms() / 1000)};
   command.insert(command.end(), folders.begin(), folders.end());
-  HOLDFAST_TRY(const pid_t pid, spawn_monitor(std::move(command), -1, -1));
+  HOLDFAST_TRY(const pid_t pid, start_program(program, command, {0, 1, 2}));
   if (begun) begun(pid);
   int status = 0;
   const bool ended = end_child(pid, limit, &status);

@@ -7,6 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/io/frame.h"
+#include "base/process/child.h"
 #include "base/time/clock.h"
 #include "base/time/lifetimes.h"
 #include "base/version.h"
@@ -27,7 +28,7 @@ Result<Survivor> hear(Descriptor socket, const std::string& folder, Instant unti
     return fail(ErrorCode::version, "it is " + out.handover.software() + ", this service " + version_text());
   if (hello.gate_token() != 0 && out.gates.get() < 0)
     return fail(ErrorCode::io, "the grant of its write gates has not come along");
-  out.process = Descriptor(static_cast<int>(syscall(SYS_pidfd_open, out.handover.pid(), 0)));
+  out.process = open_pidfd(static_cast<pid_t>(out.handover.pid()));
   if (out.process.get() < 0) return fail(ErrorCode::not_found, "its process is gone", errno);
   return out;
 }

@@ -19,6 +19,7 @@
 #include <string_view>
 #include <thread>
 
+#include "base/process/child.h"
 #include "base/process/process.h"
 
 namespace holdfast::program {
@@ -78,13 +79,6 @@ std::vector<std::string> merged_environment(const ProgramSettings& settings, con
   return out;
 }
 
-std::vector<char*> pointers(const std::vector<std::string>& strings) {
-  std::vector<char*> out;
-  for (const auto& s : strings) out.push_back(const_cast<char*>(s.c_str()));
-  out.push_back(nullptr);
-  return out;
-}
-
 // One start, in memory that the child shares with the monitor until it has executed its program.
 struct Birth {
   char* const* argv;
@@ -95,11 +89,12 @@ struct Birth {
   int output_fd;
   int ends[2];  // of a socket: the monitor's, the child's
   // What failed.
-  const char* complaint = nullptr;
+  const char *complaint = nullptr, *object = nullptr;
   int error = 0;
 };
 
-[[noreturn]] void complain(Birth& birth, const char* what) {
+[[noreturn]] void complain(Birth& birth, const char* what, const char* object) {
+  birth.object = object;
   birth.error = errno;
   birth.complaint = what;
   _exit(127);
@@ -135,7 +130,7 @@ void take_ordinary_limits() {
 // meanwhile, 20 ms for each packet socket; and while it is frozen, nobody would notice that the monitor died.
 void keep_own_descriptors(Birth& birth) {
   if (close_range(std::max(birth.output_fd, birth.ends[1]) + 1, ~0U, CLOSE_RANGE_UNSHARE) != 0)
-    complain(birth, "cannot close the monitor's descriptors for");
+    complain(birth, "cannot close the monitor's descriptors for", birth.argv[0]);
   dup2(birth.output_fd, STDOUT_FILENO);
   dup2(birth.output_fd, STDERR_FILENO);
   dup2(birth.ends[1], STDIN_FILENO);
@@ -144,8 +139,7 @@ void keep_own_descriptors(Birth& birth) {
 
 // Runs in the child: system calls only, and none whose wrapper speaks to the other threads, as that of setuid
 // does.
-int become(void* shared) {
-  Birth& birth = *static_cast<Birth*>(shared);
+int become(Birth& birth) {
   keep_own_descriptors(birth);
   setsid();
   const auto pid = static_cast<pid_t>(syscall(SYS_getpid));
@@ -158,37 +152,16 @@ int become(void* shared) {
   dup2(open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO);
   if (birth.host_name != nullptr &&
       (unshare(CLONE_NEWUTS) != 0 || sethostname(birth.host_name, strlen(birth.host_name)) != 0))
-    complain(birth, "cannot take the host name");
+    complain(birth, "cannot take the host name", birth.host_name);
   if (const Account* account = birth.account;
       account != nullptr &&
       (syscall(SYS_setgroups, account->groups.size(), account->groups.data()) != 0 ||
        syscall(SYS_setgid, account->gid) != 0 || syscall(SYS_setuid, account->uid) != 0))
-    complain(birth, "cannot become the user");
-  if (chdir(birth.directory) != 0) complain(birth, "cannot enter the directory");
+    complain(birth, "cannot become the user", account->name.c_str());
+  if (chdir(birth.directory) != 0) complain(birth, "cannot enter the directory", birth.directory);
   reset_signals();
   execvpe(birth.argv[0], birth.argv, birth.environment);
-  complain(birth, "cannot execute");
-}
-
-// Returns when the child has executed its program, or has ended. A copy of the monitor's memory, most of it
-// locked, would take longer than all the rest when it runs hundreds of resources.
-pid_t give_birth(Birth& birth, size_t words) {
-  // execvpe() keeps the words of a script on its stack.
-  const size_t bytes = size_t{128} * 1024 + words * sizeof(char*);
-  // Not from the heap, whose pages are locked and never given back.
-  void* stack = mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_STACK, -1, 0);
-  if (stack == MAP_FAILED) return -1;
-  char* top = static_cast<char*>(stack) + bytes;
-  top -= reinterpret_cast<uintptr_t>(top) % 16;
-  sigset_t all, before;
-  sigfillset(&all);
-  pthread_sigmask(SIG_SETMASK, &all, &before);
-  const pid_t pid = clone(become, top, CLONE_VM | CLONE_VFORK | CLONE_FILES | SIGCHLD, &birth);
-  const int error = errno;
-  pthread_sigmask(SIG_SETMASK, &before, nullptr);
-  munmap(stack, bytes);
-  errno = error;
-  return pid;
+  complain(birth, "cannot execute", birth.argv[0]);
 }
 
 }  // namespace
@@ -200,7 +173,7 @@ Result<pid_t> spawn(const ProgramSettings& settings, int output_fd,
     HOLDFAST_TRY(account, look_up(settings.user));
   }
   auto environment = merged_environment(settings, account);
-  auto argv = pointers(settings.argv), envp = pointers(environment);
+  auto argv = c_strings(settings.argv), envp = c_strings(environment);
   const std::string directory = settings.directory.empty() ? "/" : settings.directory;
   Birth birth{argv.data(),
               envp.data(),
@@ -221,7 +194,10 @@ Result<pid_t> spawn(const ProgramSettings& settings, int output_fd,
     else
       kill(child, SIGKILL);
   });
-  const pid_t pid = give_birth(birth, argv.size());
+  // The memory is shared, because copying a large monitor takes longer than the rest of the start.
+  // execvpe() keeps the arguments of a script on its stack.
+  const pid_t pid = clone_child([&birth] { return become(birth); }, CLONE_VM | CLONE_VFORK | CLONE_FILES,
+                                argv.size() * sizeof(char*));
   const int clone_error = errno;
   close(birth.ends[1]);
   midwife.join();
@@ -230,13 +206,8 @@ Result<pid_t> spawn(const ProgramSettings& settings, int output_fd,
   if (prepared && birth.complaint == nullptr) return pid;
   waitpid(pid, nullptr, 0);
   if (!prepared) return fail(prepared.error());
-  const std::string what = birth.complaint;
-  const std::string object = what == "cannot become the user"       ? settings.user
-                             : what == "cannot enter the directory" ? directory
-                             : what == "cannot take the host name"  ? settings.host_name
-                                                                    : settings.argv[0];
-  return fail(birth.error == ENOENT ? ErrorCode::not_found : ErrorCode::permission, what + " " + object,
-              birth.error);
+  return fail(birth.error == ENOENT ? ErrorCode::not_found : ErrorCode::permission,
+              std::string(birth.complaint) + " " + birth.object, birth.error);
 }
 
 }  // namespace holdfast::program
