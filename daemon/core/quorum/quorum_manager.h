@@ -2,10 +2,10 @@
 // reservation (type 1, Write Exclusive) of the quorum LUN; the holder's key encodes the epoch. See
 // docs/protocols/quorum.md. Pure: it orders LunOps and is told their results.
 // Invariants:
-//   R1  the victim of a preempt is a key that was nominated (or older than the superblock), never one of the
-//   race. R2  a win is reported only after: reservation read back = ours, superblock durable, both read once
-//   more. R3  no I/O of a holder goes over a session that has not re-keyed to a new epoch. R4  a LUN that
-//   does not answer is never a conflict.
+//   R1  A preempt replaces a nominated key, or a key older than the superblock, never the key of a
+//   competitor. R2  A win is reported only after the reservation and the durable superblock have been read
+//   back. R3  The holder writes only through the session that registered the key of the present epoch. R4  A
+//   LUN that does not answer is never a conflict.
 #pragma once
 
 #include <functional>
@@ -103,6 +103,8 @@ class QuorumManager {
 
   // Begins to watch the LUN as an observer.
   void start(Instant now);
+  // Competes for the reservation, and calls on_arbitrated() exactly once. The request must name at least one
+  // predecessor, and a newer epoch than the view that the regroup started from.
   void arbitrate(ArbitrationRequest request);
   // The view this node won is installed: beacons begin. `observe` ends that role (another node owns the
   // quorum).
@@ -153,12 +155,9 @@ class QuorumManager {
   void set_now(Instant now) { now_ = now; }
 
  private:
-  enum class Verdict : uint8_t { won, lost, again };
+  class Round;
   Task<void> arbitration_job(ArbitrationRequest request);
-  // `wanted`: the superblock that it writes.
-  Task<Verdict> attempt(ArbitrationRequest& request, disk::Superblock* wanted, ArbitrationResult* result);
   disk::Superblock succeed(disk::Superblock last, const ArbitrationRequest& request) const;
-  Task<Verdict> seize(const ArbitrationRequest& request, ReservationKey wanted, ReservationKey victim);
   Task<LunResult> simple(LunOp::Kind kind, ReservationKey own = {}, ReservationKey other = {});
   Task<LunResult> read_head(HeadView* head, std::optional<Beacon>* beacon);
   Task<bool> write_superblock(const disk::Superblock& superblock);
