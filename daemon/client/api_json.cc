@@ -3,6 +3,7 @@
 #include <ostream>
 
 #include "holdfast/api_json.h"
+#include "model/codes/released_text.h"
 
 namespace holdfast::client {
 namespace {
@@ -24,6 +25,17 @@ template <typename Repeated>
 Json objects(const Repeated& items) {
   Json out = Json::array();
   for (const auto& item : items) out.push_back(to_json(item));
+  return out;
+}
+
+Json warning_details(const api::Status& status) {
+  Json out = Json::array();
+  for (const auto& w : core::warnings_of(status))
+    out.push_back({{"code", w.code()},
+                   {"text", w.text()},
+                   {"node", w.node()},
+                   {"group", w.group()},
+                   {"resource", w.resource()}});
   return out;
 }
 
@@ -118,6 +130,7 @@ Json to_json(const api::NodeStatus& n) {
           {"version_max", n.version_max()},
           {"software", n.software()},
           {"protection", n.protection()},
+          {"protection_codes", core::protection_of(n)},
           {"obstacles", obstacles},
           {"maintenance_until_ms", n.maintenance_until_ms()},
           {"backup_time_ms", n.backup_time_ms()}};
@@ -151,6 +164,7 @@ Json to_json(const api::GroupStatus& g) {
           {"properties", to_json(g.properties())},
           {"resources", list(g.resources())},
           {"reason", g.reason()},
+          {"owner_cause", core::owner_cause_of(g)},
           {"maintenance", g.maintenance()},
           {"failover_ms", g.failover_ms()}};
 }
@@ -220,7 +234,8 @@ Json to_json(const api::Status& s) {
           {"networks", networks},
           {"counters", counters},
           {"cluster_properties", to_json(s.cluster_properties())},
-          {"warnings", list(s.warnings())}};
+          {"warnings", list(s.warnings())},
+          {"warning_details", warning_details(s)}};
 }
 
 Json to_json(const api::Event& e) {
@@ -232,6 +247,8 @@ Json to_json(const api::Event& e) {
           {"old_value", e.old_value()},
           {"new_value", e.new_value()},
           {"cause", e.cause()},
+          {"silent_nodes", e.silent_nodes()},
+          {"silence_ms", e.silence_ms()},
           {"classic_id", e.classic_id()},
           {"dropped", e.dropped()},
           {"node", e.node()},

@@ -139,6 +139,9 @@ void log_event(const api::Event& e) {
                         "HOLDFAST_OLD_VALUE=" + e.old_value(), "HOLDFAST_VALUE=" + e.new_value(),
                         "HOLDFAST_CAUSE=" + e.cause(), "HOLDFAST_EVENT_ID=" + std::to_string(e.classic_id())})
       fields.push_back(field);
+  if (to_journal() && e.silence_ms() != 0)
+    fields.insert(fields.end(), {"HOLDFAST_SILENT_NODES=" + e.silent_nodes(),
+                                 "HOLDFAST_SILENCE_MS=" + std::to_string(e.silence_ms())});
   Writer::get().write(std::move(fields));
 }
 

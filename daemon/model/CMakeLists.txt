@@ -1,10 +1,11 @@
 # The data that a cluster stores, without the protocols that change it.
-holdfast_library(holdfast_database DIRECTORIES database LINK holdfast_proto)
+holdfast_library(holdfast_codes DIRECTORIES codes LINK holdfast_proto)
+holdfast_library(holdfast_database DIRECTORIES database LINK holdfast_codes)
 holdfast_library(holdfast_properties DIRECTORIES properties LINK holdfast_database)
 holdfast_library(holdfast_state DIRECTORIES state schema LINK holdfast_properties)
 holdfast_library(holdfast_model DIRECTORIES lun configuration LINK holdfast_state)
 
-holdfast_test(database_test DIRECTORIES database/tests LINK holdfast_state)
+holdfast_test(database_test DIRECTORIES database/tests codes/tests LINK holdfast_state)
 holdfast_test(lun_format_test DIRECTORIES lun/tests LINK holdfast_model)
 holdfast_test(configuration_test DIRECTORIES configuration/tests LINK holdfast_core_commands)
 if(BUILD_TESTING)

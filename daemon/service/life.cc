@@ -40,13 +40,19 @@ JournalSelection journal_selection(const core::Tree& tree) {
           static_cast<int>(key.get(core::cluster::EventLogPriority))};
 }
 
-// One whose driver was loaded with `nowayout` goes on when the service has ended.
-const char* watchdog_state(const std::string& device) {
-  if (device.empty()) return "";
-  if (access(device.c_str(), F_OK) != 0) return ", watchdog missing";
-  const std::string name = device == "/dev/watchdog" ? "watchdog0" : device.substr(device.rfind('/') + 1);
-  const auto stays = read_file("/sys/class/watchdog/" + name + "/nowayout");
-  return stays && stays->starts_with("1") ? ", watchdog cannot be disarmed" : ", watchdog configured";
+core::Protection find_protection(const gates::Grant* grant, const std::string& watchdog) {
+  namespace code = core::protection;
+  core::Protection codes{code::reservations};
+  if (grant != nullptr) codes.insert(code::write_gate);
+  if (grant != nullptr && grant->module_is_outdated()) codes.insert(code::module_outdated);
+  if (watchdog.empty()) return codes;
+  codes.insert(access(watchdog.c_str(), F_OK) == 0 ? code::watchdog : code::watchdog_missing);
+  const std::string name =
+      watchdog == "/dev/watchdog" ? "watchdog0" : watchdog.substr(watchdog.rfind('/') + 1);
+  if (codes.contains(code::watchdog) &&
+      read_file("/sys/class/watchdog/" + name + "/nowayout").value_or("").starts_with("1"))
+    codes.insert(code::watchdog_stays_armed);
+  return codes;
 }
 
 const char* name_of_event(const core::Event& event) {
@@ -113,7 +119,7 @@ Life::Life(asio::io_context& io, const NodeConfig& config, const pki::Credential
     grant_ = std::move(*grant);
   else
     log(Priority::notice, "no write gates on this node: " + grant.error().text());
-  c.protection = protection();
+  c.protection = find_protection(grant_.get(), config_.watchdog.device);
   c.has_watchdog = !config_.watchdog.device.empty();
   c.archive = std::move(archive_);
   core_ = std::make_unique<core::Core>(std::move(c));
@@ -137,14 +143,6 @@ std::vector<monitor::Handover> Life::start_monitors() {
   }
   monitors_->start(adopted);
   return adopted;
-}
-
-std::string Life::protection() const {
-  std::string kernel = "forced close through ptrace";
-  if (grant_)
-    kernel = grant_->module_is_outdated() ? "write gate and last gasp by an outdated kernel module, " + kernel
-                                          : "write gate, forced close and last gasp by the kernel";
-  return "reservations and leases, " + kernel + watchdog_state(config_.watchdog.device);
 }
 
 Life::~Life() {

@@ -77,7 +77,6 @@ class Life : private TransportEvents, private OutputPorts {
   void load_replica();
   Result<std::unique_ptr<gates::Grant>> open_grant();
   std::vector<monitor::Handover> start_monitors();
-  std::string protection() const;
   const core::Tree& known_tree() const;
   std::string name_of(NodeId id) const;
   void refresh_peers();

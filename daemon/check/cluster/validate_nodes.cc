@@ -5,19 +5,20 @@
 #include "build_config.h"
 #include "check/cluster/check_node.h"
 #include "check/report/most_frequent.h"
+#include "model/codes/released_text.h"
 #include "ops/nodes/preflight.h"
 
 namespace holdfast::ops {
 namespace {
 
-std::string protection_of(const CheckedNode& node) {
+core::Protection protection_of(const CheckedNode& node) {
   for (const auto& n : node.status.nodes())
-    if (n.id() == node.status.node_id()) return n.protection();
+    if (n.id() == node.status.node_id()) return core::protection_of(n);
   return {};
 }
 
 bool has_gate(const CheckedNode& node) {
-  return protection_of(node).find("write gate") != std::string::npos;
+  return protection_of(node).contains(core::protection::write_gate);
 }
 
 // What the others have, for one that differs from them.
@@ -56,30 +57,24 @@ void judge_quorum(const CheckedNode& node, CheckReport* report) {
 void judge_protection(const CheckedNode& node, const Others& others, CheckReport* report) {
   if (others.gate && !has_gate(node))
     report->add(node.name, "protection", "it has no kernel module, others have", mend_module);
-  if (protection_of(node).find("outdated kernel module") != std::string::npos)
+  if (protection_of(node).contains(core::protection::module_outdated))
     report->add(node.name, "protection",
                 "The loaded kernel module is older than 0.3.0 and lacks safety fixes",
                 "Drain the node, then run there: systemctl stop holdfastd && rmmod holdfast && systemctl "
                 "start holdfastd");
-  if (protection_of(node).find("watchdog missing") != std::string::npos)
+  if (protection_of(node).contains(core::protection::watchdog_missing))
     report->add(node.name, "protection", "there is no such watchdog as its configuration names",
                 "load its driver, such as: modprobe ipmi_watchdog; or correct [watchdog] in "
                 "/etc/holdfast/holdfast.toml");
 }
 
-// A plug-in answers with one text, which ends with its mend in parentheses. Where there are more of them,
-// some may belong to a name, and half a command must not pass for a whole one: such a text stays in one
-// piece.
 void judge_obstacle(const CheckedNode& node, api::Obstacle obstacle, CheckReport* report) {
-  const std::string why = obstacle.why();
-  const size_t open = why.find(" (");
+  const auto [why, hint] = core::split_hint(obstacle.why());
+  obstacle.set_why(why);
   std::string remedy = obstacle.resource().empty()
                            ? "mend it on that node: journalctl -u holdfastd"
                            : "mend it on that node, then look again: holdfast group drill";
-  if (open != std::string::npos && why.find_first_of("()", open + 2) == why.size() - 1 && why.back() == ')') {
-    remedy = "on that node: " + why.substr(open + 2, why.size() - open - 3);
-    obstacle.set_why(why.substr(0, open));
-  }
+  if (!hint.empty()) remedy = "on that node: " + hint;
   report->add(node.name, "takeover", text_of(obstacle), remedy);
 }
 

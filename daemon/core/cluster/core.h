@@ -27,6 +27,7 @@
 #include "core/failover/failover_manager.h"
 #include "core/membership/membership.h"
 #include "core/update/update_manager.h"
+#include "model/codes/codes.h"
 #include "model/properties/bounds.h"
 #include "model/properties/fields.h"
 
@@ -41,7 +42,7 @@ struct CoreConfig {
   std::vector<std::pair<std::string, std::string>> networks;  // name, local address
   std::string quorum_kind, quorum_device;
   std::shared_ptr<const disk::Checkpoint> archive;  // the database as an earlier life stored it; may be null
-  std::string protection;     // for people: what stops this node's writes; the others are told
+  Protection protection;
   bool has_watchdog = false;  // it resets this machine when something is left and no monitor pets it
   Duration stop_timeout = orderly_stop_max;
   int bulk_items = bulk_items_default;  // the simulation has small transactions only

@@ -1,5 +1,6 @@
 // What the managers tell each other, through the core.
 #include "core/cluster/core.h"
+#include "model/codes/released_text.h"
 #include "model/lun/lineage.h"
 #include "model/properties/fields.h"
 
@@ -60,6 +61,9 @@ void Core::on_regroup_begun(RegroupCause cause, const std::string& detail) {
   membership_.set_ready(false);
   event("REGROUP", "epoch " + std::to_string(membership_.view().epoch.value), "stable", to_string(cause),
         detail);
+  if (cause != RegroupCause::heartbeat_timeout) return;
+  out_.events.back().set_silent_nodes(node_names(membership_.silent_members(now_)));
+  out_.events.back().set_silence_ms(static_cast<uint32_t>(membership_.timing().heartbeat_timeout.ms()));
 }
 
 void Core::on_view_installed(const View& previous, const View& now, NodeSet removed) {
@@ -191,8 +195,15 @@ void Core::on_recovered(Instant now) {
     propose(Edit().unset(own, node::Stopping).require_key(own).done(),
             "node " + config_.node_name + " is back", {});
   }
-  if (!knows_database_ && tree().get(own, node::Protection) != config_.protection)
-    propose(Edit().set(own, node::Protection, config_.protection).require_key(own).done(),
+  const std::vector<std::string> codes(config_.protection.begin(), config_.protection.end());
+  const std::string text = released_protection_text(config_.protection);
+  if (!knows_database_ &&
+      (tree().get(own, node::Protection) != text || tree().get(own, node::ProtectionCodes) != codes))
+    propose(Edit()
+                .set(own, node::Protection, text)
+                .set(own, node::ProtectionCodes, codes)
+                .require_key(own)
+                .done(),
             "node " + config_.node_name + " says how it is protected", {});
   knows_database_ = true;
   offer_roster(connected_);

@@ -17,21 +17,23 @@ constexpr uint64_t backup_age_max_ms = uint64_t{7} * 86'400'000;
 void warn_of_quarantines(const Tree& tree, uint64_t wall_ms, api::Status* status) {
   for (const auto& node : all_nodes(tree))
     if (failover::is_quarantined(tree, node.id, wall_ms))
-      status->add_warnings(
-          "node '" + node.name + "' is in quarantine until " +
-          day_and_time(tree.get("cluster", cluster::TimeZone), tree.get(node.key, node::QuarantinedUntil)) +
-          " because it failed too often within an hour (QuarantineThreshold). It gets groups only as a last "
-          "resort. Lift the quarantine with: holdfast node resume " +
-          node.name);
+      warn(status, warning::node_quarantined, {.node = node.name},
+           "node '" + node.name + "' is in quarantine until " +
+               day_and_time(tree.get("cluster", cluster::TimeZone),
+                            tree.get(node.key, node::QuarantinedUntil)) +
+               " because it failed too often within an hour (QuarantineThreshold). It gets groups only as a "
+               "last "
+               "resort. Lift the quarantine with: holdfast node resume " +
+               node.name);
 }
 
 void warn_of_old_backups(const Tree& tree, uint64_t wall_ms, api::Status* status) {
   uint64_t newest = 0;
   for (const auto& node : all_nodes(tree)) newest = std::max(newest, tree.get(node.key, node::BackupTime));
   if (newest != 0 && newest + backup_age_max_ms < wall_ms && tree.get("cluster", cluster::BackupKeep) != 0)
-    status->add_warnings(
-        "no node has made a backup for a week: 'systemctl status holdfast-backup.timer'; if none "
-        "is wanted, set BackupKeep=0");
+    warn(status, warning::backup_old, {},
+         "no node has made a backup for a week: 'systemctl status holdfast-backup.timer'; if none "
+         "is wanted, set BackupKeep=0");
 }
 
 }  // namespace
@@ -67,6 +69,10 @@ void Core::fill_part(api::Status* s) const {
   s->set_node_id(static_cast<uint32_t>(config_.self.value));
   s->set_phase(phase_text());
   s->set_phase_reason(phase_reason());
+  if (const auto& seen = quorum_.observation(); seen && quorum_.reaches() && m.phase() != Phase::member) {
+    const NodeSet configured(seen->head.superblock.configured_nodes());
+    s->set_evicted(!configured.empty() && !configured.contains(config_.self));
+  }
   s->set_epoch(m.view().epoch.value);
 }
 
@@ -79,7 +85,6 @@ void Core::fill_runtime(api::Status* s) const {
     auto& node = *s->add_nodes();
     node.set_id(static_cast<uint32_t>(id.value));
     node.set_quorum_owner(id == m.view().owner);
-    node.set_protection(tree().get(node_path(id), node::Protection));
     if (id == config_.self) {
       node.set_reaches_lun(quorum_.reaches());
       node.set_incarnation(m.incarnation().value);
@@ -159,9 +164,10 @@ void Core::fill_runtime(api::Status* s) const {
     broken += path.error.empty() ? 0 : 1;
   }
   if (quorum_paths_.size() > 1 && broken + 1 >= quorum_paths_.size())
-    s->add_warnings("of " + std::to_string(quorum_paths_.size()) + " paths from " + s->node_name() +
-                    " to the quorum LUN " + (broken == quorum_paths_.size() ? "none works" : "one is left") +
-                    ": 'holdfast quorum status'");
+    warn(s, warning::quorum_paths_failed, {.node = s->node_name()},
+         "of " + std::to_string(quorum_paths_.size()) + " paths from " + s->node_name() +
+             " to the quorum LUN " + (broken == quorum_paths_.size() ? "none works" : "one is left") +
+             ": 'holdfast quorum status'");
   if (!quorum_.proven_at().is_never())
     q->set_beacon_age_ms(static_cast<uint64_t>(std::max<int64_t>(0, (now_ - quorum_.proven_at()).ms())));
   warn_of_old_backups(tree(), wall_ms_, s);
@@ -169,16 +175,18 @@ void Core::fill_runtime(api::Status* s) const {
   if (lun_lost_at_.is_never())
     for (const NodeId id : m.view().set())
       if (!m.reaches_lun(id))
-        s->add_warnings("node '" + node_name(id) +
-                        "' cannot reach the current quorum LUN. Check it with: holdfast --node " +
-                        node_name(id) + " quorum status");
+        warn(s, warning::quorum_unreachable, {.node = node_name(id)},
+             "node '" + node_name(id) +
+                 "' cannot reach the current quorum LUN. Check it with: holdfast --node " + node_name(id) +
+                 " quorum status");
   for (const NodeId id : m.diverged())
-    s->add_warnings("node '" + node_name(id) +
-                    "' cannot join: its replica has updates that the cluster lacks. See " HOLDFAST_DOC_DIR
-                    "/runbooks/quorum-rolled-back.md");
+    warn(s, warning::replica_diverged, {.node = node_name(id)},
+         "node '" + node_name(id) +
+             "' cannot join: its replica has updates that the cluster lacks. See " HOLDFAST_DOC_DIR
+             "/runbooks/quorum-rolled-back.md");
   if (quorum_.degraded())
-    s->add_warnings("the quorum LUN does not answer: " + quorum_.degraded_reason() +
-                    "; groups go on, changes wait");
+    warn(s, warning::quorum_degraded, {},
+         "the quorum LUN does not answer: " + quorum_.degraded_reason() + "; groups go on, changes wait");
   for (const auto& [name, value] : std::initializer_list<std::pair<const char*, uint64_t>>{
            {"updates-ordered", updates_.ordered_total()},
            {"regroup-cause-last", static_cast<uint64_t>(m.last_cause())}}) {

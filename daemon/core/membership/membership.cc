@@ -485,9 +485,7 @@ void Membership::consider_join(Instant now) {
 
 void Membership::tick_member(Instant now) {
   if (quorum_was_rebuilt(now)) return must_leave("the quorum was rebuilt on another LUN", now);
-  NodeSet silent;
-  for (const auto& [id, incarnation] : view_.members)
-    if (id != self_ && !heard_recently(id, now)) silent.add(id);
+  const NodeSet silent = silent_members(now);
   if (!silent.empty()) {
     enter_regroup(RegroupCause::heartbeat_timeout,
                   events_.node_names(silent) + (silent.size() == 1 ? " was" : " were") + " not heard for " +
@@ -631,6 +629,13 @@ void Membership::check_invariants() const {
   }
   HOLDFAST_ASSERT(phase_ != Phase::regroup || regroup_);
   if (regroup_ && regroup_->accepted) HOLDFAST_ASSERT(regroup_->accepted <= highest_promise_);  // R2
+}
+
+NodeSet Membership::silent_members(Instant now) const {
+  NodeSet silent;
+  for (const auto& [id, incarnation] : view_.members)
+    if (id != self_ && !heard_recently(id, now)) silent.add(id);
+  return silent;
 }
 
 }  // namespace holdfast::core

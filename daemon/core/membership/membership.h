@@ -165,6 +165,8 @@ class Membership {
   const std::map<NodeId, PeerInfo>& peers() const { return peers_; }
   const Timing& timing() const { return timing_; }
   RegroupCause last_cause() const { return last_cause_; }
+  // The other members whose heartbeats have timed out.
+  NodeSet silent_members(Instant now) const;
   // The working lease (own clock): until then this node may run what no reservation guards, such as addresses
   // and programs. Never when not a member.
   Instant lease_until() const { return lease_until_; }

@@ -5,6 +5,7 @@
 #include "build_config.h"
 #include "core/failover/placement/failover_time.h"
 #include "core/failover/placement/policy.h"
+#include "model/codes/released_text.h"
 #include "model/lun/store.h"
 #include "model/properties/fields.h"
 #include "model/properties/property.h"
@@ -107,24 +108,28 @@ void fill_nodes(const Tree& tree, NodeSet members, NodeId quorum_owner, api::Sta
     out->set_backup_time_ms(tree.get(node.key, node::BackupTime));
     if (const std::string why = tree.get(node.key, node::BackupProblem);
         !why.empty() && tree.get("cluster", cluster::BackupKeep) != 0)
-      status->add_warnings("the last backup of node '" + node.name + "' failed: " + why);
+      warn(status, warning::backup_failed, {.node = node.name},
+           "the last backup of node '" + node.name + "' failed: " + why);
     if (in_maintenance(tree, node.id))
-      status->add_warnings(maintenance_warning(tree, node, state != 1));
+      warn(status, state != 1 ? warning::node_maintenance : warning::node_away, {.node = node.name},
+           maintenance_warning(tree, node, state != 1));
     else if (state == 1 && enrolled)
-      status->add_warnings(
-          "node '" + node.name + "' is down" +
-          (stopping ? ": it was stopped; 'systemctl start holdfastd' there brings it back" : ""));
-    const std::string protection = tree.get(node.key, node::Protection);
-    if (protection.find("watchdog cannot be disarmed") != std::string::npos)
-      status->add_warnings(
-          "the watchdog of node '" + node.name +
-          "' cannot be disarmed: it resets the machine when its service is stopped; load its "
-          "driver with nowayout=0");
-    if (protection.find("watchdog missing") != std::string::npos)
-      status->add_warnings(
-          "node '" + node.name +
-          "' has no such watchdog as its /etc/holdfast/holdfast.toml names: nothing resets it "
-          "when it hangs");
+      warn(status, stopping ? warning::node_stopped : warning::node_down, {.node = node.name},
+           "node '" + node.name + "' is down" +
+               (stopping ? ": it was stopped; 'systemctl start holdfastd' there brings it back" : ""));
+    out->set_protection(tree.get(node.key, node::Protection));
+    copy_list(tree.get(node.key, node::ProtectionCodes), out->mutable_protection_codes());
+    const Protection codes = protection_of(*out);
+    if (codes.contains(protection::watchdog_stays_armed))
+      warn(status, warning::watchdog_stays_armed, {.node = node.name},
+           "the watchdog of node '" + node.name +
+               "' cannot be disarmed: it resets the machine when its service is stopped; load its "
+               "driver with nowayout=0");
+    if (codes.contains(protection::watchdog_missing))
+      warn(status, warning::watchdog_missing, {.node = node.name},
+           "node '" + node.name +
+               "' has no such watchdog as its /etc/holdfast/holdfast.toml names: nothing resets it "
+               "when it hangs");
     const auto obstacles = read_obstacles(tree, node.key);
     for (const auto& [resource, why] : obstacles) {
       auto* obstacle = out->add_obstacles();
@@ -132,11 +137,16 @@ void fill_nodes(const Tree& tree, NodeSet members, NodeId quorum_owner, api::Sta
       obstacle->set_why(why);
     }
     if (state != 1)
-      for (auto& text : obstacle_warnings(tree, node.key, obstacles)) status->add_warnings(std::move(text));
-    if (!enrolled) status->add_warnings("node '" + node.name + "' has not joined yet: it has no certificate");
-    if (stopping && state != 1) status->add_warnings("node '" + node.name + "' is leaving the cluster");
+      for (auto& text : obstacle_warnings(tree, node.key, obstacles))
+        warn(status, warning::node_not_ready, {.node = node.name}, std::move(text));
+    if (!enrolled)
+      warn(status, warning::node_not_joined, {.node = node.name},
+           "node '" + node.name + "' has not joined yet: it has no certificate");
+    if (stopping && state != 1)
+      warn(status, warning::node_leaving, {.node = node.name},
+           "node '" + node.name + "' is leaving the cluster");
     if (tree.get(node.key, node::Draining) && state != 1 && owns_groups(tree, node.id))
-      status->add_warnings("node '" + node.name + "' is being drained");
+      warn(status, warning::node_draining, {.node = node.name}, "node '" + node.name + "' is being drained");
   }
 }
 
@@ -149,16 +159,18 @@ void warn_group(const Tree& tree, NodeSet members, const std::string& name, Grou
   std::string key = group_path(name), reason = tree.get(key, group::Reason);
   bool wanted = tree.number(key, group::PersistentState) != 0;
   if (state == GroupState::failed) {
-    status->add_warnings(with_reason("group '" + name + "' failed", reason));
+    warn(status, warning::group_failed, {.group = name}, with_reason("group '" + name + "' failed", reason));
   } else if (wanted && state == GroupState::offline && !resources.empty()) {
-    status->add_warnings(with_reason("group '" + name + "' is wanted online and is offline", reason));
+    warn(status, warning::group_offline, {.group = name},
+         with_reason("group '" + name + "' is wanted online and is offline", reason));
   } else if (wanted && state == GroupState::partial_online) {
-    status->add_warnings(with_reason("group '" + name + "' is online only in part", reason));
+    warn(status, warning::group_partly_online, {.group = name},
+         with_reason("group '" + name + "' is online only in part", reason));
   }
   NodeId owner{tree.get(key, group::Owner)};
   if (wanted && members.contains(owner) && !possible_owners(tree, resources).contains(owner))
-    status->add_warnings("group '" + name + "' is on '" + node_name(tree, owner) +
-                         "', which is no possible owner");
+    warn(status, warning::group_misplaced, {.group = name},
+         "group '" + name + "' is on '" + node_name(tree, owner) + "', which is no possible owner");
 }
 
 void fill_groups(const Tree& tree, NodeSet members, bool properties, api::Status* status) {
@@ -180,13 +192,15 @@ void fill_groups(const Tree& tree, NodeSet members, bool properties, api::Status
     if (properties) add_properties(tree, key, Scope::group, {}, out->mutable_properties());
     copy_list(resources, out->mutable_resources());
     out->set_reason(tree.get(key, group::Reason));
+    if (tree.get(key, group::OwnerCauseGeneration) == out->generation())
+      out->set_owner_cause(tree.get(key, group::OwnerCause));
     out->set_maintenance(is_left_alone(tree, key));
     if (members.contains(owner) && !in_maintenance(tree, owner) && members.size() > 1)
       if (const auto time = expected_failover(tree, timing, resources))
         out->set_failover_ms(static_cast<uint32_t>(std::min<int64_t>(time->ms(), UINT32_MAX)));
     warn_group(tree, members, name, state, resources, status);
     if (auto warning = failover::failback_window_warning(name, tree.key(key)); !warning.empty())
-      status->add_warnings(std::move(warning));
+      warn(status, warning::failback_window_incomplete, {.group = name}, std::move(warning));
   }
 }
 
@@ -217,15 +231,19 @@ void fill_resources(const Tree& tree, NodeSet members, bool properties, api::Sta
     if (state == ResourceState::online)
       copy_list(tree.get(key, resource::Published), out->mutable_published());
     for (const auto& value : out->published())
-      if (value.starts_with("Warning=")) status->add_warnings("resource '" + name + "': " + value.substr(8));
+      if (value.starts_with("Warning="))
+        warn(status, warning::resource_notice, {.resource = name},
+             "resource '" + name + "': " + value.substr(8));
     out->set_maintenance(is_left_alone(tree, key));
     if (state == ResourceState::failed)
-      status->add_warnings(with_reason("resource '" + name + "' failed", tree.get(key, resource::Message)));
+      warn(status, warning::resource_failed, {.resource = name},
+           with_reason("resource '" + name + "' failed", tree.get(key, resource::Message)));
     if (auto unsaved = unsaved_warning(tree, name, generation); !unsaved.empty()) {
       out->set_unsaved_files(true);
-      status->add_warnings(std::move(unsaved));
+      warn(status, warning::files_unsaved, {.resource = name}, std::move(unsaved));
     }
-    if (auto question = disk_question(tree, name); !question.empty()) status->add_warnings(question);
+    if (auto question = disk_question(tree, name); !question.empty())
+      warn(status, warning::disk_unclear, {.resource = name}, question);
   }
 }
 
@@ -238,14 +256,9 @@ void fill_left(const Tree& tree, NodeSet members, api::Status* status) {
       out->set_what(note.what);
       out->set_since_ms(note.since_ms);
       out->set_remedy(failover::left_remedy(tree, members, note.node));
-      status->add_warnings(failover::left_text(tree, members, resource, note));
+      warn(status, warning::stop_failed, {.node = out->node(), .resource = resource},
+           failover::left_text(tree, members, resource, note));
     }
-}
-
-// What a node says of its watchdog: that it is configured, that nothing disarms it, or that it is missing.
-bool resets(const std::string& protection) {
-  return protection.find("watchdog") != std::string::npos &&
-         protection.find("watchdog missing") == std::string::npos;
 }
 
 void warn_of_lost_ca_key(const Tree& tree, api::Status* status) {
@@ -255,24 +268,24 @@ void warn_of_lost_ca_key(const Tree& tree, api::Status* status) {
     reported = reported || tree.find_value(node.key, node::HasAuthorityKey) != nullptr;
   }
   if (reported && tree.find_value("cluster", cluster::NextAuthority) == nullptr)
-    status->add_warnings(
-        "no node can open the CA key, so nodes cannot join or renew their certificates. Restore "
-        "authority.key and checkpoint.key, or run: holdfast cluster authority --replace");
+    warn(status, warning::ca_key_lost, {},
+         "no node can open the CA key, so nodes cannot join or renew their certificates. Restore "
+         "authority.key and checkpoint.key, or run: holdfast cluster authority --replace");
 }
 
 // Writes of a node without it are not held while the cluster regroups.
-void warn_of_missing_gates(const Tree& tree, api::Status* status) {
+void warn_of_missing_gates(api::Status* status) {
   std::vector<std::string> without;
   bool has_one = false;
-  for (const auto& node : all_nodes(tree)) {
-    const std::string protection = tree.get(node.key, node::Protection);
-    const bool has = protection.find("write gate") != std::string::npos;
+  for (const auto& node : status->nodes()) {
+    const bool has = protection_of(node).contains(protection::write_gate);
     has_one = has_one || has;
-    if (!protection.empty() && !has) without.push_back(node.name);
+    if (!node.protection().empty() && !has) without.push_back(node.name());
   }
   if (has_one && !without.empty())
-    status->add_warnings("the kernel module is missing on " + quoted_list(without) +
-                         ", other nodes have it: " HOLDFAST_DOC_DIR "/runbooks/kernel-module.md");
+    warn(status, warning::kernel_module_missing, {},
+         "the kernel module is missing on " + quoted_list(without) +
+             ", other nodes have it: " HOLDFAST_DOC_DIR "/runbooks/kernel-module.md");
 }
 
 // Whatever else a resource runs the kernel ends when its node loses the cluster. What only its own `stop` can
@@ -283,14 +296,14 @@ void warn_of_unprotected(const Tree& tree, api::Status* status) {
     if (const std::string type = tree.get(resource_path(name), resource::Type);
         type == "ocf-agent" || type == "script")
       resources.push_back(name);
-  for (const auto& node : all_nodes(tree))
-    if (const std::string protection = tree.get(node.key, node::Protection);
-        !protection.empty() && !resets(protection))
-      nodes.push_back(node.name);
+  for (const auto& node : status->nodes())
+    if (!node.protection().empty() && !protection_of(node).contains(protection::watchdog))
+      nodes.push_back(node.name());
   if (resources.empty() || nodes.empty() || all_nodes(tree).size() < 2) return;
-  status->add_warnings("no watchdog resets " + quoted_list(nodes) +
-                       ": if such a node loses the cluster and 'stop' of " + quoted_list(resources) +
-                       " fails there, it runs on two nodes; see [watchdog] in /etc/holdfast/holdfast.toml");
+  warn(status, warning::watchdog_needed, {},
+       "no watchdog resets " + quoted_list(nodes) + ": if such a node loses the cluster and 'stop' of " +
+           quoted_list(resources) +
+           " fails there, it runs on two nodes; see [watchdog] in /etc/holdfast/holdfast.toml");
 }
 
 }  // namespace
@@ -305,31 +318,36 @@ void fill_status(const Tree& tree, NodeSet members, NodeId self, NodeId quorum_o
   status->set_functional_level(static_cast<uint32_t>(tree.get("cluster", cluster::FunctionalLevel)));
   add_properties(tree, "cluster", Scope::cluster, {}, status->mutable_cluster_properties());
   if (is_left_alone(tree, "cluster"))
-    status->add_warnings("the cluster is in maintenance: failures are seen, nothing is done about them");
-  if (tree.get("cluster", cluster::Shutdown)) status->add_warnings("the cluster is being shut down");
-  if (auto timing = check_timing(timing_from(tree)); !timing) status->add_warnings(timing.error().message);
+    warn(status, warning::cluster_maintenance, {},
+         "the cluster is in maintenance: failures are seen, nothing is done about them");
+  if (tree.get("cluster", cluster::Shutdown))
+    warn(status, warning::cluster_shutdown, {}, "the cluster is being shut down");
+  if (auto timing = check_timing(timing_from(tree)); !timing)
+    warn(status, warning::timing_invalid, {}, timing.error().message);
   if (const auto problem = tree.get("unconfirmed", unconfirmed::Problem); !problem.empty())
-    status->add_warnings("Cannot undo the unconfirmed change: " + problem +
-                         ". Remove the cause, or keep the change with 'holdfast confirm'");
+    warn(status, warning::undo_failed, {},
+         "Cannot undo the unconfirmed change: " + problem +
+             ". Remove the cause, or keep the change with 'holdfast confirm'");
   else if (tree.exists("unconfirmed"))
-    status->add_warnings("the change of " + tree.get("unconfirmed", unconfirmed::By) +
-                         " is undone by itself unless it is confirmed: 'holdfast confirm'");
+    warn(status, warning::change_unconfirmed, {},
+         "the change of " + tree.get("unconfirmed", unconfirmed::By) +
+             " is undone by itself unless it is confirmed: 'holdfast confirm'");
   if (tree.find_value("cluster", cluster::NextAuthority))
-    status->add_warnings(
-        "the certificate authority is being replaced, which needs every node: 'holdfast cluster authority'");
+    warn(status, warning::ca_replacement, {},
+         "the certificate authority is being replaced, which needs every node: 'holdfast cluster authority'");
   fill_nodes(tree, members, quorum_owner, status);
   fill_groups(tree, members, properties, status);
   fill_resources(tree, members, properties, status);
   fill_left(tree, members, status);
   for (const auto& warning : unsafe_settings(tree)) {
-    status->add_warnings(warning);
+    warn(status, warning::unsafe_setting, {}, warning);
     status->add_unsafe_settings(warning);
   }
   warn_of_lost_ca_key(tree, status);
-  warn_of_missing_gates(tree, status);
+  warn_of_missing_gates(status);
   warn_of_unprotected(tree, status);
   if (members.size() == 1 && all_nodes(tree).size() > 1)
-    status->add_warnings("only one node is up: the next failure stops everything");
+    warn(status, warning::single_node, {}, "only one node is up: the next failure stops everything");
 }
 
 void add_present(api::Status present, api::Status* status) {

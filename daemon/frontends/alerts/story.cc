@@ -5,6 +5,7 @@
 
 #include "base/crc32c.h"
 #include "holdfast/named.h"
+#include "model/codes/released_text.h"
 
 namespace holdfast::alerts {
 namespace {
@@ -17,18 +18,20 @@ constexpr int32_t node_down = 1;
 
 using client::find_named;
 
-bool says(const api::Status& status, const std::string& warning) {
-  const auto& all = status.warnings();
-  return std::find(all.begin(), all.end(), warning) != all.end();
+// A node that was stopped on purpose, or is away in maintenance, has another warning.
+bool is_down_unexpectedly(const api::Status& status, const std::string& node) {
+  return std::ranges::any_of(core::warnings_of(status), [&](const api::Warning& warning) {
+    return warning.code() == core::warning::node_down && warning.node() == node;
+  });
 }
 
-// The states of nodes and groups are told in their own way, and the numbers in these change.
-bool is_told_otherwise(const std::string& warning) {
-  return warning.starts_with("group '") || warning.starts_with("resource '") ||
-         warning.starts_with("only one node") || warning.find("' is down") != std::string::npos ||
-         warning.find("is being drained") != std::string::npos ||
-         warning.find("' is in maintenance") != std::string::npos ||
-         warning.find("is leaving the cluster") != std::string::npos;
+// The states of nodes, groups and resources have alerts of their own.
+bool has_own_alert(const api::Warning& warning) {
+  using namespace core::warning;
+  static const std::set<std::string> node_states{single_node,   node_down,        node_stopped,
+                                                 node_draining, node_maintenance, node_leaving};
+  if (warning.code() == files_unsaved || warning.code() == failback_window_incomplete) return false;
+  return !warning.group().empty() || !warning.resource().empty() || node_states.contains(warning.code());
 }
 
 std::string seconds(Duration time) {
@@ -68,10 +71,8 @@ void Story::look_at_nodes(const api::Status& status, Instant now, std::vector<Al
     const auto* was = find_named(before_->nodes(), node.name());
     if (!was) continue;
     const std::string life = "node/" + node.name() + "/" + std::to_string(node.incarnation());
-    // One that was stopped on purpose has a longer warning; so has one that is away, until its maintenance
-    // ends.
     if ((was->state() != node_down || was->maintenance_until_ms() != 0) && node.state() == node_down &&
-        says(status, "node '" + node.name() + "' is down")) {
+        is_down_unexpectedly(status, node.name())) {
       Loss& loss = lost_[node.name()];
       loss.since = seen_at_;
       for (const auto& group : before_->groups())
@@ -151,7 +152,8 @@ void Story::look_at_groups(const api::Status& status, std::vector<Alert>* out) {
     // The loss of a node tells of its groups itself, and a planned move is no news.
     const auto* left = find_named(status.nodes(), was->owner());
     const bool moved = !was->owner().empty() && !group.owner().empty() && group.owner() != was->owner();
-    if (moved && left && left->state() != node_down && group.reason().find("failed") != std::string::npos)
+    if (moved && left && left->state() != node_down &&
+        core::owner_cause_of(group) == core::owner_cause::resource)
       out->push_back({id_of_group(group, "moved"), Level::warning, "group", group.name(),
                       "group " + of + " has moved from " + was->owner() + " to " + group.owner(),
                       group.reason() + "\nholdfast postmortem " + group.name() + "\n", false});
@@ -160,8 +162,9 @@ void Story::look_at_groups(const api::Status& status, std::vector<Alert>* out) {
 
 void Story::look_at_warnings(const api::Status& status, Instant now, std::vector<Alert>* out) {
   std::map<std::string, Instant> present;
-  for (const auto& warning : status.warnings()) {
-    if (is_told_otherwise(warning)) continue;
+  for (const auto& coded : core::warnings_of(status)) {
+    if (has_own_alert(coded)) continue;
+    const std::string& warning = coded.text();
     const auto known = warned_.find(warning);
     const Instant since = known == warned_.end() ? now : known->second;
     present[warning] = since;

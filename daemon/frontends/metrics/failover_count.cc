@@ -1,4 +1,5 @@
 #include "frontends/metrics/failover_count.h"
+#include "model/codes/released_text.h"
 
 #include <algorithm>
 #include <cstdlib>
@@ -57,13 +58,8 @@ bool FailoverCount::look(const api::Status& status, Instant now) {
 // resource, and one that has given its groups away is down a moment later.
 void FailoverCount::follow(const api::GroupStatus& group, Move& move) {
   if (!move.cause.empty() || group.owner().empty() || group.owner() == move.from) return;
-  const std::string& reason = group.reason();
-  if (reason.starts_with("node '" + move.from + "' left") || reason.starts_with("its node was evicted")) {
-    move.cause = "node";
-    move.begun = move.begun - move.unheard;
-  } else {
-    move.cause = reason.find("failed") != std::string::npos ? "resource" : "planned";
-  }
+  move.cause = core::owner_cause_of(group);
+  if (move.cause == core::owner_cause::node) move.begun = move.begun - move.unheard;
 }
 
 void FailoverCount::count(const Move& move, Instant now) {

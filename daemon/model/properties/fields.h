@@ -53,7 +53,7 @@ inline constexpr TextField EnrollmentRepeat{"EnrollmentRepeat"};
 inline constexpr TextField EnrollmentHash{"EnrollmentHash"}, CertificateRequest{"CertificateRequest"},
     Certificate{"Certificate"};
 inline constexpr ListField Unreachable{"Unreachable"}, Obstacles{"Obstacles"},
-    FormerFingerprints{"FormerFingerprints"};
+    FormerFingerprints{"FormerFingerprints"}, ProtectionCodes{"ProtectionCodes"};
 }  // namespace node
 
 namespace revoked {
@@ -72,6 +72,9 @@ inline constexpr NumberField FailbackNodes{"FailbackNodes"}, ColdStartSince{"Col
     ColdStartGeneration{"ColdStartGeneration"};
 inline constexpr FlagField Failed{"Failed"};
 inline constexpr TextField Reason{"Reason"}, MoveReason{"MoveReason"}, MoveQuestion{"MoveQuestion"};
+// A code of model/codes/codes.h, and the generation that it explains. A failover sets both when it begins.
+inline constexpr TextField OwnerCause{"OwnerCause"};
+inline constexpr NumberField OwnerCauseGeneration{"OwnerCauseGeneration"};
 }  // namespace group
 
 namespace history {

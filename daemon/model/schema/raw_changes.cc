@@ -40,6 +40,7 @@ bool is_node_state(std::string_view name) {
                           MaintenanceUntil,
                           MaintenanceChanges,
                           Protection,
+                          ProtectionCodes,
                           Unreachable,
                           Obstacles,
                           Fingerprint,
@@ -53,11 +54,28 @@ bool is_node_state(std::string_view name) {
 
 bool is_group_state(std::string_view name) {
   using namespace group;
-  return is_one_of(name, {Owner,           Generation,          PreviousOwner,      MoveTo,
-                          MoveReason,      MoveQuestion,        ReleasedGeneration, SettledGeneration,
-                          StuckGeneration, FailoverRequested,   FailbackTo,         FailbackNodes,
-                          ColdStartSince,  ColdStartGeneration, FailbackCount,      FailbackSince,
-                          Failed,          FailedSince,         FailoverCount,      FailoverSince,
+  return is_one_of(name, {Owner,
+                          Generation,
+                          PreviousOwner,
+                          MoveTo,
+                          MoveReason,
+                          OwnerCause,
+                          OwnerCauseGeneration,
+                          MoveQuestion,
+                          ReleasedGeneration,
+                          SettledGeneration,
+                          StuckGeneration,
+                          FailoverRequested,
+                          FailbackTo,
+                          FailbackNodes,
+                          ColdStartSince,
+                          ColdStartGeneration,
+                          FailbackCount,
+                          FailbackSince,
+                          Failed,
+                          FailedSince,
+                          FailoverCount,
+                          FailoverSince,
                           Reason});
 }
 

@@ -39,7 +39,7 @@ NodeId node_named(const Tree& tree, std::string_view name) {
 }
 
 std::string node_name(const Tree& tree, NodeId id) {
-  if (id.is_none()) return "no node";
+  if (id.is_none()) return no_node;
   std::string name = tree.get(node_path(id), node::Name);
   return name.empty() ? "node " + std::to_string(id.value) : name;
 }

@@ -24,6 +24,7 @@ std::vector<NodeRecord> all_nodes(const Tree& tree);
 NodeSet node_ids(const Tree& tree);
 // None when no node has this name.
 NodeId node_named(const Tree& tree, std::string_view name);
+inline constexpr const char* no_node = "no node";  // a fixed value of GROUP_OWNER events
 // "n1", or "node 7" when it has no name, or "no node".
 std::string node_name(const Tree& tree, NodeId id);
 

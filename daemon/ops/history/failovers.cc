@@ -30,10 +30,14 @@ std::vector<Noted> noted_in(const std::string& journal) {
   for (std::string line; std::getline(lines, line);) {
     const Json entry = Json::parse(line, nullptr, false);
     if (!entry.is_object() || !entry.contains("HOLDFAST_KIND")) continue;
-    Noted event{number_in(entry, "__REALTIME_TIMESTAMP"), text_in(entry, "HOLDFAST_NODE"),
-                text_in(entry, "HOLDFAST_KIND"),          text_in(entry, "HOLDFAST_OBJECT"),
-                text_in(entry, "HOLDFAST_OLD_VALUE"),     text_in(entry, "HOLDFAST_VALUE"),
-                text_in(entry, "HOLDFAST_CAUSE")};
+    Noted event{number_in(entry, "__REALTIME_TIMESTAMP"),
+                text_in(entry, "HOLDFAST_NODE"),
+                text_in(entry, "HOLDFAST_KIND"),
+                text_in(entry, "HOLDFAST_OBJECT"),
+                text_in(entry, "HOLDFAST_OLD_VALUE"),
+                text_in(entry, "HOLDFAST_VALUE"),
+                text_in(entry, "HOLDFAST_CAUSE"),
+                {text_in(entry, "HOLDFAST_SILENT_NODES"), number_in(entry, "HOLDFAST_SILENCE_MS")}};
     // When it happened there, by the clock of this node.
     if (entry.contains("HOLDFAST_ORIGIN_TIME"))
       event.time_us = number_in(entry, "HOLDFAST_ORIGIN_TIME") - number_in(entry, "HOLDFAST_CLOCK_AHEAD_US");
@@ -46,8 +50,14 @@ std::vector<Noted> noted_in(const std::string& journal) {
 Result<std::vector<Noted>> noted_by_service(client::Client& client) {
   std::vector<Noted> out;
   HOLDFAST_CHECK(read_events(client, *select_events({}, true), false, [&](const api::Event& e) {
-    out.push_back({static_cast<int64_t>(e.wall_time_ms()) * 1000, e.node(), e.kind(), e.object(),
-                   e.old_value(), e.new_value(), e.cause()});
+    out.push_back({static_cast<int64_t>(e.wall_time_ms()) * 1000,
+                   e.node(),
+                   e.kind(),
+                   e.object(),
+                   e.old_value(),
+                   e.new_value(),
+                   e.cause(),
+                   {e.silent_nodes(), e.silence_ms()}});
     return true;
   }));
   return out;

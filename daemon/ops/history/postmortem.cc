@@ -1,4 +1,5 @@
 #include "ops/history/postmortem.h"
+#include "model/state/nodes.h"
 
 #include <algorithm>
 #include <cstdlib>
@@ -27,19 +28,6 @@ std::string id_of(const std::string& group, int64_t time_us) {
 bool is_trouble(const Noted& event) {
   return event.kind == "REGROUP" && event.value != "join" && event.value != "configuration" &&
          event.value != "told-by-peer";
-}
-
-// "n1 was not heard for 1000 ms": so much earlier it was.
-struct Silence {
-  std::string of;  // empty: nobody was silent
-  int64_t us = 0;
-};
-Silence silence_in(const std::string& cause) {
-  static constexpr std::string_view words = " not heard for ";
-  const size_t at = cause.find(words);
-  if (at == std::string::npos) return {};
-  return {cause.substr(0, cause.rfind(' ', at - 1)),
-          strtoll(cause.c_str() + at + words.size(), nullptr, 10) * 1000};
 }
 
 // Values of the database are many, and tell nothing of a failover that its events do not.
@@ -78,11 +66,11 @@ class Story {
 
   void begin_with(size_t i) {
     const Noted& event = events_[i];
-    const Silence silence = silence_in(event.cause);
+    const core::Silence silence = event.silence.ms != 0 ? event.silence : core::released_silence(event.cause);
     noticed_us_ = event.time_us;
-    out_.begun_us = event.time_us - silence.us;
-    if (!silence.of.empty())
-      out_.counted_from = "the last sign of life of " + silence.of;
+    out_.begun_us = event.time_us - silence.ms * 1000;
+    if (!silence.nodes.empty())
+      out_.counted_from = "the last sign of life of " + silence.nodes;
     else
       out_.counted_from =
           event.kind == "REGROUP" ? "when " + event.node + " noticed" : "the failure of " + event.object;
@@ -170,7 +158,7 @@ std::vector<Failover> find_failovers(std::vector<Noted> events,
   std::vector<Failover> out;
   for (size_t i = 0; i < events.size(); ++i) {
     const Noted& move = events[i];
-    if (move.kind != "GROUP_OWNER" || move.old_value.empty() || move.old_value == "no node") continue;
+    if (move.kind != "GROUP_OWNER" || move.old_value.empty() || move.old_value == core::no_node) continue;
     int64_t until = move.time_us + after_max;
     for (size_t next = i + 1; next < events.size(); ++next)
       if (events[next].kind == move.kind && events[next].object == move.object) {

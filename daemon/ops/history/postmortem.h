@@ -6,12 +6,14 @@
 #include <map>
 #include <string>
 #include <vector>
+#include "model/codes/released_text.h"
 
 namespace holdfast::ops {
 
 struct Noted {          // an event of the cluster, as a node wrote it into its journal
   int64_t time_us = 0;  // since 1970, by the clock of the node that looks
   std::string node, kind, object, old_value, value, cause;
+  core::Silence silence = {};
 };
 
 struct Step {

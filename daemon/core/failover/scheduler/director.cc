@@ -6,6 +6,7 @@
 #include "core/failover/placement/history.h"
 #include "core/failover/placement/placement_text.h"
 #include "core/failover/placement/policy.h"
+#include "model/codes/codes.h"
 #include "model/properties/bounds.h"
 #include "model/properties/fields.h"
 #include "model/state/group_state.h"
@@ -26,6 +27,12 @@ void rely_on(Edit& edit, const Tree& tree, const std::string& path, std::string_
   else
     edit.require_unset(path, name);
 }
+// Records why the group gets its next owner.
+void set_owner_cause(Edit& edit, const GroupFacts& group, const char* cause) {
+  edit.set(group_path(group.name), group::OwnerCause, std::string(cause))
+      .set(group_path(group.name), group::OwnerCauseGeneration, group.generation + 1);
+}
+
 }  // namespace
 
 // Proposals of before may have been lost, or come late: their preconditions take care of those.
@@ -160,6 +167,7 @@ void Director::take_over(const GroupFacts& group, NodeId to, const std::string& 
   if (!group.owner.is_none()) rely_on(edit, tree, node_path(group.owner), node::Joins);  // R2
   if (!group.last_owner().is_none() && tree.get(path, group::Priority) == 0)
     edit.set(path, group::PersistentState, uint64_t{0});
+  set_owner_cause(edit, group, group.last_owner().is_none() ? owner_cause::planned : owner_cause::node);
   change_owner(group, to, reason, std::move(edit));
 }
 
@@ -168,6 +176,8 @@ void Director::finish_move(const GroupFacts& group, NodeId to, const std::string
   Edit edit;
   for (const auto name : Names{group::MoveTo, group::ReleasedGeneration})
     rely_on(edit, host_.database(), group_path(group.name), name);  // R2
+  if (host_.database().get(group_path(group.name), group::OwnerCauseGeneration) != group.generation + 1)
+    set_owner_cause(edit, group, owner_cause::planned);
   change_owner(group, to, reason, std::move(edit));
 }
 
@@ -318,6 +328,7 @@ void Director::evaluate_move(const GroupFacts& group, const Resources& resources
   edit.unset(path, group::MoveTo)
       .unset(path, group::MoveReason)
       .unset(path, group::MoveQuestion)
+      .unset(path, group::OwnerCauseGeneration)
       .set(path, group::Reason, unfit);
   propose(group.name, std::move(edit), "group '" + group.name + "': " + unfit);
 }
@@ -374,6 +385,7 @@ void Director::evaluate_failover_request(const GroupFacts& group, const Resource
     why = placement.text();
   if (why.empty()) {
     edit.set(path, group::FailoverCount, count + 1).set(path, group::FailoverSince, since);
+    set_owner_cause(edit, group, owner_cause::resource);
     start_move(group, placement.chosen,
                cause + " on '" + node_name(tree, group.owner) + "'; " + placement.text(), std::move(edit));
     return;

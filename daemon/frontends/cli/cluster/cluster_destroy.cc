@@ -10,6 +10,7 @@
 
 #include "frontends/cli/cluster/new_node.h"
 #include "frontends/cli/common/actions.h"
+#include "model/codes/released_text.h"
 #include "netaddr/names/hosts.h"
 #include "netaddr/names/registration.h"
 #include "ops/session/files.h"
@@ -60,7 +61,7 @@ std::string left_elsewhere(const Context& context, const NodeConfig& c) {
   const std::string evict = "'holdfast node evict " + c.node_name + "' there";
   auto client = client::Client::connect(socket_here(context), Duration::seconds(2), "holdfast");
   auto status = client ? client->status(Duration::seconds(5)) : Result<api::Status>(fail(client.error()));
-  if (!status || (status->nodes().empty() && status->phase_reason().find("evicted") == std::string::npos))
+  if (!status || (status->nodes().empty() && !core::is_evicted(*status)))
     return "If 'holdfast node list' on another node still has '" + c.node_name + "': " + evict + ".";
   const bool others = std::any_of(status->nodes().begin(), status->nodes().end(),
                                   [&](const auto& node) { return node.name() != c.node_name; });
