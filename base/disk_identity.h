@@ -81,4 +81,10 @@ inline bool same_disk(std::string_view a, std::string_view b) {
   return false;
 }
 
+// The iSCSI initiator name for data disks whose resource sets none. Registrations belong to it, so it never
+// changes.
+inline std::string default_disk_initiator(const std::string& node) {
+  return "iqn.2026-11.holdfast:" + node;
+}
+
 }  // namespace holdfast

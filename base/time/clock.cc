@@ -8,12 +8,6 @@
 namespace holdfast {
 namespace {
 
-int64_t read_clock(clockid_t id) {
-  timespec t{};
-  clock_gettime(id, &t);
-  return t.tv_sec * 1'000'000'000LL + t.tv_nsec;
-}
-
 // How long the machine has slept since it booted: CLOCK_BOOTTIME less CLOCK_MONOTONIC, which are steered
 // alike. It changes only when the machine sleeps, so what was found before holds as long as it fits.
 int64_t asleep_ns() {
@@ -21,8 +15,8 @@ int64_t asleep_ns() {
   constexpr int attempts_max = 100;  // something may come in between two looks each time
   static std::atomic<int64_t> known{0};
   for (int attempt = 1;; ++attempt) {
-    const int64_t before = read_clock(CLOCK_MONOTONIC), boot = read_clock(CLOCK_BOOTTIME),
-                  after = read_clock(CLOCK_MONOTONIC);
+    const int64_t before = read_clock(CLOCK_MONOTONIC).ns, boot = read_clock(CLOCK_BOOTTIME).ns,
+                  after = read_clock(CLOCK_MONOTONIC).ns;
     const int64_t least = boot - after, most = boot - before;
     if (const int64_t last = known.load(std::memory_order_relaxed); least <= last && last <= most)
       return last;
@@ -33,7 +27,7 @@ int64_t asleep_ns() {
 }
 
 Instant kernel_now() {
-  return time_source != nullptr ? time_source->kernel_now() : Instant{read_clock(CLOCK_BOOTTIME)};
+  return time_source != nullptr ? time_source->kernel_now() : Instant{read_clock(CLOCK_BOOTTIME).ns};
 }
 
 }  // namespace
@@ -42,7 +36,7 @@ thread_local TimeSource* time_source = nullptr;
 
 Instant boottime_now() {
   if (time_source != nullptr) return time_source->now();
-  return {read_clock(CLOCK_MONOTONIC_RAW) + asleep_ns()};
+  return {read_clock(CLOCK_MONOTONIC_RAW).ns + asleep_ns()};
 }
 
 void sleep_for(Duration time) {
@@ -62,6 +56,12 @@ Instant from_kernel(Instant at) {
   if (at.ns <= 0 || at >= Instant::infinite()) return at;
   const Instant out = boottime_now() + (at - kernel_now());
   return out.ns > 0 ? out : Instant{1};  // 0 means never
+}
+
+Duration read_clock(clockid_t clock) {
+  timespec time{};
+  clock_gettime(clock, &time);
+  return Duration::seconds(time.tv_sec) + Duration{time.tv_nsec};
 }
 
 }  // namespace holdfast

@@ -1,6 +1,7 @@
 // The clock of this machine as an Instant. Not for the core, which is handed its time.
 #pragma once
 
+#include <ctime>
 #include "base/time/time.h"
 
 namespace holdfast {
@@ -32,5 +33,11 @@ class TimeSource {
   virtual void sleep(Duration time) = 0;
 };
 extern thread_local TimeSource* time_source;
+
+// Reads a clock of clock_gettime(2), such as CLOCK_REALTIME.
+Duration read_clock(clockid_t clock);
+inline uint64_t wall_clock_ms() {
+  return static_cast<uint64_t>(read_clock(CLOCK_REALTIME).ms());
+}
 
 }  // namespace holdfast

@@ -59,6 +59,7 @@ struct NodeConfig {
   std::string log_level = "info";  // trace, debug, info, warning, error
 
   std::string socket_path() const { return runtime_dir + "/holdfast.sock"; }
+  std::string replica_path() const { return state_dir + "/replica.db"; }
   // In memory: a node whose disk is full takes groups all the same.
   std::string monitor_dir() const { return runtime_dir + "/monitor"; }
 };

@@ -13,9 +13,11 @@
 #include "base/version.h"
 #include "journal/journal.h"
 #include "journal/journal_process.h"
+#include "pki/pki.h"
 #include "service/host/disk_guard.h"
 #include "service/host/own_heap.h"
 #include "service/monitors/state_folders.h"
+#include "service/monitors/survivors.h"
 #include "service/service.h"
 
 namespace {
@@ -113,6 +115,6 @@ int main(int argc, char** argv) {
   if (sched_setscheduler(0, SCHED_RR | SCHED_RESET_ON_FORK, &parameters) != 0)
     log(Priority::warning, std::string("no real-time priority: ") + strerror(errno) + ", ignoring");
   log(Priority::notice, "holdfastd " + version_text() + " on node " + config->node_name);
-  Service service(std::move(*config), path);
-  return service.run();
+  run_service(std::move(*config), path);
+  return 0;
 }

@@ -1,5 +1,5 @@
 # holdfastd. The simulation links the first three libraries.
-holdfast_library(holdfast_quorum_disk DIRECTORIES quorum_disk LINK holdfast_quorum_lun)
+holdfast_library(holdfast_quorum_disk DIRECTORIES quorum_disk LINK holdfast_quorum_lun holdfast_journal)
 holdfast_library(holdfast_runtime DIRECTORIES runtime monitors/pool LINK holdfast_core holdfast_quorum_disk)
 holdfast_library(holdfast_transport DIRECTORIES transport transport/wire LINK holdfast_proto holdfast_pki)
 holdfast_library(holdfast_monitors DIRECTORIES monitors LINK holdfast_runtime)

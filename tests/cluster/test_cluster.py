@@ -246,7 +246,7 @@ def test_node_that_was_away_finds_who_is_new():
         new.cli("--yes", "node", "evict", old.name)
         away.start()
         three.wait_members([away, new], 40)
-        assert "was not known here" in away.log.read_text()
+        assert "Discovered node" in away.log.read_text()
 
 
 def test_orderly_stop_moves_groups(three):

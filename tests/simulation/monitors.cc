@@ -22,7 +22,8 @@ class Monitors::Child final : public MonitorProcess {
       : all_(all), folder_(std::move(folder)), pid_(pid), socket_(std::move(socket)) {}
   ~Child() override {
     socket_.reset();
-    // After what is on its way. What a service that dies has not written yet is lost: Service::still_alive().
+    // After what is on its way. What a service that dies has not written yet is lost:
+    // NodeHost::may_continue().
     all_.time_.after(through_a_socket, [&all = all_, pid = pid_] {
       if (Monitor* process = all.running(pid)) process->service_gone();
     });

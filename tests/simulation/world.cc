@@ -10,6 +10,7 @@
 #include "iscsi/block/named_disks.h"
 #include "model/lun/layout.h"
 #include "model/properties/bounds.h"
+#include "model/state/disks.h"
 #include "model/state/group_state.h"
 #include "model/state/node_maintenance.h"
 #include "model/state/nodes.h"
@@ -74,7 +75,7 @@ World::World(const WorldConfig& config)
   services_.resize(1);
   for (int id = 1; id <= config.nodes; ++id) {
     machines_.push_back(std::make_unique<Machine>(time_, static_cast<Witness&>(*this), random_.next(), id));
-    services_.push_back(std::make_unique<Service>(
+    services_.push_back(std::make_unique<NodeHost>(
         time_, *machines_.back(), *network_,
         [this](const std::string& device) -> Target& {
           if (device == "/dev/spare") return *spare_;
@@ -143,7 +144,7 @@ bool World::overdue(int node) const {
 // out, or the owner of its view has not reached the quorum LUN.
 bool World::unaware(int node) const {
   const Machine& m = *machines_[static_cast<size_t>(node)];
-  const Service& own = *services_[static_cast<size_t>(node)];
+  const NodeHost& own = *services_[static_cast<size_t>(node)];
   if (slept(node, excuse) || overdue(node)) return true;
   if (m.resumed_at().is_never()) return false;
   if (own.stopped_from(m.resumed_at() + excuse, excuse)) return true;
@@ -417,7 +418,7 @@ bool World::act_on_node(const std::string& verb, std::istream& words) {
   words >> node;
   words >> amount;
   if (!valid(node)) return false;
-  Service& s = service(node);
+  NodeHost& s = service(node);
   Machine& m = machine(node);
   const Duration time = Duration::milliseconds(amount);
   const auto pause = [this, &m, &s](Duration asleep) {
@@ -906,7 +907,7 @@ std::string World::missing_updates(bool members_only) const {
 std::string World::describe() const {
   std::string out;
   for (int id = 1; id <= config_.nodes; ++id) {
-    const Service& s = service(id);
+    const NodeHost& s = service(id);
     out += "n" + std::to_string(id) + ": ";
     if (!s.running())
       out += "no process";

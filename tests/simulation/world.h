@@ -13,9 +13,9 @@
 #include "simulation/conformance.h"
 #include "simulation/machine.h"
 #include "simulation/network.h"
+#include "simulation/node_host.h"
 #include "simulation/quorum_watch.h"
 #include "simulation/scheduler.h"
-#include "simulation/service.h"
 #include "simulation/target.h"
 
 namespace holdfast::sim {
@@ -87,8 +87,8 @@ class World final : private Witness, private Surroundings, private ServiceObserv
   const std::string& failure() const { return checker_.failure(); }
   void fail(const std::string& what) { checker_.broken(what); }
   Scheduler& time() { return time_; }
-  Service& service(int node) { return *services_[static_cast<size_t>(node)]; }
-  const Service& service(int node) const { return *services_[static_cast<size_t>(node)]; }
+  NodeHost& service(int node) { return *services_[static_cast<size_t>(node)]; }
+  const NodeHost& service(int node) const { return *services_[static_cast<size_t>(node)]; }
   Machine& machine(int node) { return *machines_[static_cast<size_t>(node)]; }
   int nodes() const { return config_.nodes; }
   bool has_administrator() const { return config_.administrator; }
@@ -171,7 +171,7 @@ class World final : private Witness, private Surroundings, private ServiceObserv
   std::map<const Target*, std::string> disk_of_;  // the resource that acquired it last
   std::unique_ptr<Network> network_;
   std::vector<std::unique_ptr<Machine>> machines_;  // by node; 0 is nobody
-  std::vector<std::unique_ptr<Service>> services_;
+  std::vector<std::unique_ptr<NodeHost>> services_;
   std::map<uint64_t, Asked> asked_;
   std::map<int, uint64_t> told_;           // by node: the newest update that it acknowledged, in any life
   std::map<std::string, uint64_t> acked_;  // key -> sequence

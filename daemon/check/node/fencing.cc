@@ -49,8 +49,10 @@ Result<monitor::Exercise> question(const core::Tree& tree, const NodeConfig& con
   return out;
 }
 
-Result<api::Exercise> ask(const core::Tree& tree, const NodeConfig& config,
-                          const api::ExerciseRequest& wanted) {
+}  // namespace
+
+Result<api::Exercise> run_fencing_test(const core::Tree& tree, const NodeConfig& config,
+                                       const api::ExerciseRequest& wanted) {
   HOLDFAST_TRY(const auto asked, question(tree, config, wanted));
   const auto answer = ask_monitor(config.monitor_program, "--exercise", asked, fencing_test_timeout);
   HOLDFAST_CHECK(answer.ended);
@@ -58,15 +60,6 @@ Result<api::Exercise> ask(const core::Tree& tree, const NodeConfig& config,
   if (answer.text.empty() || !out.ParseFromString(answer.text))
     return fail(ErrorCode::internal, "the exercise ended without an answer");
   return out;
-}
-
-}  // namespace
-
-void DiskExercise::run(std::shared_ptr<const core::Tree> tree, const api::ExerciseRequest& wanted,
-                       const Done& done) {
-  lane_.post([config = config_, results = results_, tree = std::move(tree), wanted, done] {
-    results.post([done, answer = ask(*tree, config, wanted)] { done(answer); });
-  });
 }
 
 }  // namespace holdfast

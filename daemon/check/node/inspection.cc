@@ -79,7 +79,7 @@ void add_file_copies(const core::Tree& tree, const NodeConfig& config, api::Fore
 }  // namespace
 
 std::string disk_initiator(const NodeConfig& config, const std::string& given) {
-  return given.empty() ? "iqn.2026-11.holdfast:" + config.node_name : given;
+  return given.empty() ? default_disk_initiator(config.node_name) : given;
 }
 
 std::optional<monitor::Look::Disk> quorum_disk(const core::Tree& tree, const NodeConfig& config) {

@@ -46,29 +46,15 @@ uint64_t Foresight::fingerprint_of(const core::Tree& tree) {
 }
 
 Foresight::Foresight(asio::io_context& io, NodeConfig config, monitor::Hello hello)
-    : results_(io), config_(std::move(config)), hello_(std::move(hello)) {}
+    : results_(io), config_(std::move(config)), hello_(std::move(hello)) {
+  hello_.set_state_dir(config_.state_dir);
+}
 
 void Foresight::notice(const std::string& topic, const std::string& why) {
   if (why.empty())
     noticed_.erase(topic);
   else
     noticed_[topic] = why;
-}
-
-api::Response Foresight::response(uint64_t request, const std::string& node, uint64_t wall_ms,
-                                  const Found& found) {
-  api::Response out;
-  out.set_id(request);
-  out.set_version(protocol_version_max);
-  *out.mutable_foresight() = found.seen;
-  out.mutable_foresight()->set_node(node);
-  out.mutable_foresight()->set_wall_time_ms(wall_ms);
-  for (const auto& [resource, why] : found.obstacles) {
-    auto* obstacle = out.mutable_foresight()->add_obstacles();
-    obstacle->set_resource(resource);
-    obstacle->set_why(why);
-  }
-  return out;
 }
 
 void Foresight::ask_plugins(std::shared_ptr<const core::Tree> tree, const std::string& group,
@@ -101,7 +87,14 @@ void Foresight::look(std::shared_ptr<const core::Tree> tree, const api::Foresigh
     next_ = {};  // the status is to say the same
     if (!found) return done(fail(found.error()));
     for (const auto& [topic, why] : noticed_) found->push_back({"", why});
-    done(Found{std::move(*found), std::move(*seen)});
+    seen->set_node(config_.node_name);
+    seen->set_wall_time_ms(wall_clock_ms());
+    for (const auto& [resource, why] : *found) {
+      auto* obstacle = seen->add_obstacles();
+      obstacle->set_resource(resource);
+      obstacle->set_why(why);
+    }
+    done(std::move(*seen));
   });
 }
 

@@ -37,14 +37,8 @@ class Foresight {
   // What the service itself has noticed of this node; empty: it is over.
   void notice(const std::string& topic, const std::string& why);
   // Looks now, at what is wanted.
-  struct Found {
-    Obstacles obstacles;
-    api::Foresight seen;  // by looking closely
-  };
-  using Done = std::function<void(Result<Found>)>;
+  using Done = std::function<void(Result<api::Foresight>)>;
   void look(std::shared_ptr<const core::Tree> tree, const api::ForesightRequest& wanted, const Done& done);
-  static api::Response response(uint64_t request, const std::string& node, uint64_t wall_ms,
-                                const Found& found);
 
  private:
   // `beside`: looks at more, on the same thread.
@@ -54,7 +48,7 @@ class Foresight {
 
   LoopQueue results_;
   const NodeConfig config_;
-  const monitor::Hello hello_;
+  monitor::Hello hello_;
   Obstacles found_;
   std::map<std::string, std::string> noticed_;
   Instant looked_at_, next_;

@@ -113,10 +113,8 @@ bool Desk::may_ask(const ApiRequested& e) {
                       std::to_string(client_version_min) + " to " + std::to_string(protocol_version_max),
                   "upgrade the older of the two");
   const bool changes = q.has_command() || q.has_transact() || q.has_apply() || q.has_give_files();
-  // Who may change keys of applications is judged key by key.
-  if ((q.has_files() || (changes && !q.has_transact())) && !e.asker.administrator)
-    return refuse(ErrorCode::permission,
-                  "only root and members of group holdfast-admin may change the cluster", "");
+  if (const Status allowed = check_permission(q, e.asker); !allowed)
+    return refuse(allowed.error().code, allowed.error().message, "");
   // "There is no such key" would be a lie of a node that knows nothing yet, and an application may believe it
   // and begin anew.
   const bool asks = q.has_read_tree() || q.has_why() || q.has_what_if() || q.has_files();

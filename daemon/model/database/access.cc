@@ -198,4 +198,16 @@ Status hold_to_access(const Tree& tree, const Asker& who, Transaction* transacti
   return Judge(tree, who).judge(transaction);
 }
 
+Status check_permission(const api::Request& request, const Asker& asker) {
+  const char* action = nullptr;
+  if (request.has_command() || request.has_apply() || request.has_give_files()) action = "change the cluster";
+  if (request.has_files()) action = "read checkpointed files";
+  if (request.has_history()) action = "read the history, which may hold secrets";
+  if (request.has_foresight()) action = "run node checks";
+  if (request.has_exercise()) action = "run a fencing test";
+  if (action == nullptr || asker.administrator) return {};
+  return fail(ErrorCode::permission,
+              std::string("only root and members of group holdfast-admin may ") + action);
+}
+
 }  // namespace holdfast::core

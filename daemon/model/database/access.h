@@ -16,6 +16,7 @@
 
 #include "base/error.h"
 #include "model/database/tree.h"
+#include "proto/api.pb.h"
 
 namespace holdfast::core {
 
@@ -53,5 +54,8 @@ inline constexpr int expectations_max = 4096;
 // full when it expects too much. What the answer relied on becomes a precondition, so that rights that are
 // being taken away do not count any more.
 Status hold_to_access(const Tree& tree, const Asker& who, Transaction* transaction);
+
+// Refuses the requests that only administrators may make. Transactions are checked key by key instead.
+Status check_permission(const api::Request& request, const Asker& asker);
 
 }  // namespace holdfast::core

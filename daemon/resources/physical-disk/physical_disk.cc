@@ -6,6 +6,7 @@
 #include <set>
 
 #include "acquire.h"
+#include "base/disk_identity.h"
 #include "base/text/shell_word.h"
 #include "base/time/clock.h"
 #include "fs-hooks/mounts/fstab.h"
@@ -29,7 +30,7 @@ constexpr Duration gate_limit = Duration::seconds(2);
 constexpr Duration gate_again = Duration::milliseconds(300);
 
 std::string initiator_of(const sdk::Context& context) {
-  return context.text("InitiatorName", "iqn.2026-11.holdfast:" + context.node_name());
+  return context.text("InitiatorName", default_disk_initiator(context.node_name()));
 }
 
 Result<std::shared_ptr<LunWorker>> worker_for(const std::vector<std::string>& paths,

@@ -116,11 +116,11 @@ class ApiSocket::Impl : public std::enable_shared_from_this<Impl> {
   void stop() {
     stopped_ = true;
     asio::error_code ignored;
+    if (acceptor_.is_open()) unlink(path_.c_str());
     acceptor_.close(ignored);
     pause_.cancel();
     for (auto& [id, client] : clients_) client->stream->close();
     clients_.clear();
-    unlink(path_.c_str());
   }
 
   void serve(std::shared_ptr<ApiStream> stream, const std::string& user) {

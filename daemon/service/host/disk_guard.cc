@@ -26,7 +26,7 @@ void join(const NodeConfig& config, const std::string& path, const std::string& 
 }
 
 void guard(const NodeConfig& config, const std::string& only) {
-  auto tree = Replica::load_tree(config.state_dir + "/replica.db", "resources");
+  auto tree = Replica::load_tree(config.replica_path(), "resources");
   if (!tree) return;  // a node that never was a member; a damaged copy is reported where it is replaced
   for (const auto& name : tree->children("resources")) {
     const std::string identity = core::disk_of(*tree, name);

@@ -70,7 +70,7 @@ std::string left_elsewhere(const Context& context, const NodeConfig& c) {
 
 // Names of the cluster in hosts files of this machine, as far as its copy of the database knows them.
 void forget_names(const NodeConfig& c, std::vector<std::string>* removed, std::vector<std::string>* left) {
-  const auto tree = Replica::load_tree(c.state_dir + "/replica.db", "resources");
+  const auto tree = Replica::load_tree(c.replica_path(), "resources");
   if (!tree) return;  // it never was a member
   for (const auto& resource : tree->children("resources")) {
     const std::string key = "resources/" + resource;

@@ -20,10 +20,6 @@
 namespace holdfast::cli {
 namespace {
 
-std::string replica_path(const NodeConfig& config) {
-  return config.state_dir + "/replica.db";
-}
-
 Json json_of(const QuorumFindings& f, uint64_t replica) {
   Json problems = Json::array(), updates = Json::array();
   for (const auto& problem : f.problems) problems.push_back(problem);
@@ -50,7 +46,7 @@ Json json_of(const QuorumFindings& f, uint64_t replica) {
 Result<disk::Backup> read_state(const NodeConfig& config, const std::string& file) {
   disk::Backup backup;
   if (file.empty()) {
-    HOLDFAST_TRY(*backup.mutable_state(), Replica::load(replica_path(config)));
+    HOLDFAST_TRY(*backup.mutable_state(), Replica::load(config.replica_path()));
   } else {
     HOLDFAST_TRY(const auto bytes, read_file(file));
     HOLDFAST_TRY(backup, core::decode_backup(bytes));
@@ -88,7 +84,7 @@ int quorum_verify(Context& c, const VerifyOptions& o) {
   auto found = verify_quorum(*config);
   if (!found) return report(c, found.error());
   // What this node could restore it from.
-  const auto replica = Replica::load(replica_path(*config));
+  const auto replica = Replica::load(config->replica_path());
   const uint64_t known = replica ? replica->sequence() : 0;
   if (c.json) {
     print_json(c.out, json_of(*found, known));

@@ -1,5 +1,5 @@
-// Service: the cluster service of one node: the same core and the same output runner as in production, on
-// simulated ports. It lives through lives as daemon/main does: sweep, start, leave, back off, begin again.
+// The machine of one simulated node. It hosts the Supervisor and the NodeRuntime of holdfastd, and injects
+// faults.
 #pragma once
 
 #include <deque>
@@ -13,7 +13,7 @@
 #include "core/cluster/core.h"
 #include "service/monitors/pool/monitor_pool.h"
 #include "service/quorum_disk/lun_executor.h"
-#include "service/runtime/output_runner.h"
+#include "service/runtime/node_runtime.h"
 #include "simulation/machine.h"
 #include "simulation/monitors.h"
 #include "simulation/network.h"
@@ -37,13 +37,18 @@ class ServiceObserver {
   virtual void said(int node, const std::string& text) = 0;
 };
 
-class Service final : public Endpoint, private OutputPorts {
+class NodeHost final : public Endpoint,
+                       private Supervisor::Host,
+                       private NetworkPort,
+                       private ClientPort,
+                       private MachinePort,
+                       private StepObserver {
  public:
   // `quorum`: the LUN with this name.
   using FindQuorum = std::function<Target&(const std::string& device)>;
-  Service(Scheduler& time, Machine& machine, Network& network, FindQuorum quorum, Surroundings& around,
-          ServiceObserver& observer, const ResourceFaults& faults, std::set<int> known);
-  ~Service() override;
+  NodeHost(Scheduler& time, Machine& machine, Network& network, FindQuorum quorum, Surroundings& around,
+           ServiceObserver& observer, const ResourceFaults& faults, const std::set<int>& known);
+  ~NodeHost() override;
 
   // The process starts, and with it its first life, once an earlier monitor has ended.
   void start();
@@ -64,12 +69,9 @@ class Service final : public Endpoint, private OutputPorts {
   }
   void ask_to_stop(bool restart = false);
   const std::shared_ptr<const disk::Checkpoint>& stored_replica() const { return stored_; }
-  const std::string& quorum_device() const { return quorum_device_; }
-  void configure_quorum_device(std::string device) { quorum_device_ = std::move(device); }
-  void forget_replica() {
-    stored_.reset();
-    replica_.reset();
-  }
+  const std::string& quorum_device() const { return config_.quorum.device; }
+  void configure_quorum_device(std::string device) { config_.quorum.device = std::move(device); }
+  void forget_replica() { stored_.reset(); }
   void power_lost();
   // The kernel says that the machine is gone; its power has to go next.
   void last_gasp();
@@ -89,8 +91,7 @@ class Service final : public Endpoint, private OutputPorts {
   bool monitor_stands_still() const { return monitors_.stand_still(); }
   // It was stopped before `latest`, and has not run again for longer than `lately`.
   bool stopped_from(Instant latest, Duration lately) const;
-  core::Core* core() { return core_.get(); }
-  const core::Core* core() const { return core_.get(); }
+  core::Core* core() const { return runtime_ && !dead_ ? &runtime_->core() : nullptr; }
   // A resource breaks by itself.
   bool break_one(uint64_t which) { return monitors_.break_one(which); }
   // An event from outside: commands of administrators.
@@ -109,80 +110,80 @@ class Service final : public Endpoint, private OutputPorts {
     std::unique_ptr<SerialExecutor> lane;
     std::shared_ptr<LunExecutor> executor;
   };
-  void know_nodes_of(const core::Tree& tree);
-  void sweep_after_end();
-  void wait_for_watchdog();
-  // OutputPorts
-  void set_gates(const core::GateLease& lease) override;
-  void life_ended(const core::LifeEnded& end) override;
-  void execute(const core::LunOp& op) override;
-  void set_epoch(uint64_t epoch) override;
+
+  // Supervisor::Host
+  Instant now() override { return machine_.clock(); }
+  void after(Duration delay, std::function<void()> task) override;
+  void clean_up(std::function<void(Result<LeftByFolder>)> done) override;
+  Status start_incarnation(LeftByFolder left) override;
+  void destroy_incarnation() override;
+  void save_quorum(const NodeConfig::Quorum& quorum) override { config_.quorum = quorum; }
+  void report_problem(const std::string& text) override { log(Priority::error, text); }
+  void exit() override;
+  // NetworkPort
+  void set_peers(const std::vector<NodeConfig::Peer>& peers, const std::set<std::string>& revoked,
+                 bool) override;
+  void set_epoch(uint64_t epoch) override { network_.set_epoch(machine_.id, epoch); }
   void send_datagram(NodeId to, const std::string& payload) override;
   void send_message(NodeId to, uint64_t epoch, const std::string& payload) override;
-  void run_monitors(const std::set<std::string>& names) override;
-  void tell_monitor(const monitor::ToMonitor& message) override;
-  void answer(uint64_t client, api::Response response) override;
+  // ClientPort
+  void answer(uint64_t client, api::Response response) override { observer_.answered(client, response); }
+  void set_aside(std::shared_ptr<const disk::Checkpoint> replica) override;
+  void write_replica(core::Output::ReplicaWrite write) override;
   void publish(api::Event event) override;
   void ask(core::Output::Question question) override;
   void plan(core::Output::Planning planning) override;
   void subscribe(core::Output::Subscription) override {}
+  // MachinePort
+  uint64_t wall_ms() override { return machine_.wall_ms(); }
+  void set_timer(Instant deadline) override;
+  void set_gates(const core::GateLease& lease) override;
+  void execute(const core::LunOp& op) override;
   void keep_files(const core::FileOrder& order) override;
-  void set_aside(std::shared_ptr<const disk::Checkpoint> replica) override;
-  void write_replica(core::Output::ReplicaWrite write) override;
-  void learn_quorum_device(const std::string& device) override;
-  void learn_roster(const tree::Tree& roster) override;
-  void nodes_changed() override;
-  void set_log_detail(uint64_t) override {}
-  void arm(Instant deadline) override;
-  void trace(const std::string& text) override;
+  void log(Priority, const std::string& text) override { observer_.said(machine_.id, text); }
+  void report_watchdog_problem(const std::string&) override {}
+  // StepObserver
+  void before_step(const core::Event& event) override;
+  void before_output(const core::Event& event, const core::Output& output) override;
+  bool may_continue() override;
+  void after_step(const core::Event& event, const core::Output& output) override;
 
-  bool still_alive();  // counts an order; false: the process died before it
-  void begin_life();
-  void end_process();
-  void start_life(LeftByFolder left);
-  void drain();
+  void sweep_after_end();
+  void wait_for_watchdog();
   void wake();
   Disk attach(uint32_t session);
   std::unique_ptr<scsi::Lun> make_lun(const std::string& device, uint32_t session);
-  void end_life();
-  void schedule_timer();
   bool asleep() const;
-  void after(Duration d, std::function<void()> what);
-  std::set<int> known_nodes() const;
 
   Scheduler& time_;
   Machine& machine_;
   Network& network_;
   const FindQuorum quorum_;
-  std::string quorum_device_ = "/dev/first";  // in its configuration
   ServiceObserver& observer_;
-  const std::set<int> configured_;
+  NodeConfig config_;                               // the configuration file
   std::shared_ptr<const disk::Checkpoint> stored_;  // the replica, as of the end of the last incarnation
-  std::optional<std::set<int>> replica_;            // the nodes that it names
-  std::set<std::string> revoked_;                   // certificates, as it says
-  std::set<int> strangers_;                         // members that have knocked, in this life
-
-  bool running_ = false, stopped_ = false, stop_asked_ = false;
-  uint64_t process_ = 0;  // counts lives and processes: what belongs to an earlier one is dropped
-  std::unique_ptr<core::Core> core_;
-  std::unique_ptr<Process> program_;  // of this life: what of it blocks
-  Disk disk_, successor_disk_;
   int bulk_items_ = core::bulk_items_default;
   bool gates_ = false, kernel_quorum_ = false;
   uint32_t quorum_paths_ = 1;
-  std::shared_ptr<GrantDescriptor> grant_;  // of this life; the monitors inherit it
   Monitors monitors_;
-  std::unique_ptr<MonitorPool> pool_;  // of this life
+
+  bool running_ = false, stopped_ = false, watchdog_armed_ = false;
+  uint64_t process_ = 0;  // counts incarnations and processes, so that their late callbacks are dropped
+  std::optional<Supervisor> supervisor_;
+  Instant asleep_until_, asleep_since_ = Instant::infinite();
+
+  // These belong to one incarnation.
   uint64_t incarnation_ = 0;
-  std::deque<core::Event> queue_;
-  bool stepping_ = false, timer_due_ = false, over_ = false, dead_ = false, peers_stale_ = false;
-  Instant deadline_ = Instant::infinite(), scheduled_ = Instant::infinite(), asleep_until_;
-  Instant asleep_since_ = Instant::infinite();
+  std::unique_ptr<Process> program_;
+  Disk disk_, successor_disk_;
+  std::shared_ptr<GrantDescriptor> grant_;
+  std::unique_ptr<NodeRuntime> runtime_;
+  std::set<int> peers_;
+  std::set<std::string> revoked_;
+  bool stepping_ = false, timer_due_ = false, dead_ = false;
+  Instant deadline_ = Instant::infinite(), scheduled_ = Instant::infinite();
   int orders_left_ = -1, wait_orders_ = -1;
   std::function<void()> then_;
-  std::optional<core::LifeEnded> verdict_;
-  bool stood_still_ = false;  // the life before
-  bool wants_reset_ = false;  // it, too
 };
 
 }  // namespace holdfast::sim

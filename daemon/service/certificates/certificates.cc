@@ -1,0 +1,72 @@
+#include "service/certificates/certificates.h"
+#include "base/time/clock.h"
+#include "service/certificates/enrollment.h"
+
+namespace holdfast {
+namespace {
+
+auto proposer(NodeRuntime& runtime) {
+  return [&runtime](core::Transaction change, std::string cause, auto done) {
+    runtime.deliver(core::TransactionAsked{std::move(change), std::move(cause), std::move(done)});
+  };
+}
+
+}  // namespace
+
+Certificates::Certificates(asio::io_context& io, NodeRuntime& runtime, const pki::Credentials& credentials,
+                           Transport& transport, BoundarySeal& seal, Foresight& preflight)
+    : runtime_(runtime),
+      transport_(transport),
+      seal_(seal),
+      ca_key_(io, runtime.config().tls_dir, pki::certificates_in(credentials.authority_pem).front(),
+              runtime.config().node,
+              {proposer(runtime),
+               // A key that is not sent now is offered again.
+               [this](NodeId to, const std::string& key) { (void)transport_.send_message(to, 0, key); },
+               [this](const auto& ca) { offer_enrollment(ca); }}),
+      own_(io, runtime.config(), credentials,
+           {proposer(runtime),
+            [this](const auto& own) {
+              return transport_.set_certificate(own.certificate_pem, own.private_key_pem);
+            },
+            [&preflight](const std::string& problem) { preflight.notice("certificate", problem); }}),
+      ca_change_(io, runtime.config().tls_dir, credentials.authority_pem, runtime.config().node,
+                 {proposer(runtime), [this](const std::string& ca_pem) { return trust(ca_pem); },
+                  [&preflight](const std::string& problem) { preflight.notice("authority", problem); }}) {}
+
+void Certificates::poll() {
+  const core::Tree& tree = runtime_.core().tree();
+  const NodeSet members = runtime_.core().membership().view().set();
+  ca_change_.look(tree, own_.in_use());
+  ca_key_.look(tree, members, boottime_now());
+  own_.look(tree, members, boottime_now(), time(nullptr));
+}
+
+Status Certificates::trust(const std::string& ca_pem) {
+  HOLDFAST_CHECK(transport_.set_authorities(ca_pem));
+  own_.believe(ca_pem);
+  ca_key_.turn_to(pki::certificates_in(ca_pem).front());
+  return {};
+}
+
+// Only a node with the CA key can enroll other nodes.
+void Certificates::offer_enrollment(const std::optional<pki::KeyPair>& ca) {
+  if (!ca) return transport_.set_enrollment_async({});
+  transport_.set_enrollment_async(seal_.with_key(
+      [this, ca = *ca](const auto& request, const EnrollDone& reply) { enroll(ca, request, reply); }));
+}
+
+void Certificates::enroll(const pki::KeyPair& ca, const pki::EnrollAsk& request, const EnrollDone& reply) {
+  if (!runtime_.core().takes_part())
+    return reply(
+        fail(ErrorCode::not_member, "this node is not in the cluster at present", 0, "try again when it is"));
+  const auto plan = plan_enrollment(request, runtime_.core().tree(), runtime_.config(), ca, time(nullptr));
+  if (!plan) return reply(fail(plan.error()));
+  const auto done = [answer = plan->answer, reply](const Status& committed) {
+    reply(committed.map([&] { return answer; }));
+  };
+  runtime_.deliver(
+      core::TransactionAsked{plan->transaction, "node '" + request.node_name + "' enrolled", done});
+}
+
+}  // namespace holdfast

@@ -1,0 +1,36 @@
+// Renews the certificate of this node, keeps and replaces the CA, and enrolls new nodes.
+#pragma once
+#include "check/node/preflight.h"
+#include "service/api/boundary_seal.h"
+#include "service/certificates/authority_change.h"
+#include "service/certificates/authority_key.h"
+#include "service/certificates/own_certificate.h"
+#include "service/runtime/node_runtime.h"
+
+namespace holdfast {
+
+class Certificates {
+ public:
+  // All references must outlive this object. Problems are reported through `preflight`.
+  Certificates(asio::io_context& io, NodeRuntime& runtime, const pki::Credentials& credentials,
+               Transport& transport, BoundarySeal& seal, Foresight& preflight);
+
+  // Call regularly while the node is a member.
+  void poll();
+  void accept_ca_key(const std::string& sealed) { ca_key_.take(sealed); }
+  int64_t expires_unix() const { return own_.ends_unix(); }
+
+ private:
+  Status trust(const std::string& ca_pem);
+  void offer_enrollment(const std::optional<pki::KeyPair>& ca);
+  void enroll(const pki::KeyPair& ca, const pki::EnrollAsk& request, const EnrollDone& reply);
+
+  NodeRuntime& runtime_;
+  Transport& transport_;
+  BoundarySeal& seal_;
+  AuthorityKey ca_key_;
+  OwnCertificate own_;
+  AuthorityChange ca_change_;
+};
+
+}  // namespace holdfast

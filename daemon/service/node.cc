@@ -1,0 +1,204 @@
+#include "service/node.h"
+#include <unistd.h>
+#include <filesystem>
+#include "base/io/read_file.h"
+#include "base/time/clock.h"
+#include "check/node/reachability.h"
+#include "service/host/own_heap.h"
+#include "storage/quorum/open_lun.h"
+
+namespace holdfast {
+namespace {
+
+struct Sample {
+  core::Load load;
+  Foresight::Obstacles unreachable;
+  uint64_t fingerprint;
+  ApiService::Snapshot tree;
+};
+
+const char* name_of_event(const core::Event& event) {
+  static constexpr const char* names[] = {
+      "the start",           "a timer",         "a heartbeat",       "a message of a node",
+      "a new session",       "a lost session",  "a network",         "the quorum LUN",
+      "paths to the quorum", "a new monitor",   "a lost monitor",    "a sweep",
+      "a monitor's report",  "a client",        "a client's end",    "the load",
+      "what it lacks",       "a change",        "the order to stop", "captured files",
+      "restored files",      "a planned change"};
+  static_assert(std::size(names) == std::variant_size_v<core::Event>);
+  return names[event.index()];
+}
+
+core::Protection find_protection(const gates::Grant* grant, const std::string& watchdog) {
+  namespace code = core::protection;
+  core::Protection codes{code::reservations};
+  if (grant != nullptr) codes.insert(code::write_gate);
+  if (grant != nullptr && grant->module_is_outdated()) codes.insert(code::module_outdated);
+  if (watchdog.empty()) return codes;
+  codes.insert(access(watchdog.c_str(), F_OK) == 0 ? code::watchdog : code::watchdog_missing);
+  const std::string name =
+      watchdog == "/dev/watchdog" ? "watchdog0" : watchdog.substr(watchdog.rfind('/') + 1);
+  if (codes.contains(code::watchdog) &&
+      read_file("/sys/class/watchdog/" + name + "/nowayout").value_or("").starts_with("1"))
+    codes.insert(code::watchdog_stays_armed);
+  return codes;
+}
+
+// The disks of adopted monitors are behind the gates of their grant, or behind no gates.
+std::shared_ptr<gates::Grant> open_grant(std::vector<Survivor>& adopted) {
+  Result<std::unique_ptr<gates::Grant>> grant =
+      fail(ErrorCode::not_found, "the adopted monitors were started without them");
+  if (adopted.empty())
+    grant = gates::Grant::open();
+  else if (adopted.front().gates.get() >= 0)
+    grant = gates::Grant::adopt(adopted.front().gates.release());
+  if (grant) return std::move(*grant);
+  log(Priority::notice, "no write gates on this node: " + grant.error().text());
+  return nullptr;
+}
+
+NodeRuntime::Options runtime_options(const NodeConfig& config, const gates::Grant* grant) {
+  NodeRuntime::Options options{.incarnation = {pki::random_u64() | 1},
+                               .protection = find_protection(grant, config.watchdog.device)};
+  if (grant != nullptr) {
+    options.gate_descriptor = grant->descriptor();
+    options.gate_token = grant->token();
+  }
+  if (auto stored = Replica::load(config.replica_path())) {
+    options.replica = std::make_shared<const disk::Checkpoint>(std::move(*stored));
+  } else if (stored.error().code == ErrorCode::corrupt) {
+    log(Priority::warning, stored.error().text() + ": it is set aside and written again");
+    std::error_code retried_by_the_replica;
+    std::filesystem::rename(config.replica_path(), config.replica_path() + ".damaged",
+                            retried_by_the_replica);
+  }
+  return options;
+}
+
+}  // namespace
+
+Node::Node(asio::io_context& io, Supervisor& supervisor, const pki::Credentials& credentials,
+           std::vector<Survivor> adopted)
+    : loop_(io),
+      grant_(open_grant(adopted)),
+      monitors_(io, supervisor.config().monitor_program, std::move(adopted)),
+      runtime_(supervisor, runtime_options(supervisor.config(), grant_.get())),
+      disks_(runtime_.config(), poster()),
+      files_(runtime_.config().state_dir, runtime_.config().tls_dir, poster(), poster()),
+      seal_(io, runtime_.config().tls_dir),
+      preflight_(io, runtime_.config(), runtime_.monitor_hello()),
+      network_(io, runtime_, credentials, grant_,
+               [this](const auto& key) { certificates_.accept_ca_key(key); }),
+      certificates_(io, runtime_, credentials, network_.transport(), seal_, preflight_),
+      api_(io, runtime_, seal_, preflight_,
+           [this] {
+             auto counters = network_.transport().counters();
+             counters["certificate-ends"] = static_cast<uint64_t>(certificates_.expires_unix());
+             return counters;
+           }),
+      sampler_("sampler", io),
+      timer_(io) {}
+
+// The returned function delivers events from any thread.
+std::function<void(core::Event)> Node::poster() {
+  return [this, loop = loop_](core::Event event) {
+    loop.post([this, event = std::move(event)]() mutable { runtime_.deliver(std::move(event)); });
+  };
+}
+
+Status Node::start(LeftByFolder left) {
+  HOLDFAST_CHECK(make_quorum_lun(runtime_.config().quorum));
+  HOLDFAST_CHECK(network_.transport().start());
+  HOLDFAST_CHECK(api_.start(network_.transport()));
+  std::vector<monitor::Handover> adopted;
+  for (const auto& monitor : monitors_.survivors()) adopted.push_back(monitor.handover);
+  runtime_.start({network_, api_, *this, monitors_, *this}, std::move(left), std::move(adopted));
+  stall_watch_.emplace();
+  poll();
+  return {};
+}
+
+void Node::poll() {
+  if (runtime_.over()) return;
+  const core::Core& core = runtime_.core();
+  network_.select_journal_entries(core.tree());
+  if (core.takes_part() && core.updates().ready()) {
+    keep_large_blocks();
+    if (const Sequence newest = core.updates().committed(); std::exchange(polled_at_, newest) != newest)
+      dns_cleanup_.look(core.tree(), runtime_.config().node, core.membership().view().set());
+    certificates_.poll();
+  }
+  api_.poll();
+  api_.with_snapshot([this](ApiService::Snapshot tree) { sample(std::move(tree)); });
+}
+
+void Node::sample(ApiService::Snapshot tree) {
+  auto measure = [load = load_, tree = std::move(tree)]() mutable {
+    return Sample{load->sample(), out_of_reach(*tree), Foresight::fingerprint_of(*tree), std::move(tree)};
+  };
+  sampler_.run(std::move(measure), [this](Sample sample) {
+    runtime_.deliver(core::LoadSampled{sample.load});
+    if (runtime_.core().takes_part())
+      runtime_.deliver(core::ObstaclesSeen{
+          preflight_.with(std::move(sample.unreachable), sample.tree, sample.fingerprint, boottime_now())});
+    next_poll_ = monitors_.after(Duration::seconds(2), [this] { poll(); });
+    sampler_.run([freed_there = std::move(sample.tree)] {});  // freeing a large tree takes long
+  });
+}
+
+void Node::before_output(const core::Event&, const core::Output& output) {
+  if (output.log_level == core::own_log_level)
+    set_log_level(runtime_.config().log_level);
+  else if (output.log_level)
+    set_log_level(*output.log_level);
+  const core::Core& core = runtime_.core();
+  for (const auto& write : output.replica) {
+    // Before the node takes part, the updates are history from the log.
+    if (core.takes_part())
+      dns_cleanup_.follow(write.notices, core.tree(), runtime_.config().node, core.membership().view().set());
+    if (write.news && write.update) compare_clocks(write.update->wall_time_ms());
+  }
+}
+
+void Node::after_step(const core::Event& event, const core::Output& output) {
+  if (output.life_ended) stall_watch_.reset();
+  StallWatch::done(name_of_event(event));
+}
+
+void Node::compare_clocks(uint64_t owner_ms) {
+  const uint64_t now = wall_ms();
+  if (std::max(now, owner_ms) - std::min(now, owner_ms) <= 60'000) return preflight_.notice("clock", "");
+  const std::string owner = runtime_.peers().name_of(runtime_.core().membership().view().owner);
+  preflight_.notice("clock", "its clock and that of '" + owner +
+                                 "' are more than a minute apart: see to the time synchronisation of both");
+}
+
+uint64_t Node::wall_ms() {
+  return wall_clock_ms();
+}
+
+void Node::set_timer(Instant deadline) {
+  if (std::exchange(deadline_, deadline) == deadline) return;  // saves a system call in most steps
+  timer_.expires_after(
+      std::chrono::nanoseconds(std::clamp<int64_t>((deadline - boottime_now()).ns, 0, 1'000'000'000)));
+  timer_.async_wait([this, loop = loop_](asio::error_code cancelled) {
+    if (cancelled || loop.closed()) return;
+    deadline_.reset();
+    runtime_.deliver(core::TimeReached{});
+  });
+}
+
+// If the gates have already closed, the core notices by its own clock and leaves the cluster.
+void Node::set_gates(const core::GateLease& lease) {
+  if (!grant_) return;
+  if (const auto renewed = grant_->renew(lease.open_until, lease.close_at); !renewed)
+    log(Priority::error, renewed.error().text());
+}
+
+void Node::report_watchdog_problem(const std::string& why) {
+  log(Priority::warning, why);
+  // A missing device has its own warning.
+  if (access(runtime_.config().watchdog.device.c_str(), F_OK) == 0) preflight_.notice("watchdog", why);
+}
+
+}  // namespace holdfast

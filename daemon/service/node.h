@@ -1,0 +1,66 @@
+// Assembles one incarnation from a NodeRuntime and the components of the real machine.
+#pragma once
+#include <asio/steady_timer.hpp>
+#include "service/api/api_service.h"
+#include "service/certificates/certificates.h"
+#include "service/host/load.h"
+#include "service/host/name_keeper.h"
+#include "service/host/stall_watch.h"
+#include "service/monitors/monitor_processes.h"
+#include "service/peer_network.h"
+#include "service/quorum_disk/quorum_disks.h"
+#include "storage/files/file_keeper.h"
+
+namespace holdfast {
+
+class Node final : private MachinePort, private StepObserver {
+ public:
+  // `adopted` lists the monitors of the previous incarnation that still run.
+  Node(asio::io_context& io, Supervisor& supervisor, const pki::Credentials& credentials,
+       std::vector<Survivor> adopted);
+  ~Node() override { loop_.close(); }
+
+  // Fails if the quorum device, a certificate, an address or a port cannot be used.
+  Status start(LeftByFolder left);
+  NodeRuntime& runtime() { return runtime_; }
+
+ private:
+  std::function<void(core::Event)> poster();
+  void poll();
+  void sample(ApiService::Snapshot tree);
+  void compare_clocks(uint64_t owner_ms);
+
+  uint64_t wall_ms() override;
+  void set_timer(Instant deadline) override;
+  void set_gates(const core::GateLease& lease) override;
+  void execute(const core::LunOp& op) override { disks_.execute(op); }
+  void keep_files(const core::FileOrder& order) override { files_.execute(order); }
+  void log(Priority priority, const std::string& text) override { holdfast::log(priority, text); }
+  void report_watchdog_problem(const std::string& why) override;
+  void before_output(const core::Event& event, const core::Output& output) override;
+  void after_step(const core::Event& event, const core::Output& output) override;
+
+  // Each component may use those above it.
+  LoopQueue loop_;
+  const std::shared_ptr<gates::Grant> grant_;  // null without the kernel module
+  MonitorProcesses monitors_;
+  NodeRuntime runtime_;
+  QuorumDisks disks_;
+  FileKeeper files_;
+  BoundarySeal seal_;
+  Foresight preflight_;
+  PeerNetwork network_;
+  Certificates certificates_;
+  ApiService api_;
+  NameKeeper dns_cleanup_;
+
+  Background sampler_;  // a sample can wait for a driver that holds the kernel's network lock
+  const std::shared_ptr<LoadSampler> load_ = std::make_shared<LoadSampler>();
+  Pending next_poll_;
+  Sequence polled_at_;
+  asio::steady_timer timer_;
+  std::optional<Instant> deadline_;
+  std::optional<StallWatch> stall_watch_;
+};
+
+}  // namespace holdfast

@@ -1,0 +1,43 @@
+#include "service/quorum_disk/quorum_disks.h"
+#include <map>
+#include "journal/journal.h"
+#include "storage/quorum/open_lun.h"
+
+namespace holdfast {
+namespace {
+
+using PathErrors = std::map<std::string, std::string>;
+
+auto completion(const std::function<void(core::Event)>& report) {
+  return [report](core::LunResult result) { report(core::LunCompleted{std::move(result)}); };
+}
+
+LunExecutor::Find finder(const NodeConfig& config, uint32_t session,
+                         const std::shared_ptr<scsi::PathBoard>& paths) {
+  return
+      [=](const std::string& device) { return make_quorum_lun(quorum_on(config, device), session, paths); };
+}
+
+core::QuorumPathsSeen log_changes(const std::vector<scsi::PathState>& now, PathErrors& known) {
+  core::QuorumPathsSeen seen;
+  for (const auto& path : now) {
+    std::string& error = known[path.path];
+    if (now.size() > 1 && error != path.error)
+      log(path.error.empty() ? Priority::notice : Priority::warning,
+          "quorum: path " + path.path + (path.error.empty() ? " works again" : ": " + path.error));
+    error = path.error;
+    seen.paths.push_back({path.path, path.in_use, path.error});
+  }
+  return seen;
+}
+
+}  // namespace
+
+QuorumDisks::QuorumDisks(const NodeConfig& config, const std::function<void(core::Event)>& report)
+    : current_(make_quorum_lun(config.quorum, 1, paths_).value_or(nullptr), completion(report),
+               finder(config, 1, paths_)),
+      successor_(nullptr, completion(report), finder(config, 2, std::make_shared<scsi::PathBoard>())),
+      watch_(paths_,
+             [report, known = PathErrors()](const auto& now) mutable { report(log_changes(now, known)); }) {}
+
+}  // namespace holdfast

@@ -1,0 +1,75 @@
+#include "service/runtime/supervisor.h"
+#include <algorithm>
+#include "base/mutant.h"
+
+namespace holdfast {
+namespace {
+
+constexpr Duration reset_slack = Duration::seconds(30);
+
+}  // namespace
+
+void Supervisor::start() {
+  if (stopping_) return host_.exit();
+  // The other nodes take a new incarnation as proof that the resources of the previous incarnation have
+  // stopped.
+  busy_ = true;
+  if (mutant(Mutant::starts_without_cleanup))
+    return host_.after({}, [this] { on_cleaned_up(LeftByFolder()); });
+  host_.clean_up([this](Result<LeftByFolder> left) { on_cleaned_up(std::move(left)); });
+}
+
+void Supervisor::on_cleaned_up(Result<LeftByFolder> left) {
+  if (stopping_) return host_.exit();
+  if (!left) return retry("the service cannot start: " + left.error().text());
+  // No monitor runs, so nothing feeds the watchdog. If the reset does not come, the node is of more use as a
+  // member that reports the problem.
+  if (!reset_expected_by_.is_never() && !left->empty()) {
+    if (host_.now() < reset_expected_by_)
+      return retry(
+          "something could not be ended that runs on another node by now: waits for the watchdog to reset "
+          "this machine");
+    host_.report_problem("the watchdog " + config_.watchdog.device + " does not reset this machine");
+    config_.watchdog.device.clear();
+  }
+  if (const Status started = host_.start_incarnation(std::move(*left)); !started) {
+    host_.destroy_incarnation();
+    retry("the service cannot start: " + started.error().text());
+  }
+}
+
+void Supervisor::retry(const std::string& why) {
+  start_after(Duration::seconds(std::min(++failures_, 10)), why);
+}
+
+void Supervisor::start_after(Duration pause, const std::string& why) {
+  busy_ = false;
+  if (!why.empty()) host_.report_problem(why);
+  host_.after(pause, [this] { start(); });
+}
+
+void Supervisor::stop() {
+  stopping_ = true;
+  if (!busy_) host_.exit();
+}
+
+void Supervisor::on_quorum_replaced(const std::string& device) {
+  config_.quorum = quorum_on(config_, device);
+  host_.save_quorum(config_.quorum);
+}
+
+void Supervisor::on_ended(const core::LifeEnded& end) {
+  failures_ = 0;
+  stood_still_ = end.stood_still;
+  stopping_ = stopping_ || end.stop;
+  reset_expected_by_ =
+      end.reset ? host_.now() + Duration::seconds(config_.watchdog.timeout_s) + reset_slack : Instant();
+  // The incarnation is still on the call stack.
+  host_.after({}, [this] {
+    host_.destroy_incarnation();
+    if (stopping_) return host_.exit();
+    start_after(Duration::milliseconds(500), "");
+  });
+}
+
+}  // namespace holdfast

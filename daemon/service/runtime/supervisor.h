@@ -1,0 +1,54 @@
+// Starts one incarnation of the node after the other.
+#pragma once
+#include <functional>
+#include <string>
+#include "config/node_config.h"
+#include "core/cluster/output.h"
+#include "service/monitors/pool/monitor_host.h"
+
+namespace holdfast {
+
+// A process never resumes an incarnation. After the node leaves the cluster, it cleans up and starts a new
+// one.
+class Supervisor {
+ public:
+  // No method may block. after() never runs its task within the call.
+  class Host {
+   public:
+    virtual ~Host() = default;
+    virtual Instant now() = 0;
+    virtual void after(Duration delay, std::function<void()> task) = 0;
+    // Stops the resources of earlier incarnations, except those of monitors that wait to be adopted.
+    virtual void clean_up(std::function<void(Result<LeftByFolder>)> done) = 0;
+    virtual Status start_incarnation(LeftByFolder left) = 0;
+    virtual void destroy_incarnation() = 0;
+    virtual void save_quorum(const NodeConfig::Quorum& quorum) = 0;
+    virtual void report_problem(const std::string& text) = 0;
+    virtual void exit() = 0;
+  };
+
+  Supervisor(Host& host, NodeConfig config) : host_(host), config_(std::move(config)) {}
+  void start();
+  void start_after(Duration pause, const std::string& why);
+  // Exits now, or after the cleanup or the incarnation that runs. The caller asks that incarnation to stop.
+  void stop();
+
+  // For the NodeRuntime.
+  const NodeConfig& config() const { return config_; }
+  bool stood_still() const { return stood_still_; }  // see core::LifeEnded
+  void on_quorum_replaced(const std::string& device);
+  void on_ended(const core::LifeEnded& end);
+
+ private:
+  void on_cleaned_up(Result<LeftByFolder> left);
+  void retry(const std::string& why);
+
+  Host& host_;
+  NodeConfig config_;
+  bool busy_ = false;  // a cleanup or an incarnation runs
+  bool stopping_ = false, stood_still_ = false;
+  int failures_ = 0;
+  Instant reset_expected_by_;
+};
+
+}  // namespace holdfast
