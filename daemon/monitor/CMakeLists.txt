@@ -1,8 +1,7 @@
 # The resource monitor: a process that runs plug-ins. The library is separate so that tests can use its parts.
 holdfast_library(holdfast_monitor_sweep DIRECTORIES cleanup LINK holdfast_base)
 holdfast_library(holdfast_monitor_lib DIRECTORIES . runtime plugin_test
-  LINK holdfast_monitor_sweep holdfast_proto holdfast_sdk ${CMAKE_DL_LIBS}
-       holdfast_netaddr holdfast_fs_hooks holdfast_block holdfast_program holdfast_volumes holdfast_lio holdfast_units)
+  LINK holdfast_monitor_sweep holdfast_proto holdfast_sdk ${CMAKE_DL_LIBS})
 
 if(BUILD_TESTING)
   add_subdirectory(tests)

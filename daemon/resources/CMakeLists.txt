@@ -22,7 +22,30 @@ function(holdfast_plugin type)
   install(TARGETS resource-${type} LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR}/holdfast/resources)
 endfunction()
 
-add_subdirectory(common)
-foreach(type generic-program ip-address network-name nfs-export iscsi-target physical-disk volume-group filesystem systemd-unit ocf-agent script)
-  add_subdirectory(${type})
+# holdfast_cleanup(LIBRARY...): links cleanup.cc of the calling directory into holdfast-monitor.
+holdfast_library(holdfast_cleaners TYPE OBJECT LINK holdfast_base)
+function(holdfast_cleanup)
+  target_sources(holdfast_cleaners PRIVATE cleanup.cc)
+  target_link_libraries(holdfast_cleaners PUBLIC ${ARGN})
+endfunction()
+
+# One line for each resource type, in the order of docs/properties.md.
+set(types
+  physical-disk
+  volume-group
+  filesystem
+  ip-address
+  network-name
+  nfs-export
+  iscsi-target
+  generic-program
+  systemd-unit
+  ocf-agent
+  script
+)
+foreach(directory ${types} common)
+  add_subdirectory(${directory})
 endforeach()
+list(TRANSFORM types REPLACE ".+" "#include \"resources/\\0/type.inc\"\n")
+string(JOIN "" includes ${types})
+file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/generated/resource_types.inc CONTENT "${includes}")

@@ -38,7 +38,7 @@ class Surroundings {
 
 class Simulated;
 // What a state folder holds; it outlives the process.
-using LedgerFile = std::vector<monitor::LedgerEntry>;
+using LedgerFile = std::vector<LedgerEntry>;
 
 class Monitor final : public Process, private monitor::MonitorPorts {
  public:

@@ -309,34 +309,32 @@ std::string Monitors::set_aside(const std::string& folder, const std::string& ro
 
 // By the product's own code; what ends each kind of thing is the simulated kernel's.
 LeftByFolder Monitors::sweep_folders(const std::vector<std::string>& folders) {
-  const auto stubborn = [this](const monitor::LedgerEntry& entry) -> Status {
+  const auto stubborn = [this](const LedgerEntry& entry) -> Status {
     if (machine_.random.below(1000) >= static_cast<uint64_t>(faults_.fail_permille)) return {};
     return fail(ErrorCode::busy, entry.key + " does not end");
   };
-  const monitor::EntryEnds ends = {{"address",
-                                    [this](const monitor::LedgerEntry& entry) -> Status {
-                                      machine_.delete_address(entry.key);
-                                      return {};
-                                    }},
-                                   {"command",
-                                    [this, stubborn](const monitor::LedgerEntry& entry) -> Status {
-                                      HOLDFAST_CHECK(stubborn(entry));
-                                      machine_.end_program(entry.key);
-                                      return {};
-                                    }},
-                                   {"process",
-                                    [this, stubborn](const monitor::LedgerEntry& entry) -> Status {
-                                      machine_.freeze_program(entry.key, true);  // SIGKILL waits for it
-                                      HOLDFAST_CHECK(stubborn(entry));
-                                      machine_.end_program(entry.key);
-                                      return {};
-                                    }},
-                                   {"mount", [this, stubborn](const monitor::LedgerEntry& entry) -> Status {
-                                      HOLDFAST_CHECK(stubborn(entry));
-                                      if (Target* target = around_.find_disk(entry.key, machine_.id))
-                                        machine_.unmount(*target);
-                                      return {};
-                                    }}};
+  Cleaners ends;
+  ends["address"] = {CleanupPhase::addresses, [this](const LedgerEntry& entry) -> Status {
+                       machine_.delete_address(entry.key);
+                       return {};
+                     }};
+  ends["command"] = {CleanupPhase::services, [this, stubborn](const LedgerEntry& entry) -> Status {
+                       HOLDFAST_CHECK(stubborn(entry));
+                       machine_.end_program(entry.key);
+                       return {};
+                     }};
+  ends["process"] = {CleanupPhase::processes, [this, stubborn](const LedgerEntry& entry) -> Status {
+                       machine_.freeze_program(entry.key, true);  // SIGKILL waits for it
+                       HOLDFAST_CHECK(stubborn(entry));
+                       machine_.end_program(entry.key);
+                       return {};
+                     }};
+  ends["mount"] = {CleanupPhase::mounts, [this, stubborn](const LedgerEntry& entry) -> Status {
+                     HOLDFAST_CHECK(stubborn(entry));
+                     if (Target* target = around_.find_disk(entry.key, machine_.id))
+                       machine_.unmount(*target);
+                     return {};
+                   }};
   std::vector<monitor::LedgerToSweep> ledgers;
   for (const auto& path : folders) {
     const auto file = folders_[path].ledger;

@@ -1,41 +1,37 @@
 #!/usr/bin/python3
-"""The dependency rule: base <- proto <- core <- host <- adapters <- main. Fails on an include that points upwards.
-
-The core must stay pure: no system headers, no clocks, threads or randomness of its own (docs/ARCHITECTURE.md).
-"""
+"""Checks the structure that docs/ARCHITECTURE.md describes: layers, cycles, directory sizes and the purity of the core."""
+import collections
+import graphlib
 import pathlib
 import re
 import sys
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-# Which prefixes of include paths each part may use, besides its own.
+from lint_scope import ROOT, project_files
+
+FILES_PER_DIRECTORY = 25
+# The components that each component may include, besides itself and base. Paths are relative to daemon/ where that applies.
 ALLOWED = {
-    "base": [],
-    "daemon/core": ["base/", "proto/"],
-    "daemon/host": ["base/", "proto/", "core/"],
-    "daemon/pki": ["base/", "proto/"],
-    "daemon/config": ["base/"],
-    "daemon/monitor": ["base/", "proto/", "iscsi/", "netaddr/", "fs-hooks/", "gates/", "units/", "resources/", "holdfast/"],
-    "daemon/adapters": ["base/", "proto/", "core/", "host/", "pki/", "config/", "iscsi/", "gates/"],
-    "daemon/main": ["base/", "proto/", "core/", "host/", "adapters/", "pki/", "config/", "iscsi/", "gates/", "netaddr/"],
-    "iscsi": ["base/"],
-    "gates": ["base/"],
-    "netaddr": ["base/"],
-    "fs-hooks": ["base/"],
-    "units": ["base/"],
-    "resources": ["base/", "iscsi/", "netaddr/", "fs-hooks/", "gates/", "units/", "holdfast/", "monitor/"],
-    "client": ["base/", "proto/", "pki/", "config/", "gates/", "holdfast/"],
-    "dbus": ["base/", "proto/", "holdfast/", "model/properties/secrets.h"],
-    "alerts": ["base/", "proto/", "core/", "holdfast/"],
-    "metrics": ["base/", "proto/", "holdfast/"],
-    "cli": ["base/", "proto/", "client/", "config/", "pki/", "iscsi/", "fs-hooks/", "gates/", "netaddr/", "holdfast/", "service/quorum_disk/",
-            "storage/replica/", "storage/files/", "core/", "alerts/"],
+    "base": "",
+    "kmod": "",
+    "iscsi": "kmod",
+    "netaddr": "",
+    "fs-hooks": "kmod",
+    "config": "",
+    "pki": "proto",
+    "model": "proto",
+    "core": "proto model",
+    "journal": "proto",
+    "storage": "proto model config pki iscsi core/log",
+    "client": "proto model config pki iscsi/block",
+    "resources": "kmod iscsi netaddr fs-hooks",
+    "monitor": "proto resources/sdk",
+    "ops": "proto model config pki storage client",
+    "check": "proto model config storage journal client ops iscsi netaddr fs-hooks monitor resources/sdk resources/physical-disk",
+    "service": "proto model core config pki storage journal check/node kmod iscsi netaddr",
+    "main": "config pki journal service monitor check/probes",
+    "frontends": "proto model config pki storage client ops check kmod iscsi netaddr fs-hooks",
 }
-OWN = {"base": "base/", "daemon/core": "core/", "daemon/host": "host/", "daemon/pki": "pki/", "daemon/config": "config/",
-       "daemon/monitor": "monitor/", "daemon/adapters": "adapters/", "daemon/main": "main/", "iscsi": "iscsi/", "netaddr": "netaddr/",
-       "fs-hooks": "fs-hooks/", "gates": "gates/", "units": "units/", "resources": "resources/", "client": "client/", "cli": "cli/", "dbus": "dbus/",
-       "metrics": "metrics/", "alerts": "alerts/"}
-KNOWN = tuple(sorted({p for ps in ALLOWED.values() for p in ps} | set(OWN.values())))
+INCLUDE_DIRECTORIES = ("", "daemon", "daemon/client/include", "daemon/resources/sdk/include", "daemon/resources/sdk/cxx")
 IMPURE = re.compile(r"#include <(sys/|unistd|thread|mutex|random|condition_variable|atomic|time\.h|ctime|errno|cerrno|"
                     r"unordered_|fcntl|poll|netinet|spdlog|asio)")
 #: What the cluster keeps has a type: model/properties/fields.h. A test may write the name, as people do.
@@ -47,35 +43,71 @@ CALLS = re.compile(r"\b(getenv|clock_gettime|gettimeofday|rand|std::random_devic
 
 def fields() -> set[str]:
     """Names of all values that the cluster itself keeps."""
-    rows = (ROOT / FIELDS / "rows.inc").read_text()
+    rows = "".join(path.read_text() for path in (ROOT / FIELDS / "rows.inc", *ROOT.glob("daemon/resources/*/type.inc")))
     state = (ROOT / FIELDS / "fields.h").read_text()
     return set(re.findall(r"^[A-Z]+\(\w+, (\w+),", rows, re.M)) | set(re.findall(r"(\w+)\{\"\1\"\}", state))
 
 
+def includes(path: pathlib.Path) -> list[pathlib.Path]:
+    """Returns the project files that a source includes."""
+    names = [name.replace(".pb.h", ".proto") for name in re.findall(r'^#include "(.+)"', (ROOT / path).read_text(), re.M)]
+    candidates = (pathlib.Path(directory, name) for name in names for directory in INCLUDE_DIRECTORIES)
+    return [candidate for candidate in candidates if (ROOT / candidate).exists()]
+
+
+def component(path: pathlib.Path) -> str:
+    return str(path).removeprefix("daemon/").split("/")[0]
+
+
+def structure_problems(sources: list[pathlib.Path]) -> list[str]:
+    sizes = collections.Counter(path.parent for path in sources)
+    problems = [f"{directory} has {size} sources. Split it." for directory, size in sizes.items() if size > FILES_PER_DIRECTORY]
+    graph: graphlib.TopologicalSorter[str] = graphlib.TopologicalSorter()
+    for path in sources:
+        allowed = tuple(f"{name}/" for name in ("base", component(path), *ALLOWED[component(path)].split()))
+        for header in includes(path):
+            if not str(header).removeprefix("daemon/").startswith(allowed):
+                problems.append(f"{path}: {component(path)} may not include {header}")
+            # Compare siblings: the subdirectories of the common ancestor, and the files directly in it.
+            user, used = (*path.parent.parts, "*"), (*header.parent.parts, "*")
+            if depth := next((i for i, (a, b) in enumerate(zip(user, used), 1) if a != b), 0):
+                graph.add("/".join(user[:depth]), "/".join(used[:depth]))
+    try:
+        graph.prepare()
+    except graphlib.CycleError as error:
+        problems.append("These directories include each other: " + " <- ".join(error.args[1]))
+    return problems
+
+
+def line_problem(path: pathlib.Path, line: str, known_fields: set[str], type_names: re.Pattern[str]) -> str:
+    part = component(path)
+    if (name := READS.search(line)) and name[1] in known_fields and part in ("core", "model", "service", "storage"):
+        return f'"{name[1]}" has a type: model/properties/fields.h'
+    if part in ("core", "model") and (IMPURE.match(line) or CALLS.search(line)) and "_doc_main" not in path.name:
+        return f"{part} is pure, but this is {line.strip()}"
+    if re.search(r"\b(if|while) \([^;]*co_await[^;]*\{$|(&&|\|\||\?) co_await", line):
+        return "GCC 12 makes wrong code of an await in a condition: give its result a name"
+    if "remove_all(" in line:
+        return "remove_all() crosses mount points. Use remove_tree() of base/io/file_io.h"
+    if part != "resources" and type_names.search(line.split("//")[0]):
+        return "Use a trait of the resource type, or its constant type_name"
+    if part != "base" and re.search(r"\b(v?fork|clone|posix_spawnp?|popen|system)\(", line.split("//")[0]):
+        return "Start processes with base/process/child.h"
+    return ""
+
+
 def main() -> int:
-    problems = []
-    known = fields()
-    for part, allowed in ALLOWED.items():
-        for path in sorted((ROOT / part).rglob("*")):
-            if path.suffix not in (".h", ".cc", ".c") or "/tests/" in str(path) or path.name.startswith("test_") or path.name.endswith("_test.cc"):
-                continue
-            for number, line in enumerate(path.read_text().splitlines(), 1):
-                where = f"{path.relative_to(ROOT)}:{number}"
-                include = re.match(r'\s*#include "([^"]+)"', line)
-                if include and include[1].startswith(KNOWN) and not include[1].startswith((OWN[part], *allowed)):
-                    problems.append(f"{where}: {part} may not include {include[1]}")
-                if name := READS.search(line):
-                    if part.startswith("daemon/") and name[1] in known:
-                        problems.append(f"{where}: \"{name[1]}\" has a type: model/properties/fields.h")
-                if part == "daemon/core" and IMPURE.match(line) and "_doc_main" not in path.name:
-                    problems.append(f"{where}: the core is pure, but this is {line.strip()}")
-                if re.search(r"\b(if|while) \([^;]*co_await[^;]*\{$|(&&|\|\||\?) co_await", line):
-                    problems.append(f"{where}: GCC 12 makes wrong code of an await in a condition: give its result a name")
-                if "remove_all(" in line:
-                    problems.append(f"{where}: remove_all() crosses mount points. Use remove_tree() of base/io/file_io.h")
-                if part == "daemon/core" and CALLS.search(line):
-                    problems.append(f"{where}: the core is pure, but calls {line.strip()}")
-    print("\n".join(problems) if problems else "layers: no include points upwards, and the core is pure")
+    files = [pathlib.Path(name) for name in project_files("*.cc", "*.h", "*.c")]
+    sources = [path for path in files if "tests" not in path.parts and path.parts[0] != "packaging"]
+    problems = structure_problems(sources)
+    problems += [f"{path}: move the test into tests/ of its component" for path in sources if path.name.endswith("_test.cc")]
+    known_fields = fields()
+    type_names = re.compile("|".join(f'"{path.parent.name}"' for path in ROOT.glob("daemon/resources/*/type.inc")))
+    for path in sources:
+        for number, line in enumerate((ROOT / path).read_text().splitlines(), 1):
+            if problem := line_problem(path, line, known_fields, type_names):
+                problems.append(f"{path}:{number}: {problem}")
+    print("\n".join(problems) if problems else "layers: no include points upwards, there is no cycle, and the core is pure")
     return 1 if problems else 0
 
 

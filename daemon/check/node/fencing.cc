@@ -17,7 +17,7 @@ constexpr Duration fencing_test_timeout = Duration::seconds(110);  // five waits
 void add_taken(const core::Tree& tree, const NodeConfig& config, monitor::Exercise* out) {
   if (auto quorum = quorum_disk(tree, config)) *out->add_taken() = std::move(*quorum);
   for (const auto& name : tree.children("resources")) {
-    if (tree.get(core::resource_path(name), core::resource::Type) != "physical-disk") continue;
+    if (tree.get(core::resource_path(name), core::resource::Type) != core::physical_disk::type_name) continue;
     for (const auto& disk :
          {core::disk_of(tree, name), tree.get(core::resource_path(name), core::resource::LunIdentity)}) {
       if (disk.empty()) continue;

@@ -22,7 +22,7 @@ constexpr uint32_t own_session = 902;  // the session of a resource that runs go
 
 void add_disks(const core::Tree& tree, const NodeConfig& config, monitor::Look* out) {
   for (const auto& name : tree.children("resources")) {
-    if (tree.get(core::resource_path(name), core::resource::Type) != "physical-disk") continue;
+    if (tree.get(core::resource_path(name), core::resource::Type) != core::physical_disk::type_name) continue;
     const std::string device = core::disk_of(tree, name), parameters = core::parameters_path(name);
     if (device.empty() || !core::may_own(tree, name, config.node_name)) continue;
     const auto state = core::resource_state(tree, name, NodeSet::of(config.node));

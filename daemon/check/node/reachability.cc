@@ -103,10 +103,10 @@ std::vector<core::Obstacle> out_of_reach(const core::Tree& tree) {
     const std::string type = tree.get(core::resource_path(name), core::resource::Type),
                       parameters = core::parameters_path(name);
     std::string why;
-    if (type == "physical-disk" && !reach.disk(core::disk_of(tree, name)))
+    if (type == core::physical_disk::type_name && !reach.disk(core::disk_of(tree, name)))
       why = "no path leads to the disk of '" + name +
             "' (iscsiadm -m node --login; iscsiadm -m session --rescan; multipath -ll)";
-    if (type == "ip-address" && tree.get(parameters, core::ip_address::FailOnCarrierLoss))
+    if (type == core::ip_address::type_name && tree.get(parameters, core::ip_address::FailOnCarrierLoss))
       why = reach.no_address(tree.key(parameters));
     if (!why.empty()) out.push_back({name, why});
   }
@@ -117,7 +117,7 @@ std::vector<core::Obstacle> addresses_in_use(const core::Tree& tree, const std::
   Reach reach;
   std::vector<core::Obstacle> out;
   for (const auto& name : tree.resources_of(group)) {
-    if (tree.get(core::resource_path(name), core::resource::Type) != "ip-address" ||
+    if (tree.get(core::resource_path(name), core::resource::Type) != core::ip_address::type_name ||
         core::resource_state(tree, name) != core::ResourceState::offline)
       continue;
     const auto& parameters = tree.key(core::parameters_path(name));

@@ -64,7 +64,7 @@ Status Planner::check_same_networks(const std::vector<std::string>& addresses) {
   std::vector<NodeAddress> mine;
   for (const auto& text : addresses) mine.push_back(*parse_address(text));
   for (const auto& resource : tree_.children("resources")) {
-    if (tree_.get(resource_path(resource), resource::Type) != "ip-address") continue;
+    if (tree_.get(resource_path(resource), resource::Type) != ip_address::type_name) continue;
     const auto served = parse_ip(tree_.get(parameters_path(resource), ip_address::Address));
     for (const auto& m : mine)
       if (served == m.ip)

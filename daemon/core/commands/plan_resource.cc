@@ -94,7 +94,7 @@ Status Planner::set_disk(const std::string& resource, const std::string& group, 
   const std::string lun = is_lun_url(name) && !is_lun_url(given.disk()) ? given.disk() : "";
   HOLDFAST_CHECK(check_disk_is_free(resource, disk));
   if (!lun.empty()) HOLDFAST_CHECK(check_disk_is_free(resource, lun));
-  HOLDFAST_CHECK(set_property(Scope::resource, "physical-disk", key, device));
+  HOLDFAST_CHECK(set_property(Scope::resource, physical_disk::type_name, key, device));
   if (lun.empty())
     drop(key, resource::LunIdentity);
   else
@@ -124,7 +124,8 @@ Status Planner::check_address_is_free(const std::string& resource, const std::st
     return refuse(ErrorCode::invalid_argument, "'" + address + "' is no IP address",
                   "for example 192.0.2.7 or 2001:db8::7; the length of the prefix is PrefixLength");
   for (const auto& other : tree_.children("resources")) {
-    if (other == resource || tree_.get(resource_path(other), resource::Type) != "ip-address") continue;
+    if (other == resource || tree_.get(resource_path(other), resource::Type) != ip_address::type_name)
+      continue;
     if (parse_ip(tree_.get(parameters_path(other), ip_address::Address)) == wanted)
       return refuse(ErrorCode::already_exists, "address " + address + " belongs to resource '" + other + "'",
                     "an address is one resource; move '" + other + "' to the group, or delete it");
@@ -152,11 +153,12 @@ Status Planner::set_resource_properties(const std::string& resource, const std::
       HOLDFAST_TRY(bool wanted, flag(resource::PersistentState, true));
       edit_.set(resource_path(resource), resource::PersistentState, uint64_t{wanted});
     } else {
-      if (type == "physical-disk" && p.name() == physical_disk::Device && !p.unset()) {
+      if (type == physical_disk::type_name && p.name() == physical_disk::Device && !p.unset()) {
         HOLDFAST_CHECK(set_disk(resource, group, p, creating));
         continue;
       }
-      if (type == "ip-address" && p.name() == ip_address::Address && !p.unset() && !p.value().empty())
+      if (type == ip_address::type_name && p.name() == ip_address::Address && !p.unset() &&
+          !p.value().empty())
         HOLDFAST_CHECK(check_address_is_free(resource, p.value()));
       HOLDFAST_CHECK(set_property(Scope::resource, type, resource_path(resource), p));
     }
@@ -239,7 +241,7 @@ Status Planner::resource_create() {
       return refuse(ErrorCode::invalid_argument,
                     "a resource of type '" + type + "' needs " + std::string(p.name),
                     std::string(p.name) + ": " + std::string(p.help));
-  if (type == "filesystem" && !given(resource::Dependencies) && !context_.whole_configuration &&
+  if (type == filesystem::type_name && !given(resource::Dependencies) && !context_.whole_configuration &&
       node_ids(tree_).size() > 1)
     add_remark("Warning: " + unfenced_mount_warning(object_));
   return {};
@@ -339,7 +341,7 @@ void Planner::keys_go_on_above(const std::string& resource, const std::string& g
 }
 
 void Planner::say_that_disk_stays_reserved(const std::string& resource) {
-  if (tree_.get(resource_path(resource), resource::Type) == "physical-disk")
+  if (tree_.get(resource_path(resource), resource::Type) == physical_disk::type_name)
     plan_.remark =
         "its disk stays reserved for this cluster; to use it for something else: 'holdfast disk release "
         "DEVICE'";

@@ -11,7 +11,7 @@ namespace holdfast::core {
 void DiskNames::on_committed(const std::vector<ChangeNotice>& notices) {
   look_ = look_ || std::any_of(notices.begin(), notices.end(), [&](const auto& n) {
             if (n.name == resource::Published)
-              return host_.database().get(n.key, resource::Type) == "physical-disk";
+              return host_.database().get(n.key, resource::Type) == physical_disk::type_name;
             return n.name == physical_disk::Device || n.name.empty();  // a whole key
           });
 }
@@ -20,7 +20,7 @@ void DiskNames::evaluate() {
   if (!look_ || busy_ || !host_.ready()) return;
   look_ = false;
   const Tree& tree = host_.database();
-  for (const auto& name : failover::resources_with(tree, resource::Type, "physical-disk"))
+  for (const auto& name : failover::resources_with(tree, resource::Type, physical_disk::type_name))
     if (is_disk_unclear(tree, name) && !disk_of(tree, name).empty() && disk_question(tree, name).empty())
       return replace(name);
 }

@@ -293,8 +293,7 @@ void warn_of_missing_gates(api::Status* status) {
 void warn_of_unprotected(const Tree& tree, api::Status* status) {
   std::vector<std::string> resources, nodes;
   for (const auto& name : tree.children("resources"))
-    if (const std::string type = tree.get(resource_path(name), resource::Type);
-        type == "ocf-agent" || type == "script")
+    if (traits_of(tree.get(resource_path(name), resource::Type)).needs_stop_command)
       resources.push_back(name);
   for (const auto& node : status->nodes())
     if (!node.protection().empty() && !protection_of(node).contains(protection::watchdog))

@@ -17,6 +17,9 @@ constexpr FlagField flag_field(const Property& p) {
 }
 
 // clang-format off
+#define TYPE(place, name, ...) \
+  namespace rows { inline constexpr Place place{Scope::parameter, name}; } \
+  namespace place { inline constexpr const char* type_name = name; }
 #define NUMBER(place, name, value, help, ...) \
   namespace place { inline constexpr NumberField name = number_field(rows::number(rows::place, #name, value, help) __VA_ARGS__); }
 #define BOOLEAN(place, name, value, help, ...) \

@@ -32,6 +32,20 @@ enum class Uniqueness : uint8_t {
   cluster,
 };
 
+// Decides which spellings of an identifying parameter name the same object.
+enum class NameForm : uint8_t { ignore_case, exact, address, path, service };
+
+struct TypeTraits {
+  bool disk_fenced = false;  // a reservation stops its writes, so a new owner need not wait for a lease
+  bool fenced_by_provider = false;  // the same, if it depends on a disk-fenced resource
+  bool verifies_disks = false;      // receives the values of all disks below it, not only of its dependencies
+  bool starts_first = false;        // mostly waits while it starts, so it goes ahead in the start queue
+  bool needs_stop_command = false;  // killing its processes may not stop it
+  bool provides_no_files = false;   // files that are missing on a standby cannot come from it
+};
+// A type from outside this project has no traits.
+TypeTraits traits_of(std::string_view type);
+
 struct Property {
   Scope scope = Scope::cluster;
   std::string_view type;  // resource type, of parameters only
@@ -44,6 +58,7 @@ struct Property {
   bool secret = false;      // only administrators see it
   uint32_t since = 0;       // functional level of the cluster that it needs
   Uniqueness uniqueness = Uniqueness::none;
+  NameForm form = NameForm::ignore_case;
   uint64_t default_number = 0;
   std::string_view default_text;
   uint64_t min = 0;
@@ -54,63 +69,30 @@ struct Property {
   std::string_view help;     // one line
 
   // Builders, so that a row of the table reads as a sentence.
+  template <typename T>
+  constexpr Property with(T Property::*member, T value) const {
+    auto p = *this;
+    p.*member = value;
+    return p;
+  }
   constexpr Property range(uint64_t low, uint64_t high) const {
-    auto p = *this;
-    p.min = low;
-    p.max = high;
-    return p;
+    return with(&Property::min, low).with(&Property::max, high);
   }
-  constexpr Property in(std::string_view u) const {
-    auto p = *this;
-    p.unit = u;
-    return p;
-  }
-  constexpr Property named(std::string_view l) const {
-    auto p = *this;
-    p.labels = l;
-    return p;
-  }
-  constexpr Property none() const {
-    auto p = *this;
-    p.has_default = false;
-    return p;
-  }
-  constexpr Property next_online() const {
-    auto p = *this;
-    p.live = false;
-    return p;
-  }
-  constexpr Property must() const {
-    auto p = *this;
-    p.required = true;
-    return p;
+  constexpr Property in(std::string_view u) const { return with(&Property::unit, u); }
+  constexpr Property named(std::string_view l) const { return with(&Property::labels, l); }
+  constexpr Property none() const { return with(&Property::has_default, false); }
+  constexpr Property next_online() const { return with(&Property::live, false); }
+  constexpr Property must() const { return with(&Property::required, true); }
+  constexpr Property hidden() const { return with(&Property::secret, true); }
+  constexpr Property from_level(uint32_t level) const { return with(&Property::since, level); }
+  constexpr Property by(std::string_view c) const {
+    return with(&Property::access, PropertyAccess::by_command).with(&Property::command, c);
   }
   constexpr Property left_out(std::string_view why) const {
-    auto p = *this;
-    p.access = PropertyAccess::left_out;
-    p.command = why;
-    return p;
+    return by(why).with(&Property::access, PropertyAccess::left_out);
   }
-  constexpr Property identifies(Uniqueness where) const {
-    auto p = *this;
-    p.uniqueness = where;
-    return p;
-  }
-  constexpr Property hidden() const {
-    auto p = *this;
-    p.secret = true;
-    return p;
-  }
-  constexpr Property from_level(uint32_t level) const {
-    auto p = *this;
-    p.since = level;
-    return p;
-  }
-  constexpr Property by(std::string_view c) const {
-    auto p = *this;
-    p.access = PropertyAccess::by_command;
-    p.command = c;
-    return p;
+  constexpr Property identifies(Uniqueness where, NameForm as = NameForm::ignore_case) const {
+    return with(&Property::uniqueness, where).with(&Property::form, as);
   }
 };
 

@@ -19,12 +19,6 @@ struct Place {
 };
 inline constexpr Place cluster{Scope::cluster, {}}, node{Scope::node, {}}, group{Scope::group, {}},
     resource{Scope::resource, {}}, type{Scope::resource_type, {}};
-inline constexpr Place physical_disk{Scope::parameter, "physical-disk"},
-    volume_group{Scope::parameter, "volume-group"}, filesystem{Scope::parameter, "filesystem"},
-    ip_address{Scope::parameter, "ip-address"}, network_name{Scope::parameter, "network-name"},
-    nfs_export{Scope::parameter, "nfs-export"}, iscsi_target{Scope::parameter, "iscsi-target"},
-    generic_program{Scope::parameter, "generic-program"}, systemd_unit{Scope::parameter, "systemd-unit"},
-    ocf_agent{Scope::parameter, "ocf-agent"}, script{Scope::parameter, "script"};
 
 constexpr uint64_t in_ms(Duration d) {
   return static_cast<uint64_t>(d.ms());

@@ -3,19 +3,29 @@
 #include <array>
 #include <iterator>
 
+#include "model/properties/fields.h"
 #include "model/properties/property.h"
-#include "model/properties/row.h"
 
 namespace holdfast::core {
 namespace {
 
 // clang-format off
 constexpr Property table[] = {
+#define TYPE(...)
 #define NUMBER(place, name, value, help, ...) rows::number(rows::place, #name, value, help) __VA_ARGS__,
 #define BOOLEAN(place, name, value, help, ...) rows::boolean(rows::place, #name, value, help) __VA_ARGS__,
 #define TEXT(place, name, value, help, ...) rows::text(rows::place, #name, value, help) __VA_ARGS__,
 #define LIST(place, name, help, ...) rows::list(rows::place, #name, help) __VA_ARGS__,
 #define TIMED(place, name, member, help, ...) rows::timed(#name, &Timing::member, help) __VA_ARGS__,
+#include "model/properties/rows.inc"
+};
+constexpr std::pair<std::string_view, TypeTraits> type_table[] = {
+#define TYPE(place, name, ...) {name, {__VA_ARGS__}},
+#define NUMBER(...)
+#define BOOLEAN(...)
+#define TEXT(...)
+#define LIST(...)
+#define TIMED(...)
 #include "model/properties/rows.inc"
 };
 // clang-format on
@@ -48,14 +58,19 @@ std::span<const Property> all_properties() {
 
 std::vector<std::string_view> builtin_types() {
   std::vector<std::string_view> out;
-  for (const auto& p : table)
-    if (!p.type.empty() && (out.empty() || out.back() != p.type)) out.push_back(p.type);
+  for (const auto& [name, traits] : type_table) out.push_back(name);
   return out;
 }
 
 bool is_builtin_type(std::string_view type) {
   auto types = builtin_types();
   return std::find(types.begin(), types.end(), type) != types.end();
+}
+
+TypeTraits traits_of(std::string_view type) {
+  for (const auto& [name, traits] : type_table)
+    if (name == type) return traits;
+  return {};
 }
 
 }  // namespace holdfast::core

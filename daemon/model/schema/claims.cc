@@ -23,17 +23,17 @@ std::string canonical_address(const std::string& text) {
   return bytes;
 }
 
-std::string canonical_value(std::string_view name, const Value& value) {
+std::string canonical_value(NameForm form, const Value& value) {
   if (value.has_list()) {
     std::vector<std::string> items(value.list().items().begin(), value.list().items().end());
     std::sort(items.begin(), items.end());
     return display(list_value(std::move(items)));
   }
   std::string text = display(value);
-  if (name == ip_address::Address) return canonical_address(text);
-  if (name == filesystem::MountPoint) return std::filesystem::path(text + "/").lexically_normal();
-  if (name == systemd_unit::Unit) return text.ends_with(".service") ? text : text + ".service";
-  if (name == volume_group::VolumeGroup) return text;
+  if (form == NameForm::address) return canonical_address(text);
+  if (form == NameForm::path) return std::filesystem::path(text + "/").lexically_normal();
+  if (form == NameForm::service) return text.ends_with(".service") ? text : text + ".service";
+  if (form == NameForm::exact) return text;
   return to_lower_ascii(is_lun_url(text) ? std::string(without_login(text)) : text);
 }
 
@@ -46,7 +46,7 @@ Claim claim_of(std::string_view type, const Tree::Key& parameters) {
     const Value* value = parameters.find(property.name);
     if (value == nullptr) continue;
     const std::string name = (claim.object.empty() ? "" : " and ") + std::string(property.name);
-    const std::string canonical = canonical_value(property.name, *value);
+    const std::string canonical = canonical_value(property.form, *value);
     claim.uniqueness = property.uniqueness;
     claim.object.append(name).append("=").append(canonical);
     claim.description += name;

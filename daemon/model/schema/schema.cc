@@ -131,8 +131,9 @@ Status check_resources(const Tree& tree) {
     HOLDFAST_CHECK(check_node_list(tree, key, resource::PossibleOwners));
     HOLDFAST_CHECK(check_values(tree, key, Scope::resource, type));
     HOLDFAST_CHECK(check_values(tree, key + "/Parameters", Scope::parameter, type));
-    if (type == "physical-disk") disks.push_back(tree.get(key + "/Parameters", physical_disk::Device));
-    if (type == "ip-address")
+    if (type == physical_disk::type_name)
+      disks.push_back(tree.get(key + "/Parameters", physical_disk::Device));
+    if (type == ip_address::type_name)
       if (auto ip = parse_ip(tree.get(key + "/Parameters", ip_address::Address))) addresses.push_back(*ip);
   }
   if (has_twice(disks)) return broken("S9", "two resources have one disk");
@@ -145,7 +146,7 @@ Status check_given_disks(const Tree& before, const Tree& after) {
   for (const auto& name : after.children("resources")) {
     const std::string key = resource_path(name);
     const auto device_in = [&](const Tree& tree) {
-      return tree.get(key, resource::Type) == "physical-disk"
+      return tree.get(key, resource::Type) == physical_disk::type_name
                  ? tree.get(key + "/Parameters", physical_disk::Device)
                  : "";
     };

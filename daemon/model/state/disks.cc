@@ -13,7 +13,7 @@ namespace {
 // What people gave; empty of any other type.
 std::string device_of(const Tree& tree, const std::string& resource) {
   const std::string path = resource_path(resource);
-  return tree.get(path, resource::Type) == "physical-disk"
+  return tree.get(path, resource::Type) == physical_disk::type_name
              ? tree.get(path + "/Parameters", physical_disk::Device)
              : "";
 }

@@ -1,4 +1,5 @@
 #include "model/state/facts.h"
+#include "model/properties/fields.h"
 #include "model/state/storage_stack.h"
 
 #include <algorithm>
@@ -56,7 +57,7 @@ ResourceFacts read_resource(const Tree& tree, const std::string& resource) {
   facts.looks_alive_ms = common(key, type, resource::LooksAlivePollInterval);
   // The check of a reservation is the disk's own interval, unless the common one is set.
   NumberField thorough = resource::IsAlivePollInterval;
-  if (facts.type == "physical-disk")
+  if (facts.type == physical_disk::type_name)
     thorough.fallback = tree.get(parameters_path(resource), physical_disk::DiskArbInterval) * 1000;
   facts.is_alive_ms = common(key, type, thorough);
   facts.retry_period_ms = key.get(resource::RetryPeriodOnFailure);
@@ -66,12 +67,11 @@ ResourceFacts read_resource(const Tree& tree, const std::string& resource) {
 }
 
 bool guarded(const Tree& tree, const ResourceFacts& resource) {
-  // A volume group starts on reserved disks alone.
-  if (resource.type == "physical-disk" || resource.type == "volume-group") return true;
-  if (resource.type != "filesystem" || is_unfenced_mount(tree, resource.name)) return false;
+  const TypeTraits traits = traits_of(resource.type);
+  if (traits.disk_fenced) return true;
+  if (!traits.fenced_by_provider || is_unfenced_mount(tree, resource.name)) return false;
   return std::any_of(resource.dependencies.begin(), resource.dependencies.end(), [&](const auto& provider) {
-    const std::string type = tree.get(resource_path(provider), resource::Type);
-    return type == "physical-disk" || type == "volume-group";
+    return traits_of(tree.get(resource_path(provider), resource::Type)).disk_fenced;
   });
 }
 

@@ -114,7 +114,7 @@ std::vector<monitor::Order> orders_to_foresee(const Tree& tree, NodeId node, con
   auto without_programs = groups;
   for (auto& entry : without_programs)
     std::erase_if(entry.second, [&](const auto& name) {
-      return tree.get(resource_path(name), resource::Type) == "generic-program";
+      return traits_of(tree.get(resource_path(name), resource::Type)).provides_no_files;
     });
   for (const auto& name : tree.children("resources")) {
     const std::string path = resource_path(name), its_group = tree.get(path, resource::Group);

@@ -1,6 +1,7 @@
 #include "model/state/storage_stack.h"
 #include "base/mutant.h"
 #include "model/properties/bounds.h"
+#include "model/properties/fields.h"
 
 #include <algorithm>
 #include <filesystem>
@@ -35,13 +36,13 @@ std::vector<std::string> indirect_disks(const Tree& tree, const ResourceFacts& r
                         [&](const std::string& name) { return direct_providers(tree, name); });
   for (const auto& direct : resource.dependencies) all.erase(direct);
   std::erase_if(all, [&](const std::string& name) {
-    return tree.get(resource_path(name), resource::Type) != "physical-disk";
+    return tree.get(resource_path(name), resource::Type) != physical_disk::type_name;
   });
   return {all.begin(), all.end()};
 }
 
 bool is_unfenced_mount(const Tree& tree, const std::string& resource) {
-  if (tree.get(resource_path(resource), resource::Type) != "filesystem" ||
+  if (!traits_of(tree.get(resource_path(resource), resource::Type)).fenced_by_provider ||
       mutant(Mutant::unfenced_mount_outlives_lease))
     return false;
   std::map<std::string, bool> known;
@@ -50,7 +51,7 @@ bool is_unfenced_mount(const Tree& tree, const std::string& resource) {
     if (!is_new) return entry->second;
     const Tree::Key& key = tree.key(resource_path(name));
     const auto needs = key.get(resource::Dependencies);
-    entry->second = key.get(resource::Type) == "physical-disk" ||
+    entry->second = key.get(resource::Type) == physical_disk::type_name ||
                     std::any_of(needs.begin(), needs.end(), [&](const auto& need) {
                       const auto either = alternatives(need);
                       return std::all_of(either.begin(), either.end(), needs_disk);
@@ -75,7 +76,7 @@ Duration time_to_suspend(const Tree& tree, NodeId node) {
 
 void order_nested_mounts(const Tree& tree, std::vector<ResourceFacts>& resources,
                          const std::function<bool(const ResourceFacts&)>& counts) {
-  const auto is_mount = [](const ResourceFacts& resource) { return resource.type == "filesystem"; };
+  const auto is_mount = [](const ResourceFacts& resource) { return resource.type == filesystem::type_name; };
   if (std::count_if(resources.begin(), resources.end(), is_mount) < 2) return;
   std::multimap<std::filesystem::path, ResourceFacts*> mounts;
   for (auto& resource : resources) {

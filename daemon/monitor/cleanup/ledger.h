@@ -9,19 +9,9 @@
 #include <vector>
 
 #include "base/error.h"
+#include "resources/sdk/cxx/sdk/cleanup.h"
 
 namespace holdfast::monitor {
-
-struct LedgerEntry {
-  std::string resource;
-  std::string kind;  // "address", "process", "cgroup", "command", "mount", "device"; see resource.h
-  std::string key;
-  std::string detail;
-  std::string left;  // why it could not be ended, when a sweep has tried
-};
-inline bool same_thing(const LedgerEntry& a, const LedgerEntry& b) {
-  return a.resource == b.resource && a.kind == b.kind && a.key == b.key;
-}
 
 struct LedgerChange {
   const LedgerEntry* entry = nullptr;  // the only one that differs; null: any may

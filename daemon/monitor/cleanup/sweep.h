@@ -18,11 +18,8 @@ struct LedgerToSweep {
   std::function<void(const std::vector<LedgerEntry>&, LedgerChange)> keep;
 };
 
-// By kind. An entry of a kind that is not in it is for people only, and forgotten.
-using EntryEnds = std::map<std::string, std::function<Status(const LedgerEntry&)>>;
-
 // All in one order, since what one monitor ran may hold what another one mounted. What could not be ended
-// stays, with the reason in `left`. True: nothing stays.
-bool sweep(std::vector<LedgerToSweep>& ledgers, const EntryEnds& ends);
+// stays, with the reason in `left`. True: nothing stays. An entry without a cleaner is only dropped.
+bool sweep(std::vector<LedgerToSweep>& ledgers, const Cleaners& ends);
 
 }  // namespace holdfast::monitor

@@ -23,7 +23,7 @@ std::vector<ToMonitor> StartQueue::add(ToMonitor message, Instant now) {
     return due;
   }
   auto [place, fresh] = places_.try_emplace(order.resource());
-  const bool first = order.type() == "physical-disk" || order.type() == "ip-address";
+  const bool first = order.starts_first();
   if (fresh) place->second = line(first).insert(line(first).end(), {now, first, {}});
   place->second->orders.push_back(std::move(message));
   return {};

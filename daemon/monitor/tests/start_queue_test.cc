@@ -10,7 +10,8 @@ class Starts : public testing::Test {
   std::vector<ToMonitor> add(Order::Action action, const std::string& resource,
                              const std::string& type = "") {
     ToMonitor message;
-    message.mutable_order()->set_type(type);
+    message.mutable_order()->set_starts_first(type == std::string("physical-disk") ||
+                                              type == std::string("ip-address"));
     message.mutable_order()->set_action(action);
     message.mutable_order()->set_resource(resource);
     return queue_.add(message, now_);

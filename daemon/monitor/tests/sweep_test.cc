@@ -27,13 +27,16 @@ struct Played {
     for (auto& entries : ledgers)
       all.push_back(
           {std::move(entries), [this](const auto& left, LedgerChange) { kept.push_back(left.size()); }});
-    EntryEnds ends;
-    for (const char* kind : {"address", "process", "command", "mount"})
-      ends[kind] = [this](const LedgerEntry& entry) -> Status {
-        ended.push_back(entry.key);
-        if (std::find(busy.begin(), busy.end(), entry.key) == busy.end()) return {};
-        return fail(ErrorCode::busy, entry.key + " is busy");
-      };
+    Cleaners ends;
+    for (const auto& [kind, phase] : {std::pair{"address", CleanupPhase::addresses},
+                                      {"process", CleanupPhase::processes},
+                                      {"command", CleanupPhase::services},
+                                      {"mount", CleanupPhase::mounts}})
+      ends[kind] = {phase, [this](const LedgerEntry& entry) -> Status {
+                      ended.push_back(entry.key);
+                      if (std::find(busy.begin(), busy.end(), entry.key) == busy.end()) return {};
+                      return fail(ErrorCode::busy, entry.key + " is busy");
+                    }};
     return sweep(all, ends);
   }
   std::vector<LedgerToSweep> all;

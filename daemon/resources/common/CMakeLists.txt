@@ -8,3 +8,4 @@ holdfast_test(hold_test SOURCES containers/tests/hold_test.cc containers/tests/e
 holdfast_test(outside_test SLOW SOURCES containers/tests/outside_test.cc LINK holdfast_containers)
 holdfast_test(command_line_test DIRECTORIES process/tests LINK holdfast_program)
 holdfast_test(words_test DIRECTORIES systemd/tests LINK holdfast_units)
+holdfast_cleanup(holdfast_program)

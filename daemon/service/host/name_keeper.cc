@@ -16,7 +16,6 @@ namespace {
 using core::ChangeNotice;
 
 constexpr Duration dns_timeout = Duration::seconds(10);
-constexpr char name_type[] = "network-name";
 
 void withdraw(const names::Registration& former, bool name_is_used) {
   const names::Records& records = former.records;
@@ -69,7 +68,8 @@ struct NameKeeper::Names {
 
 NameKeeper::Names NameKeeper::read(const core::Tree& tree) {
   Names out;
-  for (const auto& resource : core::failover::resources_with(tree, core::resource::Type, name_type)) {
+  for (const auto& resource :
+       core::failover::resources_with(tree, core::resource::Type, core::network_name::type_name)) {
     const std::string key = core::resource_path(resource);
     out.resources.insert(resource);
     auto what = names::Registration::from_published(tree.get(key, core::resource::Published));
@@ -92,7 +92,7 @@ void NameKeeper::follow(const std::vector<ChangeNotice>& notices, const core::Tr
       const core::Value* value = gone ? held_value(notice, name) : nullptr;
       return value != nullptr ? value->text() : tree.text(notice.key, name);
     };
-    if (held(core::resource::Type) != name_type) continue;
+    if (held(core::resource::Type) != core::network_name::type_name) continue;
     changed = true;
     const core::Value* published = gone ? held_value(notice, core::resource::Published) : &notice.old_value;
     if (published == nullptr) continue;

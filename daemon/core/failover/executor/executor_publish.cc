@@ -22,6 +22,7 @@ void Executor::fill_online(monitor::Order& order, const std::string& name) const
   const ResourceFacts facts = failover::read_resource(tree, name);
   const GroupFacts group = failover::read_group(tree, facts.group);
   order.set_type(facts.type);
+  order.set_starts_first(traits_of(facts.type).starts_first);
   order.set_pending_timeout_ms(
       static_cast<uint32_t>(std::min<int64_t>(facts.pending_timeout.ms(), INT32_MAX)));
   order.set_looks_alive_ms(static_cast<uint32_t>(std::min<uint64_t>(facts.looks_alive_ms, UINT32_MAX)));
@@ -50,7 +51,7 @@ void Executor::fill_online(monitor::Order& order, const std::string& name) const
   for (const auto& provider : facts.dependencies) add_provider(provider, "");
   // These types verify that their device is on one of their disks. The prefix keeps an indirect disk from
   // becoming their default device.
-  if (facts.type == "filesystem" || facts.type == "iscsi-target")
+  if (traits_of(facts.type).verifies_disks)
     for (const auto& disk : failover::indirect_disks(tree, facts)) add_provider(disk, "Indirect");
 }
 
@@ -83,7 +84,7 @@ void forgive(Edit& edit, const std::string& path) {
 // What a name server was told stays there while the name is offline, and has to be known when the name is
 // changed or deleted.
 bool outlives_it(const Tree::Key& key) {
-  return key.get(resource::Type) == "network-name";
+  return key.get(resource::Type) == network_name::type_name;
 }
 }  // namespace
 

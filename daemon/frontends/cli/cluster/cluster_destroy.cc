@@ -11,6 +11,7 @@
 #include "frontends/cli/cluster/new_node.h"
 #include "frontends/cli/common/actions.h"
 #include "model/codes/released_text.h"
+#include "model/properties/fields.h"
 #include "netaddr/names/hosts.h"
 #include "netaddr/names/registration.h"
 #include "ops/session/files.h"
@@ -74,7 +75,7 @@ void forget_names(const NodeConfig& c, std::vector<std::string>* removed, std::v
   if (!tree) return;  // it never was a member
   for (const auto& resource : tree->children("resources")) {
     const std::string key = "resources/" + resource;
-    if (tree->text(key, "Type") != "network-name") continue;
+    if (tree->text(key, "Type") != core::network_name::type_name) continue;
     const auto names = names::Registration::from_published(tree->list(key, "Published"));
     if (names.hosts_file.empty() || !exists(names.hosts_file)) continue;
     const std::string what = names.records.name + " in " + names.hosts_file;

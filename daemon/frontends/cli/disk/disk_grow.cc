@@ -11,6 +11,7 @@
 #include "iscsi/block/disk.h"
 #include "iscsi/block/disk_size.h"
 #include "iscsi/block/partitions.h"
+#include "model/properties/fields.h"
 #include "ops/session/output.h"
 #include "ops/session/service.h"
 
@@ -69,7 +70,8 @@ std::string devices_of(const api::Status& status, const api::ResourceStatus& vol
     if (!device.empty()) out += (out.empty() ? "" : ",") + device;
   };
   for (const auto& resource : status.resources()) {
-    if (resource.type() != "physical-disk" || !depends_on(volume_group, resource.name())) continue;
+    if (resource.type() != core::physical_disk::type_name || !depends_on(volume_group, resource.name()))
+      continue;
     add(published(resource, "Device"));
     for (const auto& [number, part] : disk::read_partitions(published(resource, "Partitions"))) add(part);
   }
@@ -87,11 +89,11 @@ std::vector<Content> contents_of(const std::string& device, const api::ResourceS
   std::vector<Content> out;
   const bool whole = published(disk, "Device") == device;
   for (const auto& resource : status.resources()) {
-    if (resource.type() == "volume-group" && depends_on(resource, disk.name()) &&
+    if (resource.type() == core::volume_group::type_name && depends_on(resource, disk.name()) &&
         (whole || disk::describe_content(device, look_limit) == "LVM2_member"))
       out.push_back({{"pvresize", "--devices", devices_of(status, resource), device},
                      "the space of volume group " + published(resource, "VolumeGroup")});
-    if (resource.type() != "filesystem" || published(resource, "Device") != device) continue;
+    if (resource.type() != core::filesystem::type_name || published(resource, "Device") != device) continue;
     const std::string point = published(resource, "MountPoint");
     const bool xfs = published(resource, "FileSystemType") == "xfs";
     out.push_back(
@@ -145,7 +147,7 @@ int disk_grow(Context& context, const GrowOptions& o) {
   auto status = client->status(service_timeout);
   if (!status) return report_service(context, status.error());
   const auto* found = client::find_named(status->resources(), o.resource);
-  if (!found || found->type() != "physical-disk")
+  if (!found || found->type() != core::physical_disk::type_name)
     return refuse({ErrorCode::not_found, 0, "there is no physical-disk of this name",
                    "'holdfast resource list' shows them"});
   const auto* group = client::find_named(status->groups(), found->group());

@@ -11,6 +11,7 @@
 #include "iscsi/block/disk_name.h"
 #include "iscsi/probe/probe.h"
 #include "iscsi/scsi/clear_all.h"
+#include "model/properties/fields.h"
 #include "ops/session/output.h"
 #include "ops/session/redact.h"
 #include "ops/session/service.h"
@@ -39,7 +40,7 @@ Result<std::string> resource_with(Context& context, const std::string& device,
                        [&](const auto& name) { return strcasecmp(name.c_str(), named.c_str()) == 0; });
   };
   for (const auto& resource : status.resources()) {
-    if (resource.type() != "physical-disk") continue;
+    if (resource.type() != core::physical_disk::type_name) continue;
     for (const auto& p : resource.properties())
       if (p.name() == "Device" && same(p.value())) return resource.name();
     for (const auto& text : resource.published())

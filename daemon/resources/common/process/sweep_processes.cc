@@ -1,4 +1,4 @@
-#include "monitor/sweep_processes.h"
+#include "resources/common/process/sweep_processes.h"
 
 #include <signal.h>
 #include <unistd.h>
@@ -13,7 +13,7 @@
 #include "base/time/clock.h"
 #include "resources/common/containers/control_group.h"
 
-namespace holdfast::monitor {
+namespace holdfast::program {
 namespace {
 
 constexpr Duration kill_patience = Duration::milliseconds(1000);
@@ -31,12 +31,11 @@ pid_t leader_of(const LedgerEntry& entry) {
 
 }  // namespace
 
-ProcessSweep::ProcessSweep(const std::vector<LedgerToSweep>& ledgers) {
-  for (const auto& ledger : ledgers)
-    for (const auto& entry : ledger.entries) {
-      if (entry.kind == "process") programs_.push_back(entry);
-      if (entry.kind == "cgroup") control_groups_.push_back(entry.key);
-    }
+ProcessSweep::ProcessSweep(const std::vector<LedgerEntry>& entries) {
+  for (const auto& entry : entries) {
+    if (entry.kind == "process") programs_.push_back(entry);
+    if (entry.kind == "cgroup") control_groups_.push_back(entry.key);
+  }
 }
 
 // Every process that is surely a resource's: the members of a leader's group while that lives, and whatever
@@ -103,4 +102,4 @@ Status ProcessSweep::end_control_group(const LedgerEntry& entry) {
   return {};
 }
 
-}  // namespace holdfast::monitor
+}  // namespace holdfast::program

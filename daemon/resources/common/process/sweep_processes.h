@@ -6,13 +6,13 @@
 #include <vector>
 
 #include "base/process/process.h"
-#include "monitor/cleanup/sweep.h"
+#include "resources/sdk/cxx/sdk/cleanup.h"
 
-namespace holdfast::monitor {
+namespace holdfast::program {
 
 class ProcessSweep {
  public:
-  explicit ProcessSweep(const std::vector<LedgerToSweep>& ledgers);
+  explicit ProcessSweep(const std::vector<LedgerEntry>& entries);
   // Of an entry "process" and "cgroup". The first call of either kills those of all entries.
   Status end_processes(const LedgerEntry& entry);
   Status end_control_group(const LedgerEntry& entry);
@@ -31,4 +31,4 @@ class ProcessSweep {
   std::vector<Found> left_;
 };
 
-}  // namespace holdfast::monitor
+}  // namespace holdfast::program

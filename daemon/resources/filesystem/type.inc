@@ -1,0 +1,13 @@
+// Traits and properties of this type. See model/properties/rows.inc.
+TYPE(filesystem, "filesystem", .fenced_by_provider = true, .verifies_disks = true)
+TEXT(filesystem, Device, "", "device or UUID=...; empty: the disk or the only volume of the group that it depends on")
+TEXT(filesystem, MountPoint, "", "absolute path", .must().identifies(Uniqueness::node, NameForm::path))
+TEXT(filesystem, FileSystemType, "", "ext4, xfs, ...; empty: found by probing")
+TEXT(filesystem, MountOptions, "", "as mount -o")
+BOOLEAN(filesystem, CheckOnMount, true, "check of the file system before it is mounted")
+NUMBER(filesystem, MountTimeout, 60000, "limit of the mount", .range(100, 3600000).in("ms"))
+NUMBER(filesystem, CheckTimeout, 600000, "limit of the check", .range(100, 86400000).in("ms"))
+NUMBER(filesystem, HolderNotice, 1000, "a holder of a busy file system gets SIGTERM and so long to end", .range(0, 600000).in("ms"))
+NUMBER(filesystem, HolderTake, 1000, "then its files there are taken from it, within so long, and it goes on; 0: it is killed instead", .range(0, 600000).in("ms"))
+NUMBER(filesystem, HolderKill, 1000, "then SIGKILL and so long to be gone", .range(0, 600000).in("ms"))
+NUMBER(filesystem, FlushTimeout, 120000, "limit of writing back what is dirty when going offline", .range(100, 3600000).in("ms"))

@@ -1,0 +1,10 @@
+// Traits and properties of this type. See model/properties/rows.inc.
+TYPE(generic_program, "generic-program", .provides_no_files = true)
+TEXT(generic_program, CommandLine, "", "program and arguments, no shell", .must())
+TEXT(generic_program, CurrentDirectory, "", "directory it starts in; empty: /")
+LIST(generic_program, Environment, "\"NAME=value\"", .hidden())
+TEXT(generic_program, User, "", "user it runs as; empty: root")
+BOOLEAN(generic_program, UseNetworkName, false, "takes the name of the network-name that it depends on for its machine's")
+TEXT(generic_program, StopSignal, "TERM", "signal that asks it to stop")
+NUMBER(generic_program, StopTimeout, 30000, "after so long it is killed", .range(0, 3600000).in("ms"))
+TEXT(generic_program, ControlGroup, "auto", "control group in which it can be frozen")

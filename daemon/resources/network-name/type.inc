@@ -1,0 +1,11 @@
+// Traits and properties of this type. See model/properties/rows.inc.
+TYPE(network_name, "network-name")
+TEXT(network_name, Name, "", "what clients call the group, with its domain: db.example.com", .must().identifies(Uniqueness::advisory))
+TEXT(network_name, DnsServer, "", "name server that takes updates; empty: the master of the zone")
+TEXT(network_name, DnsZone, "", "zone of the name; empty: found by asking")
+TEXT(network_name, KeyFile, "", "key that signs updates, as tsig-keygen writes it, or a keytab of Kerberos; on every node")
+NUMBER(network_name, TimeToLive, 60, "clients remember the addresses for so long", .range(0, 604800).in("s"))
+BOOLEAN(network_name, ReverseRecords, true, "its addresses lead back to the name")
+TEXT(network_name, HostsFile, "", "/etc/hosts: the owner gets the name there, too; empty: no")
+BOOLEAN(network_name, RequireDNS, false, "it fails when the name server does not take the name; else it tries again")
+NUMBER(network_name, UpdateTimeout, 10000, "limit of one update", .range(100, 600000).in("ms"))

@@ -1,0 +1,10 @@
+// Traits and properties of this type. See model/properties/rows.inc.
+TYPE(ocf_agent, "ocf-agent", .needs_stop_command = true)
+TEXT(ocf_agent, Agent, "", "ocf:PROVIDER:TYPE, such as ocf:heartbeat:nginx", .must().identifies(Uniqueness::advisory))
+LIST(ocf_agent, Parameters, "\"name=value\" as the agent's meta-data has them", .hidden().identifies(Uniqueness::advisory))
+NUMBER(ocf_agent, StartTimeout, 0, "limit of start; absent: what the agent suggests", .none().range(1, 86400000).in("ms"))
+NUMBER(ocf_agent, StopTimeout, 0, "limit of stop; absent: what the agent suggests", .none().range(1, 86400000).in("ms"))
+NUMBER(ocf_agent, MonitorTimeout, 0, "limit of monitor; absent: what the agent suggests", .none().range(1, 86400000).in("ms"))
+NUMBER(ocf_agent, CheckLevel, 0, "deepest monitor that is run, as often as the agent suggests", .range(0, 1000))
+TEXT(ocf_agent, OnLeaseLapse, "auto", "auto, freeze, stop, or keep: what becomes of it while the node may not act")
+TEXT(ocf_agent, ControlGroup, "auto", "control group in which it can be frozen")

@@ -1,0 +1,10 @@
+// Traits and properties of this type. See model/properties/rows.inc.
+TYPE(physical_disk, "physical-disk", .disk_fenced = true, .starts_first = true)
+TEXT(physical_disk, Device, "", "identity from VPD page 0x83 (naa., eui., t10.), or a /dev/disk/by-id name", .must().identifies(Uniqueness::cluster))
+NUMBER(physical_disk, DiskArbInterval, 3, "time between two checks of the reservation", .range(1, 60).in("s"))
+NUMBER(physical_disk, CommandTimeout, 2000, "limit of one SCSI command", .range(50, 60000).in("ms"))
+NUMBER(physical_disk, AcquireTimeout, 90000, "limit of the whole take-over; a disk that never answers fails sooner", .range(100, 600000).in("ms"))
+NUMBER(physical_disk, UnreachableTolerance, 45000, "a disk that does not answer its checks fails after so long; controllers take up to half a minute to fail over", .range(0, 600000).in("ms"))
+TEXT(physical_disk, InitiatorName, "", "iscsi:// devices only; empty: made from the node's name")
+NUMBER(physical_disk, IsidQualifier, 1, "iscsi:// devices only: tells sessions of one initiator apart", .range(0, 65535))
+NUMBER(physical_disk, MaxIoLatency, 1000, "slowest tolerated I/O", .range(1000, 60000).in("ms").left_out("a disk fails when it does not answer, not when it is slow"))

@@ -1,0 +1,13 @@
+// Traits and properties of this type. See model/properties/rows.inc.
+TYPE(script, "script", .needs_stop_command = true)
+TEXT(script, Script, "", "absolute path, or a name in /etc/init.d", .must())
+TEXT(script, Arguments, "", "words that follow the verb")
+LIST(script, Environment, "\"NAME=value\"", .hidden())
+TEXT(script, StartVerb, "start", "verb that starts it")
+TEXT(script, StopVerb, "stop", "verb that stops it")
+TEXT(script, StatusVerb, "status", "verb that tells whether it runs")
+NUMBER(script, StartTimeout, 60000, "limit of start", .range(1, 86400000).in("ms"))
+NUMBER(script, StopTimeout, 60000, "limit of stop", .range(1, 86400000).in("ms"))
+NUMBER(script, StatusTimeout, 20000, "limit of status", .range(1, 86400000).in("ms"))
+TEXT(script, OnLeaseLapse, "auto", "auto, freeze, stop, or keep: what becomes of it while the node may not act")
+TEXT(script, ControlGroup, "auto", "control group in which it can be frozen")

@@ -1,0 +1,6 @@
+// Traits and properties of this type. See model/properties/rows.inc.
+TYPE(systemd_unit, "systemd-unit")
+TEXT(systemd_unit, Unit, "", "service of systemd; without a suffix: .service", .must().identifies(Uniqueness::node, NameForm::service))
+NUMBER(systemd_unit, StartTimeout, 0, "after so long its start has failed; 0: only the unit's own limit counts (TimeoutStartSec)", .range(0, 86400000).in("ms"))
+NUMBER(systemd_unit, StopTimeout, 0, "after so long it is killed; 0: only the unit's own limit counts (TimeoutStopSec)", .range(0, 86400000).in("ms"))
+BOOLEAN(systemd_unit, CompareFiles, true, "the status warns of a node on which the files of the unit differ from the owner's", .from_level(3))

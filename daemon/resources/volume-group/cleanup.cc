@@ -1,0 +1,17 @@
+#include "resources/sdk/cxx/sdk/cleanup.h"
+#include "resources/volume-group/volumes.h"
+
+namespace holdfast::volume_group_cleanup {
+namespace {
+
+Status remove_volumes(const LedgerEntry& entry) {
+  return volumes::cut_off_volumes(entry.key, Duration::milliseconds(2500));
+}
+
+const CleanupRegistration registration([](const CleanupContext&) -> Cleaners {
+  return {{"volumes", {CleanupPhase::volumes, remove_volumes}}};
+});
+
+}  // namespace
+
+}  // namespace holdfast::volume_group_cleanup
