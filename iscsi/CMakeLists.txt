@@ -2,8 +2,8 @@
 pkg_check_modules(LIBISCSI REQUIRED IMPORTED_TARGET libiscsi)
 pkg_check_modules(LIBURING REQUIRED IMPORTED_TARGET liburing)
 
-holdfast_library(holdfast_iscsi DIRECTORIES scsi transports probe LINK holdfast_base PkgConfig::LIBISCSI PkgConfig::LIBURING)
-holdfast_library(holdfast_block DIRECTORIES block LINK holdfast_gates)
+holdfast_library(holdfast_iscsi DIRECTORIES scsi transports probe LINK holdfast_block PkgConfig::LIBISCSI PkgConfig::LIBURING)
+holdfast_library(holdfast_block DIRECTORIES block LINK holdfast_gates PkgConfig::BLKID)
 holdfast_test(disk_test DIRECTORIES block/tests LINK holdfast_block)
 
 if(BUILD_TESTING)

@@ -2,9 +2,11 @@
 
 #include <strings.h>
 
+#include <blkid.h>
 #include <array>
 #include <cstdio>
 #include <filesystem>
+#include <memory>
 
 namespace holdfast::fs {
 namespace {
@@ -20,31 +22,6 @@ constexpr Tag tags[] = {{"UUID", "by-uuid", false},
                         {"PARTLABEL", "by-partlabel", true},
                         {"ID", "by-id", true}};
 
-// As udev writes names of links: what is no letter, digit or one of these is \xHH.
-std::string encoded(const std::string& label) {
-  constexpr std::string_view plain = "#+-.:=@_";
-  std::string out;
-  for (const char c : label) {
-    const auto byte = static_cast<unsigned char>(c);
-    const bool letter =
-        (byte >= 'a' && byte <= 'z') || (byte >= 'A' && byte <= 'Z') || (byte >= '0' && byte <= '9');
-    if (letter || byte >= 0x80 || plain.find(c) != std::string_view::npos) {
-      out += c;
-      continue;
-    }
-    std::array<char, 5> hex{};
-    snprintf(hex.data(), hex.size(), "\\x%02x", byte);
-    out += hex.data();
-  }
-  return out;
-}
-
-std::string without_quotes(const std::string& value) {
-  const bool quoted =
-      value.size() >= 2 && (value.front() == '"' || value.front() == '\'') && value.back() == value.front();
-  return quoted ? value.substr(1, value.size() - 2) : value;
-}
-
 }  // namespace
 
 Result<std::string> find_tagged_device(const std::string& text, const std::string& links) {
@@ -52,7 +29,14 @@ Result<std::string> find_tagged_device(const std::string& text, const std::strin
   if (text.starts_with("/") || equals == std::string::npos) return text;
   for (const Tag& tag : tags) {
     if (strcasecmp(text.substr(0, equals).c_str(), tag.name) != 0) continue;
-    const std::string value = without_quotes(text.substr(equals + 1)), name = encoded(value);
+    char* parsed = nullptr;
+    blkid_parse_tag_string(text.c_str(), nullptr, &parsed);
+    const std::string value = parsed != nullptr ? parsed : "";
+    free(parsed);
+    // mnt_resolve_tag() would read every disk when a link is missing, and a shared disk can hang.
+    std::string name(4 * value.size() + 8, '\0');
+    blkid_encode_string(value.c_str(), name.data(), name.size());
+    name.resize(name.find('\0'));
     std::error_code unreadable;
     for (const auto& link : std::filesystem::directory_iterator(links + "/" + tag.folder, unreadable)) {
       const std::string found = link.path().filename();

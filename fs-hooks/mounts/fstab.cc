@@ -1,10 +1,13 @@
 #include "fs-hooks/mounts/fstab.h"
 
+#include <libmount.h>
 #include <cstring>
 #include <fstream>
 #include <functional>
+#include <memory>
 #include <sstream>
 
+#include "fs-hooks/mounts/device_tag.h"
 #include "fs-hooks/mounts/mounts.h"
 
 namespace holdfast::fs {
@@ -16,24 +19,25 @@ int first_line(const std::string& path, bool at_boot,
   int number = 0;
   for (std::string line; std::getline(file, line);) {
     ++number;
-    std::istringstream fields(line);
-    std::string source, target, type, options;
-    if (!(fields >> source >> target) || source[0] == '#' || !target.starts_with("/")) continue;
-    if (!fits(unescape(source), unescape(target))) continue;
-    fields >> type >> options;
-    if (!at_boot || ("," + options + ",").find(",noauto,") == std::string::npos) return number;
+    // libmount does not keep line numbers, so each line is a table. systemd accepts a line without a type.
+    const std::unique_ptr<libmnt_table, void (*)(libmnt_table*)> table(mnt_new_table(), mnt_unref_table);
+    libmnt_fs* entry = nullptr;
+    for (std::string text : {line + "\n", line + " auto\n"}) {
+      const std::unique_ptr<FILE, int (*)(FILE*)> stream(fmemopen(text.data(), text.size(), "r"), fclose);
+      if (table && stream && mnt_table_parse_stream(table.get(), stream.get(), "fstab") == 0 &&
+          mnt_table_first_fs(table.get(), &entry) == 0)
+        break;
+    }
+    if (entry == nullptr || *mnt_fs_get_target(entry) != '/') continue;
+    if (at_boot && mnt_fs_get_option(entry, "noauto", nullptr, nullptr) == 0) continue;
+    if (fits(mnt_fs_get_source(entry), mnt_fs_get_target(entry))) return number;
   }
   return 0;
 }
 
 // By the links of udev: no disk is read for it.
 std::string device_called(std::string source) {
-  std::erase(source, '"');
-  for (const auto& [tag, folder] : {std::pair{"UUID=", "uuid/"},
-                                    {"LABEL=", "label/"},
-                                    {"PARTUUID=", "partuuid/"},
-                                    {"PARTLABEL=", "partlabel/"}})
-    if (source.starts_with(tag)) source.replace(0, strlen(tag), std::string("/dev/disk/by-") + folder);
+  source = find_tagged_device(source).value_or("");
   return source.starts_with("/dev/") ? real_path(source) : "";
 }
 

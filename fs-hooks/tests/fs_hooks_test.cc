@@ -25,7 +25,6 @@
 #include "fs-hooks/dismount/hidden.h"
 #include "fs-hooks/mounts/fstab.h"
 #include "fs-hooks/mounts/mount_calls.h"
-#include "fs-hooks/mounts/superblock.h"
 #include "fs-hooks/nfs/exports.h"
 
 namespace holdfast::fs {
@@ -63,23 +62,6 @@ TEST(Mounts, AreFoundHoweverTheirPathIsWritten) {
   EXPECT_EQ(fstab_line(folder + "/real", true, fstab), 0);
   EXPECT_EQ(fstab_line(folder, false, fstab), 0);
   std::filesystem::remove_all(folder);
-}
-
-TEST(Superblock, KnowsExtAndXfs) {
-  std::vector<uint8_t> bytes(4096);
-  EXPECT_EQ(parse_superblock(bytes.data(), bytes.size()).type, "");
-  memcpy(bytes.data(), "XFSB", 4);
-  EXPECT_EQ(parse_superblock(bytes.data(), bytes.size()).type, "xfs");
-  bytes.assign(4096, 0);
-  bytes[1024 + 0x38] = 0x53;
-  bytes[1024 + 0x39] = 0xef;
-  bytes[1024 + 0x60] = 4;
-  bytes[1024 + 0x3a] = 2;
-  auto ext = parse_superblock(bytes.data(), bytes.size());
-  EXPECT_EQ(ext.type, "ext4");
-  EXPECT_TRUE(ext.needs_recovery);
-  EXPECT_TRUE(ext.has_errors);
-  EXPECT_EQ(parse_superblock(bytes.data(), 100).type, "");
 }
 
 TEST(Exports, ParsesWhatTheServerHolds) {

@@ -1,5 +1,6 @@
 #include "iscsi/probe/probe.h"
 
+#include <algorithm>
 #include "iscsi/scsi/deadline.h"
 
 namespace holdfast::scsi {
@@ -50,8 +51,7 @@ Verdict judge_data_disk(const ProbeReport& report) {
         "the target has no PREEMPT AND ABORT, so writes in flight of a removed owner could still land");
   for (const Content& content : report.contents) {
     if (content.is_holdfast()) out.reasons.push_back("it carries a " + content.kind);
-    if (content.kind.starts_with("LVM2") || content.kind.starts_with("md RAID") ||
-        content.kind.starts_with("ZFS"))
+    if (content.type == "LVM2_member" || content.type == "linux_raid_member" || content.type == "zfs_member")
       out.warnings.push_back("it is a " + content.kind + ", which the system may activate on its own");
   }
   out.suitable = out.reasons.empty();
@@ -151,6 +151,20 @@ std::optional<std::string> foreign_content(Lun& lun) {
   std::string out;
   for (const Content& content : *contents) out += (out.empty() ? "" : ", ") + content.text();
   return out;
+}
+
+Result<std::vector<Content>> read_contents(Lun& lun, Duration limit) {
+  Deadline deadline(limit);
+  uint64_t size = lun.size_bytes();
+  std::vector<uint8_t> head(std::min(examined_head_bytes, size / 4096 * 4096));
+  HOLDFAST_CHECK(lun.read(0, head.data(), head.size(), deadline.left()));
+  // A size that is no multiple of 4 KiB leaves a last piece that aligned requests cannot reach: start the
+  // tail before.
+  uint64_t aligned_end = size / 4096 * 4096;
+  std::vector<uint8_t> tail(std::min(examined_tail_bytes, aligned_end));
+  HOLDFAST_CHECK(lun.read(aligned_end - tail.size(), tail.data(), tail.size(), deadline.left()));
+  tail.resize(tail.size() + (size - aligned_end));  // the unreachable rest counts as zero
+  return recognise(head, tail, size);
 }
 
 }  // namespace holdfast::scsi

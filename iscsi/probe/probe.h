@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "iscsi/probe/signatures.h"
+#include "iscsi/block/signatures.h"
 #include "iscsi/scsi/lun.h"
 
 namespace holdfast::scsi {
@@ -52,5 +52,8 @@ std::string to_json(const ProbeReport& report);
 // What is on the LUN, or nullopt when all that is looked at is zero. A Holdfast quorum log is named too: it
 // may be another cluster's. A LUN that cannot be read yields "unreadable: …": it is not known to be empty.
 std::optional<std::string> foreign_content(Lun& lun);
+
+// Reads both ends and recognises. Empty: all that was looked at is zero.
+Result<std::vector<Content>> read_contents(Lun& lun, Duration deadline);
 
 }  // namespace holdfast::scsi

@@ -2,7 +2,7 @@
 #include <cstring>
 
 #include "base/bytes.h"
-#include "iscsi/probe/signatures.h"
+#include "iscsi/block/signatures.h"
 #include "iscsi/scsi/commands.h"
 #include "iscsi/scsi/scsi_lun.h"
 #include "iscsi/scsi/sense.h"

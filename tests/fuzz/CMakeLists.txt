@@ -4,8 +4,8 @@
 # The parsers of plug-ins, which are modules: nobody can link those.
 add_library(holdfast_resource_parsers STATIC EXCLUDE_FROM_ALL
   ${CMAKE_SOURCE_DIR}/daemon/resources/filesystem/mount_options.cc ${CMAKE_SOURCE_DIR}/daemon/resources/common/process/command_line.cc
-  ${CMAKE_SOURCE_DIR}/daemon/resources/ip-address/settings.cc)
-target_link_libraries(holdfast_resource_parsers PUBLIC holdfast_flags holdfast_sdk_cxx holdfast_netaddr)
+  ${CMAKE_SOURCE_DIR}/daemon/resources/ip-address/settings.cc ${CMAKE_SOURCE_DIR}/daemon/resources/filesystem/superblock.cc)
+target_link_libraries(holdfast_resource_parsers PUBLIC holdfast_flags holdfast_storage holdfast_netaddr)
 holdfast_compile_as(holdfast_resource_parsers FULL)
 
 # What every target needs besides itself: its corpus, and the start of a fuzzer or the replay.
@@ -52,7 +52,7 @@ fuzz_target(ip_text LINK holdfast_core_commands holdfast_netaddr)
 fuzz_target(ledger LINK holdfast_monitor_lib holdfast_fs_hooks holdfast_program holdfast_netaddr)
 fuzz_target(log_record LINK holdfast_model)
 fuzz_target(log_replay LINK holdfast_core_quorum)
-fuzz_target(lun_contents LINK holdfast_iscsi holdfast_fs_hooks)
+fuzz_target(lun_contents LINK holdfast_resource_parsers)
 fuzz_target(lun_layout LINK holdfast_model)
 fuzz_target(monitor_frames LINK holdfast_monitor_lib holdfast_sdk_cxx)
 fuzz_target(plan_command LINK holdfast_core_commands)

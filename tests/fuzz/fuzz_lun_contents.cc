@@ -1,8 +1,8 @@
 // What a LUN holds: magics of both ends, and the super block of a file system. Pieces of the input are put at
 // places where formats have their magics, since a random input of 256 KiB never hits one.
-#include "fs-hooks/mounts/superblock.h"
 #include "input.h"
-#include "iscsi/probe/signatures.h"
+#include "iscsi/block/signatures.h"
+#include "resources/filesystem/superblock.h"
 #include "target.h"
 
 using namespace holdfast;
@@ -33,7 +33,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     for (unsigned char c : content.text()) HOLDFAST_ASSERT(c >= 0x20 && c < 0x7f);
   }
   const auto superblock = fs::parse_superblock(head.data(), head.size());
-  HOLDFAST_ASSERT(superblock.type.empty() == superblock.uuid.empty());
+  HOLDFAST_ASSERT(superblock.type.empty() || !zero);
   return 0;
 }
 

@@ -2,63 +2,36 @@
 
 #include <sys/mount.h>
 
+#include <libmount.h>
 #include <algorithm>
+#include <cstring>
 #include <iterator>
 #include <sstream>
 
 namespace holdfast::files {
 namespace {
 
-struct Known {
-  const char* name;
-  unsigned long set, clear;
-};
-constexpr unsigned long users = MS_NOEXEC | MS_NOSUID | MS_NODEV, owners = MS_NOSUID | MS_NODEV;
+constexpr unsigned long changes_operation =
+    MS_BIND | MS_MOVE | MS_REMOUNT | MS_SHARED | MS_SLAVE | MS_PRIVATE | MS_UNBINDABLE;
+// These options of fstab only address mount(8) and systemd.
+constexpr unsigned long harmless = MNT_MS_NOAUTO | MNT_MS_USER | MNT_MS_USERS | MNT_MS_OWNER | MNT_MS_GROUP |
+                                   MNT_MS_NETDEV | MNT_MS_NOFAIL | MNT_MS_COMMENT | MNT_MS_XCOMMENT |
+                                   MNT_MS_XFSTABCOMM;
 
-constexpr Known known[] = {
-    {"ro", MS_RDONLY, 0},
-    {"rw", 0, MS_RDONLY},
-    {"noatime", MS_NOATIME, 0},
-    {"atime", 0, MS_NOATIME},
-    {"nodiratime", MS_NODIRATIME, 0},
-    {"diratime", 0, MS_NODIRATIME},
-    {"relatime", MS_RELATIME, 0},
-    {"norelatime", 0, MS_RELATIME},
-    {"strictatime", MS_STRICTATIME, 0},
-    {"nostrictatime", 0, MS_STRICTATIME},
-    {"nodev", MS_NODEV, 0},
-    {"dev", 0, MS_NODEV},
-    {"nosuid", MS_NOSUID, 0},
-    {"suid", 0, MS_NOSUID},
-    {"noexec", MS_NOEXEC, 0},
-    {"exec", 0, MS_NOEXEC},
-    {"sync", MS_SYNCHRONOUS, 0},
-    {"async", 0, MS_SYNCHRONOUS},
-    {"dirsync", MS_DIRSYNC, 0},
-    {"lazytime", MS_LAZYTIME, 0},
-    {"nolazytime", 0, MS_LAZYTIME},
-    {"iversion", MS_I_VERSION, 0},
-    {"noiversion", 0, MS_I_VERSION},
-    {"silent", MS_SILENT, 0},
-    {"loud", 0, MS_SILENT},
-    {"nosymfollow", MS_NOSYMFOLLOW, 0},
-    {"symfollow", 0, MS_NOSYMFOLLOW},
-    {"user", users, 0},
-    {"users", users, 0},
-    {"owner", owners, 0},
-    {"group", owners, 0},
-};
+unsigned long with_option(unsigned long flags, const std::string& option, int map) {
+  mnt_optstr_get_flags(option.c_str(), &flags, mnt_get_builtin_optmap(map));
+  return flags;
+}
 
-// For mount(8) and systemd, who read the same words in fstab; the kernel knows none of them.
-constexpr const char* for_others[] = {"defaults", "auto",    "noauto",       "nofail",  "_netdev",
-                                      "nouser",   "nousers", "noowner",      "nogroup", "mand",
-                                      "nomand",   "comment", "X-mount.mkdir"};
-
-bool is_for_others(const std::string& item) {
-  const std::string name = item.substr(0, item.find('='));
-  // Others of mount(8) itself would be missed: X-mount.subdir.
-  return name.starts_with("x-") || (name.starts_with("X-") && !name.starts_with("X-mount.")) ||
-         std::find(std::begin(for_others), std::end(for_others), name) != std::end(for_others);
+// An option that only mount(8) could carry out also goes to the file system, which refuses it.
+bool is_for_file_system(const std::string& option) {
+  char* rest = nullptr;
+  mnt_split_optstr(option.c_str(), nullptr, nullptr, &rest, 0, 0);
+  const bool unknown = rest != nullptr;
+  free(rest);
+  if (option.starts_with("X-mount.")) return !option.starts_with("X-mount.mkdir");
+  return unknown || (with_option(0, option, MNT_LINUX_MAP) & changes_operation) != 0 ||
+         (with_option(0, option, MNT_USERSPACE_MAP) & ~harmless) != 0;
 }
 
 }  // namespace
@@ -69,17 +42,19 @@ bool MountOptions::read_only() const {
 
 MountOptions parse_mount_options(const std::string& text) {
   MountOptions out;
-  std::stringstream items(text);
-  for (std::string item; std::getline(items, item, ',');) {
-    if (item.empty() || is_for_others(item)) continue;
-    bool found = false;
-    for (const auto& k : known) {
-      if (item != k.name) continue;
-      out.flags = (out.flags | k.set) & ~k.clear;
-      found = true;
-    }
-    if (!found) out.data += (out.data.empty() ? "" : ",") + item;
+  std::string copy = text;
+  char *next = copy.data(), *name = nullptr, *value = nullptr;
+  for (size_t name_size = 0, value_size = 0;
+       mnt_optstr_next_option(&next, &name, &name_size, &value, &value_size) == 0;) {
+    const std::string option(name, value != nullptr ? value + value_size : name + name_size);
+    if (is_for_file_system(option))
+      out.data += (out.data.empty() ? "" : ",") + option;
+    else
+      out.flags = with_option(out.flags, option, MNT_LINUX_MAP) & ~static_cast<unsigned long>(MS_MANDLOCK);
   }
+  // libmount stops at an unbalanced quote. The kernel reports it.
+  if (const char* rest = next + strspn(next, ","); *rest != 0)
+    out.data += (out.data.empty() ? "" : ",") + std::string(rest);
   return out;
 }
 

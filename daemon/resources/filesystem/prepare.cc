@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "fs-hooks/dismount/dismount.h"
-#include "fs-hooks/mounts/superblock.h"
+#include "resources/filesystem/superblock.h"
 
 namespace holdfast::files {
 namespace {

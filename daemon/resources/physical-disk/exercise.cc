@@ -4,7 +4,7 @@
 
 #include "base/time/clock.h"
 #include "build_config.h"
-#include "iscsi/probe/signatures.h"
+#include "iscsi/probe/probe.h"
 #include "patience.h"
 
 namespace holdfast::disk {

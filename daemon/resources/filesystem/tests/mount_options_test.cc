@@ -1,4 +1,4 @@
-#include "mount_options.h"
+#include "resources/filesystem/mount_options.h"
 
 #include <gtest/gtest.h>
 #include <sys/mount.h>
@@ -29,6 +29,11 @@ TEST(MountOptions, TakesWhatMountDoes) {
             static_cast<unsigned long>(MS_NOSYMFOLLOW));
   EXPECT_EQ(parse_mount_options("X-fstrim.notrim,nosymfollow").data, "");
   EXPECT_EQ(parse_mount_options("X-mount.subdir=a").data, "X-mount.subdir=a") << "the kernel refuses it";
+  for (const char* option :
+       {"bind", "remount", "rshared", "loop", "offset=512", "context=\"a,ro,b\"", "a=\"b,ro"}) {
+    EXPECT_EQ(parse_mount_options(option).data, option);
+    EXPECT_EQ(parse_mount_options(option).flags, 0UL) << option;
+  }
 }
 
 }  // namespace

@@ -9,8 +9,7 @@
 namespace holdfast::fs {
 
 struct Superblock {
-  std::string type;  // "ext4" (ext2 and ext3 too), "xfs", or "" when neither
-  std::string uuid;
+  std::string type;             // "ext4" (ext2 and ext3 too), "xfs", or "" when neither
   bool needs_recovery = false;  // ext: the journal must be replayed; normal after a crash
   bool has_errors = false;      // ext: the kernel noted an error in the file system
   bool was_unmounted = true;    // ext: else only a check tells what state it is in, unless there is a journal

@@ -9,7 +9,6 @@
 
 #include "base/error.h"
 #include "iscsi/scsi/deadline.h"
-#include "iscsi/scsi/lun.h"
 
 namespace holdfast::scsi {
 
@@ -18,7 +17,8 @@ struct Content {
   std::string label;  // where the format has one
   std::string uuid;
   uint64_t offset_bytes = 0;  // of the magic
-  bool is_holdfast() const { return kind.starts_with("Holdfast"); }
+  std::string type = {};      // as blkid(8) names it, or "holdfast"
+  bool is_holdfast() const { return type == "holdfast"; }
   // "ext4 file system \"data\" (UUID …) at byte 1080".
   std::string text() const;
 };
@@ -28,11 +28,9 @@ struct Content {
 constexpr uint64_t examined_head_bytes = 256 * 1024;
 constexpr uint64_t examined_tail_bytes = 128 * 1024;
 
-// Pure: `head` and `tail` are the ends of a device of `size_bytes`.
+// Reads no device, so it cannot hang. Returns nothing only if both ends are zero.
+// `head` and `tail` are the ends of a device of `size_bytes`.
 std::vector<Content> recognise(const std::vector<uint8_t>& head, const std::vector<uint8_t>& tail,
                                uint64_t size_bytes);
-
-// Reads both ends and recognises. Empty: all that was looked at is zero.
-Result<std::vector<Content>> read_contents(Lun& lun, Duration deadline);
 
 }  // namespace holdfast::scsi

@@ -1,4 +1,4 @@
-#include "fs-hooks/mounts/superblock.h"
+#include "resources/filesystem/superblock.h"
 
 #include <fcntl.h>
 #include <string.h>
@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/process/process.h"
+#include "iscsi/block/signatures.h"
 
 namespace holdfast::fs {
 namespace {
@@ -16,27 +17,17 @@ namespace {
 constexpr size_t superblock_bytes = 4096;
 constexpr Duration read_limit = Duration::seconds(10);
 
-std::string uuid_text(const uint8_t* b) {
-  char out[37];
-  snprintf(out, sizeof out, "%02x%02x%02x%02x-%02x%02x-%02x%02x-%02x%02x-%02x%02x%02x%02x%02x%02x", b[0],
-           b[1], b[2], b[3], b[4], b[5], b[6], b[7], b[8], b[9], b[10], b[11], b[12], b[13], b[14], b[15]);
-  return out;
-}
-
 }  // namespace
 
 Superblock parse_superblock(const uint8_t* bytes, size_t size) {
   Superblock out;
   if (size < superblock_bytes) return out;
-  if (memcmp(bytes, "XFSB", 4) == 0) {
-    out.type = "xfs";
-    out.uuid = uuid_text(bytes + 32);
-    return out;
-  }
-  const uint8_t* ext = bytes + 1024;
-  if (get_le(ext + 0x38, 2) == 0xef53) {
-    out.type = "ext4";
-    out.uuid = uuid_text(ext + 0x68);
+  constexpr uint64_t any_size = 1 << 30;  // libblkid skips formats that do not fit the device
+  for (const auto& content : scsi::recognise({bytes, bytes + size}, {}, any_size))
+    if (out.type != "xfs" && (content.type == "xfs" || content.type.starts_with("ext")))
+      out.type = content.type == "xfs" ? "xfs" : "ext4";
+  if (out.type == "ext4") {  // libblkid does not report the state
+    const uint8_t* ext = bytes + 1024;
     out.has_errors = (get_le(ext + 0x3a, 2) & 2) != 0;
     out.was_unmounted = (get_le(ext + 0x3a, 2) & 1) != 0;
     out.needs_recovery = (get_le(ext + 0x60, 4) & 4) != 0;
