@@ -1,17 +1,11 @@
 // holdfast-monitor: runs resource plug-ins in a process of their own. Started by holdfastd.
-//   --fd N [--name NAME] [--watchdog DEVICE SECONDS]   the inherited socket to the service
-//   --sweep [--patience SECONDS] DIR…   remove what killed monitors left, then exit
-//   --preflight QUESTION ANSWER   what would keep this node from taking resources? (preflight.h)
-//   --look QUESTION ANSWER   how does it see the cluster's disks and networks? (look.h)
-//   --exercise QUESTION ANSWER   its part when two nodes try the reservations of a disk (exercise_disk.h)
-//   --probe FILE.so  try a plug-in, print its type or what is wrong with it
-//   --test FILE.so CYCLES LIMIT_MS [NAME=VALUE…]   does it keep to the contract? (conformance.h)
 #include <fcntl.h>
 #include <malloc.h>
 #include <signal.h>
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#include <CLI/CLI.hpp>
 #include <cstdio>
 #include <cstdlib>
 #include <memory>
@@ -29,42 +23,46 @@
 
 namespace {
 
-struct Options {
-  long fd = -1;
-  holdfast::monitor::WatchdogOptions watchdog;
-};
+using namespace holdfast::monitor;
+using holdfast::Duration;
 
-// The name of a monitor is for people who look at the list of processes.
-bool read_options(int argc, char** argv, Options* options) {
-  const std::vector<std::string> words(argv + 1, argv + argc);
-  for (size_t i = 0; i < words.size();) {
-    const size_t left = words.size() - i - 1;
-    if (words[i] == "--fd" && left >= 1) {
-      char* end = nullptr;
-      options->fd = strtol(words[i + 1].c_str(), &end, 10);
-      if (*end != 0) return false;
-      i += 2;
-    } else if (words[i] == "--name" && left >= 1) {
-      i += 2;
-    } else if ((words[i] == "--watchdog" || words[i] == "--watchdog-later") && left >= 2) {
-      options->watchdog = {words[i + 1], holdfast::Duration::seconds(atoi(words[i + 2].c_str())),
-                           words[i] == "--watchdog-later"};
-      i += 3;
-    } else {
-      return false;
-    }
+// Runs a one-shot mode and returns its exit status, or returns nullopt if this process is to be a monitor.
+std::optional<int> run_command_line(int argc, char** argv, int* socket, WatchdogOptions* watchdog) {
+  std::string name, plugin;
+  std::pair<std::string, int> device;
+  std::pair<std::string, std::string> files;
+  std::tuple<std::string, int, int> test;
+  std::vector<std::string> rest;
+  int64_t command_timeout_s = command_patience_default.ms() / 1000;
+  CLI::App app("Run resource plug-ins for holdfastd");
+  auto* mode = app.add_option_group("Modes")->require_option(1);
+  mode->add_option("--fd", *socket, "Serve holdfastd on this socket")->check(CLI::Range(3, INT_MAX));
+  mode->add_flag("--sweep")->description("Clean up the state directories in ARGUMENTS");
+  mode->add_option("--preflight", files, "Check whether resources could start: QUESTION ANSWER");
+  mode->add_option("--look", files, "Inspect disks and networks: QUESTION ANSWER");
+  mode->add_option("--exercise", files, "Take part in a fencing test: QUESTION ANSWER");
+  mode->add_option("--probe", plugin, "Load a plug-in and print its type");
+  mode->add_option("--test", test, "Test a plug-in with the parameters in ARGUMENTS: FILE CYCLES TIMEOUT_MS");
+  app.add_option("--name", name, "Show this name in the process list");
+  app.add_option("--watchdog", device, "Arm a watchdog: DEVICE SECONDS");
+  app.add_option("--watchdog-later", device, "Arm the watchdog when holdfastd requests it");
+  app.add_option("--patience", command_timeout_s, "Limit each stop command of --sweep, in seconds");
+  app.add_option("ARGUMENTS", rest);
+  try {
+    app.parse(argc, argv);
+  } catch (const CLI::ParseError& error) {
+    return app.exit(error) == 0 ? 0 : exit_usage;
   }
-  return options->fd >= 3;
-}
-
-int sweep_main(std::vector<std::string> words) {
-  using namespace holdfast;
-  Duration patience = monitor::command_patience_default;
-  if (words.size() >= 2 && words[0] == "--patience") {
-    patience = Duration::seconds(atoi(words[1].c_str()));
-    words.erase(words.begin(), words.begin() + 2);
-  }
-  return monitor::sweep_folders(words, patience);
+  if (mode->count("--sweep") != 0)
+    return rest.empty() ? exit_usage : sweep_folders(rest, Duration::seconds(command_timeout_s));
+  if (mode->count("--preflight") != 0) return preflight_main(files.first, files.second);
+  if (mode->count("--look") != 0) return look_main(files.first, files.second);
+  if (mode->count("--exercise") != 0) return exercise_main(files.first, files.second);
+  if (mode->count("--probe") != 0) return probe_main(plugin);
+  if (const auto& [file, cycles, ms] = test; mode->count("--test") != 0)
+    return conformance_main(file, cycles, Duration::milliseconds(ms), rest);
+  *watchdog = {device.first, Duration::seconds(device.second), app.count("--watchdog-later") != 0};
+  return std::nullopt;
 }
 
 // Since Linux 6.17 a process has a table of futexes of its own, as small as 16 slots, and each wake-up walks
@@ -78,25 +76,9 @@ void widen_futex_hash() {
 }  // namespace
 
 int main(int argc, char** argv) {
-  using namespace holdfast::monitor;
-  std::string verb = argc >= 3 ? argv[1] : "";
-  if (verb == "--probe" && argc == 3) return probe_main(argv[2]);
-  if (verb == "--test") return conformance_main(std::vector<std::string>(argv + 2, argv + argc));
-  if (verb == "--preflight" && argc == 4) return preflight_main(argv[2], argv[3]);
-  if (verb == "--look" && argc == 4) return look_main(argv[2], argv[3]);
-  if (verb == "--exercise" && argc == 4) return exercise_main(argv[2], argv[3]);
-  if (verb == "--sweep") return sweep_main(std::vector<std::string>(argv + 2, argv + argc));
-  Options options;
-  if (!read_options(argc, argv, &options)) {
-    fprintf(stderr,
-            "usage: holdfast-monitor --fd N [--name NAME] [--watchdog[-later] DEVICE SECONDS] | --sweep "
-            "[--patience "
-            "SECONDS] "
-            "STATE_DIR… | --preflight QUESTION ANSWER | --look QUESTION ANSWER | --exercise QUESTION ANSWER "
-            "| --probe PLUGIN.so | --test PLUGIN.so CYCLES LIMIT_MS "
-            "[NAME=VALUE…]\n");
-    return exit_usage;
-  }
+  int socket = -1;
+  WatchdogOptions watchdog;
+  if (const auto status = run_command_line(argc, argv, &socket, &watchdog)) return *status;
   // The grant of the write gates is for this process alone, not for the programs that it starts.
   fcntl(gate_descriptor, F_SETFD, FD_CLOEXEC);
   // It outlives the service on purpose (no PR_SET_PDEATHSIG): somebody must end the resources of a dead
@@ -110,6 +92,6 @@ int main(int argc, char** argv) {
   if (const auto locked = holdfast::lock_memory(); !locked)
     fprintf(stderr, "holdfast-monitor: %s, ignoring\n", locked.error().text().c_str());
   if (!holdfast::make_real_time()) perror("holdfast-monitor: cannot get real-time priority, ignoring");
-  MainLoop loop(static_cast<int>(options.fd), std::move(options.watchdog));
+  MainLoop loop(socket, std::move(watchdog));
   _exit(loop.run());  // threads may hang in plug-ins: no destructors
 }

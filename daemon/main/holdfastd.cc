@@ -4,6 +4,7 @@
 #include <sysexits.h>
 #include <unistd.h>
 
+#include <CLI/CLI.hpp>
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>
@@ -39,30 +40,23 @@ int main(int argc, char** argv) {
   using namespace holdfast;
   std::string path = default_config_path;
   std::string new_disk;
-  bool check = false, sweep = false;
-  for (int i = 1; i < argc; ++i) {
-    std::string arg = argv[i];
-    if (arg == "--version") {
-      printf("holdfastd %s\n", version_text().c_str());
-      return 0;
-    }
-    if (arg == "--read-journal") {  // for the service itself
-      serve_journal(STDIN_FILENO, STDOUT_FILENO);
-      return 0;
-    }
-    if (arg == "--config" && i + 1 < argc) {
-      path = argv[++i];
-    } else if (arg == "--check") {
-      check = true;
-    } else if (arg == "--sweep") {
-      sweep = true;
-    } else if (arg == "--guard-disk" && i + 1 < argc) {
-      new_disk = argv[++i];
-    } else {
-      fprintf(stderr,
-              "usage: holdfastd [--config FILE] [--check | --sweep | --guard-disk DEVICE] [--version]\n");
-      return EX_USAGE;
-    }
+  bool check = false, sweep = false, read_journal = false;
+  CLI::App app("Run this node of a Holdfast cluster");
+  app.option_defaults()->take_last();
+  app.set_version_flag("--version", "holdfastd " + version_text());
+  app.add_option("--config", path, "Read this configuration file")->capture_default_str();
+  app.add_flag("--check", check, "Validate the configuration and the certificates, then exit");
+  app.add_flag("--sweep", sweep, "Clean up after the service has exited (for systemd)");
+  app.add_option("--guard-disk", new_disk, "Protect a disk that has just appeared (for udev)");
+  app.add_flag("--read-journal", read_journal)->group("");
+  try {
+    app.parse(argc, argv);
+  } catch (const CLI::ParseError& error) {
+    return app.exit(error) == 0 ? 0 : EX_USAGE;
+  }
+  if (read_journal) {
+    serve_journal(STDIN_FILENO, STDOUT_FILENO);
+    return 0;
   }
   auto config = load_node_config(path);
   if (!new_disk.empty()) {  // for udev, which has no use for the errors of a node without a cluster

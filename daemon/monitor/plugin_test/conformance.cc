@@ -217,12 +217,11 @@ class Conformance {
 
 }  // namespace
 
-int conformance_main(const std::vector<std::string>& arguments) {
-  if (arguments.size() < 3) return exit_usage;
-  const int cycles = atoi(arguments[1].c_str());
-  Findings findings(Duration::milliseconds(atoi(arguments[2].c_str())));
+int conformance_main(const std::string& file, int cycles, Duration timeout,
+                     const std::vector<std::string>& arguments) {
+  Findings findings(timeout);
   Trial::Parameters parameters;
-  for (size_t i = 3; i < arguments.size(); ++i) {
+  for (size_t i = 0; i < arguments.size(); ++i) {
     const size_t equals = arguments[i].find('=');
     if (equals == std::string::npos) return exit_usage;
     parameters.emplace_back(arguments[i].substr(0, equals), arguments[i].substr(equals + 1));
@@ -232,7 +231,7 @@ int conformance_main(const std::vector<std::string>& arguments) {
   if (mkdtemp(state_dir) == nullptr) return exit_usage;
   Result<Plugin> plugin = fail(ErrorCode::internal, "");
   findings.check("interface", [&] {
-    plugin = load_plugin(arguments[0]);
+    plugin = load_plugin(file);
     if (!plugin) findings.failed(plugin.error().text());
   });
   if (plugin) Conformance(*plugin, findings, parameters, state_dir).run(cycles);

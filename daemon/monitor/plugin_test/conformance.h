@@ -4,10 +4,12 @@
 
 #include <string>
 #include <vector>
+#include "base/time/time.h"
 
 namespace holdfast::monitor {
 
 // Prints findings (findings.h). Exit status 0: nothing failed.
-int conformance_main(const std::vector<std::string>& arguments);
+int conformance_main(const std::string& file, int cycles, Duration timeout,
+                     const std::vector<std::string>& arguments);
 
 }  // namespace holdfast::monitor
