@@ -36,6 +36,7 @@ option(CMAKE_UNITY_BUILD "Compile the sources of each target together, which mak
 find_package(PkgConfig REQUIRED)
 find_package(Protobuf REQUIRED)
 find_package(OpenSSL REQUIRED)
+find_package(fmt REQUIRED)
 find_package(Threads REQUIRED)
 pkg_check_modules(SYSTEMD REQUIRED IMPORTED_TARGET libsystemd)
 pkg_check_modules(BLKID REQUIRED IMPORTED_TARGET blkid)

@@ -9,22 +9,9 @@
 #include <vector>
 
 #include "base/mutant.h"
+#include "base/strings.h"
 
 namespace holdfast {
-
-constexpr char lower_ascii(char c) {
-  return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c;
-}
-
-inline std::string to_lower_ascii(std::string text) {
-  for (char& c : text) c = lower_ascii(c);
-  return text;
-}
-
-inline bool same_letters(std::string_view a, std::string_view b) {
-  return std::equal(a.begin(), a.end(), b.begin(), b.end(),
-                    [](char x, char y) { return lower_ascii(x) == lower_ascii(y); });
-}
 
 constexpr bool is_lun_url(std::string_view text) {
   return text.starts_with("iscsi://");

@@ -11,6 +11,8 @@
 #include <string_view>
 #include <tl/expected.hpp>
 
+#include "base/strings.h"  // IWYU pragma: export
+
 namespace holdfast {
 
 enum class ErrorCode : uint16_t {

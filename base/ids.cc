@@ -1,8 +1,7 @@
 #include "base/ids.h"
 
-#include <cstdio>
-
 #include "base/crc32c.h"
+#include "base/strings.h"
 
 namespace holdfast {
 
@@ -16,9 +15,7 @@ std::string to_string(NodeSet set) {
 }
 
 std::string to_string(ReservationKey key) {
-  char text[24];
-  snprintf(text, sizeof text, "0x%016llx", static_cast<unsigned long long>(key.value));
-  return text;
+  return fmt::format("0x{:016x}", key.value);
 }
 
 uint16_t cluster_tag(const std::string& cluster_id) {

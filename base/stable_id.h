@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/crc32c.h"
+#include "base/strings.h"
 
 namespace holdfast {
 
@@ -14,9 +15,7 @@ inline std::string stable_id(const std::string& text) {
   std::string out;
   for (const char* part : {"a", "b", "c", "d"}) {
     const std::string whole = part + text;
-    char digits[9];
-    snprintf(digits, sizeof digits, "%08x", crc32c(whole.data(), whole.size()));
-    out += digits;
+    out += fmt::format("{:08x}", crc32c(whole.data(), whole.size()));
   }
   return out;
 }

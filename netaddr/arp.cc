@@ -39,9 +39,8 @@ std::optional<std::string> conflict_in(const ether_arp& packet, const Interface&
 }  // namespace
 
 std::string mac_text(const uint8_t* mac) {
-  char out[18];
-  snprintf(out, sizeof out, "%02x:%02x:%02x:%02x:%02x:%02x", mac[0], mac[1], mac[2], mac[3], mac[4], mac[5]);
-  return out;
+  return fmt::format("{:02x}:{:02x}:{:02x}:{:02x}:{:02x}:{:02x}", mac[0], mac[1], mac[2], mac[3], mac[4],
+                     mac[5]);
 }
 
 Result<ArpSocket> ArpSocket::open(const Interface& interface) {

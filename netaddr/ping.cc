@@ -29,13 +29,6 @@ constexpr unsigned usual_sizes[] = {8900, 4000, 1500, 1492, 1450, 1400, 1280};
 constexpr Duration pace = Duration::milliseconds(20), patience = Duration::milliseconds(400);
 constexpr size_t icmp_bytes = 8, packet_bytes_max = 65535;
 
-// By the clock that stamps packets on arrival: how late this program runs does not count.
-int64_t now_ns() {
-  timespec now{};
-  clock_gettime(CLOCK_REALTIME, &now);
-  return int64_t{now.tv_sec} * 1'000'000'000 + now.tv_nsec;
-}
-
 int64_t arrival_ns(msghdr& message) {
   for (cmsghdr* c = CMSG_FIRSTHDR(&message); c != nullptr; c = CMSG_NXTHDR(&message, c))
     if (c->cmsg_level == SOL_SOCKET && c->cmsg_type == SCM_TIMESTAMPNS) {
@@ -43,7 +36,7 @@ int64_t arrival_ns(msghdr& message) {
       memcpy(&at, CMSG_DATA(c), sizeof at);
       return int64_t{at.tv_sec} * 1'000'000'000 + at.tv_nsec;
     }
-  return now_ns();
+  return read_clock(CLOCK_REALTIME).ns;
 }
 
 uint16_t checksum(const std::vector<uint8_t>& bytes) {
@@ -90,7 +83,7 @@ class Pinger {
   void round(unsigned size, Duration listen) {
     const auto number = static_cast<uint16_t>(sizes_.size());
     sizes_.push_back(size);
-    sent_at_.push_back(now_ns());
+    sent_at_.push_back(read_clock(CLOCK_REALTIME).ns);
     const std::vector<uint8_t> packet = request(number, size - ip_bytes_);
     for (const auto& target : targets_) {
       const SocketAddress to(target, 0);

@@ -1,4 +1,5 @@
 #include "base/io/read_file.h"
+#include "base/io/file_io.h"
 
 #include <cerrno>
 #include <cstdio>
@@ -24,6 +25,22 @@ Result<std::string> read_file(const std::string& path) {
   while (const size_t size = fread(part, 1, sizeof part, file.get())) text.append(part, size);
   if (ferror(file.get())) return failed(path, errno);  // a folder too
   return text;
+}
+
+std::vector<std::string> read_lines(const std::string& path) {
+  return split(read_file(path).value_or(""), '\n');
+}
+
+std::vector<std::filesystem::path> entries_of(const std::filesystem::path& directory) {
+  std::vector<std::filesystem::path> out;
+  std::error_code gone;
+  for (std::filesystem::directory_iterator it(directory, gone), end; !gone && it != end; it.increment(gone))
+    out.push_back(it->path());
+  return out;
+}
+
+std::vector<std::string> names_in(const std::string& directory) {
+  return list_directory(directory).value_or(std::vector<std::string>());
 }
 
 }  // namespace holdfast

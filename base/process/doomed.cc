@@ -4,13 +4,16 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 
+#include <fcntl.h>
+#include <sys/file.h>
 #include <algorithm>
 #include <filesystem>
-#include <fstream>
 #include <string_view>
 #include <thread>
 #include <utility>
 
+#include "base/io/local_socket.h"
+#include "base/io/read_file.h"
 #include "base/process/process.h"
 #include "base/time/clock.h"
 
@@ -21,19 +24,10 @@ constexpr Duration look_every = Duration::milliseconds(5);
 // What is killed and does not wait in the kernel is gone within this, on a busy machine too.
 constexpr Duration doomed_after = Duration::seconds(1);
 
-std::vector<std::filesystem::path> entries_of(const std::string& folder) {
-  std::vector<std::filesystem::path> out;
-  std::error_code gone;
-  for (std::filesystem::directory_iterator it(folder, gone), end; !gone && it != end; it.increment(gone))
-    out.push_back(it->path());
-  return out;
-}
-
 // One thread, by /proc/PID/task/TID/status.
 bool can_run(const std::string& status_path) {
-  std::ifstream status(status_path);
   bool known = false;
-  for (std::string line; std::getline(status, line);) {
+  for (auto& line : read_lines(status_path)) {
     const std::string_view text(line);
     if (text.starts_with("State:")) {
       known = true;
@@ -57,8 +51,7 @@ bool has_locked(pid_t pid, const struct stat& file) {
       struct stat seen {};
       if (stat(descriptor.c_str(), &seen) != 0 || seen.st_dev != file.st_dev || seen.st_ino != file.st_ino)
         continue;
-      std::ifstream info(task / "fdinfo" / descriptor.filename());
-      for (std::string line; std::getline(info, line);)
+      for (auto& line : read_lines(task / "fdinfo" / descriptor.filename()))
         if (line.starts_with("lock:") && line.find("FLOCK") != std::string::npos) return true;
     }
     if (!files.empty()) return false;  // threads share them
@@ -119,6 +112,11 @@ bool end_child(pid_t pid, Duration limit, int* status) {
     sleep_for(look_every);
   }
   return true;
+}
+
+bool is_locked(const std::string& path) {
+  const Descriptor file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  return file.get() >= 0 && flock(file.get(), LOCK_SH | LOCK_NB) != 0;
 }
 
 }  // namespace holdfast

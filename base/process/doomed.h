@@ -24,4 +24,7 @@ bool end_lock_holders(const std::string& path, Duration limit);
 // doomed; it is waited for in the background then. `status` as of waitpid(), 0 for one that is doomed.
 bool end_child(pid_t pid, Duration limit, int* status);
 
+// True if a process holds an exclusive flock on the file.
+bool is_locked(const std::string& path);
+
 }  // namespace holdfast

@@ -12,11 +12,6 @@ char lower(char c) {
 
 }  // namespace
 
-bool same_word(std::string_view a, std::string_view b) {
-  return std::equal(a.begin(), a.end(), b.begin(), b.end(),
-                    [](char x, char y) { return lower(x) == lower(y); });
-}
-
 // Levenshtein distance, two rows.
 size_t letters_between(std::string_view a, std::string_view b) {
   std::vector<size_t> row(b.size() + 1), next(b.size() + 1);

@@ -7,8 +7,6 @@
 
 namespace holdfast {
 
-// But for capitals (ASCII).
-bool same_word(std::string_view a, std::string_view b);
 // How many letters have to be changed, added or left out to come from one to the other, but for capitals.
 size_t letters_between(std::string_view a, std::string_view b);
 // The known word most like `word`, empty when none is similar.

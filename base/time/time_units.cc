@@ -1,9 +1,7 @@
 #include "base/time/time_units.h"
+#include "base/strings.h"
 
-#include <algorithm>
 #include <charconv>
-
-#include "base/text/nearest.h"
 
 namespace holdfast {
 namespace {
@@ -19,7 +17,7 @@ constexpr TimeUnit time_units[] = {{"ms", 1},       {"s", 1000},      {"m", 60'0
 
 uint64_t milliseconds_of_unit(std::string_view unit) {
   for (const auto& known : time_units)
-    if (same_word(known.name, unit)) return known.ms;
+    if (same_letters(known.name, unit)) return known.ms;
   return 0;
 }
 

@@ -1,4 +1,3 @@
-#include <cstdio>
 #include <nlohmann/json.hpp>
 #include <ostream>
 
@@ -7,12 +6,6 @@
 
 namespace holdfast::client {
 namespace {
-
-std::string hex(uint64_t value) {
-  char text[24];
-  snprintf(text, sizeof text, "0x%016llx", static_cast<unsigned long long>(value));
-  return text;
-}
 
 template <typename Repeated>
 Json list(const Repeated& items) {
@@ -57,9 +50,7 @@ Json value_json(const tree::Value& value) {
     case tree::Value::kBinary: {
       std::string digits;
       for (unsigned char c : value.binary()) {
-        char two[4];
-        snprintf(two, sizeof two, "%02x", c);
-        digits += two;
+        digits += fmt::format("{:02x}", c);
       }
       return Json{{"binary", digits}};
     }
@@ -123,7 +114,7 @@ Json to_json(const api::NodeStatus& n) {
           {"state", n.state()},
           {"state_text", n.state_text()},
           {"addresses", list(n.addresses())},
-          {"incarnation", hex(n.incarnation())},
+          {"incarnation", fmt::format("0x{:016x}", n.incarnation())},
           {"quorum_owner", n.quorum_owner()},
           {"reaches_lun", n.reaches_lun()},
           {"heartbeat_age_ms", n.heartbeat_age_ms()},
@@ -179,7 +170,7 @@ Json to_json(const api::QuorumStatus& q, const api::Status& status) {
           {"reason", q.reason()},
           {"owner", q.owner()},
           {"owner_name", node_name(status, q.owner())},
-          {"key", hex(q.key())},
+          {"key", fmt::format("0x{:016x}", q.key())},
           {"epoch", q.epoch()},
           {"log_used_bytes", q.log_used_bytes()},
           {"log_size_bytes", q.log_size_bytes()},

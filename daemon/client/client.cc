@@ -10,7 +10,6 @@
 #include <cstring>
 #include <optional>
 
-#include "base/bytes.h"
 #include "base/io/frame.h"
 #include "base/time/clock.h"
 #include "base/version.h"

@@ -102,8 +102,8 @@ Result<Client> connect_elsewhere(const NodeConfig& config, Duration timeout, con
     auto client = connect_peer(peers[i], config, credentials,
                                now + std::clamp(share, node_limit_min, node_limit_max), program, &status);
     if (client && in_cluster(status)) return client;
-    said += (said.empty() ? "" : ", ") + ("node " + peers[i].name + ": ") +
-            (client ? part_of(status) : client.error().text());
+    append_item(said, ", ",
+                ("node " + peers[i].name + ": ") + (client ? part_of(status) : client.error().text()));
   }
   return fail(ErrorCode::unreachable, "no other node helps (" + said + ")");
 }

@@ -89,6 +89,8 @@ std::string with_quorum(const std::string& text, const NodeConfig::Quorum& quoru
 // As save_node_config(), for that alone.
 Status save_quorum(const NodeConfig::Quorum& quorum, const std::string& path);
 
+// For commands that open a LUN on a host without a cluster.
+inline constexpr const char* probe_initiator_name = "iqn.2026-11.io.holdfast:probe";
 // "iqn.2026-11.io.holdfast:CLUSTER:NODE", of names that people chose, so that an array can allow it
 // beforehand. Two clusters with the same names on one storage need names of their own (--initiator).
 std::string default_initiator_name(const std::string& cluster_name, const std::string& node_name);

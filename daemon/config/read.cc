@@ -1,4 +1,3 @@
-#include <algorithm>
 #include <cstring>
 #include <set>
 
@@ -33,9 +32,9 @@ class Reader {
                   const std::vector<std::string>& known) {
     for (auto&& [key, value] : table) {
       std::string name(key.str());
-      if (std::find(known.begin(), known.end(), name) != known.end()) continue;
+      if (is_in(name, known)) continue;
       std::string like = nearest_word(name, known), all;
-      for (const auto& k : known) all += (all.empty() ? "" : ", ") + k;
+      for (const auto& k : known) append_item(all, ", ", k);
       std::string what = section.empty() ? "unknown section or option '" + name + "'"
                                          : "unknown option '" + name + "' in [" + section + "]";
       reject(&value, what, like.empty() ? "known: " + all : "did you mean '" + like + "'? known: " + all);
@@ -292,7 +291,7 @@ void read_paths(Reader& r, const toml::table& root, NodeConfig& c) {
     r.only_known(*t, "log", {"level"});
     c.log_level = r.text(*t, "level", c.log_level, false);
     std::vector<std::string> levels = {"trace", "debug", "info", "warning", "error"};
-    if (std::find(levels.begin(), levels.end(), c.log_level) == levels.end())
+    if (!is_in(c.log_level, levels))
       r.reject(t->get("level"), "log level '" + c.log_level + "' is not known",
                "known: trace, debug, info, warning, error");
   }

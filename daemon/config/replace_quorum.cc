@@ -11,23 +11,17 @@
 namespace holdfast {
 namespace {
 
-std::string_view trimmed(std::string_view text) {
-  const size_t first = text.find_first_not_of(" \t\r");
-  if (first == std::string_view::npos) return {};
-  return text.substr(first, text.find_last_not_of(" \t\r") + 1 - first);
-}
-
 // `[quorum]`, whatever stands behind it.
-bool opens_section(std::string_view line, std::string_view name) {
-  line = trimmed(line);
+bool opens_section(std::string_view text, std::string_view name) {
+  const std::string line = trim(text);
   if (!line.starts_with('[')) return false;
   const size_t end = line.find(']');
-  return end != std::string_view::npos && trimmed(line.substr(1, end - 1)) == name;
+  return end != std::string_view::npos && trim(line.substr(1, end - 1)) == name;
 }
 
 bool assigns(std::string_view line, std::string_view name) {
   const size_t equals = line.find('=');
-  return equals != std::string_view::npos && trimmed(line.substr(0, equals)) == name;
+  return equals != std::string_view::npos && trim(line.substr(0, equals)) == name;
 }
 
 }  // namespace
@@ -50,7 +44,7 @@ std::string with_quorum(const std::string& text, const NodeConfig::Quorum& quoru
   std::string line, out;
   bool inside = false;
   while (std::getline(lines, line)) {
-    if (trimmed(line).starts_with('[')) {
+    if (trim(line).starts_with('[')) {
       inside = opens_section(line, "quorum");
       out += line + "\n";
       if (!inside) continue;

@@ -1,7 +1,5 @@
 #include "config/toml_text.h"
-
-#include <algorithm>
-#include <cstdio>
+#include "base/strings.h"
 
 namespace holdfast::toml_text {
 
@@ -13,9 +11,7 @@ std::string quoted(const std::string& text) {
       out += '\\';
       out += c;
     } else if (byte < 0x20 || byte == 0x7f) {
-      char escape[8];
-      snprintf(escape, sizeof escape, "\\u%04x", byte);
-      out += escape;
+      out += fmt::format("\\u{:04x}", byte);
     } else {
       out += c;
     }
@@ -30,10 +26,7 @@ std::string quoted(const std::vector<std::string>& items) {
 }
 
 std::string key(const std::string& name) {
-  const bool bare = !name.empty() && std::all_of(name.begin(), name.end(), [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '_';
-  });
-  return bare ? name : quoted(name);
+  return !name.empty() && is_alphanumeric(name, "-_") ? name : quoted(name);
 }
 
 }  // namespace holdfast::toml_text

@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/strings.h"
 #include "base/text/utf8.h"
 #include "base/threads/thread_pool.h"
 
@@ -40,7 +41,7 @@ const char* unit_field() {
 
 using Fields = std::vector<std::string>;
 
-void send(const Fields& fields) {
+void send_entry(const Fields& fields) {
   if (!to_journal()) {
     fputs(fields.front().c_str(), stderr);
     return;
@@ -60,9 +61,7 @@ Fields message(int priority, const std::string& text) {
             node_field, unit_field()};
   timespec now{};
   clock_gettime(CLOCK_BOOTTIME, &now);
-  char time[64];
-  snprintf(time, sizeof time, "%lld.%06ld <%d> ", static_cast<long long>(now.tv_sec), now.tv_nsec / 1000,
-           priority);
+  const std::string time = fmt::format("{}.{:06} <{}> ", now.tv_sec, now.tv_nsec / 1000, priority);
   return {time + line + "\n"};
 }
 
@@ -83,11 +82,12 @@ class Writer {
     }
     state_->waiting += bytes;
     lane_.post([state = state_, fields = std::move(fields), bytes] {
-      send(fields);
+      send_entry(fields);
       state->waiting -= bytes;
       if (const uint64_t dropped = state->dropped.exchange(0); dropped > 0)
-        send(message(static_cast<int>(Priority::warning),
-                     std::to_string(dropped) + " lines are missing here: the journal did not take them"));
+        send_entry(
+            message(static_cast<int>(Priority::warning),
+                    std::to_string(dropped) + " lines are missing here: the journal did not take them"));
     });
   }
   // The last words.

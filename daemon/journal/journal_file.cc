@@ -1,5 +1,6 @@
 #include "journal/journal_file.h"
 #include "base/process/process.h"
+#include "base/time/clock.h"
 
 #include <fcntl.h>
 #include <sys/uio.h>
@@ -131,9 +132,7 @@ Status send(const std::vector<std::string>& fields) {
 }  // namespace
 
 uint64_t wall_us() {
-  timespec t{};
-  clock_gettime(CLOCK_REALTIME, &t);
-  return static_cast<uint64_t>(t.tv_sec) * 1'000'000 + static_cast<uint64_t>(t.tv_nsec) / 1000;
+  return static_cast<uint64_t>(read_clock(CLOCK_REALTIME).us());
 }
 
 JournalFile::~JournalFile() {
@@ -152,7 +151,7 @@ Status JournalFile::open(const JournalSelection& selection) {
   match_priorities(journal_, 6);
   if (selection.units.empty()) return {};
   sd_journal_add_disjunction(journal_);
-  const bool all = std::find(selection.units.begin(), selection.units.end(), "*") != selection.units.end();
+  const bool all = is_in("*", selection.units);
   if (!all)
     for (const auto& unit : selection.units)
       for (const char* suffix : {"", ".service"}) match(journal_, "_SYSTEMD_UNIT=" + unit + suffix);

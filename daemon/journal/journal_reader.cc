@@ -1,7 +1,6 @@
 #include "journal/journal_reader.h"
 
 #include <fcntl.h>
-#include <poll.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/eventfd.h>

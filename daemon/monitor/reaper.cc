@@ -3,10 +3,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <filesystem>
 #include <fstream>
 #include <map>
 
+#include "base/io/read_file.h"
 #include "base/process/process.h"
 
 namespace holdfast::monitor {
@@ -16,9 +16,8 @@ void reap_strays(Instant now) {
   std::map<pid_t, Instant> seen;
   siginfo_t any{};
   if (waitid(P_ALL, 0, &any, WEXITED | WNOHANG | WNOWAIT) != 0 || any.si_pid == 0) return zombies.clear();
-  std::error_code ignored;
-  for (const auto& thread : std::filesystem::directory_iterator("/proc/self/task", ignored)) {
-    std::ifstream children(thread.path() / "children");
+  for (const auto& thread : entries_of("/proc/self/task")) {
+    std::ifstream children(thread / "children");
     for (pid_t pid; children >> pid;) {
       auto info = read_process(pid);
       if (!info || info->state != 'Z') continue;

@@ -1,22 +1,19 @@
 #include "monitor/siblings.h"
 
 #include <fcntl.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <filesystem>
 
+#include "base/io/read_file.h"
+#include "base/process/doomed.h"
 #include "monitor/cleanup/sweep_file.h"
 
 namespace holdfast::monitor {
 namespace {
 
 bool ended(const std::string& folder) {
-  const int fd = open((folder + "/monitor.lock").c_str(), O_RDONLY | O_CLOEXEC);
-  const bool held = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) != 0;
-  if (fd >= 0) close(fd);
-  if (held) return false;
+  if (is_locked(folder + "/monitor.lock")) return false;
   const auto entries = read_ledger(folder + "/resources.json");
   return entries && std::all_of(entries->begin(), entries->end(),
                                 [](const LedgerEntry& entry) { return entry.kind == "device"; });
@@ -25,9 +22,8 @@ bool ended(const std::string& folder) {
 }  // namespace
 
 bool siblings_ended(const std::string& state_dir) {
-  std::error_code ignored;
-  for (const auto& folder : std::filesystem::directory_iterator(state_dir + "/monitors", ignored))
-    if (!ended(folder.path())) return false;
+  for (const auto& folder : entries_of(state_dir + "/monitors"))
+    if (!ended(folder)) return false;
   return true;
 }
 

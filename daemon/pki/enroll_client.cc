@@ -1,6 +1,5 @@
 #include "pki/enroll_client.h"
 
-#include "base/bytes.h"
 #include "base/io/frame.h"
 #include "base/time/clock.h"
 #include "pki/openssl.h"

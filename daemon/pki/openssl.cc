@@ -68,17 +68,6 @@ std::string fingerprint_of(X509* certificate) {
   return to_hex(digest, size);
 }
 
-std::string to_hex(const unsigned char* data, size_t size) {
-  static constexpr char digits[] = "0123456789abcdef";
-  std::string out;
-  out.reserve(size * 2);
-  for (size_t i = 0; i < size; ++i) {
-    out += digits[data[i] >> 4];
-    out += digits[data[i] & 15];
-  }
-  return out;
-}
-
 std::string openssl_error() {
   unsigned long code = ERR_get_error();
   ERR_clear_error();

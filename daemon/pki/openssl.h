@@ -40,8 +40,6 @@ std::string certificate_to_pem(X509* certificate);
 std::string private_key_to_pem(EVP_PKEY* key);
 std::string fingerprint_of(X509* certificate);
 
-std::string to_hex(const unsigned char* data, size_t size);
-
 // The oldest error in OpenSSL's queue as text; empties the queue.
 std::string openssl_error();
 

@@ -120,7 +120,7 @@ Result<std::string> BoxKeys::open(const std::string& box) const {
       std::find_if(keys_.begin(), keys_.end(), [&](const Key& candidate) { return candidate.name == name; });
   if (key == keys_.end()) {
     std::string known;
-    for (const auto& one : keys_) known += (known.empty() ? "" : ", ") + one.name;
+    for (const auto& one : keys_) append_item(known, ", ", one.name);
     return fail(ErrorCode::not_found,
                 "it is sealed with key " + name + ", and " +
                     (known.empty() ? "there is no key here" : "the keys here are others: " + known));

@@ -7,9 +7,9 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <fstream>
 #include <sstream>
 
+#include "base/io/read_file.h"
 #include "fs-hooks/mounts/mounts.h"
 #include "fs-hooks/mounts/place.h"
 #include "fs-hooks/nfs/exports.h"
@@ -35,8 +35,7 @@ void add_loops(dev_t device, std::vector<Above>* out) {
 }
 
 void add_swaps(const Place& place, std::vector<Above>* out) {
-  std::ifstream swaps("/proc/swaps");
-  for (std::string line; std::getline(swaps, line);) {
+  for (auto& line : read_lines("/proc/swaps")) {
     std::istringstream fields(line);
     std::string path, type;
     if (fields >> path >> type && type == "file" && place.has(unescape(path)))
@@ -46,12 +45,10 @@ void add_swaps(const Place& place, std::vector<Above>* out) {
 
 // "rw,lowerdir=/a:/b,upperdir=/c,workdir=/d", as seen from `root`.
 bool overlay_uses(const std::string& options, const Place& place, const std::string& root = "") {
-  std::istringstream list(options);
-  for (std::string option; std::getline(list, option, ',');) {
+  for (auto& option : split(options, ',')) {
     const size_t equals = option.find("dir=");
     if (equals == std::string::npos) continue;
-    std::istringstream folders(option.substr(equals + 4));
-    for (std::string folder; std::getline(folders, folder, ':');)
+    for (auto& folder : split(option.substr(equals + 4), ':'))
       if (place.has(root + folder)) return true;
   }
   return false;

@@ -11,11 +11,10 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cstdio>
-#include <fstream>
 #include <set>
 
+#include "base/io/read_file.h"
 #include "base/time/clock.h"
 #include "fs-hooks/dismount/above.h"
 #include "fs-hooks/dismount/hidden.h"
@@ -47,8 +46,7 @@ bool flush_in_time(dev_t device, const DismountSettings& settings) {
 }
 
 std::string device_node(dev_t device) {
-  std::ifstream uevent("/sys/dev/block/" + device_number_text(device) + "/uevent");
-  for (std::string line; std::getline(uevent, line);)
+  for (auto& line : read_lines("/sys/dev/block/" + device_number_text(device) + "/uevent"))
     if (line.starts_with("DEVNAME=")) return "/dev/" + line.substr(8);
   return "";
 }
@@ -108,7 +106,7 @@ Status take_all(dev_t device, const DismountSettings& settings, std::vector<Hold
 }
 
 void add_sentence(std::string& text, const std::string& more) {
-  text += (text.empty() ? "" : " ") + more;
+  append_item(text, " ", more);
 }
 
 // These two run in a helper process and return an errno. They do nothing if the name now leads elsewhere.

@@ -11,8 +11,8 @@
 #include <cstdlib>
 #include <fstream>
 #include <memory>
-#include <sstream>
 
+#include "base/io/read_file.h"
 #include "fs-hooks/mounts/place.h"
 
 namespace holdfast::fs {
@@ -66,11 +66,9 @@ const char* how_it_holds(pid_t pid, const Place& place) {
 
 // The last part of its control group that systemd has made.
 std::string unit_of(const std::string& process) {
-  std::ifstream groups(process + "/cgroup");
   std::string unit;
-  for (std::string line; std::getline(groups, line);) {
-    std::istringstream parts(line.substr(line.rfind(':') + 1));
-    for (std::string part; std::getline(parts, part, '/');)
+  for (auto& line : read_lines(process + "/cgroup")) {
+    for (auto& part : split(line.substr(line.rfind(':') + 1), '/'))
       if (part.ends_with(".service") || part.ends_with(".scope")) unit = part;
   }
   return unit;
@@ -103,8 +101,9 @@ std::string describe(const std::vector<Holder>& holders, size_t most) {
   std::string out;
   for (size_t i = 0; i < holders.size() && i < most; ++i) {
     const auto& h = holders[i];
-    out += (out.empty() ? "" : ", ") + std::string("pid ") + std::to_string(h.process.pid) + " (" +
-           h.process.command + (h.unit.empty() ? "" : " of " + h.unit) + ": " + h.how + ")";
+    append_item(out, ", ",
+                std::string("pid ") + std::to_string(h.process.pid) + " (" + h.process.command +
+                    (h.unit.empty() ? "" : " of " + h.unit) + ": " + h.how + ")");
   }
   if (holders.size() > most) out += " and " + std::to_string(holders.size() - most) + " more";
   return out;

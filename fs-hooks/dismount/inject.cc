@@ -1,4 +1,5 @@
 #include "fs-hooks/dismount/inject.h"
+#include "base/time/clock.h"
 
 #include <cerrno>
 
@@ -26,12 +27,6 @@ namespace {
 
 constexpr int threads_max = 1024;
 constexpr long no_syscall = -1;
-
-int64_t now_ms() {
-  timespec t{};
-  clock_gettime(CLOCK_MONOTONIC, &t);
-  return t.tv_sec * 1000 + t.tv_nsec / 1'000'000;
-}
 
 // The numbers among the entries of a directory, one after the other; opendir() would allocate.
 class Numbers {
@@ -186,7 +181,7 @@ class Tracee {
     ptrace(PTRACE_INTERRUPT, tid, 0, 0);
     int status = 0;
     for (pid_t stopped = 0; (stopped = waitpid(tid, &status, __WALL | WNOHANG)) == 0;) {
-      if (now_ms() >= until) return EBUSY;
+      if (read_clock(CLOCK_MONOTONIC).ms() >= until) return EBUSY;
       usleep(200);
     }
     if (!WIFSTOPPED(status)) --threads_;  // it has ended
@@ -255,7 +250,7 @@ int replace_descriptors(Tracee& tracee, pid_t pid, dev_t device, long revoked, i
   char path[64], name[24];
   snprintf(path, sizeof path, "/proc/%d/fd", pid);
   Numbers descriptors(path);
-  for (long fd = 0; now_ms() < until && descriptors.next(&fd);) {
+  for (long fd = 0; read_clock(CLOCK_MONOTONIC).ms() < until && descriptors.next(&fd);) {
     struct stat s {};
     snprintf(name, sizeof name, "%ld", fd);
     if (fstatat(descriptors.fd(), name, &s, 0) != 0 || s.st_dev != device) continue;
@@ -272,7 +267,7 @@ int replace_mappings(Tracee& tracee, pid_t pid, dev_t device, int64_t until, Inj
   long empty = -1;
   int error = 0;
   Mappings mappings(pid);
-  for (Mapping m; error == 0 && now_ms() < until && mappings.next(&m);) {
+  for (Mapping m; error == 0 && read_clock(CLOCK_MONOTONIC).ms() < until && mappings.next(&m);) {
     if (m.device != device || m.name[0] != '/') continue;
     if (empty < 0) empty = tracee.call(SYS_memfd_create, static_cast<long>(name), MFD_CLOEXEC);
     if (empty < 0) return EIO;
@@ -292,7 +287,7 @@ int replace_mappings(Tracee& tracee, pid_t pid, dev_t device, int64_t until, Inj
 int inject_close(pid_t pid, dev_t device, int limit_ms, Injected* done) {
   if (!may_make_any_call(pid)) return EPERM;
   Tracee tracee(pid);
-  const int64_t until = now_ms() + limit_ms;
+  const int64_t until = read_clock(CLOCK_MONOTONIC).ms() + limit_ms;
   if (int error = tracee.stop(until); error != 0) return error;
   const long revoked = open_revoked(tracee, pid);
   if (revoked < 0) return EIO;

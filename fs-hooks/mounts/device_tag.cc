@@ -1,11 +1,9 @@
 #include "fs-hooks/mounts/device_tag.h"
+#include "base/io/read_file.h"
 
 #include <strings.h>
 
 #include <blkid.h>
-#include <array>
-#include <cstdio>
-#include <filesystem>
 #include <memory>
 
 namespace holdfast::fs {
@@ -37,11 +35,10 @@ Result<std::string> find_tagged_device(const std::string& text, const std::strin
     std::string name(4 * value.size() + 8, '\0');
     blkid_encode_string(value.c_str(), name.data(), name.size());
     name.resize(name.find('\0'));
-    std::error_code unreadable;
-    for (const auto& link : std::filesystem::directory_iterator(links + "/" + tag.folder, unreadable)) {
-      const std::string found = link.path().filename();
+    for (const auto& link : entries_of(links + "/" + tag.folder)) {
+      const std::string found = link.filename();
       if (found == name || (!tag.letters_matter && strcasecmp(found.c_str(), name.c_str()) == 0))
-        return link.path().string();
+        return link.string();
     }
     return fail(ErrorCode::not_found, "no device of this node has " + std::string(tag.name) + "=" + value, 0,
                 "'lsblk -o NAME,UUID,LABEL' lists them");

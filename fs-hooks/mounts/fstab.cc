@@ -2,11 +2,10 @@
 
 #include <libmount.h>
 #include <cstring>
-#include <fstream>
 #include <functional>
 #include <memory>
-#include <sstream>
 
+#include "base/io/read_file.h"
 #include "fs-hooks/mounts/device_tag.h"
 #include "fs-hooks/mounts/mounts.h"
 
@@ -15,9 +14,8 @@ namespace {
 
 int first_line(const std::string& path, bool at_boot,
                const std::function<bool(const std::string& source, const std::string& target)>& fits) {
-  std::ifstream file(path);
   int number = 0;
-  for (std::string line; std::getline(file, line);) {
+  for (auto& line : read_lines(path)) {
     ++number;
     // libmount does not keep line numbers, so each line is a table. systemd accepts a line without a type.
     const std::unique_ptr<libmnt_table, void (*)(libmnt_table*)> table(mnt_new_table(), mnt_unref_table);

@@ -44,8 +44,7 @@ std::string unescape(const std::string& text) {
 
 std::vector<Mount> parse_mountinfo(const std::string& text) {
   std::vector<Mount> out;
-  std::stringstream lines(text);
-  for (std::string line; std::getline(lines, line);) {
+  for (auto& line : split(text, '\n')) {
     size_t dash = line.find(" - ");
     if (dash == std::string::npos) continue;
     std::stringstream front(line.substr(0, dash)), back(line.substr(dash + 3));

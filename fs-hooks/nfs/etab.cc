@@ -108,8 +108,7 @@ bool is_of_this_boot(const std::string& path) {
 std::string escaped(const std::string& path) {
   std::string out;
   for (const char c : path) {
-    char octal[5];
-    snprintf(octal, sizeof octal, "\\%03o", static_cast<unsigned char>(c));
+    const std::string octal = fmt::format("\\{:03o}", static_cast<unsigned char>(c));
     out +=
         c <= ' ' || std::string_view("\\#\"()").find(c) != std::string_view::npos ? octal : std::string(1, c);
   }
@@ -120,8 +119,7 @@ std::string escaped(const std::string& path) {
 
 std::vector<Export> parse_exports(const std::string& text) {
   std::vector<Export> out;
-  std::istringstream lines(text);
-  for (std::string line; std::getline(lines, line);) {
+  for (auto& line : split(text, '\n')) {
     std::istringstream fields(line);
     std::string path, client;
     // "#" begins the heading, and what is no longer valid.
@@ -152,7 +150,7 @@ std::vector<Export> exports_of(const std::string& path, const std::vector<std::s
   for (const auto& client : foreign_clients) std::erase(out, Export{path, client});
   for (const auto& file : kept_files(targets))
     for (auto& exported : parse_exports(read_file(file).value_or("")))
-      if (std::find(out.begin(), out.end(), exported) == out.end()) out.push_back(std::move(exported));
+      if (!is_in(exported, out)) out.push_back(std::move(exported));
   std::erase_if(out, [&](const Export& exported) { return exported.path != path; });
   return out;
 }
@@ -178,10 +176,9 @@ Status withdraw(const Export& exported, Duration limit) {
                 "see who has " + std::string(table_lock) + " open");
   const auto text = read_file(table);
   if (!text && text.error().code != ErrorCode::not_found) return fail(text.error());
-  std::istringstream lines(text.value_or(""));
   std::string left;
   bool found = false;
-  for (std::string line; std::getline(lines, line);) {
+  for (auto& line : split(text.value_or(""), '\n')) {
     const auto read = parse_exports(line);
     const bool meant = !read.empty() && read.front() == exported;
     found |= meant;

@@ -2,7 +2,6 @@
 
 #include <sys/sysmacros.h>
 
-#include <cstdio>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -21,18 +20,15 @@ constexpr const char* server = "/proc/fs/nfsd";
 // Of a client's states file: "- 0x…: { type: open, …, superblock: "fd:03:12", … }", the device in
 // hexadecimal.
 bool has_open_on(const std::filesystem::path& client, dev_t device) {
-  char wanted[64];
-  snprintf(wanted, sizeof wanted, "superblock: \"%02x:%02x:", major(device), minor(device));
-  std::ifstream states(client / "states");
-  for (std::string line; std::getline(states, line);)
+  const std::string wanted = fmt::format("superblock: \"{:02x}:{:02x}:", major(device), minor(device));
+  for (auto& line : read_lines(client / "states"))
     if (line.find(wanted) != std::string::npos) return true;
   return false;
 }
 
 void end_clients(dev_t device) {
-  std::error_code ignored;
-  for (const auto& client : std::filesystem::directory_iterator(std::string(server) + "/clients", ignored))
-    if (has_open_on(client.path(), device)) std::ofstream(client.path() / "ctl") << "expire\n" << std::flush;
+  for (const auto& client : entries_of(std::string(server) + "/clients"))
+    if (has_open_on(client, device)) std::ofstream(client / "ctl") << "expire\n" << std::flush;
 }
 
 // The kernel can drop locks and open files only for a whole file system, not for one export.

@@ -10,6 +10,7 @@
 #include <filesystem>
 
 #include "base/disk_identity.h"
+#include "base/io/read_file.h"
 #include "base/process/process.h"
 #include "iscsi/block/disk_name.h"
 #include "kmod/user/gate.h"
@@ -30,11 +31,9 @@ bool is_made_by_kpartx(const std::string& uuid) {
 // The maps of kpartx have a multipath device open whether anybody uses them or not: they stand for it.
 std::vector<std::string> tops_of(const std::string& multipath) {
   std::vector<std::string> out;
-  std::error_code ignored;
-  for (const auto& holder :
-       files::directory_iterator("/sys/block" / files::path(multipath).filename() / "holders", ignored)) {
-    if (!is_made_by_kpartx(attribute(holder.path() / "dm/uuid"))) return {multipath};
-    out.push_back("/dev" / holder.path().filename());
+  for (const auto& holder : entries_of("/sys/block" / files::path(multipath).filename() / "holders")) {
+    if (!is_made_by_kpartx(attribute(holder / "dm/uuid"))) return {multipath};
+    out.push_back("/dev" / holder.filename());
   }
   return out.empty() ? std::vector{multipath} : out;
 }
@@ -111,9 +110,8 @@ Result<Device> find_paths(const std::string& identity, const std::string& sys) {
 
 std::set<std::string> usable_disks(const std::string& sys) {
   std::set<std::string> out;
-  std::error_code ignored;
-  for (const auto& entry : files::directory_iterator(sys + "/block", ignored)) {
-    const std::string name = entry.path().filename();
+  for (const auto& entry : entries_of(sys + "/block")) {
+    const std::string name = entry.filename();
     const std::string identity = name.starts_with("sd") ? identity_of(sys, name) : "";
     if (identity.empty() || !works(sys, name)) continue;
     out.insert(identity);

@@ -2,12 +2,12 @@
 
 #include <stdlib.h>
 
-#include <algorithm>
 #include <filesystem>
 #include <fstream>
 #include <vector>
 
 #include "base/disk_identity.h"
+#include "base/io/read_file.h"
 #include "kmod/user/gate.h"
 
 namespace holdfast::disk {
@@ -32,9 +32,8 @@ std::string spelled_otherwise(const std::string& text) {
 
 // In the letters of the disk itself, if it is attached. The text in a t10 identity has both kinds.
 std::string in_its_letters(const std::string& identity, const std::string& sys) {
-  std::error_code ignored;
-  for (const auto& entry : files::directory_iterator(sys + "/block", ignored))
-    if (auto own = identity_of(sys, entry.path().filename()); same_letters(own, identity)) return own;
+  for (const auto& entry : entries_of(sys + "/block"))
+    if (auto own = identity_of(sys, entry.filename()); same_letters(own, identity)) return own;
   const std::string small = to_lower_ascii(identity);
   return small.starts_with("t10.") ? "t10." + identity.substr(4) : small;
 }
@@ -53,10 +52,9 @@ std::string kernel_name(const std::string& text, const std::string& sys, const s
       free(real);
       return name;
     }
-  std::error_code ignored;
-  for (const auto& entry : files::directory_iterator(sys + "/block", ignored))
-    if (const std::string name = entry.path().filename();
-        name == last || attribute(entry.path().string() + "/dm/name") == last)
+  for (const auto& entry : entries_of(sys + "/block"))
+    if (const std::string name = entry.filename();
+        name == last || attribute(entry.string() + "/dm/name") == last)
       return name;
   return {};
 }

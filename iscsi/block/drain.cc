@@ -8,6 +8,7 @@
 #include <set>
 #include <sstream>
 
+#include "base/io/read_file.h"
 #include "base/process/process.h"
 #include "base/time/clock.h"
 #include "iscsi/block/disk_name.h"
@@ -24,25 +25,15 @@ std::string sysfs_of(const std::string& name) {
   return "/sys/class/block/" + name;
 }
 
-// A directory of /sys or /proc that has disappeared counts as empty.
-std::vector<std::string> entries_of(const std::string& directory) {
-  std::vector<std::string> names;
-  std::error_code error;
-  for (std::filesystem::directory_iterator at(directory, error), end; !error && at != end;
-       at.increment(error))
-    names.push_back(at->path().filename());
-  return names;
-}
-
 // Adds a device, its partitions and the devices above them to `stack`. Disconnects each write gate on the
 // way.
 Status collect_stack(const std::string& name, Duration limit, BlockNames* stack) {
   const std::string map = attribute(sysfs_of(name) + "/dm/name");
   if (gates::is_gate_name(map) && !gates::is_part_name(map)) return gates::disconnect_gate(map, limit);
   if (!stack->insert(name).second) return {};
-  for (const auto& holder : entries_of(sysfs_of(name) + "/holders"))
+  for (const auto& holder : names_in(sysfs_of(name) + "/holders"))
     HOLDFAST_CHECK(collect_stack(holder, limit, stack));
-  for (const auto& entry : entries_of(sysfs_of(name)))
+  for (const auto& entry : names_in(sysfs_of(name)))
     if (entry.starts_with(name)) HOLDFAST_CHECK(collect_stack(entry, limit, stack));
   return {};
 }
@@ -56,7 +47,7 @@ Status check_no_writer(const BlockNames& stack) {
   const auto own_program = std::filesystem::read_symlink("/proc/self/exe", gone);
   for (const pid_t pid : all_processes()) {
     const std::string directory = "/proc/" + std::to_string(pid) + "/fd/";
-    for (const auto& fd : entries_of(directory)) {
+    for (const auto& fd : names_in(directory)) {
       const std::string link = directory + fd;
       const std::string target = std::filesystem::read_symlink(link, gone);
       struct stat s {};
@@ -78,7 +69,7 @@ Status check_unused_and_sync(const std::string& name, Duration limit) {
   const std::string node = "/dev/" + name;
   // An exclusive open of a disk also checks its partitions.
   const int exclusive =
-      attribute(sysfs_of(name) + "/partition").empty() && entries_of(sysfs_of(name) + "/holders").empty()
+      attribute(sysfs_of(name) + "/partition").empty() && names_in(sysfs_of(name) + "/holders").empty()
           ? O_EXCL
           : 0;
   const auto sync_cache = [&] {

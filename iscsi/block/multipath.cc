@@ -24,8 +24,7 @@ Status ask_multipathd(const std::vector<std::string>& words, Duration limit) {
   argv.insert(argv.end(), words.begin(), words.end());
   HOLDFAST_TRY(const auto told, run_program(argv, limit));
   if (told.exit_code == 0 && told.output.starts_with("ok")) return {};
-  std::string asked;
-  for (const auto& word : argv) asked += (asked.empty() ? "" : " ") + word;
+  std::string asked = join(argv, " ");
   return fail(ErrorCode::io, "'" + asked + "' says: " + told.output.substr(0, told.output.find('\n')));
 }
 

@@ -2,8 +2,6 @@
 
 #include <stdlib.h>
 
-#include <algorithm>
-#include <charconv>
 #include <filesystem>
 #include <optional>
 #include <sstream>
@@ -22,10 +20,8 @@ constexpr std::string_view link_mark = "-part";
 constexpr Duration settle_limit = Duration::seconds(6);
 
 std::optional<int> number_in(std::string_view text) {
-  int out = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), out);
-  if (error != std::errc{} || end != text.data() + text.size() || out <= 0) return std::nullopt;
-  return out;
+  const auto number = to_number<int>(text);
+  return number > 0 ? number : std::nullopt;
 }
 
 // The kernel's name of a whole disk and its partition: "sdb1" lies in /sys/block/sdb.
@@ -141,7 +137,7 @@ Result<Partitions> open_partitions(const std::string& device, const std::string&
 std::string to_text(const Partitions& partitions) {
   std::string out;
   for (const auto& [number, device] : partitions)
-    out += (out.empty() ? "" : " ") + std::to_string(number) + "=" + device;
+    append_item(out, " ", std::to_string(number) + "=" + device);
   return out;
 }
 
@@ -178,9 +174,8 @@ int partition_meant(const std::string& text, const std::string& identity, const 
 std::string describe_content(const std::string& device, Duration limit) {
   const auto told = run_program({"blkid", "--probe", "--output", "export", device}, limit);
   if (!told) return {};
-  std::istringstream lines(told->output);
   std::string out;
-  for (std::string line; std::getline(lines, line);) {
+  for (auto& line : split(told->output, '\n')) {
     if (line.starts_with("TYPE=")) out = line.substr(5);
     if (line.starts_with("PTTYPE=")) out = "a partition table (" + line.substr(7) + ")";
   }

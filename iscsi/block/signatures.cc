@@ -45,7 +45,7 @@ std::string kind_of(const std::string& type, const std::string& usage) {
                                                            {"reiserfs", "ReiserFS file system"},
                                                            {"iso9660", "ISO 9660 file system"}};
   if (names.contains(type)) return names.at(type);
-  return type + (usage == "filesystem" ? " file system" : " signature");
+  return type + (usage.starts_with("file") ? " file system" : " signature");
 }
 
 // libblkid reads a sparse copy in memory. If that fails, the caller reports unrecognised data.

@@ -149,7 +149,7 @@ std::optional<std::string> foreign_content(Lun& lun) {
   if (!contents) return "unreadable: " + contents.error().text();
   if (contents->empty()) return std::nullopt;
   std::string out;
-  for (const Content& content : *contents) out += (out.empty() ? "" : ", ") + content.text();
+  for (const Content& content : *contents) append_item(out, ", ", content.text());
   return out;
 }
 

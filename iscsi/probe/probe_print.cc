@@ -30,7 +30,7 @@ void print_verdict(std::string& out, const char* what, const Verdict& verdict) {
 std::string types_text(const Capabilities& c) {
   std::string out;
   for (int type = 1; type <= 8; ++type)
-    if ((c.types_mask >> type) & 1) out += (out.empty() ? "" : " ") + std::to_string(type);
+    if ((c.types_mask >> type) & 1) append_item(out, " ", std::to_string(type));
   return out.empty() ? "not reported" : out;
 }
 

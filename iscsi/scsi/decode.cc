@@ -1,7 +1,6 @@
 // Decoders of commands.h. Bytes from a target are never trusted: every length is checked against what was
 // received.
 #include <algorithm>
-#include <cstdio>
 
 #include "base/bytes.h"
 #include "iscsi/scsi/commands.h"
@@ -21,16 +20,6 @@ std::string printable(const uint8_t* bytes, size_t size) {
   return begin == std::string::npos ? std::string() : out.substr(begin);
 }
 
-std::string hex(const uint8_t* bytes, size_t size) {
-  std::string out;
-  char digits[3];
-  for (size_t i = 0; i < size; ++i) {
-    snprintf(digits, sizeof digits, "%02x", bytes[i]);
-    out += digits;
-  }
-  return out;
-}
-
 ReservationType to_type(uint8_t code) {
   return static_cast<ReservationType>(code & 0xf);
 }
@@ -41,7 +30,7 @@ std::string decode_transport_id(const uint8_t* id, size_t size) {
   if (size < 4) return "";
   uint8_t protocol = id[0] & 0xf;
   if (protocol == protocol_iscsi) return printable(id + 4, std::min<size_t>(get_be(id + 2, 2), size - 4));
-  return "protocol " + std::to_string(protocol) + ": " + hex(id, size);
+  return "protocol " + std::to_string(protocol) + ": " + to_hex(id, size);
 }
 
 tl::unexpected<Error> cut_short(const char* what) {
@@ -133,10 +122,10 @@ std::vector<std::string> decode_identities(const std::vector<uint8_t>& page) {
     if (!names_the_unit || size == 0) continue;
     switch (p[1] & 0xf) {
       case 3:  // the locally assigned NAA 3 is unique only within one target
-        found.emplace_back((id[0] >> 4) == 3 ? 3 : 0, "naa." + hex(id, size));
+        found.emplace_back((id[0] >> 4) == 3 ? 3 : 0, "naa." + to_hex(id, size));
         break;
       case 2:
-        found.emplace_back(1, "eui." + hex(id, size));
+        found.emplace_back(1, "eui." + to_hex(id, size));
         break;
       case 8:
         found.emplace_back(2, "scsi-name." + printable(id, size));

@@ -183,7 +183,7 @@ Status ScsiLun::reserve_out(ReserveOut action, const ReserveOutParameters& param
     std::vector<uint8_t> listed;
     HOLDFAST_CHECK(fetch_reserve_in(ReserveIn::read_keys, listed, deadline));
     HOLDFAST_TRY(RegisteredKeys registered, decode_keys(listed));
-    if (std::find(registered.keys.begin(), registered.keys.end(), parameters.key) == registered.keys.end())
+    if (!is_in(parameters.key, registered.keys))
       return fail(ErrorCode::conflict,
                   answer.error().message + "; " + to_string(parameters.key) + " is not registered");
   }

@@ -1,6 +1,5 @@
 #include "iscsi/transports/helper_process.h"
 
-#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 

@@ -3,7 +3,6 @@
 #include <sys/sysmacros.h>
 
 #include <cctype>
-#include <cstdio>
 
 #include "kmod/holdfast.h"
 #include "kmod/user/device_mapper.h"
@@ -16,10 +15,7 @@ constexpr const char* prefix = "holdfast-";
 constexpr const char* part_mark = "-part";
 
 std::string gate_table(const std::string& disk, uint64_t token, uint64_t generation) {
-  char text[512];
-  snprintf(text, sizeof text, "%s 0 %016llx %llu", disk.c_str(), static_cast<unsigned long long>(token),
-           static_cast<unsigned long long>(generation));
-  return text;
+  return fmt::format("{} 0 {:016x} {}", disk.c_str(), token, generation);
 }
 
 }  // namespace
@@ -95,9 +91,7 @@ Status remove_gate(const std::string& name, Duration limit) {
 }
 
 std::string gate_name(const std::string& disk_identity, uint64_t generation, uint64_t token) {
-  char end[32];
-  snprintf(end, sizeof end, "-%llu-%04x", static_cast<unsigned long long>(generation),
-           static_cast<unsigned>(token & 0xffff));
+  const std::string end = fmt::format("-{}-{:04x}", generation, static_cast<unsigned>(token & 0xffff));
   std::string name = prefix;
   for (char c : disk_identity.substr(0, 64))
     name += isalnum(static_cast<unsigned char>(c)) != 0 || c == '.' ? c : '_';

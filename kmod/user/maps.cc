@@ -3,9 +3,9 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#include <filesystem>
 #include <fstream>
 
+#include "base/io/read_file.h"
 #include "base/time/clock.h"
 #include "kmod/user/device_mapper.h"
 
@@ -64,9 +64,8 @@ Status remove_map_later(const std::string& name, Duration limit) {
 
 std::vector<std::string> maps_below(const std::string& start, const std::string& sys) {
   std::vector<std::string> out;
-  std::error_code ignored;
-  for (const auto& entry : std::filesystem::directory_iterator(sys + "/block", ignored)) {
-    std::ifstream file(entry.path() / "dm/name");
+  for (const auto& entry : entries_of(sys + "/block")) {
+    std::ifstream file(entry / "dm/name");
     std::string name;
     if (std::getline(file, name) && name.starts_with(start)) out.push_back(name);
   }

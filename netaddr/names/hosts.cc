@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include <set>
-#include <sstream>
 
 #include "base/io/file_io.h"
 #include "base/io/read_file.h"
@@ -52,8 +51,7 @@ constexpr char mark_of[] = "  # holdfast: ";
 
 std::set<std::string> owners_in(const std::string& hosts) {
   std::set<std::string> out;
-  std::stringstream lines(hosts);
-  for (std::string line; std::getline(lines, line);)
+  for (auto& line : split(hosts, '\n'))
     if (const size_t at = line.rfind(mark_of); at != std::string::npos)
       out.insert(line.substr(at + sizeof mark_of - 1));
   return out;
@@ -73,8 +71,7 @@ Status change(const std::string& path, const std::function<std::string(const std
 std::string with_entries(const std::string& hosts, const std::string& owner, const Records& records) {
   const std::string mark = mark_of + owner;
   std::string out;
-  std::stringstream lines(hosts);
-  for (std::string line; std::getline(lines, line);)
+  for (auto& line : split(hosts, '\n'))
     if (!line.ends_with(mark)) out += line + "\n";
   for (const auto& address : records.addresses)
     out += address.to_string() + " " + records.name + " " + records.name.substr(0, records.name.find('.')) +

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <cctype>
-#include <sstream>
 
 namespace holdfast::names {
 namespace {
@@ -24,8 +23,7 @@ std::string head(const Records& records, const std::string& zone) {
 
 bool is_host_name(const std::string& name) {
   if (name.size() > name_max || name.find('.') == std::string::npos || name.ends_with(".")) return false;
-  std::stringstream labels(name);
-  for (std::string label; std::getline(labels, label, '.');) {
+  for (auto& label : split(name, '.')) {
     if (label.empty() || label.size() > label_max || label.front() == '-' || label.back() == '-')
       return false;
     for (unsigned char c : label)

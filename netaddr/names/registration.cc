@@ -6,8 +6,7 @@ namespace holdfast::names {
 
 std::vector<std::string> Registration::to_published() const {
   std::string addresses;
-  for (const auto& address : records.addresses)
-    addresses += (addresses.empty() ? "" : " ") + address.to_string();
+  for (const auto& address : records.addresses) append_item(addresses, " ", address.to_string());
   std::vector<std::string> out = {"Name=" + records.name, "Addresses=" + addresses};
   const auto add = [&](const char* name, const std::string& value) {
     if (!value.empty()) out.push_back(name + ("=" + value));

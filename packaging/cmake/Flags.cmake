@@ -1,6 +1,7 @@
 # Compiler and linker flags that all targets share. The presets add -Werror.
 
 add_library(holdfast_flags INTERFACE)
+target_link_libraries(holdfast_flags INTERFACE fmt::fmt)
 target_compile_options(holdfast_flags INTERFACE -Wall -Wextra -fno-strict-aliasing
   $<$<COMPILE_LANGUAGE:CXX>:-Wno-missing-field-initializers>
   # gcc 12 sees ghosts in std::string operator+ (its bug 105651); clang, which builds the fuzzers, looks for the same errors.

@@ -4,7 +4,7 @@
 
 PACKAGES_BUILD=(build-essential cmake ninja-build ccache pkg-config libasio-dev libssl-dev libiscsi-dev liburing-dev libnl-3-dev
   libnl-route-3-dev libsystemd-dev protobuf-compiler libprotobuf-dev libsqlite3-dev libncurses-dev libcivetweb-dev zlib1g-dev libexpat1-dev
-  libexpected-dev libcli11-dev nlohmann-json3-dev libtomlplusplus-dev libarchive-dev libblkid-dev libmount-dev)
+  libexpected-dev libcli11-dev nlohmann-json3-dev libtomlplusplus-dev libarchive-dev libblkid-dev libmount-dev libfmt-dev)
 PACKAGES_BUILD_TESTS=(libgtest-dev libgmock-dev libboost-context-dev mold python3)
 PACKAGES_LAB=(qemu-system-x86 qemu-block-extra qemu-utils mmdebstrap squashfs-tools busybox-static cpio xz-utils kmod python3 iproute2 nftables
   e2fsprogs procps)

@@ -26,9 +26,7 @@ std::set<Pair> judge_heartbeats(const std::vector<CheckedNode>& members, CheckRe
     for (const auto& network : node.status.networks())
       for (const CheckedNode& other : members) {
         const auto& heard = network.reachable_nodes();
-        if (other.name == node.name ||
-            std::find(heard.begin(), heard.end(), other.status.node_id()) != heard.end())
-          continue;
+        if (other.name == node.name || is_in(other.status.node_id(), heard)) continue;
         deaf.insert(pair_of(node.name, other.name, network.name()));
         report->add(
             node.name, "networks",

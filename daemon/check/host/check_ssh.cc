@@ -1,9 +1,7 @@
 // `holdfast cluster check --ssh`: before there is a cluster, each machine looks at itself, by the
 // administrator's own ssh, and they try the port of the service with each other.
 #include <algorithm>
-#include <cctype>
 #include <future>
-#include <sstream>
 
 #include "base/time/clock.h"
 #include "check/host/check_host.h"
@@ -16,18 +14,14 @@ constexpr Duration look_limit = Duration::seconds(90);
 
 // What ssh takes for a machine, and not for an option.
 bool is_machine(const std::string& name) {
-  return !name.empty() && name.front() != '-' && std::all_of(name.begin(), name.end(), [](char c) {
-    return isalnum(static_cast<unsigned char>(c)) != 0 ||
-           std::string_view(".-_@:").find(c) != std::string_view::npos;
-  });
+  return !name.empty() && name.front() != '-' && is_alphanumeric(name, ".-_@:");
 }
 
 // "n1,n2", as often as it was given.
 std::vector<std::string> each_machine(const std::vector<std::string>& given) {
   std::vector<std::string> out;
   for (const auto& text : given) {
-    std::istringstream names(text + ",");
-    for (std::string name; std::getline(names, name, ',');) out.push_back(name);
+    for (auto& name : split(text + ",", ',')) out.push_back(name);
   }
   return out;
 }

@@ -38,7 +38,7 @@ void look_up(std::vector<HostPeer>* peers) {
 }
 
 void print_facts(std::ostream& out, const HostFacts& facts) {
-  out << one_line(facts.name) << ": Holdfast " << facts.release << ", Linux " << one_line(facts.kernel)
+  out << in_one_line(facts.name) << ": Holdfast " << facts.release << ", Linux " << in_one_line(facts.kernel)
       << (facts.module ? " with" : " without") << " the kernel module\n\n";
   Table networks({"INTERFACE", "ADDRESS", "MTU"});
   for (const auto& n : facts.networks)

@@ -2,8 +2,6 @@
 #include <sys/timex.h>
 #include <sys/utsname.h>
 
-#include <sstream>
-
 #include "base/io/read_file.h"
 #include "base/version.h"
 #include "check/host/host_facts.h"
@@ -22,8 +20,7 @@ constexpr Duration limit = Duration::seconds(3);
 std::string initiator_name() {
   const auto file = read_file("/etc/iscsi/initiatorname.iscsi");
   constexpr std::string_view key = "InitiatorName=";
-  std::istringstream lines(file.value_or(""));
-  for (std::string line; std::getline(lines, line);)
+  for (auto& line : split(file.value_or(""), '\n'))
     if (line.starts_with(key)) return line.substr(key.size());
   return {};
 }

@@ -87,7 +87,7 @@ void judge_host_networks(const std::vector<CheckedHost>& hosts, CheckReport* rep
   for (const CommonNetwork& network : shared) {
     judge_sizes(network, hosts, report);
     if (network.hosts < answering) continue;
-    all += (all.empty() ? "" : ", ") + network.subnet;
+    append_item(all, ", ", network.subnet);
     ++common;
   }
   for (size_t i = 0; i < hosts.size(); ++i) {

@@ -1,7 +1,6 @@
 #include "check/node/preflight.h"
 
 #include <algorithm>
-#include <sstream>
 #include <tuple>
 #include <utility>
 
@@ -28,9 +27,8 @@ constexpr Duration both_limit = Duration::seconds(65), close_limit = Duration::s
 Result<Foresight::Obstacles> ask(const std::string& program, const monitor::Preflight& question) {
   const auto answer = ask_monitor(program, "--preflight", question, preflight_timeout);
   HOLDFAST_CHECK(answer.ended);
-  std::istringstream lines(answer.text);
   std::vector<std::string> reasons;
-  for (std::string line; std::getline(lines, line);) reasons.push_back(line);
+  for (auto& line : split(answer.text, '\n')) reasons.push_back(line);
   return core::parse_obstacles(reasons);
 }
 

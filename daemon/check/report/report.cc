@@ -56,11 +56,11 @@ void print(std::ostream& out, const CheckReport& report) {
   }
   table.print(out);
   for (const Finding& f : report.findings) {
-    out << "\n" << one_line(f.node) << " " << f.item << ": " << one_line(f.text) << "\n";
-    if (!f.remedy.empty()) out << "  " << one_line(f.remedy) << "\n";
+    out << "\n" << in_one_line(f.node) << " " << f.item << ": " << in_one_line(f.text) << "\n";
+    if (!f.remedy.empty()) out << "  " << in_one_line(f.remedy) << "\n";
   }
   if (!report.remarks.empty()) out << "\n";
-  for (const auto& remark : report.remarks) out << one_line(remark) << "\n";
+  for (const auto& remark : report.remarks) out << in_one_line(remark) << "\n";
 }
 
 std::string page(const CheckReport& report, const std::string& title) {

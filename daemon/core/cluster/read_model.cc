@@ -29,9 +29,7 @@ T& unshared(std::shared_ptr<T>& object) {
 
 // Of any event but those that only watchers of keys are told.
 bool wants(const api::Subscribe& wanted, const api::Event& event) {
-  const auto among = [](const auto& list, const std::string& item) {
-    return std::find(list.begin(), list.end(), item) != list.end();
-  };
+  const auto among = [](const auto& list, const std::string& item) { return is_in(item, list); };
   if (wanted.keys_size() > 0 && wanted.kinds_size() == 0) return false;
   return (wanted.kinds_size() == 0 || among(wanted.kinds(), event.kind())) &&
          (wanted.objects_size() == 0 || among(wanted.objects(), event.object()));

@@ -74,11 +74,10 @@ Result<CommandPlan> plan_apply(const Tree& tree, const api::Apply& apply, const 
         *out.transaction.add_preconditions() = p;
     for (const auto& change : plan->transaction.changes()) add_change(out.transaction, change);
     scratch.apply(plan->transaction, now, Tree::Tell::nothing);
-    if (!plan->remark.empty())
-      out.remark += (out.remark.empty() ? "" : "; ") + command.object() + ": " + plan->remark;
+    if (!plan->remark.empty()) append_item(out.remark, "; ", command.object() + ": " + plan->remark);
   }
   if (const auto unsafe = new_unsafe_settings(tree, scratch); !unsafe.empty())
-    out.remark += (out.remark.empty() ? "" : "; ") + unsafe;
+    append_item(out.remark, "; ", unsafe);
   out.cause = (number == 1 ? "a change" : std::to_string(number) + " changes at once") +
               std::string(", asked by ") + (context.who.empty() ? "an unknown client" : context.who);
   if (apply.confirm_s() != 0) HOLDFAST_CHECK(keep_way_back(tree, apply, context, &out.transaction));

@@ -22,13 +22,6 @@ std::optional<NodeAddress> parse_address(std::string_view text) {
   return NodeAddress{std::string(text.substr(0, equals)), *ip};
 }
 
-bool plain_host_name(std::string_view name) {
-  return std::all_of(name.begin(), name.end(), [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
-           c == '.' || c == '_';
-  });
-}
-
 bool is_sha256(std::string_view text) {
   return text.size() == 64 && std::all_of(text.begin(), text.end(), [](char c) {
            return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f');
@@ -95,7 +88,7 @@ Status Planner::check_same_networks(const std::vector<std::string>& addresses) {
                         "node '" + node.name + "' has its address on network '" + m.network + "'");
     }
     for (const auto& m : mine)
-      if (std::find(theirs.begin(), theirs.end(), m.network) == theirs.end())
+      if (!is_in(m.network, theirs))
         return refuse(ErrorCode::invalid_argument,
                       "node '" + node.name + "' has no address on network '" + m.network + "'",
                       "every node needs one address on each network");
@@ -117,7 +110,7 @@ Status Planner::node_add() {
                       std::string(": 'holdfast node evict ") + node.name + "', then add it again");
   }
   HOLDFAST_CHECK(check_new_name(object_, taken));
-  if (!plain_host_name(object_))
+  if (!is_alphanumeric(object_, "-._"))
     return refuse(ErrorCode::invalid_argument, "the name is not allowed", "letters, digits, '-', '.', '_'");
   HOLDFAST_TRY(auto addresses, new_addresses());
   HOLDFAST_CHECK(check_same_networks(addresses));
@@ -279,7 +272,7 @@ void Planner::take_former_place(NodeId now, const std::string& place) {
     auto list = tree_.list(key, property);
     // An empty list of possible owners means everybody by now.
     const bool everybody = list.empty() && property == resource::PossibleOwners;
-    if (!tree_.exists(key) || everybody || std::find(list.begin(), list.end(), object_) != list.end()) return;
+    if (!tree_.exists(key) || everybody || is_in(object_, list)) return;
     list.insert(list.begin() + static_cast<ptrdiff_t>(std::min<uint64_t>(at, list.size())), object_);
     edit_.set(key, property, list);
   }

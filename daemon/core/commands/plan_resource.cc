@@ -221,10 +221,8 @@ Status Planner::resource_create() {
                   "every resource belongs to a group: Group=NAME");
   HOLDFAST_CHECK(need_group(group));
   const auto types = known_types();
-  if (type.empty() || !valid_component(type) ||
-      (std::find(types.begin(), types.end(), type) == types.end() && !command_.force())) {
-    std::string known;
-    for (const auto& name : types) known += (known.empty() ? "" : ", ") + name;
+  if (type.empty() || !valid_component(type) || (!is_in(type, types) && !command_.force())) {
+    std::string known = join(types, ", ");
     return refuse(
         ErrorCode::not_found, type.empty() ? "no Type is given" : "there is no resource type '" + type + "'",
         "types: " + known + (type.empty() ? "" : "; --force takes a type of a plug-in of your own"));
@@ -284,7 +282,7 @@ Status Planner::resource_delete() {
     for (const auto& dependency : tree_.get(resource_path(dependent), resource::Dependencies)) {
       std::string rest;
       for (const auto& name : failover::alternatives(dependency))
-        if (name != object_) rest += (rest.empty() ? "" : "|") + name;
+        if (name != object_) append_item(rest, "|", name);
       if (!rest.empty()) left.push_back(std::move(rest));
     }
     edit_.set(resource_path(dependent), resource::Dependencies, left);

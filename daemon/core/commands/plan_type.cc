@@ -19,13 +19,12 @@ Status Planner::resource_type_set() {
   if (command_.properties().empty()) return refuse(ErrorCode::invalid_argument, "no property is given");
   const auto types = known_types();
   const auto resources = tree_.children("resources");
-  const bool known = std::find(types.begin(), types.end(), object_) != types.end() ||
-                     std::any_of(resources.begin(), resources.end(), [&](const auto& name) {
-                       return tree_.get(resource_path(name), resource::Type) == object_;
-                     });
+  const bool known =
+      is_in(object_, types) || std::any_of(resources.begin(), resources.end(), [&](const auto& name) {
+        return tree_.get(resource_path(name), resource::Type) == object_;
+      });
   if (!valid_component(object_) || object_.size() > object_name_bytes_max || (!known && !command_.force())) {
-    std::string all;
-    for (const auto& name : types) all += (all.empty() ? "" : ", ") + name;
+    std::string all = join(types, ", ");
     return refuse(ErrorCode::not_found, "there is no such type",
                   "types: " + all + "; --force takes a type of a plug-in of your own");
   }

@@ -1,7 +1,5 @@
 #include "core/commands/planner.h"
 
-#include <algorithm>
-
 #include "base/text/utf8.h"
 #include "model/properties/fields.h"
 #include "model/properties/secrets.h"
@@ -150,7 +148,7 @@ tl::unexpected<Error> Planner::refuse(Error error) const {
 Result<NodeRecord> Planner::need_node(std::string_view name) const {
   if (auto node = find_node(tree_, name)) return *node;
   std::string known;
-  for (const auto& node : all_nodes(tree_)) known += (known.empty() ? "" : ", ") + node.name;
+  for (const auto& node : all_nodes(tree_)) append_item(known, ", ", node.name);
   return refuse(ErrorCode::not_found,
                 name.empty() ? "no node is named" : "there is no node '" + std::string(name) + "'",
                 "nodes: " + known);
@@ -184,7 +182,7 @@ Status Planner::check_new_name(std::string_view name, const std::vector<std::str
     return refuse(ErrorCode::invalid_argument, "the name is not allowed",
                   "1 to 64 bytes, without '/', ',', '|', control characters, and blanks at either end");
   for (const auto& other : taken)
-    if (same_name(other, name))
+    if (same_letters(other, name))
       return refuse(
           ErrorCode::already_exists, "'" + other + "' exists already",
           other == name ? "choose another name" : "names must differ by more than the case of letters");
@@ -212,7 +210,7 @@ Status Planner::check_meaning(const Property& property, const Value& value) cons
   }
   if (property.name == group::FailbackDays) {
     for (const auto& day : value.list().items())
-      if (std::find(std::begin(day_names), std::end(day_names), day) == std::end(day_names))
+      if (!is_in(day, day_names))
         return refuse(ErrorCode::invalid_argument, "FailbackDays names the unknown day '" + day + "'",
                       "mon, tue, wed, thu, fri, sat, sun");
   }
@@ -287,9 +285,9 @@ Result<bool> Planner::flag(std::string_view name, bool fallback) const {
 
 Status Planner::only_properties(std::initializer_list<std::string_view> allowed) const {
   for (const auto& p : command_.properties()) {
-    if (std::find(allowed.begin(), allowed.end(), p.name()) != allowed.end()) continue;
+    if (is_in(p.name(), allowed)) continue;
     std::string names;
-    for (auto name : allowed) names += (names.empty() ? "" : ", ") + std::string(name);
+    for (auto name : allowed) append_item(names, ", ", std::string(name));
     return refuse(ErrorCode::invalid_argument, "it takes no '" + p.name() + "'",
                   names.empty() ? "it takes no properties" : "it takes: " + names);
   }

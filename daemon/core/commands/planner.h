@@ -64,7 +64,7 @@ class Planner {
   Status resource_set();
   Status check_claim(const std::string& group, const std::string& type);
   Status check_can_stop(const std::vector<std::string>& resources);
-  void add_remark(const std::string& text) { plan_.remark += (plan_.remark.empty() ? "" : "; ") + text; }
+  void add_remark(const std::string& text) { append_item(plan_.remark, "; ", text); }
   Status resource_online();
   Status resource_offline();
   Status resource_move();

@@ -22,10 +22,6 @@ WaitVerdict failed(std::string why) {
   return {WaitVerdict::Kind::failed, std::move(why)};
 }
 
-std::string with_reason(std::string text, const std::string& reason) {
-  return reason.empty() ? text : text + ": " + reason;
-}
-
 bool at_rest(ResourceState state) {
   return state == ResourceState::offline || state == ResourceState::failed;
 }

@@ -151,7 +151,7 @@ void fill_happened(const std::string& group, const std::vector<std::string>& res
     const std::string& object = e->object();
     const size_t colon = object.rfind(':');
     const std::string key = object.substr(0, colon), name = object.substr(colon + 1);
-    if (std::find(std::begin(told), std::end(told), name) == std::end(told)) continue;
+    if (!is_in(name, told)) continue;
     const bool ours =
         key == group_path(group) || std::any_of(resources.begin(), resources.end(),
                                                 [&](const auto& r) { return key == resource_path(r); });

@@ -11,7 +11,7 @@ namespace holdfast::core {
 
 std::string MembershipEvents::node_names(NodeSet nodes) const {
   std::string out;
-  for (NodeId id : nodes) out += (out.empty() ? "" : ", ") + node_name(id);
+  for (NodeId id : nodes) append_item(out, ", ", node_name(id));
   return out;
 }
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/crc32c.h"
+#include "base/strings.h"
 
 namespace holdfast::core {
 
@@ -27,7 +28,7 @@ struct NameFilter {
 
   // Always true for a name that was added. With more than listed_max names, sometimes true for another name.
   bool may_contain(const std::string& name) const {
-    if (std::find(listed.begin(), listed.end(), name) != listed.end()) return true;
+    if (is_in(name, listed)) return true;
     if (filter.size() != filter_bytes) return false;
     const auto bits = bits_of(name);
     return std::all_of(bits.begin(), bits.end(),

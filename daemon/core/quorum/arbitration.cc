@@ -1,5 +1,4 @@
 // The contest for the quorum reservation (docs/protocols/quorum.md, "Arbitration").
-#include <algorithm>
 
 #include "base/mutant.h"
 #include "core/quorum/quorum_manager.h"
@@ -130,8 +129,7 @@ Task<void> QuorumManager::sweep_losers(ReservationKey own) {
   if (!keys.ok()) co_return;
   std::vector<ReservationKey> losers;
   for (auto key : keys.keys)
-    if (key != own && key.tag() == config_.tag && key.counter() < own.counter() &&
-        std::find(losers.begin(), losers.end(), key) == losers.end())
+    if (key != own && key.tag() == config_.tag && key.counter() < own.counter() && !is_in(key, losers))
       losers.push_back(key);
   for (auto key : losers) {
     const LunResult swept = co_await simple(LunOp::Kind::preempt, own, key);

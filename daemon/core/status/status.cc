@@ -150,10 +150,6 @@ void fill_nodes(const Tree& tree, NodeSet members, NodeId quorum_owner, api::Sta
   }
 }
 
-std::string with_reason(std::string text, const std::string& reason) {
-  return reason.empty() ? text : text + ": " + reason;
-}
-
 void warn_group(const Tree& tree, NodeSet members, const std::string& name, GroupState state,
                 const std::vector<std::string>& resources, api::Status* status) {
   std::string key = group_path(name), reason = tree.get(key, group::Reason);

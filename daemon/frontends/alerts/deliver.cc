@@ -3,7 +3,6 @@
 #include <signal.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cerrno>
 #include <ctime>
 #include <iterator>
@@ -40,13 +39,6 @@ Status run(Program program) {
 }
 
 constexpr const char* json_time = "%Y-%m-%dT%H:%M:%SZ";
-
-std::string time_text(time_t at, const char* format) {
-  tm utc{};
-  gmtime_r(&at, &utc);
-  char text[64];
-  return {text, strftime(text, sizeof text, format, &utc)};
-}
 
 // curl reads its options from its input, each a quoted word.
 std::string option(const char* name, const std::string& value) {
@@ -85,14 +77,14 @@ Json for_alertmanager(const Alert& alert, const Origin& origin) {
     out.push_back(
         {{"labels", labels(alert, level, origin)},
          {"annotations", {{"summary", alert.subject}, {"description", alert.text}, {"id", alert.id}}}});
-    if (alert.over) out.back()["endsAt"] = time_text(now, json_time);
-    if (alert.lasts) out.back()["endsAt"] = time_text(now + long_s, json_time);
+    if (alert.over) out.back()["endsAt"] = format_utc(now, json_time);
+    if (alert.lasts) out.back()["endsAt"] = format_utc(now + long_s, json_time);
   }
   return out;
 }
 
 Program webhook(const Recipient& r, const Alert& alert, const Origin& origin) {
-  const std::string now = time_text(time(nullptr), json_time);
+  const std::string now = format_utc(time(nullptr), json_time);
   const Json notes = {{"summary", alert.subject}, {"description", alert.text}};
   if (r.way == "slack") return post(r.to, {{"text", alert.subject + "\n" + alert.text}});
   if (r.way == "alertmanager") return post(r.to + "/api/v2/alerts", for_alertmanager(alert, origin));
@@ -148,7 +140,7 @@ Program agent(const Recipient& r, const Alert& alert, const Origin& origin) {
       {"version", "2.1.5"},
       {"recipient", r.argument},
       {"node", alert.kind == "node" ? alert.object : origin.node},
-      {"timestamp", time_text(now, "%H:%M:%S")},
+      {"timestamp", format_utc(now, "%H:%M:%S")},
       {"timestamp_epoch", std::to_string(now)},
       {"timestamp_usec", "0"},
       {"node_sequence", std::to_string(now)}};
@@ -183,7 +175,7 @@ Program agent(const Recipient& r, const Alert& alert, const Origin& origin) {
 }  // namespace
 
 Status check(const Recipient& r) {
-  if (std::find(std::begin(ways), std::end(ways), r.way) == std::end(ways))
+  if (!is_in(r.way, ways))
     return fail(ErrorCode::invalid_argument,
                 r.way.empty() ? "it is not said how" : "'" + r.way + "' is no way to tell anybody", 0,
                 "give one of --mail, --webhook, --slack, --alertmanager, --snmp and --program");

@@ -81,9 +81,7 @@ class Teller {
     if (pending_.empty()) return true;
     auto book = read_book(client);
     if (!book) return false;
-    std::erase_if(pending_, [&](const Pending& one) {
-      return std::find(book->told.begin(), book->told.end(), one.alert.id) != book->told.end();
-    });
+    std::erase_if(pending_, [&](const Pending& one) { return is_in(one.alert.id, book->told); });
     if (status->quorum().owner() == status->node_id() && !pending_.empty()) tell(client, *book, *status, now);
     return true;
   }

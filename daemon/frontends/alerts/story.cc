@@ -1,9 +1,9 @@
 #include "frontends/alerts/story.h"
 
 #include <algorithm>
-#include <cstdio>
 
 #include "base/crc32c.h"
+#include "base/strings.h"
 #include "holdfast/named.h"
 #include "model/codes/released_text.h"
 
@@ -14,7 +14,7 @@ namespace {
 constexpr Duration failover_patience = Duration::seconds(60);
 // What passes by itself is no news.
 constexpr Duration warning_patience = Duration::seconds(120);
-constexpr int32_t node_down = 1;
+constexpr int32_t state_down = 1;
 
 using client::find_named;
 
@@ -32,12 +32,6 @@ bool has_own_alert(const api::Warning& warning) {
                                                  node_draining, node_maintenance, node_leaving};
   if (warning.code() == files_unsaved || warning.code() == failback_window_incomplete) return false;
   return !warning.group().empty() || !warning.resource().empty() || node_states.contains(warning.code());
-}
-
-std::string seconds(Duration time) {
-  char text[32];
-  snprintf(text, sizeof text, "%.1f s", static_cast<double>(time.ms()) / 1000);
-  return text;
 }
 
 // Short, and the same on every node.
@@ -71,14 +65,14 @@ void Story::look_at_nodes(const api::Status& status, Instant now, std::vector<Al
     const auto* was = find_named(before_->nodes(), node.name());
     if (!was) continue;
     const std::string life = "node/" + node.name() + "/" + std::to_string(node.incarnation());
-    if ((was->state() != node_down || was->maintenance_until_ms() != 0) && node.state() == node_down &&
+    if ((was->state() != state_down || was->maintenance_until_ms() != 0) && node.state() == state_down &&
         is_down_unexpectedly(status, node.name())) {
       Loss& loss = lost_[node.name()];
       loss.since = seen_at_;
       for (const auto& group : before_->groups())
         if (group.owner() == node.name()) loss.groups[group.name()] = "";
     }
-    if (was->state() == node_down && node.state() != node_down) {
+    if (was->state() == state_down && node.state() != state_down) {
       lost_.erase(node.name());
       if (down_.erase(node.name()) != 0)
         out->push_back({life + "/up", Level::info, "node", node.name(),
@@ -130,7 +124,7 @@ Alert Story::tell_loss(const api::Status& status, const api::NodeStatus& node, c
     out.subject += ", and " + std::to_string(down) + " of its " + std::to_string(all) + " groups with it";
   } else if (all > 0) {
     out.subject += "; its " + std::to_string(all) + (all == 1 ? " group runs" : " groups run") +
-                   " elsewhere after " + seconds(now - loss.since);
+                   " elsewhere after " + format_seconds((now - loss.since).ms());
   }
   out.text += "Why and how long: holdfast postmortem\n";
   return out;
@@ -152,7 +146,7 @@ void Story::look_at_groups(const api::Status& status, std::vector<Alert>* out) {
     // The loss of a node tells of its groups itself, and a planned move is no news.
     const auto* left = find_named(status.nodes(), was->owner());
     const bool moved = !was->owner().empty() && !group.owner().empty() && group.owner() != was->owner();
-    if (moved && left && left->state() != node_down &&
+    if (moved && left && left->state() != state_down &&
         core::owner_cause_of(group) == core::owner_cause::resource)
       out->push_back({id_of_group(group, "moved"), Level::warning, "group", group.name(),
                       "group " + of + " has moved from " + was->owner() + " to " + group.owner(),

@@ -14,7 +14,7 @@ namespace {
 using Words = std::vector<std::string>;
 
 // A shell that ends words at '=' gives "Name", "=", "value" for one.
-Words joined(const Words& pieces) {
+Words join_pieces(const Words& pieces) {
   Words out;
   bool glue = false;
   for (const auto& piece : pieces) {
@@ -134,7 +134,7 @@ Words values(const Place& at, const Context& context, std::string name) {
 }  // namespace
 
 int complete(const CLI::App& app, const Context& context, std::vector<std::string> pieces) {
-  const Words words = pieces.empty() ? Words{""} : joined(pieces);
+  const Words words = pieces.empty() ? Words{""} : join_pieces(pieces);
   Context here = context;
   const Place at = follow(app, words, &here);
   const std::string& typed = words.back();

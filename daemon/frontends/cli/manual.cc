@@ -1,6 +1,5 @@
 #include "frontends/cli/manual.h"
-
-#include <sstream>
+#include "base/strings.h"
 
 namespace holdfast::cli {
 namespace {
@@ -48,8 +47,7 @@ void add_verb(std::string& out, const std::string& path, const CLI::App& verb) {
     add_line(out, option->get_description());
   }
   out += ".PP\n.nf\n";
-  std::istringstream lines(verb.get_footer());
-  for (std::string line; std::getline(lines, line);) add_line(out, line);
+  for (auto& line : split(verb.get_footer(), '\n')) add_line(out, line);
   out += ".fi\n";
 }
 

@@ -35,7 +35,7 @@ std::string unknown_verb(const CLI::App* app, const std::vector<std::string>& wo
       continue;
     }
     std::string like = nearest_word(word, known), all;
-    for (const auto& k : known) all += (all.empty() ? "" : ", ") + k;
+    for (const auto& k : known) append_item(all, ", ", k);
     return "there is no '" + word + "' here" + (like.empty() ? "" : ", did you mean '" + like + "'?") + " (" +
            all + ")";
   }

@@ -7,15 +7,13 @@
 #include <string>
 
 #include "base/error.h"
+#include "base/process/users.h"
 #include "base/time/time.h"
 #include "holdfast/client.h"
 #include "ops/session/context.h"
 #include "proto/api.pb.h"
 
 namespace holdfast::dbus {
-
-// "alice", or "uid 1234" when there is no name for it. May block, as every look-up of a user.
-std::string user_name(uid_t user);
 
 // Gives the calling thread, and no other, the rights of `user`, with the groups of the user database. Blocks.
 Status become(uid_t user);

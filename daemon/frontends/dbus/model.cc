@@ -22,7 +22,7 @@ std::map<std::string, std::string> texts(
   for (const auto& p : properties) {
     if (p.unset()) continue;
     std::string value = p.value();
-    for (const auto& item : p.list()) value += (value.empty() ? "" : ",") + item;
+    for (const auto& item : p.list()) append_item(value, ",", item);
     out[p.name()] = std::move(value);
   }
   return out;

@@ -55,7 +55,7 @@ bool same(const Value* a, const Value* b) {
 }
 
 bool contains(Names names, std::string_view name) {
-  return std::find(names.begin(), names.end(), name) != names.end();
+  return is_in(name, names);
 }
 
 // What leads from one set of settings to the other, but for those that `skip` names.

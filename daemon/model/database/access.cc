@@ -1,6 +1,5 @@
 #include "model/database/access.h"
 
-#include <algorithm>
 #include <optional>
 #include <set>
 
@@ -27,7 +26,7 @@ std::optional<std::pair<std::string_view, Rights>> parse_entry(std::string_view 
 bool names(std::string_view whom, const Asker& who) {
   if (whom == "*") return true;
   if (whom.starts_with("user:")) return whom.substr(5) == who.user;
-  return std::find(who.groups.begin(), who.groups.end(), whom.substr(6)) != who.groups.end();
+  return is_in(whom.substr(6), who.groups);
 }
 
 // The key whose `Access` counts for `path`, which need not exist; empty: none.

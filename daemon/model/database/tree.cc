@@ -111,7 +111,7 @@ bool at_or_below(std::string_view path, std::string_view root) {
 bool is_application_key(std::string_view path) {
   static constexpr std::string_view roots[] = {"cluster", "nodes", "groups",     "resources",
                                                "revoked", "types", "unconfirmed"};
-  return std::find(std::begin(roots), std::end(roots), path.substr(0, path.find('/'))) == std::end(roots);
+  return !is_in(path.substr(0, path.find('/')), roots);
 }
 
 bool valid_component(std::string_view name) {
@@ -649,9 +649,7 @@ std::string display(const Value& v) {
   if (v.has_text()) return v.text();
   if (v.has_number()) return std::to_string(v.number());
   if (v.has_binary()) return "<" + std::to_string(v.binary().size()) + " bytes>";
-  std::string out;
-  for (const auto& item : v.list().items()) out += (out.empty() ? "" : ",") + item;
-  return out;
+  return join(v.list().items(), ",");
 }
 
 namespace {

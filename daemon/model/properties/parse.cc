@@ -1,7 +1,6 @@
 #include <algorithm>
 #include <charconv>
 
-#include "base/assert.h"
 #include "base/text/nearest.h"
 #include "base/time/time_units.h"
 #include "build_config.h"
@@ -53,14 +52,14 @@ void each_label(std::string_view labels, Visit visit) {
 bool read_number(const Property& p, std::string_view s, uint64_t* out) {
   bool found = false;
   each_label(p.labels, [&](uint64_t number, std::string_view label) {
-    if (same_word(s, label)) found = true, *out = number;
+    if (same_letters(s, label)) found = true, *out = number;
   });
   if (found) return true;
   if (p.kind == PropertyType::boolean) {
     for (std::string_view yes : {"true", "yes", "on"})
-      if (same_word(s, yes)) return *out = 1, true;
+      if (same_letters(s, yes)) return *out = 1, true;
     for (std::string_view no : {"false", "no", "off"})
-      if (same_word(s, no)) return *out = 0, true;
+      if (same_letters(s, no)) return *out = 0, true;
   }
   if (read_time(s, p.unit, out)) return true;
   int base = 10;
@@ -76,7 +75,7 @@ tl::unexpected<Error> unsuitable(const Property& p, const std::string& given, st
 
 Result<Value> parse_number(const Property& p, const PropertyInput& input) {
   std::string given = input.is_list ? display(list_value(input.list)) : input.text;
-  if (!p.has_default && !input.is_list && (given.empty() || given == "-1" || same_word(given, "none")))
+  if (!p.has_default && !input.is_list && (given.empty() || given == "-1" || same_letters(given, "none")))
     return Value();
   uint64_t number = 0;
   if (input.is_list || !read_number(p, given, &number) || number < p.min || number > p.max)

@@ -1,6 +1,4 @@
 // The table of all properties.
-#include <algorithm>
-#include <array>
 #include <iterator>
 
 #include "model/properties/fields.h"
@@ -64,7 +62,7 @@ std::vector<std::string_view> builtin_types() {
 
 bool is_builtin_type(std::string_view type) {
   auto types = builtin_types();
-  return std::find(types.begin(), types.end(), type) != types.end();
+  return is_in(type, types);
 }
 
 TypeTraits traits_of(std::string_view type) {

@@ -53,8 +53,9 @@ std::string way(const Timing& from, Direction direction) {
   size_t changes = 0;
   for (const auto& p : timing_properties) {
     if (from.*p.member == (*to).*p.member) continue;
-    out += (out.empty() ? "" : " and ") + std::string(p.name) + " to " +
-           std::to_string(((*to).*p.member).ms()) + (direction == Direction::raise ? " or more" : " or less");
+    append_item(out, " and ",
+                std::string(p.name) + " to " + std::to_string(((*to).*p.member).ms()) +
+                    (direction == Direction::raise ? " or more" : " or less"));
     ++changes;
   }
   return out + (changes > 1 ? " in one command" : "");

@@ -1,5 +1,4 @@
 // docs/TIMING.md.
-#include <cstdio>
 
 #include "model/properties/property.h"
 #include "model/properties/timing_catalog.h"
@@ -10,9 +9,7 @@ namespace {
 std::string ms_cell(Duration d) {
   std::string out = std::to_string(d.ms());
   if (const int64_t rest = d.us() % 1000; rest != 0) {
-    char digits[8];
-    snprintf(digits, sizeof digits, ".%03d", static_cast<int>(rest));
-    out += digits;
+    out += fmt::format(".{:03}", static_cast<int>(rest));
     out.erase(out.find_last_not_of('0') + 1);
   }
   return out;
@@ -25,7 +22,7 @@ std::string links(std::string_view where) {
     const std::string path(where.substr(0, where.find(' ')));
     where.remove_prefix(std::min(where.size(), path.size() + 1));
     const std::string target = path.starts_with("docs/") ? path.substr(5) : "../" + path;
-    out += (out.empty() ? "" : ", ") + ("[" + path.substr(path.rfind('/') + 1)) + "](" + target + ")";
+    append_item(out, ", ", ("[" + path.substr(path.rfind('/') + 1)) + "](" + target + ")");
   }
   return out;
 }

@@ -19,7 +19,7 @@ std::string canonical_address(const std::string& text) {
   if (!ip) return text;
   std::string bytes;
   for (size_t i = objects::is_ipv4(*ip) ? 12 : 0; i < ip->size(); ++i)
-    bytes += (bytes.empty() ? "" : ".") + std::to_string((*ip)[i]);
+    append_item(bytes, ".", std::to_string((*ip)[i]));
   return bytes;
 }
 
@@ -85,7 +85,7 @@ void keep_former_claim(const Tree& tree, const std::string& resource, const Clai
   if (claim.uniqueness <= Uniqueness::advisory || claim.object == next.object) return;
   const std::string path = resource_path(resource);
   auto former = tree.get(path, resource::FormerClaims);
-  if (std::find(former.begin(), former.end(), claim.object) == former.end()) former.push_back(claim.object);
+  if (!is_in(claim.object, former)) former.push_back(claim.object);
   edit->set(path, resource::FormerClaims, former);
 }
 

@@ -13,7 +13,7 @@ namespace holdfast::core::objects {
 namespace {
 
 bool contains(const std::vector<std::string>& list, std::string_view item) {
-  return std::find(list.begin(), list.end(), item) != list.end();
+  return is_in(item, list);
 }
 
 // Of a resource, alternatives included.
@@ -170,12 +170,6 @@ std::vector<std::string> connected_with(const Tree& tree, const std::string& res
     if (providers_too) todo.insert(todo.end(), graph.providers[i].begin(), graph.providers[i].end());
   }
   return {found.begin(), found.end()};
-}
-
-bool same_name(std::string_view a, std::string_view b) {
-  auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; };
-  return std::equal(a.begin(), a.end(), b.begin(), b.end(),
-                    [&](char x, char y) { return lower(x) == lower(y); });
 }
 
 std::string quoted_list(const std::vector<std::string>& names) {

@@ -14,7 +14,7 @@ namespace holdfast::core {
 namespace {
 
 bool is_one_of(std::string_view name, Names names) {
-  return std::find(names.begin(), names.end(), name) != names.end();
+  return is_in(name, names);
 }
 
 bool is_cluster_state(std::string_view name) {

@@ -30,9 +30,7 @@ bool has_twice(const std::vector<Item>& list) {
 }
 
 Status check_names(std::vector<std::string> names, const char* what) {
-  for (auto& name : names)
-    std::transform(name.begin(), name.end(), name.begin(),
-                   [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; });
+  for (auto& name : names) name = to_lower_ascii(name);
   std::sort(names.begin(), names.end());
   auto twice = std::adjacent_find(names.begin(), names.end());
   if (twice != names.end()) return broken("S3", std::string("two ") + what + " are named '" + *twice + "'");

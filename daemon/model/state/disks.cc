@@ -1,6 +1,5 @@
 #include "model/state/disks.h"
 
-#include <algorithm>
 #include <optional>
 
 #include "base/disk_identity.h"

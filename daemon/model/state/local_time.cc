@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cstdio>
 
 namespace holdfast::core {
 namespace {
@@ -152,8 +151,7 @@ LocalTime TimeZone::at(uint64_t wall_ms) const {
 
 std::string day_and_time(std::string_view rule, uint64_t wall_ms) {
   const LocalTime time = TimeZone::parse(rule).value_or(TimeZone()).at(wall_ms);
-  char clock[8];
-  snprintf(clock, sizeof clock, "%02u:%02u", time.hour, time.minute);
+  const std::string clock = fmt::format("{:02}:{:02}", time.hour, time.minute);
   return std::string(day_names[time.weekday]) + " " + clock;
 }
 

@@ -51,7 +51,7 @@ void add_providers(const Tree& tree, const std::vector<std::string>& group,
 
 bool may_own(const Tree& tree, const std::string& resource, const std::string& node) {
   const auto possible = tree.get(resource_path(resource), resource::PossibleOwners);
-  return possible.empty() || std::find(possible.begin(), possible.end(), node) != possible.end();
+  return possible.empty() || is_in(node, possible);
 }
 
 std::vector<std::string> names_of(const std::vector<Obstacle>& obstacles) {
@@ -100,7 +100,7 @@ std::vector<std::string> obstacle_warnings(const Tree& tree, const std::string& 
     const NodeId owner{tree.get(group_path(group), group::Owner)};
     if (group.empty() || !may_own(tree, resource, name) || node_path(owner) == node_key) continue;
     auto& concerned = groups[why];
-    if (std::find(concerned.begin(), concerned.end(), group) == concerned.end()) concerned.push_back(group);
+    if (!is_in(group, concerned)) concerned.push_back(group);
   }
   for (const auto& [why, concerned] : groups)
     out.push_back("node '" + name + "' could not take " + some_of(concerned) + ": " + why);

@@ -5,9 +5,7 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <fstream>
 #include <nlohmann/json.hpp>
-#include <sstream>
 
 #include "base/io/file_io.h"
 #include "base/io/local_socket.h"
@@ -21,10 +19,7 @@ constexpr size_t page = 4096;
 constexpr std::string_view ending = "]}\n";
 
 std::string boot_id() {
-  std::ifstream file("/proc/sys/kernel/random/boot_id");
-  std::string id;
-  file >> id;
-  return id;
+  return trim(read_file("/proc/sys/kernel/random/boot_id").value_or(""));
 }
 
 void add_member(std::string& object, const char* name, const std::string& value) {

@@ -13,6 +13,7 @@
 #include <fstream>
 
 #include "base/io/file_io.h"
+#include "base/io/read_file.h"
 #include "base/process/process.h"
 #include "base/time/clock.h"
 #include "monitor/plugin_test/trial.h"
@@ -33,11 +34,6 @@ struct Usage {
   size_t descriptors = 0, threads = 0, heap = 0, processes = 0;
 };
 
-size_t entries_of(const char* folder) {
-  std::error_code ignored;
-  return static_cast<size_t>(std::distance(std::filesystem::directory_iterator(folder, ignored), {}));
-}
-
 // What iscsi/transports/helper_spawner.h keeps for the next disk.
 bool is_of_the_library(const ProcessInfo& process) {
   return process.command == "holdfast-spawn" || (process.command == "holdfast-scsi" && process.state == 'Z');
@@ -45,10 +41,10 @@ bool is_of_the_library(const ProcessInfo& process) {
 
 Usage usage() {
   const auto memory = mallinfo2();
-  Usage out{entries_of("/proc/self/fd"), entries_of("/proc/self/task"), memory.uordblks + memory.hblkhd, 0};
-  std::error_code ignored;
-  for (const auto& thread : std::filesystem::directory_iterator("/proc/self/task", ignored)) {
-    std::ifstream children(thread.path() / "children");
+  Usage out{entries_of("/proc/self/fd").size(), entries_of("/proc/self/task").size(),
+            memory.uordblks + memory.hblkhd, 0};
+  for (const auto& thread : entries_of("/proc/self/task")) {
+    std::ifstream children(thread / "children");
     for (pid_t pid; children >> pid;)
       if (const auto child = read_process(pid); child && !is_of_the_library(*child)) ++out.processes;
   }

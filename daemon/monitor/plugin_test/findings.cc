@@ -10,6 +10,7 @@
 #include <nlohmann/json.hpp>
 #include <thread>
 
+#include "base/strings.h"
 #include "base/text/utf8.h"
 #include "base/time/clock.h"
 
@@ -77,7 +78,7 @@ void Findings::leave() {
 
 void Findings::add(Result result, const std::string& text) {
   result_ = std::max(result_, result);
-  if (text_.find(text) == std::string::npos) text_ += (text_.empty() ? "" : "; ") + text;
+  if (text_.find(text) == std::string::npos) append_item(text_, "; ", text);
 }
 void Findings::failed(const std::string& text) {
   add(Result::failed, text);

@@ -4,7 +4,6 @@
 #include <sys/mman.h>
 #include <sys/socket.h>
 
-#include "base/bytes.h"
 #include "base/io/frame.h"
 #include "base/text/utf8.h"
 #include "proto/monitor.pb.h"

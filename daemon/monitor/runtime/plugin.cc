@@ -5,9 +5,9 @@
 
 #include <cstddef>
 #include <cstdio>
-#include <filesystem>
 #include <set>
 
+#include "base/io/read_file.h"
 #include "base/process/process.h"
 
 namespace holdfast::monitor {
@@ -70,7 +70,7 @@ Result<const Plugin*> PluginTable::find(const std::string& type) {
   std::string looked;
   for (const auto& directory : directories_) {
     std::string path = directory + "/" + type + ".so";
-    looked += (looked.empty() ? "" : ", ") + directory;
+    append_item(looked, ", ", directory);
     if (type.find('/') != std::string::npos || access(path.c_str(), F_OK) != 0) continue;
     auto probe = run_program({"/proc/self/exe", "--probe", path}, Duration::seconds(5));
     if (!probe)
@@ -96,9 +96,8 @@ Result<const Plugin*> PluginTable::find(const std::string& type) {
 std::vector<std::string> PluginTable::types() const {
   std::set<std::string> out;
   for (const auto& directory : directories_) {
-    std::error_code ignored;
-    for (const auto& entry : std::filesystem::directory_iterator(directory, ignored))
-      if (entry.path().extension() == ".so") out.insert(entry.path().stem());
+    for (const auto& entry : entries_of(directory))
+      if (entry.extension() == ".so") out.insert(entry.stem());
   }
   return {out.begin(), out.end()};
 }

@@ -98,7 +98,7 @@ void Resource::terminated(const Outcome& outcome, Instant now) {
   e.dirty = outcome.dirty || e.incomplete;
   if (e.verdicts.empty()) e.verdicts.push_back({.state = State::OFFLINE, .message = "It has ended at last."});
   for (auto& verdict : e.verdicts) {
-    if (!outcome.text.empty()) verdict.message += (verdict.message.empty() ? "" : " ") + outcome.text;
+    if (!outcome.text.empty()) append_item(verdict.message, " ", outcome.text);
     if (outcome.code != HOLDFAST_OK) {
       verdict.state = State::FAILED;
       if (verdict.error == 0) verdict.error = static_cast<uint32_t>(outcome.code);

@@ -79,8 +79,8 @@ Result<disk::Backup> read_cluster(Context& c, client::Client& client, bool with_
 
 void warn_of_missing_files(Context& c, const disk::Backup& backup) {
   for (const auto& resource : backup.missing_files())
-    c.err << "holdfast: The backup is incomplete: it lacks the files of resource '" << one_line(resource)
-          << "' (" << one_line(joined(core::paths_of(tree_of(backup), resource), ", ")) << ")\n";
+    c.err << "holdfast: The backup is incomplete: it lacks the files of resource '" << in_one_line(resource)
+          << "' (" << in_one_line(join(core::paths_of(tree_of(backup), resource), ", ")) << ")\n";
 }
 
 }  // namespace holdfast::ops

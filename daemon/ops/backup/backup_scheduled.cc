@@ -1,6 +1,5 @@
 // The daily backup of a node: a new file in BackupFolder, of which the oldest go. The database tells when
 // that last worked, or why it did not.
-#include <time.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -26,14 +25,6 @@ namespace files = std::filesystem;
 constexpr uint64_t spare_bytes = 256 << 20;
 constexpr uint64_t level_of_notes = 3;
 constexpr std::string_view time_like = "20261224T180000Z";
-
-std::string time_in_name(int64_t unix_time) {
-  const time_t time = unix_time;
-  tm parts{};
-  char text[time_like.size() + 1] = "";
-  strftime(text, sizeof text, "%Y%m%dT%H%M%SZ", gmtime_r(&time, &parts));
-  return text;
-}
 
 bool is_complete_backup(const files::path& file) {
   const auto backup = read_file(file).and_then(core::decode_backup);
@@ -73,8 +64,8 @@ Result<std::string> back_up(Context& c, client::Client& client, const api::Statu
   HOLDFAST_TRY(const auto backup, read_cluster(c, client, true, &complete));
   const std::string bytes = core::encode_backup(backup);
   if (!exists(folder)) HOLDFAST_CHECK(make_dir(folder, 0700));
-  const files::path file = folder / (time_in_name(c.environment.unix_time()) + "-" + status.cluster_id() +
-                                     "-" + std::to_string(status.node_id()) + ".backup");
+  const files::path file = folder / (format_utc(c.environment.unix_time()) + "-" + status.cluster_id() + "-" +
+                                     std::to_string(status.node_id()) + ".backup");
   HOLDFAST_CHECK(drop_oldest(file, keep));
   std::error_code unknown;  // then the write says what is wrong
   if (files::space(folder, unknown).available < bytes.size() + spare_bytes)
@@ -115,7 +106,7 @@ int scheduled_backup(Context& c) {
                            ? note(c, *client, NodeId{status->node_id()}, file)
                            : Status();
   if (!file) return report(c, file.error());
-  c.out << "wrote " << one_line(*file) << "\n";
+  c.out << "wrote " << in_one_line(*file) << "\n";
   return noted ? exit_ok : report_service(c, noted.error());
 }
 

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <map>
 #include <nlohmann/json.hpp>
-#include <sstream>
 
 #include "ops/history/events.h"
 #include "ops/session/output.h"
@@ -26,8 +25,7 @@ int64_t number_in(const Json& entry, const char* name) {
 
 std::vector<Noted> noted_in(const std::string& journal) {
   std::vector<Noted> out;
-  std::istringstream lines(journal);
-  for (std::string line; std::getline(lines, line);) {
+  for (auto& line : split(journal, '\n')) {
     const Json entry = Json::parse(line, nullptr, false);
     if (!entry.is_object() || !entry.contains("HOLDFAST_KIND")) continue;
     Noted event{number_in(entry, "__REALTIME_TIMESTAMP"),

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <ctime>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -15,15 +14,6 @@ constexpr int64_t second = 1'000'000;
 // What leads to a failover lies so close before it: a regroup with a slow quorum LUN, restarts of a resource.
 constexpr int64_t before_max = 120 * second;
 constexpr int64_t after_max = 900 * second;
-
-std::string id_of(const std::string& group, int64_t time_us) {
-  const time_t at = static_cast<time_t>(time_us / second);
-  tm utc{};
-  gmtime_r(&at, &utc);
-  char text[32];
-  strftime(text, sizeof text, "%Y%m%dT%H%M%S", &utc);
-  return group + "@" + text;
-}
 
 bool is_trouble(const Noted& event) {
   return event.kind == "REGROUP" && event.value != "join" && event.value != "configuration" &&
@@ -166,7 +156,7 @@ std::vector<Failover> find_failovers(std::vector<Noted> events,
         break;
       }
     Failover f;
-    f.id = id_of(move.object, move.time_us);
+    f.id = move.object + "@" + format_utc(move.time_us / second, "%Y%m%dT%H%M%S");
     f.group = move.object;
     f.from = move.old_value;
     f.to = move.value;

@@ -26,7 +26,7 @@ std::optional<Error> slip_in(const PatchOptions& o) {
     return wrong("what was begun goes on as it was begun", "leave out the command and --dry-run");
   for (const auto* words : {&o.command, &o.ssh})
     for (const auto& word : *words)
-      if (to_utf8(word) != word) return wrong("'" + one_line(word) + "' is no UTF-8", "");
+      if (to_utf8(word) != word) return wrong("'" + in_one_line(word) + "' is no UTF-8", "");
   for (const auto& option : o.ssh)
     if (option.find('=') == std::string::npos)
       return wrong("'" + option + "' is not Name=Value", "as in ssh_config(5): --ssh User=root");
@@ -34,7 +34,7 @@ std::optional<Error> slip_in(const PatchOptions& o) {
 }
 
 std::string where_it_stands(const PatchRecord& r) {
-  return "the patch that was begun " + r.begun + " (" + one_line(line_of(r.command)) + ") " +
+  return "the patch that was begun " + r.begun + " (" + in_one_line(line_of(r.command)) + ") " +
          (r.away.empty() ? "is between two nodes" : "is at node " + r.away);
 }
 
@@ -112,9 +112,9 @@ int cluster_patch(Context& c, const PatchOptions& o) {
     const auto shown = patch.show_plan(status);
     return shown ? exit_ok : report(c, shown.error());
   }
-  if (int no = confirm(c, "This takes " + joined(nodes, ", ") +
+  if (int no = confirm(c, "This takes " + join(nodes, ", ") +
                               " out of the cluster, one after the other, and runs '" +
-                              one_line(line_of(record.command)) + "' there"))
+                              in_one_line(line_of(record.command)) + "' there"))
     return no;
   if (const Status mine = take(c, record, before); !mine) return report_service(c, mine.error());
   return patch.go_on(nodes, o.skip);

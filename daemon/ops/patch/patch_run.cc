@@ -46,7 +46,7 @@ api::Command order(api::Command::Verb verb, const std::string& node) {
 
 std::string line_of(const std::vector<std::string>& words) {
   std::string out;
-  for (const auto& word : words) out += (out.empty() ? "" : " ") + shell_word(word);
+  for (const auto& word : words) append_item(out, " ", shell_word(word));
   return out;
 }
 
@@ -60,7 +60,7 @@ void Patch::tell(const std::string& node, const char* step, const std::string& t
            << (node.empty()                    ? ""
                : std::string(step) == "output" ? " | "
                                                : ": ")
-           << one_line(text) << "\n";
+           << in_one_line(text) << "\n";
   c_.out.flush();  // somebody waits for it
 }
 
@@ -79,10 +79,10 @@ Status Patch::send(const api::Command& command) const {
 }
 
 Result<std::string> Patch::ask(const std::string& node, const char* script) const {
-  if (node != own_) return remote_.ask(node, script, ask_limit).map(trimmed);
+  if (node != own_) return remote_.ask(node, script, ask_limit).map(trim);
   const ProgramResult done = c_.environment.run({"sh", "-c", script}, ask_limit);
   if (done.exit_code != 0) return fail(ErrorCode::io, "cannot look at this machine: " + done.output);
-  return trimmed(done.output);
+  return trim(done.output);
 }
 
 Status Patch::wait_until(const std::string& node, const std::string& what,
@@ -94,7 +94,7 @@ Status Patch::wait_until(const std::string& node, const std::string& what,
     if (still.empty()) return {};
     if (boottime_now() >= end)
       return fail(ErrorCode::timeout,
-                  what + " within " + std::to_string(record_.limit_s) + " s: " + one_line(still));
+                  what + " within " + std::to_string(record_.limit_s) + " s: " + in_one_line(still));
     if (still != said) tell(node, "wait", "waiting: " + still);
     said = still;
     sleep_for(look_every);
@@ -105,9 +105,8 @@ std::vector<std::string> Patch::nodes_left(const api::Status& status) const {
   std::vector<std::string> out;
   const auto& done = record_.done;
   for (const auto& node : status.nodes())
-    if (node.name() != own_ && std::find(done.begin(), done.end(), node.name()) == done.end())
-      out.push_back(node.name());
-  if (std::find(done.begin(), done.end(), own_) == done.end()) out.push_back(own_);
+    if (node.name() != own_ && !is_in(node.name(), done)) out.push_back(node.name());
+  if (!is_in(own_, done)) out.push_back(own_);
   std::stable_partition(out.begin(), out.end(), [&](const auto& name) { return name == record_.away; });
   return out;
 }
@@ -175,7 +174,7 @@ Status Patch::show_plan(const api::Status& status) const {
     std::vector<std::string> moves;
     if (record_.away.empty()) HOLDFAST_CHECK(can_be_spared(node, &moves));
     tell(node, "plan",
-         (moves.empty() ? "has no group to move" : "groups move: " + joined(moves, ", ")) +
+         (moves.empty() ? "has no group to move" : "groups move: " + join(moves, ", ")) +
              "; then: " + line_of(record_.command) + reboot +
              (node == own_ && *reboot ? ", which is left to you, as this command runs here" : ""));
   }
@@ -253,7 +252,7 @@ Result<Patch::Outcome> Patch::reboot(const std::string& node) const {
     // The connection may end before the answer.
     const auto done = c_.environment.run(remote_.command(node, {"systemctl", "reboot"}), ask_limit);
     if (done.exit_code != 0 && done.exit_code != ssh_failed && done.exit_code != killed_late)
-      return fail(ErrorCode::io, "it does not reboot: " + one_line(cut(trimmed(done.output), 300)));
+      return fail(ErrorCode::io, "it does not reboot: " + in_one_line(cut(trim(done.output), 300)));
   }
   HOLDFAST_CHECK(wait_until(node, "it has not come back", [&]() -> std::string {
     const auto boot = ask(node, boot_id_script);
@@ -279,8 +278,7 @@ Status Patch::bring_back(const std::string& node) const {
     const auto found = obstacles_of(node);
     if (!found) return found.error().text();
     for (const auto& obstacle : *found)
-      if (std::find(record_.obstacles.begin(), record_.obstacles.end(), obstacle) == record_.obstacles.end())
-        return "it could not take every group: " + obstacle;
+      if (!is_in(obstacle, record_.obstacles)) return "it could not take every group: " + obstacle;
     return "";
   }));
   HOLDFAST_CHECK(send(order(api::Command::NODE_RESUME, node)));
@@ -326,7 +324,7 @@ Result<Patch::Outcome> Patch::treat(const std::string& node, bool skip) {
 int Patch::stop(const std::string& node, const Error& error) const {
   Error out = error;
   out.message = "stopped at node " + node + ": " + error.message +
-                (record_.done.empty() ? "; no node is done" : "; done: " + joined(record_.done, ", "));
+                (record_.done.empty() ? "; no node is done" : "; done: " + join(record_.done, ", "));
   const std::string go_on = record_.away == node
                                 ? "node " + node +
                                       " takes no groups until this is settled. Look at it, then 'holdfast "
@@ -351,7 +349,7 @@ int Patch::go_on(const std::vector<std::string>& nodes, bool skip) {
   auto client = connect(c_);
   if (!client) return report_service(c_, client.error());
   if (auto gone = forget_patch(*client, record_.run); !gone) return report_service(c_, gone.error());
-  tell("", "done", "every node is done: " + joined(record_.done, ", "));
+  tell("", "done", "every node is done: " + join(record_.done, ", "));
   return exit_ok;
 }
 

@@ -42,15 +42,6 @@ int64_t time_of_failover(const std::string& id) {
   return end != nullptr && *end == '\0' ? timegm(&utc) : 0;
 }
 
-std::string compact_time(int64_t unix_time) {
-  const time_t seconds = static_cast<time_t>(unix_time);
-  tm utc{};
-  gmtime_r(&seconds, &utc);
-  char text[32];
-  strftime(text, sizeof text, "%Y%m%dT%H%M%SZ", &utc);
-  return text;
-}
-
 Contents collect_all(Context& context, const CollectOptions& o, const std::string& folder) {
   Contents out;
   const auto config = load_node_config(context.config_path);
@@ -102,7 +93,7 @@ int collect_report(Context& context, const CollectOptions& o) {
   const auto refuse = [&](const Error& error) { return report(context, error); };
   if (const auto slip = slip_in(o)) return report(context, *slip, exit_usage);
   const auto config = load_node_config(context.config_path);
-  const std::string when = compact_time(context.environment.unix_time());
+  const std::string when = format_utc(context.environment.unix_time());
   const std::string of = !config ? "node" : o.all_nodes ? config->cluster_name : config->node_name;
   const std::string name = "holdfast-report-" + of + "-" + when;
   const std::string output = o.output.empty() ? name + ".tar.gz" : o.output;
@@ -135,7 +126,7 @@ int collect_report(Context& context, const CollectOptions& o) {
   }
   context.out << output << "\n";
   for (const auto& [part, why] : all.missing)
-    context.err << "holdfast: not in the report: " << cut(one_line(part + ": " + why), 200) << "\n";
+    context.err << "holdfast: not in the report: " << cut(in_one_line(part + ": " + why), 200) << "\n";
   return exit_ok;
 }
 

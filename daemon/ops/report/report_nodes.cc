@@ -1,9 +1,9 @@
 #include "ops/report/report_nodes.h"
 
-#include <algorithm>
 #include <filesystem>
 
 #include "base/io/file_io.h"
+#include "base/io/read_file.h"
 #include "base/text/shell_word.h"
 #include "ops/nodes/preflight.h"
 #include "ops/report/report_parts.h"
@@ -39,19 +39,10 @@ Status unpack(const Context& context, const std::string& archive, const std::str
   return {};
 }
 
-std::vector<std::string> files_in(const std::string& folder) {
-  std::vector<std::string> out;
-  std::error_code ignored;  // a folder that cannot be read has no parts
-  for (const auto& entry : std::filesystem::directory_iterator(folder, ignored))
-    out.push_back(entry.path().filename());
-  std::sort(out.begin(), out.end());
-  return out;
-}
-
 // Of a report that is of no use.
 void empty(const std::string& folder) {
   // The next report fails with an error if a file stays in its way.
-  for (const auto& name : files_in(folder)) (void)remove_tree(folder + "/" + name);
+  for (const auto& name : names_in(folder)) (void)remove_tree(folder + "/" + name);
 }
 
 }  // namespace
@@ -67,7 +58,7 @@ NodeReport collect_from_node(const Context& context, const Remote& remote, const
   const auto archive = remote.ask(node, report_script(around), report_limit);
   const Status unpacked = archive ? unpack(context, *archive, node, own) : fail(archive.error());
   if (unpacked) {
-    out.parts = files_in(own);
+    out.parts = names_in(own);
     return out;
   }
   empty(own);

@@ -1,7 +1,6 @@
 #include "ops/session/follow.h"
 #include "base/process/process.h"
 
-#include <algorithm>
 #include <cerrno>
 #include <utility>
 

@@ -56,13 +56,7 @@ void print_properties(std::ostream& out, const google::protobuf::RepeatedPtrFiel
 
 // "2026-12-24 03:00:00.123", as the clock of this host shows it.
 std::string wall_time(uint64_t wall_ms);
-// For what would break a table, or drive the terminal: texts come from programs and devices.
-inline std::string one_line(std::string_view text) {
-  return in_one_line(text);
-}
 // At most `width` characters (UTF-8), "…" at the end when cut.
 std::string cut(const std::string& text, size_t width);
-
-std::string joined(const std::vector<std::string>& all, const char* between);
 
 }  // namespace holdfast::ops

@@ -1,6 +1,5 @@
 #include "ops/session/redact.h"
 
-#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <regex>
 
@@ -30,9 +29,7 @@ std::string redact(const std::string& text) {
   for (size_t start = 0; start < text.size();) {
     size_t end = text.find('\n', start);
     size_t next = end == std::string::npos ? text.size() : end + 1;
-    std::string line = text.substr(start, next - start), lower = line;
-    std::transform(lower.begin(), lower.end(), lower.begin(),
-                   [](unsigned char c) { return static_cast<char>(tolower(c)); });
+    std::string line = text.substr(start, next - start), lower = to_lower_ascii(line);
     bool suspicious = false;
     for (const char* word :
          {"://", "pass", "secret", "token", "credential", "private", "_key", "_pw", "hf1."})

@@ -12,17 +12,12 @@ constexpr const char* answer_mark = "-- holdfast --\n";
 constexpr Duration check_limit = Duration::seconds(30);
 
 Error without_way(const std::string& node, const std::string& what) {
-  return {ErrorCode::unreachable, 0, "ssh does not get to node " + node + ": " + one_line(cut(what, 300)),
+  return {ErrorCode::unreachable, 0, "ssh does not get to node " + node + ": " + in_one_line(cut(what, 300)),
           "'ssh -o BatchMode=yes " + node + " true' has to work without a question; --ssh User=… and " +
               "~/.ssh/config say how"};
 }
 
 }  // namespace
-
-std::string trimmed(std::string text) {
-  while (!text.empty() && (text.back() == '\n' || text.back() == '\r')) text.pop_back();
-  return text;
-}
 
 std::vector<std::string> Remote::command(const std::string& node,
                                          const std::vector<std::string>& words) const {
@@ -33,7 +28,7 @@ std::vector<std::string> Remote::command(const std::string& node,
        {"ConnectTimeout=10", "ServerAliveInterval=15", "ServerAliveCountMax=4", "LogLevel=ERROR"})
     out.insert(out.end(), {"-o", option});
   std::string line;
-  for (const auto& word : words) line += (line.empty() ? "" : " ") + shell_word(word);
+  for (const auto& word : words) append_item(line, " ", shell_word(word));
   out.insert(out.end(), {"--", node, line});
   return out;
 }
@@ -45,10 +40,10 @@ Result<std::string> Remote::ask(const std::string& node, const std::string& scri
     return fail(ErrorCode::not_found, "there is no program ssh", 0, "apt install openssh-client");
   const size_t mark = done.output.find(answer_mark);
   if (done.exit_code == ssh_failed || mark == std::string::npos)
-    return fail(without_way(node, trimmed(done.output)));
+    return fail(without_way(node, trim(done.output)));
   std::string answer = done.output.substr(mark + std::string(answer_mark).size());
   if (done.exit_code != 0)
-    return fail(ErrorCode::io, "on node " + node + ": " + one_line(cut(trimmed(answer), 300)));
+    return fail(ErrorCode::io, "on node " + node + ": " + in_one_line(cut(trim(answer), 300)));
   return answer;
 }
 
@@ -65,7 +60,7 @@ Status Remote::check(const std::string& node, const std::string& cluster_id) con
   return fail(ErrorCode::conflict,
               "ssh leads to another machine for node " + node + ": " +
                   (text("node_name").empty() ? "no service of the cluster answers there"
-                                             : "node " + one_line(text("node_name")) + " answers there"),
+                                             : "node " + in_one_line(text("node_name")) + " answers there"),
               0, "~/.ssh/config can say where it is: Host " + node + ", HostName ADDRESS");
 }
 

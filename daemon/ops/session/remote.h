@@ -12,9 +12,6 @@ namespace holdfast::ops {
 // ssh itself failed: nothing says what became of the command.
 constexpr int ssh_failed = 255;
 
-// Without the ends of lines behind it.
-std::string trimmed(std::string text);
-
 class Remote {
  public:
   // `options` are those of ssh_config(5): "User=root".

@@ -151,7 +151,7 @@ int run_command(Context& context, api::Command command, bool waits, const std::s
   if (asked_only) context.out << ": ordered, not waited for";
   // A node that was stopped may have been the one that answered; then it has been said all the same.
   if (where && !asked_only)
-    if (const auto remark = where(*client)) context.out << one_line(*remark);
+    if (const auto remark = where(*client)) context.out << in_one_line(*remark);
   context.out << "\n";
   if (!response->message().empty()) context.out << "  " << response->message() << "\n";
   return exit_ok;

@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <ctime>
 #include <iomanip>
 #include <ostream>
 
@@ -16,13 +15,6 @@ size_t width(const std::string& text) {
       std::count_if(text.begin(), text.end(), [](char c) { return !is_utf8_continuation(c); }));
 }
 
-template <typename Repeated>
-std::string join(const Repeated& items) {
-  std::string out;
-  for (const auto& item : items) out += (out.empty() ? "" : ", ") + item;
-  return out;
-}
-
 std::string bytes(uint64_t n) {
   const char* units[] = {"B", "KiB", "MiB", "GiB"};
   int unit = 0;
@@ -35,7 +27,7 @@ std::string bytes(uint64_t n) {
 
 void field(std::ostream& out, const char* name, const std::string& value) {
   if (value.empty()) return;
-  out << std::left << std::setw(14) << (std::string(name) + ":") << one_line(value) << "\n";
+  out << std::left << std::setw(14) << (std::string(name) + ":") << in_one_line(value) << "\n";
 }
 
 std::string group_remark(const api::GroupStatus& g) {
@@ -72,13 +64,7 @@ size_t line_limit(std::ostream& out) {
 }
 
 std::string wall_time(uint64_t wall_ms) {
-  const time_t seconds = static_cast<time_t>(wall_ms / 1000);
-  tm local{};
-  localtime_r(&seconds, &local);
-  char when[32], ms[8];
-  strftime(when, sizeof when, "%F %T", &local);
-  snprintf(ms, sizeof ms, ".%03u", static_cast<unsigned>(wall_ms % 1000));
-  return std::string(when) + ms;
+  return fmt::format("{}.{:03}", format_local(static_cast<int64_t>(wall_ms / 1000)), wall_ms % 1000);
 }
 
 std::string cut(const std::string& text, size_t limit) {
@@ -105,7 +91,7 @@ void Table::print(std::ostream& out, const std::string& indent) const {
     for (size_t i = 0; i < cells.size(); ++i) {
       bool last = i + 1 == cells.size();
       size_t room = used >= limit ? 0 : limit - used;
-      std::string cell = cut(one_line(cells[i]), last ? room : std::min(widths[i], room));
+      std::string cell = cut(in_one_line(cells[i]), last ? room : std::min(widths[i], room));
       text += cell;
       if (!last) text += std::string(widths[i] - width(cell) + 2, ' ');
       used += widths[i] + 2;
@@ -151,15 +137,15 @@ void print_status(std::ostream& out, const api::Status& s) {
   const auto& q = s.quorum();
   std::string head = "Cluster " + s.cluster_name() + (s.maintenance() ? " [maintenance]" : "") + ", epoch " +
                      std::to_string(s.epoch()) + ", seen from " + s.node_name() + " (" + s.phase() + ")";
-  out << fit(out, one_line(head)) << "\n";
-  if (!s.phase_reason().empty()) out << fit(out, "  " + one_line(s.phase_reason())) << "\n";
+  out << fit(out, in_one_line(head)) << "\n";
+  if (!s.phase_reason().empty()) out << fit(out, "  " + in_one_line(s.phase_reason())) << "\n";
   std::string quorum =
       "Quorum " + q.state() + ", owner " + node_name(s, q.owner()) + ", " + q.kind() + " " + q.device();
-  out << fit(out, one_line(quorum)) << "\n";
-  if (!q.reason().empty()) out << fit(out, "  " + one_line(q.reason())) << "\n";
+  out << fit(out, in_one_line(quorum)) << "\n";
+  if (!q.reason().empty()) out << fit(out, "  " + in_one_line(q.reason())) << "\n";
   for (const auto& n : s.networks())
     if (n.state() != "up") out << fit(out, "Network " + n.name() + " is " + n.state()) << "\n";
-  for (const auto& warning : s.warnings()) out << "WARNING: " << one_line(warning) << "\n";
+  for (const auto& warning : s.warnings()) out << "WARNING: " << in_one_line(warning) << "\n";
   out << "\n";
   print_nodes(out, s);
   out << "\n";
@@ -180,8 +166,7 @@ void print_quorum(std::ostream& out, const api::Status& s) {
   field(out, "Owner", node_name(s, q.owner()));
   field(out, "Device", q.kind() + " " + q.device());
   field(out, "Epoch", std::to_string(q.epoch()));
-  char key[24];
-  snprintf(key, sizeof key, "0x%016llx", static_cast<unsigned long long>(q.key()));
+  const std::string key = fmt::format("0x{:016x}", q.key());
   field(out, "Key", q.key() ? key : "none");
   field(out, "Registered", join(q.registered_keys()));
   field(out, "Log",
@@ -192,7 +177,7 @@ void print_quorum(std::ostream& out, const api::Status& s) {
     field(out, "Arbitration", std::to_string(q.last_arbitration_us()) + " us, the last one");
   std::string reached;
   for (const auto& n : s.nodes())
-    if (n.reaches_lun()) reached += (reached.empty() ? "" : ", ") + n.name();
+    if (n.reaches_lun()) append_item(reached, ", ", n.name());
   field(out, "Reached by", reached.empty() ? "nobody" : reached);
   for (const auto& path : q.paths())
     field(out, "Path",
@@ -207,9 +192,9 @@ void print_properties(std::ostream& out,
   for (const auto& p : properties) widest = std::max(widest, p.name().size());
   for (const auto& p : properties)
     out << "  " << std::left << std::setw(static_cast<int>(widest + 2)) << p.name()
-        << one_line(p.unset()     ? "-"
-                    : p.is_list() ? join(p.list())
-                                  : p.value())
+        << in_one_line(p.unset()     ? "-"
+                       : p.is_list() ? join(p.list())
+                                     : p.value())
         << "\n";
 }
 
@@ -226,7 +211,7 @@ void print_node(std::ostream& out, const api::NodeStatus& n, const api::Status& 
   field(out, "Protection", n.protection());
   std::string groups;
   for (const auto& g : s.groups())
-    if (g.owner() == n.name()) groups += (groups.empty() ? "" : ", ") + g.name();
+    if (g.owner() == n.name()) append_item(groups, ", ", g.name());
   field(out, "Owns", groups.empty() ? "nothing" : groups);
 }
 
@@ -264,9 +249,9 @@ void print_resource(std::ostream& out, const api::ResourceStatus& r) {
 void print_explanation(std::ostream& out, const api::Explanation& e) {
   out << (e.resource().empty() ? "Group '" + e.group() : "Resource '" + e.resource()) << "' is " << e.state()
       << (e.owner().empty() ? "" : " on " + e.owner()) << "\n";
-  if (!e.reason().empty()) out << "  " << one_line(e.reason()) << "\n";
+  if (!e.reason().empty()) out << "  " << in_one_line(e.reason()) << "\n";
   if (!e.because().empty()) out << "Not online, because\n";
-  for (const auto& sentence : e.because()) out << "  " << one_line(sentence) << "\n";
+  for (const auto& sentence : e.because()) out << "  " << in_one_line(sentence) << "\n";
   out << "If group '" << e.group() << "' had to be placed now\n";
   Table nodes({"NODE", "", "WHY"});
   for (const auto& n : e.nodes()) nodes.row({n.node(), n.can() ? "can" : "cannot", n.why()});
@@ -274,12 +259,12 @@ void print_explanation(std::ostream& out, const api::Explanation& e) {
   const auto tell = [&](const char* head, const auto& items) {
     if (!items.empty()) out << head << "\n";
     for (const auto& h : items)
-      out << "  " << wall_time(h.wall_time_ms()) << "  " << one_line(h.text())
-          << (h.cause().empty() ? "" : "  (" + one_line(h.cause()) + ")") << "\n";
+      out << "  " << wall_time(h.wall_time_ms()) << "  " << in_one_line(h.text())
+          << (h.cause().empty() ? "" : "  (" + in_one_line(h.cause()) + ")") << "\n";
   };
   tell("Owners", e.moves());
   tell("What happened", e.happened());
-  if (!e.answer().empty()) out << "The last choice, made again\n  " << one_line(e.answer()) << "\n";
+  if (!e.answer().empty()) out << "The last choice, made again\n  " << in_one_line(e.answer()) << "\n";
 }
 
 void print_forecast(std::ostream& out, const api::Forecast& f) {
@@ -288,7 +273,7 @@ void print_forecast(std::ostream& out, const api::Forecast& f) {
     moves.row(
         {m.group(), m.from().empty() ? "-" : m.from(), m.to().empty() ? "nowhere" : m.to(), m.reason()});
   if (!moves.empty()) moves.print(out);
-  for (const auto& warning : f.warnings()) out << "Warning: " << one_line(warning) << "\n";
+  for (const auto& warning : f.warnings()) out << "Warning: " << in_one_line(warning) << "\n";
   if (f.unchanged_size() != 0) out << "Unchanged: " << join(f.unchanged()) << "\n";
   out << "Nothing was changed: this is a forecast.\n";
 }
@@ -296,11 +281,11 @@ void print_forecast(std::ostream& out, const api::Forecast& f) {
 void print_event(std::ostream& out, const api::Event& e) {
   if (e.dropped()) out << "(" << e.dropped() << " events were lost here: this reader was too slow)\n";
   out << wall_time(e.wall_time_ms()) << " " << (e.node().empty() ? "" : e.node() + " ") << e.kind() << " "
-      << one_line(e.object());
+      << in_one_line(e.object());
   if (!e.old_value().empty() || !e.new_value().empty())
-    out << ": " << one_line(e.old_value()) << (e.old_value().empty() ? "" : " -> ")
-        << one_line(e.new_value());
-  if (!e.cause().empty()) out << " (" << one_line(e.cause()) << ")";
+    out << ": " << in_one_line(e.old_value()) << (e.old_value().empty() ? "" : " -> ")
+        << in_one_line(e.new_value());
+  if (!e.cause().empty()) out << " (" << in_one_line(e.cause()) << ")";
   if (e.classic_id()) out << " [" << e.classic_id() << "]";
   out << "\n";
 }
@@ -308,7 +293,7 @@ void print_event(std::ostream& out, const api::Event& e) {
 namespace {
 std::string value_text(std::ostream& out, const tree::PastChange& change, bool present) {
   if (!(present ? change.has_new_value() : change.has_old_value())) return "(none)";
-  const std::string text = one_line(core::display(present ? change.new_value() : change.old_value()));
+  const std::string text = in_one_line(core::display(present ? change.new_value() : change.old_value()));
   return line_limit(out) == 0 ? text : cut(text, 60);
 }
 }  // namespace
@@ -318,12 +303,6 @@ std::string change_text(std::ostream& out, const tree::PastChange& change) {
   if (change.kind() == tree::Change::DELETE_KEY) return "- " + change.key();
   return "  " + change.key() + " " + change.name() + ": " + value_text(out, change, false) + " -> " +
          value_text(out, change, true);
-}
-
-std::string joined(const std::vector<std::string>& all, const char* between) {
-  std::string out;
-  for (const auto& one : all) out += (out.empty() ? "" : between) + one;
-  return out;
 }
 
 }  // namespace holdfast::ops

@@ -1,12 +1,11 @@
 #include "mount_options.h"
+#include "base/strings.h"
 
 #include <sys/mount.h>
 
 #include <libmount.h>
-#include <algorithm>
 #include <cstring>
 #include <iterator>
-#include <sstream>
 
 namespace holdfast::files {
 namespace {
@@ -48,13 +47,12 @@ MountOptions parse_mount_options(const std::string& text) {
        mnt_optstr_next_option(&next, &name, &name_size, &value, &value_size) == 0;) {
     const std::string option(name, value != nullptr ? value + value_size : name + name_size);
     if (is_for_file_system(option))
-      out.data += (out.data.empty() ? "" : ",") + option;
+      append_item(out.data, ",", option);
     else
       out.flags = with_option(out.flags, option, MNT_LINUX_MAP) & ~static_cast<unsigned long>(MS_MANDLOCK);
   }
   // libmount stops at an unbalanced quote. The kernel reports it.
-  if (const char* rest = next + strspn(next, ","); *rest != 0)
-    out.data += (out.data.empty() ? "" : ",") + std::string(rest);
+  if (const char* rest = next + strspn(next, ","); *rest != 0) append_item(out.data, ",", std::string(rest));
   return out;
 }
 

@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <sstream>
 #include <vector>
 
 #include "fs-hooks/dismount/dismount.h"
@@ -82,7 +81,7 @@ Result<std::string> choose_partition(const std::string& disk, const disk::Partit
     HOLDFAST_TRY(const auto superblock, fs::read_superblock(device));
     if (superblock.type.empty()) continue;
     found = listed.empty() ? device : "";
-    listed += (listed.empty() ? "" : ", ") + std::to_string(number) + " (" + superblock.type + ")";
+    append_item(listed, ", ", std::to_string(number) + " (" + superblock.type + ")");
   }
   if (!found.empty()) return found;
   return fail(
@@ -133,8 +132,7 @@ Status check_file_system(const std::string& node, const std::string& type, Durat
 std::string turn_on_quotas(const std::string& type, const std::string& options,
                            const std::string& mount_point, Duration limit) {
   std::vector<std::string> kinds;
-  std::istringstream items(options);
-  for (std::string item; std::getline(items, item, ',');) {
+  for (auto& item : split(options, ',')) {
     item = item.substr(0, item.find('='));
     if (item == "usrquota" || item == "usrjquota" || item == "quota") kinds.emplace_back("-u");
     if (item == "grpquota" || item == "grpjquota") kinds.emplace_back("-g");

@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include <array>
-#include <cstdio>
 
 #include "base/bytes.h"
 #include "base/process/process.h"

@@ -91,12 +91,6 @@ shift 3
 "$verb" "$@"
 )sh";
 
-std::string joined(const std::vector<std::string>& words) {
-  std::string out;
-  for (const auto& word : words) out += (out.empty() ? "" : " ") + word;
-  return out;
-}
-
 Status run(const char* verb, const std::string& name, const std::vector<std::string>& rest, Duration limit,
            const GoOn& go_on) {
   // Backstores are numbered by whoever makes them; this is nobody else's number.
@@ -113,8 +107,7 @@ Status run(const char* verb, const std::string& name, const std::vector<std::str
 Result<std::string> read_login(const std::string& file) {
   HOLDFAST_TRY(const std::string bytes, read_file(file));
   const std::string text = text_of(bytes, file).value_or(bytes);  // the kernel minds no character set
-  std::istringstream lines(text);
-  for (std::string line; std::getline(lines, line);) {
+  for (auto& line : split(text, '\n')) {
     if (line.ends_with('\r')) line.pop_back();
     std::istringstream words(line);
     std::string user, password;
@@ -154,7 +147,8 @@ Status start_target(const Target& target, Duration limit, const GoOn& go_on) {
   units.reserve(target.units.size());
   for (const auto& unit : target.units)
     units.push_back(std::to_string(unit.number) + "=" + unit.serial + "=" + unit.device);
-  std::vector<std::string> words = {joined(target.portals), joined(units), joined(target.initiators), ""};
+  std::vector<std::string> words = {join(target.portals, " "), join(units, " "), join(target.initiators, " "),
+                                    ""};
   if (target.credentials_file.empty()) return run("start", target.name, words, limit, go_on);
   HOLDFAST_TRY(const std::string login, read_login(target.credentials_file));
   const PrivateFile file(login);

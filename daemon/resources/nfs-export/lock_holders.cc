@@ -52,8 +52,7 @@ std::string address_in_table(const std::string& digits) {
 // Lines such as "ipv4 tcp 0.0.0.0 2049".
 std::set<int> server_ports() {
   std::set<int> out;
-  std::istringstream lines(read_file("/proc/fs/nfsd/portlist").value_or(""));
-  for (std::string line; std::getline(lines, line);)
+  for (auto& line : read_lines("/proc/fs/nfsd/portlist"))
     out.insert(atoi(line.substr(line.find_last_of(" ,") + 1).c_str()));
   return out;
 }
@@ -85,8 +84,7 @@ LockHolders find_lock_holders() {
 std::set<std::string> connected_addresses(const std::string& table, const std::set<int>& ports) {
   constexpr std::string_view established = "01";
   std::set<std::string> out;
-  std::istringstream lines(table);
-  for (std::string line; std::getline(lines, line);) {
+  for (auto& line : split(table, '\n')) {
     std::istringstream fields(line);
     std::string number, here, there, state;
     const bool read = static_cast<bool>(fields >> number >> here >> there >> state);
@@ -102,8 +100,7 @@ std::set<std::string> connected_addresses(const std::string& table, const std::s
 
 LockHolders read_lock_holders(const std::string& text) {
   LockHolders out;
-  std::istringstream lines(text);
-  for (std::string line; std::getline(lines, line);) {
+  for (auto& line : split(text, '\n')) {
     std::istringstream words(line);
     std::string kind, name, noted;
     words >> kind >> name >> std::ws;

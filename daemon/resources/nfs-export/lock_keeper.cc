@@ -108,7 +108,7 @@ std::string last_line(std::string output) {
 
 std::string names_of(const LockHolders& holders) {
   std::string out;
-  for (const auto& [name, noted] : holders.clients) out += (out.empty() ? "" : ", ") + name;
+  for (const auto& [name, noted] : holders.clients) append_item(out, ", ", name);
   return out;
 }
 

@@ -141,7 +141,7 @@ class NfsExport : public sdk::Instance {
     if (!serves()) return fail(ErrorCode::not_found, "The NFS server of this node does not run.");
     const auto there = fs::exported_now();
     for (const auto& exported : current().exports)
-      if (std::find(there.begin(), there.end(), exported) == there.end())
+      if (!is_in(exported, there))
         return fail(ErrorCode::not_found,
                     exported.path + " is no longer exported to " + exported.client + ".");
     return {};
@@ -189,10 +189,8 @@ class NfsExport : public sdk::Instance {
     fs::Export found{settings.directory, client};
     const auto now = fs::exported_now();
     for (const auto& exported : now)
-      if (exported.path == settings.directory &&
-          std::find(before.begin(), before.end(), exported) == before.end())
-        found = exported;
-    const auto is_there = [&] { return std::find(now.begin(), now.end(), found) != now.end(); };
+      if (exported.path == settings.directory && !is_in(exported, before)) found = exported;
+    const auto is_there = [&] { return is_in(found, now); };
     if (!is_there()) found.client = name_in_table(client, settings.limit);
     if (!is_there())
       return fail(ErrorCode::io,
@@ -201,7 +199,7 @@ class NfsExport : public sdk::Instance {
                   0, "a host has to be known to this node: 'getent hosts " + client + "'");
     {
       std::lock_guard lock(mutex_);
-      if (std::find(exports_.begin(), exports_.end(), found) == exports_.end()) exports_.push_back(found);
+      if (!is_in(found, exports_)) exports_.push_back(found);
     }
     if (auto kept = fs::keep_exported(found, settings.options, settings.mounted); !kept)
       host_.warn("'exportfs -ra' would end this export: " + kept.error().text());

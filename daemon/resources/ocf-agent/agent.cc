@@ -6,18 +6,11 @@
 #include <filesystem>
 #include <vector>
 
+#include "base/io/read_file.h"
 #include "base/text/nearest.h"
 
 namespace holdfast::ocf {
 namespace {
-
-std::vector<std::string> names_in(const std::string& directory) {
-  std::vector<std::string> out;
-  std::error_code ignored;
-  for (const auto& entry : std::filesystem::directory_iterator(directory, ignored))
-    out.push_back(entry.path().filename());
-  return out;
-}
 
 bool plain(const std::string& name) {
   return !name.empty() && name[0] != '.' && name.find('/') == std::string::npos;

@@ -84,8 +84,7 @@ class OcfAgent : public program::Service {
       return judge(name, actions[static_cast<int>(verb)], end);
     };
     HOLDFAST_TRY(plan.on_lapse, program::parse_on_lapse(context.text("OnLeaseLapse", "auto")));
-    const bool storage = std::find(std::begin(storage_agents), std::end(storage_agents), agent_.type) !=
-                         std::end(storage_agents);
+    const bool storage = is_in(agent_.type, storage_agents);
     const bool on_guarded = context.provided("Device", "physical-disk") ||
                             context.provided("VolumeGroup", "volume-group") ||
                             context.provided("Guarded").has_value();

@@ -45,7 +45,7 @@ Result<std::map<std::string, std::string>> read_parameters(const std::vector<std
       std::string all;
       for (const auto& p : meta.parameters) {
         names.push_back(p.name);
-        all += (all.empty() ? "" : ", ") + p.name;
+        append_item(all, ", ", p.name);
       }
       const std::string near = nearest_word(name, names);
       return fail(ErrorCode::invalid_argument, "the agent has no parameter '" + name + "'", 0,

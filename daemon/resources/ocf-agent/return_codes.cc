@@ -38,8 +38,7 @@ constexpr std::string_view reason_prefix = "ocf-exit-reason:";
 std::string reason(const program::ActionEnd& end) {
   std::string given;
   for (const auto& line : end.said)
-    if (line.starts_with(reason_prefix))
-      given += (given.empty() ? "" : "; ") + line.substr(reason_prefix.size());
+    if (line.starts_with(reason_prefix)) append_item(given, "; ", line.substr(reason_prefix.size()));
   return given.empty() ? end.text() : given;
 }
 

@@ -261,7 +261,7 @@ class SystemdUnit : public sdk::Instance {
   void latch_outside(const std::vector<std::string>& wanted, Duration limit) {
     const std::lock_guard lock(latching_);
     std::erase_if(latched_, [&](const std::string& unit) {
-      return std::find(wanted.begin(), wanted.end(), unit) == wanted.end() && units::lift_latch(unit, limit);
+      return !is_in(unit, wanted) && units::lift_latch(unit, limit);
     });
     for (const auto& unit : wanted)
       if (!latched_.contains(unit) && units::set_latch(unit, limit)) latched_.insert(unit);

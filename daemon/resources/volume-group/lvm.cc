@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cstdlib>
 #include <map>
-#include <sstream>
 
 #include "volumes.h"
 
@@ -14,16 +13,10 @@ constexpr size_t name_max = 127;
 constexpr const char* fields =
     "vg_uuid,vg_missing_pv_count,vg_systemid,vg_lock_type,vg_autoactivation,lv_name,lv_uuid";
 
-std::string trimmed(const std::string& line) {
-  const size_t from = line.find_first_not_of(" \t");
-  return from == std::string::npos ? "" : line.substr(from);
-}
-
 // "LVM2_VG_UUID='…'|LVM2_LV_NAME='data'" -> {"VG_UUID": "…", …}
 std::map<std::string, std::string> fields_of(const std::string& line) {
   std::map<std::string, std::string> out;
-  std::stringstream items(line);
-  for (std::string item; std::getline(items, item, '|');) {
+  for (auto& item : split(line, '|')) {
     const size_t equals = item.find("='");
     if (!item.starts_with("LVM2_") || equals == std::string::npos || !item.ends_with("'")) continue;
     out[item.substr(5, equals - 5)] = item.substr(equals + 2, item.size() - equals - 3);
@@ -42,20 +35,18 @@ bool is_group_name(const std::string& name) {
 
 std::string said(const std::string& output) {
   std::string out;
-  std::stringstream lines(output);
-  for (std::string line; std::getline(lines, line);) {
-    line = trimmed(line);
+  for (auto& line : split(output, '\n')) {
+    line = trim(line);
     if (line.empty() || line.starts_with("WARNING:")) continue;
-    out += (out.empty() ? "" : "; ") + line;
+    append_item(out, "; ", line);
   }
   return out.substr(0, 400);
 }
 
 Result<VolumeGroup> parse_report(const std::string& report) {
   VolumeGroup out;
-  std::stringstream lines(report);
-  for (std::string line; std::getline(lines, line);) {
-    auto row = fields_of(trimmed(line));
+  for (auto& line : split(report, '\n')) {
+    auto row = fields_of(trim(line));
     if (row["VG_UUID"].empty()) continue;
     const std::string id = plain_id(row["VG_UUID"]);
     if (!out.id.empty() && out.id != id)

@@ -4,9 +4,9 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <fstream>
 #include <iterator>
 
+#include "base/io/read_file.h"
 #include "base/time/clock.h"
 
 namespace holdfast::volumes {
@@ -14,13 +14,6 @@ namespace {
 
 constexpr size_t id_size = 32;
 constexpr Duration first_try_max = Duration::milliseconds(1000);
-
-std::string first_line(const std::filesystem::path& path) {
-  std::ifstream file(path);
-  std::string line;
-  std::getline(file, line);
-  return line;
-}
 
 // dmsetup stops at the first that is in use: each gets a call of its own.
 void dmsetup(std::vector<std::string> verb, const std::vector<Volume>& on, Duration limit,
@@ -58,12 +51,13 @@ std::vector<Volume> active_volumes(const std::string& group_id, const std::strin
   const std::string prefix = "LVM-" + group_id;
   std::error_code ignored;
   for (const auto& entry : std::filesystem::directory_iterator(sys + "/block", ignored)) {
-    const std::string uuid = first_line(entry.path() / "dm/uuid");
+    const std::string uuid = trim(read_file(entry.path() / "dm/uuid").value_or(""));
     if (group_id.size() != id_size || !uuid.starts_with(prefix)) continue;
     const std::filesystem::path holders = entry.path() / "holders";
     const bool carries =
         std::filesystem::exists(holders, ignored) && !std::filesystem::is_empty(holders, ignored);
-    out.push_back({uuid.substr(prefix.size()), first_line(entry.path() / "dm/name"), carries});
+    out.push_back(
+        {uuid.substr(prefix.size()), trim(read_file(entry.path() / "dm/name").value_or("")), carries});
   }
   std::sort(out.begin(), out.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
   return out;

@@ -1,26 +1,16 @@
 #include "service/api/accounts.h"
 
 #include <grp.h>
-#include <pwd.h>
 
-#include <algorithm>
 #include <utility>
 
-#include "base/text/utf8.h"
+#include "base/process/users.h"
 
 namespace holdfast {
 namespace {
 
 constexpr const char* administrators = "holdfast-admin";
 constexpr size_t buffer_bytes = 1 << 20;  // groups of a directory have thousands of members
-
-std::string user_name(uid_t uid) {
-  std::vector<char> buffer(buffer_bytes);
-  passwd entry, *found = nullptr;
-  if (getpwuid_r(uid, &entry, buffer.data(), buffer.size(), &found) == 0 && found)
-    return to_utf8(found->pw_name);
-  return "uid " + std::to_string(uid);
-}
 
 Account account_of(uid_t uid, const std::vector<gid_t>& ids) {
   Account out;
@@ -30,7 +20,7 @@ Account account_of(uid_t uid, const std::vector<gid_t>& ids) {
   for (gid_t id : ids)
     if (getgrgid_r(id, &entry, buffer.data(), buffer.size(), &found) == 0 && found)
       out.groups.emplace_back(found->gr_name);
-  out.administrator = std::find(out.groups.begin(), out.groups.end(), administrators) != out.groups.end();
+  out.administrator = is_in(administrators, out.groups);
   // Also who became a member since it logged in.
   if (!out.administrator && getgrnam_r(administrators, &entry, buffer.data(), buffer.size(), &found) == 0 &&
       found)

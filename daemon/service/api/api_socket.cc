@@ -11,7 +11,6 @@
 #include <map>
 #include <utility>
 
-#include "base/bytes.h"
 #include "base/io/frame.h"
 #include "base/text/utf8.h"
 #include "model/database/refusal.h"

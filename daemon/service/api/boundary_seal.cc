@@ -1,7 +1,6 @@
 #include "service/api/boundary_seal.h"
 
 #include <asio/io_context.hpp>
-#include <asio/post.hpp>
 
 namespace holdfast {
 

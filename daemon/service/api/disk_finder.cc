@@ -1,7 +1,6 @@
 #include "service/api/disk_finder.h"
 
 #include <asio/io_context.hpp>
-#include <asio/post.hpp>
 
 #include "base/disk_identity.h"
 #include "base/time/clock.h"

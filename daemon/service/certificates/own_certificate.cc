@@ -1,7 +1,5 @@
 #include "service/certificates/own_certificate.h"
 
-#include <time.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -18,15 +16,6 @@ constexpr Duration pause_min = Duration::seconds(5), pause_max = Duration::secon
 constexpr int64_t warning_s = 30 * 86400;
 // A node that was off for long renews first what it then has no reason to speak of.
 constexpr Duration quiet_at_first = Duration::seconds(30);
-
-std::string date(int64_t unix_time) {
-  const time_t time = unix_time;
-  tm parts{};
-  char text[sizeof "2026-12-24"];
-  gmtime_r(&time, &parts);
-  strftime(text, sizeof text, "%Y-%m-%d", &parts);
-  return text;
-}
 
 // What counts is in node.key; a crash may have come before its copy.
 Status copy_for_people(const std::string& tls_dir, const std::string& certificate_pem) {
@@ -113,7 +102,7 @@ void OwnCertificate::install(const std::string& certificate_pem, Duration life) 
       life_ = *pki::life_of(own.certificate_pem);
       next_ = {};
       renew_from_ = now_ + life / 3;
-      log(Priority::notice, "this node has its next certificate, until " + date(life_.ends_unix));
+      log(Priority::notice, "this node has its next certificate, until " + format_utc(life_.ends_unix, "%F"));
       propose(end_renewal(config_.node), "has its next certificate");
     });
   });
@@ -141,7 +130,7 @@ void OwnCertificate::warn(const core::Tree& tree, NodeSet members, int64_t now_u
   const int64_t end = life_.ends_unix, sixth = (end - life_.issued_unix) / 6;
   std::string why;
   if (end - now_unix < std::min(warning_s, sixth) && now_ >= warn_from_)
-    why = "the certificate of this node ends on " + date(end) +
+    why = "the certificate of this node ends on " + format_utc(end, "%F") +
           " and has not been renewed: " + (trouble_.empty() ? why_not_renewed(tree, members) : trouble_);
   if (why != std::exchange(said_, why) && !why.empty()) log(Priority::warning, why);
   ways_.notice(why);

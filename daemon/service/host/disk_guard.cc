@@ -1,7 +1,5 @@
 #include "service/host/disk_guard.h"
 
-#include <algorithm>
-
 #include "iscsi/block/disk.h"
 #include "iscsi/scsi/join.h"
 #include "journal/journal.h"
@@ -13,7 +11,7 @@ namespace {
 
 constexpr Duration guard_timeout = Duration::seconds(2);
 
-void join(const NodeConfig& config, const std::string& path, const std::string& resource) {
+void join_disk(const NodeConfig& config, const std::string& path, const std::string& resource) {
   auto attachment = scsi::Attachment::parse(path);
   if (!attachment) return;
   auto joined = scsi::join_own(*scsi::make_lun(*attachment), cluster_tag(config.cluster_id), config.node,
@@ -34,9 +32,9 @@ void guard(const NodeConfig& config, const std::string& only) {
     auto device = disk::find_paths(identity);
     if (!device || !device->kernel()) continue;
     if (!only.empty()) {
-      if (std::find(device->paths.begin(), device->paths.end(), only) == device->paths.end()) continue;
+      if (!is_in(only, device->paths)) continue;
       if (disk::in_use(*device)) {
-        join(config, only, name);
+        join_disk(config, only, name);
         continue;
       }
       device->paths = {only};

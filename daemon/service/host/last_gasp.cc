@@ -1,8 +1,8 @@
 #include "service/host/last_gasp.h"
 
-#include <cstdio>
 #include <utility>
 
+#include "base/io/read_file.h"
 #include "journal/journal.h"
 #include "netaddr/frame.h"
 #include "service/runtime/last_words.h"
@@ -15,12 +15,7 @@ constexpr Duration keep = Duration::seconds(10);
 
 // A kernel that stays in its panic handles interrupts there, and so goes on answering for its addresses.
 bool restarts_after_panic() {
-  int seconds = 0;
-  if (FILE* f = fopen("/proc/sys/kernel/panic", "re")) {
-    if (fscanf(f, "%d", &seconds) != 1) seconds = 0;
-    fclose(f);
-  }
-  return seconds != 0;
+  return trim(read_file("/proc/sys/kernel/panic").value_or("0")) != "0";
 }
 
 uint32_t slot(NodeId peer, int network, gates::Grant::End end) {

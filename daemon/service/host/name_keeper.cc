@@ -60,8 +60,7 @@ struct NameKeeper::Names {
   bool has(const std::string& name, const netaddr::Address& address) const {
     return std::any_of(registered.begin(), registered.end(), [&](const auto& entry) {
       const names::Records& records = entry.second.records;
-      return records.name == name && std::find(records.addresses.begin(), records.addresses.end(), address) !=
-                                         records.addresses.end();
+      return records.name == name && is_in(address, records.addresses);
     });
   }
 };

@@ -22,13 +22,6 @@ constexpr Duration count_again = Duration::milliseconds(1);  // most steps are s
 
 thread_local StallWatch* watch = nullptr;
 
-// What the thread computed. Kernels leave out what a hypervisor took away from the processor.
-Duration computed() {
-  timespec t{};
-  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t);
-  return Duration::seconds(t.tv_sec) + Duration{t.tv_nsec};
-}
-
 // How often it slept until something came: a lock, a disk, a page.
 long sleeps() {
   rusage usage{};
@@ -57,7 +50,7 @@ Duration StallWatch::waited_for_processor() const {
 
 void StallWatch::begin(Instant now) {
   begun_ = counted_at_ = now;
-  computed_ = computed();
+  computed_ = read_clock(CLOCK_THREAD_CPUTIME_ID);
   sleeps_ = sleeps();
   if (now - looked_at_ < look_again) return;
   looked_at_ = now;
@@ -77,7 +70,7 @@ void StallWatch::done(const char* what) {
 }
 
 void StallWatch::judge(const char* what, Duration took) const {
-  const Duration computing = computed() - computed_;
+  const Duration computing = read_clock(CLOCK_THREAD_CPUTIME_ID) - computed_;
   const Duration away = sleeps() == sleeps_ ? computing : took - (waited_for_processor() - waited_);
   if (away <= too_long) return;
   log(Priority::warning, "heartbeats waited " + std::to_string(away.ms()) + " ms for: " + what + " (" +

@@ -12,12 +12,10 @@
 #include <asio.hpp>
 #include <atomic>
 #include <deque>
-#include <filesystem>
 #include <thread>
 #include <utility>
 
 #include "base/assert.h"
-#include "base/bytes.h"
 #include "base/io/file_io.h"
 #include "base/io/frame.h"
 #include "base/process/child.h"

@@ -2,18 +2,17 @@
 
 #include <fcntl.h>
 #include <stdio.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <cerrno>
-#include <filesystem>
 #include <fstream>
 #include <nlohmann/json.hpp>
 #include <utility>
 
 #include "base/io/file_io.h"
+#include "base/io/read_file.h"
 #include "base/process/child.h"
 #include "base/process/doomed.h"
 
@@ -89,10 +88,7 @@ Result<std::string> set_aside(const std::string& state_dir, const std::string& r
 // another.
 void renew_lock(const std::string& state_dir) {
   const std::string path = state_dir + "/monitor.lock";
-  const int fd = open(path.c_str(), O_RDWR | O_CLOEXEC);
-  if (fd < 0) return;
-  if (flock(fd, LOCK_EX | LOCK_NB) != 0) unlink(path.c_str());
-  close(fd);
+  if (is_locked(path)) unlink(path.c_str());
 }
 
 Result<LeftByFolder> clear_folders(const std::string& program, const std::vector<std::string>& folders,
@@ -129,9 +125,7 @@ Result<LeftByFolder> clear_below(const std::string& program, const std::string& 
 
 std::vector<std::string> all_folders(const std::string& state_dir) {
   std::vector<std::string> folders = {state_dir};
-  std::error_code ignored;
-  for (const auto& other : std::filesystem::directory_iterator(folders_of_others(state_dir), ignored))
-    folders.push_back(other.path());
+  for (const auto& other : entries_of(folders_of_others(state_dir))) folders.push_back(other);
   return folders;
 }
 

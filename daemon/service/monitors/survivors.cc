@@ -1,11 +1,8 @@
 #include "service/monitors/survivors.h"
 
-#include <sys/syscall.h>
-
 #include <cerrno>
 #include <utility>
 
-#include "base/bytes.h"
 #include "base/io/frame.h"
 #include "base/process/child.h"
 #include "base/time/clock.h"

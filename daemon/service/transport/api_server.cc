@@ -7,7 +7,6 @@
 #include <asio/read.hpp>
 #include <asio/write.hpp>
 
-#include "base/bytes.h"
 #include "base/io/frame.h"
 #include "proto/api.pb.h"
 #include "service/transport/wire/api_stream.h"

@@ -3,7 +3,6 @@
 #include <asio/read.hpp>
 #include <asio/write.hpp>
 
-#include "base/bytes.h"
 #include "base/io/frame.h"
 #include "pki/enroll.h"
 

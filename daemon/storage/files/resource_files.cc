@@ -169,7 +169,7 @@ Status ResourceFiles::started(const Paths& covered) {
 Result<Capture> ResourceFiles::capture(const Paths& paths) {
   Capture out;
   const auto add_problem = [&](const std::string& path, const std::string& cause) {
-    if (!cause.empty()) out.problem += (out.problem.empty() ? "" : ". ") + core::unusable_path(path) + cause;
+    if (!cause.empty()) append_item(out.problem, ". ", core::unusable_path(path) + cause);
   };
   const Paths roots = allowed(paths), lost = unmounted(roots), readable = without(roots, lost);
   for (const auto& path : without(paths, roots))

@@ -38,13 +38,6 @@ Status copy_files(const std::map<std::string, FileStamp>& files, const std::stri
   return sync_files(created);
 }
 
-std::string utc_now() {
-  const time_t now = time(nullptr);
-  tm parts{};
-  char text[32];
-  return {text, strftime(text, sizeof text, "%Y%m%dT%H%M%SZ", gmtime_r(&now, &parts))};
-}
-
 }  // namespace
 
 Result<std::string> save_files(const std::string& state_dir, const std::string& resource,
@@ -57,7 +50,7 @@ Result<std::string> save_files(const std::string& state_dir, const std::string& 
       copied.error().hint = removed.error().text();
     return fail(copied.error());
   }
-  const std::string first_name = root + "/" + utc_now() + "-" + resource.substr(0, 200);
+  const std::string first_name = root + "/" + format_utc(time(nullptr)) + "-" + resource.substr(0, 200);
   std::string name = first_name;
   for (int number = 2; rename(unfinished.c_str(), name.c_str()) != 0; ++number) {
     if (errno != ENOTEMPTY && errno != EEXIST) return file_error("create", name);

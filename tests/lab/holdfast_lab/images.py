@@ -30,7 +30,7 @@ ROOT_PACKAGES = (
     "systemd", "systemd-sysv", "dbus", "udev", "kmod", "iproute2", "iputils-ping", "iputils-arping",
     "e2fsprogs", "xfsprogs", "open-iscsi", "sg3-utils", "util-linux", "procps", "psmisc", "python3",
     "libiscsi7", "liburing2", "libnl-3-200", "libnl-route-3-200", "libprotobuf-lite32", "libsqlite3-0", "libarchive13", "libssl3",
-    "libcivetweb1",
+    "libcivetweb1", "libfmt9",
     "libncurses6", "ca-certificates",
     "netcat-openbsd", "nftables", "dmsetup", "strace", "openssl", "nfs-kernel-server", "fio", "fdisk",
     "multipath-tools",

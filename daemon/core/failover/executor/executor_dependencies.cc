@@ -96,9 +96,7 @@ bool Executor::needed(const GroupRun& run, size_t i) {
   for (const size_t dependent : run.graph.dependents[i]) {
     if (!active(*run.locals[dependent])) continue;
     for (const auto& either : run.resources[dependent].needs)
-      if (std::find(either.begin(), either.end(), name) != either.end() &&
-          std::none_of(either.begin(), either.end(), replaces_it))
-        return true;
+      if (is_in(name, either) && std::none_of(either.begin(), either.end(), replaces_it)) return true;
   }
   return false;
 }

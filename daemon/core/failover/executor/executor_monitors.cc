@@ -95,7 +95,7 @@ void Executor::keep_left(const std::vector<Left>& left) {
   std::map<std::string, std::string> found;
   for (const auto& one : left) {
     std::string& text = found[one.resource];
-    text += (text.empty() ? "" : "; ") + one.what;
+    append_item(text, "; ", one.what);
   }
   for (const auto& [name, what] : found) {
     Local& local = locals_[name];

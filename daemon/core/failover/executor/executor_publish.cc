@@ -125,7 +125,7 @@ void Executor::add_states(Edit& edit, std::string& what, const GroupFacts& group
       edit.set(path, resource::Published, local.published);
     else if (key.find(resource::Published) && !outlives_it(key))
       edit.unset(path, resource::Published);
-    what += (what.empty() ? "" : ", ") + name;
+    append_item(what, ", ", name);
   }
 }
 

@@ -16,12 +16,6 @@ std::string history_path(const std::string& group) {
   return group_path(group) + "/History";
 }
 
-// Generations as they are written; anything else is nobody's.
-uint64_t generation_of(const std::string& name) {
-  return name.size() <= 19 && name.find_first_not_of("0123456789") == std::string::npos ? std::stoull(name)
-                                                                                        : 0;
-}
-
 }  // namespace
 
 void add_to_history(Edit* edit, const Tree& tree, const std::string& group, const OwnerChange& change,
@@ -30,8 +24,9 @@ void add_to_history(Edit* edit, const Tree& tree, const std::string& group, cons
   const size_t size = change.reason.size() + change.question.size() + entry_overhead;
   const size_t keep = std::min(entries_max, bytes_max / std::max<size_t>(1, groups) / size);
   auto names = tree.children(path);
-  std::sort(names.begin(), names.end(),
-            [](const auto& a, const auto& b) { return generation_of(a) < generation_of(b); });
+  std::sort(names.begin(), names.end(), [](const auto& a, const auto& b) {
+    return to_number<uint64_t>(a).value_or(0) < to_number<uint64_t>(b).value_or(0);
+  });
   const size_t left = keep == 0 ? 0 : keep - 1;
   for (size_t i = 0; i + left < names.size(); ++i) edit->remove(path + "/" + names[i]);
   if (keep == 0) return;
@@ -47,8 +42,9 @@ std::vector<OwnerChange> read_history(const Tree& tree, const std::string& group
   std::vector<OwnerChange> out;
   for (const auto& name : tree.children(history_path(group))) {
     const Tree::Key& key = tree.key(history_path(group) + "/" + name);
-    out.push_back({generation_of(name), key.get(history::Time), NodeId{key.get(history::From)},
-                   NodeId{key.get(history::To)}, key.get(history::Reason), key.get(history::Question)});
+    out.push_back({to_number<uint64_t>(name).value_or(0), key.get(history::Time),
+                   NodeId{key.get(history::From)}, NodeId{key.get(history::To)}, key.get(history::Reason),
+                   key.get(history::Question)});
   }
   std::sort(out.begin(), out.end(), [](const auto& a, const auto& b) { return a.generation < b.generation; });
   return out;

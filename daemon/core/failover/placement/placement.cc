@@ -1,4 +1,5 @@
 #include "core/failover/placement/placement.h"
+#include "base/strings.h"
 
 #include <algorithm>
 #include <tuple>
@@ -21,8 +22,7 @@ std::vector<const CandidateNode*> walk(const PlacementQuestion& q) {
     for (const auto& node : q.nodes)
       if (node.id == id) order.push_back(&node);
   for (const auto& node : q.nodes)
-    if (std::find(q.preferred.begin(), q.preferred.end(), node.id) == q.preferred.end())
-      order.push_back(&node);
+    if (!is_in(node.id, q.preferred)) order.push_back(&node);
   if (!by_failure(q.cause)) return order;
   auto at = std::find_if(order.begin(), order.end(), [&](const auto* n) { return n->id == q.owner; });
   if (at != order.end()) std::rotate(order.begin(), at + 1, order.end());
@@ -97,9 +97,7 @@ Placement place(const PlacementQuestion& q) {
   const CandidateNode* chosen = nullptr;
   std::string why;
   bool by_load = false;
-  const auto is_preferred = [&](const CandidateNode* n) {
-    return std::find(q.preferred.begin(), q.preferred.end(), n->id) != q.preferred.end();
-  };
+  const auto is_preferred = [&](const CandidateNode* n) { return is_in(n->id, q.preferred); };
   if (candidates.empty()) {
   } else if (by_failure(q.cause) && !q.preferred.empty()) {
     chosen = candidates.front();
@@ -156,7 +154,7 @@ std::string Placement::text() const {
     for (size_t k = i; k < verdicts.size(); ++k) {
       if (verdicts[k].why != verdicts[i].why || verdicts[k].node == chosen) continue;
       said[k] = true;
-      names += (names.empty() ? "" : ", ") + verdicts[k].name;
+      append_item(names, ", ", verdicts[k].name);
     }
     if (out.size() + names.size() + verdicts[i].why.size() > text_bytes_max) return out + "; and others";
     out += "; " + names + ": " + verdicts[i].why;

@@ -26,10 +26,7 @@ constexpr std::pair<Unfit, std::string_view> unfits[] = {
 };
 
 bool plain(std::string_view word) {
-  return !word.empty() && std::all_of(word.begin(), word.end(), [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||
-           c == '_' || c == '-';
-  });
+  return !word.empty() && is_alphanumeric(word, "._-");
 }
 
 std::string word(std::string_view text) {

@@ -30,7 +30,7 @@ bool is_about_to_stop(const Tree& tree, const GroupFacts& group, NodeSet members
 Fitness permission_to_start(const Tree& tree, const std::string& resource, NodeId node, uint64_t wall_ms) {
   const std::string path = resource_path(resource);
   if (const auto names = tree.get(path, resource::PossibleOwners);
-      !names.empty() && std::find(names.begin(), names.end(), node_name(tree, node)) == names.end())
+      !names.empty() && !is_in(node_name(tree, node), names))
     return {Unfit::not_possible, resource};
   const Tree::Key& said = tree.key(path + "/Feedback/" + std::to_string(node.value));
   if (!said.get(feedback::Veto) || said.number(feedback::Until, UINT64_MAX) <= wall_ms) return {};

@@ -79,8 +79,7 @@ void Survey::judge(CandidateNode* node, const std::vector<Demand>& demands) cons
     if (demand.restricted)
       node->fitness = failover::permission_to_start(tree_, demand.resource, node->id, wall_ms_);
     if (!node->fitness.ok()) return;
-    if (missing != unreachable_.end() &&
-        std::find(missing->second.begin(), missing->second.end(), demand.resource) != missing->second.end())
+    if (missing != unreachable_.end() && is_in(demand.resource, missing->second))
       node->out_of_reach = demand.resource;
   }
   for (const auto& demand : demands) {

@@ -39,7 +39,7 @@ bool Director::in_failback_window(const std::string& path, Instant now) {
     inside = local.hour >= start || local.hour < end;
     if (local.hour < end) day = (day + 6) % 7;
   }
-  if (!days.empty()) inside = inside && std::find(days.begin(), days.end(), day_names[day]) != days.end();
+  if (!days.empty()) inside = inside && is_in(day_names[day], days);
   if (!inside) wake(now + Duration::milliseconds(static_cast<int64_t>(quarter_ms - wall_ms % quarter_ms)));
   return inside;
 }

@@ -68,7 +68,7 @@ bool Director::waits_for_preferred(const GroupFacts& group, const Resources& res
   const auto able = survey().able(group.name, resources);
   std::string awaited;
   for (const auto& name : tree.get(group_path(group.name), group::PreferredOwners)) {
-    if (std::find(able.begin(), able.end(), name) != able.end()) return false;
+    if (is_in(name, able)) return false;
     const NodeId node = node_named(tree, name);
     if (!node.is_none() && !host_.members().contains(node) && !tree.get(node_path(node), node::Paused) &&
         failover::permission_to_start(tree, resources, node, host_.wall_time_ms()).ok())
@@ -91,8 +91,7 @@ void Director::evaluate_cold_start(const GroupFacts& group, const Resources& res
     if (waits_for_preferred(group, resources, now)) return;
     const auto placement = choose(group, resources, PlacementCause::created, {});
     const auto preferred = tree.get(path, group::PreferredOwners);
-    if (placement.chosen != group.owner &&
-        std::find(preferred.begin(), preferred.end(), node_name(tree, placement.chosen)) != preferred.end())
+    if (placement.chosen != group.owner && is_in(node_name(tree, placement.chosen), preferred))
       return start_move(group, placement.chosen, "the cluster has started; " + placement.text());
   }
   Edit edit;
@@ -109,9 +108,7 @@ NodeSet Director::beyond_reach(const Resources& resources) const {
   NodeSet out;
   for (const auto& record : all_nodes(tree)) {
     const auto missing = tree.get(record.key, node::Unreachable);
-    if (std::any_of(missing.begin(), missing.end(), [&](const auto& name) {
-          return std::find(resources.begin(), resources.end(), name) != resources.end();
-        }))
+    if (std::any_of(missing.begin(), missing.end(), [&](const auto& name) { return is_in(name, resources); }))
       out.add(record.id);
   }
   return out;

@@ -106,9 +106,9 @@ int cluster_authority(Context& c, const AuthorityOptions& o) {
   if (o.replace && !state->replacing)
     c.out
         << "The authority is replaced. Keep a copy of this node's authority.key in a safe place. It is on:\n";
-  for (const auto& name : state->having) c.out << one_line(name) << "\n";
+  for (const auto& name : state->having) c.out << in_one_line(name) << "\n";
   if (state->replacing) c.out << "It is being replaced:\n";
-  for (const auto& step : state->steps) c.out << "  " << one_line(step) << "\n";
+  for (const auto& step : state->steps) c.out << "  " << in_one_line(step) << "\n";
   if (state->having.size() == 1 && !state->replacing)
     c.out << "Another node gets a copy within a minute, if there is one that is up.\n";
   return exit_ok;

@@ -104,7 +104,7 @@ int backup_inspect(Context& c, const BackupOptions& o) {
   }
   const auto joined = [](const Json& names) {
     std::string out;
-    for (const auto& name : names) out += (out.empty() ? "" : ", ") + name.get<std::string>();
+    for (const auto& name : names) append_item(out, ", ", name.get<std::string>());
     return out.empty() ? std::string("none") : out;
   };
   c.out << "Cluster:      " << tree.text("cluster", "Name") << " (" << tree.text("cluster", "Id") << ")\n"

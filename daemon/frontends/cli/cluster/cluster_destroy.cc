@@ -3,11 +3,12 @@
 #include <unistd.h>
 
 #include <fcntl.h>
-#include <sys/file.h>
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <ostream>
 
+#include "base/io/read_file.h"
+#include "base/process/doomed.h"
 #include "frontends/cli/cluster/new_node.h"
 #include "frontends/cli/common/actions.h"
 #include "model/codes/released_text.h"
@@ -29,14 +30,10 @@ namespace {
 // In node maintenance, monitors and their resources outlive holdfastd.
 Status check_monitors_stopped(const NodeConfig& c) {
   std::vector<std::string> directories{c.monitor_dir()};
-  for (const auto& name : list_directory(c.monitor_dir() + "/monitors").value_or(std::vector<std::string>{}))
+  for (const auto& name : names_in(c.monitor_dir() + "/monitors"))
     directories.push_back(c.monitor_dir() + "/monitors/" + name);
   for (const auto& directory : directories) {
-    const int lock = open((directory + "/monitor.lock").c_str(), O_RDONLY | O_CLOEXEC);
-    if (lock < 0) continue;
-    const bool runs = flock(lock, LOCK_SH | LOCK_NB) != 0;
-    close(lock);
-    if (runs)
+    if (is_locked(directory + "/monitor.lock"))
       return fail(ErrorCode::busy, "a resource monitor is still running, and so may its resources", 0,
                   "Stop them in order: systemctl start holdfastd && systemctl stop holdfastd");
   }
@@ -161,7 +158,7 @@ int cluster_destroy(Context& context, const DestroyOptions& o) {
                                  {"quorum_wiped", o.wipe_quorum}});
   } else {
     for (const auto& path : removed) context.out << "removed " << path << "\n";
-    for (const auto& path : kept) context.out << "kept    " << one_line(path) << "\n";
+    for (const auto& path : kept) context.out << "kept    " << in_one_line(path) << "\n";
     for (const auto& path : left) context.err << "holdfast: not removed: " << path << "\n";
     if (o.wipe_quorum)
       context.out << "wiped   " << redact(c->quorum.device) << "\n";

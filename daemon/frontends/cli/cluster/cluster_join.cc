@@ -110,7 +110,7 @@ int cluster_join(Context& context, const JoinOptions& o) {
                         "' and 'node add' there, then join again";
   auto refuse_late = [&](Error error) {
     discard_request();
-    error.hint += (error.hint.empty() ? "" : "; ") + used_up;
+    append_item(error.hint, "; ", used_up);
     return refuse(error);
   };
   if (auto good = check_answer(*token, *answer, request->key); !good) return refuse_late(good.error());

@@ -1,10 +1,10 @@
 // `holdfast group drill --scheduled`, as holdfast-drill.timer runs it on every node.
-#include <algorithm>
 #include <iostream>
 
 #include "check/cluster/drill.h"
 #include "frontends/alerts/book.h"
 #include "frontends/alerts/deliver.h"
+#include "frontends/cli/common/actions.h"
 #include "frontends/cli/common/cli.h"
 #include "ops/session/output.h"
 #include "ops/session/service.h"
@@ -40,7 +40,7 @@ bool tell(Context& c, client::Client& client, const api::Status& status,
           const std::vector<std::string>& trouble) {
   const auto book = alerts::read_book(client);
   if (!book) {
-    c.err << as_warning << "nobody is told: " << one_line(book.error().text()) << "\n";
+    c.err << as_warning << "nobody is told: " << in_one_line(book.error().text()) << "\n";
     return false;
   }
   alerts::Alert alert;
@@ -58,8 +58,8 @@ bool tell(Context& c, client::Client& client, const api::Status& status,
     const auto told = alerts::deliver(recipient, alert, {status.cluster_name(), status.node_name()});
     if (told) continue;
     all = false;
-    c.err << as_warning << "'" << one_line(recipient.name)
-          << "' is not told: " << one_line(told.error().text()) << "\n";
+    c.err << as_warning << "'" << in_one_line(recipient.name)
+          << "' is not told: " << in_one_line(told.error().text()) << "\n";
   }
   return all;
 }
@@ -80,7 +80,7 @@ int scheduled_drill(Context& c) {
     c.out << "every group could run on another node\n";
     return exit_ok;
   }
-  for (const auto& line : *trouble) c.out << as_warning << one_line(line) << "\n";
+  for (const auto& line : *trouble) c.out << as_warning << in_one_line(line) << "\n";
   c.out.flush();
   return tell(c, *client, *status, *trouble) ? exit_ok : exit_failed;
 }

@@ -1,9 +1,9 @@
 // `holdfast group drill`, for a person: who could take a group, and how long that would take.
-#include <cstdio>
 #include <iostream>
 #include <nlohmann/json.hpp>
 
 #include "check/cluster/drill.h"
+#include "frontends/cli/common/actions.h"
 #include "frontends/cli/common/cli.h"
 #include "model/properties/bounds.h"
 #include "model/properties/timing.h"
@@ -44,8 +44,7 @@ std::string takeover_text(const TakeoverTime& time) {
   const auto count = [](size_t n, const char* what) {
     return std::to_string(n) + " " + what + (n == 1 ? "" : "s");
   };
-  char seconds[32];
-  snprintf(seconds, sizeof seconds, "%.1f s", static_cast<double>(time.expected.ms()) / 1000);
+  const std::string seconds = fmt::format("{:.1f} s", static_cast<double>(time.expected.ms()) / 1000);
   return std::string("when its node dies, about ") + seconds + " until it is online elsewhere (measured: " +
          count(time.failovers + time.moves, time.failovers != 0 ? "failover" : "move") + ")";
 }
@@ -60,12 +59,12 @@ Json to_json(const std::string& group, const std::vector<Verdict>& verdicts,
 
 void print(std::ostream& out, const std::string& group, const std::vector<Verdict>& verdicts,
            const std::optional<TakeoverTime>& time) {
-  out << "group " << one_line(group) << (time ? ": " + takeover_text(*time) : "") << "\n";
+  out << "group " << in_one_line(group) << (time ? ": " + takeover_text(*time) : "") << "\n";
   Table table({"NODE", "COULD TAKE IT"});
   for (const auto& v : verdicts) {
     if (v.ready) table.row({v.node, v.owner ? "has it" : "yes"});
     for (size_t i = 0; i < v.why.size(); ++i)
-      table.row({i == 0 ? v.node : "", (i == 0 ? "no: " : "    ") + one_line(v.why[i])});
+      table.row({i == 0 ? v.node : "", (i == 0 ? "no: " : "    ") + in_one_line(v.why[i])});
   }
   table.print(out, "  ");
 }

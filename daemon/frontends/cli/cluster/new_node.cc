@@ -6,7 +6,6 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cerrno>
 #include <ostream>
 #include <set>
@@ -80,9 +79,8 @@ Status check_host_is_free(const Context& context, const std::string& dir) {
 
 Status check_is_local(const Context& context, const std::string& address) {
   auto mine = context.environment.local_addresses();
-  if (std::find(mine.begin(), mine.end(), address) != mine.end()) return {};
-  std::string all;
-  for (const auto& a : mine) all += (all.empty() ? "" : ", ") + a;
+  if (is_in(address, mine)) return {};
+  std::string all = join(mine, ", ");
   return fail(ErrorCode::not_found, "address " + address + " is not on this host", 0,
               "configure it first, or use one of: " + (all.empty() ? "(none)" : all));
 }

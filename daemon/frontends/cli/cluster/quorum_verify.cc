@@ -138,7 +138,7 @@ int quorum_rebuild(Context& c, const RebuildOptions& o) {
   auto state = core::with_current_members(backup->state(), &replica, config->node, &notes);
   if (!state) return report(c, state.error());
   *backup->mutable_state() = std::move(*state);
-  for (const auto& note : notes) c.err << "holdfast: " << one_line(note) << "\n";
+  for (const auto& note : notes) c.err << "holdfast: " << in_one_line(note) << "\n";
   warn_of_missing_files(c, *backup);
   // A holder that still writes would be robbed.
   if (auto content = c.environment.inspect_quorum(*config); content && content->alive)
@@ -156,7 +156,7 @@ int quorum_rebuild(Context& c, const RebuildOptions& o) {
   if (int no =
           confirm(c, "This overwrites the quorum LUN " + redact(config->quorum.device) + " with " + source +
                          ", as of " + what + ". Later changes are lost. The cluster will have the nodes " +
-                         joined(nodes, ", ") + ". holdfastd must be stopped on all of them"))
+                         join(nodes, ", ") + ". holdfastd must be stopped on all of them"))
     return no;
   if (auto sealed = seal_files(*config, &*backup); !sealed) return report(c, sealed.error());
   const auto without = rebuild_quorum(*config, *backup, replica, o.force);

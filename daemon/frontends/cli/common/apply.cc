@@ -1,6 +1,5 @@
 // `holdfast cluster export`, `apply`, `confirm`, `log` and `rollback`: the configuration as a whole, and its
 // history.
-#include <algorithm>
 #include <iostream>
 #include <nlohmann/json.hpp>
 
@@ -35,7 +34,7 @@ int confirm_and_apply(Context& c, client::Client& client, const Result<api::Appl
   const auto valid = submit_changes(client, *changes, true);
   if (!valid) return report(c, valid.error());
   if (!valid->message().empty() && (dry_run || c.json || !c.yes))
-    c.err << "holdfast: " << one_line(valid->message()) << "\n";
+    c.err << "holdfast: " << in_one_line(valid->message()) << "\n";
   if (dry_run) return finish(0, "nothing was changed: the cluster would take it");
 
   const std::string count = std::to_string(changes->commands_size());
@@ -55,8 +54,8 @@ void tell_withheld(Context& c, const core::Tree& tree, const std::string& next) 
   if (withheld.empty()) return;
   std::string names = withheld.front();
   for (size_t i = 1; i < withheld.size(); ++i) names += ", " + withheld[i];
-  c.err << "holdfast: not in it, as only administrators see it: " << one_line(names) << "\n  next: " << next
-        << "\n";
+  c.err << "holdfast: not in it, as only administrators see it: " << in_one_line(names)
+        << "\n  next: " << next << "\n";
 }
 
 int cluster_export(Context& c, const NoOptions&) {
@@ -78,7 +77,7 @@ int apply_file(Context& c, const ApplyOptions& o) {
   if (!text) return report(c, text.error());
   auto wanted = parse_configuration(*text, o.file);
   if (!wanted) return report(c, wanted.error());
-  for (const auto& slip : slips_in(*wanted)) c.err << "holdfast: " << one_line(slip) << "\n";
+  for (const auto& slip : slips_in(*wanted)) c.err << "holdfast: " << in_one_line(slip) << "\n";
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
   return confirm_and_apply(c, *client, plan_changes(*client, *wanted, o), o.dry_run,

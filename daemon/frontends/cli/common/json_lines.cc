@@ -47,8 +47,7 @@ Result<Kind> parse_json(const std::string& text, const std::string& file, Lines*
     if (event != Kind::parse_event_t::key) return true;
     path.resize(static_cast<size_t>(depth) - 1);
     path.push_back(parsed.template get<std::string>());
-    std::string whole;
-    for (const auto& part : path) whole += (whole.empty() ? "" : ".") + part;
+    std::string whole = join(path, ".");
     if (!names.back().insert(path.back()).second && unique)
       unique = fail(ErrorCode::invalid_argument,
                     "Cannot read " + file + ": line " + std::to_string(line) + " repeats the key '" + whole +

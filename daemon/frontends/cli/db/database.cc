@@ -211,8 +211,7 @@ int database_get(Context& c, const DatabaseOptions& o) {
   if (!key) return no_such_key(c, o.key);
   Json values = Json::object();
   for (const auto& [name, value] : key->values)
-    if (o.items.empty() || std::find(o.items.begin(), o.items.end(), name) != o.items.end())
-      values[name] = value_json(value);
+    if (o.items.empty() || is_in(name, o.items)) values[name] = value_json(value);
   for (const auto& name : o.items) {
     const tree::Value* value = key->find(name);
     if (!value)
@@ -286,7 +285,7 @@ int database_delete(Context& c, const DatabaseOptions& o) {
   }
   if (int no = confirm_on_terminal(
           c, o.items.empty() ? "This deletes the key '" + o.key + "' and everything below it"
-                             : "This deletes " + joined(o.items, ", ") + " from the key '" + o.key + "'"))
+                             : "This deletes " + join(o.items, ", ") + " from the key '" + o.key + "'"))
     return no;
   return change(c, *client, edit.done(), "deleted from the database");
 }
@@ -366,7 +365,7 @@ int database_import(Context& c, const DatabaseOptions& o) {
   std::erase_if(compared->changes, [&](const auto& n) {
     const bool stays = n.kind == core::ChangeNotice::Kind::value_set && core::is_withheld(n.new_value);
     if (stays)
-      c.err << "holdfast: not in the file, so it stays as it is: " << one_line(n.name + " of " + n.key)
+      c.err << "holdfast: not in the file, so it stays as it is: " << in_one_line(n.name + " of " + n.key)
             << "\n";
     return stays;
   });

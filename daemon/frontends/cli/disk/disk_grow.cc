@@ -32,8 +32,7 @@ std::string published(const api::ResourceStatus& resource, const std::string& na
 
 bool depends_on(const api::ResourceStatus& resource, const std::string& other) {
   for (const auto& property : resource.properties())
-    if (property.name() == "Dependencies")
-      return std::find(property.list().begin(), property.list().end(), other) != property.list().end();
+    if (property.name() == "Dependencies") return is_in(other, property.list());
   return false;
 }
 
@@ -41,7 +40,7 @@ Status run(const std::vector<std::string>& command) {
   HOLDFAST_TRY(const auto done, run_program(command, grow_limit));
   if (done.exit_code == 0) return {};
   return fail(ErrorCode::io, command.front() + " failed with status " + std::to_string(done.exit_code) +
-                                 ": " + one_line(done.output));
+                                 ": " + in_one_line(done.output));
 }
 
 // Every path, then the device that is used, which follows them.
@@ -67,7 +66,7 @@ Result<uint64_t> enlarge(const std::string& identity, const std::string& device)
 std::string devices_of(const api::Status& status, const api::ResourceStatus& volume_group) {
   std::string out;
   const auto add = [&](const std::string& device) {
-    if (!device.empty()) out += (out.empty() ? "" : ",") + device;
+    if (!device.empty()) append_item(out, ",", device);
   };
   for (const auto& resource : status.resources()) {
     if (resource.type() != core::physical_disk::type_name || !depends_on(volume_group, resource.name()))

@@ -23,11 +23,7 @@ Result<scsi::ProbeReport> look(const std::string& device, const std::string& ini
 
 std::string indented(const std::string& text) {
   std::string out;
-  for (size_t start = 0; start < text.size();) {
-    size_t end = std::min(text.find('\n', start), text.size());
-    out += "  " + text.substr(start, end - start) + "\n";
-    start = end + 1;
-  }
+  for (const auto& line : split(text, '\n')) out += "  " + line + "\n";
   return out;
 }
 
@@ -37,7 +33,7 @@ int disk_probe(Context& context, const ProbeOptions& o) {
   std::string initiator = o.initiator;
   if (initiator.empty())
     if (auto config = load_node_config(context.config_path)) initiator = config->quorum.initiator_name;
-  if (initiator.empty()) initiator = "iqn.2026-11.io.holdfast:probe";
+  if (initiator.empty()) initiator = probe_initiator_name;
   if (o.exercise)
     if (int no =
             confirm(context, "This registers, reserves and preempts with scratch keys on the given disks"))

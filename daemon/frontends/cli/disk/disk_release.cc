@@ -85,7 +85,7 @@ int disk_release(Context& context, const ReleaseOptions& o) {
   std::string initiator = !o.initiator.empty() ? o.initiator
                           : config             ? config->quorum.initiator_name
                                                : std::string();
-  if (initiator.empty()) initiator = "iqn.2026-11.io.holdfast:probe";
+  if (initiator.empty()) initiator = probe_initiator_name;
   auto lun = make_unit_lun(o.device, initiator, release_isid);
   if (!lun) return refuse(lun.error());
   if (auto opened = (*lun)->open(release_timeout); !opened) return refuse(opened.error());

@@ -1,6 +1,5 @@
 #include <algorithm>
 #include <optional>
-#include <sstream>
 
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/common/slips.h"
@@ -50,8 +49,7 @@ Status add_from_file(Context& context, const std::string& given, std::vector<api
                 "for example --from-file Environment=/root/shop.env; - is standard input");
   HOLDFAST_TRY(const std::string text, read_input(context, given.substr(equals + 1)));
   std::vector<std::string> lines;
-  std::istringstream all(text);
-  for (std::string line; std::getline(all, line);) {
+  for (auto& line : split(text, '\n')) {
     if (line.ends_with('\r')) line.pop_back();
     if (!line.empty()) lines.push_back(line);
   }
@@ -108,7 +106,7 @@ Remark fate_of_groups(Context& context, const std::string& node) {
     HOLDFAST_TRY(const auto status, after.overview(service_timeout));
     std::string out;
     for (const auto& group : status.groups()) {
-      if (std::find(had.begin(), had.end(), group.name()) == had.end()) continue;
+      if (!is_in(group.name(), had)) continue;
       out += (out.empty() ? "; " : ", ") + ("group '" + group.name() + "' ") +
              (group.owner() == node ? "stays there" : "is " + group.state_text() + " on " + group.owner());
     }

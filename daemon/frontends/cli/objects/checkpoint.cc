@@ -75,13 +75,14 @@ int checkpoint_copies(Context& c, const CheckpointOptions& o) {
     if (const Status removed = o.remove.empty() ? Status{} : remove_tree(root + name); !removed)
       return report(c, removed.error());
     if (!c.json)
-      c.out << (o.remove.empty() ? "" : "Removed ") << one_line(name) << " in " << one_line(root) << "\n";
+      c.out << (o.remove.empty() ? "" : "Removed ") << in_one_line(name) << " in " << in_one_line(root)
+            << "\n";
     Json files = Json::array();
     for (const auto& [path, stamp] : scan->files) {
       if (stamp.type == S_IFDIR) continue;
       const std::string original = path.substr(root.size() + name.size());
       files.push_back({{"path", to_utf8(original)}, {"bytes", stamp.size}});
-      if (!c.json) c.out << "  " << one_line(original) << " (" << stamp.size << " bytes)\n";
+      if (!c.json) c.out << "  " << in_one_line(original) << " (" << stamp.size << " bytes)\n";
     }
     copies.push_back({{"name", to_utf8(name)}, {"directory", to_utf8(root + name)}, {"files", files}});
   }

@@ -20,9 +20,7 @@ using Kind = ArchivedFile::Kind;
 constexpr size_t text_bytes_max = 256 * 1024;
 
 std::string mode_text(const ArchivedFile& file) {
-  char text[16];
-  snprintf(text, sizeof text, "%04o", file.mode);
-  return text;
+  return fmt::format("{:04o}", file.mode);
 }
 const char* kind_text(Kind kind) {
   return kind == Kind::folder ? "folder" : kind == Kind::link ? "link" : "file";
@@ -50,16 +48,16 @@ struct Moment {
   Json json() const { return {{"version", version}, {"node", node}, {"wall_time_ms", wall_time_ms}}; }
 };
 
-struct Reader {
+struct VersionReader {
   client::Client client;
   core::Tree tree;
   api::Status status;
 
-  static Result<Reader> open(Context& c) {
+  static Result<VersionReader> open(Context& c) {
     HOLDFAST_TRY(auto client, connect(c));
     HOLDFAST_TRY(auto tree, read_database(client, "resources"));
     HOLDFAST_TRY(auto status, client.status(service_timeout));
-    return Reader{std::move(client), std::move(tree), std::move(status)};
+    return VersionReader{std::move(client), std::move(tree), std::move(status)};
   }
   Result<Moment> stored(const std::string& resource, uint64_t number) {
     HOLDFAST_TRY(const auto version, find_version(tree, resource, number));
@@ -121,7 +119,7 @@ Json json_of(const ArchivedFile& file) {
 }
 
 // A resource that runs has its newest files on its owner alone.
-void say_where_it_runs(Context& c, const Reader& reader, const std::string& resource) {
+void say_where_it_runs(Context& c, const VersionReader& reader, const std::string& resource) {
   const std::string group = reader.tree.text("resources/" + resource, "Group");
   for (const auto& g : reader.status.groups())
     if (g.name() == group && !g.owner().empty() && g.owner() != own_name(c, reader.status))
@@ -148,7 +146,7 @@ std::vector<FileChange> changed_files(const std::vector<ArchivedFile>& before,
 }
 
 int checkpoint_show(Context& c, const CheckpointOptions& o) {
-  auto reader = Reader::open(c);
+  auto reader = VersionReader::open(c);
   if (!reader) return report_service(c, reader.error());
   const auto shown = reader->stored(o.resource, o.version);
   if (!shown) return report(c, shown.error());
@@ -167,9 +165,9 @@ int checkpoint_show(Context& c, const CheckpointOptions& o) {
     const std::string written = folder ? "-" : wall_time(file.modified_unix * 1000).substr(0, 19);
     c.out << mode_text(file) << "  " << std::left << std::setw(16) << file.owner + ":" + file.group
           << std::right << std::setw(9) << file.size_bytes << "  " << std::left << std::setw(19) << written
-          << "  " << one_line(file.path)
+          << "  " << in_one_line(file.path)
           << (folder ? "/"
-              : link ? " -> " + one_line(file.content)
+              : link ? " -> " + in_one_line(file.content)
                      : "")
           << "\n";
   }
@@ -177,7 +175,7 @@ int checkpoint_show(Context& c, const CheckpointOptions& o) {
 }
 
 int checkpoint_diff(Context& c, const CheckpointOptions& o) {
-  auto reader = Reader::open(c);
+  auto reader = VersionReader::open(c);
   if (!reader) return report_service(c, reader.error());
   const auto before = reader->stored(o.resource, o.version);
   if (!before) return report(c, before.error());
@@ -201,9 +199,9 @@ int checkpoint_diff(Context& c, const CheckpointOptions& o) {
   c.out << "from " << before->title() << "\nto   " << after->title() << "\n";
   if (!o.other) say_where_it_runs(c, *reader, o.resource);
   for (const auto& change : changes) {
-    c.out << kinds[static_cast<int>(change.kind)] << " " << one_line(change.path);
+    c.out << kinds[static_cast<int>(change.kind)] << " " << in_one_line(change.path);
     const char* separator = ": ";
-    for (const auto& what : change.what) c.out << separator << one_line(what), separator = ", ";
+    for (const auto& what : change.what) c.out << separator << in_one_line(what), separator = ", ";
     c.out << "\n" << change.text;
   }
   if (changes.empty()) c.out << "nothing differs\n";

@@ -140,8 +140,8 @@ int checkpoint_add(Context& c, const CheckpointOptions& o) {
     print_json(c.out, done);
     return exit_ok;
   }
-  c.out << "Added to the checkpointed paths of resource '" << one_line(o.resource) << "'.\n";
-  for (const auto& line : outcome->lines) c.out << one_line(line) << "\n";
+  c.out << "Added to the checkpointed paths of resource '" << in_one_line(o.resource) << "'.\n";
+  for (const auto& line : outcome->lines) c.out << in_one_line(line) << "\n";
   return exit_ok;
 }
 

@@ -20,10 +20,10 @@ Json to_json(const Template& one) {
 }
 
 void print(std::ostream& out, const Template& one) {
-  out << one_line(one.name) << ": " << one_line(one.about) << "\n";
+  out << in_one_line(one.name) << ": " << in_one_line(one.about) << "\n";
   Table table({"PARAMETER", "DEFAULT", "MEANING"});
   for (const auto& p : one.parameters)
-    table.row({one_line(p.name), p.standard ? one_line(*p.standard) : "required", one_line(p.help)});
+    table.row({in_one_line(p.name), p.standard ? in_one_line(*p.standard) : "required", in_one_line(p.help)});
   table.print(out, "  ");
 }
 
@@ -61,8 +61,8 @@ int group_from_template(Context& c, const ChangeOptions& o) {
   const int exit_code = confirm_and_apply(c, *client, plan_changes(*client, wanted, {}), false,
                                           "created group '" + o.object + "'");
   if (exit_code == exit_ok && !c.json)
-    c.out << "  next: 'holdfast group drill " << one_line(o.object) << "', then 'holdfast group online "
-          << one_line(o.object) << "'\n";
+    c.out << "  next: 'holdfast group drill " << in_one_line(o.object) << "', then 'holdfast group online "
+          << in_one_line(o.object) << "'\n";
   return exit_code;
 }
 

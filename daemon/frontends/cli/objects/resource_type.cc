@@ -6,8 +6,8 @@
 #include <filesystem>
 #include <nlohmann/json.hpp>
 #include <ostream>
-#include <sstream>
 
+#include "base/io/read_file.h"
 #include "frontends/cli/common/actions.h"
 #include "model/configuration/configuration.h"
 #include "model/properties/property.h"
@@ -37,10 +37,9 @@ int resource_type_list(Context& c, const NoOptions&) {
   Json types = Json::array();
   Table table({"TYPE", "DESCRIPTION", "FILE"});
   for (const auto& folder : config.plugin_dirs) {
-    std::error_code ignored;
     std::vector<std::string> files;
-    for (const auto& entry : std::filesystem::directory_iterator(folder, ignored))
-      if (entry.path().extension() == ".so") files.push_back(entry.path());
+    for (const auto& entry : entries_of(folder))
+      if (entry.extension() == ".so") files.push_back(entry);
     std::sort(files.begin(), files.end());
     for (const auto& file : files) {
       const auto probe = c.environment.run({monitor_program(config), "--probe", file}, probe_limit);
@@ -49,8 +48,8 @@ int resource_type_list(Context& c, const NoOptions&) {
       const bool good = probe.exit_code == 0 && tab != std::string::npos;
       const std::string description = good ? probe.output.substr(tab + 1) : "",
                         error = good ? ""
-                                     : one_line(probe.output.empty() ? "it crashes when it is loaded"
-                                                                     : probe.output);
+                                     : in_one_line(probe.output.empty() ? "it crashes when it is loaded"
+                                                                        : probe.output);
       types.push_back({{"type", type}, {"description", description}, {"file", file}, {"error", error}});
       table.row({type, good ? description : "UNUSABLE: " + error, file});
     }
@@ -67,11 +66,11 @@ int resource_type_show(Context& c, const TypeShowOptions& o) {
     const auto known = core::builtin_types();
     const std::string_view like = core::nearest_name(o.type, known);
     return report(
-        c,
-        {ErrorCode::not_found, 0, "nothing is known of the properties of a type '" + one_line(o.type) + "'",
-         like.empty() ? "'holdfast resource-type list' shows the types; a plug-in of your own checks "
-                        "its properties itself"
-                      : "did you mean '" + std::string(like) + "'?"});
+        c, {ErrorCode::not_found, 0,
+            "nothing is known of the properties of a type '" + in_one_line(o.type) + "'",
+            like.empty() ? "'holdfast resource-type list' shows the types; a plug-in of your own checks "
+                           "its properties itself"
+                         : "did you mean '" + std::string(like) + "'?"});
   }
   Json all = Json::array();
   Table table({"PROPERTY", "KIND", "DEFAULT", "UNIT", "MEANING"});
@@ -127,8 +126,7 @@ int resource_type_test(Context& c, const TypeTestOptions& o) {
   Json checks = Json::array();
   Table table({"CHECK", "RESULT", ""});
   bool passed = true;
-  std::istringstream lines(run.output);
-  for (std::string line; std::getline(lines, line);) {
+  for (auto& line : split(run.output, '\n')) {
     const Json one = Json::parse(line, nullptr, false);
     if (!one.is_object() || !one.contains("check")) continue;
     passed = passed && one["result"] != "failed";
@@ -136,7 +134,7 @@ int resource_type_test(Context& c, const TypeTestOptions& o) {
     table.row({one["check"], one["result"], one["text"]});
   }
   if (checks.empty())
-    return report(c, {ErrorCode::not_found, 0, command[0] + " could not try it: " + one_line(run.output),
+    return report(c, {ErrorCode::not_found, 0, command[0] + " could not try it: " + in_one_line(run.output),
                       "is the package complete?"});
   // The last check is always the same one; without it the process ended without a word.
   const bool whole = checks.back()["check"] == "terminate within 1 s" || !passed;

@@ -32,7 +32,7 @@ std::string comment_at_the_head(const std::string& text) {
   std::istringstream lines(text);
   for (std::string line; std::getline(lines, line) && line.starts_with('#');) {
     const size_t begin = line.find_first_not_of("# \t");
-    if (begin != std::string::npos) out += (out.empty() ? "" : " ") + line.substr(begin);
+    if (begin != std::string::npos) append_item(out, " ", line.substr(begin));
   }
   return out;
 }
@@ -41,8 +41,7 @@ std::string comment_at_the_head(const std::string& text) {
 std::string without_parameters(const std::string& text) {
   std::string out;
   bool within = false;
-  std::istringstream lines(text);
-  for (std::string line; std::getline(lines, line);) {
+  for (auto& line : split(text, '\n')) {
     if (line.starts_with('[')) within = line.starts_with(table_of_parameters);
     out += (within ? "" : line) + "\n";
   }
@@ -134,9 +133,8 @@ std::vector<Template> all_templates() {
   std::set<std::string> known;
   for (const auto& folder : folders()) {
     std::vector<files::path> found;
-    std::error_code ignored;
-    for (const auto& entry : files::directory_iterator(folder, ignored))
-      if (entry.path().extension() == ".toml") found.push_back(entry.path());
+    for (const auto& entry : entries_of(folder))
+      if (entry.extension() == ".toml") found.push_back(entry);
     std::sort(found.begin(), found.end());
     for (const auto& path : found)
       if (auto text = read_file(path); text && known.insert(path.stem()).second)
@@ -155,7 +153,7 @@ Result<Template> find_template(const std::string& name) {
     if (const auto text = read_file(folder / (name + ".toml")))
       return parse_template(*text, folder / (name + ".toml"));
   std::string known;
-  for (const auto& one : all_templates()) known += (known.empty() ? "" : ", ") + one.name;
+  for (const auto& one : all_templates()) append_item(known, ", ", one.name);
   return fail(ErrorCode::not_found, "there is no template '" + name + "'", 0,
               known.empty() ? "give the path of one" : "there are " + known + "; or give the path of one");
 }

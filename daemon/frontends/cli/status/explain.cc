@@ -1,6 +1,5 @@
 // `holdfast why` and `holdfast whatif`.
 #include <ctime>
-#include <iomanip>
 #include <iostream>
 #include <nlohmann/json.hpp>
 
@@ -15,7 +14,7 @@ namespace {
 using C = api::Command;
 
 // "n=v" split at the first '='; `second` is empty without one.
-std::pair<std::string, std::string> split(const std::string& text, char at) {
+std::pair<std::string, std::string> split_once(const std::string& text, char at) {
   const size_t here = text.find(at);
   if (here == std::string::npos) return {text, ""};
   return {text.substr(0, here), text.substr(here + 1)};
@@ -44,8 +43,8 @@ Result<uint64_t> time_from(const std::string& text, int64_t now) {
 
 // "group:web:PreferredOwners=n2,n1", "cluster:TimeZone=UTC0", "resource:pg:RestartThreshold=0".
 Result<api::Command> setting(const std::string& text) {
-  const auto [path, value] = split(text, '=');
-  const auto [kind, rest] = split(path, ':');
+  const auto [path, value] = split_once(text, '=');
+  const auto [kind, rest] = split_once(path, ':');
   api::Command command;
   command.set_verb(kind == "cluster" ? C::CLUSTER_SET : kind == "group" ? C::GROUP_SET : C::RESOURCE_SET);
   std::string name = rest;
@@ -73,7 +72,7 @@ Result<api::WhatIf> supposed_by(const WhatIfOptions& o, int64_t now) {
   for (const auto& text : o.move) {
     auto* command = out.add_commands();
     command->set_verb(C::GROUP_MOVE);
-    const auto [group, node] = split(text, '=');
+    const auto [group, node] = split_once(text, '=');
     command->set_object(group);
     command->set_target(node);
     command->set_force(o.force);

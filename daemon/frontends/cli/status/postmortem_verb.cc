@@ -1,8 +1,6 @@
 // `holdfast postmortem`: reads what all nodes wrote into the journal of this one.
-#include <iomanip>
 #include <iostream>
 #include <nlohmann/json.hpp>
-#include <sstream>
 
 #include "frontends/cli/common/actions.h"
 #include "ops/history/failovers.h"
@@ -14,9 +12,7 @@ namespace holdfast::cli {
 namespace {
 
 std::string after(int64_t begun_us, int64_t time_us) {
-  std::ostringstream out;
-  out << "+" << std::fixed << std::setprecision(3) << static_cast<double>(time_us - begun_us) / 1e6;
-  return out.str();
+  return fmt::format("+{:.3f}", static_cast<double>(time_us - begun_us) / 1e6);
 }
 
 void print(std::ostream& out, const Failover& f) {

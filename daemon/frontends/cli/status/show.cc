@@ -1,4 +1,3 @@
-#include <algorithm>
 #include <iostream>
 #include <nlohmann/json.hpp>
 
@@ -31,7 +30,7 @@ int show_one(Context& context, const Objects& objects, const char* kind, const s
       print(object);
       return exit_ok;
     }
-    known += (known.empty() ? "" : ", ") + object.name();
+    append_item(known, ", ", object.name());
   }
   return report(context, {ErrorCode::not_found, 0, std::string("there is no ") + kind + " '" + name + "'",
                           known.empty() ? "there are none" : "there are: " + known});

@@ -55,7 +55,7 @@ class Terminal {
       if (lines[i].look == Look::chosen) mvchgat(static_cast<int>(i), 0, -1, A_REVERSE, 0, nullptr);
     }
     attrset(A_BOLD);
-    mvaddstr(LINES - 1, 0, cut(one_line(foot), static_cast<size_t>(COLS - 1)).c_str());
+    mvaddstr(LINES - 1, 0, cut(in_one_line(foot), static_cast<size_t>(COLS - 1)).c_str());
     refresh();
   }
   // A page of text, until a key is pressed that is no arrow. Returns it.
@@ -63,7 +63,7 @@ class Terminal {
     std::vector<WatchLine> all;
     std::istringstream lines(text);
     for (std::string line; std::getline(lines, line);)
-      all.push_back({cut(one_line(line), static_cast<size_t>(COLS)), Look::plain});
+      all.push_back({cut(in_one_line(line), static_cast<size_t>(COLS)), Look::plain});
     timeout(-1);
     for (size_t first = 0;;) {
       const size_t last = std::min(all.size(), first + static_cast<size_t>(LINES - 2));
@@ -81,7 +81,7 @@ class Terminal {
     attrset(A_BOLD);
     move(LINES - 1, 0);
     clrtoeol();
-    addstr(cut(one_line(question), static_cast<size_t>(COLS - 20)).c_str());
+    addstr(cut(in_one_line(question), static_cast<size_t>(COLS - 20)).c_str());
     echo();
     curs_set(1);
     timeout(-1);

@@ -1,7 +1,6 @@
 #include "frontends/cli/status/watch_view.h"
 
 #include <algorithm>
-#include <cstdio>
 
 #include "frontends/cli/common/cli.h"
 #include "holdfast/named.h"
@@ -19,17 +18,11 @@ constexpr size_t name_width = 18, state_width = 14;
 
 // As wide as asked for, whatever characters it has.
 std::string column(const std::string& text, size_t width) {
-  std::string out = cut(one_line(text), width);
+  std::string out = cut(in_one_line(text), width);
   const auto letters = std::count_if(out.begin(), out.end(),
                                      [](char c) { return (static_cast<unsigned char>(c) & 0xc0) != 0x80; });
   out.append(width + 1 - static_cast<size_t>(letters), ' ');
   return out;
-}
-
-std::string seconds(Duration time) {
-  char text[32];
-  snprintf(text, sizeof text, "%.1f s", static_cast<double>(std::max<int64_t>(time.ms(), 0)) / 1000);
-  return text;
 }
 
 Look look_of_group(const std::string& state) {
@@ -102,7 +95,7 @@ std::string WatchView::step_of(const api::GroupStatus& group, Instant now) const
     const auto* resource = find_named(status_.resources(), name);
     if (state == since_.end() || !resource || !state->second.first.ends_with("Pending")) continue;
     // The seconds first: a narrow terminal cuts the end off.
-    return seconds(now - state->second.second) +
+    return format_seconds((now - state->second.second).ms()) +
            (state->second.first == "OnlinePending" ? " starting " : " stopping ") + name + " (" +
            resource->type() + ")";
   }
@@ -112,7 +105,7 @@ std::string WatchView::step_of(const api::GroupStatus& group, Instant now) const
 WatchLine WatchView::group_line(const api::GroupStatus& group, size_t width, Instant now) const {
   const std::string what = group.state_text() == "Pending" ? step_of(group, now) : group.reason();
   return {cut(column(group.name(), name_width) + column(group.state_text(), state_width) +
-                  column(group.owner().empty() ? "-" : group.owner(), 10) + one_line(what),
+                  column(group.owner().empty() ? "-" : group.owner(), 10) + in_one_line(what),
               width),
           look_of_group(group.state_text())};
 }
@@ -129,7 +122,7 @@ std::vector<WatchLine> WatchView::lines(size_t width, size_t height, Instant now
                                    [](const auto& p) { return p.error().empty(); });
   std::vector<WatchLine> out;
   const auto add = [&](const std::string& text, Look look = Look::plain) {
-    out.push_back({cut(one_line(text), width), look});
+    out.push_back({cut(in_one_line(text), width), look});
   };
   if (trouble_.empty())
     add(s.cluster_name() + "   " + s.node_name() + ": " + s.phase() +

@@ -1,7 +1,6 @@
 #include "resources/common/containers/containers.h"
 
 #include <algorithm>
-#include <filesystem>
 #include <fstream>
 #include <nlohmann/json.hpp>
 #include <sstream>
@@ -66,8 +65,7 @@ std::vector<Container> running_containers() {
 
 std::vector<Container> read_inspection(const std::string& text, bool podman) {
   std::vector<Container> out;
-  std::stringstream lines(text);
-  for (std::string line; std::getline(lines, line);) {
+  for (auto& line : split(text, '\n')) {
     std::stringstream fields(line);
     Container one;
     std::string command, temporary;
@@ -108,8 +106,7 @@ Result<Inspected> inspect(const std::string& client, const std::vector<Container
       told.start_ticks = known.start_ticks;
       out[told.id] = told;
     }
-  std::stringstream lines(done.output);
-  for (std::string line; std::getline(lines, line);)
+  for (auto& line : split(done.output, '\n'))
     for (const auto& known : containers)
       if (line.find("o such ") != std::string::npos && line.find(known.id) != std::string::npos)
         out.emplace(known.id, std::nullopt);

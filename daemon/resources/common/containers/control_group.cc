@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include <filesystem>
-#include <fstream>
 #include <sstream>
 
 #include "base/io/read_file.h"
@@ -24,8 +23,7 @@ int write_file(const std::string& path, const std::string& text) {
 }
 
 std::string find_hierarchy() {
-  std::ifstream mounts("/proc/self/mounts");
-  for (std::string line; std::getline(mounts, line);) {
+  for (auto& line : read_lines("/proc/self/mounts")) {
     std::stringstream fields(line);
     std::string source, where, type;
     fields >> source >> where >> type;

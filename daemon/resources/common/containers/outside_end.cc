@@ -18,14 +18,9 @@ constexpr Duration engine_stop_timeout = Duration::seconds(20);  // on a machine
 constexpr Duration unclear_after = Duration::seconds(8);
 constexpr Duration between_looks = Duration::milliseconds(20);
 
-std::string join(const std::vector<std::string>& words) {
-  std::string out;
-  for (const auto& word : words) out += (out.empty() ? "" : " ") + word;
+std::string abbreviated(const std::vector<std::string>& words) {
+  std::string out = join(words, " ");
   return out.size() > 100 ? out.substr(0, 97) + "..." : out;
-}
-
-std::string base_name(const std::string& path) {
-  return path.substr(path.rfind('/') + 1);
 }
 
 // What systemd made it ends, too.
@@ -47,7 +42,7 @@ std::vector<std::string> until_done(const std::vector<std::string>& command) {
   return out;
 }
 Note note_of(const std::vector<std::string>& command) {
-  Note out = {"command", join(command), ""};
+  Note out = {"command", abbreviated(command), ""};
   for (const auto& word : until_done(command)) out.detail += "a" + word + "\n";
   return out;
 }
@@ -215,10 +210,9 @@ std::string Outside::running() const {
   std::lock_guard lock(mutex_);
   std::string out;
   for (const auto& [path, group] : groups_)
-    if (ControlGroup::at(path).populated() || !group.maker_knows)
-      out += (out.empty() ? "" : ", ") + group.what;
+    if (ControlGroup::at(path).populated() || !group.maker_knows) append_item(out, ", ", group.what);
   for (const auto& [pid, start] : processes_)
-    if (runs(pid, start)) out += (out.empty() ? "" : ", ") + ("pid " + std::to_string(pid));
+    if (runs(pid, start)) append_item(out, ", ", ("pid " + std::to_string(pid)));
   return out;
 }
 
@@ -259,20 +253,20 @@ void Outside::say_unclear() {
   std::string text;
   for (const auto& asked : asked_)
     if (asked.unclear || (asked.missed && boottime_now() > asked.since + unclear_after))
-      text +=
-          (text.empty() ? "" : " ") +
-          ("What '" + join(asked.command_line) +
+      append_item(
+          text, " ",
+          ("What '" + abbreviated(asked.command_line) +
            "' started cannot be told from what others start: it would run on when this node is cut off. ") +
-          "To have it held and ended, " + asked.request.advice + ".";
+              "To have it held and ended, " + asked.request.advice + ".");
   for (const auto& [program, engine] : talkers_)
-    text +=
-        (text.empty() ? "" : " ") +
-        ("'" + program + "' talks to " + engine +
-         " by its socket: what it may have that start would run on when this node is cut off. ") +
-        "To have it held and ended, let 'docker run --name', 'podman run --name' or 'virsh start' start it.";
+    append_item(text, " ",
+                ("'" + program + "' talks to " + engine +
+                 " by its socket: what it may have that start would run on when this node is cut off. ") +
+                    "To have it held and ended, let 'docker run --name', 'podman run --name' or 'virsh "
+                    "start' start it.");
   std::lock_guard lock(mutex_);
   for (const auto& [path, group] : groups_)
-    if (!group.warning.empty()) text += (text.empty() ? "" : " ") + group.warning;
+    if (!group.warning.empty()) append_item(text, " ", group.warning);
   warning_ = text;
 }
 

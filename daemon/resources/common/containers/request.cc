@@ -1,4 +1,5 @@
 #include "resources/common/containers/request.h"
+#include "base/strings.h"
 
 #include <algorithm>
 #include <iterator>
@@ -191,7 +192,7 @@ std::optional<Request> read_request(const std::vector<std::string>& argv) {
 
 bool is_client(std::string_view command) {
   static constexpr std::string_view all[] = {"docker", "podman", "docker-compose", "virsh", "systemd-run"};
-  return std::find(std::begin(all), std::end(all), command) != std::end(all);
+  return is_in(command, all);
 }
 
 }  // namespace holdfast::units

@@ -1,7 +1,6 @@
 #include "resources/common/containers/who.h"
 
 #include <filesystem>
-#include <sstream>
 
 #include "base/io/read_file.h"
 #include "resources/common/containers/containers.h"
@@ -14,10 +13,7 @@ std::string key_of(pid_t pid, uint64_t start_ticks) {
 }
 
 std::vector<std::string> command_line(pid_t pid) {
-  std::vector<std::string> out;
-  std::stringstream text(read_file("/proc/" + std::to_string(pid) + "/cmdline").value_or(""));
-  for (std::string word; std::getline(text, word, '\0');) out.push_back(word);
-  return out;
+  return split(read_file("/proc/" + std::to_string(pid) + "/cmdline").value_or(""), '\0');
 }
 
 std::string program_of(pid_t pid) {
@@ -27,8 +23,7 @@ std::string program_of(pid_t pid) {
 }
 
 std::string group_of(pid_t pid) {
-  std::stringstream groups(read_file("/proc/" + std::to_string(pid) + "/cgroup").value_or(""));
-  for (std::string line; std::getline(groups, line);)
+  for (auto& line : read_lines("/proc/" + std::to_string(pid) + "/cgroup"))
     if (line.starts_with("0::/") && line.find("/..") == std::string::npos)
       return ControlGroup::root() + (line == "0::/" ? "" : line.substr(3));
   return "";

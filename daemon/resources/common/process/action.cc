@@ -27,9 +27,7 @@ bool ended(pid_t pid, int* status) {
 }  // namespace
 
 std::string ActionEnd::text() const {
-  std::string out;
-  for (const auto& line : said) out += (out.empty() ? "" : "; ") + line;
-  return out;
+  return join(said, "; ");
 }
 
 Result<ActionEnd> run_action(ProgramSettings settings, Output& output, Duration limit,

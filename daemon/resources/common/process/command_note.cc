@@ -1,13 +1,9 @@
 #include "resources/common/process/command_note.h"
 
-#include <sstream>
-
 namespace holdfast::program {
 
 std::string CommandNote::name() const {
-  std::string out;
-  for (const auto& word : argv) out += (out.empty() ? "" : " ") + word;
-  return out;
+  return join(argv, " ");
 }
 
 std::string CommandNote::text() const {
@@ -19,8 +15,7 @@ std::string CommandNote::text() const {
 
 Result<CommandNote> CommandNote::parse(const std::string& text) {
   CommandNote out;
-  std::stringstream lines(text);
-  for (std::string line; std::getline(lines, line);) {
+  for (auto& line : split(text, '\n')) {
     const char kind = line.empty() ? '\0' : line[0];
     if (kind != 'a' && kind != 'e')
       return fail(ErrorCode::corrupt, "the sweep file has a command that cannot be read");

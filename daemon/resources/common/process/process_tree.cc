@@ -7,9 +7,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cstdio>
-#include <fstream>
-#include <sstream>
 
 #include "base/crc32c.h"
 #include "base/io/read_file.h"
@@ -27,8 +24,7 @@ constexpr Duration just_looked = Duration::milliseconds(20);
 std::string own_group() {
   const std::string& mount = units::ControlGroup::root();
   std::string path;
-  std::ifstream groups("/proc/self/cgroup");
-  for (std::string line; std::getline(groups, line);)
+  for (auto& line : read_lines("/proc/self/cgroup"))
     if (line.starts_with("0::")) path = line.substr(3);
   return mount.empty() || path.empty() || path == "/" ? "" : mount + path;
 }
@@ -43,8 +39,7 @@ bool send(const ProcessInfo& process, int number) {
 std::string fresh_mark(const std::string& name) {
   uint64_t number = 0;
   (void)!getrandom(&number, sizeof number, 0);
-  char text[20];
-  snprintf(text, sizeof text, "%016llx", static_cast<unsigned long long>(number));
+  const std::string text = fmt::format("{:016x}", number);
   return name + "=" + text;
 }
 
@@ -91,8 +86,7 @@ std::vector<pid_t> ControlGroup::members() const {
 
 bool ControlGroup::contains(pid_t pid) const {
   if (path_.empty()) return false;
-  std::stringstream groups(read_file("/proc/" + std::to_string(pid) + "/cgroup").value_or(""));
-  for (std::string line; std::getline(groups, line);)
+  for (auto& line : read_lines("/proc/" + std::to_string(pid) + "/cgroup"))
     if (line.starts_with("0::/") && line.size() > 4 && path_.ends_with(line.substr(3))) return true;
   return false;
 }
@@ -110,7 +104,7 @@ std::vector<ProcessInfo> ProcessTree::processes() const {
   const std::vector<pid_t> members = control_group.members();
   std::vector<ProcessInfo> out;
   for (const auto& process : look_at_processes()) {
-    const bool member = std::find(members.begin(), members.end(), process.pid) != members.end();
+    const bool member = is_in(process.pid, members);
     if ((member || process.has(mark)) && runs(process.pid, process.start_ticks)) out.push_back(process);
   }
   return out;
@@ -133,7 +127,7 @@ void ProcessTree::stop_marked(bool stopped) const {
     const std::vector<pid_t> members = control_group.members();
     const ProcessTable table = look_at_processes();
     for (const SeenProcess* process : table.marked(mark)) {
-      if (std::find(members.begin(), members.end(), process->pid) != members.end()) continue;
+      if (is_in(process->pid, members)) continue;
       const auto now = read_process(process->pid);  // the table may lag by a tick
       // SIGSTOP can still be pending, as for the parent of a vfork(), so each process gets one SIGCONT.
       if (!now || ((now->state == 'T') == stopped && (stopped || pass > 0))) continue;

@@ -13,7 +13,7 @@ namespace {
 
 constexpr Duration orderly_limit = Duration::milliseconds(3500);
 // On a machine that has anything to spare both take milliseconds.
-constexpr Duration kill_limit = Duration::milliseconds(3000);
+constexpr Duration final_kill_limit = Duration::milliseconds(3000);
 constexpr Duration action_limit = Duration::milliseconds(4000);  // a verb that is under way is killed, too
 
 }  // namespace
@@ -61,14 +61,14 @@ Result<sdk::Ended> Service::stop_by_force() {
 }
 
 Status Service::kill_all() {
-  const Instant begun = boottime_now(), until = begun + kill_limit;
+  const Instant begun = boottime_now(), until = begun + final_kill_limit;
   outside_->look();  // as long as those run who can tell what is theirs
-  bool dead = tree_.kill_and_wait(kill_limit);
+  bool dead = tree_.kill_and_wait(final_kill_limit);
   // "stop" must not find a zombie and wait for it to end.
   while (dead && orphans_->tend(tree_, 0) > 0 && (dead = boottime_now() < until)) let_killed_end(begun);
-  std::string who = outside_->kill(kill_limit);
+  std::string who = outside_->kill(final_kill_limit);
   if (dead && who.empty()) return {};
-  for (const auto& process : tree_.processes()) who += (who.empty() ? "" : ", ") + describe(process);
+  for (const auto& process : tree_.processes()) append_item(who, ", ", describe(process));
   return fail(ErrorCode::busy,
               "processes of " + plan_->what + " were killed but do not end (they wait for a device): " + who);
 }

@@ -2,11 +2,9 @@
 
 #include <fcntl.h>
 #include <grp.h>
-#include <pwd.h>
 #include <sched.h>
 #include <signal.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -21,16 +19,10 @@
 
 #include "base/process/child.h"
 #include "base/process/process.h"
+#include "base/process/users.h"
 
 namespace holdfast::program {
 namespace {
-
-struct Account {
-  uid_t uid = 0;
-  gid_t gid = 0;
-  std::vector<gid_t> groups;
-  std::string name, home, shell;
-};
 
 // What systemd has set for the service alone: its folders, sockets and watchdog.
 bool is_for_the_service(std::string_view entry) {
@@ -39,28 +31,13 @@ bool is_for_the_service(std::string_view entry) {
       "NOTIFY_SOCKET",  "JOURNAL_STREAM",          "INVOCATION_ID",        "SYSTEMD_EXEC_PID",
       "MAINPID",        "RUNTIME_DIRECTORY",       "STATE_DIRECTORY",      "CACHE_DIRECTORY",
       "LOGS_DIRECTORY", "CONFIGURATION_DIRECTORY", "CREDENTIALS_DIRECTORY"};
-  return std::find(std::begin(names), std::end(names), name) != std::end(names) ||
-         name.starts_with("WATCHDOG_") || name.starts_with("LISTEN_") || name.starts_with("MEMORY_PRESSURE_");
-}
-
-Result<Account> look_up(const std::string& user) {
-  passwd entry{}, *found = nullptr;
-  std::vector<char> buffer(16384);
-  if (int e = getpwnam_r(user.c_str(), &entry, buffer.data(), buffer.size(), &found); found == nullptr)
-    return fail(ErrorCode::not_found, "there is no user '" + user + "' on this node", e);
-  Account out{entry.pw_uid, entry.pw_gid, std::vector<gid_t>(256)};
-  int count = static_cast<int>(out.groups.size());
-  getgrouplist(user.c_str(), entry.pw_gid, out.groups.data(), &count);
-  out.groups.resize(static_cast<size_t>(std::max(0, std::min(count, 256))));
-  out.name = entry.pw_name;
-  out.home = entry.pw_dir;
-  out.shell = entry.pw_shell;
-  return out;
+  return is_in(name, names) || name.starts_with("WATCHDOG_") || name.starts_with("LISTEN_") ||
+         name.starts_with("MEMORY_PRESSURE_");
 }
 
 // The environment of the child: the monitor's, who it is, then the settings, later entries replacing earlier
 // ones of that name.
-std::vector<std::string> merged_environment(const ProgramSettings& settings, const Account& account) {
+std::vector<std::string> merged_environment(const ProgramSettings& settings, const User& account) {
   std::vector<std::string> out;
   auto put = [&](const std::string& entry) {
     std::string name = entry.substr(0, entry.find('=') + 1);
@@ -84,8 +61,8 @@ struct Birth {
   char* const* argv;
   char* const* environment;
   const char* directory;
-  const Account* account;  // null: as the monitor
-  const char* host_name;   // null: the machine's
+  const User* account;    // null: as the monitor
+  const char* host_name;  // null: the machine's
   int output_fd;
   int ends[2];  // of a socket: the monitor's, the child's
   // What failed.
@@ -153,7 +130,7 @@ int become(Birth& birth) {
   if (birth.host_name != nullptr &&
       (unshare(CLONE_NEWUTS) != 0 || sethostname(birth.host_name, strlen(birth.host_name)) != 0))
     complain(birth, "cannot take the host name", birth.host_name);
-  if (const Account* account = birth.account;
+  if (const User* account = birth.account;
       account != nullptr &&
       (syscall(SYS_setgroups, account->groups.size(), account->groups.data()) != 0 ||
        syscall(SYS_setgid, account->gid) != 0 || syscall(SYS_setuid, account->uid) != 0))
@@ -168,9 +145,9 @@ int become(Birth& birth) {
 
 Result<pid_t> spawn(const ProgramSettings& settings, int output_fd,
                     const std::function<Status(pid_t)>& prepare) {
-  Account account{0, 0, {}, "root", "/root", "/bin/sh"};
+  User account{0, 0, {}, "root", "/root", "/bin/sh"};
   if (!settings.user.empty()) {
-    HOLDFAST_TRY(account, look_up(settings.user));
+    HOLDFAST_TRY(account, find_user(settings.user));
   }
   auto environment = merged_environment(settings, account);
   auto argv = c_strings(settings.argv), envp = c_strings(environment);

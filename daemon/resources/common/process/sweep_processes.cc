@@ -55,8 +55,7 @@ std::vector<ProcessSweep::Found> ProcessSweep::find_all() const {
       for (; range.first != range.second; ++range.first) out.push_back({*process, range.first->second});
     };
     take(by_leader.equal_range(process->group));
-    std::stringstream environment(by_mark.empty() ? "" : environment_of(pid));
-    for (std::string variable; std::getline(environment, variable, '\0');)
+    for (auto& variable : split(by_mark.empty() ? "" : environment_of(pid), '\0'))
       take(by_mark.equal_range(variable));
   }
   return out;

@@ -1,6 +1,5 @@
 #include "resources/common/systemd/unit.h"
 
-#include <algorithm>
 #include <filesystem>
 #include <string_view>
 
@@ -41,8 +40,7 @@ bool waits_for_the_service(const std::string& name) {
     if ((*of)["Job"].number == 0) continue;
     for (const auto& other : (*of)["Before"].list) {
       if (other == own) return true;
-      if (other != "shutdown.target" && std::find(later.begin(), later.end(), other) == later.end())
-        later.push_back(other);
+      if (other != "shutdown.target" && !is_in(other, later)) later.push_back(other);
     }
   }
   return false;

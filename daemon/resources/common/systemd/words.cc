@@ -3,7 +3,6 @@
 #include "base/text/shell_word.h"
 
 #include <string.h>
-#include <sys/wait.h>
 
 #include <map>
 
@@ -71,8 +70,7 @@ Status not_at_boot(const Unit& unit, const std::vector<std::string>& chain) {
                 "the unit " + unit.name +
                     " is enabled: it would start at every boot of this node, beside the cluster",
                 0, "systemctl disable " + shell_word(unit.name));
-  std::string by;
-  for (const auto& name : chain) by += (by.empty() ? "" : ", which is started by ") + name;
+  std::string by = join(chain, ", which is started by ");
   return fail(ErrorCode::conflict,
               "the unit " + unit.name +
                   " would start at every boot of this node, beside the cluster: it is started by " + by,

@@ -19,8 +19,7 @@ constexpr const char* search_path = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/u
 constexpr const char* of_the_system[] = {"/usr/", "/bin/", "/sbin/", "/lib/", "/etc/", "/opt/"};
 
 bool is_in_path(const std::string& program) {
-  std::istringstream folders(search_path);
-  for (std::string folder; std::getline(folders, folder, ':');)
+  for (auto& folder : split(search_path, ':'))
     if (access((folder + "/" + program).c_str(), X_OK) == 0) return true;
   return false;
 }

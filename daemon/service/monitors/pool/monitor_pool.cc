@@ -7,19 +7,11 @@ namespace {
 
 // Names of resources and types may have any character but a slash, and 64 bytes.
 std::string folder_name(const std::string& monitor) {
-  static constexpr char digits[] = "0123456789abcdef";
   std::string out;
-  for (char c : monitor) {
-    const auto byte = static_cast<unsigned char>(c);
-    const bool plain =
-        (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '_';
-    if (plain)
-      out += c;
-    else if (c == '/')
-      out += '.';
-    else
-      (out += '%') += {digits[byte >> 4], digits[byte & 15]};
-  }
+  for (const char c : monitor)
+    out += is_alphanumeric({&c, 1}, "-_") ? std::string(1, c)
+           : c == '/'                     ? "."
+                                          : fmt::format("%{:02x}", static_cast<uint8_t>(c));
   return out;
 }
 

@@ -29,7 +29,7 @@ TEST(Datagram, MatchesTheExampleInTheDocument) {
   SealKey seal(key, 0x11223344, true);
   std::string bytes;
   seal.seal(sample(), "hello", bytes);
-  EXPECT_EQ(pki::to_hex(as_u8(bytes), bytes.size()),
+  EXPECT_EQ(to_hex(as_u8(bytes), bytes.size()),
             "48466862"
             "01"
             "01"
