@@ -40,7 +40,8 @@ Status advertise(const Interface& interface, const Address& address) {
   int error = errno;
   close(fd);
   if (!sent)
-    return fail(ErrorCode::io, "cannot advertise " + address.to_string() + " on " + interface.name, error);
+    return fail(ErrorCode::io, fmt::format("cannot advertise {} on {}", address.to_string(), interface.name),
+                error);
   return {};
 }
 

@@ -86,7 +86,7 @@ Result<std::string> udp_frame(const NextHop& hop, const Endpoint& from, const En
   const bool v4 = to.address.family == AF_INET;
   if (from.address.family != to.address.family)
     return fail(ErrorCode::invalid_argument,
-                from.address.to_string() + " cannot send to " + to.address.to_string());
+                fmt::format("{} cannot send to {}", from.address.to_string(), to.address.to_string()));
   const std::string datagram = udp(from, to, payload);
   std::string frame(reinterpret_cast<const char*>(hop.mac.data()), hop.mac.size());
   frame.append(reinterpret_cast<const char*>(hop.interface.mac.data()), hop.interface.mac.size());
@@ -95,8 +95,7 @@ Result<std::string> udp_frame(const NextHop& hop, const Endpoint& from, const En
               : ipv6_header(from.address, to.address, datagram.size());
   frame += datagram;
   if (frame.size() > ETH_FRAME_LEN)
-    return fail(ErrorCode::invalid_argument,
-                "a frame of " + std::to_string(frame.size()) + " bytes is too long");
+    return fail(ErrorCode::invalid_argument, fmt::format("a frame of {} bytes is too long", frame.size()));
   return frame;
 }
 

@@ -48,7 +48,7 @@ Status admit_packets(const std::string& macvlan) {
 }
 
 Result<Interface> make_macvlan(const Interface& parent, const std::string& name, const Mac& mac) {
-  const std::string what = "cannot make interface " + name + " on " + parent.name;
+  const std::string what = fmt::format("cannot make interface {} on {}", name, parent.name);
   HOLDFAST_CHECK(set_at_least("ipv4/conf/" + parent.name + "/arp_ignore", 1));
   HOLDFAST_CHECK(set_at_least("ipv4/conf/" + parent.name + "/arp_announce", 2));
   HOLDFAST_TRY(auto socket, connect());
@@ -75,8 +75,8 @@ Status delete_macvlan(const std::string& name, const std::string& mac) {
   if (!there) return fail(there.error());
   if (to_text(there->mac) != mac)
     return fail(ErrorCode::already_exists,
-                "there is an interface " + name + " already, with the MAC " + to_text(there->mac), 0,
-                "choose another name for OwnInterface");
+                fmt::format("there is an interface {} already, with the MAC {}", name, to_text(there->mac)),
+                0, "choose another name for OwnInterface");
   HOLDFAST_TRY(auto socket, connect());
   Owned<rtnl_link> link(rtnl_link_alloc());
   if (!link) return fail(ErrorCode::internal, "no memory for a netlink message");

@@ -121,7 +121,8 @@ Result<NextHop> next_hop(const Address& to) {
       rtnl_neigh_get(cache.get(), out.interface.index, gateway != nullptr ? gateway : target.get()));
   nl_addr* mac = neighbour ? rtnl_neigh_get_lladdr(neighbour.get()) : nullptr;
   if (mac == nullptr || nl_addr_get_len(mac) != out.mac.size())
-    return fail(ErrorCode::not_found, to.to_string() + " has no neighbour entry on " + out.interface.name);
+    return fail(ErrorCode::not_found,
+                fmt::format("{} has no neighbour entry on {}", to.to_string(), out.interface.name));
   memcpy(out.mac.data(), nl_addr_get_binary_addr(mac), out.mac.size());
   return out;
 }
@@ -168,8 +169,10 @@ Result<Interface> find_interface_of_subnet(const Address& address, unsigned pref
   for (const auto& item : all)
     if (item.address != address && item.prefix == prefix && item.address.same_subnet(address, prefix))
       return get_link(item.interface, nullptr);
-  return fail(ErrorCode::not_found, "no interface has an address in the subnet of " + address.to_string() +
-                                        "/" + std::to_string(prefix) + " (name one in the property Network)");
+  return fail(
+      ErrorCode::not_found,
+      fmt::format("no interface has an address in the subnet of {}/{} (name one in the property Network)",
+                  address.to_string(), prefix));
 }
 
 Result<Renewal> Renewal::make(const Interface& interface, const Address& address, unsigned prefix,
@@ -179,7 +182,7 @@ Result<Renewal> Renewal::make(const Interface& interface, const Address& address
   rtnl_addr_set_preferred_lifetime(entry.get(), as_source ? valid_s : 0);
   if (address.family == AF_INET6) rtnl_addr_set_flags(entry.get(), no_dad);
   Renewal out;
-  out.failure_ = "cannot put address " + address.to_string() + " on " + interface.name;
+  out.failure_ = fmt::format("cannot put address {} on {}", address.to_string(), interface.name);
   nl_msg* raw = nullptr;
   if (int e = rtnl_addr_build_add_request(entry.get(), NLM_F_REQUEST | NLM_F_REPLACE, &raw); e < 0)
     return failed(out.failure_, e);
@@ -210,7 +213,7 @@ Status delete_address(const std::string& name, const Address& address, unsigned 
   HOLDFAST_TRY(auto entry, make(interface->index, address, prefix));
   int e = rtnl_addr_delete(socket.get(), entry.get(), 0);
   if (e < 0 && -e != NLE_NOADDR && -e != NLE_OBJ_NOTFOUND)
-    return failed("cannot delete address " + address.to_string() + " from " + name, e);
+    return failed(fmt::format("cannot delete address {} from {}", address.to_string(), name), e);
   return {};
 }
 

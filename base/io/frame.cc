@@ -9,8 +9,8 @@ namespace {
 Result<size_t> checked_length(std::string_view prefix, size_t limit) {
   const size_t length = frame_length(prefix);
   if (length <= limit) return length;
-  return fail(ErrorCode::corrupt, "Cannot read a message of " + std::to_string(length) +
-                                      " bytes: the limit is " + std::to_string(limit));
+  return fail(ErrorCode::corrupt,
+              fmt::format("Cannot read a message of {} bytes: the limit is {}", length, limit));
 }
 
 }  // namespace

@@ -112,10 +112,10 @@ bool kill_helper(pid_t pid) {
 tl::unexpected<Error> not_ended(Waited how, pid_t pid, Duration limit, const std::string& what) {
   bool cancelled = how == Waited::cancelled;
   std::string text =
-      what + (cancelled ? " was cancelled" : " did not end within " + std::to_string(limit.ms()) + " ms");
+      what + (cancelled ? " was cancelled" : fmt::format(" did not end within {} ms", limit.ms()));
   if (!kill_helper(pid)) {
     ++left_behind;
-    text += "; its helper, pid " + std::to_string(pid) + ", hangs in the kernel and is left behind";
+    text += fmt::format("; its helper, pid {}, hangs in the kernel and is left behind", pid);
   }
   return fail(cancelled ? ErrorCode::cancelled : ErrorCode::timeout, text);
 }
@@ -126,7 +126,7 @@ Result<int> await_helper(pid_t pid, Duration limit, const std::string& what, con
     return not_ended(how, pid, limit, what);
   if (!WIFEXITED(status))
     return fail(ErrorCode::internal,
-                "the helper for " + what + " was killed by signal " + std::to_string(WTERMSIG(status)));
+                fmt::format("the helper for {} was killed by signal {}", what, WTERMSIG(status)));
   return WEXITSTATUS(status);
 }
 

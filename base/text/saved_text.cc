@@ -63,8 +63,8 @@ Result<std::string> text_of(std::string bytes, const std::string& file) {
   if (readable == bytes) return bytes;
   const auto wrong = std::mismatch(bytes.begin(), bytes.end(), readable.begin()).first;
   return fail(ErrorCode::invalid_argument,
-              file + ":" + std::to_string(1 + std::count(bytes.begin(), wrong, '\n')) + ": this is no UTF-8",
-              0, "save the file as UTF-8");
+              fmt::format("{}:{}: this is no UTF-8", file, 1 + std::count(bytes.begin(), wrong, '\n')), 0,
+              "save the file as UTF-8");
 }
 
 Error json_trouble(const std::string& text, const std::string& file) {

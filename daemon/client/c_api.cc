@@ -160,7 +160,7 @@ holdfast_value* holdfast_get(holdfast_client* client, const char* key, const cha
     return out;
   }
   refuse(error, {ErrorCode::not_found, 0,
-                 "'" + std::string(key) + "' has no value '" + name + "' that this user may read", ""});
+                 fmt::format("'{}' has no value '{}' that this user may read", std::string(key), name), ""});
   return nullptr;
 }
 

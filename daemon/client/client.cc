@@ -68,7 +68,8 @@ struct Client::Connection {
         remote ? remote->write(make_frame(payload), deadline) : holdfast::send_frame(fd, payload, deadline);
     if (sent) return {};
     drop();
-    return fail(sent.error().code, "Cannot send a request to the " + service() + ": " + sent.error().text());
+    return fail(sent.error().code,
+                fmt::format("Cannot send a request to the {}: {}", service(), sent.error().text()));
   }
 
   // On timeout what was received so far is kept.

@@ -26,8 +26,8 @@ bool in_cluster(const api::Status& status) {
 }
 
 std::string part_of(const api::Status& status) {
-  return "it is not in the cluster (" + status.phase() +
-         (status.phase_reason().empty() ? "" : ": " + status.phase_reason()) + ")";
+  return fmt::format("it is not in the cluster ({}{})", status.phase(),
+                     status.phase_reason().empty() ? "" : ": " + status.phase_reason());
 }
 
 Result<Client> connect_at(const std::string& address, const NodeConfig& config, const std::string& name,
@@ -38,7 +38,7 @@ Result<Client> connect_at(const std::string& address, const NodeConfig& config, 
   HOLDFAST_TRY(const auto there, connection.identity(credentials.authority_pem));
   if (there.cluster_id != config.cluster_id || there.node_name != name)
     return fail(ErrorCode::permission,
-                "node " + there.node_name + " answers at " + address + ", the address of node " + name);
+                fmt::format("node {} answers at {}, the address of node {}", there.node_name, address, name));
   Client client = Client::over(std::move(connection), name, program);
   // In TLS 1.3 only the first answer tells whether the certificate of this node was good enough.
   HOLDFAST_TRY(*status, client.brief_status(deadline - boottime_now()));
@@ -83,7 +83,7 @@ Result<Client> connect_node(const NodeConfig& config, const std::string& name, D
     auto client = connect_peer(peer, config, credentials, end, program, &status);
     if (client) return client;
     Error error = client.error();
-    error.message = "cannot ask node '" + name + "': " + error.message;
+    error.message = fmt::format("cannot ask node '{}': {}", name, error.message);
     return fail(error);
   }
   return fail(ErrorCode::not_found, "there is no node '" + name + "'", 0, "this node knows " + known);

@@ -36,8 +36,9 @@ class Reader {
       std::string like = nearest_word(name, known), all;
       for (const auto& k : known) append_item(all, ", ", k);
       std::string what = section.empty() ? "unknown section or option '" + name + "'"
-                                         : "unknown option '" + name + "' in [" + section + "]";
-      reject(&value, what, like.empty() ? "known: " + all : "did you mean '" + like + "'? known: " + all);
+                                         : fmt::format("unknown option '{}' in [{}]", name, section);
+      reject(&value, what,
+             like.empty() ? "known: " + all : fmt::format("did you mean '{}'? known: {}", like, all));
     }
   }
 
@@ -48,8 +49,7 @@ class Reader {
         reject(nullptr, std::string("section [") + name + "] is missing", "see packaging/holdfast.toml");
       return nullptr;
     }
-    if (!node->is_table())
-      reject(node, std::string("'") + name + "' must be a section, written [" + name + "]");
+    if (!node->is_table()) reject(node, fmt::format("'{}' must be a section, written [{}]", name, name));
     return node->as_table();
   }
 
@@ -59,13 +59,12 @@ class Reader {
     if (!node) return out;
     const toml::array* array = node->as_array();
     if (!array) {
-      reject(node,
-             std::string("'") + name + "' may be there several times, so it is written [[" + name + "]]");
+      reject(node, fmt::format("'{}' may be there several times, so it is written [[{}]]", name, name));
       return out;
     }
     for (auto&& item : *array) {
       if (!item.is_table())
-        reject(&item, std::string("'") + name + "' must be sections, written [[" + name + "]]");
+        reject(&item, fmt::format("'{}' must be sections, written [[{}]]", name, name));
       else
         out.push_back(item.as_table());
     }
@@ -95,8 +94,7 @@ class Reader {
       return fallback;
     }
     if (!node->is_integer() || **node->as_integer() < low || **node->as_integer() > high) {
-      reject(node, std::string("'") + name + "' must be a number from " + std::to_string(low) + " to " +
-                       std::to_string(high));
+      reject(node, fmt::format("'{}' must be a number from {} to {}", name, low, high));
       return fallback;
     }
     return **node->as_integer();
@@ -113,8 +111,8 @@ class Reader {
       given = 0;
     if (given >= static_cast<uint64_t>(low) && given <= static_cast<uint64_t>(high))
       return static_cast<int64_t>(given);
-    reject(node, std::string("'") + name + "' must be a time from " + std::to_string(low) + " to " +
-                     std::to_string(high) + " seconds, such as 60 or \"2m\"");
+    reject(node,
+           fmt::format("'{}' must be a time from {} to {} seconds, such as 60 or \"2m\"", name, low, high));
     return fallback;
   }
 
@@ -147,7 +145,7 @@ class Reader {
   }
   void absolute(const toml::table& table, const char* name, const std::string& path) {
     if (path.empty() || path[0] != '/')
-      reject(table.get(name), std::string("'") + name + "' must be an absolute path, not '" + path + "'");
+      reject(table.get(name), fmt::format("'{}' must be an absolute path, not '{}'", name, path));
   }
   void address(const toml::node* at, const std::string& value) {
     if (auto ok = check_ip_address(value); !ok) take(ok.error(), at, "");
@@ -204,7 +202,7 @@ void read_networks(Reader& r, const toml::table& root, NodeConfig& c) {
   if (c.networks.empty())
     r.reject(nullptr, "no [[network]]", "give one to eight networks with this node's address on each");
   if (c.networks.size() > networks_max)
-    r.reject(root.get("network"), std::to_string(c.networks.size()) + " networks, at most 8 are supported");
+    r.reject(root.get("network"), fmt::format("{} networks, at most 8 are supported", c.networks.size()));
 }
 
 void read_peers(Reader& r, const toml::table& root, NodeConfig& c) {
@@ -221,12 +219,12 @@ void read_peers(Reader& r, const toml::table& root, NodeConfig& c) {
     for (const auto& a : p.addresses) r.address(t->get("addresses"), a);
     if (p.addresses.size() != c.networks.size())
       r.reject(t->get("addresses"),
-               "peer '" + p.name + "' has " + std::to_string(p.addresses.size()) +
-                   " addresses, but there are " + std::to_string(c.networks.size()) + " networks",
+               fmt::format("peer '{}' has {} addresses, but there are {} networks", p.name,
+                           p.addresses.size(), c.networks.size()),
                "give one address for each [[network]], in the same order");
     if (!names.insert(p.name).second) r.reject(t->get("name"), "node name '" + p.name + "' is there twice");
     if (!ids.insert(p.node.value).second)
-      r.reject(t->get("id"), "node id " + std::to_string(p.node.value) + " is there twice");
+      r.reject(t->get("id"), fmt::format("node id {} is there twice", p.node.value));
     c.peers.push_back(std::move(p));
   }
 }

@@ -48,8 +48,8 @@ std::string with_quorum(const std::string& text, const NodeConfig::Quorum& quoru
       inside = opens_section(line, "quorum");
       out += line + "\n";
       if (!inside) continue;
-      out += "kind = " + toml_text::quoted(quorum.kind) + "\ndevice = " + toml_text::quoted(quorum.device) +
-             "\n";
+      out += fmt::format("kind = {}\ndevice = {}\n", toml_text::quoted(quorum.kind),
+                         toml_text::quoted(quorum.device));
       if (!quorum.initiator_name.empty())
         out += "initiator_name = " + toml_text::quoted(quorum.initiator_name) + "\n";
       continue;

@@ -85,9 +85,8 @@ class Writer {
       send_entry(fields);
       state->waiting -= bytes;
       if (const uint64_t dropped = state->dropped.exchange(0); dropped > 0)
-        send_entry(
-            message(static_cast<int>(Priority::warning),
-                    std::to_string(dropped) + " lines are missing here: the journal did not take them"));
+        send_entry(message(static_cast<int>(Priority::warning),
+                           fmt::format("{} lines are missing here: the journal did not take them", dropped)));
     });
   }
   // The last words.

@@ -108,7 +108,7 @@ int main(int argc, char** argv) {
   parameters.sched_priority = 20;
   if (sched_setscheduler(0, SCHED_RR | SCHED_RESET_ON_FORK, &parameters) != 0)
     log(Priority::warning, std::string("no real-time priority: ") + strerror(errno) + ", ignoring");
-  log(Priority::notice, "holdfastd " + version_text() + " on node " + config->node_name);
+  log(Priority::notice, fmt::format("holdfastd {} on node {}", version_text(), config->node_name));
   run_service(std::move(*config), path);
   return 0;
 }

@@ -112,7 +112,7 @@ void MainLoop::wait_for_events() {
   if (fds[3].revents != 0) {
     signalfd_siginfo info;
     if (read(signal_fd_, &info, sizeof info) == sizeof info)
-      end(exit_signal, "The monitor was told to end by signal " + std::to_string(info.ssi_signo) + ".", now);
+      end(exit_signal, fmt::format("The monitor was told to end by signal {}.", info.ssi_signo), now);
   }
   if (fds[5].revents != 0)
     for (const auto& resource : events_.fired()) monitor_->event_fired(resource, now);
@@ -218,7 +218,7 @@ Status MainLoop::take_state_dir(const std::string& directory) {
   state_dir_ = directory;
   const std::string lock = directory + "/monitor.lock";
   lock_fd_ = open(lock.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-  if (lock_fd_ < 0) return fail(ErrorCode::io, "Cannot open " + lock + ": " + strerror(errno) + ".");
+  if (lock_fd_ < 0) return fail(ErrorCode::io, fmt::format("Cannot open {}: {}.", lock, strerror(errno)));
   if (flock(lock_fd_, LOCK_EX | LOCK_NB) != 0)
     return fail(ErrorCode::busy,
                 "Another monitor still holds " + lock + ": wait until it has ended its resources.");

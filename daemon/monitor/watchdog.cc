@@ -29,9 +29,9 @@ Result<std::unique_ptr<Watchdog>> Watchdog::arm(const std::string& device, Durat
   }
   made->interval_ = Duration::seconds(std::clamp(seconds, 1, wanted)) / 5;
   if (seconds > wanted)
-    made->remark_ = "the watchdog " + device + " resets this machine after " + std::to_string(seconds) +
-                    " s, not after " + std::to_string(wanted) +
-                    ": say so in [watchdog], timeout = " + std::to_string(seconds);
+    made->remark_ = fmt::format(
+        "the watchdog {} resets this machine after {} s, not after {}: say so in [watchdog], timeout = {}",
+        device, seconds, wanted, seconds);
   return made;
 }
 

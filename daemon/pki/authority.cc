@@ -68,7 +68,7 @@ X509Ptr make_certificate(EVP_PKEY* public_key, X509_NAME* issuer, Duration life)
 Result<std::string> sign_node(const KeyPair& authority, EVP_PKEY* public_key, const std::string& node_name,
                               NodeId node, const std::string& cluster_id, Duration life) {
   if (node.value < 1 || node.value > nodes_max)
-    return fail(ErrorCode::invalid_argument, "node id " + std::to_string(node.value) + " is not in 1..64");
+    return fail(ErrorCode::invalid_argument, fmt::format("node id {} is not in 1..64", node.value));
   if (node_name.empty() || node_name.size() > 64 || cluster_id.empty() || cluster_id.size() > 64)
     return fail(ErrorCode::invalid_argument, "node name and cluster id must have 1 to 64 characters");
   X509Ptr issuer = parse_certificate(authority.certificate_pem);

@@ -21,7 +21,7 @@ Status check_server(const TlsClient& server, const Token& token) {
   HOLDFAST_TRY(NodeIdentity identity, server.identity(authority));
   if (identity.cluster_id != token.cluster_id)
     return fail(ErrorCode::permission,
-                server.address() + " is a node of another cluster, " + identity.cluster_id);
+                fmt::format("{} is a node of another cluster, {}", server.address(), identity.cluster_id));
   return {};
 }
 

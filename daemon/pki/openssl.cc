@@ -73,7 +73,7 @@ std::string openssl_error() {
   ERR_clear_error();
   if (code == 0) return "unknown OpenSSL error";
   const char* reason = ERR_reason_error_string(code);
-  return reason ? reason : "OpenSSL error " + std::to_string(code);
+  return reason ? reason : fmt::format("OpenSSL error {}", code);
 }
 
 }  // namespace holdfast::pki

@@ -75,7 +75,7 @@ Result<BoxKeys> BoxKeys::parse(const std::string& text) {
     if (line.size() != key_digits ||
         !std::all_of(line.begin(), line.end(), [](unsigned char c) { return isxdigit(c); }))
       return fail(ErrorCode::invalid_argument,
-                  "line " + std::to_string(number) + " is no key: a key has 64 hex digits", 0,
+                  fmt::format("line {} is no key: a key has 64 hex digits", number), 0,
                   "'openssl rand -hex 32' makes one");
     // Each use has a key of its own.
     const std::string secret = from_hex(line);
@@ -113,8 +113,8 @@ Result<std::string> BoxKeys::open(const std::string& box) const {
   if (box.size() < box_overhead_bytes || box.size() > content_bytes_max + box_overhead_bytes)
     return fail(ErrorCode::corrupt, "the sealed box is not whole");
   if (const uint64_t version = get_le(as_u8(box) + 8, 2); version != format_version)
-    return fail(ErrorCode::version, "it is sealed in format " + std::to_string(version) +
-                                        ", this release reads " + std::to_string(format_version));
+    return fail(ErrorCode::version,
+                fmt::format("it is sealed in format {}, this release reads {}", version, format_version));
   const std::string name = box_key_name(box);
   const auto key =
       std::find_if(keys_.begin(), keys_.end(), [&](const Key& candidate) { return candidate.name == name; });
@@ -122,8 +122,8 @@ Result<std::string> BoxKeys::open(const std::string& box) const {
     std::string known;
     for (const auto& one : keys_) append_item(known, ", ", one.name);
     return fail(ErrorCode::not_found,
-                "it is sealed with key " + name + ", and " +
-                    (known.empty() ? "there is no key here" : "the keys here are others: " + known));
+                fmt::format("it is sealed with key {}, and {}", name,
+                            known.empty() ? "there is no key here" : "the keys here are others: " + known));
   }
   std::string out(box.size() - box_overhead_bytes, '\0');
   std::string tag = box.substr(box.size() - tag_bytes);

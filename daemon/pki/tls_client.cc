@@ -123,7 +123,7 @@ struct TlsClient::Connection {
     hints.ai_socktype = SOCK_STREAM;
     addrinfo* list = nullptr;
     if (int error = getaddrinfo(host.c_str(), port.c_str(), &hints, &list); error != 0)
-      return fail(ErrorCode::unreachable, "cannot resolve " + host + ": " + gai_strerror(error));
+      return fail(ErrorCode::unreachable, fmt::format("cannot resolve {}: {}", host, gai_strerror(error)));
     Status status = fail(ErrorCode::unreachable, "cannot resolve " + host);
     for (addrinfo* entry = list; entry && !status; entry = entry->ai_next)
       status = connect_one(*entry, deadline);
@@ -138,7 +138,7 @@ struct TlsClient::Connection {
     if (reason == SSL_ERROR_WANT_WRITE) return wait(POLLOUT, deadline);
     if (reason != SSL_ERROR_SSL)
       return fail(ErrorCode::connection_lost,
-                  std::string(what) + " " + address + " failed: it closed the connection");
+                  fmt::format("{} {} failed: it closed the connection", std::string(what), address));
     if (ERR_GET_REASON(ERR_peek_error()) == SSL_R_TLSV1_ALERT_NO_APPLICATION_PROTOCOL) {
       ERR_clear_error();
       return fail(ErrorCode::version, address + " runs an older release, which does not know this", 0,

@@ -98,7 +98,7 @@ void PeerNetwork::on_peer_disconnected(NodeId peer, const std::string& why) {
   runtime_.deliver(core::PeerDisconnected{peer, why});
 }
 void PeerNetwork::on_peer_refused(const std::string& who, const std::string& why) {
-  log(Priority::warning, "connection of " + who + " refused: " + why);
+  log(Priority::warning, fmt::format("connection of {} refused: {}", who, why));
 }
 void PeerNetwork::on_network_state(int network, bool up) {
   runtime_.deliver(core::NetworkChanged{network, up});
@@ -117,7 +117,7 @@ void PeerNetwork::send_message(NodeId to, uint64_t epoch, const std::string& pay
   // A message that cannot be queued is one to a peer that is gone or far behind: the acknowledgement's
   // deadline removes it.
   if (!transport_.send_message(to, epoch, payload))
-    log(Priority::debug, "a message to node " + std::to_string(to.value) + " was not taken");
+    log(Priority::debug, fmt::format("a message to node {} was not taken", to.value));
 }
 
 }  // namespace holdfast

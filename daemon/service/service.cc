@@ -22,8 +22,8 @@ class Service final : private Supervisor::Host {
     if (const Duration pause = pause_after_crashes(starts, now()); pause.ns == 0)
       supervisor_.start();
     else
-      supervisor_.start_after(pause, "the service crashed again and again: it joins in " +
-                                         std::to_string(pause.ms() / 1000) + " s");
+      supervisor_.start_after(
+          pause, fmt::format("the service crashed again and again: it joins in {} s", pause.ms() / 1000));
     report_to_systemd();
     io_.run();
     forget_crashes(starts);

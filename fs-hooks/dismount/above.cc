@@ -65,7 +65,7 @@ std::string Above::text() const {
     case Kind::overlay:
       return "overlay on " + name;
     case Kind::exported:
-      return "NFS export of " + name + " to " + client;
+      return fmt::format("NFS export of {} to {}", name, client);
   }
   return name;
 }

@@ -161,7 +161,7 @@ std::string end_above(dev_t device, const std::vector<Above>& all, DismountSetti
     const bool swap = above.kind == Above::Kind::swap;
     if (!swap)  // whether it worked shows when the rest is unmounted
       if (auto ended = dismount(above.device, settings); ended && !ended->text.empty())
-        add_sentence(said, "Of the " + above.text() + ": " + ended->text);
+        add_sentence(said, fmt::format("Of the {}: {}", above.text(), ended->text));
     if (above.kind == Above::Kind::overlay) continue;
     const Place place(device);
     const auto error =
@@ -253,8 +253,9 @@ Result<DismountOutcome> dismount(dev_t device, const DismountSettings& settings)
     if (!detached && !(stopped && detached.error().code == ErrorCode::busy)) return fail(detached.error());
     outcome.detached = true;
     add_sentence(
-        said, "It was detached while still in use (" + (names.empty() ? done.error().text() : names) + ")" +
-                  (outcome.shut_down ? ", and is shut down: nothing is written to it any more." : "."));
+        said,
+        fmt::format("It was detached while still in use ({}){}", names.empty() ? done.error().text() : names,
+                    outcome.shut_down ? ", and is shut down: nothing is written to it any more." : "."));
     outcome.text = said;
     return outcome;
   }
@@ -275,8 +276,8 @@ Status dismount_at_once(dev_t device, Duration limit) {
   settings.detach = true;
   HOLDFAST_TRY(auto outcome, dismount(device, settings));
   if (outcome.shut_down || wait_until_gone(device, Duration::seconds(1))) return {};
-  return fail(ErrorCode::busy, "the file system on device " + device_number_text(device) +
-                                   " is still active. " + outcome.text);
+  return fail(ErrorCode::busy, fmt::format("the file system on device {} is still active. {}",
+                                           device_number_text(device), outcome.text));
 }
 
 }  // namespace holdfast::fs

@@ -105,7 +105,7 @@ std::string describe(const std::vector<Holder>& holders, size_t most) {
                 std::string("pid ") + std::to_string(h.process.pid) + " (" + h.process.command +
                     (h.unit.empty() ? "" : " of " + h.unit) + ": " + h.how + ")");
   }
-  if (holders.size() > most) out += " and " + std::to_string(holders.size() - most) + " more";
+  if (holders.size() > most) out += fmt::format(" and {} more", holders.size() - most);
   return out;
 }
 

@@ -58,7 +58,7 @@ Result<int> from_user_space(pid_t pid, dev_t device, Duration limit, const std::
 }  // namespace
 
 Result<Taken> take_files(pid_t pid, dev_t device, Duration limit) {
-  const std::string what = "taking the files of pid " + std::to_string(pid);
+  const std::string what = fmt::format("taking the files of pid {}", pid);
   Taken taken;
   auto error = by_the_module(pid, device, limit, what, &taken);
   if (error && (*error == ENOSYS || *error == ENOTTY))
@@ -71,13 +71,11 @@ Result<Taken> take_files(pid_t pid, dev_t device, Duration limit) {
     case ENOSYS:
     case EPERM:
       return fail(ErrorCode::unsupported,
-                  "the files of pid " + std::to_string(pid) + " cannot be taken: there is no kernel module",
-                  *error);
+                  fmt::format("the files of pid {} cannot be taken: there is no kernel module", pid), *error);
     case EBUSY:
-      return fail(ErrorCode::busy,
-                  "pid " + std::to_string(pid) + " cannot be stopped: it hangs in the kernel");
+      return fail(ErrorCode::busy, fmt::format("pid {} cannot be stopped: it hangs in the kernel", pid));
     case ETIMEDOUT:
-      return fail(ErrorCode::timeout, "pid " + std::to_string(pid) + " does not come to rest");
+      return fail(ErrorCode::timeout, fmt::format("pid {} does not come to rest", pid));
     default:
       return fail(ErrorCode::io, what, *error);
   }

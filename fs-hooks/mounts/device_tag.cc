@@ -40,7 +40,8 @@ Result<std::string> find_tagged_device(const std::string& text, const std::strin
       if (found == name || (!tag.letters_matter && strcasecmp(found.c_str(), name.c_str()) == 0))
         return link.string();
     }
-    return fail(ErrorCode::not_found, "no device of this node has " + std::string(tag.name) + "=" + value, 0,
+    return fail(ErrorCode::not_found,
+                fmt::format("no device of this node has {}={}", std::string(tag.name), value), 0,
                 "'lsblk -o NAME,UUID,LABEL' lists them");
   }
   return text;

@@ -30,7 +30,7 @@ std::vector<ForeignMount> mounts_everywhere(dev_t device) {
 // Calls `call` with a descriptor that belongs to the device. `call` returns 0, or -1 and sets errno.
 Status call_on_file_system(dev_t device, const std::string& verb, int (*call)(int), Duration limit,
                            const GoOn& go_on) {
-  const std::string action = verb + " the file system on device " + device_number_text(device);
+  const std::string action = fmt::format("{} the file system on device {}", verb, device_number_text(device));
   for (const auto& found : mounts_everywhere(device)) {
     const std::string path =
         (found.pid == 0 ? "" : "/proc/" + std::to_string(found.pid) + "/root") + found.mount.mount_point;
@@ -62,7 +62,7 @@ Status detach_covers(pid_t pid, const Mount& covered, Duration limit) {
 Status unmount(pid_t pid, const Mount& mount, int flags, Duration limit, const GoOn& go_on) {
   const std::string space = "/proc/" + std::to_string(pid) + "/ns/mnt";
   const std::string name =
-      mount.mount_point + (pid == 0 ? "" : " in the mount namespace of pid " + std::to_string(pid));
+      mount.mount_point + (pid == 0 ? "" : fmt::format(" in the mount namespace of pid {}", pid));
   const auto verified_unmount = [&] {
     if (pid != 0) {
       const int fd = open(space.c_str(), O_RDONLY);

@@ -138,10 +138,10 @@ Status keep_exported(const Export& exported, const std::string& options, const s
   if (escaped(mounted) != mounted || mounted.find(',') != std::string::npos) return {};
   std::error_code error;
   for (const char* made : {folder, targets}) files::create_directories(made, error);
-  HOLDFAST_CHECK(replace(target_of(exported), "# While this node has it; made by Holdfast.\n" +
-                                                  escaped(exported.path) + " " + exported.client + "(" +
-                                                  options + (mounted.empty() ? "" : ",mp=" + mounted) +
-                                                  ")\n"));
+  HOLDFAST_CHECK(replace(
+      target_of(exported),
+      fmt::format("# While this node has it; made by Holdfast.\n{} {}({}{})\n", escaped(exported.path),
+                  exported.client, options, mounted.empty() ? "" : ",mp=" + mounted)));
   return replace_link(link_of(exported), target_of(exported));
 }
 

@@ -59,11 +59,11 @@ Status check_holders(const std::string& sys, const std::string& name, const std:
     if (gates::is_gate_name(mapped)) continue;
     if (uuid.starts_with("LVM-"))
       return fail(ErrorCode::foreign,
-                  "LVM volume " + mapped + " on disk /dev/" + name + " is active on this node", 0,
+                  fmt::format("LVM volume {} on disk /dev/{} is active on this node", mapped, name), 0,
                   "'vgchange --activate n GROUP' ends that, 'vgchange --setautoactivation n GROUP' keeps it "
                   "from coming back "
                   "at boot");
-    return fail(ErrorCode::foreign, "disk /dev/" + name + " is used by " + device + " on this node", 0,
+    return fail(ErrorCode::foreign, fmt::format("disk /dev/{} is used by {} on this node", name, device), 0,
                 "exclude it from LVM and MD");
   }
   return {};

@@ -76,7 +76,7 @@ Result<std::string> identity_behind(const std::string& name, const std::string& 
     if (gates::is_part_name(mapped) || uuid.starts_with("part"))
       return no_disk("'" + text + "' is a partition, not a disk");
     if (!uuid.starts_with("mpath-") && !gates::is_gate_name(mapped))
-      return no_disk("'" + text + "' is the volume " + mapped + ", not a disk");
+      return no_disk(fmt::format("'{}' is the volume {}, not a disk", text, mapped));
     // Any of the paths will do.
     for (const auto& path : files::directory_iterator(block + "/slaves", ignored))
       return identity_behind(path.path().filename(), text, sys);
@@ -119,7 +119,7 @@ Result<std::string> identify(const std::string& text, const std::string& sys, co
   // Elsewhere a look at a link may hang, as on a network file system.
   const bool below_dev = files::path(text).lexically_normal().string().starts_with(dev + "/");
   if (text.find('/') != std::string::npos && !below_dev)
-    return fail(ErrorCode::invalid_argument, "'" + text + "' is no path below " + dev);
+    return fail(ErrorCode::invalid_argument, fmt::format("'{}' is no path below {}", text, dev));
   if (const std::string name = kernel_name(text, sys, dev); !name.empty())
     return identity_behind(name, text, sys);
   if (auto identity = spelled_otherwise(files::path(text).filename()); !identity.empty()) return identity;

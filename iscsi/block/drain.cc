@@ -58,7 +58,7 @@ Status check_no_writer(const BlockNames& stack) {
       // Monitors open the disk only for reservation commands.
       if (std::filesystem::read_symlink(directory + "../exe", gone) == own_program) break;
       if (const auto process = read_process(pid))
-        return fail(ErrorCode::busy, describe(*process) + " has " + target + " open for writing");
+        return fail(ErrorCode::busy, fmt::format("{} has {} open for writing", describe(*process), target));
     }
   }
   return {};
@@ -96,8 +96,7 @@ Status check_drained(const Device& device, Duration limit) {
   for (const auto& path : device.paths) {
     uint64_t reads = 0, writes = 0;
     std::istringstream(attribute(block_folder(path) + "/inflight")) >> reads >> writes;
-    if (writes != 0)
-      return fail(ErrorCode::busy, path + " has " + std::to_string(writes) + " writes in flight");
+    if (writes != 0) return fail(ErrorCode::busy, fmt::format("{} has {} writes in flight", path, writes));
   }
   return {};
 }

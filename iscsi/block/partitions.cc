@@ -69,11 +69,13 @@ Result<std::map<int, Extent>> read_table(const std::string& device, Duration lim
 Result<Extent> grow_in_table(const std::string& device, uint64_t bytes, int number, Duration limit) {
   HOLDFAST_TRY(const auto table, read_table(device, limit));
   const auto own = table.find(number);
-  if (own == table.end()) return fail(ErrorCode::not_found, device + " has no " + partition_text(number));
+  if (own == table.end())
+    return fail(ErrorCode::not_found, fmt::format("{} has no {}", device, partition_text(number)));
   for (const auto& [other, extent] : table)
     if (extent.start > own->second.start)
-      return fail(ErrorCode::conflict, partition_text(number) + " stays as large as it is, since " +
-                                           partition_text(other) + " follows it on the disk");
+      return fail(ErrorCode::conflict,
+                  fmt::format("{} stays as large as it is, since {} follows it on the disk",
+                              partition_text(number), partition_text(other)));
   // sfdisk lets partitions end where the disk likes it best. Without new room that could be before their end.
   constexpr uint64_t alignment = 4 << 20;
   const uint64_t end = (own->second.start + own->second.sectors) * sector_bytes;
@@ -89,12 +91,13 @@ Result<Extent> grow_in_table(const std::string& device, uint64_t bytes, int numb
     return fail(ErrorCode::not_found, "sfdisk, which enlarges partitions, is not installed on this node", 0,
                 "apt install fdisk");
   if (written.exit_code != 0)
-    return fail(ErrorCode::io, "sfdisk cannot enlarge " + partition_text(number) + " of " + device + ": " +
-                                   written.output.substr(0, 300));
+    return fail(ErrorCode::io, fmt::format("sfdisk cannot enlarge {} of {}: {}", partition_text(number),
+                                           device, written.output.substr(0, 300)));
   HOLDFAST_TRY(const auto now, read_table(device, limit));
   const auto grown = now.find(number);
   if (grown == now.end() || grown->second.start != own->second.start)
-    return fail(ErrorCode::internal, "sfdisk has moved " + partition_text(number) + " of " + device);
+    return fail(ErrorCode::internal,
+                fmt::format("sfdisk has moved {} of {}", partition_text(number), device));
   if (grown->second.sectors == own->second.sectors)
     return fail(ErrorCode::conflict, partition_text(number) +
                                          " stays as large as it is: the partition table gives it no more, "
@@ -110,7 +113,8 @@ Status grow_partition(const std::string& device, int number, const std::string& 
   HOLDFAST_TRY(const auto told,
                run_program({"partx", "--update", "--nr", std::to_string(number), device}, limit));
   if (told.exit_code == 0) return {};
-  return fail(ErrorCode::io, "the kernel does not enlarge " + part + ": " + told.output.substr(0, 300));
+  return fail(ErrorCode::io,
+              fmt::format("the kernel does not enlarge {}: {}", part, told.output.substr(0, 300)));
 }
 
 Result<Partitions> open_partitions(const std::string& device, const std::string& name, Duration limit) {

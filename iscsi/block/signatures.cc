@@ -81,7 +81,7 @@ std::string Content::text() const {
   std::string out = kind;
   if (!label.empty()) out += " \"" + label + "\"";
   if (!uuid.empty()) out += " (UUID " + uuid + ")";
-  return out + " at byte " + std::to_string(offset_bytes);
+  return fmt::format("{} at byte {}", out, offset_bytes);
 }
 
 std::vector<Content> recognise(const std::vector<uint8_t>& head, const std::vector<uint8_t>& tail,

@@ -21,10 +21,12 @@ void judge_common(const ProbeReport& report, ReservationType type, Verdict& out)
     out.warnings.push_back("the target does not report its reservation types; an exercise will tell");
   if (c.identities.empty()) out.warnings.push_back("the target gives the LUN no identity (VPD page 0x83)");
   if (!report.registered.keys.empty())
-    out.warnings.push_back(std::to_string(report.registered.keys.size()) +
-                           " registrations exist: somebody uses this LUN, or left it without a goodbye");
+    out.warnings.push_back(
+        fmt::format("{} registrations exist: somebody uses this LUN, or left it without a goodbye",
+                    report.registered.keys.size()));
   for (const ExerciseStep& step : report.exercise)
-    if (!step.passed) out.reasons.push_back("the exercise failed at \"" + step.name + "\": " + step.detail);
+    if (!step.passed)
+      out.reasons.push_back(fmt::format("the exercise failed at \"{}\": {}", step.name, step.detail));
 }
 
 Verdict judge_quorum(const ProbeReport& report) {
@@ -71,8 +73,9 @@ struct Exercise {
     auto seen = lun.read_reservation(deadline.left());
     if (!seen) return step(name, fail(seen.error()));
     if (seen->key == key && seen->type == type) return step(name, {});
-    return step(name, fail(ErrorCode::conflict, "the target shows key " + to_string(seen->key) + ", type " +
-                                                    std::string(to_string(seen->type))));
+    return step(
+        name, fail(ErrorCode::conflict, fmt::format("the target shows key {}, type {}", to_string(seen->key),
+                                                    std::string(to_string(seen->type)))));
   }
   bool run_type(ReservationType type) {
     return step("register", lun.register_ignore(scratch_key, deadline.left())) &&

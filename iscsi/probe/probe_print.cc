@@ -47,7 +47,7 @@ std::string to_text(const ProbeReport& report) {
   out += "device: " + c.vendor + " " + c.product + " " + c.revision +
          (c.serial.empty() ? "" : ", serial " + c.serial) + "\n";
   for (const std::string& identity : c.identities) out += "identity: " + identity + "\n";
-  out += "size: " + size_text(report.size_bytes) + ", blocks of " + std::to_string(c.block_size) + " bytes\n";
+  out += fmt::format("size: {}, blocks of {} bytes\n", size_text(report.size_bytes), c.block_size);
   out += std::string("durable writes: ") +
          (c.dpofua        ? "force unit access"
           : c.write_cache ? "flush of the write cache"
@@ -57,8 +57,8 @@ std::string to_text(const ProbeReport& report) {
   if (c.persistent_reservations) {
     out += "  types: " + types_text(c) + "\n";
     out += std::string("  preempt and abort: ") + yes_no(c.preempt_and_abort) + "\n";
-    out += std::string("  survive a power loss: ") + yes_no(c.aptpl_capable) +
-           (c.aptpl_active ? " (active)" : "") + "\n";
+    out += fmt::format("  survive a power loss: {}{}\n", yes_no(c.aptpl_capable),
+                       c.aptpl_active ? " (active)" : "");
     out += std::string("  full status: ") + yes_no(c.read_full_status) + "\n";
     out += "  generation: " + std::to_string(report.registered.generation) + "\n";
     for (ReservationKey key : report.registered.keys) out += "  registered: " + to_string(key) + "\n";

@@ -105,8 +105,8 @@ Status ScsiLun::learn_basics(const Deadline& deadline) {
   if (answer.empty() || (answer[0] & 0xe0) != 0)
     return fail(ErrorCode::not_found, "There is no LUN " + name_);
   if ((answer[0] & 0x1f) != 0)
-    return fail(ErrorCode::unsupported, "LUN " + name_ + " is not a disk (SCSI device type " +
-                                            std::to_string(answer[0] & 0x1f) + ")");
+    return fail(ErrorCode::unsupported,
+                fmt::format("LUN {} is not a disk (SCSI device type {})", name_, answer[0] & 0x1f));
   basics_ = {};
   decode_inquiry(answer, basics_);
   return learn_size(deadline);
@@ -126,9 +126,9 @@ Status ScsiLun::learn_size(const Deadline& deadline) {
   basics_.block_count = last_block + 1;
   basics_.block_size = static_cast<uint32_t>(get_be(&answer[8], 4));
   if (basics_.block_size < 512 || alignment_bytes % basics_.block_size != 0)
-    return fail(ErrorCode::unsupported, "LUN " + name_ + " has blocks of " +
-                                            std::to_string(basics_.block_size) +
-                                            " bytes; 512 to 4096 are supported");
+    return fail(
+        ErrorCode::unsupported,
+        fmt::format("LUN {} has blocks of {} bytes; 512 to 4096 are supported", name_, basics_.block_size));
   if (last_block >= static_cast<uint64_t>(INT64_MAX) / basics_.block_size)
     return fail(ErrorCode::corrupt, "LUN " + name_ + " claims more bytes than can be counted");
   return {};
@@ -185,7 +185,7 @@ Status ScsiLun::reserve_out(ReserveOut action, const ReserveOutParameters& param
     HOLDFAST_TRY(RegisteredKeys registered, decode_keys(listed));
     if (!is_in(parameters.key, registered.keys))
       return fail(ErrorCode::conflict,
-                  answer.error().message + "; " + to_string(parameters.key) + " is not registered");
+                  fmt::format("{}; {} is not registered", answer.error().message, to_string(parameters.key)));
   }
   return fail(std::move(answer.error()));
 }
@@ -254,13 +254,13 @@ Status ScsiLun::lun_reset(Duration limit) {
 Status ScsiLun::check_range(uint64_t offset_bytes, size_t size) const {
   if (!is_open()) return fail(ErrorCode::unreachable, "No session to LUN " + name_ + " is open");
   if (offset_bytes % alignment_bytes != 0 || size % alignment_bytes != 0)
-    return fail(ErrorCode::invalid_argument, "Offset " + std::to_string(offset_bytes) + " and size " +
-                                                 std::to_string(size) + " on LUN " + name_ +
-                                                 " are not multiples of 4096 bytes");
+    return fail(ErrorCode::invalid_argument,
+                fmt::format("Offset {} and size {} on LUN {} are not multiples of 4096 bytes", offset_bytes,
+                            size, name_));
   if (offset_bytes > size_bytes() || size > size_bytes() - offset_bytes)
-    return fail(ErrorCode::invalid_argument, "Offset " + std::to_string(offset_bytes) + " and size " +
-                                                 std::to_string(size) + " reach beyond the end of LUN " +
-                                                 name_);
+    return fail(
+        ErrorCode::invalid_argument,
+        fmt::format("Offset {} and size {} reach beyond the end of LUN {}", offset_bytes, size, name_));
   return {};
 }
 

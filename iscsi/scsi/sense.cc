@@ -98,7 +98,7 @@ Status judge(const Completion& completion, const std::string& command, const std
       meaning = {ErrorCode::io, "the target answers with an unknown status"};
       snprintf(detail, sizeof detail, " (status %02x)", completion.status);
   }
-  return fail(meaning.code, command + " on LUN " + lun + " failed: " + meaning.text + detail);
+  return fail(meaning.code, fmt::format("{} on LUN {} failed: {}{}", command, lun, meaning.text, detail));
 }
 
 }  // namespace holdfast::scsi

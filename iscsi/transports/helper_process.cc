@@ -101,7 +101,7 @@ class HelperLun : public Lun {
 Result<Deadline> HelperLun::start(Duration limit) {
   const auto not_started = [this](const Error& why) {
     return fail(ErrorCode::unreachable,
-                "The helper process for LUN " + name_ + " does not start: " + why.text());
+                fmt::format("The helper process for LUN {} does not start: {}", name_, why.text()));
   };
   HOLDFAST_TRY(auto ends, socket_pair());
   fd_ = ends.first.release();

@@ -152,9 +152,10 @@ tl::unexpected<Error> IscsiTransport::lost(Wait outcome, const std::string& what
   close();
   if (outcome == Wait::timeout)
     return fail(ErrorCode::timeout,
-                what + " on LUN " + name_ + " got no answer in time; it may have been executed");
-  return fail(ErrorCode::connection_lost,
-              "The connection to LUN " + name_ + " broke during " + what + "; it may have been executed");
+                fmt::format("{} on LUN {} got no answer in time; it may have been executed", what, name_));
+  return fail(
+      ErrorCode::connection_lost,
+      fmt::format("The connection to LUN {} broke during {}; it may have been executed", name_, what));
 }
 
 Status IscsiTransport::configure() {
@@ -181,8 +182,8 @@ tl::unexpected<Error> IscsiTransport::login_refused() {
   std::string why = iscsi_get_error(context_);
   while (!why.empty() && (why.back() == '\n' || why.back() == '.')) why.pop_back();
   close();
-  std::string message =
-      "The iSCSI target of LUN " + name_ + " refused the login: " + (why.empty() ? "it gave no reason" : why);
+  std::string message = fmt::format("The iSCSI target of LUN {} refused the login: {}", name_,
+                                    why.empty() ? "it gave no reason" : why);
   // libiscsi prints the status class and detail of the login response in parentheses (RFC 7143, 11.13.5).
   if (why.find("(513)") != std::string::npos || why.find("(514)") != std::string::npos)
     return fail(ErrorCode::permission, message, 0,
@@ -199,7 +200,8 @@ Status IscsiTransport::connect(const std::string& portal, const Deadline& deadli
       wait(connected_, deadline) == Wait::done && connected_.status == SCSI_STATUS_GOOD)
     return {};
   close();
-  return fail(ErrorCode::unreachable, "The iSCSI portal " + portal + " of LUN " + name_ + " does not answer");
+  return fail(ErrorCode::unreachable,
+              fmt::format("The iSCSI portal {} of LUN {} does not answer", portal, name_));
 }
 
 // "ADDRESS:PORT,GROUP" (RFC 7143, 13.8). Only numbers: a name look-up would block.
@@ -209,10 +211,11 @@ Result<std::string> IscsiTransport::redirected() {
   portal = portal.substr(0, portal.find(','));
   const auto there = Attachment::parse("iscsi://" + portal + "/" + attachment_.target + "/0");
   if (there) return portal;
-  return fail(ErrorCode::unreachable,
-              "The iSCSI target of LUN " + name_ + " sends its initiators to '" + portal +
-                  "', which is no numeric address",
-              0, "have the array announce its portals by their addresses");
+  return fail(
+      ErrorCode::unreachable,
+      fmt::format("The iSCSI target of LUN {} sends its initiators to '{}', which is no numeric address",
+                  name_, portal),
+      0, "have the array announce its portals by their addresses");
 }
 
 Result<std::string> IscsiTransport::log_in(const std::string& portal, const Deadline& deadline) {
@@ -323,9 +326,9 @@ Status IscsiTransport::lun_reset(const Deadline& deadline) {
   if (pending.status != SCSI_STATUS_GOOD) return lost(Wait::broken, what);
   if (pending.response == ISCSI_TMR_FUNC_COMPLETE) return {};
   bool absent = pending.response == ISCSI_TMR_TMF_NOT_SUPPORTED;
-  return fail(absent ? ErrorCode::unsupported : ErrorCode::permission,
-              std::string(what) + " on LUN " + name_ + " was refused with response " +
-                  std::to_string(pending.response));
+  return fail(
+      absent ? ErrorCode::unsupported : ErrorCode::permission,
+      fmt::format("{} on LUN {} was refused with response {}", std::string(what), name_, pending.response));
 }
 
 }  // namespace

@@ -113,7 +113,7 @@ void SgTransport::close() {
 tl::unexpected<Error> SgTransport::lost(ErrorCode code, const std::string& command, const std::string& why,
                                         int os_errno) {
   close();
-  return fail(code, command + " on device " + name_ + ": " + why, os_errno);
+  return fail(code, fmt::format("{} on device {}: {}", command, name_, why), os_errno);
 }
 
 Result<Completion> SgTransport::execute(const Command& command, const Deadline& deadline) {
@@ -161,7 +161,7 @@ Result<Completion> SgTransport::execute(const Command& command, const Deadline& 
     return lost(ErrorCode::timeout, command.name, "no answer in time; it may have been executed");
   if (io.host_status != 0 || (io.driver_status & 0x0f & ~driver_sense) != 0)
     return lost(ErrorCode::connection_lost, command.name,
-                "the host adapter failed it (host status " + std::to_string(io.host_status) + ")");
+                fmt::format("the host adapter failed it (host status {})", io.host_status));
   return out;
 }
 

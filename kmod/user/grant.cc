@@ -27,8 +27,8 @@ Result<std::unique_ptr<Grant>> Grant::adopt(int fd) {
     return std::unique_ptr<Grant>(new Grant(fd, hello.token, (hello.features & HOLDFAST_CAN_REVOKE) == 0));
   close(fd);
   return fail(ErrorCode::unsupported,
-              "the kernel module holdfast speaks version " + (answered ? std::to_string(hello.abi) : "?") +
-                  " of its interface, this program " + std::to_string(HOLDFAST_ABI),
+              fmt::format("the kernel module holdfast speaks version {} of its interface, this program {}",
+                          answered ? std::to_string(hello.abi) : "?", HOLDFAST_ABI),
               0, "install the module of this release and load it anew");
 }
 
@@ -62,8 +62,7 @@ Status Grant::set_last_gasp(uint32_t slot, End when, int interface, const std::s
   gasp.frame = reinterpret_cast<uintptr_t>(frame.data());
   if (ioctl(fd_, HOLDFAST_LAST_GASP, &gasp) == 0) return {};
   return fail(errno == ENOTTY || errno == EOPNOTSUPP ? ErrorCode::unsupported : ErrorCode::io,
-              "the kernel does not take last words for network interface " + std::to_string(interface),
-              errno);
+              fmt::format("the kernel does not take last words for network interface {}", interface), errno);
 }
 
 Status Grant::begin_nfs_grace() {

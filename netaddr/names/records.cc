@@ -48,42 +48,43 @@ std::string reverse_name(const netaddr::Address& address) {
 
 std::string forward_update(const Records& records) {
   // Beside an alias a server ignores addresses, and says that all went well.
-  std::string out = head(records, records.zone) + "prereq nxrrset " + records.name + ". CNAME\n";
-  for (const char* type : {"A", "AAAA"}) out += "update delete " + records.name + ". " + type + "\n";
+  std::string out = fmt::format("{}prereq nxrrset {}. CNAME\n", head(records, records.zone), records.name);
+  for (const char* type : {"A", "AAAA"}) out += fmt::format("update delete {}. {}\n", records.name, type);
   for (const auto& address : records.addresses)
-    out += "update add " + records.name + ". " + std::to_string(records.ttl_s) + " " + type_of(address) +
-           " " + address.to_string() + "\n";
+    out += fmt::format("update add {}. {} {} {}\n", records.name, records.ttl_s, type_of(address),
+                       address.to_string());
   return out + "send\n";
 }
 
 std::string reverse_update(const Records& records, const netaddr::Address& address) {
   const std::string reverse = reverse_name(address);
-  return head(records, "") + "update delete " + reverse + ". PTR\nupdate add " + reverse + ". " +
-         std::to_string(records.ttl_s) + " PTR " + records.name + ".\nsend\n";
+  return fmt::format("{}update delete {}. PTR\nupdate add {}. {} PTR {}.\nsend\n", head(records, ""), reverse,
+                     reverse, records.ttl_s, records.name);
 }
 
 std::string forward_withdrawal(const Records& records, const netaddr::Address& address) {
-  return head(records, records.zone) + "update delete " + records.name + ". " + type_of(address) + " " +
-         address.to_string() + "\nsend\n";
+  return fmt::format("{}update delete {}. {} {}\nsend\n", head(records, records.zone), records.name,
+                     type_of(address), address.to_string());
 }
 
 std::string reverse_withdrawal(const Records& records, const netaddr::Address& address) {
-  return head(records, "") + "update delete " + reverse_name(address) + ". PTR " + records.name + ".\nsend\n";
+  return fmt::format("{}update delete {}. PTR {}.\nsend\n", head(records, ""), reverse_name(address),
+                     records.name);
 }
 
 std::string forward_question(const Records& records) {
   std::string out = head(records, records.zone);
   for (const auto& address : records.addresses)
-    out += "prereq yxrrset " + records.name + ". " + type_of(address) + " " + address.to_string() + "\n";
+    out += fmt::format("prereq yxrrset {}. {} {}\n", records.name, type_of(address), address.to_string());
   for (const std::string type : {"A", "AAAA"})
     if (std::none_of(records.addresses.begin(), records.addresses.end(),
                      [&](const auto& address) { return type == type_of(address); }))
-      out += "prereq nxrrset " + records.name + ". " + type + "\n";
+      out += fmt::format("prereq nxrrset {}. {}\n", records.name, type);
   return out + "send\n";
 }
 
 std::string empty_update(const Records& records) {
-  return head(records, records.zone) + "prereq nxrrset " + records.name + ". CNAME\nsend\n";
+  return fmt::format("{}prereq nxrrset {}. CNAME\nsend\n", head(records, records.zone), records.name);
 }
 
 }  // namespace holdfast::names

@@ -62,7 +62,7 @@ Status tell_server(const std::string& script, const std::string& key_file, Durat
   for (char& c : said)
     if (c == '\n') c = ' ';
   const bool is_alias = said.find("YXRRSET") != std::string::npos;
-  return fail(ErrorCode::unreachable, "the name server did not take " + about + ": " + said, 0,
+  return fail(ErrorCode::unreachable, fmt::format("the name server did not take {}: {}", about, said), 0,
               is_alias ? "it has an alias (CNAME) of that name, which has to go" : "");
 }
 

@@ -73,11 +73,11 @@ bool judge_spare_disk(const std::string& disk, const std::vector<DiskPart>& look
   for (const DiskPart& look : looks) {
     const Error trouble = trouble_of(look);
     if (trouble.code == ErrorCode::busy && told.insert(trouble.message).second)
-      report->add(look.node, item, disk + " was only read: " + trouble.message,
+      report->add(look.node, item, fmt::format("{} was only read: {}", disk, trouble.message),
                   "name an empty disk that nobody uses, such as a spare LUN of the same storage");
     else if (trouble.code != ErrorCode::ok && trouble.code != ErrorCode::busy)
       report->add(
-          look.node, item, "it does not get at " + disk + ": " + trouble.message,
+          look.node, item, fmt::format("it does not get at {}: {}", disk, trouble.message),
           trouble.hint.empty() ? "on that node: holdfast disk probe " + shell_word(disk) : trouble.hint);
   }
   if (report->findings.size() == before && looks.size() == 1)
@@ -97,13 +97,13 @@ void judge_exercise(const std::string& disk, const DiskPart& held, const DiskPar
     if (own->code == ErrorCode::ok || only_waited) continue;
     report->add(
         part->node, item,
-        "exercise of " + disk + " with " + (part == &held ? taken : held).node + ": " + own->message,
+        fmt::format("exercise of {} with {}: {}", disk, (part == &held ? taken : held).node, own->message),
         own->hint.empty() ? "on that node: holdfast disk probe --exercise " + shell_word(disk) : own->hint);
   }
   if (first.code == ErrorCode::ok && second.code == ErrorCode::ok)
-    report->remarks.push_back(held.node + " wrote to " + disk + " (" + remark_of(held) + ") until " +
-                              taken.node + " took it over in " + remark_of(taken) + "; then " + held.node +
-                              " could not write any more");
+    report->remarks.push_back(
+        fmt::format("{} wrote to {} ({}) until {} took it over in {}; then {} could not write any more",
+                    held.node, disk, remark_of(held), taken.node, remark_of(taken), held.node));
 }
 
 Status exercise_disk(const Context& context, const std::vector<CheckedNode>& nodes, const std::string& disk,

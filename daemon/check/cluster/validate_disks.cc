@@ -45,32 +45,30 @@ void compare(const std::string& what, const std::vector<Seen>& all, CheckReport*
     const bool is_quorum = disk->resource().empty();  // the quorum has an item that tells of its paths
     if (!disk->error().empty()) {
       if (!is_quorum)
-        add("it does not get at " + what + ": " + disk->error(),
+        add(fmt::format("it does not get at {}: {}", what, disk->error()),
             "let the storage show the LUN to that node, then there: iscsiadm -m node --login; iscsiadm -m "
             "session --rescan");
       continue;
     }
     const std::string own = to_lower_ascii(disk->identity());
     if (own != identity && !kind_of(own).empty() && kind_of(own) == kind_of(identity))
-      add(what + " is " + disk->identity() + " there, and " + identity + " on the others",
+      add(fmt::format("{} is {} there, and {} on the others", what, disk->identity(), identity),
           "let the storage show all nodes the same LUN" +
               (is_quorum ? ""
-                         : ", or name it by its identity: holdfast resource set " +
-                               shell_word(disk->resource()) + " Device=" + shell_word(identity)));
+                         : fmt::format(", or name it by its identity: holdfast resource set {} Device={}",
+                                       shell_word(disk->resource()), shell_word(identity))));
     else if (disk->size_bytes() != size)
-      add(what + " has " + size_text(disk->size_bytes()) + " there, and " + size_text(size) +
-              " on the others",
+      add(fmt::format("{} has {} there, and {} on the others", what, size_text(disk->size_bytes()),
+                      size_text(size)),
           is_quorum ? "on that node: iscsiadm -m session --rescan; lsblk -o NAME,SIZE,WWN"
                     : "if it was enlarged: holdfast disk grow " + shell_word(disk->resource()) +
                           "; else the storage shows that node another LUN");
     if (is_quorum) continue;
     if (disk->working_paths() < disk->paths())
-      add(std::to_string(disk->working_paths()) + " of " + std::to_string(disk->paths()) + " paths to " +
-              what + " work",
+      add(fmt::format("{} of {} paths to {} work", disk->working_paths(), disk->paths(), what),
           "cable, switch or port of the storage: multipath -ll; iscsiadm -m session -P 3");
     else if (disk->paths() < paths)
-      add("it has " + std::to_string(disk->paths()) + " of the " + std::to_string(paths) + " paths to " +
-              what + " that others have",
+      add(fmt::format("it has {} of the {} paths to {} that others have", disk->paths(), paths, what),
           "log in to the other portals too: iscsiadm -m discovery -t sendtargets -p PORTAL; iscsiadm -m "
           "node --login");
   }

@@ -17,13 +17,14 @@ void check_stored_versions(client::Client& client, const std::string& current,
       request.mutable_files()->set_resource(resource);
       request.mutable_files()->set_version(version.number);
       const auto answer = client.call(std::move(request), service_timeout);
-      const std::string files = "Version " + std::to_string(version.number) +
-                                (version.number == versions.back().number ? " (the newest)" : "") +
-                                " of the files of resource '" + resource + "'";
+      const std::string files =
+          fmt::format("Version {}{} of the files of resource '{}'", version.number,
+                      version.number == versions.back().number ? " (the newest)" : "", resource);
       if (!answer)
-        warnings->push_back(files + " cannot be read, and may need an old key: " + answer.error().message);
+        warnings->push_back(
+            fmt::format("{} cannot be read, and may need an old key: {}", files, answer.error().message));
       else if (!answer->sealed_with().empty() && answer->sealed_with() != current)
-        warnings->push_back(files + " needs the old key " + answer->sealed_with());
+        warnings->push_back(fmt::format("{} needs the old key {}", files, answer->sealed_with()));
     }
   }
 }
@@ -40,10 +41,11 @@ std::vector<std::string> key_warnings(client::Client& client, const std::vector<
     }
     if (first == nullptr) first = &node;
     if (node.foresight.keys().current() != first->foresight.keys().current())
-      warnings.push_back("Nodes '" + first->name + "' and '" + node.name +
-                         "' have different first lines in checkpoint.key, so one still uses an old key");
+      warnings.push_back(fmt::format(
+          "Nodes '{}' and '{}' have different first lines in checkpoint.key, so one still uses an old key",
+          first->name, node.name));
     for (const auto& path : node.foresight.keys().needing_old_keys())
-      warnings.push_back(path + " on node '" + node.name + "' needs an old key");
+      warnings.push_back(fmt::format("{} on node '{}' needs an old key", path, node.name));
   }
   if (first != nullptr) check_stored_versions(client, first->foresight.keys().current(), &warnings);
   return warnings;

@@ -30,7 +30,7 @@ std::set<Pair> judge_heartbeats(const std::vector<CheckedNode>& members, CheckRe
         deaf.insert(pair_of(node.name, other.name, network.name()));
         report->add(
             node.name, "networks",
-            "it hears nothing of " + other.name + " on network '" + network.name() + "'",
+            fmt::format("it hears nothing of {} on network '{}'", other.name, network.name()),
             "UDP port 7420 between " + network.local_address() +
                 " and that node: cable, switch or packet filter; on both: ip -br address; nft list ruleset");
       }
@@ -38,28 +38,28 @@ std::set<Pair> judge_heartbeats(const std::vector<CheckedNode>& members, CheckRe
 }
 
 void judge_link(const CheckedNode& node, const api::LinkSight& link, CheckReport* report) {
-  const std::string there = link.node() + " on network '" + link.network() + "'";
+  const std::string there = fmt::format("{} on network '{}'", link.node(), link.network());
   const std::string interface = shell_word(link.interface());
   const auto add = [&](std::string text, std::string remedy) {
     report->add(node.name, "networks", std::move(text), std::move(remedy));
   };
   if (!link.tcp_error().empty())
-    add("it gets no TCP connection to " + there + ": " + link.tcp_error(),
+    add(fmt::format("it gets no TCP connection to {}: {}", there, link.tcp_error()),
         "let TCP port 7420 pass as well as UDP, in both directions: nft list ruleset on " + link.node());
   // Where pings are filtered, nothing is known of the rest.
   if (link.answers() == 0) return;
   if (link.pings() - link.answers() > lost_max)
-    add(std::to_string(link.pings() - link.answers()) + " of " + std::to_string(link.pings()) + " pings to " +
-            there + " were lost",
-        "cable, switch or network card: ip -s link show " + interface + "; ethtool -S " + interface);
+    add(fmt::format("{} of {} pings to {} were lost", link.pings() - link.answers(), link.pings(), there),
+        fmt::format("cable, switch or network card: ip -s link show {}; ethtool -S {}", interface,
+                    interface));
   if (link.round_trip_us() > round_trip_max_us)
-    add("an answer of " + there + " takes " + std::to_string(link.round_trip_us() / 1000) + " ms",
+    add(fmt::format("an answer of {} takes {} ms", there, link.round_trip_us() / 1000),
         "heartbeats want a network that answers in a few: tracepath " + link.node());
   if (link.path_mtu() != 0 && link.path_mtu() < link.mtu())
-    add("packets of more than " + std::to_string(link.path_mtu()) + " bytes do not get to " + there +
-            " and back, though " + link.interface() + " sends " + std::to_string(link.mtu()),
-        "give all of them one size, switches too; until then: ip link set dev " + interface + " mtu " +
-            std::to_string(link.path_mtu()));
+    add(fmt::format("packets of more than {} bytes do not get to {} and back, though {} sends {}",
+                    link.path_mtu(), there, link.interface(), link.mtu()),
+        fmt::format("give all of them one size, switches too; until then: ip link set dev {} mtu {}",
+                    interface, link.path_mtu()));
 }
 
 }  // namespace

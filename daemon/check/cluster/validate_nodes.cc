@@ -50,7 +50,8 @@ void judge_quorum(const CheckedNode& node, CheckReport* report) {
                 "holdfast --node " + node.name + " quorum status");
   for (const auto& path : quorum.paths())
     if (!path.error().empty())
-      report->add(node.name, "quorum", "the path " + path.name() + " does not work: " + path.error(),
+      report->add(node.name, "quorum",
+                  fmt::format("the path {} does not work: {}", path.name(), path.error()),
                   "cable, switch, packet filter or target; there: ip -br link; nft list ruleset");
 }
 
@@ -80,25 +81,27 @@ void judge_obstacle(const CheckedNode& node, api::Obstacle obstacle, CheckReport
 
 void judge_one(const CheckedNode& node, const Others& others, CheckReport* report) {
   if (node.status.software() != others.software)
-    report->add(node.name, "release", "it runs " + node.status.software() + ", most nodes " + others.software,
+    report->add(node.name, "release",
+                fmt::format("it runs {}, most nodes {}", node.status.software(), others.software),
                 std::string(mend_release) + "; see " HOLDFAST_DOC_DIR "/runbooks/upgrade.md");
   const int64_t apart = node.clock_ahead_ms - others.clock_ahead_ms;
   if (std::abs(apart) > clocks_apart_ms)
-    report->add(node.name, "clock",
-                "its clock is " + std::to_string(apart / 1000) + " s from that of the others", mend_clock);
+    report->add(node.name, "clock", fmt::format("its clock is {} s from that of the others", apart / 1000),
+                mend_clock);
   judge_quorum(node, report);
   judge_protection(node, others, report);
   for (const auto& obstacle : node.foresight.obstacles()) judge_obstacle(node, obstacle, report);
   for (const char* item : {"service", "release", "clock", "quorum", "protection", "takeover"})
     report->looked(node.name, item);
   for (const auto& path : node.foresight.file_copies())
-    report->remarks.push_back(node.name + " has a copy from before a restore: " + in_one_line(path));
+    report->remarks.push_back(
+        fmt::format("{} has a copy from before a restore: {}", node.name, in_one_line(path)));
   if (!node.looked_closely()) return;
   report->looked(node.name, "space");
   if (node.foresight.free_bytes() < free_bytes_min)
     report->add(node.name, "space",
-                std::to_string(node.foresight.free_bytes() >> 20) +
-                    " MiB are free where it keeps its copy of the database",
+                fmt::format("{} MiB are free where it keeps its copy of the database",
+                            node.foresight.free_bytes() >> 20),
                 "make room there: df -h /var/lib/holdfast; journalctl --vacuum-size=200M");
 }
 

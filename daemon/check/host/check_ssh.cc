@@ -42,7 +42,7 @@ void explain(const ProgramResult& result, CheckedHost* host) {
   } else if (result.exit_code == 255) {
     host->trouble = "ssh does not get there: " + said;
     host->remedy =
-        "it has to work without a question: ssh-copy-id " + host->name + "; ssh " + host->name + " true";
+        fmt::format("it has to work without a question: ssh-copy-id {}; ssh {} true", host->name, host->name);
   } else {
     host->trouble = "'holdfast host check' gives no answer there: " + said;
     host->remedy = "try it there as root: ssh " + host->name + " holdfast host check";

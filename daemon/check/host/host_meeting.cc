@@ -60,8 +60,8 @@ class Meeting {
         if (bind(socket.fd(), here.get(), here.size()) != 0 ||
             (type == SOCK_STREAM && listen(socket.fd(), 64) != 0))
           return fail(ErrorCode::busy,
-                      std::string(type == SOCK_STREAM ? "TCP" : "UDP") + " port " + std::to_string(port_) +
-                          " cannot be had",
+                      fmt::format("{} port {} cannot be had",
+                                  std::string(type == SOCK_STREAM ? "TCP" : "UDP"), port_),
                       errno);
         sockets_.push_back(std::move(socket));
         types_.push_back(type);

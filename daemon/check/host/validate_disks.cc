@@ -33,7 +33,7 @@ void judge_disk(const std::string& identity, const std::vector<SeenHostDisk>& al
   }
   const uint64_t usual = most_frequent(sizes);
   for (const auto& [host, disk] : all) {
-    const std::string what = "disk " + identity + " (" + disk->device + " there) ";
+    const std::string what = fmt::format("disk {} ({} there) ", identity, disk->device);
     const auto add = [&, &host = host](const std::string& text, std::string remedy) {
       report->add(host, "disks", what + text, std::move(remedy));
     };
@@ -43,11 +43,10 @@ void judge_disk(const std::string& identity, const std::vector<SeenHostDisk>& al
     else if (!disk->reservations)
       add("offers no persistent reservations", "there: holdfast disk probe " + disk->device);
     if (disk->size_bytes != usual)
-      add("has " + size_text(*disk) + ", on others " + std::to_string(usual >> 20) + " MiB",
+      add(fmt::format("has {}, on others {} MiB", size_text(*disk), usual >> 20),
           "there: iscsiadm -m session --rescan");
     if (disk->working_paths < paths)
-      add("has " + std::to_string(disk->working_paths) + " paths that work, on others " +
-              std::to_string(paths),
+      add(fmt::format("has {} paths that work, on others {}", disk->working_paths, paths),
           "there: iscsiadm -m node --login; multipath -ll");
   }
 }
@@ -67,9 +66,9 @@ void judge_host_disks(const std::vector<CheckedHost>& hosts, CheckReport* report
   bool one_for_all = false;
   for (const auto& [identity, all] : disks) {
     if (all.size() == 1 && all.front().disk->reservations)
-      report->remarks.push_back("Only " + all.front().host + " has disk " + identity + " (" +
-                                all.front().disk->device + ", " + size_text(*all.front().disk) +
-                                "): if it is to be shared, let the storage show it to the others");
+      report->remarks.push_back(fmt::format(
+          "Only {} has disk {} ({}, {}): if it is to be shared, let the storage show it to the others",
+          all.front().host, identity, all.front().disk->device, size_text(*all.front().disk)));
     if (!is_shared(all)) continue;
     judge_disk(identity, all, report);
     one_for_all = one_for_all || all.size() == answering.size();

@@ -34,8 +34,8 @@ OtherHosts look_at_all(const std::vector<CheckedHost>& hosts) {
 void judge_clock(const CheckedHost& host, const OtherHosts& others, CheckReport* report) {
   const int64_t apart = host.clock_ahead_ms - others.clock_ahead_ms;
   if (std::abs(apart) > clocks_apart_ms)
-    report->add(host.name, "clock",
-                "its clock is " + std::to_string(apart / 1000) + " s from that of the others", mend_clock);
+    report->add(host.name, "clock", fmt::format("its clock is {} s from that of the others", apart / 1000),
+                mend_clock);
   else if (!host.facts.clock_synchronized)
     report->add(host.name, "clock", "nothing keeps its clock right", mend_clock);
 }
@@ -51,18 +51,18 @@ void judge_one(const CheckedHost& host, const OtherHosts& others, CheckReport* r
     report->add(host.name, "service", facts.port_error + ": another program has it",
                 "find it there: ss -lnptu sport = :7420; or choose another --port");
   if (facts.release != others.release)
-    report->add(host.name, "release", "it has " + facts.release + ", most have " + others.release,
+    report->add(host.name, "release", fmt::format("it has {}, most have {}", facts.release, others.release),
                 mend_release);
   judge_clock(host, others, report);
   if (facts.free_bytes < free_bytes_min)
-    report->add(host.name, "space", std::to_string(facts.free_bytes >> 20) + " MiB are free below /var/lib",
+    report->add(host.name, "space", fmt::format("{} MiB are free below /var/lib", facts.free_bytes >> 20),
                 "make room there: df -h");
   if (others.module && !facts.module)
     report->add(host.name, "protection", "it has no kernel module, others have", mend_module);
   const auto& same = others.initiators.at(facts.initiator);
   if (!facts.initiator.empty() && same != host.name)
     report->add(
-        host.name, "disks", "it has the same iSCSI name as " + same + ": " + facts.initiator,
+        host.name, "disks", fmt::format("it has the same iSCSI name as {}: {}", same, facts.initiator),
         "there: echo \"InitiatorName=$(iscsi-iname)\" >/etc/iscsi/initiatorname.iscsi; systemctl restart "
         "iscsid");
 }

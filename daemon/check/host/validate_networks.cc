@@ -31,10 +31,10 @@ void judge_peers(const CheckedHost& host, CheckReport* report) {
     const std::string who = peer.name + " at " + peer.address;
     if (!peer.tcp_error.empty() || !peer.udp_error.empty())
       report->add(host.name, "networks",
-                  "port 7420 of " + who + " does not answer it by " +
-                      (peer.tcp_error.empty()   ? "UDP"
-                       : peer.udp_error.empty() ? "TCP"
-                                                : "TCP and UDP"),
+                  fmt::format("port 7420 of {} does not answer it by {}", who,
+                              peer.tcp_error.empty()   ? "UDP"
+                              : peer.udp_error.empty() ? "TCP"
+                                                       : "TCP and UDP"),
                   "let both in on " + peer.name + ": nft list ruleset");
     if (!peer.resolves && unresolved.insert(peer.name).second)
       report->add(host.name, "networks", "it does not know the name " + peer.name,
@@ -50,9 +50,9 @@ void judge_sizes(const CommonNetwork& network, const std::vector<CheckedHost>& h
   for (size_t i = 0; i < hosts.size(); ++i)
     if (const HostNetwork* own = network.own[i]; own != nullptr && own->mtu != usual)
       report->add(hosts[i].name, "networks",
-                  own->interface + " sends packets of " + std::to_string(own->mtu) +
-                      " bytes, the others in " + network.subnet + " of " + std::to_string(usual),
-                  "there: ip link set dev " + shell_word(own->interface) + " mtu " + std::to_string(usual));
+                  fmt::format("{} sends packets of {} bytes, the others in {} of {}", own->interface,
+                              own->mtu, network.subnet, usual),
+                  fmt::format("there: ip link set dev {} mtu {}", shell_word(own->interface), usual));
 }
 
 }  // namespace

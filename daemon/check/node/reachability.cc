@@ -54,12 +54,14 @@ class Reach {
       return "it has no interface in the network of " + text +
              " (set Network, or give it an address there: ip address add ADDRESS/PREFIX dev INTERFACE)";
     if (!interface(network))
-      return "its network interface " + network + " is missing, down or without carrier (ip link set dev " +
-             shell_word(network) + " up; else cable or switch)";
+      return fmt::format(
+          "its network interface {} is missing, down or without carrier (ip link set dev {} up; else cable "
+          "or switch)",
+          network, shell_word(network));
     if (address->family == AF_INET6 &&
         read_file("/proc/sys/net/ipv6/conf/" + network + "/disable_ipv6").value_or("") != "0\n")
-      return "IPv6 is switched off on its network interface " + network + " (sysctl " +
-             shell_word("net/ipv6/conf/" + network + "/disable_ipv6=0") + ")";
+      return fmt::format("IPv6 is switched off on its network interface {} (sysctl {})", network,
+                         shell_word("net/ipv6/conf/" + network + "/disable_ipv6=0"));
     return {};
   }
 
@@ -129,9 +131,9 @@ std::vector<core::Obstacle> addresses_in_use(const core::Tree& tree, const std::
           return netaddr::arp_probe(interface, *address, {.rivals = false});
         });
     if (who && *who)
-      out.push_back({name, "address " + address->to_string() + " is in use by " + **who +
-                               " (take it from that machine, or: holdfast resource set " + shell_word(name) +
-                               " Address=ANOTHER)"});
+      out.push_back({name, fmt::format("address {} is in use by {} (take it from that machine, or: holdfast "
+                                       "resource set {} Address=ANOTHER)",
+                                       address->to_string(), **who, shell_word(name))});
   }
   return out;
 }

@@ -48,10 +48,9 @@ void look_at_state(const std::string& directory, const Answer& answer) {
   struct statvfs space {};
   if (statvfs(directory.c_str(), &space) != 0) return;
   if ((space.f_flag & ST_RDONLY) != 0)
-    answer.tell(
-        "", directory +
-                " is on a file system that is read-only (dmesg may say why; then: findmnt -no TARGET -T " +
-                shell_word(directory) + " | xargs mount -o remount,rw)");
+    answer.tell("", fmt::format("{} is on a file system that is read-only (dmesg may say why; then: findmnt "
+                                "-no TARGET -T {} | xargs mount -o remount,rw)",
+                                directory, shell_word(directory)));
   else if (space.f_bavail * space.f_frsize < space_needed)
     answer.tell("", "the file system of " + directory +
                         " is full (make room there: journalctl --vacuum-size=200M; apt clean)");

@@ -64,14 +64,13 @@ void print(std::ostream& out, const CheckReport& report) {
 }
 
 std::string page(const CheckReport& report, const std::string& title) {
-  std::string out =
-      "<!doctype html><html lang=en><meta charset=utf-8><meta name=viewport content='width=device-width'>"
-      "<title>" +
-      html(title) +
-      "</title><style>body{font:1rem/1.4 system-ui;margin:2rem;max-width:70rem;color-scheme:light "
-      "dark}table{border-collapse:collapse}td,th{border:1px solid #8888;padding:.3rem .6rem;text-align:left}"
-      ".failed{background:#c33;color:#fff}</style><h1>" +
-      html(title) + "</h1><table><tr><th>Node";
+  std::string out = fmt::format(
+      "<!doctype html><html lang=en><meta charset=utf-8><meta name=viewport "
+      "content='width=device-width'><title>{}</title><style>body{{font:1rem/1.4 "
+      "system-ui;margin:2rem;max-width:70rem;color-scheme:light "
+      "dark}}table{{border-collapse:collapse}}td,th{{border:1px solid #8888;padding:.3rem "
+      ".6rem;text-align:left}}.failed{{background:#c33;color:#fff}}</style><h1>{}</h1><table><tr><th>Node",
+      html(title), html(title));
   for (const auto& item : report.items) out += "<th>" + html(item);
   for (const auto& node : report.nodes) {
     out += "<tr><th>" + html(node);

@@ -32,7 +32,7 @@ void CheckpointManager::on_put(NodeId from, wire::CheckpointPut put) {
   const auto room = find_room(tree, taken, host_.file_region(), put.resource(), put.data().size());
   if (!room) {
     host_.event("CHECKPOINT", put.resource(), "", "trouble",
-                "Cannot store " + std::to_string(put.data().size() >> 10) + " KiB of files: " + no_room);
+                fmt::format("Cannot store {} KiB of files: {}", put.data().size() >> 10, no_room));
     return;
   }
   taken_[put.token()] = {{room->offset_bytes, put.data().size()}, put.resource()};
@@ -122,7 +122,7 @@ void CheckpointManager::name(const Writing& writing) {
   version.paths = {put.paths().begin(), put.paths().end()};
   add_version(tree, put.resource(), version, tree.get(key, resource::CheckpointKeep), &edit);
   const std::string given = put.given_by().empty() ? "" : ", given by " + put.given_by();
-  host_.propose(edit.done(), "files of resource '" + put.resource() + "' are kept" + given,
+  host_.propose(edit.done(), fmt::format("files of resource '{}' are kept{}", put.resource(), given),
                 [this, token = put.token(), life = life_](const Status&) {
                   if (life == life_) forget(token);
                 });

@@ -323,10 +323,10 @@ void CheckpointManager::read(const std::string& resource, uint64_t version,
                              std::function<void(Result<std::string>)> done) {
   if (const auto found = version_of(host_.database(), resource, version))
     return read_on(std::make_shared<Reading>(Reading{resource, 0, *found, std::move(done), {}}));
-  done(fail(
-      ErrorCode::not_found,
-      "resource '" + resource + "' has no files" + (version ? " of version " + std::to_string(version) : ""),
-      0, "'holdfast checkpoint list' shows what is kept"));
+  done(fail(ErrorCode::not_found,
+            fmt::format("resource '{}' has no files{}", resource,
+                        version ? fmt::format(" of version {}", version) : ""),
+            0, "'holdfast checkpoint list' shows what is kept"));
 }
 
 Task<void> CheckpointManager::read_job(std::shared_ptr<Reading> reading) {
@@ -354,7 +354,7 @@ Task<void> CheckpointManager::read_job(std::shared_ptr<Reading> reading) {
   }
   reading->data.resize(std::min<uint64_t>(size, reading->data.size()));
   if (problem.empty() && crc32c(reading->data.data(), reading->data.size()) != reading->version.crc) {
-    problem = "version " + std::to_string(reading->version.number) + " on the quorum LUN fails its checksum";
+    problem = fmt::format("version {} on the quorum LUN fails its checksum", reading->version.number);
     if (!reading->done && !mutant(Mutant::damaged_files_block_start)) {
       on_damaged(*reading, problem);
       co_return;
@@ -384,10 +384,10 @@ void CheckpointManager::on_damaged(const Reading& reading, const std::string& pr
     local->start_failed = true;
     cannot_restore(
         reading.resource, *local,
-        problem + ". Choose another version with 'holdfast checkpoint restore'" +
-            (reading.version.restored
-                 ? ""
-                 : ", or move the group to node '" + node_name(host_.database(), reading.version.node) + "'"),
+        fmt::format("{}. Choose another version with 'holdfast checkpoint restore'{}", problem,
+                    reading.version.restored ? ""
+                                             : ", or move the group to node '" +
+                                                   node_name(host_.database(), reading.version.node) + "'"),
         lane_.now());
   }
   host_.files_changed();

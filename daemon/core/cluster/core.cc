@@ -170,7 +170,7 @@ void Core::handle(const MessageReceived& e) {
 void Core::handle(const PeerConnected& e) {
   connected_.add(e.peer);
   software_[e.peer] = e.software;
-  out_.trace.push_back("session to " + node_name(e.peer) + " (" + e.software + ")");
+  out_.trace.push_back(fmt::format("session to {} ({})", node_name(e.peer), e.software));
   offer_roster(NodeSet::of(e.peer));
 }
 
@@ -189,8 +189,9 @@ void Core::offer_roster(NodeSet to) {
 }
 
 std::string Core::too_old(uint64_t level) {
-  return "the functional level of the cluster is " + std::to_string(level) + ", this software (" +
-         version_text() + ") knows up to " + std::to_string(functional_level_max) + ": upgrade it";
+  return fmt::format(
+      "the functional level of the cluster is {}, this software ({}) knows up to {}: upgrade it", level,
+      version_text(), functional_level_max);
 }
 
 void Core::learn_roster(NodeId from, const wire::Roster& roster) {
@@ -213,7 +214,7 @@ void Core::learn_roster(NodeId from, const wire::Roster& roster) {
 
 void Core::handle(const PeerDisconnected& e) {
   connected_.remove(e.peer);
-  out_.trace.push_back("no session to " + node_name(e.peer) + ": " + e.why);
+  out_.trace.push_back(fmt::format("no session to {}: {}", node_name(e.peer), e.why));
 }
 void Core::handle(const NetworkChanged& e) {
   network_up_[e.network] = e.up;

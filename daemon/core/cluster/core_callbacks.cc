@@ -25,12 +25,10 @@ uint32_t classic_event_id(const std::string& kind, const std::string& value) {
 void Core::on_arbitrated(const ArbitrationResult& result) {
   static constexpr const char* names[] = {"won", "lost", "unreachable"};
   const char* outcome = names[static_cast<int>(result.outcome)];
-  std::string cause = result.reason.empty()
-                          ? "arbitration took " + std::to_string(result.contest.us()) + " us"
-                          : result.reason;
+  std::string cause =
+      result.reason.empty() ? fmt::format("arbitration took {} us", result.contest.us()) : result.reason;
   if (result.retries > 0)
-    cause +=
-        "; tried again " + std::to_string(result.retries) + " times, last because: " + result.retry_reason;
+    cause += fmt::format("; tried again {} times, last because: {}", result.retries, result.retry_reason);
   event("QUORUM_STATE", "epoch " + std::to_string(result.epoch.value), "", outcome, cause);
   membership_.on_arbitrated(result, now_);
 }
@@ -69,7 +67,7 @@ void Core::on_regroup_begun(RegroupCause cause, const std::string& detail) {
 void Core::on_view_installed(const View& previous, const View& now, NodeSet removed) {
   out_.new_epoch = now.epoch.value;
   event("VIEW", now.text(), previous.text(), now.text(),
-        "regroup took " + std::to_string(membership_.last_regroup().us()) + " us");
+        fmt::format("regroup took {} us", membership_.last_regroup().us()));
   for (NodeId id : removed) event("NODE_REMOVED", node_name(id), "Up", "Down", phase_text());
   for (NodeId id : now.set() - previous.set())
     if (id != config_.self) event("NODE_STATE", node_name(id), "Down", "Up", "joined");
@@ -157,8 +155,7 @@ void Core::set_aside_replica() {
   if (!config_.archive) return;
   out_.set_aside = std::exchange(config_.archive, nullptr);
   event("CLUSTER_STATE", config_.node_name, "", "replica set aside",
-        "the cluster does not continue from update " + std::to_string(out_.set_aside->sequence()) +
-            " of this node");
+        fmt::format("the cluster does not continue from update {} of this node", out_.set_aside->sequence()));
 }
 
 // Must precede every other update of a cluster that has just formed.
@@ -187,7 +184,7 @@ void Core::on_recovered(Instant now) {
   event("CLUSTER_STATE", membership_.view().text(), "", "ready",
         regroup_at_.is_never()
             ? "recovered"
-            : "ready " + std::to_string((now - regroup_at_).us()) + " us after the regroup began");
+            : fmt::format("ready {} us after the regroup began", (now - regroup_at_).us()));
   // A node that was stopped and is here again no longer stops.
   if (auto* serving = std::get_if<Serving>(&life_);
       serving != nullptr && !knows_database_ && tree().get(own, node::Stopping)) {

@@ -18,13 +18,13 @@ void warn_of_quarantines(const Tree& tree, uint64_t wall_ms, api::Status* status
   for (const auto& node : all_nodes(tree))
     if (failover::is_quarantined(tree, node.id, wall_ms))
       warn(status, warning::node_quarantined, {.node = node.name},
-           "node '" + node.name + "' is in quarantine until " +
-               day_and_time(tree.get("cluster", cluster::TimeZone),
-                            tree.get(node.key, node::QuarantinedUntil)) +
-               " because it failed too often within an hour (QuarantineThreshold). It gets groups only as a "
-               "last "
-               "resort. Lift the quarantine with: holdfast node resume " +
-               node.name);
+           fmt::format("node '{}' is in quarantine until {} because it failed too often within an hour "
+                       "(QuarantineThreshold). It gets groups only as a last resort. Lift the quarantine "
+                       "with: holdfast node resume {}",
+                       node.name,
+                       day_and_time(tree.get("cluster", cluster::TimeZone),
+                                    tree.get(node.key, node::QuarantinedUntil)),
+                       node.name));
 }
 
 void warn_of_old_backups(const Tree& tree, uint64_t wall_ms, api::Status* status) {
@@ -165,9 +165,9 @@ void Core::fill_runtime(api::Status* s) const {
   }
   if (quorum_paths_.size() > 1 && broken + 1 >= quorum_paths_.size())
     warn(s, warning::quorum_paths_failed, {.node = s->node_name()},
-         "of " + std::to_string(quorum_paths_.size()) + " paths from " + s->node_name() +
-             " to the quorum LUN " + (broken == quorum_paths_.size() ? "none works" : "one is left") +
-             ": 'holdfast quorum status'");
+         fmt::format("of {} paths from {} to the quorum LUN {}: 'holdfast quorum status'",
+                     quorum_paths_.size(), s->node_name(),
+                     broken == quorum_paths_.size() ? "none works" : "one is left"));
   if (!quorum_.proven_at().is_never())
     q->set_beacon_age_ms(static_cast<uint64_t>(std::max<int64_t>(0, (now_ - quorum_.proven_at()).ms())));
   warn_of_old_backups(tree(), wall_ms_, s);
@@ -176,9 +176,9 @@ void Core::fill_runtime(api::Status* s) const {
     for (const NodeId id : m.view().set())
       if (!m.reaches_lun(id))
         warn(s, warning::quorum_unreachable, {.node = node_name(id)},
-             "node '" + node_name(id) +
-                 "' cannot reach the current quorum LUN. Check it with: holdfast --node " + node_name(id) +
-                 " quorum status");
+             fmt::format("node '{}' cannot reach the current quorum LUN. Check it with: holdfast --node {} "
+                         "quorum status",
+                         node_name(id), node_name(id)));
   for (const NodeId id : m.diverged())
     warn(s, warning::replica_diverged, {.node = node_name(id)},
          "node '" + node_name(id) +

@@ -108,9 +108,8 @@ bool Desk::may_ask(const ApiRequested& e) {
   };
   if (!understands_client(q.version_min(), q.version_max()))
     return refuse(ErrorCode::version,
-                  "the client speaks API versions " + std::to_string(q.version_min()) + " to " +
-                      std::to_string(q.version_max()) + ", this service " +
-                      std::to_string(client_version_min) + " to " + std::to_string(protocol_version_max),
+                  fmt::format("the client speaks API versions {} to {}, this service {} to {}",
+                              q.version_min(), q.version_max(), client_version_min, protocol_version_max),
                   "upgrade the older of the two");
   const bool changes = q.has_command() || q.has_transact() || q.has_apply() || q.has_give_files();
   if (const Status allowed = check_permission(q, e.asker); !allowed)
@@ -120,10 +119,10 @@ bool Desk::may_ask(const ApiRequested& e) {
   const bool asks = q.has_read_tree() || q.has_why() || q.has_what_if() || q.has_files();
   const Core& core = around_.core;
   if ((changes && !core.takes_part()) || (asks && !core.knows_database()))
-    return refuse(
-        ErrorCode::not_member,
-        "this node is not in the cluster at present (" + core.phase_text() + ": " + core.phase_reason() + ")",
-        "ask another node, or wait until it has joined");
+    return refuse(ErrorCode::not_member,
+                  fmt::format("this node is not in the cluster at present ({}: {})", core.phase_text(),
+                              core.phase_reason()),
+                  "ask another node, or wait until it has joined");
   return true;
 }
 
@@ -199,11 +198,10 @@ std::function<Load(NodeId)> Desk::loads_now() const {
 
 void Desk::explain_or_forecast(const ApiRequested& e) {
   if (!e.asker.administrator && e.request.what_if().commands_size() > supposed_commands_max)
-    return answer_error(
-        e.client, e.request.id(),
-        {ErrorCode::full, 0,
-         "a what-if of this user may have " + std::to_string(supposed_commands_max) + " commands",
-         "suppose less at once, or ask as root"});
+    return answer_error(e.client, e.request.id(),
+                        {ErrorCode::full, 0,
+                         fmt::format("a what-if of this user may have {} commands", supposed_commands_max),
+                         "suppose less at once, or ask as root"});
   answer_elsewhere(e,
                    [request = e.request, who = e.who, members = around_.core.membership().view().set(),
                     wall_ms = wall_ms_, loads = loads_now()](
@@ -230,8 +228,8 @@ void Desk::transact(const ApiRequested& e) {
   if (auto legal = hold_to_access(tree, e.asker, &transaction); !legal)
     return answer_error(e.client, e.request.id(), legal.error());
   // Who it was is never the caller's to say.
-  std::string cause =
-      "transaction of " + e.who + (asked.cause().empty() ? "" : ": " + in_one_line(asked.cause(), 512));
+  std::string cause = fmt::format("transaction of {}{}", e.who,
+                                  asked.cause().empty() ? "" : ": " + in_one_line(asked.cause(), 512));
   if (changes_cluster_keys(transaction))
     return start({.client = e.client,
                   .id = e.request.id(),
@@ -378,8 +376,8 @@ bool Desk::judge_waiting(const Waiting& w) {
   } else {
     answer_error(call.client, call.id,
                  {ErrorCode::timeout, 0,
-                  w.plan.cause + ": not reached within " + std::to_string(call.command.wait_ms() / 1000) +
-                      " s" + (verdict.why.empty() ? "" : ", " + verdict.why),
+                  fmt::format("{}: not reached within {} s{}", w.plan.cause, call.command.wait_ms() / 1000,
+                              verdict.why.empty() ? "" : ", " + verdict.why),
                   "the change is committed and goes on; see 'holdfast cluster status'"});
   }
   return true;

@@ -68,7 +68,7 @@ void Maintenance::change_own(uint64_t seconds, Instant now) {
     return propose(edit, "the maintenance of " + name + " is over");
   }
   begin_maintenance(tree, host_.self(), length, host_.wall_time_ms(), &edit);
-  propose(edit, name + " is in maintenance for " + std::to_string(length.ms() / 1000) + " s",
+  propose(edit, fmt::format("{} is in maintenance for {} s", name, length.ms() / 1000),
           [this, until, seconds] {
             if (membership_.phase() != Phase::leaving) authority_.prolong(until);
             served_ = seconds;

@@ -138,9 +138,9 @@ Task<Status> QuorumReplacement::look(const disk::Superblock& now) {
     for (const auto& version : versions_of(tree, resource))
       needed = std::max(needed, round_up_block(version.place.offset_bytes + version.place.size_bytes));
   if (parts_.successor.lun_bytes < needed)
-    co_return fail(ErrorCode::full, "it has " + std::to_string(parts_.successor.lun_bytes >> 20) +
-                                        " MiB, and " + std::to_string((needed + (1 << 20) - 1) >> 20) +
-                                        " are needed");
+    co_return fail(ErrorCode::full,
+                   fmt::format("it has {} MiB, and {} are needed", parts_.successor.lun_bytes >> 20,
+                               (needed + (1 << 20) - 1) >> 20));
   std::string start;
   while (start.size() < blank_bytes) {
     LunOp op;
@@ -229,7 +229,8 @@ Task<Status> QuorumReplacement::copy_files(uint64_t life) {
       const Result<std::string>& data = **read;
       if (!data && data.error().code == ErrorCode::not_found) continue;  // deleted meanwhile
       if (!data)
-        co_return fail(data.error().code, "files of resource '" + resource + "': " + data.error().text());
+        co_return fail(data.error().code,
+                       fmt::format("files of resource '{}': {}", resource, data.error().text()));
       std::string blocks = *data;
       blocks.resize(round_up_block(blocks.size()), '\0');
       Status ok = co_await write(version.place.offset_bytes, std::move(blocks));

@@ -65,8 +65,8 @@ Result<CommandPlan> plan_apply(const Tree& tree, const api::Apply& apply, const 
       if (auto legal = scratch.check(plan->transaction); !legal) plan = fail(legal.error());
     if (!plan) {
       Error error = plan.error();
-      error.message = "nothing was changed, since step " + std::to_string(number) + " of " +
-                      std::to_string(apply.commands_size()) + " is refused: " + error.message;
+      error.message = fmt::format("nothing was changed, since step {} of {} is refused: {}", number,
+                                  apply.commands_size(), error.message);
       return fail(error);
     }
     for (const auto& p : plan->transaction.preconditions())
@@ -78,8 +78,9 @@ Result<CommandPlan> plan_apply(const Tree& tree, const api::Apply& apply, const 
   }
   if (const auto unsafe = new_unsafe_settings(tree, scratch); !unsafe.empty())
     append_item(out.remark, "; ", unsafe);
-  out.cause = (number == 1 ? "a change" : std::to_string(number) + " changes at once") +
-              std::string(", asked by ") + (context.who.empty() ? "an unknown client" : context.who);
+  out.cause =
+      fmt::format("{}, asked by {}", number == 1 ? "a change" : fmt::format("{} changes at once", number),
+                  context.who.empty() ? "an unknown client" : context.who);
   if (apply.confirm_s() != 0) HOLDFAST_CHECK(keep_way_back(tree, apply, context, &out.transaction));
   HOLDFAST_CHECK(tree.check(out.transaction));
   if (apply.only_judge()) out.transaction.Clear();

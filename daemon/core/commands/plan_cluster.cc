@@ -78,12 +78,12 @@ Status Planner::cluster_upgrade() {
   rely_on("cluster", cluster::FunctionalLevel);
   plan_.text = std::to_string(std::max<uint64_t>(now, common));
   if (common <= now) {
-    plan_.remark = "the functional level is " + std::to_string(now) + " already; not every node speaks more";
+    plan_.remark = fmt::format("the functional level is {} already; not every node speaks more", now);
     edit_ = Edit();
     return {};
   }
   put("cluster", cluster::FunctionalLevel, common);
-  plan_.remark = "the functional level is " + std::to_string(common) + " now, it was " + std::to_string(now);
+  plan_.remark = fmt::format("the functional level is {} now, it was {}", common, now);
   return {};
 }
 

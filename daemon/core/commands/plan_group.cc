@@ -62,7 +62,8 @@ Status Planner::group_delete() {
     // Not even by force: nobody would know any more who has it online, or with which key its disk is
     // reserved.
     if (state != ResourceState::offline && state != ResourceState::failed)
-      return refuse(ErrorCode::busy, "its resource '" + resource + "' is " + std::string(to_string(state)),
+      return refuse(ErrorCode::busy,
+                    fmt::format("its resource '{}' is {}", resource, std::string(to_string(state))),
                     "take it offline first: 'holdfast group offline " + object_ + "'");
     HOLDFAST_CHECK(ended_everywhere(resource));
     for (const auto name : Names{resource::State, resource::StateGeneration})

@@ -26,14 +26,14 @@ Status Planner::node_maintenance() {
   const uint64_t seconds = value->number();
   if (seconds != 0 && seconds < maintenance_min.ms() / 1000)
     return refuse(ErrorCode::invalid_argument,
-                  "it lasts " + std::to_string(maintenance_min.ms() / 1000) + " s at least");
+                  fmt::format("it lasts {} s at least", maintenance_min.ms() / 1000));
   if (seconds == 0 && !in_maintenance(tree_, node.id) &&
       !tree_.find_value(node.key, node::MaintenanceAsked)) {
     plan_.remark = "it was in none";
     return {};
   }
   if (tree_.get("cluster", cluster::FunctionalLevel) < level_of_maintenance)
-    return refuse(ErrorCode::version, "that needs functional level " + std::to_string(level_of_maintenance),
+    return refuse(ErrorCode::version, fmt::format("that needs functional level {}", level_of_maintenance),
                   "'holdfast cluster upgrade', once every node runs this release");
   if (!context_.members.contains(node.id)) {
     if (seconds != 0) return refuse(ErrorCode::busy, "the node is down");
@@ -58,7 +58,8 @@ Status Planner::owner_not_in_maintenance(const std::string& group) const {
   const NodeId owner{tree_.get(group_path(group), group::Owner)};
   if (!in_maintenance(tree_, owner)) return {};
   const std::string name = node_name(tree_, owner);
-  return refuse(ErrorCode::busy, "its node '" + name + "' is in maintenance " + maintenance_end(tree_, owner),
+  return refuse(ErrorCode::busy,
+                fmt::format("its node '{}' is in maintenance {}", name, maintenance_end(tree_, owner)),
                 "end that first: 'holdfast node maintenance " + name + " --off'");
 }
 

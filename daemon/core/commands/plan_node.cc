@@ -38,7 +38,7 @@ Result<std::vector<std::string>> Planner::new_addresses() {
                   "give network=address, one each network");
   if (addresses.size() > networks_max)
     return refuse(ErrorCode::full,
-                  "it has " + std::to_string(addresses.size()) + " addresses; 8 networks are the limit");
+                  fmt::format("it has {} addresses; 8 networks are the limit", addresses.size()));
   std::vector<NodeAddress> mine;
   for (const auto& text : addresses) {
     auto address = parse_address(text);
@@ -61,8 +61,9 @@ Status Planner::check_same_networks(const std::vector<std::string>& addresses) {
     const auto served = parse_ip(tree_.get(parameters_path(resource), ip_address::Address));
     for (const auto& m : mine)
       if (served == m.ip)
-        return refuse(ErrorCode::already_exists,
-                      "its address on network '" + m.network + "' belongs to resource '" + resource + "'");
+        return refuse(
+            ErrorCode::already_exists,
+            fmt::format("its address on network '{}' belongs to resource '{}'", m.network, resource));
   }
   change_structure();
   for (const auto& node : all_nodes(tree_)) {
@@ -76,21 +77,21 @@ Status Planner::check_same_networks(const std::vector<std::string>& addresses) {
       if (same == mine.end())
         return refuse(
             ErrorCode::invalid_argument,
-            "it has no address on network '" + address->network + "', where node '" + node.name + "' is",
+            fmt::format("it has no address on network '{}', where node '{}' is", address->network, node.name),
             "every node needs one address on each network");
       if (is_ipv4(same->ip) != is_ipv4(address->ip))
-        return refuse(ErrorCode::invalid_argument, "on network '" + address->network + "' node '" +
-                                                       node.name +
-                                                       "' has the other kind of address (IPv4, IPv6)");
+        return refuse(ErrorCode::invalid_argument,
+                      fmt::format("on network '{}' node '{}' has the other kind of address (IPv4, IPv6)",
+                                  address->network, node.name));
       for (const auto& m : mine)
         if (m.ip == address->ip)
           return refuse(ErrorCode::already_exists,
-                        "node '" + node.name + "' has its address on network '" + m.network + "'");
+                        fmt::format("node '{}' has its address on network '{}'", node.name, m.network));
     }
     for (const auto& m : mine)
       if (!is_in(m.network, theirs))
         return refuse(ErrorCode::invalid_argument,
-                      "node '" + node.name + "' has no address on network '" + m.network + "'",
+                      fmt::format("node '{}' has no address on network '{}'", node.name, m.network),
                       "every node needs one address on each network");
   }
   return {};
@@ -105,9 +106,9 @@ Status Planner::node_add() {
     if (node.name != object_) continue;
     const bool joined = !tree_.get(node.key, node::Fingerprint).empty();
     return refuse(ErrorCode::already_exists,
-                  "'" + node.name + "' exists already" + (joined ? "" : ", and has not joined yet"),
-                  (joined ? "if its machine is replaced" : "if its token is lost") +
-                      std::string(": 'holdfast node evict ") + node.name + "', then add it again");
+                  fmt::format("'{}' exists already{}", node.name, joined ? "" : ", and has not joined yet"),
+                  fmt::format("{}: 'holdfast node evict {}', then add it again",
+                              joined ? "if its machine is replaced" : "if its token is lost", node.name));
   }
   HOLDFAST_CHECK(check_new_name(object_, taken));
   if (!is_alphanumeric(object_, "-._"))
@@ -119,8 +120,8 @@ Status Planner::node_add() {
   for (const auto& node : all_nodes(tree_)) id = std::max(id, node.id.value + 1);
   if (id > nodes_max)
     return refuse(ErrorCode::full,
-                  "all 64 node ids were given out, " + std::to_string(nodes_max - taken.size()) +
-                      " of them to nodes that are gone",
+                  fmt::format("all 64 node ids were given out, {} of them to nodes that are gone",
+                              nodes_max - taken.size()),
                   "ids are never used again, since keys on disks carry them; a new cluster starts anew");
 
   std::string key = node_path(NodeId{id});

@@ -23,7 +23,7 @@ Status Planner::set_dependencies(const std::string& resource, const std::string&
                     "create '" + name + "' first");
     std::string other = tree_.get(resource_path(name), resource::Group);
     if (other != group)
-      return refuse(ErrorCode::invalid_argument, "it depends on '" + name + "' of group '" + other + "'",
+      return refuse(ErrorCode::invalid_argument, fmt::format("it depends on '{}' of group '{}'", name, other),
                     "dependencies stay within group '" + group + "'; move one of them first");
   }
   // Nothing depends on a new resource, so it cannot close a cycle.
@@ -46,15 +46,17 @@ Status Planner::set_possible_owners(const std::string& resource, const std::stri
     auto theirs = tree_.get(resource_path(other), resource::PossibleOwners);
     if (other == resource || theirs.empty()) continue;
     if ((left & nodes_of_list(tree_, theirs)).empty())
-      return refuse(ErrorCode::invalid_argument, "no node could own group '" + group + "' any more, since '" +
-                                                     other + "' runs only on " + quoted_list(theirs));
+      return refuse(ErrorCode::invalid_argument,
+                    fmt::format("no node could own group '{}' any more, since '{}' runs only on {}", group,
+                                other, quoted_list(theirs)));
     left = left & nodes_of_list(tree_, theirs);
   }
   NodeId owner{tree_.get(group_path(group), group::Owner)};
   if (!owner.is_none() && !left.contains(owner))
-    plan_.remark = "group '" + group + "' is on '" + node_name(tree_, owner) +
-                   "', which is no possible owner now. A running group stays there until you move it, and a "
-                   "stopped resource does not start there";
+    plan_.remark = fmt::format(
+        "group '{}' is on '{}', which is no possible owner now. A running group stays there until you move "
+        "it, and a stopped resource does not start there",
+        group, node_name(tree_, owner));
   change_structure();
   put(resource_path(resource), resource::PossibleOwners, names);
   return {};
@@ -64,7 +66,7 @@ Status Planner::set_possible_owners(const std::string& resource, const std::stri
 // for an earlier owner of its own, and preempt it.
 Status Planner::check_disk_is_free(const std::string& resource, const std::string& device) {
   if (const auto other = other_with_disk(tree_, resource, device); !device.empty() && !other.empty())
-    return refuse(ErrorCode::already_exists, "disk '" + device + "' belongs to resource '" + other + "'",
+    return refuse(ErrorCode::already_exists, fmt::format("disk '{}' belongs to resource '{}'", device, other),
                   "a disk is one resource; move '" + other + "' to the group, or delete it");
   change_structure();  // two commands at a time must not both find it free
   return {};
@@ -101,11 +103,12 @@ Status Planner::set_disk(const std::string& resource, const std::string& group, 
     put(key, resource::LunIdentity, lun);
   if (!disk.empty() && !is_known_everywhere(disk)) {
     put(key, given_disk, given_disk_value(disk, ""));
-    plan_.remark = "it does not start until somebody says which disk '" + disk +
-                   "' is: 'holdfast resource set " + resource + " Device=NAME'";
+    plan_.remark = fmt::format(
+        "it does not start until somebody says which disk '{}' is: 'holdfast resource set {} Device=NAME'",
+        disk, resource);
   } else if (name != disk) {
     put(key, given_disk, given_disk_value(name, disk));
-    plan_.remark = "'" + name + "' is disk " + disk;
+    plan_.remark = fmt::format("'{}' is disk {}", name, disk);
   }
   if (creating || same_disk(disk_of(tree_, resource), disk)) return {};
   // The disk that it had keeps its last key, and the one that it gets may have one of a deleted resource.
@@ -127,14 +130,15 @@ Status Planner::check_address_is_free(const std::string& resource, const std::st
     if (other == resource || tree_.get(resource_path(other), resource::Type) != ip_address::type_name)
       continue;
     if (parse_ip(tree_.get(parameters_path(other), ip_address::Address)) == wanted)
-      return refuse(ErrorCode::already_exists, "address " + address + " belongs to resource '" + other + "'",
+      return refuse(ErrorCode::already_exists,
+                    fmt::format("address {} belongs to resource '{}'", address, other),
                     "an address is one resource; move '" + other + "' to the group, or delete it");
   }
   for (const auto& node : all_nodes(tree_))
     for (const auto& own : tree_.get(node.key, node::Addresses))
       if (parse_ip(std::string_view(own).substr(own.find('=') + 1)) == wanted)
         return refuse(ErrorCode::invalid_argument,
-                      "address " + address + " is one of node '" + node.name + "' (" + own + ")",
+                      fmt::format("address {} is one of node '{}' ({})", address, node.name, own),
                       "take one that no node has: it goes where its group goes");
   change_structure();
   return {};
@@ -187,10 +191,10 @@ Status Planner::check_claim(const std::string& group, const std::string& type) {
   const std::string other = conflicting_resource(tree_, object_, claim, owners);
   if (other.empty()) return {};
   if (failover::claim_of(tree_, other).object != claim.object)
-    return refuse(
-        ErrorCode::busy, "resource '" + other + "' still uses " + claim.description,
-        "Restart it first: holdfast resource offline " + other + " && holdfast resource online " + other);
-  const std::string problem = "resource '" + other + "' has the same " + claim.description;
+    return refuse(ErrorCode::busy, fmt::format("resource '{}' still uses {}", other, claim.description),
+                  fmt::format("Restart it first: holdfast resource offline {} && holdfast resource online {}",
+                              other, other));
+  const std::string problem = fmt::format("resource '{}' has the same {}", other, claim.description);
   if (unique)
     return refuse(ErrorCode::already_exists, problem,
                   "Use that resource, or delete it: holdfast resource delete " + other);
@@ -237,7 +241,7 @@ Status Planner::resource_create() {
   for (const auto& p : all_properties())
     if (p.required && p.type == type && !given(p.name))
       return refuse(ErrorCode::invalid_argument,
-                    "a resource of type '" + type + "' needs " + std::string(p.name),
+                    fmt::format("a resource of type '{}' needs {}", type, std::string(p.name)),
                     std::string(p.name) + ": " + std::string(p.help));
   if (type == filesystem::type_name && !given(resource::Dependencies) && !context_.whole_configuration &&
       node_ids(tree_).size() > 1)
@@ -252,8 +256,8 @@ Status Planner::ended_everywhere(const std::string& resource) const {
   if (notes.empty()) return {};
   const NodeId node = notes.front().node;
   return refuse(ErrorCode::busy,
-                "resource '" + resource + "' could not be ended on node '" + node_name(tree_, node) +
-                    "' and may still run there",
+                fmt::format("resource '{}' could not be ended on node '{}' and may still run there", resource,
+                            node_name(tree_, node)),
                 failover::left_remedy(tree_, context_.members, node));
 }
 

@@ -64,11 +64,13 @@ Result<CommandPlan> Planner::plan() {
     HOLDFAST_CHECK((this->*entry.plan)());
     if (edit_.empty()) edit_ = Edit();  // nothing to do, so nothing to require
     plan_.transaction = edit_.done();
-    plan_.cause = describe() + ", asked by " + (context_.who.empty() ? "an unknown client" : context_.who);
+    plan_.cause =
+        fmt::format("{}, asked by {}", describe(), context_.who.empty() ? "an unknown client" : context_.who);
     return std::move(plan_);
   }
-  return fail(ErrorCode::unsupported, "this release does not know command " + std::to_string(command_.verb()),
-              0, "the client may be newer than the cluster");
+  return fail(ErrorCode::unsupported,
+              fmt::format("this release does not know command {}", static_cast<int>(command_.verb())), 0,
+              "the client may be newer than the cluster");
 }
 
 std::string Planner::describe() const {
@@ -112,7 +114,7 @@ std::string Planner::describe() const {
     case C::GROUP_OFFLINE:
       return "take group" + name + " offline";
     case C::GROUP_MOVE:
-      return "move group" + name + (command_.target().empty() ? "" : target);
+      return fmt::format("move group{}{}", name, command_.target().empty() ? "" : target);
     case C::RESOURCE_CREATE:
       return "create resource" + name;
     case C::RESOURCE_DELETE:
@@ -124,7 +126,7 @@ std::string Planner::describe() const {
     case C::RESOURCE_OFFLINE:
       return "take resource" + name + " offline";
     case C::RESOURCE_MOVE:
-      return "move resource" + name + " to group '" + command_.target() + "'";
+      return fmt::format("move resource{} to group '{}'", name, command_.target());
     case C::RESOURCE_TYPE_SET:
       return "set properties of resource type" + name;
     case C::RESOURCE_RESTORE:
@@ -132,9 +134,9 @@ std::string Planner::describe() const {
     case C::RESOURCE_FAIL:
       return "fail resource" + name;
     case C::RESOURCE_FEEDBACK:
-      return "take what resource" + name + " says about node '" + command_.target() + "'";
+      return fmt::format("take what resource{} says about node '{}'", name, command_.target());
     default:
-      return "run command " + std::to_string(command_.verb());
+      return fmt::format("run command {}", static_cast<int>(command_.verb()));
   }
 }
 
@@ -194,11 +196,12 @@ Status Planner::check_node_names(std::string_view property, const std::vector<st
     auto node = find_node(tree_, names[i]);
     if (!node || node->name != names[i])
       return refuse(ErrorCode::not_found,
-                    std::string(property) + " names the unknown node '" + names[i] + "'",
+                    fmt::format("{} names the unknown node '{}'", std::string(property), names[i]),
                     "give names of nodes of the cluster");
     for (size_t k = 0; k < i; ++k)
       if (names[i] == names[k])
-        return refuse(ErrorCode::invalid_argument, std::string(property) + " names '" + names[i] + "' twice");
+        return refuse(ErrorCode::invalid_argument,
+                      fmt::format("{} names '{}' twice", std::string(property), names[i]));
   }
   return {};
 }
@@ -227,9 +230,8 @@ Status Planner::set_property(Scope scope, std::string_view type, const std::stri
   if (!value) return refuse(value.error());
   if (known != nullptr && known->since > tree_.get("cluster", cluster::FunctionalLevel))
     return refuse(ErrorCode::version,
-                  p.name() + " needs functional level " + std::to_string(known->since) +
-                      " of the cluster, which has " +
-                      std::to_string(tree_.get("cluster", cluster::FunctionalLevel)),
+                  fmt::format("{} needs functional level {} of the cluster, which has {}", p.name(),
+                              known->since, tree_.get("cluster", cluster::FunctionalLevel)),
                   "'holdfast cluster upgrade', once every node runs this release");
   if (is_withheld(*value))
     return refuse(ErrorCode::invalid_argument,

@@ -49,11 +49,11 @@ WaitVerdict resource_online(const Tree& tree, NodeSet members, const std::string
       !permission.ok() && state == ResourceState::offline &&
       tree.get(group_path(group), group::MoveTo) == 0 &&
       derive_group_state(tree, group, members) == GroupState::partial_online)
-    return failed("node '" + node_name(tree, owner) + "' " + permission.text() +
-                  ". Move the group: holdfast group move " + group);
+    return failed(fmt::format("node '{}' {}. Move the group: holdfast group move {}", node_name(tree, owner),
+                              permission.text(), group));
   if (stays_failed(tree, members, name))
     return failed(with_reason("resource '" + name + "' failed", tree.get(key, resource::Message)));
-  return pending(with_reason("resource '" + name + "' is " + std::string(to_string(state)),
+  return pending(with_reason(fmt::format("resource '{}' is {}", name, std::string(to_string(state))),
                              tree.get(key, resource::Message)));
 }
 
@@ -64,7 +64,7 @@ WaitVerdict resource_offline(const Tree& tree, NodeSet members, const std::strin
   if (at_rest(state)) return reached();
   if (wanted_online(tree, name))
     return failed("resource '" + name + "' was brought online by another command");
-  return pending(with_reason("resource '" + name + "' is " + std::string(to_string(state)),
+  return pending(with_reason(fmt::format("resource '{}' is {}", name, std::string(to_string(state))),
                              tree.get(key, resource::Message)));
 }
 
@@ -106,14 +106,14 @@ WaitVerdict group_owner(const Tree& tree, NodeSet members, const std::string& na
   NodeId owner{tree.get(key, group::Owner)};
   const Value* move_to = tree.find_value(key, group::MoveTo);
   if (move_to && NodeId{move_to->number()} != node)
-    return failed("group '" + name + "' is being moved to " + node_name(tree, NodeId{move_to->number()}) +
-                  " by another command");
+    return failed(fmt::format("group '{}' is being moved to {} by another command", name,
+                              node_name(tree, NodeId{move_to->number()})));
   if (owner != node && !move_to)
-    return failed(
-        with_reason("group '" + name + "' stays on " + node_name(tree, owner), tree.get(key, group::Reason)));
+    return failed(with_reason(fmt::format("group '{}' stays on {}", name, node_name(tree, owner)),
+                              tree.get(key, group::Reason)));
   if (owner != node) {
     if (!members.contains(node)) return pending("node '" + node_name(tree, node) + "' went down");
-    return pending("group '" + name + "' is still on " + node_name(tree, owner));
+    return pending(fmt::format("group '{}' is still on {}", name, node_name(tree, owner)));
   }
   if (!tree.number(key, group::PersistentState))
     return move_to ? pending("the move is being finished") : reached();
@@ -126,7 +126,7 @@ WaitVerdict node_empty(const Tree& tree, NodeId node) {
     if (NodeId{tree.get(group_path(name), group::Owner)} == node)
       owned += (owned.empty() ? "'" : ", '") + name + "'";
   if (owned.empty()) return reached();
-  std::string text = "node '" + node_name(tree, node) + "' still owns " + owned;
+  std::string text = fmt::format("node '{}' still owns {}", node_name(tree, node), owned);
   bool drains = tree.get(node_path(node), node::Draining) || tree.get(node_path(node), node::Stopping);
   return drains ? pending(text) : failed(text + " and is not being drained any more");
 }
@@ -144,7 +144,7 @@ WaitVerdict maintenance_is(const Tree& tree, NodeSet members, NodeId node, bool 
 WaitVerdict all_offline(const Tree& tree, NodeSet members) {
   for (const auto& resource : tree.children("resources"))
     if (const auto state = effective_resource_state(tree, members, resource); !at_rest(state))
-      return pending("resource '" + resource + "' is " + std::string(to_string(state)));
+      return pending(fmt::format("resource '{}' is {}", resource, std::string(to_string(state))));
   return reached();
 }
 

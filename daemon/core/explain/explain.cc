@@ -29,7 +29,7 @@ tl::unexpected<Error> no_such(const Tree& tree, const char* kind, const std::str
   const std::vector<std::string_view> views(names.begin(), names.end());
   const auto near = nearest_name(name, views);
   return fail(
-      ErrorCode::not_found, std::string("there is no ") + kind + " '" + name + "'", 0,
+      ErrorCode::not_found, fmt::format("there is no {} '{}'", kind, name), 0,
       near.empty() ? "'holdfast cluster status' lists all" : "did you mean '" + std::string(near) + "'?");
 }
 
@@ -39,7 +39,7 @@ std::string lacked_by_members(const Surroundings& around, const std::string& gro
   for (const NodeId node : around.members)
     for (const auto& [resource, why] : read_obstacles(around.tree, node_path(node)))
       if (around.tree.get(resource_path(resource), resource::Group) == group)
-        out += "; it waits for '" + node_name(around.tree, node) + "': " + why;
+        out += fmt::format("; it waits for '{}': {}", node_name(around.tree, node), why);
   return out;
 }
 
@@ -51,15 +51,16 @@ std::string group_obstacle(const Surroundings& around, const std::string& group)
   if (tree.get("cluster", cluster::Maintenance)) return "the cluster is in maintenance: nothing is acted on";
   if (key.get(group::Maintenance)) return "group '" + group + "' is in maintenance: nothing is acted on";
   if (key.get(group::Failed))
-    return key.text(group::Reason, "group '" + group + "' has failed") +
-           "; it is tried again when a node reaches what it lacked, and after RetryPeriodOnFailure" +
-           lacked_by_members(around, group);
+    return fmt::format(
+        "{}; it is tried again when a node reaches what it lacked, and after RetryPeriodOnFailure{}",
+        key.text(group::Reason, "group '" + group + "' has failed"), lacked_by_members(around, group));
   if (!around.members.contains(owner) && in_maintenance(tree, owner))
-    return "its node '" + node_name(tree, owner) + "' is away in maintenance " + maintenance_end(tree, owner);
+    return fmt::format("its node '{}' is away in maintenance {}", node_name(tree, owner),
+                       maintenance_end(tree, owner));
   if (!around.members.contains(owner)) return key.text(group::Reason, "no node owns group '" + group + "'");
   if (key.get(group::MoveTo) != 0)
-    return "group '" + group + "' is being moved to '" + node_name(tree, NodeId{key.get(group::MoveTo)}) +
-           "'";
+    return fmt::format("group '{}' is being moved to '{}'", group,
+                       node_name(tree, NodeId{key.get(group::MoveTo)}));
   if (tree.get(node_path(owner), node::Stopping))
     return "its node '" + node_name(tree, owner) + "' is leaving the cluster";
   const auto facts = failover::read_group(tree, group);
@@ -68,11 +69,11 @@ std::string group_obstacle(const Surroundings& around, const std::string& group)
   if (failover::cold_start_wait(tree, facts, around.wall_ms).ns > 0) return key.get(group::Reason);
   if (const auto permission = failover::permission_to_start(tree, resources, owner, around.wall_ms);
       !permission.ok())
-    return "its node '" + node_name(tree, owner) + "' " + permission.text();
+    return fmt::format("its node '{}' {}", node_name(tree, owner), permission.text());
   if (const auto other = failover::awaited_group(tree, facts, around.members, {}, around.wall_ms);
       !other.empty())
-    return "group '" + group + "' starts after group '" + other + "', which is " +
-           std::string(to_string(derive_group_state(tree, other, around.members)));
+    return fmt::format("group '{}' starts after group '{}', which is {}", group, other,
+                       std::string(to_string(derive_group_state(tree, other, around.members))));
   return {};
 }
 
@@ -89,7 +90,7 @@ void say_why_not_online(const Surroundings& around, const std::string& resource,
   if (!wanted_online(tree, resource)) {
     *because->Add() =
         key.find(resource::PersistentState) != nullptr
-            ? name + " was taken offline: 'holdfast resource online " + resource + "'"
+            ? fmt::format("{} was taken offline: 'holdfast resource online {}'", name, resource)
             : "its group is not wanted online: 'holdfast group online " + key.get(resource::Group) + "'";
     return;
   }
@@ -102,7 +103,8 @@ void say_why_not_online(const Surroundings& around, const std::string& resource,
         missing.clear();
         break;
       }
-      missing += (missing.empty() ? "'" : " or '") + provider + "', which is " + std::string(to_string(its));
+      missing += fmt::format("{}{}', which is {}", missing.empty() ? "'" : " or '", provider,
+                             std::string(to_string(its)));
     }
     if (!missing.empty()) *because->Add() = name + " needs " + missing;
   }

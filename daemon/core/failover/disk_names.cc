@@ -37,7 +37,7 @@ void DiskNames::replace(const std::string& resource) {
       .set(path, given_disk, given_disk_value(device, disk));
   busy_ = true;
   host_.propose(edit.done(),
-                "disk '" + device + "' of resource '" + resource + "' is " + disk + " on every node",
+                fmt::format("disk '{}' of resource '{}' is {} on every node", device, resource, disk),
                 [this](const Status&) { look_again(); });
 }
 

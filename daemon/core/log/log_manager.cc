@@ -104,7 +104,7 @@ Task<Status> LogManager::read_checkpoint(const Headers& headers, RecoveredLog* o
     if (!checkpoint && checkpoint.error().code != ErrorCode::corrupt) co_return fail(checkpoint.error());
     if (!checkpoint) {
       slot_lost_ = true;
-      out->remark += "checkpoint slot " + std::to_string(slot) + ": " + checkpoint.error().text() + "; ";
+      out->remark += fmt::format("checkpoint slot {}: {}; ", slot, checkpoint.error().text());
       continue;
     }
     out->checkpoint = std::move(*checkpoint);
@@ -171,9 +171,9 @@ Task<Status> LogManager::salvage_all(const Headers& headers, const RecoverOption
   }
   auto found = salvage(ring, cursor_.log_id, checkpoints, options.archive.get(), options.logged);
   if (!found) co_return fail(found.error());
-  out->remark += "parts of the quorum LUN are damaged; all that was acknowledged up to update " +
-                 std::to_string(std::max(found->cursor.previous.sequence, found->checkpoint.sequence())) +
-                 " was found; ";
+  out->remark += fmt::format(
+      "parts of the quorum LUN are damaged; all that was acknowledged up to update {} was found; ",
+      std::max(found->cursor.previous.sequence, found->checkpoint.sequence()));
   out->checkpoint = std::move(found->checkpoint);
   out->updates = std::move(found->updates);
   out->renew = true;

@@ -143,8 +143,10 @@ std::string Membership::why_not_form(Instant now, Instant* silent_since) const {
     *silent_since = seen->changed_at;
     return {};
   }
-  return "the last view did not end in an orderly way: its beacon must stand still for " +
-         std::to_string((wanted - still).ms() / 1000 + 1) + " s more (or every configured node must be here)";
+  return fmt::format(
+      "the last view did not end in an orderly way: its beacon must stand still for {} s more (or every "
+      "configured node must be here)",
+      (wanted - still).ms() / 1000 + 1);
 }
 
 void Membership::tick_joining(Instant now) {

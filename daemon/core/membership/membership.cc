@@ -47,8 +47,7 @@ wire::View View::to_message() const {
 }
 
 std::string View::text() const {
-  return "epoch " + std::to_string(epoch.value) + " " + holdfast::to_string(set()) + " owner " +
-         std::to_string(owner.value);
+  return fmt::format("epoch {} {} owner {}", epoch.value, holdfast::to_string(set()), owner.value);
 }
 
 const char* to_string(Phase phase) {
@@ -235,7 +234,7 @@ void Membership::on_starved(Duration late, Instant now) {
   // Late for what was due, some time after its last heartbeat: the others have waited longer.
   stood_still_ = stood_still_ || late >= timing_.heartbeat_timeout / 2;
   // R5: what arrived while we slept is still in the socket. Nobody is accused before two more intervals.
-  events_.trace("core ran " + std::to_string(late.ms()) + " ms late: listening before accusing anybody");
+  events_.trace(fmt::format("core ran {} ms late: listening before accusing anybody", late.ms()));
   for (auto& [id, peer] : peers_)
     if (!peer.last_heard.is_never())
       peer.last_heard = std::max(peer.last_heard, now - timing_.heartbeat_timeout + listening_time(timing_));
@@ -488,8 +487,8 @@ void Membership::tick_member(Instant now) {
   const NodeSet silent = silent_members(now);
   if (!silent.empty()) {
     enter_regroup(RegroupCause::heartbeat_timeout,
-                  events_.node_names(silent) + (silent.size() == 1 ? " was" : " were") + " not heard for " +
-                      std::to_string(timing_.heartbeat_timeout.ms()) + " ms",
+                  fmt::format("{}{} not heard for {} ms", events_.node_names(silent),
+                              silent.size() == 1 ? " was" : " were", timing_.heartbeat_timeout.ms()),
                   now);
     return;
   }
@@ -500,9 +499,11 @@ void Membership::tick_member(Instant now) {
     }
     // Another node may form when the beacon has stood still for longer. It has to be outside for as long.
     if (quorum_.holding() && now - std::max(quorum_.proven_at(), whole_at_) > timing_.quorum_stall_max) {
-      must_leave("no beacon reached the quorum LUN for " + std::to_string(timing_.quorum_stall_max.ms()) +
-                     " ms, and not every configured node is a member: " + quorum_.degraded_reason(),
-                 now);
+      must_leave(
+          fmt::format(
+              "no beacon reached the quorum LUN for {} ms, and not every configured node is a member: {}",
+              timing_.quorum_stall_max.ms(), quorum_.degraded_reason()),
+          now);
       return;
     }
   }

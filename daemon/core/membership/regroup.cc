@@ -103,8 +103,8 @@ void Membership::heartbeat_in_regroup(NodeId from, const wire::Heartbeat& hb, In
   if (from == view_.owner && !regroup_->guest)
     for (const auto& j : hb.join()) regroup_->joiners[NodeId{j.node()}] = Incarnation{j.incarnation()};
   if (hb.lost() != 0 && hb.lost() == regroup_->accepted) {
-    must_leave("the contest for epoch " + std::to_string(hb.lost()) +
-                   " was lost: another part of the cluster owns the quorum",
+    must_leave(fmt::format("the contest for epoch {} was lost: another part of the cluster owns the quorum",
+                           hb.lost()),
                now);
     return;
   }
@@ -148,8 +148,8 @@ void Membership::tick_regroup(Instant now) {
     if (regroup_->guest)
       regroup_.reset();
     else
-      must_leave("the regroup did not end within " + std::to_string(regroup_give_up(timing_).ms()) + " ms (" +
-                     phase_reason_ + ")",
+      must_leave(fmt::format("the regroup did not end within {} ms ({})", regroup_give_up(timing_).ms(),
+                             phase_reason_),
                  now);
     return;
   }
@@ -284,7 +284,7 @@ void Membership::close_and_nominate(Instant now) {
     p->set_epoch(epoch);
     p->set_owner(static_cast<uint32_t>(holder.value));
   }
-  events_.trace("nominates " + events_.node_name(view.owner) + " for " + view.text());
+  events_.trace(fmt::format("nominates {} for {}", events_.node_name(view.owner), view.text()));
   regroup_->nomination = n;
   regroup_->nominated_at = now;
   broadcast(now);
@@ -338,8 +338,8 @@ void Membership::contest_if_all_accepted(Instant now) {
   request.configured = events_.configured();
   request.manners = manners(view.set());
   request.patience = arbitration_patience;
-  events_.trace("contests the quorum for " + view.text() +
-                (request.manners.ns ? " after " + std::to_string(request.manners.ms()) + " ms" : ""));
+  events_.trace(fmt::format("contests the quorum for {}{}", view.text(),
+                            request.manners.ns ? fmt::format(" after {} ms", request.manners.ms()) : ""));
   (void)now;
   quorum_.arbitrate(std::move(request));
 }
@@ -370,8 +370,8 @@ void Membership::on_arbitrated(const ArbitrationResult& result, Instant now) {
   if (result.outcome == Outcome::won) {
     if (highest_promise_ != result.epoch.value || !regroup_->nomination ||
         regroup_->nomination->view().epoch() != result.epoch.value) {
-      events_.trace("won epoch " + std::to_string(result.epoch.value) +
-                    ", but its set has promised itself to a newer one");
+      events_.trace(
+          fmt::format("won epoch {}, but its set has promised itself to a newer one", result.epoch.value));
       quorum_.observe();
       return;
     }

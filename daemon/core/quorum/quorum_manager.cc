@@ -151,8 +151,7 @@ bool QuorumManager::is_anothers(const HeadView& head) const {
 bool QuorumManager::replaced_by(const HeadView& head) {
   const disk::Superblock& s = head.superblock;
   if (!is_anothers(head) || lists_us(s)) return false;
-  events_.on_superseded("epoch " + std::to_string(s.epoch()) + " of node " + std::to_string(s.holder()) +
-                        " owns the quorum LUN");
+  events_.on_superseded(fmt::format("epoch {} of node {} owns the quorum LUN", s.epoch(), s.holder()));
   return true;
 }
 
@@ -208,8 +207,8 @@ Task<void> QuorumManager::beacon_job() {
     if (is_anothers(head)) {
       if (contested_since_.is_never()) contested_since_ = lane_.now();
       if (lane_.now() - contested_since_ >= contest_known_within)
-        events_.on_superseded("nobody tells of epoch " + std::to_string(head.superblock.epoch()) +
-                              ", which owns the quorum LUN");
+        events_.on_superseded(
+            fmt::format("nobody tells of epoch {}, which owns the quorum LUN", head.superblock.epoch()));
       co_return;
     }
     ask_for_rekey();
@@ -269,7 +268,7 @@ Task<void> QuorumManager::beacon_job() {
   const bool contested = written.holder.tag() == config_.tag && written.holder.counter() >= epoch_.value;
   if (contested_since_.is_never()) contested_since_ = lane_.now();
   if (contested && lane_.now() - contested_since_ < contest_known_within) {
-    degrade("node " + std::to_string(written.holder.node().value) + " contests the quorum LUN");
+    degrade(fmt::format("node {} contests the quorum LUN", written.holder.node().value));
     co_return;
   }
   events_.on_superseded("key " + to_string(written.holder) + " took the reservation of the quorum LUN");
@@ -295,8 +294,8 @@ std::string QuorumManager::find_mismatch(const HeadView& head, const std::option
   // After a rollback under a running cluster, only the disk heartbeat is current until the next view.
   const uint64_t epoch = std::max(found.epoch(), beacon ? beacon->epoch.value : 0);
   if (epoch >= expected.epoch) return {};
-  return "the quorum device of this node is an outdated copy (epoch " + std::to_string(epoch) +
-         ", expected " + std::to_string(expected.epoch) + ")";
+  return fmt::format("the quorum device of this node is an outdated copy (epoch {}, expected {})", epoch,
+                     expected.epoch);
 }
 
 Task<void> QuorumManager::watch_job() {

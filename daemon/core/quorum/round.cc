@@ -84,7 +84,7 @@ auto QuorumManager::Round::verify_reservation() -> Task<Outcome> {
   if (!read.ok() || !head_.valid) co_return Outcome::retry;
   if (check_for_winner() == Outcome::lost) co_return Outcome::lost;
   if (replaces_abandoned_key_ && !is_predecessor())
-    co_return lose("epoch " + std::to_string(head_.superblock.epoch()) + " was won meanwhile");
+    co_return lose(fmt::format("epoch {} was won meanwhile", head_.superblock.epoch()));
   request_.still_since = {};  // later rounds will see this node's own disk heartbeat
   co_return Outcome::passed;
 }
@@ -169,8 +169,8 @@ auto QuorumManager::Round::yield_to(ReservationKey holder) -> Outcome {
   if (holder.tag() != own_.tag())
     return lose("key " + to_string(holder) + " holds the quorum LUN and is not of this cluster");
   if (entitles_us()) result_.holder = holder;
-  return lose("key " + to_string(holder) + " holds the quorum LUN (node " +
-              std::to_string(holder.node().value) + ", epoch " + std::to_string(holder.counter()) + ")");
+  return lose(fmt::format("key {} holds the quorum LUN (node {}, epoch {})", to_string(holder),
+                          holder.node().value, holder.counter()));
 }
 
 bool QuorumManager::Round::is_ours() const {
@@ -193,8 +193,8 @@ auto QuorumManager::Round::check_for_winner() -> Outcome {
   const auto& superblock = head_.superblock;
   const uint64_t base = request_.predecessors.front().epoch.value,
                  newest = request_.predecessors.back().epoch.value;
-  const std::string owned = "epoch " + std::to_string(superblock.epoch()) + " of node " +
-                            std::to_string(superblock.holder()) + " owns the quorum LUN";
+  const std::string owned =
+      fmt::format("epoch {} of node {} owns the quorum LUN", superblock.epoch(), superblock.holder());
   if (!entitles_us() && superblock.epoch() >= newest) return lose(owned);
 
   // A nominated key may have won with other members, in a partition that never heard of the nomination.
@@ -207,7 +207,7 @@ auto QuorumManager::Round::check_for_winner() -> Outcome {
   const bool alive =
       !request_.still_since.is_never() && quorum_.observation_->changed_at != request_.still_since;
   if (alive && !mutant(Mutant::forms_over_the_living))
-    return lose("the holder of epoch " + std::to_string(newest) + " is alive: its beacon moves");
+    return lose(fmt::format("the holder of epoch {} is alive: its beacon moves", newest));
   return Outcome::passed;
 }
 

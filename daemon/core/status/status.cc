@@ -85,11 +85,12 @@ bool owns_groups(const Tree& tree, NodeId node) {
 
 std::string maintenance_warning(const Tree& tree, const NodeRecord& node, bool member) {
   const std::string head = "node '" + node.name + "' is ", end = maintenance_end(tree, node.id);
-  if (member) return head + "in maintenance " + end + ": nobody takes its groups over, even if it dies";
-  return head + "away in maintenance " + end +
-         ": its groups are shown as they were, and nobody takes them over; if that machine is switched off: "
-         "'holdfast node maintenance " +
-         node.name + " --off --force'";
+  if (member)
+    return fmt::format("{}in maintenance {}: nobody takes its groups over, even if it dies", head, end);
+  return fmt::format(
+      "{}away in maintenance {}: its groups are shown as they were, and nobody takes them over; if that "
+      "machine is switched off: 'holdfast node maintenance {} --off --force'",
+      head, end, node.name);
 }
 
 void fill_nodes(const Tree& tree, NodeSet members, NodeId quorum_owner, api::Status* status) {
@@ -109,14 +110,14 @@ void fill_nodes(const Tree& tree, NodeSet members, NodeId quorum_owner, api::Sta
     if (const std::string why = tree.get(node.key, node::BackupProblem);
         !why.empty() && tree.get("cluster", cluster::BackupKeep) != 0)
       warn(status, warning::backup_failed, {.node = node.name},
-           "the last backup of node '" + node.name + "' failed: " + why);
+           fmt::format("the last backup of node '{}' failed: {}", node.name, why));
     if (in_maintenance(tree, node.id))
       warn(status, state != 1 ? warning::node_maintenance : warning::node_away, {.node = node.name},
            maintenance_warning(tree, node, state != 1));
     else if (state == 1 && enrolled)
       warn(status, stopping ? warning::node_stopped : warning::node_down, {.node = node.name},
-           "node '" + node.name + "' is down" +
-               (stopping ? ": it was stopped; 'systemctl start holdfastd' there brings it back" : ""));
+           fmt::format("node '{}' is down{}", node.name,
+                       stopping ? ": it was stopped; 'systemctl start holdfastd' there brings it back" : ""));
     out->set_protection(tree.get(node.key, node::Protection));
     copy_list(tree.get(node.key, node::ProtectionCodes), out->mutable_protection_codes());
     const Protection codes = protection_of(*out);
@@ -166,7 +167,7 @@ void warn_group(const Tree& tree, NodeSet members, const std::string& name, Grou
   NodeId owner{tree.get(key, group::Owner)};
   if (wanted && members.contains(owner) && !possible_owners(tree, resources).contains(owner))
     warn(status, warning::group_misplaced, {.group = name},
-         "group '" + name + "' is on '" + node_name(tree, owner) + "', which is no possible owner");
+         fmt::format("group '{}' is on '{}', which is no possible owner", name, node_name(tree, owner)));
 }
 
 void fill_groups(const Tree& tree, NodeSet members, bool properties, api::Status* status) {
@@ -296,9 +297,9 @@ void warn_of_unprotected(const Tree& tree, api::Status* status) {
       nodes.push_back(node.name());
   if (resources.empty() || nodes.empty() || all_nodes(tree).size() < 2) return;
   warn(status, warning::watchdog_needed, {},
-       "no watchdog resets " + quoted_list(nodes) + ": if such a node loses the cluster and 'stop' of " +
-           quoted_list(resources) +
-           " fails there, it runs on two nodes; see [watchdog] in /etc/holdfast/holdfast.toml");
+       fmt::format("no watchdog resets {}: if such a node loses the cluster and 'stop' of {} fails there, it "
+                   "runs on two nodes; see [watchdog] in /etc/holdfast/holdfast.toml",
+                   quoted_list(nodes), quoted_list(resources)));
 }
 
 }  // namespace

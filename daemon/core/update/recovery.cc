@@ -123,8 +123,8 @@ void UpdateManager::merge_if_complete() {
     received_ = sequence;
   }
   if (logged > received_) {
-    events_.on_replica_broken("the log ends at update " + std::to_string(logged) + ", but updates after " +
-                              std::to_string(received_) + " are missing");
+    events_.on_replica_broken(
+        fmt::format("the log ends at update {}, but updates after {} are missing", logged, received_));
     return;
   }
   if (!recovered_log_->renew && log_.fits(batch.ByteSizeLong(), 1))
@@ -136,9 +136,9 @@ void UpdateManager::merge_if_complete() {
 // goes into one, and nothing else has to be logged.
 void UpdateManager::renew_log(uint64_t base, uint64_t base_epoch) {
   mending_ = true;
-  events_.trace_update(std::string("the log on the quorum LUN is ") +
-                       (recovered_log_->renew ? "damaged" : "full") +
-                       ": it begins anew with a checkpoint of update " + std::to_string(received_));
+  events_.trace_update(
+      fmt::format("the log on the quorum LUN is {}: it begins anew with a checkpoint of update {}",
+                  recovered_log_->renew ? "damaged" : "full", received_));
   log_.begin_anew(view_.epoch.value, received_);
   disk::Checkpoint checkpoint;
   checkpoint.set_sequence(received_);
@@ -203,8 +203,10 @@ bool UpdateManager::log_agrees() const {
 
 void UpdateManager::mend_log() {
   mending_ = true;
-  events_.trace_update("the log on the quorum LUN does not hold what was committed up to update " +
-                       std::to_string(committed_.value) + ": it begins anew with a checkpoint of this node");
+  events_.trace_update(
+      fmt::format("the log on the quorum LUN does not hold what was committed up to update {}: it begins "
+                  "anew with a checkpoint of this node",
+                  committed_.value));
   log_.begin_anew(view_.epoch.value, committed_.value);
   const disk::Checkpoint checkpoint = snapshot();
   log_.checkpoint(checkpoint, [this, checkpoint, epoch = view_.epoch](const Status& status) {

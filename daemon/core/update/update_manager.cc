@@ -275,8 +275,8 @@ void UpdateManager::hold(bool yes) {
 void UpdateManager::receive(wire::Update update) {
   if (update.sequence() <= received_) return;  // sent again after a change of network or view
   if (update.sequence() != received_ + 1) {
-    events_.on_replica_broken("update " + std::to_string(update.sequence()) + " arrived after " +
-                              std::to_string(received_) + ": one is missing");
+    events_.on_replica_broken(
+        fmt::format("update {} arrived after {}: one is missing", update.sequence(), received_));
     return;
   }
   received_ = update.sequence();
@@ -336,8 +336,8 @@ void UpdateManager::on_message(NodeId from, wire::Peer m, Instant now) {
     case wire::Peer::kRecoverySnapshot:
       if (!from_owner || is_owner() || ready_) break;
       if (auto ok = tree_.load(m.recovery_snapshot().tree()); !ok) {
-        events_.on_replica_broken("the snapshot from node " + std::to_string(from.value) +
-                                  " cannot be used: " + ok.error().text());
+        events_.on_replica_broken(
+            fmt::format("the snapshot from node {} cannot be used: {}", from.value, ok.error().text()));
         break;
       }
       pending_.clear();
@@ -355,8 +355,8 @@ void UpdateManager::on_message(NodeId from, wire::Peer m, Instant now) {
     case wire::Peer::kRecoveryDone:
       if (!from_owner || is_owner() || ready_) break;
       if (m.recovery_done().sequence() != received_) {
-        events_.on_replica_broken("recovery ended at update " + std::to_string(m.recovery_done().sequence()) +
-                                  ", this node has " + std::to_string(received_));
+        events_.on_replica_broken(fmt::format("recovery ended at update {}, this node has {}",
+                                              m.recovery_done().sequence(), received_));
         break;
       }
       apply_through(m.recovery_done().sequence());
@@ -380,8 +380,8 @@ void UpdateManager::on_time(Instant now) {
     finish_request(
         current->first,
         fail(ErrorCode::timeout,
-             "the cluster did not commit the change within " +
-                 std::to_string(limits_.request_timeout.ms() / 1000) + " s; it may still take effect",
+             fmt::format("the cluster did not commit the change within {} s; it may still take effect",
+                         limits_.request_timeout.ms() / 1000),
              0, "look at 'holdfast cluster status' before repeating it"),
         {});
     it = requests_.begin();

@@ -39,11 +39,11 @@ std::string encoded(const std::string& text) {
 }  // namespace
 
 std::string letter(const std::string& to, const Alert& alert, const Origin& origin) {
-  return "To: " + to + "\nSubject: " + encoded("[" + origin.cluster + "] " + alert.subject) +
-         "\nAuto-Submitted: auto-generated\nMIME-Version: 1.0\nContent-Type: text/plain; "
-         "charset=UTF-8\nContent-Transfer-Encoding: 8bit\nX-Holdfast-Alert: " +
-         in_one_line(alert.id) + "\n\n" + alert.subject + "\n\n" + alert.text + "\nTold by node " +
-         origin.node + ".\n";
+  return fmt::format(
+      "To: {}\nSubject: {}\nAuto-Submitted: auto-generated\nMIME-Version: 1.0\nContent-Type: text/plain; "
+      "charset=UTF-8\nContent-Transfer-Encoding: 8bit\nX-Holdfast-Alert: {}\n\n{}\n\n{}\nTold by node {}.\n",
+      to, encoded("[" + origin.cluster + "] " + alert.subject), in_one_line(alert.id), alert.subject,
+      alert.text, origin.node);
 }
 
 }  // namespace holdfast::alerts

@@ -42,7 +42,7 @@ bool concerns(const Recipient& recipient, const Alert& alert) {
 
 Alert sum_of(const std::vector<Pending*>& all) {
   Alert out = all.front()->alert;
-  out.subject = std::to_string(all.size()) + " things have happened at once: " + out.subject + ", …";
+  out.subject = fmt::format("{} things have happened at once: {}, …", all.size(), out.subject);
   out.text.clear();
   for (const Pending* one : all) {
     out.level = std::max(out.level, one->alert.level);

@@ -76,7 +76,7 @@ void Story::look_at_nodes(const api::Status& status, Instant now, std::vector<Al
       lost_.erase(node.name());
       if (down_.erase(node.name()) != 0)
         out->push_back({life + "/up", Level::info, "node", node.name(),
-                        "node " + node.name() + " is back in " + status.cluster_name(), "", true});
+                        fmt::format("node {} is back in {}", node.name(), status.cluster_name()), "", true});
     }
   }
   for (auto it = lost_.begin(); it != lost_.end();) {
@@ -118,13 +118,13 @@ Alert Story::tell_loss(const api::Status& status, const api::NodeStatus& node, c
                 "\n";
   }
   const size_t all = loss.groups.size();
-  out.subject = "node " + node.name() + " of " + status.cluster_name() + " is down";
+  out.subject = fmt::format("node {} of {} is down", node.name(), status.cluster_name());
   if (down > 0) {
     out.level = Level::error;
-    out.subject += ", and " + std::to_string(down) + " of its " + std::to_string(all) + " groups with it";
+    out.subject += fmt::format(", and {} of its {} groups with it", down, all);
   } else if (all > 0) {
-    out.subject += "; its " + std::to_string(all) + (all == 1 ? " group runs" : " groups run") +
-                   " elsewhere after " + format_seconds((now - loss.since).ms());
+    out.subject += fmt::format("; its {}{} elsewhere after {}", all, all == 1 ? " group runs" : " groups run",
+                               format_seconds((now - loss.since).ms()));
   }
   out.text += "Why and how long: holdfast postmortem\n";
   return out;
@@ -139,18 +139,18 @@ void Story::look_at_groups(const api::Status& status, std::vector<Alert>* out) {
     if (failed && !had_failed)
       out->push_back({id_of_group(group, "failed"), Level::error, "group", group.name(),
                       "group " + of + " failed",
-                      group.reason() + "\nholdfast why group " + group.name() + "\n", false, true});
+                      fmt::format("{}\nholdfast why group {}\n", group.reason(), group.name()), false, true});
     if (had_failed && group.state_text() == "Online")
       out->push_back({id_of_group(group, "online"), Level::info, "group", group.name(),
-                      "group " + of + " is online again, on " + group.owner(), "", true});
+                      fmt::format("group {} is online again, on {}", of, group.owner()), "", true});
     // The loss of a node tells of its groups itself, and a planned move is no news.
     const auto* left = find_named(status.nodes(), was->owner());
     const bool moved = !was->owner().empty() && !group.owner().empty() && group.owner() != was->owner();
     if (moved && left && left->state() != state_down &&
         core::owner_cause_of(group) == core::owner_cause::resource)
       out->push_back({id_of_group(group, "moved"), Level::warning, "group", group.name(),
-                      "group " + of + " has moved from " + was->owner() + " to " + group.owner(),
-                      group.reason() + "\nholdfast postmortem " + group.name() + "\n", false});
+                      fmt::format("group {} has moved from {} to {}", of, was->owner(), group.owner()),
+                      fmt::format("{}\nholdfast postmortem {}\n", group.reason(), group.name()), false});
   }
 }
 
@@ -170,7 +170,8 @@ void Story::look_at_warnings(const api::Status& status, Instant now, std::vector
   std::erase_if(told_, [&](const std::string& warning) {
     if (warned_.contains(warning)) return false;
     out->push_back({id_of_warning(warning) + std::string(over_mark), Level::warning, "warning",
-                    object_of(warning), status.cluster_name() + ": this is over: " + warning, "", true});
+                    object_of(warning), fmt::format("{}: this is over: {}", status.cluster_name(), warning),
+                    "", true});
     return true;
   });
 }

@@ -36,8 +36,8 @@ std::string unknown_verb(const CLI::App* app, const std::vector<std::string>& wo
     }
     std::string like = nearest_word(word, known), all;
     for (const auto& k : known) append_item(all, ", ", k);
-    return "there is no '" + word + "' here" + (like.empty() ? "" : ", did you mean '" + like + "'?") + " (" +
-           all + ")";
+    return fmt::format("there is no '{}' here{} ({})", word,
+                       like.empty() ? "" : ", did you mean '" + like + "'?", all);
   }
   return "";
 }

@@ -37,11 +37,11 @@ Result<disk::Backup> decode_backup(const std::string& bytes) {
     return fail(ErrorCode::corrupt, "it is no backup of a cluster", 0, "'holdfast backup create' makes one");
   const uint64_t version = get_le(as_u8(bytes) + 8, 2), size = get_le(as_u8(bytes) + 16, 8);
   if (version < format_without_files || version > format_with_files)
-    return fail(ErrorCode::version, "the backup has format " + std::to_string(version) +
-                                        ", this release reads up to " + std::to_string(format_with_files));
+    return fail(ErrorCode::version, fmt::format("the backup has format {}, this release reads up to {}",
+                                                version, format_with_files));
   if (size != bytes.size() - backup_header_bytes)
-    return fail(ErrorCode::corrupt, "the backup is not whole: " + std::to_string(bytes.size()) + " of " +
-                                        std::to_string(size + backup_header_bytes) + " bytes are there");
+    return fail(ErrorCode::corrupt, fmt::format("the backup is not whole: {} of {} bytes are there",
+                                                bytes.size(), size + backup_header_bytes));
   if (crc32c(bytes.data() + backup_header_bytes, size) != get_le(as_u8(bytes) + 12, 4))
     return fail(ErrorCode::corrupt, "the backup fails its checksum");
   disk::Backup backup;
@@ -90,7 +90,7 @@ Result<Configuration> with_group_of(const Configuration& then, const std::string
     auto [there, fresh] = present.resources.emplace(name, resource);
     if (!fresh)
       return fail(ErrorCode::already_exists,
-                  "resource '" + name + "' belongs to group '" + group_of(there->second) + "' now", 0,
+                  fmt::format("resource '{}' belongs to group '{}' now", name, group_of(there->second)), 0,
                   "move it back, or delete it there");
   }
   return present;

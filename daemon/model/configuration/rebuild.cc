@@ -61,9 +61,11 @@ Transaction forget_evicted_nodes(const Tree& tree, const Tree& replica, NodeId s
       if (owners.empty()) {
         owners = {node_name(tree, self)};
         edit.set(path, resource::PersistentState, false);
-        notes->push_back(lost + "The resource stays offline, with PossibleOwners=" + owners.front());
+        notes->push_back(
+            fmt::format("{}The resource stays offline, with PossibleOwners={}", lost, owners.front()));
       } else {
-        notes->push_back(lost + "The resource keeps PossibleOwners=" + display(list_value(owners)));
+        notes->push_back(
+            fmt::format("{}The resource keeps PossibleOwners={}", lost, display(list_value(owners))));
       }
     }
     edit.set(path, resource::PossibleOwners, owners);
@@ -86,10 +88,11 @@ Result<disk::Checkpoint> with_current_members(disk::Checkpoint source, const dis
     *source.mutable_tree() = tree.to_proto();
   }
   if (!tree.exists(node_path(self)))
-    return fail(ErrorCode::not_member,
-                "Cannot rebuild the quorum: this node (id " + std::to_string(self.value) +
-                    ") would not be a member of the cluster",
-                0, "Run the command on a member, or use a newer backup");
+    return fail(
+        ErrorCode::not_member,
+        fmt::format("Cannot rebuild the quorum: this node (id {}) would not be a member of the cluster",
+                    self.value),
+        0, "Run the command on a member, or use a newer backup");
   return source;
 }
 

@@ -68,8 +68,8 @@ Status check_entries(const Change& change) {
   for (const auto& entry : change.value().list().items())
     if (!parse_entry(entry))
       return fail(ErrorCode::invalid_argument,
-                  "Access of '" + change.key() + "' has the entry '" + entry + "', which says nothing", 0,
-                  hint);
+                  fmt::format("Access of '{}' has the entry '{}', which says nothing", change.key(), entry),
+                  0, hint);
   return {};
 }
 
@@ -107,7 +107,7 @@ class Judge {
  private:
   tl::unexpected<Error> refuse(const std::string& what, const std::string& key) const {
     const std::string name = who_.user.empty() ? "this user" : "user '" + who_.user + "'";
-    return fail(ErrorCode::permission, name + " may not " + what + " '" + key + "'", 0,
+    return fail(ErrorCode::permission, fmt::format("{} may not {} '{}'", name, what, key), 0,
                 is_application_key(key) ? "an administrator can allow it: 'holdfast db access'"
                                         : "only root and members of group holdfast-admin may");
   }
@@ -191,8 +191,8 @@ Status hold_to_access(const Tree& tree, const Asker& who, Transaction* transacti
   if (who.administrator) return {};
   if (transaction->preconditions_size() > expectations_max)
     return fail(ErrorCode::full,
-                "a transaction may expect " + std::to_string(expectations_max) +
-                    " things, this one expects " + std::to_string(transaction->preconditions_size()),
+                fmt::format("a transaction may expect {} things, this one expects {}", expectations_max,
+                            transaction->preconditions_size()),
                 0, "split it, or expect that a key is unchanged: that holds for all below it");
   return Judge(tree, who).judge(transaction);
 }

@@ -259,9 +259,7 @@ Status Tree::check(const Transaction& t) const {
   const auto hold = [](int count, size_t most, const char* what) -> Status {
     if (static_cast<size_t>(count) <= most) return {};
     return fail(ErrorCode::full,
-                "a transaction may hold " + std::to_string(most) + " " + what + ", this one has " +
-                    std::to_string(count),
-                0, in_parts);
+                fmt::format("a transaction may hold {} {}, this one has {}", most, what, count), 0, in_parts);
   };
   HOLDFAST_CHECK(hold(t.changes_size(), TreeLimits::changes_max, "changes"));
   HOLDFAST_CHECK(hold(t.preconditions_size(), TreeLimits::preconditions_max, "preconditions"));
@@ -285,9 +283,9 @@ Status Tree::check_precondition(const Precondition& p) const {
       const Value* v = find_value(p.key(), p.name());
       const bool wanted = p.has_value() && p.value().kind_case() != Value::KIND_NOT_SET;
       if (wanted == (v != nullptr) && (!v || same_value(*v, p.value()))) return {};
-      return fail(ErrorCode::conflict,
-                  "'" + p.name() + "' of '" + p.key() + "' is " + (v ? "'" + display(*v) + "'" : "not set") +
-                      ", not " + (wanted ? "'" + display(p.value()) + "'" : "unset") + " as expected");
+      return fail(ErrorCode::conflict, fmt::format("'{}' of '{}' is {}, not {} as expected", p.name(),
+                                                   p.key(), v ? "'" + display(*v) + "'" : "not set",
+                                                   wanted ? "'" + display(p.value()) + "'" : "unset"));
     }
     case Precondition::KEY_UNCHANGED:
       return check_unchanged(p.key(), p.sequence());
@@ -304,8 +302,8 @@ Status Tree::check_unchanged(const std::string& path, uint64_t since) const {
     if (key.changed_at == newest) changed = below;
     return key.changed_at != newest;
   });
-  return fail(ErrorCode::conflict, "'" + changed + "' was changed by update " + std::to_string(newest) +
-                                       ", after update " + std::to_string(since));
+  return fail(ErrorCode::conflict,
+              fmt::format("'{}' was changed by update {}, after update {}", changed, newest, since));
 }
 
 Status Tree::check_change(const Change& c) const {
@@ -317,11 +315,12 @@ Status Tree::check_change(const Change& c) const {
     return fail(ErrorCode::invalid_argument, "'" + c.name() + "' is no valid value name");
   if (c.kind() != Change::SET_VALUE) return {};
   if (c.value().kind_case() == Value::KIND_NOT_SET)
-    return fail(ErrorCode::invalid_argument, "value '" + c.name() + "' of '" + c.key() + "' has no type");
+    return fail(ErrorCode::invalid_argument,
+                fmt::format("value '{}' of '{}' has no type", c.name(), c.key()));
   const size_t size = value_bytes(c.value());
   if (size > TreeLimits::value_bytes_max)
-    return fail(ErrorCode::full, "value '" + c.name() + "' of '" + c.key() + "' has " + std::to_string(size) +
-                                     " bytes; 64 KiB is the limit");
+    return fail(ErrorCode::full,
+                fmt::format("value '{}' of '{}' has {} bytes; 64 KiB is the limit", c.name(), c.key(), size));
   return {};
 }
 

@@ -40,9 +40,8 @@ Result<std::string> unseal(const char* magic, const void* data, const char* what
   if (crc32c(p + header_bytes, block_bytes - header_bytes, crc32c(header, header_bytes)) != get_le(p + 20, 4))
     return fail(ErrorCode::corrupt, std::string("the ") + what + " fails its checksum");
   if (get_le(p + 8, 2) != lun_format_version)
-    return fail(ErrorCode::version, std::string("the ") + what + " has format version " +
-                                        std::to_string(get_le(p + 8, 2)) + "; this release reads " +
-                                        std::to_string(lun_format_version));
+    return fail(ErrorCode::version, fmt::format("the {} has format version {}; this release reads {}", what,
+                                                get_le(p + 8, 2), lun_format_version));
   uint64_t size = get_le(p + 16, 4);
   if (size > block_bytes - header_bytes)
     return fail(ErrorCode::corrupt, std::string("the ") + what + " has an impossible length");

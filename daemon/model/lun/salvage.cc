@@ -159,12 +159,11 @@ Result<Salvaged> salvage(const std::string& ring, uint64_t log_id,
                            : best->updates.empty() ? best->checkpoint.sequence()
                                                    : best->updates.back().sequence();
   if (!best || reached < logged) {
-    std::string what = best ? "it held update " + std::to_string(logged) + ", what can be read ends with " +
-                                  std::to_string(reached)
-                       : chain.empty()
-                           ? "no checkpoint and no record of the log can be read"
-                           : "the log leads from update " + std::to_string(chain.begin().sequence + 1) +
-                                 " to " + std::to_string(end) + ", but no readable state reaches it";
+    std::string what =
+        best            ? fmt::format("it held update {}, what can be read ends with {}", logged, reached)
+        : chain.empty() ? "no checkpoint and no record of the log can be read"
+                        : fmt::format("the log leads from update {} to {}, but no readable state reaches it",
+                                      chain.begin().sequence + 1, end);
     return fail(ErrorCode::corrupt, "the quorum LUN is damaged: " + what, 0,
                 "another node may have a newer replica: start it first. Else 'holdfast quorum rebuild' on "
                 "the node with "

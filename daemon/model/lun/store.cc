@@ -138,9 +138,9 @@ std::optional<std::string> capture_report(const Tree& tree, const std::string& r
 
 std::string unsaved_warning(const Tree& tree, const std::string& resource, uint64_t generation) {
   const std::string problem = capture_report(tree, resource, generation).value_or("");
-  return problem.empty()
-             ? ""
-             : "The checkpointed files of resource '" + resource + "' have unsaved changes: " + problem;
+  return problem.empty() ? ""
+                         : fmt::format("The checkpointed files of resource '{}' have unsaved changes: {}",
+                                       resource, problem);
 }
 
 void add_version(const Tree& tree, const std::string& resource, FileVersion version, uint64_t keep,

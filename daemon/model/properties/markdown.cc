@@ -38,7 +38,7 @@ std::string effect_cell(const Property& p) {
   if (p.access == PropertyAccess::left_out) return "left out: " + std::string(p.command);
   if (p.access == PropertyAccess::by_command) return "by `" + std::string(p.command) + "`";
   std::string out = p.live ? "at once" : "next online";
-  if (p.since != 0) out += "; functional level " + std::to_string(p.since);
+  if (p.since != 0) out += fmt::format("; functional level {}", p.since);
   return out + (p.secret ? "; only administrators see it" : "");
 }
 

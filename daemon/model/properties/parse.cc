@@ -69,8 +69,8 @@ bool read_number(const Property& p, std::string_view s, uint64_t* out) {
 }
 
 tl::unexpected<Error> unsuitable(const Property& p, const std::string& given, std::string_view wanted) {
-  return fail(ErrorCode::invalid_argument,
-              "'" + given + "' does not suit " + std::string(p.name) + ": it takes " + std::string(wanted));
+  return fail(ErrorCode::invalid_argument, fmt::format("'{}' does not suit {}: it takes {}", given,
+                                                       std::string(p.name), std::string(wanted)));
 }
 
 Result<Value> parse_number(const Property& p, const PropertyInput& input) {
@@ -156,7 +156,7 @@ Result<Value> parse_property(Scope scope, std::string_view type, std::string_vie
   if (const Property* p = find_property(scope, type, name)) {
     if (p->access == PropertyAccess::left_out)
       return fail(ErrorCode::unsupported,
-                  "nothing would act on " + std::string(name) + ": " + std::string(p->command));
+                  fmt::format("nothing would act on {}: {}", std::string(name), std::string(p->command)));
     if (p->access == PropertyAccess::by_command)
       return fail(ErrorCode::permission, std::string(name) + " cannot be set as a property", 0,
                   "use: " + std::string(p->command));
@@ -180,12 +180,13 @@ Result<Value> parse_property(Scope scope, std::string_view type, std::string_vie
   }
   for (Scope other : {Scope::cluster, Scope::node, Scope::group, Scope::resource, Scope::resource_type})
     if (near != name && other != scope && find_property(other, {}, name)) {
-      hint = std::string(name) + " is a property of a " + std::string(to_string(other));
+      hint = fmt::format("{} is a property of a {}", std::string(name), std::string(to_string(other)));
       break;
     }
   std::string what =
       of_resource ? "resource of type '" + std::string(type) + "'" : std::string(to_string(scope));
-  return fail(ErrorCode::not_found, "a " + what + " has no property '" + std::string(name) + "'", 0, hint);
+  return fail(ErrorCode::not_found, fmt::format("a {} has no property '{}'", what, std::string(name)), 0,
+              hint);
 }
 
 std::string display_property(const Property& p, const Value& value) {

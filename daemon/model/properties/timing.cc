@@ -85,17 +85,17 @@ Status check_timing(const Timing& t) {
     const Duration is = t.*p.member, least = timing_least.*p.member, most = timing_most.*p.member;
     if (is >= least && is <= most) continue;
     return fail(ErrorCode::invalid_argument,
-                std::string(p.name) + " of " + ms(is) + " is out of its range, " +
-                    std::to_string(least.ms()) + " to " + ms(most),
+                fmt::format("{} of {} is out of its range, {} to {}", std::string(p.name), ms(is), least.ms(),
+                            ms(most)),
                 0, "set " + std::string(p.name) + " to a value in it");
   }
   const TimingRule* rule = broken_rule(t);
   if (!rule) return {};
-  return fail(ErrorCode::invalid_argument,
-              std::string(name_of(rule->low)) + " of " + ms(t.*rule->low) + " is too short: at least " +
-                  ms(rule->least(t)) + " is needed, " + with_values(rule->need, t) + ", " +
-                  std::string(rule->why),
-              0, advice(t));
+  return fail(
+      ErrorCode::invalid_argument,
+      fmt::format("{} of {} is too short: at least {} is needed, {}, {}", std::string(name_of(rule->low)),
+                  ms(t.*rule->low), ms(rule->least(t)), with_values(rule->need, t), std::string(rule->why)),
+      0, advice(t));
 }
 
 Status keep_timing_legal(const Tree& tree, Transaction* transaction) {

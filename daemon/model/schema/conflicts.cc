@@ -42,10 +42,10 @@ std::string conflicting_resource(const Tree& tree, const std::string& resource, 
 }
 
 std::string unfenced_mount_warning(const std::string& resource) {
-  return "file system '" + resource +
-         "' depends on no physical-disk, so no reservation protects it from a node that hangs. Add its disk: "
-         "holdfast resource set " +
-         resource + " Dependencies=DISK";
+  return fmt::format(
+      "file system '{}' depends on no physical-disk, so no reservation protects it from a node that hangs. "
+      "Add its disk: holdfast resource set {} Dependencies=DISK",
+      resource, resource);
 }
 
 std::vector<std::string> unsafe_settings(const Tree& tree) {
@@ -59,9 +59,9 @@ std::vector<std::string> unsafe_settings(const Tree& tree) {
     for (auto [other, end] = claimed.equal_range(claim.object); other != end; ++other) {
       if (other->second == name || !collides(tree, claim, nodes_running(tree, name), other->second)) continue;
       const bool former = failover::claim_of(tree, other->second).object != claim.object;
-      warnings.push_back(
-          "resources '" + other->second + "' and '" + name + "' have the same " + claim.description +
-          (former ? " until '" + other->second + "' is restarted" : ". Change or delete one of them"));
+      warnings.push_back(fmt::format(
+          "resources '{}' and '{}' have the same {}{}", other->second, name, claim.description,
+          former ? " until '" + other->second + "' is restarted" : ". Change or delete one of them"));
       break;
     }
     claimed.emplace(claim.object, name);

@@ -32,7 +32,7 @@ Status check_initial_cluster(const InitialCluster& c) {
   if (!name_allowed(c.node_name))
     return refuse("the node name '" + c.node_name + "' is not allowed", "1 to 64 bytes, without '/' and ','");
   if (c.functional_level < functional_level_min || c.functional_level > functional_level_max)
-    return refuse("functional level " + std::to_string(c.functional_level) + " is not one of this release");
+    return refuse(fmt::format("functional level {} is not one of this release", c.functional_level));
   if (c.addresses.empty() || c.addresses.size() > networks_max)
     return refuse("the node needs 1 to 8 addresses", "network=address, one each network");
   std::set<std::string> networks;

@@ -92,8 +92,8 @@ Status check_raw_change(const Tree& before, const Tree& after, const tree::Chang
   if (is_runtime_state(change.key(), whole_key ? "" : change.name()) ||
       (!before.exists(change.key()) && is_runtime_state(change.key(), "")))
     return fail(ErrorCode::permission,
-                "Cannot change " + (whole_key ? "" : change.name() + " of ") + "'" + change.key() +
-                    "': only the cluster writes its runtime state",
+                fmt::format("Cannot change {}'{}': only the cluster writes its runtime state",
+                            whole_key ? "" : change.name() + " of ", change.key()),
                 0, "Use the command for the object, such as 'holdfast group move' or 'holdfast node evict'");
   if (change.kind() == tree::Change::DELETE_KEY && parent_path(change.key()).find('/') == std::string::npos &&
       before.exists(change.key()) && after.exists(change.key()) && !is_application_key(change.key()))

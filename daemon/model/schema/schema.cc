@@ -33,16 +33,18 @@ Status check_names(std::vector<std::string> names, const char* what) {
   for (auto& name : names) name = to_lower_ascii(name);
   std::sort(names.begin(), names.end());
   auto twice = std::adjacent_find(names.begin(), names.end());
-  if (twice != names.end()) return broken("S3", std::string("two ") + what + " are named '" + *twice + "'");
+  if (twice != names.end()) return broken("S3", fmt::format("two {} are named '{}'", what, *twice));
   return {};
 }
 
 Status check_node_list(const Tree& tree, const std::string& key, std::string_view name) {
   auto list = tree.list(key, name);
-  if (has_twice(list)) return broken("S4", std::string(name) + " of '" + key + "' names a node twice");
+  if (has_twice(list))
+    return broken("S4", fmt::format("{} of '{}' names a node twice", std::string(name), key));
   for (const auto& item : list)
     if (nodes_of_list(tree, {item}).empty())
-      return broken("S4", std::string(name) + " of '" + key + "' names the unknown node '" + item + "'");
+      return broken("S4",
+                    fmt::format("{} of '{}' names the unknown node '{}'", std::string(name), key, item));
   return {};
 }
 
@@ -58,7 +60,8 @@ Status check_values(const Tree& tree, const std::string& key, Scope scope, std::
                         value.has_list()};
     auto parsed = parse_value(*p, input);
     if (!parsed) return broken("S7", "'" + key + "': " + parsed.error().message);
-    if (!same_value(*parsed, value)) return broken("S7", name + " of '" + key + "' has the wrong type");
+    if (!same_value(*parsed, value))
+      return broken("S7", fmt::format("{} of '{}' has the wrong type", name, key));
   }
   return {};
 }
@@ -70,7 +73,7 @@ Status check_nodes(const Tree& tree) {
   std::vector<std::string> names, fingerprints;
   for (const auto& node : nodes) {
     if (node.id.value >= next)
-      return broken("S1", "NextNode is " + std::to_string(next) + " but '" + node.key + "' exists");
+      return broken("S1", fmt::format("NextNode is {} but '{}' exists", next, node.key));
     if (node.name.empty()) return broken("S2", "'" + node.key + "' has no Name");
     names.push_back(node.name);
     if (auto fingerprint = tree.get(node.key, node::Fingerprint); !fingerprint.empty()) {
@@ -90,13 +93,13 @@ Status check_groups(const Tree& tree) {
     for (const auto reference : Names{group::Owner, group::MoveTo}) {
       NodeId id{tree.number(key, reference)};
       if (!id.is_none() && !tree.exists(node_path(id)))
-        return broken("S4", std::string(reference) + " of '" + key + "' is the unknown node " +
-                                std::to_string(id.value));
+        return broken(
+            "S4", fmt::format("{} of '{}' is the unknown node {}", std::string(reference), key, id.value));
     }
     HOLDFAST_CHECK(check_node_list(tree, key, group::PreferredOwners));
     for (const auto& other : tree.get(key, group::Dependencies))
       if (other == name || !tree.exists(group_path(other)))
-        return broken("S4", "'" + key + "' starts after '" + other + "', which is no other group");
+        return broken("S4", fmt::format("'{}' starts after '{}', which is no other group", key, other));
     HOLDFAST_CHECK(check_values(tree, key, Scope::group, {}));
   }
   return check_names(tree.children("groups"), "groups");
@@ -114,15 +117,15 @@ Status check_resources(const Tree& tree) {
     std::string key = resource_path(name), group = tree.get(key, resource::Group),
                 type = tree.get(key, resource::Type);
     if (group.empty() || !tree.exists(group_path(group)))
-      return broken("S5", "the group '" + group + "' of '" + key + "' does not exist");
+      return broken("S5", fmt::format("the group '{}' of '{}' does not exist", group, key));
     if (type.empty()) return broken("S5", "'" + key + "' has no Type");
     const auto dependencies = failover::providers_named(tree.get(key, resource::Dependencies));
     if (has_twice(dependencies)) return broken("S6", "'" + key + "' depends on something twice");
     for (const auto& provider : dependencies) {
       if (!tree.exists(resource_path(provider)))
-        return broken("S6", "'" + key + "' depends on '" + provider + "', which does not exist");
+        return broken("S6", fmt::format("'{}' depends on '{}', which does not exist", key, provider));
       if (tree.get(resource_path(provider), resource::Group) != group)
-        return broken("S6", "'" + key + "' depends on '" + provider + "' of another group");
+        return broken("S6", fmt::format("'{}' depends on '{}' of another group", key, provider));
     }
     if (auto cycle = has_cycle ? dependency_cycle(tree, name, dependencies) : ""; !cycle.empty())
       return broken("S6", "dependencies go round: " + cycle);
@@ -153,10 +156,10 @@ Status check_given_disks(const Tree& before, const Tree& after) {
     if (!is_known_everywhere(device))
       return fail(
           ErrorCode::invalid_argument, "'" + device + "' may be another disk on each node", 0,
-          "'holdfast resource set " + name + " Device=" + device + "' finds out which one it is here");
+          fmt::format("'holdfast resource set {} Device={}' finds out which one it is here", name, device));
     if (const auto other = other_with_disk(after, name, device); !other.empty())
-      return fail(ErrorCode::already_exists, "disk '" + device + "' belongs to resource '" + other + "'", 0,
-                  "a disk is one resource");
+      return fail(ErrorCode::already_exists, fmt::format("disk '{}' belongs to resource '{}'", device, other),
+                  0, "a disk is one resource");
   }
   return {};
 }

@@ -69,13 +69,15 @@ std::string disk_question(const Tree& tree, const std::string& resource) {
   if (!is_disk_unclear(tree, resource)) return {};
   const std::string device = "'" + device_of(tree, resource) + "'", disk = disk_of(tree, resource);
   if (disk.empty())
-    return "resource '" + resource + "' does not start: its Device " + device +
-           " may be another disk on each node. Say which one it is, by any name that it has where you are: "
-           "'holdfast resource set " +
-           resource + " Device=NAME'";
+    return fmt::format(
+        "resource '{}' does not start: its Device {} may be another disk on each node. Say which one it is, "
+        "by any name that it has where you are: 'holdfast resource set {} Device=NAME'",
+        resource, device, resource);
   if (const auto other = other_with_disk(tree, resource, disk); !other.empty())
-    return "resource '" + resource + "' does not start again: its disk " + device + " is " + disk +
-           ", which belongs to resource '" + other + "' as well; delete one of them";
+    return fmt::format(
+        "resource '{}' does not start again: its disk {} is {}, which belongs to resource '{}' as well; "
+        "delete one of them",
+        resource, device, disk, other);
   return {};
 }
 

@@ -30,14 +30,15 @@ std::string left_remedy(const Tree& tree, NodeSet members, NodeId node) {
   const std::string name = "'" + node_name(tree, node) + "'";
   if (members.contains(node))
     return "end it on node " + name + " by hand, which is noticed within a minute, or restart that machine";
-  return "start node " + name + " again; if it is switched off for good: 'holdfast node evict " +
-         node_name(tree, node) + " --force'";
+  return fmt::format("start node {} again; if it is switched off for good: 'holdfast node evict {} --force'",
+                     name, node_name(tree, node));
 }
 
 std::string left_text(const Tree& tree, NodeSet members, const std::string& resource, const LeftNote& note) {
-  return "resource '" + resource + "' may still run on node '" + node_name(tree, note.node) + "', since " +
-         day_and_time(tree.get("cluster", cluster::TimeZone), note.since_ms) + ": " + note.what + "; " +
-         left_remedy(tree, members, note.node);
+  return fmt::format("resource '{}' may still run on node '{}', since {}: {}; {}", resource,
+                     node_name(tree, note.node),
+                     day_and_time(tree.get("cluster", cluster::TimeZone), note.since_ms), note.what,
+                     left_remedy(tree, members, note.node));
 }
 
 bool is_current_note(const Tree& tree, const std::string& note, NodeId node) {

@@ -44,7 +44,7 @@ class TimeZone::Reader {
     for (; n < rest_.size() && n < 4 && rest_[n] >= '0' && rest_[n] <= '9'; ++n)
       value = value * 10 + (rest_[n] - '0');
     if (n == 0 || value < least || value > most)
-      return wrong("a number from " + std::to_string(least) + " to " + std::to_string(most) + " is missing");
+      return wrong(fmt::format("a number from {} to {} is missing", least, most));
     rest_.remove_prefix(n);
     return value;
   }
@@ -84,8 +84,8 @@ class TimeZone::Reader {
   }
   tl::unexpected<Error> wrong(const std::string& what) const {
     return fail(ErrorCode::invalid_argument,
-                "'" + std::string(all_) + "' is no time zone: at character " +
-                    std::to_string(all_.size() - rest_.size() + 1) + " " + what,
+                fmt::format("'{}' is no time zone: at character {} {}", std::string(all_),
+                            all_.size() - rest_.size() + 1, what),
                 0, "a POSIX rule such as CET-1CEST,M3.5.0,M10.5.0/3, or UTC0");
   }
 

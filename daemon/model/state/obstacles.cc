@@ -22,8 +22,7 @@ std::string some_of(const std::vector<std::string>& groups) {
   std::string out;
   for (size_t i = 0; i < std::min(groups.size(), groups_named); ++i)
     out += (i == 0 ? "'" : ", '") + groups[i] + "'";
-  if (groups.size() > groups_named)
-    out += " and " + std::to_string(groups.size() - groups_named) + " more groups";
+  if (groups.size() > groups_named) out += fmt::format(" and {} more groups", groups.size() - groups_named);
   return out;
 }
 
@@ -103,7 +102,7 @@ std::vector<std::string> obstacle_warnings(const Tree& tree, const std::string& 
     if (!is_in(group, concerned)) concerned.push_back(group);
   }
   for (const auto& [why, concerned] : groups)
-    out.push_back("node '" + name + "' could not take " + some_of(concerned) + ": " + why);
+    out.push_back(fmt::format("node '{}' could not take {}: {}", name, some_of(concerned), why));
   return out;
 }
 

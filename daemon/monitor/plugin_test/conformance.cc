@@ -130,7 +130,7 @@ class Conformance {
     if (fd < 0) return f_.noted("it has none: failures are noticed by polling only");
     pollfd p{fd, POLLIN, 0};
     if (fcntl(fd, F_GETFD) < 0)
-      f_.failed("descriptor " + std::to_string(fd) + " is not open");
+      f_.failed(fmt::format("descriptor {} is not open", fd));
     else if (poll(&p, 1, 0) > 0)
       f_.failed("it says that the resource has failed already");
   }
@@ -147,8 +147,8 @@ class Conformance {
       const auto race = trial_.terminate_beside_online(Duration::milliseconds(ms));
       expect(race.terminate);
       if (race.online_took > Duration::milliseconds(ms) + settle_timeout)
-        f_.noted("online went on for " + std::to_string(race.online_took.ms()) +
-                 " ms: let it look at host->cancelled");
+        f_.noted(
+            fmt::format("online went on for {} ms: let it look at host->cancelled", race.online_took.ms()));
     }
     expect(trial_.online());
     expect(trial_.offline());
@@ -162,7 +162,7 @@ class Conformance {
   void nothing_left() {
     for (const auto& note : trial_.noted_for_sweep()) f_.failed("a note for the sweep is left: " + note);
     if (const size_t left = usage().processes; left > 0)
-      f_.failed(std::to_string(left) + " processes are left, or not waited for");
+      f_.failed(fmt::format("{} processes are left, or not waited for", left));
   }
 
   void one_cycle() {
@@ -183,7 +183,7 @@ class Conformance {
     Usage after = usage();
     for (int i = 0; i < 100 && after.threads > before.threads; ++i, after = usage()) usleep(10'000);
     if (done == 0) return f_.skipped("a cycle takes too long");
-    const std::string in = " in " + std::to_string(done) + " cycles";
+    const std::string in = fmt::format(" in {} cycles", done);
     const auto grown = [&](size_t from, size_t to, const char* what) {
       if (to > from) f_.failed(std::to_string(to - from) + " " + what + in);
     };
@@ -191,8 +191,8 @@ class Conformance {
     grown(before.threads, after.threads, "threads more");
     grown(before.processes, after.processes, "processes more");
     if (after.heap > before.heap + heap_noise * static_cast<size_t>(done))
-      f_.failed(std::to_string((after.heap - before.heap) / static_cast<size_t>(done)) +
-                " bytes of memory more in each cycle");
+      f_.failed(fmt::format("{} bytes of memory more in each cycle",
+                            (after.heap - before.heap) / static_cast<size_t>(done)));
   }
 
   void in_time(const char* entry, int64_t limit_us) {
@@ -201,9 +201,9 @@ class Conformance {
     std::sort(times.begin(), times.end());
     const int64_t median = times[times.size() / 2], worst = times.back();
     if (median > limit_us)
-      f_.failed("it takes " + std::to_string(median) + " µs");
+      f_.failed(fmt::format("it takes {} µs", median));
     else if (worst > limit_us)
-      f_.noted("it once took " + std::to_string(worst) + " µs");
+      f_.noted(fmt::format("it once took {} µs", worst));
   }
 
   const Plugin& plugin_;

@@ -89,7 +89,7 @@ Trial::Answer Trial::guarded(const char* name, const std::function<int(holdfast_
   if (times.size() < times_kept) times.push_back((boottime_now() - began).us());
   answer.code = code;
   if (!known_result(code))
-    findings_.failed("result " + std::to_string(code) + " is none of resource.h" + where);
+    findings_.failed(fmt::format("result {} is none of resource.h{}", code, where));
   else if (!answer.ok() && answer.text.empty())
     findings_.failed("an error without a sentence for people" + where);
   if (to_utf8(answer.text) != answer.text) findings_.failed("a text that is no UTF-8" + where);

@@ -77,8 +77,8 @@ void Monitor::service_gone(const std::string& why, Instant now) {
   for (auto& [name, orders] : loading_) orders.clear();
   for (auto& [name, resource] : resources_) resource->forget_orders();
   log(5, "",
-      why + " The node is in maintenance: its resources run on for " +
-          std::to_string((lease_.prolonged_until() - now).ms() / 1000) + " s at most.");
+      fmt::format("{} The node is in maintenance: its resources run on for {} s at most.", why,
+                  (lease_.prolonged_until() - now).ms() / 1000));
   if (mutant(Mutant::maintenance_without_end)) lease_.prolong(now + Duration::seconds(40));
 }
 
@@ -210,8 +210,7 @@ void Monitor::check_time(Instant now) {
     if (orphaned_)
       end(exit_socket_closed, "The maintenance is over, and the service has not come back.", now);
     else
-      end(exit_silence, "The service was silent for " + std::to_string((now - last_frame_).ms()) + " ms.",
-          now);
+      end(exit_silence, fmt::format("The service was silent for {} ms.", (now - last_frame_).ms()), now);
   }
   for (const auto& name : around_.agenda.take_due(now)) tick(name, now);
   if (ending_) pump_ending(now);
@@ -250,7 +249,8 @@ void Monitor::look_for_deadlock(Resource& resource, Instant now) {
   out.mutable_culprit()->set_hangs(true);
   ports_.send(out);
   end(exit_deadlock,
-      "The plug-in of '" + resource.name() + "' does not return from " + call + " (DeadlockTimeout).", now);
+      fmt::format("The plug-in of '{}' does not return from {} (DeadlockTimeout).", resource.name(), call),
+      now);
 }
 
 void Monitor::end(Exit status, const std::string& why, Instant now) {

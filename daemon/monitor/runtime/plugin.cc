@@ -15,12 +15,12 @@ namespace {
 
 Status check(const std::string& path, const holdfast_plugin* table) {
   auto refuse = [&](ErrorCode code, const std::string& why) {
-    return fail(code, "the plug-in " + path + " " + why);
+    return fail(code, fmt::format("the plug-in {} {}", path, why));
   };
   if (table->abi != HOLDFAST_RESOURCE_ABI)
-    return refuse(ErrorCode::version, "has interface version " + std::to_string(table->abi) +
-                                          ", this monitor has " + std::to_string(HOLDFAST_RESOURCE_ABI) +
-                                          ": build it anew");
+    return refuse(ErrorCode::version,
+                  fmt::format("has interface version {}, this monitor has {}: build it anew", table->abi,
+                              HOLDFAST_RESOURCE_ABI));
   if (table->size < HOLDFAST_PLUGIN_SIZE_MIN)
     return refuse(ErrorCode::corrupt, "has a table that is too short");
   if (table->type == nullptr || table->open == nullptr || table->close == nullptr ||
@@ -37,7 +37,7 @@ Status check(const std::string& path, const holdfast_plugin* table) {
 Result<Plugin> load_plugin(const std::string& path) {
   void* library = dlopen(path.c_str(), RTLD_NOW | RTLD_LOCAL);
   if (library == nullptr)
-    return fail(ErrorCode::corrupt, "cannot load the plug-in " + path + ": " + dlerror());
+    return fail(ErrorCode::corrupt, fmt::format("cannot load the plug-in {}: {}", path, dlerror()));
   auto* table = static_cast<const holdfast_plugin*>(dlsym(library, HOLDFAST_PLUGIN_SYMBOL));
   if (table == nullptr) {
     dlclose(library);
@@ -74,23 +74,24 @@ Result<const Plugin*> PluginTable::find(const std::string& type) {
     if (type.find('/') != std::string::npos || access(path.c_str(), F_OK) != 0) continue;
     auto probe = run_program({"/proc/self/exe", "--probe", path}, Duration::seconds(5));
     if (!probe)
-      return fail(probe.error().code, "the plug-in " + path + " cannot be tried: " + probe.error().text());
+      return fail(probe.error().code,
+                  fmt::format("the plug-in {} cannot be tried: {}", path, probe.error().text()));
     if (probe->exit_code != 0) {
       bool told = probe->exit_code == 2 || probe->exit_code == 3;
       return fail(probe->exit_code == 3 ? ErrorCode::version : ErrorCode::corrupt,
                   told ? probe->output
-                       : "the plug-in " + path + " crashes when it is loaded (exit status " +
-                             std::to_string(probe->exit_code) + ")");
+                       : fmt::format("the plug-in {} crashes when it is loaded (exit status {})", path,
+                                     probe->exit_code));
     }
     HOLDFAST_TRY(Plugin plugin, load_plugin(path));
     if (plugin.table->type != type)
       return fail(ErrorCode::corrupt,
-                  "the plug-in " + path + " is of type '" + plugin.table->type + "', not '" + type + "'");
+                  fmt::format("the plug-in {} is of type '{}', not '{}'", path, plugin.table->type, type));
     std::lock_guard lock(mutex_);
     return &loaded_.emplace(type, plugin).first->second;
   }
-  return fail(ErrorCode::not_found, "there is no plug-in for resource type '" + type + "' in " +
-                                        (looked.empty() ? "any directory (none was given)" : looked));
+  return fail(ErrorCode::not_found, fmt::format("there is no plug-in for resource type '{}' in {}", type,
+                                                looked.empty() ? "any directory (none was given)" : looked));
 }
 
 std::vector<std::string> PluginTable::types() const {

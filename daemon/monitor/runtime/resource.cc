@@ -104,13 +104,14 @@ bool Resource::due(const Order& order, Instant now) {
   if (order.expires_boottime_ns() != 0 && now.ns > static_cast<int64_t>(order.expires_boottime_ns())) {
     int64_t late_ms = (now.ns - static_cast<int64_t>(order.expires_boottime_ns())) / 1'000'000;
     report(order.order(), state(), code_of(ErrorCode::cancelled),
-           "The order came " + std::to_string(late_ms) + " ms after it had expired and was not executed.");
+           fmt::format("The order came {} ms after it had expired and was not executed.", late_ms));
     return false;
   }
   if (order.generation() != 0 && order.generation() < generation_) {
     report(order.order(), state(), code_of(ErrorCode::conflict),
-           "The order is of ownership generation " + std::to_string(order.generation()) +
-               ", but generation " + std::to_string(generation_) + " is known already: not executed.");
+           fmt::format(
+               "The order is of ownership generation {}, but generation {} is known already: not executed.",
+               order.generation(), generation_));
     return false;
   }
   if (order.action() == Order::ONLINE && (plugin_.unguarded() || order.stop_with_lease()) &&

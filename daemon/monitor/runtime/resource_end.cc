@@ -150,7 +150,7 @@ void Resource::tick(Instant now) {
 
 // The call under way has made no progress for PendingTimeout.
 void Resource::give_up_call(Instant now) {
-  const std::string limit = " for " + std::to_string(pending_timeout_.ms()) + " ms";
+  const std::string limit = fmt::format(" for {} ms", pending_timeout_.ms());
   const uint32_t error = code_of(ErrorCode::timeout);
   switch (call_->step) {
     case Step::online:
@@ -272,8 +272,7 @@ void Resource::gripped(bool holds, const Outcome& outcome, Instant now) {
   if (outcome.code != HOLDFAST_OK) {
     grip_ = Grip::free;
     if (!active()) return;  // it ended meanwhile
-    const std::string text =
-        std::string("It could not be ") + (holds ? "held" : "released") + ": " + outcome.text;
+    const std::string text = fmt::format("It could not be {}: {}", holds ? "held" : "released", outcome.text);
     const auto error = static_cast<uint32_t>(outcome.code);
     const bool stopping = std::holds_alternative<GoingDown>(life_);
     report(0, State::OFFLINE_PENDING, error, text);

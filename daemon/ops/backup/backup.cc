@@ -45,7 +45,7 @@ Status add_files(client::Client& client, disk::Backup* backup) {
       backup->add_missing_files(resource);
       if (complete) complete = fail(read.error().code, "The backup is incomplete", 0, read.error().hint);
       complete.error().message +=
-          ". Cannot read the files of resource '" + resource + "': " + read.error().message;
+          fmt::format(". Cannot read the files of resource '{}': {}", resource, read.error().message);
       continue;
     }
     std::string data = std::move(*read);

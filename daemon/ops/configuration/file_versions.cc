@@ -13,9 +13,9 @@ Result<core::FileVersion> find_version(const core::Tree& tree, const std::string
                 "'holdfast resource list' shows all");
   if (auto found = core::version_of(tree, resource, number)) return *found;
   return fail(ErrorCode::not_found,
-              number == 0 ? "no files of resource '" + resource + "' are kept"
-                          : "version " + std::to_string(number) + " of the files of resource '" + resource +
-                                "' is not kept",
+              number == 0
+                  ? "no files of resource '" + resource + "' are kept"
+                  : fmt::format("version {} of the files of resource '{}' is not kept", number, resource),
               0, "'holdfast checkpoint list' shows what is");
 }
 

@@ -96,7 +96,7 @@ Result<std::vector<Failover>> select_failovers(const Context& context, client::C
   if (!o.id.empty()) std::erase_if(found, [&](const Failover& f) { return f.id != o.id && f.group != o.id; });
   if (!found.empty()) return found;
   return fail(ErrorCode::not_found,
-              o.id.empty() ? "no group has changed its node in the last " + std::to_string(o.days) + " days"
+              o.id.empty() ? fmt::format("no group has changed its node in the last {} days", o.days)
                            : "no failover '" + o.id + "' is known here",
               0, "'holdfast postmortem --list', or --days");
 }

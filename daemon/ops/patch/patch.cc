@@ -34,8 +34,8 @@ std::optional<Error> slip_in(const PatchOptions& o) {
 }
 
 std::string where_it_stands(const PatchRecord& r) {
-  return "the patch that was begun " + r.begun + " (" + in_one_line(line_of(r.command)) + ") " +
-         (r.away.empty() ? "is between two nodes" : "is at node " + r.away);
+  return fmt::format("the patch that was begun {} ({}) {}", r.begun, in_one_line(line_of(r.command)),
+                     r.away.empty() ? "is between two nodes" : "is at node " + r.away);
 }
 
 int forget(Context& c, const PatchRecord& record) {
@@ -43,8 +43,9 @@ int forget(Context& c, const PatchRecord& record) {
   if (!client) return report_service(c, client.error());
   if (auto gone = forget_patch(*client, record.run); !gone) return report_service(c, gone.error());
   const std::string left =
-      record.away.empty() ? ""
-                          : "; node " + record.away + " may be paused: holdfast node resume " + record.away;
+      record.away.empty()
+          ? ""
+          : fmt::format("; node {} may be paused: holdfast node resume {}", record.away, record.away);
   if (c.json)
     print_json(c.out, Json{{"done", true}, {"node", record.away}});
   else
@@ -112,9 +113,9 @@ int cluster_patch(Context& c, const PatchOptions& o) {
     const auto shown = patch.show_plan(status);
     return shown ? exit_ok : report(c, shown.error());
   }
-  if (int no = confirm(c, "This takes " + join(nodes, ", ") +
-                              " out of the cluster, one after the other, and runs '" +
-                              in_one_line(line_of(record.command)) + "' there"))
+  if (int no =
+          confirm(c, fmt::format("This takes {} out of the cluster, one after the other, and runs '{}' there",
+                                 join(nodes, ", "), in_one_line(line_of(record.command)))))
     return no;
   if (const Status mine = take(c, record, before); !mine) return report_service(c, mine.error());
   return patch.go_on(nodes, o.skip);

@@ -119,10 +119,11 @@ Status Patch::others_are_up(const api::Status& status, const std::string& node) 
                 "holdfast cluster maintenance --off");
   for (const auto& other : status.nodes())
     if (other.name() != node && other.state() != node_up)
-      return fail(ErrorCode::busy,
-                  "node " + other.name() + " is " + other.state_text() + ", and no second one may be away", 0,
-                  "bring it back, or evict it: 'holdfast cluster check', 'holdfast node resume " +
-                      other.name() + "'");
+      return fail(
+          ErrorCode::busy,
+          fmt::format("node {} is {}, and no second one may be away", other.name(), other.state_text()), 0,
+          "bring it back, or evict it: 'holdfast cluster check', 'holdfast node resume " + other.name() +
+              "'");
   return {};
 }
 
@@ -133,14 +134,14 @@ Status Patch::can_be_spared(const std::string& node, std::vector<std::string>* m
   auto forecast = client.what_if(supposed, service_timeout);
   if (!forecast) {
     Error error = forecast.error();
-    error.message = "the cluster cannot do without node " + node + ": " + error.message;
+    error.message = fmt::format("the cluster cannot do without node {}: {}", node, error.message);
     return fail(error);
   }
   for (const auto& move : forecast->moves()) {
     if (move.to().empty())
       return fail(ErrorCode::busy,
-                  "the cluster cannot do without node " + node + ": no other one would take group '" +
-                      move.group() + "'",
+                  fmt::format("the cluster cannot do without node {}: no other one would take group '{}'",
+                              node, move.group()),
                   0, "holdfast why group " + move.group());
     if (moves) moves->push_back(move.group() + " to " + move.to());
   }
@@ -202,7 +203,7 @@ Status Patch::drain(const std::string& node) {
     if (!now) return now.error().text();
     for (const auto& group : now->groups())
       if (online.contains(group.name()) && group.state_text() != "Online")
-        return "group '" + group.name() + "' is " + group.state_text() + ": " + group.reason();
+        return fmt::format("group '{}' is {}: {}", group.name(), group.state_text(), group.reason());
     return "";
   }));
   HOLDFAST_TRY(const auto after, settled_status(c_));
@@ -216,14 +217,15 @@ Status Patch::run_command(const std::string& node) const {
       follow(here ? record_.command : remote_.command(node, record_.command), here ? without_end : limit(),
              [&](const std::string& line) { tell(node, "output", line); });
   if (done.late)
-    return fail(ErrorCode::timeout, "the command has not ended within " + std::to_string(record_.limit_s) +
-                                        " s, and may still run there");
+    return fail(
+        ErrorCode::timeout,
+        fmt::format("the command has not ended within {} s, and may still run there", record_.limit_s));
   if (!here && done.exit_code == ssh_failed)
     return fail(ErrorCode::connection_lost,
                 "ssh has failed or the command ended with 255; it may still run there");
   if (done.exit_code == 127) return fail(ErrorCode::not_found, "there is no program " + record_.command[0]);
   if (done.exit_code != 0)
-    return fail(ErrorCode::io, "the command ended with " + std::to_string(done.exit_code));
+    return fail(ErrorCode::io, fmt::format("the command ended with {}", done.exit_code));
   return {};
 }
 
@@ -323,8 +325,9 @@ Result<Patch::Outcome> Patch::treat(const std::string& node, bool skip) {
 
 int Patch::stop(const std::string& node, const Error& error) const {
   Error out = error;
-  out.message = "stopped at node " + node + ": " + error.message +
-                (record_.done.empty() ? "; no node is done" : "; done: " + join(record_.done, ", "));
+  out.message =
+      fmt::format("stopped at node {}: {}{}", node, error.message,
+                  record_.done.empty() ? "; no node is done" : "; done: " + join(record_.done, ", "));
   const std::string go_on = record_.away == node
                                 ? "node " + node +
                                       " takes no groups until this is settled. Look at it, then 'holdfast "

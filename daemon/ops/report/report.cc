@@ -117,7 +117,7 @@ int collect_report(Context& context, const CollectOptions& o) {
     context.err << "holdfast: " << removed.error().text() << "\n";
   if (!made) return refuse(made.error());
   if (packed.exit_code != 0)
-    return refuse({ErrorCode::io, 0, "cannot write " + output + ": " + packed.output, ""});
+    return refuse({ErrorCode::io, 0, fmt::format("cannot write {}: {}", output, packed.output), ""});
   if (context.json) {
     Json missing = Json::array();
     for (const auto& [part, why] : all.missing) missing.push_back({{"part", part}, {"reason", why}});

@@ -18,10 +18,10 @@ constexpr Duration report_limit = Duration::seconds(240), unpack_limit = Duratio
 // A release that knows no --around makes its usual report.
 std::string report_script(const std::string& around) {
   const std::string plain = "holdfast report --output \"$made/report.tar.gz\"";
-  return "made=$(mktemp -d) || exit 1; trap 'rm -rf \"$made\"' EXIT HUP TERM; { " +
-         (around.empty() ? "" : plain + " --around " + shell_word(around) + " || ") + plain +
-         "; } >\"$made/said\" 2>&1; cat \"$made/report.tar.gz\" 2>/dev/null || { cat \"$made/said\"; exit 1; "
-         "}";
+  return fmt::format(
+      "made=$(mktemp -d) || exit 1; trap 'rm -rf \"$made\"' EXIT HUP TERM; {{ {}{}; }} >\"$made/said\" 2>&1; "
+      "cat \"$made/report.tar.gz\" 2>/dev/null || {{ cat \"$made/said\"; exit 1; }}",
+      around.empty() ? "" : plain + " --around " + shell_word(around) + " || ", plain);
 }
 
 Status unpack(const Context& context, const std::string& archive, const std::string& node,

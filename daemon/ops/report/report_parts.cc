@@ -39,8 +39,8 @@ void Collection::program(const std::string& name, const std::vector<std::string>
   if (result.exit_code == 127)
     missing(name, "there is no program " + argv[0]);
   else if (result.exit_code != 0)
-    missing(name, argv[0] + " ended with " + std::to_string(result.exit_code) +
-                      (result.output.empty() ? "" : ", its output is there"));
+    missing(name, fmt::format("{} ended with {}{}", argv[0], result.exit_code,
+                              result.output.empty() ? "" : ", its output is there"));
 }
 
 void Collection::store(const std::string& name, const std::string& content) {

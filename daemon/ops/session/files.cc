@@ -34,7 +34,7 @@ std::vector<std::string> Undo::run() {
   for (auto step = steps_.rbegin(); step != steps_.rend(); ++step) {
     Status done = step->how();
     lines.push_back(done ? "undone: " + step->what
-                         : "NOT undone: " + step->what + ": " + done.error().text());
+                         : fmt::format("NOT undone: {}: {}", step->what, done.error().text()));
   }
   steps_.clear();
   return lines;

@@ -43,8 +43,9 @@ Status go_back(client::Client& client, uint64_t sequence, const std::string& key
     HOLDFAST_TRY(const auto history, client.history(wanted, service_timeout));
     if (history.since() > sequence)
       return fail(ErrorCode::not_found,
-                  "the node that answers does not know the state after update " + std::to_string(sequence) +
-                      ": its history begins with update " + std::to_string(history.since()),
+                  fmt::format("the node that answers does not know the state after update {}: its history "
+                              "begins with update {}",
+                              sequence, history.since()),
                   0, "another one may remember more: 'holdfast --node NAME …'");
     for (const auto& update : history.updates()) core::take_back(update, tree);
     more = history.more();

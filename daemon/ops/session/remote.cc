@@ -12,7 +12,8 @@ constexpr const char* answer_mark = "-- holdfast --\n";
 constexpr Duration check_limit = Duration::seconds(30);
 
 Error without_way(const std::string& node, const std::string& what) {
-  return {ErrorCode::unreachable, 0, "ssh does not get to node " + node + ": " + in_one_line(cut(what, 300)),
+  return {ErrorCode::unreachable, 0,
+          fmt::format("ssh does not get to node {}: {}", node, in_one_line(cut(what, 300))),
           "'ssh -o BatchMode=yes " + node + " true' has to work without a question; --ssh User=… and " +
               "~/.ssh/config say how"};
 }
@@ -43,7 +44,7 @@ Result<std::string> Remote::ask(const std::string& node, const std::string& scri
     return fail(without_way(node, trim(done.output)));
   std::string answer = done.output.substr(mark + std::string(answer_mark).size());
   if (done.exit_code != 0)
-    return fail(ErrorCode::io, "on node " + node + ": " + in_one_line(cut(trim(answer), 300)));
+    return fail(ErrorCode::io, fmt::format("on node {}: {}", node, in_one_line(cut(trim(answer), 300))));
   return answer;
 }
 
@@ -57,11 +58,12 @@ Status Remote::check(const std::string& node, const std::string& cluster_id) con
                : std::string();
   };
   if (text("cluster_id") == cluster_id && text("node_name") == node) return {};
-  return fail(ErrorCode::conflict,
-              "ssh leads to another machine for node " + node + ": " +
-                  (text("node_name").empty() ? "no service of the cluster answers there"
-                                             : "node " + in_one_line(text("node_name")) + " answers there"),
-              0, "~/.ssh/config can say where it is: Host " + node + ", HostName ADDRESS");
+  return fail(
+      ErrorCode::conflict,
+      fmt::format("ssh leads to another machine for node {}: {}", node,
+                  text("node_name").empty() ? "no service of the cluster answers there"
+                                            : "node " + in_one_line(text("node_name")) + " answers there"),
+      0, "~/.ssh/config can say where it is: Host " + node + ", HostName ADDRESS");
 }
 
 }  // namespace holdfast::ops

@@ -54,7 +54,8 @@ Result<client::Client> connect_here(const Context& context) {
 
 void say_who_answers(Context& context, const std::string& node, const std::string& why) {
   if (std::exchange(context.answered_elsewhere, node) == node) return;
-  const std::string text = "node " + node + " answers, since this one's service does not help: " + why;
+  const std::string text =
+      fmt::format("node {} answers, since this one's service does not help: {}", node, why);
   if (context.json)
     context.err << Json{{"node", node}, {"notice", text}}.dump(-1, ' ', false, Json::error_handler_t::replace)
                 << "\n";

@@ -135,16 +135,17 @@ void print_resources(std::ostream& out, const api::Status& s, const std::string&
 
 void print_status(std::ostream& out, const api::Status& s) {
   const auto& q = s.quorum();
-  std::string head = "Cluster " + s.cluster_name() + (s.maintenance() ? " [maintenance]" : "") + ", epoch " +
-                     std::to_string(s.epoch()) + ", seen from " + s.node_name() + " (" + s.phase() + ")";
+  std::string head =
+      fmt::format("Cluster {}{}, epoch {}, seen from {} ({})", s.cluster_name(),
+                  s.maintenance() ? " [maintenance]" : "", s.epoch(), s.node_name(), s.phase());
   out << fit(out, in_one_line(head)) << "\n";
   if (!s.phase_reason().empty()) out << fit(out, "  " + in_one_line(s.phase_reason())) << "\n";
   std::string quorum =
-      "Quorum " + q.state() + ", owner " + node_name(s, q.owner()) + ", " + q.kind() + " " + q.device();
+      fmt::format("Quorum {}, owner {}, {} {}", q.state(), node_name(s, q.owner()), q.kind(), q.device());
   out << fit(out, in_one_line(quorum)) << "\n";
   if (!q.reason().empty()) out << fit(out, "  " + in_one_line(q.reason())) << "\n";
   for (const auto& n : s.networks())
-    if (n.state() != "up") out << fit(out, "Network " + n.name() + " is " + n.state()) << "\n";
+    if (n.state() != "up") out << fit(out, fmt::format("Network {} is {}", n.name(), n.state())) << "\n";
   for (const auto& warning : s.warnings()) out << "WARNING: " << in_one_line(warning) << "\n";
   out << "\n";
   print_nodes(out, s);
@@ -170,11 +171,11 @@ void print_quorum(std::ostream& out, const api::Status& s) {
   field(out, "Key", q.key() ? key : "none");
   field(out, "Registered", join(q.registered_keys()));
   field(out, "Log",
-        bytes(q.log_used_bytes()) + " of " + bytes(q.log_size_bytes()) + " used, last update " +
-            std::to_string(q.last_sequence()));
-  field(out, "Beacon", std::to_string(q.beacon_age_ms()) + " ms ago");
+        fmt::format("{} of {} used, last update {}", bytes(q.log_used_bytes()), bytes(q.log_size_bytes()),
+                    q.last_sequence()));
+  field(out, "Beacon", fmt::format("{} ms ago", q.beacon_age_ms()));
   if (q.last_arbitration_us())
-    field(out, "Arbitration", std::to_string(q.last_arbitration_us()) + " us, the last one");
+    field(out, "Arbitration", fmt::format("{} us, the last one", q.last_arbitration_us()));
   std::string reached;
   for (const auto& n : s.nodes())
     if (n.reaches_lun()) append_item(reached, ", ", n.name());
@@ -203,7 +204,7 @@ void print_node(std::ostream& out, const api::NodeStatus& n, const api::Status& 
   field(out, "State", n.state_text());
   field(out, "Addresses", join(n.addresses()));
   field(out, "Quorum", n.quorum_owner() ? "owner" : n.reaches_lun() ? "reaches it" : "does not reach it");
-  if (n.id() != s.node_id()) field(out, "Heartbeat", std::to_string(n.heartbeat_age_ms()) + " ms ago");
+  if (n.id() != s.node_id()) field(out, "Heartbeat", fmt::format("{} ms ago", n.heartbeat_age_ms()));
   if (n.maintenance_until_ms() != 0)
     field(out, "Maintenance", "until " + wall_time(n.maintenance_until_ms()));
   if (n.backup_time_ms() != 0) field(out, "Last backup", wall_time(n.backup_time_ms()));

@@ -20,7 +20,7 @@ Status remove_command(const LedgerEntry& entry, Duration timeout) {
   if (end.status == 0) return {};
   return fail(
       ErrorCode::busy,
-      what + " ended with status " + std::to_string(end.status) + (end.said.empty() ? "" : ": " + end.text()),
+      fmt::format("{} ended with status {}{}", what, end.status, end.said.empty() ? "" : ": " + end.text()),
       0, "end by hand what it should have ended");
 }
 
@@ -36,8 +36,9 @@ class Requests {
     auto& outside = open_.at(entry.detail);
     if (!outside) return fail(outside.error());
     if (const std::string left = (*outside)->kill(engine_timeout); !left.empty())
-      return fail(ErrorCode::busy, "a client of '" + entry.resource +
-                                       "' was ended, but not what came of its request: " + left);
+      return fail(ErrorCode::busy,
+                  fmt::format("a client of '{}' was ended, but not what came of its request: {}",
+                              entry.resource, left));
     (*outside)->thaw();
     if (const std::string unclear = (*outside)->warning(); !unclear.empty()) printf("%s\n", unclear.c_str());
     return {};

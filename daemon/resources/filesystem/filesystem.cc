@@ -108,12 +108,12 @@ class Filesystem : public sdk::Instance {
     if (const std::string why =
             turn_on_quotas(type, settings.options.data, settings.mount_point, settings.mount_limit);
         !why.empty())
-      host_.warn("There are no quotas on " + settings.mount_point + ": " + why);
+      host_.warn(fmt::format("There are no quotas on {}: {}", settings.mount_point, why));
     host_.publish("MountPoint", settings.mount_point);
     host_.publish("Device", node);
     if (!provided.warning.empty()) host_.publish("Warning", provided.warning);
     host_.publish("FileSystemType", type);
-    return node + " (" + type + ") is mounted on " + settings.mount_point + ".";
+    return fmt::format("{} ({}) is mounted on {}.", node, type, settings.mount_point);
   }
 
   // The device belongs to another node for now: what is on it is looked at when it comes.
@@ -122,11 +122,11 @@ class Filesystem : public sdk::Instance {
     const std::string& point = settings.mount_point;
     if (const int line = fs::fstab_line(point, true); line != 0)
       return fail(ErrorCode::busy,
-                  "line " + std::to_string(line) + " of /etc/fstab mounts something on " + point + " at boot",
-                  0, fs::how_to_take_out(line));
+                  fmt::format("line {} of /etc/fstab mounts something on {} at boot", line, point), 0,
+                  fs::how_to_take_out(line));
     for (const auto& mount : fs::read_mounts())
       if (mount.mount_point == point)
-        return fail(ErrorCode::busy, mount.source + " is mounted on " + point + " already", 0,
+        return fail(ErrorCode::busy, fmt::format("{} is mounted on {} already", mount.source, point), 0,
                     "umount " + shell_word(point));
     HOLDFAST_CHECK(refuse_to_hide_mounts(point));
     if (access((point + "/").c_str(), F_OK) != 0 && errno == ENOTDIR)
@@ -230,8 +230,8 @@ class Filesystem : public sdk::Instance {
       return fail(ErrorCode::corrupt, "the file system on " + node + " is damaged", error,
                   repair_advice(type));
     if (error != 0)
-      return fail(ErrorCode::io, "cannot mount " + node + " (" + type + ") on " + settings.mount_point, error,
-                  "see the kernel's messages");
+      return fail(ErrorCode::io, fmt::format("cannot mount {} ({}) on {}", node, type, settings.mount_point),
+                  error, "see the kernel's messages");
     return {};
   }
 
@@ -246,16 +246,17 @@ class Filesystem : public sdk::Instance {
       std::lock_guard lock(mutex_);
       errors_ = found;
     }
-    host_.warn("The kernel has found errors in the file system on " + settings.mount_point +
-               ", and goes on. Take it offline soon, and " + repair_advice("ext4") + ".");
+    host_.warn(fmt::format(
+        "The kernel has found errors in the file system on {}, and goes on. Take it offline soon, and {}.",
+        settings.mount_point, repair_advice("ext4")));
     return {};
   }
 
   Result<sdk::Ended> end(const fs::DismountSettings& how, dev_t device, const Settings& settings) {
     HOLDFAST_TRY(auto outcome, fs::dismount(device, how));
     if (!outcome.shut_down && !fs::wait_until_gone(device, gone_patience))
-      return fail(ErrorCode::busy,
-                  "the file system of " + settings.mount_point + " is still active. " + outcome.text);
+      return fail(ErrorCode::busy, fmt::format("the file system of {} is still active. {}",
+                                               settings.mount_point, outcome.text));
     std::lock_guard lock(mutex_);
     active_ = false;
     host_.forget("mount", settings.mount_point);

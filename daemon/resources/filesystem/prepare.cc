@@ -52,14 +52,15 @@ Error no_file_system(const std::string& node) {
 Status refuse_when_mounted(dev_t device, const std::string& node, const std::string& mount_point) {
   for (const auto& mount : fs::read_mounts()) {
     if (mount.device == device)
-      return fail(ErrorCode::busy, node + " is mounted already, on " + mount.mount_point, 0,
+      return fail(ErrorCode::busy, fmt::format("{} is mounted already, on {}", node, mount.mount_point), 0,
                   "unmount it, and remove it from fstab");
     if (mount.mount_point == mount_point)
-      return fail(ErrorCode::busy, mount_point + " is the mount point of " + mount.source + " already");
+      return fail(ErrorCode::busy,
+                  fmt::format("{} is the mount point of {} already", mount_point, mount.source));
   }
   for (const auto& foreign : fs::find_foreign_mounts(device))
-    return fail(ErrorCode::busy, node + " is mounted already, on " + foreign.mount.mount_point +
-                                     " in the mount namespace of pid " + std::to_string(foreign.pid));
+    return fail(ErrorCode::busy, fmt::format("{} is mounted already, on {} in the mount namespace of pid {}",
+                                             node, foreign.mount.mount_point, foreign.pid));
   if (!fs::is_gone(device))
     return fail(ErrorCode::busy, node + " is still in use, though it is not mounted", 0,
                 "'holdfast disk dismount --explain " + node + "' shows who has to end");
@@ -69,9 +70,10 @@ Status refuse_when_mounted(dev_t device, const std::string& node, const std::str
 Status refuse_to_hide_mounts(const std::string& mount_point) {
   for (const auto& mount : fs::read_mounts())
     if (mount.mount_point.starts_with(mount_point + "/"))
-      return fail(ErrorCode::busy,
-                  "Cannot mount on " + mount_point + ": that would hide the mount on " + mount.mount_point, 0,
-                  "Put both file systems into one group, or unmount the inner file system");
+      return fail(
+          ErrorCode::busy,
+          fmt::format("Cannot mount on {}: that would hide the mount on {}", mount_point, mount.mount_point),
+          0, "Put both file systems into one group, or unmount the inner file system");
   return {};
 }
 
@@ -84,19 +86,20 @@ Result<std::string> choose_partition(const std::string& disk, const disk::Partit
     append_item(listed, ", ", std::to_string(number) + " (" + superblock.type + ")");
   }
   if (!found.empty()) return found;
-  return fail(
-      ErrorCode::invalid_argument,
-      disk + " has " + std::to_string(partitions.size()) + " partitions, " +
-          (listed.empty() ? "none with an ext4 or xfs file system" : "and several can be mounted: " + listed),
-      0, "set Device, such as /dev/disk/by-id/wwn-…-part1");
+  return fail(ErrorCode::invalid_argument,
+              fmt::format("{} has {} partitions, {}", disk, partitions.size(),
+                          listed.empty() ? "none with an ext4 or xfs file system"
+                                         : "and several can be mounted: " + listed),
+              0, "set Device, such as /dev/disk/by-id/wwn-…-part1");
 }
 
 Result<std::string> decide_type(const std::string& node, const std::string& wanted) {
   HOLDFAST_TRY(auto found, fs::read_superblock(node));
   if (found.type.empty()) return fail(no_file_system(node));
   if (wanted != "auto" && wanted != found.type)
-    return fail(ErrorCode::foreign, node + " holds an " + found.type +
-                                        " file system, but the property FileSystemType says " + wanted);
+    return fail(ErrorCode::foreign,
+                fmt::format("{} holds an {} file system, but the property FileSystemType says {}", node,
+                            found.type, wanted));
   return found.type;
 }
 
@@ -122,11 +125,12 @@ Status check_file_system(const std::string& node, const std::string& type, Durat
   for (char& c : said)
     if (c == '\n') c = ' ';
   if ((outcome.exit_code & 4) != 0)
-    return fail(ErrorCode::corrupt,
-                "the file system on " + node + " has errors that cannot be repaired automatically: " + said,
-                0, repair_advice(type));
-  return fail(ErrorCode::io, "e2fsck could not check " + node + " (exit status " +
-                                 std::to_string(outcome.exit_code) + "): " + said);
+    return fail(
+        ErrorCode::corrupt,
+        fmt::format("the file system on {} has errors that cannot be repaired automatically: {}", node, said),
+        0, repair_advice(type));
+  return fail(ErrorCode::io,
+              fmt::format("e2fsck could not check {} (exit status {}): {}", node, outcome.exit_code, said));
 }
 
 std::string turn_on_quotas(const std::string& type, const std::string& options,

@@ -25,9 +25,9 @@ constexpr Duration outside_limit = Duration::milliseconds(3000);
 constexpr Duration progress_every = Duration::milliseconds(500);
 
 std::string how_it_ended(const siginfo_t& info) {
-  if (info.si_code == CLD_EXITED) return "exited with status " + std::to_string(info.si_status);
-  return std::string("was killed by signal ") + std::to_string(info.si_status) + " (" +
-         (sigabbrev_np(info.si_status) != nullptr ? sigabbrev_np(info.si_status) : "?") + ")";
+  if (info.si_code == CLD_EXITED) return fmt::format("exited with status {}", info.si_status);
+  return fmt::format("was killed by signal {} ({})", info.si_status,
+                     sigabbrev_np(info.si_status) != nullptr ? sigabbrev_np(info.si_status) : "?");
 }
 
 class GenericProgram : public sdk::Instance {
@@ -62,7 +62,7 @@ class GenericProgram : public sdk::Instance {
     }
     host_.publish("ProcessId", std::to_string(*pid));
     settle_outside(host_, *outside, warning_);
-    return "Process " + std::to_string(*pid) + " was started.";
+    return fmt::format("Process {} was started.", *pid);
   }
 
   static Result<std::string> preflight(const sdk::Context& context) {
@@ -95,8 +95,7 @@ class GenericProgram : public sdk::Instance {
     if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook offline");
     HOLDFAST_TRY(auto ended, terminate());
     if (!in_time)
-      return sdk::Ended{"It did not end within " + std::to_string(stop_timeout_.ms()) + " ms and was killed.",
-                        true};
+      return sdk::Ended{fmt::format("It did not end within {} ms and was killed.", stop_timeout_.ms()), true};
     return ended;
   }
 
@@ -110,8 +109,9 @@ class GenericProgram : public sdk::Instance {
     if (const std::string left = outside_->kill(outside_limit); !left.empty())
       return fail(ErrorCode::busy, left + " was killed and does not end");
     if (!dead)
-      return fail(ErrorCode::busy, "processes of group " + std::to_string(tree_.leader) +
-                                       " were killed but do not end (they wait for a device)");
+      return fail(ErrorCode::busy,
+                  fmt::format("processes of group {} were killed but do not end (they wait for a device)",
+                              tree_.leader));
     output = std::move(output_);
     if (pidfd_ >= 0) close(std::exchange(pidfd_, -1));
     forget();
@@ -166,7 +166,7 @@ class GenericProgram : public sdk::Instance {
   // The child waits; after this it is on record, and frozen with the others should the lease lapse.
   Status prepare(pid_t child, const ControlGroup& control_group) {
     auto info = read_process(child);
-    if (!info) return fail(ErrorCode::internal, "the new process " + std::to_string(child) + " disappeared");
+    if (!info) return fail(ErrorCode::internal, fmt::format("the new process {} disappeared", child));
     record_key_ = std::to_string(child) + " " + std::to_string(info->start_ticks);
     std::lock_guard lock(mutex_);
     HOLDFAST_CHECK(host_.record("process", record_key_, settings_.mark));

@@ -44,8 +44,8 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
                      ? netaddr::find_interface_of_subnet(settings.address, settings.prefix)
                      : netaddr::find_interface(settings.network));
     if (!interface.up || (settings.fail_on_carrier_loss && !interface.carrier))
-      return fail(ErrorCode::unreachable,
-                  "network interface " + interface.name + (interface.up ? " has no carrier" : " is down"));
+      return fail(ErrorCode::unreachable, fmt::format("network interface {}{}", interface.name,
+                                                      interface.up ? " has no carrier" : " is down"));
     // The last stop or the cleanup has removed our own address, unless that address is about to expire.
     HOLDFAST_CHECK(refuse_foreign(settings, address_lifetime_default.ms() / 1000));
     std::string remark;
@@ -186,7 +186,8 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
       HOLDFAST_TRY(auto owner, netaddr::arp_probe(interface, settings.address, settings.probe));
       if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
       if (!owner) return std::string();
-      std::string who = "Address " + settings.address.to_string() + " is still answered for by " + *owner;
+      std::string who =
+          fmt::format("Address {} is still answered for by {}", settings.address.to_string(), *owner);
       if (boottime_now() >= until) {
         host_.warn(who + "; taking it and announcing it.");
         return who + "; it was taken and is announced.";
@@ -248,8 +249,8 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
     auto now = netaddr::find_interface(interface.name);
     if (!now) return fail(now.error());
     if (now->up && now->carrier) return {};
-    return fail(ErrorCode::unreachable, "Network interface " + interface.name +
-                                            (now->up ? " lost its carrier." : " was taken down."));
+    return fail(ErrorCode::unreachable, fmt::format("Network interface {}{}", interface.name,
+                                                    now->up ? " lost its carrier." : " was taken down."));
   }
 
   // Refreshes, announces, defends, watches the carrier.
@@ -308,8 +309,9 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
     const Instant now = boottime_now();
     if (now - defended_at_ < defend_interval) return;
     defended_at_ = now;
-    host_.warn("Address " + settings_.address.to_string() + " is also claimed by " + *who +
-               "; announcing it again. Somebody configured it on that machine.");
+    host_.warn(fmt::format(
+        "Address {} is also claimed by {}; announcing it again. Somebody configured it on that machine.",
+        settings_.address.to_string(), *who));
     announcements_left_ = std::max(announcements_left_, 1);
     announce_locked();
   }

@@ -83,7 +83,7 @@ class IscsiTarget : public sdk::Instance {
     }
     if (!started) return fail(started.error());
     host_.publish("Target", target.name);
-    return target.name + " is served at " + target.portals.front() + ".";
+    return fmt::format("{} is served at {}.", target.name, target.portals.front());
   }
 
   static Status preflight(const sdk::Context& context) {

@@ -100,7 +100,8 @@ Status run(const char* verb, const std::string& name, const std::vector<std::str
   HOLDFAST_TRY(auto outcome, run_program(command, limit, go_on));
   if (outcome.exit_code == 0) return {};
   while (outcome.output.ends_with("\n")) outcome.output.pop_back();
-  return fail(ErrorCode::io, "target " + name + ": cannot " + verb + " it: " + outcome.output.substr(0, 400));
+  return fail(ErrorCode::io,
+              fmt::format("target {}: cannot {} it: {}", name, verb, outcome.output.substr(0, 400)));
 }
 
 // 'USER PASSWORD' of a file, however an editor saved it.
@@ -170,11 +171,11 @@ Status check_target(const Target& target) {
   for (const auto& portal : target.portals)
     if (access((group + "/np/" + portal).c_str(), F_OK) != 0)
       return fail(ErrorCode::not_found,
-                  "Target " + target.name + " no longer has the portal " + portal + ".");
+                  fmt::format("Target {} no longer has the portal {}.", target.name, portal));
   for (const auto& unit : target.units)
     if (access((group + "/lun/lun_" + std::to_string(unit.number)).c_str(), F_OK) != 0)
       return fail(ErrorCode::not_found,
-                  "Target " + target.name + " no longer has the unit " + std::to_string(unit.number) + ".");
+                  fmt::format("Target {} no longer has the unit {}.", target.name, unit.number));
   return {};
 }
 

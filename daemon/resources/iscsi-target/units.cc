@@ -49,7 +49,7 @@ Result<std::vector<LogicalUnit>> parse_units(const std::vector<std::string>& tex
                   "for example 0=/dev/shop/data");
     const auto number = static_cast<unsigned>(std::stoul(digits));
     if (!numbers.insert(number).second)
-      return fail(ErrorCode::invalid_argument, "LogicalUnits: " + std::to_string(number) + " is there twice");
+      return fail(ErrorCode::invalid_argument, fmt::format("LogicalUnits: {} is there twice", number));
     out.push_back({number, text.substr(equals + 1), stable_id(target + "/" + std::to_string(number))});
   }
   return out;

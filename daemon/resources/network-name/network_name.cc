@@ -78,8 +78,7 @@ class NetworkName : public sdk::Instance {
     if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
     if (!told && settings.require_dns) return fail(told.error());
     if (!told)
-      host_.warn(told.error().text() + "; trying again every " + std::to_string(try_again.ms() / 1000) +
-                 " s");
+      host_.warn(fmt::format("{}; trying again every {} s", told.error().text(), try_again.ms() / 1000));
     std::lock_guard lock(mutex_);
     settings_ = settings;
     next_look_ = boottime_now() + (told ? look_again : try_again);
@@ -137,8 +136,8 @@ class NetworkName : public sdk::Instance {
     if (!settings.records.reverse) return {};
     for (const auto& address : settings.records.addresses)
       if (auto done = run(settings, reverse_update(settings.records, address), go_on); !done)
-        host_.warn("the reverse record of " + address.to_string() + ": " + done.error().text() +
-                   ", ignoring");
+        host_.warn(
+            fmt::format("the reverse record of {}: {}, ignoring", address.to_string(), done.error().text()));
     return {};
   }
 

@@ -199,12 +199,13 @@ void LockKeeper::tell(const std::string& server) {
     if (files::exists(folder_ + "/sm.bak/" + name, error) || files::exists(folder_ + "/sm/" + name, error))
       silent.clients[name] = noted;
   if (listed && silent.clients.empty())
-    host_.info("NFS clients ask " + server + " for their locks again: " + names_of(earlier_) + ".");
+    host_.info(fmt::format("NFS clients ask {} for their locks again: {}.", server, names_of(earlier_)));
   else
-    host_.warn("NFS clients that had locks could not be told that " + server +
-               " has moved, and may believe that they still have them: " + names_of(silent) +
-               (listed ? "" : "; " + listed.error().text()) + "; " +
-               (told ? "sm-notify said: " + last_line(told->output) : told.error().text()));
+    host_.warn(
+        fmt::format("NFS clients that had locks could not be told that {} has moved, and may believe that "
+                    "they still have them: {}{}; {}",
+                    server, names_of(silent), listed ? "" : "; " + listed.error().text(),
+                    told ? "sm-notify said: " + last_line(told->output) : told.error().text()));
 }
 
 }  // namespace holdfast::nfs

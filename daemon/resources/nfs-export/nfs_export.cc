@@ -143,7 +143,7 @@ class NfsExport : public sdk::Instance {
     for (const auto& exported : current().exports)
       if (!is_in(exported, there))
         return fail(ErrorCode::not_found,
-                    exported.path + " is no longer exported to " + exported.client + ".");
+                    fmt::format("{} is no longer exported to {}.", exported.path, exported.client));
     return {};
   }
 
@@ -193,10 +193,11 @@ class NfsExport : public sdk::Instance {
     const auto is_there = [&] { return is_in(found, now); };
     if (!is_there()) found.client = name_in_table(client, settings.limit);
     if (!is_there())
-      return fail(ErrorCode::io,
-                  "the NFS server does not take '" + client + "' as a client of " + settings.directory +
-                      (outcome.output.empty() ? "" : ": " + outcome.output.substr(0, 300)),
-                  0, "a host has to be known to this node: 'getent hosts " + client + "'");
+      return fail(
+          ErrorCode::io,
+          fmt::format("the NFS server does not take '{}' as a client of {}{}", client, settings.directory,
+                      outcome.output.empty() ? "" : ": " + outcome.output.substr(0, 300)),
+          0, "a host has to be known to this node: 'getent hosts " + client + "'");
     {
       std::lock_guard lock(mutex_);
       if (!is_in(found, exports_)) exports_.push_back(found);

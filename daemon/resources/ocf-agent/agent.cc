@@ -38,12 +38,12 @@ Result<Agent> Agent::find(const std::string& text, const std::string& root) {
   std::string hint = "install its package, such as: apt install resource-agents";
   if (const auto types = names_in(all + "/" + out.provider); !types.empty()) {
     if (const std::string near = nearest_word(out.type, types); !near.empty())
-      hint = "did you mean " + out.provider + ":" + near + "?";
+      hint = fmt::format("did you mean {}:{}?", out.provider, near);
   } else if (const std::string near = nearest_word(out.provider, names_in(all)); !near.empty()) {
-    hint = "did you mean " + near + ":" + out.type + "?";
+    hint = fmt::format("did you mean {}:{}?", near, out.type);
   }
-  return fail(ErrorCode::not_found, "there is no agent " + out.name() + " on this node (" + out.path + ")", 0,
-              hint);
+  return fail(ErrorCode::not_found,
+              fmt::format("there is no agent {} on this node ({})", out.name(), out.path), 0, hint);
 }
 
 }  // namespace holdfast::ocf

@@ -83,9 +83,9 @@ Result<MetaData> parse_meta_data(const std::string& text) {
   XML_SetUserData(parser.get(), &out);
   XML_SetStartElementHandler(parser.get(), begin_element);
   if (XML_Parse(parser.get(), xml.data(), static_cast<int>(xml.size()), 1) != XML_STATUS_OK)
-    return fail(ErrorCode::corrupt, std::string("its meta-data is damaged: ") +
-                                        XML_ErrorString(XML_GetErrorCode(parser.get())) + " in line " +
-                                        std::to_string(line_of(parser.get())));
+    return fail(ErrorCode::corrupt,
+                fmt::format("its meta-data is damaged: {} in line {}",
+                            XML_ErrorString(XML_GetErrorCode(parser.get())), line_of(parser.get())));
   return out;
 }
 

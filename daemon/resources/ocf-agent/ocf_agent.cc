@@ -37,7 +37,9 @@ Result<MetaData> ask_meta_data(const Agent& agent, const std::vector<std::string
     HOLDFAST_CHECK(judge(agent.name(), "meta-data", end));
   }
   auto parsed = parse_meta_data(text);
-  if (!parsed) return fail(parsed.error().code, agent.name() + " cannot be used: " + parsed.error().text());
+  if (!parsed)
+    return fail(parsed.error().code,
+                fmt::format("{} cannot be used: {}", agent.name(), parsed.error().text()));
   return parsed;
 }
 

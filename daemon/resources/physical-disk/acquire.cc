@@ -25,16 +25,15 @@ Status ensure_open(scsi::Lun& lun, Duration limit) {
 // Judges who holds or could write before anything is changed.
 Status judge(const scsi::Reservation& now, const std::vector<ReservationKey>& keys, const Claim& claim) {
   auto refuse = [&](ReservationKey key, const char* what) {
-    return fail(
-        ErrorCode::conflict,
-        std::string("the disk is ") + what + " " + describe_key(key, claim.own.tag()) +
-            ", who is neither the previous owner named by the order nor an older owner of this cluster");
+    return fail(ErrorCode::conflict, fmt::format("the disk is {} {}, who is neither the previous owner named "
+                                                 "by the order nor an older owner of this cluster",
+                                                 what, describe_key(key, claim.own.tag())));
   };
   if (now.held() && now.key != claim.own) {
     if (now.type != our_type)
       return fail(ErrorCode::conflict,
-                  "the disk is reserved in another way (" + std::string(scsi::to_string(now.type)) + ") by " +
-                      describe_key(now.key, claim.own.tag()),
+                  fmt::format("the disk is reserved in another way ({}) by {}",
+                              std::string(scsi::to_string(now.type)), describe_key(now.key, claim.own.tag())),
                   0, "it may belong to another cluster; clear the reservation by hand if not");
     if (mutant(Mutant::victim_read_at_the_disk)) return {};
     if (now.key != claim.victim && !is_older_of_ours(now.key, claim.own)) return refuse(now.key, "held by");
@@ -121,8 +120,9 @@ Status confirm_identity(const scsi::Capabilities& can, const std::string& identi
   if (!identity.starts_with("naa.") && !identity.starts_with("eui.")) return {};
   for (const auto& told : can.identities)
     if (strcasecmp(told.c_str(), identity.c_str()) == 0) return {};
-  return fail(ErrorCode::foreign, "the disk was expected to be " + identity + " but says that it is " +
-                                      (can.identities.empty() ? "nobody" : can.identities.front()));
+  return fail(ErrorCode::foreign,
+              fmt::format("the disk was expected to be {} but says that it is {}", identity,
+                          can.identities.empty() ? "nobody" : can.identities.front()));
 }
 
 // Reservations can be made by a path that stands by; what the disk holds is read and written by another one.
@@ -149,8 +149,8 @@ Result<scsi::Lun*> first_that_serves(Luns& luns, Duration limit) {
 
 std::string describe_key(ReservationKey key, uint16_t tag) {
   if (key.tag() != tag) return "a key that is not of this cluster (" + to_string(key) + ")";
-  return "node " + std::to_string(key.node().value) + ", ownership generation " +
-         std::to_string(key.counter()) + " (key " + to_string(key) + ")";
+  return fmt::format("node {}, ownership generation {} (key {})", key.node().value, key.counter(),
+                     to_string(key));
 }
 
 Status verify(scsi::Lun& lun, ReservationKey own, Duration limit) {
@@ -166,8 +166,9 @@ Status acquire(Luns& luns, const Claim& claim, Taken* paths) {
   HOLDFAST_TRY(scsi::Lun * first, first_that_serves(luns, claim.command_limit));
   HOLDFAST_TRY(auto can, first->capabilities(claim.command_limit));
   if (!can.persistent_reservations || !can.supports(our_type))
-    return fail(ErrorCode::unsupported,
-                "the disk has no persistent reservations of type 5 (" + can.vendor + " " + can.product + ")");
+    return fail(
+        ErrorCode::unsupported,
+        fmt::format("the disk has no persistent reservations of type 5 ({} {})", can.vendor, can.product));
   HOLDFAST_CHECK(confirm_identity(can, claim.identity));
   if (Status taken = take(*first, claim, can); !taken) {
     withdraw(*first, claim.own, claim.command_limit);

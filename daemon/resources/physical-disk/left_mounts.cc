@@ -34,7 +34,7 @@ std::set<dev_t> numbers_of(const Device& device) {
 // " by line 7 of /etc/fstab"; empty: not by that file.
 std::string by_fstab(const std::string& mount_point) {
   const int line = fs::fstab_line(mount_point, false);
-  return line == 0 ? "" : " by line " + std::to_string(line) + " of /etc/fstab";
+  return line == 0 ? "" : fmt::format(" by line {} of /etc/fstab", line);
 }
 
 }  // namespace
@@ -46,8 +46,8 @@ Status end_left_mounts(const Device& device, const sdk::Host& host, Duration lim
   for (auto mount = mounts.rbegin(); mount != mounts.rend(); ++mount) {  // what lies on top goes first
     if (!numbers.contains(mount->device)) continue;
     const std::string& point = mount->mount_point;
-    const std::string what = "disk " + device.identity + " is mounted on " + point + by_fstab(point) +
-                             ", which is not the cluster's doing";
+    const std::string what = fmt::format("disk {} is mounted on {}{}, which is not the cluster's doing",
+                                         device.identity, point, by_fstab(point));
     const std::string hint = "unmount it, and take it out of /etc/fstab";
     if (!mount->read_only) return fail(ErrorCode::busy, what, 0, hint);
     if (auto unmounted = fs::unmount(0, *mount, 0, limit); !unmounted)

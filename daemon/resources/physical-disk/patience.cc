@@ -32,8 +32,8 @@ Status wait_for_earlier_writes(const std::string& disk, const std::function<Stat
     if (!go_on()) return fail(ErrorCode::cancelled, "terminate overtook online");
     if (boottime_now() >= until)
       return fail(ErrorCode::busy,
-                  "Cannot reserve disk " + disk +
-                      ": earlier writes of this node may still be pending: " + drained.error().text(),
+                  fmt::format("Cannot reserve disk {}: earlier writes of this node may still be pending: {}",
+                              disk, drained.error().text()),
                   0, "Stop the programs that use the disk, and check its paths: multipath -ll");
   }
 }

@@ -135,10 +135,9 @@ class PhysicalDisk : public sdk::Instance {
     names.push_back(device->multipath);
     for (const auto& name : names)
       if (const int line = fs::fstab_line_of_device(name); line != 0)
-        return fail(
-            ErrorCode::busy,
-            "line " + std::to_string(line) + " of /etc/fstab mounts disk " + device->identity + " at boot", 0,
-            fs::how_to_take_out(line));
+        return fail(ErrorCode::busy,
+                    fmt::format("line {} of /etc/fstab mounts disk {} at boot", line, device->identity), 0,
+                    fs::how_to_take_out(line));
     return {};
   }
 
@@ -206,9 +205,8 @@ class PhysicalDisk : public sdk::Instance {
       return {};
     }
     stop_queueing(device);
-    return fail(checked.error().code, "The disk has not answered for " +
-                                          std::to_string((boottime_now() - good_at_).ms()) +
-                                          " ms: " + checked.error().text());
+    return fail(checked.error().code, fmt::format("The disk has not answered for {} ms: {}",
+                                                  (boottime_now() - good_at_).ms(), checked.error().text()));
   }
 
   Result<std::string> control(const std::string& verb) override {
@@ -222,8 +220,8 @@ class PhysicalDisk : public sdk::Instance {
           if (!lun.is_open()) HOLDFAST_CHECK(lun.open(limit));
           HOLDFAST_TRY(auto now, lun.read_reservation(limit));
           HOLDFAST_TRY(auto registered, lun.read_keys(limit));
-          *text = now.held() ? "held by " + describe_key(now.key, own.tag()) + ", " +
-                                   std::string(scsi::to_string(now.type))
+          *text = now.held() ? fmt::format("held by {}, {}", describe_key(now.key, own.tag()),
+                                           std::string(scsi::to_string(now.type)))
                              : "held by nobody";
           *text += "; registered:";
           for (auto key : registered.keys) *text += " " + to_string(key);
@@ -243,7 +241,8 @@ class PhysicalDisk : public sdk::Instance {
       const Status taken =
           worker.run([claim, paths](Luns& luns) { return acquire(luns, claim, paths.get()); }, limit);
       *answered = *claim.answered;
-      if (!taken && *answered) host_.progress("Taking disk " + claim.identity + ": " + taken.error().text());
+      if (!taken && *answered)
+        host_.progress(fmt::format("Taking disk {}: {}", claim.identity, taken.error().text()));
       return taken;
     };
     HOLDFAST_CHECK(take_patiently(attempt, acquire_limit_, [this] { return !host_.cancelled(); }));
@@ -295,9 +294,9 @@ class PhysicalDisk : public sdk::Instance {
       std::lock_guard lock(mutex_);
       if (leaving_) return gates::close_gate(gate, gate_limit);
     }
-    host_.info("Disk " + device.identity + " has grown from " + std::to_string(before >> 20) + " to " +
-               std::to_string(bytes_of(used) >> 20) +
-               " MiB. What lies on it can grow now: 'holdfast disk grow " + resource_ + "'.");
+    host_.info(fmt::format(
+        "Disk {} has grown from {} to {} MiB. What lies on it can grow now: 'holdfast disk grow {}'.",
+        device.identity, before >> 20, bytes_of(used) >> 20, resource_));
     return {};
   }
 
@@ -356,7 +355,7 @@ class PhysicalDisk : public sdk::Instance {
                                  command_limit_ * 3)
                            : tl::unexpected(worker.error());
       if (!done)
-        host_.warn("path " + path + " cannot be registered: " + done.error().text() + "; trying again");
+        host_.warn(fmt::format("path {} cannot be registered: {}; trying again", path, done.error().text()));
       if (!done || !*ours) continue;
       joined_.insert(path);
       one_more = true;
@@ -370,9 +369,10 @@ class PhysicalDisk : public sdk::Instance {
     // Of a URL only what may be seen: it can carry a password.
     if (!device.kernel()) return device.identity;
     if (device.working > 1 && device.multipath.empty())
-      host_.warn("disk " + device.identity + " has " + std::to_string(device.working) +
-                 " paths, but only one of them is used: dm-multipath (package multipath-tools) makes one "
-                 "device of them");
+      host_.warn(
+          fmt::format("disk {} has {} paths, but only one of them is used: dm-multipath (package "
+                      "multipath-tools) makes one device of them",
+                      device.identity, device.working));
     if (context.gate_token() == 0) return device.node();
     const std::string name = gates::gate_name(device.identity, context.generation(), context.gate_token());
     // Of an attempt that ended half way.

@@ -20,8 +20,8 @@ Status has_its_needs(const sdk::Context& context, const std::string& name) {
   for (const auto& required : needs.units) {
     HOLDFAST_TRY(const units::Unit unit, units::read_unit(required, patience));
     if (unit.load != "loaded")
-      return fail(ErrorCode::not_found, name + " requires " + required + ", which is " + unit.load, 0,
-                  units::usable(unit).error().hint);
+      return fail(ErrorCode::not_found, fmt::format("{} requires {}, which is {}", name, required, unit.load),
+                  0, units::usable(unit).error().hint);
   }
   return {};
 }
@@ -48,8 +48,8 @@ Result<std::string> unit_preflight(const sdk::Context& context) {
   const std::string difference = units::difference(owners, *here);
   return difference.empty()
              ? ""
-             : difference + " (set CompareFiles=0, or make them equal; on each node: systemctl cat " +
-                   shell_word(name) + ")";
+             : fmt::format("{} (set CompareFiles=0, or make them equal; on each node: systemctl cat {})",
+                           difference, shell_word(name));
 }
 
 }  // namespace holdfast

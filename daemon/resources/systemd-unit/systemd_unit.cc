@@ -62,9 +62,9 @@ class SystemdUnit : public sdk::Instance {
     HOLDFAST_CHECK(units::reset_failed(name_, order_patience));
     auto started = units::start_unit(name_, patience(start_timeout_, "systemd is starting it."));
     if (!started && started.error().code == ErrorCode::cancelled && !host_.cancelled())
-      return fail(ErrorCode::timeout, name_ + " has not started within " +
-                                          std::to_string(start_timeout_.ms()) +
-                                          " ms (StartTimeout). See: journalctl -u " + name_);
+      return fail(ErrorCode::timeout,
+                  fmt::format("{} has not started within {} ms (StartTimeout). See: journalctl -u {}", name_,
+                              start_timeout_.ms(), name_));
     if (!started) return fail(started.error());
     HOLDFAST_TRY(unit, units::read_unit(name_, order_patience));
     if (*started == "dependency") unit.result = *started;
@@ -117,8 +117,8 @@ class SystemdUnit : public sdk::Instance {
     sdk::Ended ended;
     const auto external = outside();  // null after terminate()
     if (!stopped) {
-      ended = {name_ + " did not stop within " + std::to_string(stop_timeout_.ms()) +
-                   " ms (StopTimeout) and was killed.",
+      ended = {fmt::format("{} did not stop within {} ms (StopTimeout) and was killed.", name_,
+                           stop_timeout_.ms()),
                true};
     } else if (unit.result == "timeout") {
       ended = {units::what_happened(unit), true};
@@ -127,7 +127,7 @@ class SystemdUnit : public sdk::Instance {
           "Processes that " + name_ + " left behind when it stopped were killed (see KillMode= of the unit).",
           true};
     } else if (const std::string left = external ? external->running() : ""; !left.empty()) {
-      ended = {left + ", which " + name_ + " left behind when it stopped, was killed.", true};
+      ended = {fmt::format("{}, which {} left behind when it stopped, was killed.", left, name_), true};
     }
     HOLDFAST_CHECK(terminate());
     return ended;
@@ -147,7 +147,7 @@ class SystemdUnit : public sdk::Instance {
     outside->look();  // as long as those run who can tell what is theirs
     HOLDFAST_CHECK(units::end_at_once(name_, control_group, end_limit));
     if (const std::string left = outside->kill(outside_end); !left.empty())
-      return fail(ErrorCode::busy, left + " of " + name_ + " was killed and does not end");
+      return fail(ErrorCode::busy, fmt::format("{} of {} was killed and does not end", left, name_));
     latch_outside({}, check_patience);
     std::lock_guard lock(mutex_);
     taken_ = begun_ = held_ = false;
@@ -177,18 +177,19 @@ class SystemdUnit : public sdk::Instance {
           if (boottime_now() >= files_due_) publish_files();
           return {};
         }
-        return fail(ErrorCode::io, "All processes of " + name_ + " are gone, though systemd calls it " +
-                                       state->active + ".");
+        return fail(ErrorCode::io, fmt::format("All processes of {} are gone, though systemd calls it {}.",
+                                               name_, state->active));
       }
       auto whole = units::read_unit(name_, check_patience);
       return fail(ErrorCode::io, whole ? units::what_happened(*whole) : name_ + " is " + state->active + ".");
     }
     // systemd is busy (daemon-reload, daemon-reexec) or in trouble. The service is not, as long as it runs.
     if (had_processes_ && !units::ControlGroup(control_group()).populated())
-      return fail(ErrorCode::io, "all processes of " + name_ +
-                                     " are gone, and systemd does not say why: " + state.error().text());
+      return fail(ErrorCode::io, fmt::format("all processes of {} are gone, and systemd does not say why: {}",
+                                             name_, state.error().text()));
     if (!silent_.exchange(true))
-      host_.warn("systemd does not say how " + name_ + " is; its processes run. " + state.error().text());
+      host_.warn(
+          fmt::format("systemd does not say how {} is; its processes run. {}", name_, state.error().text()));
     return {};
   }
 

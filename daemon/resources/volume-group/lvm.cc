@@ -71,8 +71,8 @@ Result<std::string> Lvm::run(std::vector<std::string> command) const {
   }
   HOLDFAST_TRY(auto outcome, run_program(command, limit_, go_on_));
   if (outcome.exit_code != 0)
-    return fail(ErrorCode::io, "'lvm " + verb + "' failed (" + std::to_string(outcome.exit_code) +
-                                   "): " + said(outcome.output));
+    return fail(ErrorCode::io,
+                fmt::format("'lvm {}' failed ({}): {}", verb, outcome.exit_code, said(outcome.output)));
   return outcome.output;
 }
 

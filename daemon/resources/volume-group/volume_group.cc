@@ -83,8 +83,7 @@ class VolumeGroupResource : public sdk::Instance {
     // A file system needs no Device of its own when there is only one that could be meant.
     if (found.volumes.size() == 1)
       host_.publish("Device", "/dev/" + settings.group + "/" + found.volumes.front().name);
-    return "Volume group " + settings.group + " is active, with " + std::to_string(found.volumes.size()) +
-           " volumes.";
+    return fmt::format("Volume group {} is active, with {} volumes.", settings.group, found.volumes.size());
   }
 
   static Status preflight(const sdk::Context& context) { return sdk::installed(context, "lvm", "lvm2"); }
@@ -118,7 +117,7 @@ class VolumeGroupResource : public sdk::Instance {
     for (const auto& volume : group.volumes)
       if (!is_active(volume, active) && still_exists(settings, volume))
         return fail(ErrorCode::not_found,
-                    "Volume " + volume.name + " of group " + settings.group + " is no longer active.");
+                    fmt::format("Volume {} of group {} is no longer active.", volume.name, settings.group));
     return {};
   }
 
@@ -141,17 +140,16 @@ class VolumeGroupResource : public sdk::Instance {
   static Status check_group(const Settings& settings, const VolumeGroup& found) {
     const std::string name = "volume group " + settings.group;
     if (found.disks_missing > 0)
-      return fail(
-          ErrorCode::not_found,
-          name + " has " + std::to_string(found.disks_missing) + " more disks than the resource depends on",
-          0, "each of its disks ('vgs -o +devices') needs a physical-disk in Dependencies");
+      return fail(ErrorCode::not_found,
+                  fmt::format("{} has {} more disks than the resource depends on", name, found.disks_missing),
+                  0, "each of its disks ('vgs -o +devices') needs a physical-disk in Dependencies");
     if (!found.lock_type.empty())
       return fail(ErrorCode::unsupported,
-                  name + " is shared by several nodes at once (lock type " + found.lock_type + ")", 0,
-                  "when none of them uses it any more: vgchange --lock-type none " + settings.group);
+                  fmt::format("{} is shared by several nodes at once (lock type {})", name, found.lock_type),
+                  0, "when none of them uses it any more: vgchange --lock-type none " + settings.group);
     if (!found.system_id.empty())
       return fail(ErrorCode::unsupported,
-                  name + " may be used by " + found.system_id + " alone (its system ID)", 0,
+                  fmt::format("{} may be used by {} alone (its system ID)", name, found.system_id), 0,
                   "there: vgchange --systemid '' " + settings.group);
     return {};
   }

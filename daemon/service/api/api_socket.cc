@@ -219,12 +219,12 @@ class ApiSocket::Impl : public std::enable_shared_from_this<Impl> {
       readers += client->uid != 0;
       own += client->uid == uid;
     }
-    if (all >= clients_max) return "the service has " + std::to_string(all) + " connections, its limit";
+    if (all >= clients_max) return fmt::format("the service has {} connections, its limit", all);
     if (uid == 0) return {};
     if (own >= of_one_reader_max)
-      return "this user has " + std::to_string(own) + " connections to the service, its limit";
+      return fmt::format("this user has {} connections to the service, its limit", own);
     return readers >= readers_max
-               ? "users have " + std::to_string(readers) + " connections to the service, its limit"
+               ? fmt::format("users have {} connections to the service, its limit", readers)
                : "";
   }
 
@@ -276,8 +276,8 @@ class ApiSocket::Impl : public std::enable_shared_from_this<Impl> {
                              api::Request begun;  // its number comes first
                              (void)begun.ParsePartialFromString(client->body);
                              client->question = begun.id();
-                             client->refused = "a request of this user may have " +
-                                               std::to_string(most >> 10) + " KiB, and this has more";
+                             client->refused = fmt::format(
+                                 "a request of this user may have {} KiB, and this has more", most >> 10);
                            }
                            if (const size_t rest = left - client->body.size(); rest > 0)
                              return self->refuse_size(id, client, rest, most);

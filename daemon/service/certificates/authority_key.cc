@@ -158,7 +158,7 @@ void AuthorityKey::tell(const core::Tree& tree) {
   edit.set(own, core::node::HasAuthorityKey, has);
   telling_ = true;
   ways_.propose(edit.done(),
-                "node '" + core::node_name(tree, self_) + (has ? "' has" : "' lacks") + " the CA key",
+                fmt::format("node '{}{} the CA key", core::node_name(tree, self_), has ? "' has" : "' lacks"),
                 [this, results = results_](const Status&) {  // the next check retries a failed update
                   results.post([this] { telling_ = false; });
                 });
@@ -185,11 +185,14 @@ void AuthorityKey::answer(const RenewalRequest& request, const Result<std::strin
   if (!certificate_pem) {
     --signing_;
     refused_.insert(request.csr_pem);
-    return log(Priority::warning, whose + "cannot be renewed: " + certificate_pem.error().text());
+    return log(Priority::warning,
+               fmt::format("{}cannot be renewed: {}", whose, certificate_pem.error().text()));
   }
   ways_.propose(answer_renewal(request, *certificate_pem), whose + "is renewed",
                 [this, results = results_, whose](const Status& done) {
-                  if (!done) log(Priority::warning, whose + "is not renewed yet: " + done.error().text());
+                  if (!done)
+                    log(Priority::warning,
+                        fmt::format("{}is not renewed yet: {}", whose, done.error().text()));
                   results.post([this] { --signing_; });
                 });
 }

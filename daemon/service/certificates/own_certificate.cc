@@ -130,8 +130,8 @@ void OwnCertificate::warn(const core::Tree& tree, NodeSet members, int64_t now_u
   const int64_t end = life_.ends_unix, sixth = (end - life_.issued_unix) / 6;
   std::string why;
   if (end - now_unix < std::min(warning_s, sixth) && now_ >= warn_from_)
-    why = "the certificate of this node ends on " + format_utc(end, "%F") +
-          " and has not been renewed: " + (trouble_.empty() ? why_not_renewed(tree, members) : trouble_);
+    why = fmt::format("the certificate of this node ends on {} and has not been renewed: {}",
+                      format_utc(end, "%F"), trouble_.empty() ? why_not_renewed(tree, members) : trouble_);
   if (why != std::exchange(said_, why) && !why.empty()) log(Priority::warning, why);
   ways_.notice(why);
 }

@@ -18,9 +18,9 @@ void join_disk(const NodeConfig& config, const std::string& path, const std::str
                                guard_timeout);
   if (!joined)
     log(Priority::warning,
-        "resource " + resource + ": path " + path + " cannot be registered: " + joined.error().text());
+        fmt::format("resource {}: path {} cannot be registered: {}", resource, path, joined.error().text()));
   else if (*joined)
-    log(Priority::notice, "resource " + resource + ": " + path + " is one more path to its disk");
+    log(Priority::notice, fmt::format("resource {}: {} is one more path to its disk", resource, path));
 }
 
 void guard(const NodeConfig& config, const std::string& only) {

@@ -47,7 +47,7 @@ struct LastGasp::Kernel {
   void tell(int network, const Status& kept) {
     const std::string why = kept ? "" : kept.error().text();
     if (std::exchange(told[network], why) != why && !why.empty())
-      log(Priority::notice, "no last gasp over network " + std::to_string(network) + ": " + why);
+      log(Priority::notice, fmt::format("no last gasp over network {}: {}", network, why));
   }
 };
 

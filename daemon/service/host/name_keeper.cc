@@ -22,9 +22,9 @@ void withdraw(const names::Registration& former, bool name_is_used) {
   const netaddr::Address& address = records.addresses.front();
   const auto tell = [&](const std::string& script) {
     if (auto done = names::tell_server(script, former.key_file, dns_timeout, records.name); !done)
-      log(Priority::warning, "the name server may still have " + records.name + " for " +
-                                 address.to_string() +
-                                 ", which no resource stands for any more: " + done.error().text());
+      log(Priority::warning,
+          fmt::format("the name server may still have {} for {}, which no resource stands for any more: {}",
+                      records.name, address.to_string(), done.error().text()));
   };
   // Whoever has the name now has replaced all its addresses.
   if (!name_is_used) tell(names::forward_withdrawal(records, address));

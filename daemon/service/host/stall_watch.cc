@@ -10,6 +10,7 @@
 #include <cstdio>
 #include <ctime>
 
+#include "base/strings.h"
 #include "base/time/clock.h"
 #include "journal/journal.h"
 
@@ -73,8 +74,8 @@ void StallWatch::judge(const char* what, Duration took) const {
   const Duration computing = read_clock(CLOCK_THREAD_CPUTIME_ID) - computed_;
   const Duration away = sleeps() == sleeps_ ? computing : took - (waited_for_processor() - waited_);
   if (away <= too_long) return;
-  log(Priority::warning, "heartbeats waited " + std::to_string(away.ms()) + " ms for: " + what + " (" +
-                             std::to_string(computing.ms()) + " ms of it computing)");
+  log(Priority::warning, fmt::format("heartbeats waited {} ms for: {} ({} ms of it computing)", away.ms(),
+                                     what, computing.ms()));
 }
 
 }  // namespace holdfast

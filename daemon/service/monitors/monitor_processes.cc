@@ -121,8 +121,8 @@ class Child final : public Process {
     return [pid = pid_]() -> std::string {
       int status = 0;
       if (!end_child(pid, ending_max, &status)) return stuck_in_kernel;
-      if (WIFSIGNALED(status)) return "it was ended by signal " + std::to_string(WTERMSIG(status));
-      return "it exited with status " + std::to_string(WEXITSTATUS(status));
+      if (WIFSIGNALED(status)) return fmt::format("it was ended by signal {}", WTERMSIG(status));
+      return fmt::format("it exited with status {}", WEXITSTATUS(status));
     };
   }
 };

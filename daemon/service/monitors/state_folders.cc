@@ -42,8 +42,9 @@ Result<std::vector<core::Left>> read_left(const std::string& folder) {
   for (const auto& entry : json["entries"]) {
     const std::string kind = entry.value("kind", ""), why = entry.value("left", "");
     if (kind == "device") continue;  // for people
-    out.push_back({entry.value("resource", ""),
-                   why.empty() ? kind + " " + entry.value("key", "") + " was not ended in time" : why});
+    out.push_back(
+        {entry.value("resource", ""),
+         why.empty() ? fmt::format("{} {} was not ended in time", kind, entry.value("key", "")) : why});
   }
   return out;
 }
@@ -80,7 +81,7 @@ Result<std::string> set_aside(const std::string& state_dir, const std::string& r
   // The lock goes along: it may be held by what is left of the monitor in the kernel.
   for (const char* name : {"/resources.json", "/monitor.lock"})
     if (rename((state_dir + name).c_str(), (folder + name).c_str()) != 0 && errno != ENOENT)
-      return fail(ErrorCode::io, state_dir + name + " cannot be moved to " + folder, errno);
+      return fail(ErrorCode::io, fmt::format("{}{} cannot be moved to {}", state_dir, name, folder), errno);
   return folder;
 }
 

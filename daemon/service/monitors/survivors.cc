@@ -22,7 +22,8 @@ Result<Survivor> hear(Descriptor socket, const std::string& folder, Instant unti
     return fail(ErrorCode::corrupt, "its answer makes no sense");
   const monitor::Hello& hello = out.handover.hello();
   if (common_version(hello.version_min(), hello.version_max()) == 0)
-    return fail(ErrorCode::version, "it is " + out.handover.software() + ", this service " + version_text());
+    return fail(ErrorCode::version,
+                fmt::format("it is {}, this service {}", out.handover.software(), version_text()));
   if (hello.gate_token() != 0 && out.gates.get() < 0)
     return fail(ErrorCode::io, "the grant of its write gates has not come along");
   out.process = open_pidfd(static_cast<pid_t>(out.handover.pid()));
@@ -42,7 +43,8 @@ Survivors find_survivors(const std::string& state_dir,
                          const std::function<bool(const monitor::Hello&)>& fits) {
   Survivors out;
   const auto lose = [&](const std::string& folder, const Error& why) {
-    out.lost.push_back("the resource monitor of " + folder + " cannot be taken over: " + why.text());
+    out.lost.push_back(
+        fmt::format("the resource monitor of {} cannot be taken over: {}", folder, why.text()));
   };
   // All are called first, so that one that hangs costs the others no time.
   std::vector<std::pair<std::string, Descriptor>> called;

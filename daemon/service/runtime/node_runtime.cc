@@ -73,11 +73,12 @@ void NodeRuntime::start(Ports ports, LeftByFolder left, std::vector<monitor::Han
   if (mutant(Mutant::failed_stops_not_wired)) left.clear();
   monitors_.emplace(ports.monitors, std::move(link), std::move(left), std::move(handlers));
   for (const auto& [resource, what] : monitors_->left())
-    machine.log(Priority::error, "'" + resource + "' of an earlier life could not be ended: " + what);
+    machine.log(Priority::error,
+                fmt::format("'{}' of an earlier life could not be ended: {}", resource, what));
   for (const auto& monitor : adopted)
-    machine.log(Priority::notice, "takes over the resource monitor with process id " +
-                                      std::to_string(monitor.pid()) + " (" + monitor.software() +
-                                      ") and its " + std::to_string(monitor.resources_size()) + " resources");
+    machine.log(Priority::notice,
+                fmt::format("takes over the resource monitor with process id {} ({}) and its {} resources",
+                            monitor.pid(), monitor.software(), monitor.resources_size()));
   watchdog_deferred_ = !monitors_->left().empty();
   monitors_->start(adopted);
   may_step_ = true;

@@ -37,7 +37,7 @@ void PeerLink::watch_session(Instant now, bool was_late) {
   if (stalled_for(now) > context_.config.tcp_user_timeout) {
     context_.count("session-timeout");
     auto session = active_;
-    return session->close("it confirmed nothing for " + std::to_string(stalled_for(now).ms()) + " ms");
+    return session->close(fmt::format("it confirmed nothing for {} ms", stalled_for(now).ms()));
   }
   const Duration pause = quiet(now) ? context_.config.quiet_interval : context_.config.keepalive_interval;
   if (ping_open_ || now - ping_sent_ < pause) return;
@@ -86,8 +86,8 @@ void PeerLink::dial(int network, Instant now) {
   dialing.tried = now;
   if (error || local.is_v4() != remote.is_v4()) {
     context_.refused("bad-address", "node " + config_.name,
-                     "its address " + remote.to_string() + " does not fit the network " +
-                         context_.config.networks[index].name);
+                     fmt::format("its address {} does not fit the network {}", remote.to_string(),
+                                 context_.config.networks[index].name));
     dialing.next = now + context_.config.dial_backoff_max;
     return;
   }

@@ -58,7 +58,7 @@ Status HeartbeatSocket::open(const asio::ip::address& local, uint16_t port) {
   if (!error) socket_.bind(endpoint, error);
   if (!error) socket_.non_blocking(true, error);
   if (error)
-    return fail(ErrorCode::io, "cannot open UDP " + local.to_string() + " port " + std::to_string(port),
+    return fail(ErrorCode::io, fmt::format("cannot open UDP {} port {}", local.to_string(), port),
                 error.value(), "another program may use the port");
   wait();
   return {};

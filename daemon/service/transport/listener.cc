@@ -37,7 +37,7 @@ Status Listener::open(const asio::ip::address& local, uint16_t port) {
   }
   if (!error) acceptor_.listen(asio::socket_base::max_listen_connections, error);
   if (error)
-    return fail(ErrorCode::io, "cannot listen on TCP " + local.to_string() + " port " + std::to_string(port),
+    return fail(ErrorCode::io, fmt::format("cannot listen on TCP {} port {}", local.to_string(), port),
                 error.value(), "another program may use the port");
   accept();
   return {};

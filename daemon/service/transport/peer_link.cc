@@ -65,17 +65,15 @@ Verdict PeerLink::judge_hello(Session& session, const Hello& hello) const {
   const TransportConfig& config = context_.config;
   if (hello.cluster_id() != config.cluster_id)
     return {"wrong-cluster",
-            "it belongs to cluster " + hello.cluster_id() + ", this is " + config.cluster_id};
+            fmt::format("it belongs to cluster {}, this is {}", hello.cluster_id(), config.cluster_id)};
   if (hello.node() != config_.id.value)
-    return {"wrong-node",
-            "node " + config_.name + " says that it is node id " + std::to_string(hello.node())};
+    return {"wrong-node", fmt::format("node {} says that it is node id {}", config_.name, hello.node())};
   if (hello.incarnation() == 0) return {"protocol", "its hello has no incarnation"};
   session.version = std::min(hello.version_max(), config.version_max);
   if (session.version < hello.version_min() || session.version < config.version_min)
-    return {"version", "node " + config_.name + " speaks protocol " + std::to_string(hello.version_min()) +
-                           "-" + std::to_string(hello.version_max()) + ", node " + config.self_name +
-                           " speaks " + std::to_string(config.version_min) + "-" +
-                           std::to_string(config.version_max)};
+    return {"version", fmt::format("node {} speaks protocol {}-{}, node {} speaks {}-{}", config_.name,
+                                   hello.version_min(), hello.version_max(), config.self_name,
+                                   config.version_min, config.version_max)};
   return {};
 }
 

@@ -41,7 +41,7 @@ Session::Session(Context& context, std::shared_ptr<TlsStream> stream, int networ
 
 std::string Session::who() const {
   std::string name = link_ ? link_->config().name : identity_.node_name;
-  return name.empty() ? remote_ : "node " + name + " at " + remote_;
+  return name.empty() ? remote_ : fmt::format("node {} at {}", name, remote_);
 }
 
 void Session::start_timer(Duration timeout, const char* why) {
@@ -151,14 +151,14 @@ void Session::tell_stranger() {
 
 Verdict judge_node(const Context& context, const pki::NodeIdentity& identity) {
   if (identity.cluster_id != context.config.cluster_id)
-    return {"wrong-cluster", "its certificate is of cluster " + identity.cluster_id + ", this is cluster " +
-                                 context.config.cluster_id};
+    return {"wrong-cluster", fmt::format("its certificate is of cluster {}, this is cluster {}",
+                                         identity.cluster_id, context.config.cluster_id)};
   if (context.revoked.count(identity.fingerprint))
     return {"revoked", "the certificate of node " + identity.node_name + " was revoked"};
   auto peer = context.peers.find(identity.node);
   if (peer == context.peers.end() || peer->second->config().name != identity.node_name)
-    return {"unknown-node", "node " + identity.node_name + " (id " + std::to_string(identity.node.value) +
-                                ") is not in the configuration of node " + context.config.self_name};
+    return {"unknown-node", fmt::format("node {} (id {}) is not in the configuration of node {}",
+                                        identity.node_name, identity.node.value, context.config.self_name)};
   return {};
 }
 
@@ -174,8 +174,8 @@ Verdict Session::judge_identity() {
   }
   auto peer = context_.peers.find(identity_.node);
   if (dialer_ && peer->second != link_)
-    return {"wrong-node",
-            "node " + identity_.node_name + " answers at the address of node " + link_->config().name};
+    return {"wrong-node", fmt::format("node {} answers at the address of node {}", identity_.node_name,
+                                      link_->config().name)};
   if (!dialer_ && identity_.node >= context_.config.self)
     return {"wrong-direction", "the node with the lower id dials"};
   link_ = peer->second;

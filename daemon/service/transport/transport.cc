@@ -81,9 +81,9 @@ Status Transport::Impl::start() {
   HOLDFAST_TRY(pki::NodeIdentity identity, pki::read_identity(config.certificate_pem));
   if (identity.cluster_id != config.cluster_id || identity.node != config.self ||
       identity.node_name != config.self_name)
-    return fail(ErrorCode::invalid_argument, "this node's certificate is for node " + identity.node_name +
-                                                 " (id " + std::to_string(identity.node.value) +
-                                                 ") of cluster " + identity.cluster_id);
+    return fail(ErrorCode::invalid_argument,
+                fmt::format("this node's certificate is for node {} (id {}) of cluster {}",
+                            identity.node_name, identity.node.value, identity.cluster_id));
   HOLDFAST_TRY(context_->tls,
                make_tls_context(config.authority_pem, config.certificate_pem, config.private_key_pem));
   std::vector<asio::ip::address> addresses;
@@ -110,7 +110,7 @@ Status Transport::Impl::open_network(int number, std::vector<asio::ip::address>&
   auto local = asio::ip::make_address(network.local_address, error);
   if (error)
     return fail(ErrorCode::invalid_argument,
-                "\"" + network.local_address + "\" of network " + network.name + " is no IP address");
+                fmt::format("\"{}\" of network {} is no IP address", network.local_address, network.name));
   addresses.push_back(local);
   sockets_.push_back(std::make_shared<HeartbeatSocket>(
       *context_, [this, number](const uint8_t* bytes, size_t size) { receive(number, bytes, size); }));
@@ -239,9 +239,8 @@ void Transport::Impl::set_peers(std::vector<PeerConfig> peers) {
     auto it = wanted.find(id);
     if (it != wanted.end() && it->second.name == link->config().name) continue;
     context_->peers.erase(id);
-    link->end({"unknown-node", "node " + link->config().name +
-                                   " was removed from the configuration of node " +
-                                   context_->config.self_name});
+    link->end({"unknown-node", fmt::format("node {} was removed from the configuration of node {}",
+                                           link->config().name, context_->config.self_name)});
   }
   for (auto& [id, config] : wanted) {
     if (auto link = find(id)) {

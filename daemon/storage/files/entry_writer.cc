@@ -87,7 +87,7 @@ Status EntryWriter::set_attribute(const std::string& file, archive_entry* entry,
                                   std::string_view value) {
   if (setxattr(file.c_str(), name, value.data(), value.size(), 0) == 0) return {};
   const int cause = errno;
-  const Error error{ErrorCode::io, cause, std::string("Cannot set ") + name + " of " + entry_path(entry), ""};
+  const Error error{ErrorCode::io, cause, fmt::format("Cannot set {} of {}", name, entry_path(entry)), ""};
   if (cause != ENOTSUP && cause != EPERM && cause != EACCES && cause != EINVAL) return fail(error);
   if (!value.empty()) remark_ = error.text();
   return {};

@@ -174,8 +174,8 @@ class Restorer {
   Status save(const std::map<std::string, FileStamp>& files) {
     if (files.empty()) return {};
     HOLDFAST_TRY(const std::string copy, save_files(options_.state_dir, options_.resource, files));
-    remark_ += "Saved " + std::to_string(files.size()) + (files.size() == 1 ? " file" : " files") +
-               " with local changes in " + copy + ". ";
+    remark_ += fmt::format("Saved {}{} with local changes in {}. ", files.size(),
+                           files.size() == 1 ? " file" : " files", copy);
     return {};
   }
 

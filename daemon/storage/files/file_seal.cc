@@ -41,8 +41,9 @@ Result<std::string> FileSeal::open(const std::string& stored) const {
   if (archive || archive.error().code != ErrorCode::not_found) return archive;
   Error error = archive.error();
   if (!usable_) error.message += "; " + usable_.error().message;
-  error.hint = "from a node that can open them: scp -p NODE:" + shell_word(path_) + " " + shell_word(path_) +
-               "; see " HOLDFAST_DOC_DIR "/runbooks/checkpoint-key.md";
+  error.hint = fmt::format("from a node that can open them: scp -p NODE:{} {}; see " HOLDFAST_DOC_DIR
+                           "/runbooks/checkpoint-key.md",
+                           shell_word(path_), shell_word(path_));
   return fail(std::move(error));
 }
 

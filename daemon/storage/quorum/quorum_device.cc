@@ -101,7 +101,7 @@ Result<QuorumContent> inspect(Device& device) {
   HOLDFAST_TRY(std::string head, device.read(core::head_bytes));
   if (head.size() < core::head_bytes) {
     content.blank = head.empty();
-    if (!head.empty()) content.foreign = "a file of " + std::to_string(head.size()) + " bytes";
+    if (!head.empty()) content.foreign = fmt::format("a file of {} bytes", head.size());
     return content;
   }
   auto view = core::decode_superblocks(head);
@@ -170,8 +170,8 @@ Status verify_files(Device& device, const disk::Checkpoint& checkpoint, QuorumFi
       }
       if (problem.empty() && crc == version.crc) continue;
       out->files_damaged = true;
-      out->problems.push_back("version " + std::to_string(version.number) + " of the files of resource '" +
-                              resource + "' " + (problem.empty() ? "fails its checksum" : problem));
+      out->problems.push_back(fmt::format("version {} of the files of resource '{}' {}", version.number,
+                                          resource, problem.empty() ? "fails its checksum" : problem));
     }
   }
   return {};
@@ -241,7 +241,7 @@ Status wipe_quorum(const NodeConfig& config) {
   if (content.cluster_id.empty()) return {};  // nothing of ours is there
   if (content.cluster_id != config.cluster_id)
     return fail(ErrorCode::foreign,
-                device->name() + " belongs to another cluster, '" + content.cluster_name + "'", 0,
+                fmt::format("{} belongs to another cluster, '{}'", device->name(), content.cluster_name), 0,
                 "it was left alone");
   if (content.alive)
     return fail(ErrorCode::busy, device->name() + " is in use: its beacon moves", 0,

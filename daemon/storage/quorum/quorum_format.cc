@@ -55,12 +55,13 @@ Status refuse_foreign(scsi::Lun& lun, const NodeConfig& config, const std::strin
   if (view.valid)
     return fail(
         ErrorCode::foreign,
-        "the quorum device " + config.quorum.device + " holds cluster '" + view.superblock.cluster_name() +
-            "' (" + view.superblock.cluster_id() + "), epoch " + std::to_string(view.superblock.epoch()),
+        fmt::format("the quorum device {} holds cluster '{}' ({}), epoch {}", config.quorum.device,
+                    view.superblock.cluster_name(), view.superblock.cluster_id(), view.superblock.epoch()),
         0, "'holdfast cluster destroy --wipe-quorum' on one of its nodes clears it; --force overwrites it");
   if (config.quorum.kind == "local") return {};
   if (auto found = scsi::foreign_content(lun))
-    return fail(ErrorCode::foreign, "the quorum device " + config.quorum.device + " holds " + *found, 0,
+    return fail(ErrorCode::foreign,
+                fmt::format("the quorum device {} holds {}", config.quorum.device, *found), 0,
                 "choose another LUN; --force overwrites it");
   return {};
 }
@@ -74,8 +75,7 @@ Result<std::unique_ptr<scsi::Lun>> take_device(const NodeConfig& config,
   HOLDFAST_CHECK(lun->open(deadline));
   if (lun->size_bytes() < core::quorum_lun_bytes_min)
     return fail(ErrorCode::full,
-                "the quorum device " + config.quorum.device + " has " +
-                    std::to_string(lun->size_bytes() >> 20) + " MiB",
+                fmt::format("the quorum device {} has {} MiB", config.quorum.device, lun->size_bytes() >> 20),
                 0, "a quorum LUN needs at least 32 MiB");
   HOLDFAST_CHECK(ours(*lun));
   HOLDFAST_TRY(auto held, lun->read_reservation(deadline));
@@ -83,7 +83,7 @@ Result<std::unique_ptr<scsi::Lun>> take_device(const NodeConfig& config,
   if (held.held() && take_reservation) HOLDFAST_CHECK(scsi::clear_all(*lun, deadline));
   if (held.held() && !take_reservation)
     return fail(ErrorCode::busy,
-                "key " + to_string(held.key) + " holds a reservation on " + config.quorum.device, 0,
+                fmt::format("key {} holds a reservation on {}", to_string(held.key), config.quorum.device), 0,
                 "if nobody uses this LUN any more: --force");
   HOLDFAST_TRY(auto capabilities, lun->capabilities(deadline));
   if (!capabilities.persistent_reservations || !capabilities.supports(scsi::ReservationType::write_exclusive))

@@ -50,7 +50,7 @@ class Copy {
       return fail(ErrorCode::corrupt, done.error().text() + ", and it cannot be renamed", errno);
     rename((path_ + "-wal").c_str(), (aside + "-wal").c_str());  // there is none after an orderly end
     return fail(ErrorCode::corrupt,
-                done.error().text() + ": it is set aside as " + aside + " and written anew");
+                fmt::format("{}: it is set aside as {} and written anew", done.error().text(), aside));
   }
 
  private:

@@ -79,7 +79,8 @@ Status ReplicaFile::step_once(sqlite3_stmt* statement) {
 
 Status ReplicaFile::open(const std::string& path) {
   if (sqlite3_open(path.c_str(), &handle_) != SQLITE_OK)
-    return fail(ErrorCode::io, "the local replica " + path + " cannot be opened: " + sqlite3_errmsg(handle_));
+    return fail(ErrorCode::io,
+                fmt::format("the local replica {} cannot be opened: {}", path, sqlite3_errmsg(handle_)));
   sqlite3_busy_timeout(handle_, 2000);
   HOLDFAST_CHECK(run("PRAGMA journal_mode=WAL; PRAGMA synchronous=FULL;"));
   return run(
@@ -194,15 +195,14 @@ Status ReplicaFile::replace(const std::vector<std::pair<std::string, std::string
     wire::Update update;
     update.set_sequence(sequence.value);
     update.set_wall_time_ms(wall_time_ms);
-    update.set_cause("while this node was away: updates " + std::to_string(*known + 1) + " to " +
-                     std::to_string(sequence.value));
+    update.set_cause(fmt::format("while this node was away: updates {} to {}", *known + 1, sequence.value));
     auto past = core::past_of(update, core::changes_between(before, now));
     for (auto* entry : {&past.configuration, &past.applications})
       if (*entry) (*entry)->set_several(true);
     HOLDFAST_CHECK(add(past));
   } else {
     // A checkpoint: what was committed after it comes again, unless it never happened.
-    HOLDFAST_CHECK(run(("DELETE FROM history WHERE sequence>" + std::to_string(sequence.value)).c_str()));
+    HOLDFAST_CHECK(run((fmt::format("DELETE FROM history WHERE sequence>{}", sequence.value)).c_str()));
   }
   HOLDFAST_CHECK(run("DELETE FROM keys"));
   for (const auto& [path, data] : keys) HOLDFAST_CHECK(put(path, data));

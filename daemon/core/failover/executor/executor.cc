@@ -233,8 +233,8 @@ void Executor::ask_for_failover(const GroupFacts& group, const Resources& resour
     const Local& local = locals_[facts.name];
     if (local.phase != Phase::failed || !local.exhausted) continue;
     if (facts.restart_action != 2 || !facts.persistent.value_or(group.persistent)) continue;
-    failover_asked_[group.name] = "resource '" + facts.name + "' failed " +
-                                  std::to_string(local.failures.size()) + " times: " + local.message;
+    failover_asked_[group.name] =
+        fmt::format("resource '{}' failed {} times: {}", facts.name, local.failures.size(), local.message);
     return;
   }
 }
@@ -268,7 +268,8 @@ bool Executor::is_permitted(const GroupRun& run, const std::string& resource, Lo
   if (local.started_here || mutant(Mutant::starts_on_forbidden_node)) return true;
   const Tree& tree = host_.database();
   const Fitness own = failover::permission_to_start(tree, resource, host_.self(), host_.wall_time_ms());
-  if (!own.ok()) local.message = "Cannot start: node '" + node_name(tree, host_.self()) + "' " + own.text();
+  if (!own.ok())
+    local.message = fmt::format("Cannot start: node '{}' {}", node_name(tree, host_.self()), own.text());
   return own.ok() && run.permission.ok();
 }
 
@@ -329,7 +330,8 @@ bool Executor::claim_is_free(const ResourceFacts& resource, Local& local) const 
     const bool runs_here = here != locals_.end() && active(here->second);
     if (other->second == resource.name || (claim.uniqueness != Uniqueness::cluster && !runs_here)) continue;
     local.inherits_object = true;
-    local.message = "Waiting for resource '" + other->second + "', which still uses " + claim.description;
+    local.message =
+        fmt::format("Waiting for resource '{}', which still uses {}", other->second, claim.description);
     return false;
   }
   return true;

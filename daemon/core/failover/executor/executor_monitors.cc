@@ -176,7 +176,7 @@ void Executor::tell_left() {
   if (told.empty()) return;
   telling_left_ = true;
   host_.propose(edit.done(),
-                "what could not be ended on node '" + node_name(tree, host_.self()) + "': " + names,
+                fmt::format("what could not be ended on node '{}': {}", node_name(tree, host_.self()), names),
                 [this, told = std::move(told)](const Status& status) {
                   telling_left_ = false;
                   wake_at_ = Instant{1};

@@ -226,13 +226,13 @@ void Executor::publish(const GroupFacts& group, const std::vector<std::string>& 
   edit.require_equal(path, group::Owner, group.owner.value)
       .require_equal(path, group::Generation, group.generation);
   busy_.insert(group.name);
-  host_.propose(
-      edit.done(),
-      "state of " + (what.empty() ? group.name : what) + " on node '" + node_name(tree, host_.self()) + "'",
-      [this, name = group.name](const Status&) {
-        busy_.erase(name);
-        wake_at_ = Instant{1};  // look again with the next event
-      });
+  host_.propose(edit.done(),
+                fmt::format("state of {} on node '{}'", what.empty() ? group.name : what,
+                            node_name(tree, host_.self())),
+                [this, name = group.name](const Status&) {
+                  busy_.erase(name);
+                  wake_at_ = Instant{1};  // look again with the next event
+                });
 }
 
 }  // namespace holdfast::core

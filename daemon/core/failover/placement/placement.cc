@@ -33,7 +33,7 @@ std::string objection_text(const CandidateNode& node) {
   if (!node.out_of_reach.empty()) return "lacks what resource '" + node.out_of_reach + "' needs";
   if (node.quarantined) return "is quarantined, as it left the cluster too often without a word";
   if (node.neighbour) return "runs a group of the same anti-affinity class";
-  return "has a score of " + std::to_string(node.score) + " from " + node.score_text;
+  return fmt::format("has a score of {} from {}", node.score, node.score_text);
 }
 
 std::string load_text(const CandidateNode& node) {
@@ -41,8 +41,8 @@ std::string load_text(const CandidateNode& node) {
   std::string text = std::to_string(node.groups) + (node.groups == 1 ? " group, cpu " : " groups, cpu ") +
                      std::to_string(load.cpu_percent) + " %";
   if (!load.strained()) return text;
-  return "strained: " + text + ", memory " + std::to_string(load.memory_percent) + " %, pressure " +
-         std::to_string(load.pressure_percent) + " %";
+  return fmt::format("strained: {}, memory {} %, pressure {} %", text, load.memory_percent,
+                     load.pressure_percent);
 }
 
 bool lighter(const CandidateNode* a, const CandidateNode* b) {

@@ -79,7 +79,7 @@ Result<uint64_t> number_of(const Word& word) {
   const std::string text = word.size() > 1 ? word[1] : "";
   auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   if (text.empty() || error != std::errc() || end != text.data() + text.size())
-    return fail(ErrorCode::invalid_argument, "'" + word[0] + "' needs a number, not '" + text + "'");
+    return fail(ErrorCode::invalid_argument, fmt::format("'{}' needs a number, not '{}'", word[0], text));
   return number;
 }
 
@@ -187,7 +187,7 @@ Result<PlacementQuestion> parse_question(std::string_view text) {
           std::find_if(q.nodes.begin(), q.nodes.end(), [&](const auto& n) { return n.name == word[i]; });
       if (node == q.nodes.end())
         return fail(ErrorCode::invalid_argument,
-                    "'" + word[0] + "' names the unknown node '" + word[i] + "'");
+                    fmt::format("'{}' names the unknown node '{}'", word[0], word[i]));
       out.push_back(node->id);
     }
     return out;

@@ -158,8 +158,8 @@ std::string failback_window_warning(const std::string& group, const Tree::Key& k
   const bool has_start = key.find(group::FailbackWindowStart) != nullptr;
   if (has_start == (key.find(group::FailbackWindowEnd) != nullptr) || mutant(Mutant::half_window_is_silent))
     return {};
-  return "the failback window of group '" + group + "' has no effect until you set " +
-         (has_start ? "FailbackWindowEnd" : "FailbackWindowStart");
+  return fmt::format("the failback window of group '{}' has no effect until you set {}", group,
+                     has_start ? "FailbackWindowEnd" : "FailbackWindowStart");
 }
 
 bool left_on(const FailoverHost& host, const std::string& resource, NodeId node) {

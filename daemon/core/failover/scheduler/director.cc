@@ -156,7 +156,7 @@ void Director::change_owner(const GroupFacts& group, NodeId to, const std::strin
       if (tree.find_value(path, name)) edit.unset(path, name);
   host_.event("GROUP_OWNER", group.name, node_name(tree, group.owner), node_name(tree, to), reason);
   propose(group.name, std::move(edit),
-          "group '" + group.name + "' to node '" + node_name(tree, to) + "': " + reason);
+          fmt::format("group '{}' to node '{}': {}", group.name, node_name(tree, to), reason));
 }
 
 // The owner is gone, or there never was one.
@@ -195,7 +195,7 @@ void Director::start_move(const GroupFacts& group, NodeId to, const std::string&
   if (!question_.empty()) edit.set(path, group::MoveQuestion, question_);
   if (tree.find_value(path, group::FailoverRequested)) edit.unset(path, group::FailoverRequested);
   propose(group.name, std::move(edit),
-          "move group '" + group.name + "' to node '" + node_name(tree, to) + "': " + reason);
+          fmt::format("move group '{}' to node '{}': {}", group.name, node_name(tree, to), reason));
 }
 
 void Director::evaluate_group(const std::string& name, const Resources& resources, Instant now) {
@@ -259,14 +259,14 @@ void Director::evaluate_drain(const GroupFacts& group, const Resources& resource
                                  failover::failback_nodes(tree, group.name) | NodeSet::of(group.owner),
                                  placement.chosen, &edit);
   start_move(group, placement.chosen,
-             "node '" + node_name(tree, group.owner) + "' is being emptied; " + placement.text(),
+             fmt::format("node '{}' is being emptied; {}", node_name(tree, group.owner), placement.text()),
              std::move(edit));
 }
 
 void Director::evaluate_forbidden(const GroupFacts& group, const Resources& resources) {
   const auto placement = choose(group, resources, PlacementCause::created, {});
-  const std::string reason =
-      "the group may not start on '" + node_name(host_.database(), group.owner) + "'; " + placement.text();
+  const std::string reason = fmt::format("the group may not start on '{}'; {}",
+                                         node_name(host_.database(), group.owner), placement.text());
   if (placement.chosen.is_none())
     remark(group, reason);
   else
@@ -285,7 +285,8 @@ void Director::evaluate_without_owner(const GroupFacts& group, const Resources& 
     return remark(group, why + obstacle);
   }
   if (!group.move_to.is_none() && survey().fitness(group.move_to, resources).ok()) {
-    take_over(group, group.move_to, why + "it was to be moved to '" + node_name(tree, group.move_to) + "'");
+    take_over(group, group.move_to,
+              fmt::format("{}it was to be moved to '{}'", why, node_name(tree, group.move_to)));
     return;
   }
   if (waits_for_preferred(group, resources, now)) return;
@@ -306,8 +307,8 @@ std::string Director::may_still_run(const GroupFacts& group, const Resources& re
   for (const auto& resource : resources)
     if (failover::left_on(host_, resource, group.owner) &&
         !failover::guarded(tree, failover::read_resource(tree, resource)))
-      return "resource '" + resource + "' could not be ended there and may still run: " +
-             failover::left_remedy(tree, host_.members(), group.owner);
+      return fmt::format("resource '{}' could not be ended there and may still run: {}", resource,
+                         failover::left_remedy(tree, host_.members(), group.owner));
   return {};
 }
 
@@ -322,7 +323,7 @@ void Director::evaluate_move(const GroupFacts& group, const Resources& resources
                   tree.text(path, group::MoveReason, "moved as an administrator asked"));
     return;
   }
-  unfit = "the move to '" + node_name(tree, group.move_to) + "' was given up: " + unfit;
+  unfit = fmt::format("the move to '{}' was given up: {}", node_name(tree, group.move_to), unfit);
   Edit edit;
   rely_on(edit, tree, path, group::MoveTo);
   edit.unset(path, group::MoveTo)
@@ -360,7 +361,7 @@ Edit Director::no_longer_failed(const GroupFacts& group) const {
 
 void Director::try_again(const GroupFacts& group, Edit edit, const std::string& why) {
   edit.set(group_path(group.name), group::Reason, "tried again" + why);
-  propose(group.name, std::move(edit), "group '" + group.name + "' is tried again" + why);
+  propose(group.name, std::move(edit), fmt::format("group '{}' is tried again{}", group.name, why));
 }
 
 void Director::evaluate_failover_request(const GroupFacts& group, const Resources& resources) {
@@ -379,8 +380,8 @@ void Director::evaluate_failover_request(const GroupFacts& group, const Resource
   rely_on(edit, tree, path, group::FailoverRequested);
   std::string why;
   if (count >= threshold)
-    why = "it failed over " + std::to_string(count) + " times within FailoverPeriod (FailoverThreshold " +
-          std::to_string(threshold) + ")";
+    why =
+        fmt::format("it failed over {} times within FailoverPeriod (FailoverThreshold {})", count, threshold);
   else if (placement.chosen.is_none())
     why = placement.text();
   if (why.empty()) {
@@ -395,7 +396,7 @@ void Director::evaluate_failover_request(const GroupFacts& group, const Resource
       .set(path, group::FailedSince, host_.wall_time_ms())
       .set(path, group::Reason, "failed: " + cause + "; " + why);
   host_.event("GROUP_STATE", group.name, "", "Failed", cause + "; " + why);
-  propose(group.name, std::move(edit), "group '" + group.name + "' has failed: " + cause + "; " + why);
+  propose(group.name, std::move(edit), fmt::format("group '{}' has failed: {}; {}", group.name, cause, why));
 }
 
 }  // namespace holdfast::core

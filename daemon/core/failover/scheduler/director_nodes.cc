@@ -49,8 +49,8 @@ void Director::count_departures() {
     edit.set(path, node::DepartedJoins, departure.life)
         .set(path, node::Departures, count)
         .set(path, node::DeparturesSince, since);
-    std::string cause = "node '" + node_name(tree, id) + "' left without a word, " + std::to_string(count) +
-                        " times within an hour";
+    std::string cause =
+        fmt::format("node '{}' left without a word, {} times within an hour", node_name(tree, id), count);
     if (threshold != 0 && count >= threshold && duration_ms != 0) {
       edit.set(path, node::QuarantinedUntil, now_ms + duration_ms);
       cause += ": it gets groups only when no other node can take them (QuarantineThreshold)";

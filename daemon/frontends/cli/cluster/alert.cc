@@ -35,8 +35,8 @@ int alert_add(Context& c, const AlertOptions& o) {
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
   if (auto written = alerts::write_recipient(*client, r); !written) return report_service(c, written.error());
-  return done(c, "'" + in_one_line(o.name) + "' is told from now on; to try it: holdfast alert test " +
-                     in_one_line(o.name));
+  return done(c, fmt::format("'{}' is told from now on; to try it: holdfast alert test {}",
+                             in_one_line(o.name), in_one_line(o.name)));
 }
 
 int alert_remove(Context& c, const AlertOptions& o) {
@@ -82,7 +82,7 @@ int alert_test(Context& c, const AlertOptions& o) {
                               false};
     if (auto told = alerts::deliver(r, alert, {status->cluster_name(), own_name(c, *status)}); !told)
       return report(c, told.error());
-    return done(c, "'" + in_one_line(r.name) + "' was told: " + alert.subject);
+    return done(c, fmt::format("'{}' was told: {}", in_one_line(r.name), alert.subject));
   }
   return report(c,
                 {ErrorCode::not_found, 0, "no alerts are sent to '" + o.name + "'", "holdfast alert list"});

@@ -48,10 +48,10 @@ Status begin_replacement(const Context& c, client::Client& client) {
   HOLDFAST_TRY(const auto status, client.overview(service_timeout));
   if (status.cluster_id() != config.cluster_id || status.node_name() != config.node_name)
     return fail(ErrorCode::invalid_argument,
-                c.config_path + " is not of node '" + status.node_name() + "', which answers", 0,
+                fmt::format("{} is not of node '{}', which answers", c.config_path, status.node_name()), 0,
                 "type it on a node whose service runs");
   if (status.functional_level() < level_of_replacement)
-    return fail(ErrorCode::version, "that needs functional level " + std::to_string(level_of_replacement), 0,
+    return fail(ErrorCode::version, fmt::format("that needs functional level {}", level_of_replacement), 0,
                 "'holdfast cluster upgrade', once every node runs this release");
   HOLDFAST_TRY(const auto tree, read_database(client, "nodes"));
   core::Edit edit;
@@ -79,7 +79,7 @@ Result<State> replace(const Context& c, client::Client& client) {
     if (!state.replacing || c.wait_seconds == 0) return state;
     if (boottime_now() >= until)
       return fail(ErrorCode::timeout,
-                  "the authority was not replaced within " + std::to_string(c.wait_seconds) + " s", 0,
+                  fmt::format("the authority was not replaced within {} s", c.wait_seconds), 0,
                   "it goes on; 'holdfast cluster authority' tells how far each node is");
   }
 }

@@ -149,7 +149,7 @@ int backup_restore(Context& c, const RestoreOptions& o) {
     auto partly = core::with_group_of(then, o.group, core::configuration_of(*tree));
     if (!partly) return report(c, partly.error());
     then = std::move(*partly);
-    what = "group '" + o.group + "' is configured as in " + o.apply.file;
+    what = fmt::format("group '{}' is configured as in {}", o.group, o.apply.file);
   }
   if (o.files)
     warn_of_missing_files(c, *backup);

@@ -45,18 +45,20 @@ Status check_quorum(const Context& context, const NodeConfig& c, bool force, Quo
   std::string device = "quorum device " + redact(c.quorum.device);
   if (content->alive)
     return fail(ErrorCode::conflict,
-                device + " is in use by the living cluster '" + content->cluster_name + "'", 0,
+                fmt::format("{} is in use by the living cluster '{}'", device, content->cluster_name), 0,
                 "join that cluster with a token from 'holdfast node add', or choose another device");
   if (force) return {};
   std::string hint = "if its content may be lost: repeat with --force";
   if (!content->cluster_id.empty())
-    return fail(ErrorCode::foreign,
-                device + " belongs to cluster '" + content->cluster_name + "' (" + content->cluster_id + ")",
-                0, hint);
+    return fail(
+        ErrorCode::foreign,
+        fmt::format("{} belongs to cluster '{}' ({})", device, content->cluster_name, content->cluster_id), 0,
+        hint);
   if (!content->foreign.empty())
     return fail(ErrorCode::foreign, device + " holds " + content->foreign, 0, hint);
   if (!content->reservation.empty())
-    return fail(ErrorCode::conflict, device + " is reserved by somebody: " + content->reservation, 0, hint);
+    return fail(ErrorCode::conflict,
+                fmt::format("{} is reserved by somebody: {}", device, content->reservation), 0, hint);
   return {};
 }
 
@@ -77,8 +79,8 @@ Status build(Context& context, const CreateOptions& o, const NodeConfig& c, cons
   format.port = o.port;
   format.time_zone = time_zone_rule({});  // of this host
   HOLDFAST_CHECK(install_files(c, o.dir, files, undo, [&] {
-    undo.on_failure("quorum device " + redact(c.quorum.device) +
-                        (content.blank ? "" : " (what was on it before is lost)"),
+    undo.on_failure(fmt::format("quorum device {}{}", redact(c.quorum.device),
+                                content.blank ? "" : " (what was on it before is lost)"),
                     [&context, c] { return wipe_new_quorum(context, c); });
     return context.environment.format_quorum(c, format);
   }));
@@ -106,7 +108,8 @@ int cluster_create(Context& context, const CreateOptions& given) {
     std::string what = !content.foreign.empty()      ? content.foreign
                        : !content.cluster_id.empty() ? "cluster '" + content.cluster_name + "'"
                                                      : "what is there";
-    if (int no = confirm(context, "This overwrites " + what + " on " + redact(c->quorum.device))) return no;
+    if (int no = confirm(context, fmt::format("This overwrites {} on {}", what, redact(c->quorum.device))))
+      return no;
   }
   Started started = Started::not_wanted;
   if (auto built = build(context, o, *c, content, undo, &started); !built)

@@ -60,10 +60,10 @@ std::string left_elsewhere(const Context& context, const NodeConfig& c) {
   auto client = client::Client::connect(socket_here(context), Duration::seconds(2), "holdfast");
   auto status = client ? client->status(Duration::seconds(5)) : Result<api::Status>(fail(client.error()));
   if (!status || (status->nodes().empty() && !core::is_evicted(*status)))
-    return "If 'holdfast node list' on another node still has '" + c.node_name + "': " + evict + ".";
+    return fmt::format("If 'holdfast node list' on another node still has '{}': {}.", c.node_name, evict);
   const bool others = std::any_of(status->nodes().begin(), status->nodes().end(),
                                   [&](const auto& node) { return node.name() != c.node_name; });
-  return others ? "The other nodes still know '" + c.node_name + "': " + evict + "." : "";
+  return others ? fmt::format("The other nodes still know '{}': {}.", c.node_name, evict) : "";
 }
 
 // Names of the cluster in hosts files of this machine, as far as its copy of the database knows them.
@@ -129,8 +129,9 @@ int cluster_destroy(Context& context, const DestroyOptions& o) {
     return refuse({ErrorCode::permission, 0, "this changes the host", "run it as root"});
   auto c = load_node_config(context.config_path);
   if (!c) return refuse(c.error());
-  std::string question = "This stops node '" + c->node_name + "' of cluster '" + c->cluster_name +
-                         "' and deletes its configuration, keys and local database";
+  std::string question = fmt::format(
+      "This stops node '{}' of cluster '{}' and deletes its configuration, keys and local database",
+      c->node_name, c->cluster_name);
   if (o.wipe_quorum) question += ", and wipes the quorum device " + redact(c->quorum.device);
   if (int no = confirm(context, question)) return no;
   const std::string elsewhere = o.wipe_quorum ? "" : left_elsewhere(context, *c);

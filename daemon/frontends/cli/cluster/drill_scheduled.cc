@@ -28,7 +28,7 @@ Result<std::vector<std::string>> find_trouble(const Context& c, client::Client& 
       saved = saved || (v.ready && !v.owner);
       if (v.ready || v.barred) continue;
       for (const auto& why : v.why)
-        out.push_back("node " + v.node + " could not take group '" + group.name() + "': " + why);
+        out.push_back(fmt::format("node {} could not take group '{}': {}", v.node, group.name(), why));
     }
     if (!saved) out.push_back("no other node could take group '" + group.name() + "' now");
   }
@@ -48,8 +48,8 @@ bool tell(Context& c, client::Client& client, const api::Status& status,
   alert.level = alerts::Level::warning;
   alert.kind = "warning";
   alert.object = "drill";
-  alert.subject = status.cluster_name() + ": the fire drill found that " + trouble.front() +
-                  (trouble.size() > 1 ? ", and " + std::to_string(trouble.size() - 1) + " more" : "");
+  alert.subject = fmt::format("{}: the fire drill found that {}{}", status.cluster_name(), trouble.front(),
+                              trouble.size() > 1 ? fmt::format(", and {} more", trouble.size() - 1) : "");
   for (const auto& line : trouble) alert.text += line + "\n";
   alert.text += "holdfast group drill\n";
   bool all = true;

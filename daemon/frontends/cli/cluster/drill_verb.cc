@@ -45,8 +45,8 @@ std::string takeover_text(const TakeoverTime& time) {
     return std::to_string(n) + " " + what + (n == 1 ? "" : "s");
   };
   const std::string seconds = fmt::format("{:.1f} s", static_cast<double>(time.expected.ms()) / 1000);
-  return std::string("when its node dies, about ") + seconds + " until it is online elsewhere (measured: " +
-         count(time.failovers + time.moves, time.failovers != 0 ? "failover" : "move") + ")";
+  return fmt::format("when its node dies, about {} until it is online elsewhere (measured: {})", seconds,
+                     count(time.failovers + time.moves, time.failovers != 0 ? "failover" : "move"));
 }
 
 Json to_json(const std::string& group, const std::vector<Verdict>& verdicts,

@@ -72,7 +72,7 @@ Status check_host_is_free(const Context& context, const std::string& dir) {
   for (const char* name : {"/holdfast.toml", "/tls/node.key", "/tls/authority.key"})
     if (exists(dir + name))
       return fail(ErrorCode::already_exists,
-                  "this host is configured for a cluster already: " + dir + name + " exists", 0,
+                  fmt::format("this host is configured for a cluster already: {}{} exists", dir, name), 0,
                   "'holdfast cluster status' shows it; 'holdfast cluster destroy' forgets it");
   return {};
 }
@@ -91,7 +91,7 @@ Result<std::vector<NetworkAddress>> check_addresses(const Context& context,
   std::set<std::string> names, addresses;
   if (given.size() > networks_max)
     return fail(ErrorCode::invalid_argument,
-                std::to_string(given.size()) + " addresses, at most 8 networks are supported");
+                fmt::format("{} addresses, at most 8 networks are supported", given.size()));
   for (const auto& text : given) {
     HOLDFAST_TRY(auto address, parse_network_address(text));
     if (!names.insert(address.network).second)
@@ -117,7 +117,7 @@ Status install_files(const NodeConfig& config, const std::string& dir, const Nod
   // The next attempt removes these files, so they must be ours.
   for (const char* name : tls_files)
     if (exists(config.tls_dir + "/" + name))
-      return fail(ErrorCode::already_exists, config.tls_dir + "/" + name + " already exists");
+      return fail(ErrorCode::already_exists, fmt::format("{}/{} already exists", config.tls_dir, name));
   remove_later(pending);
   HOLDFAST_CHECK(save_node_config(config, pending));
   const std::string* contents[std::size(tls_files)] = {&files.authority_pem, &files.certificate_pem,
@@ -177,17 +177,17 @@ Status wait_until_member(const Context& context, const NodeConfig& config) {
     if (auto client = client::Client::connect(socket, Duration::seconds(2), "holdfast")) {
       if (auto status = client->status(Duration::seconds(5))) {
         if (status->phase() == "member") return {};
-        last = "it is " + status->phase() +
-               (status->phase_reason().empty() ? "" : ": " + status->phase_reason());
+        last = fmt::format("it is {}{}", status->phase(),
+                           status->phase_reason().empty() ? "" : ": " + status->phase_reason());
       }
     }
     if (context.wait_seconds != 0) poll(nullptr, 0, 200);
   } while (context.environment.unix_time() < until);
   if (context.wait_seconds == 0) return {};
-  return fail(ErrorCode::timeout,
-              "node '" + config.node_name + "' is no member after " + std::to_string(context.wait_seconds) +
-                  " s; " + last,
-              0, "it goes on trying: 'holdfast cluster status', 'journalctl -u holdfastd -n 50'");
+  return fail(
+      ErrorCode::timeout,
+      fmt::format("node '{}' is no member after {} s; {}", config.node_name, context.wait_seconds, last), 0,
+      "it goes on trying: 'holdfast cluster status', 'journalctl -u holdfastd -n 50'");
 }
 
 int give_up(Context& context, const std::string& doing, Error error, Undo& undo) {

@@ -52,7 +52,7 @@ Result<api::Command> addition_of(const NodeAddOptions& o) {
 
 int node_add(Context& context, const NodeAddOptions& o) {
   auto refuse = [&](Error error, int code) {
-    error.message = "cannot add node '" + o.name + "': " + error.message;
+    error.message = fmt::format("cannot add node '{}': {}", o.name, error.message);
     return report(context, error, code);
   };
   auto addition = addition_of(o);
@@ -111,7 +111,7 @@ int node_add(Context& context, const NodeAddOptions& o) {
 
 int node_replace(Context& context, const NodeAddOptions& typed) {
   const auto refuse = [&](Error error) {
-    error.message = "cannot replace node '" + typed.name + "': " + error.message;
+    error.message = fmt::format("cannot replace node '{}': {}", typed.name, error.message);
     return report(context, error);
   };
   // Before anything is taken away.

@@ -153,10 +153,10 @@ int quorum_rebuild(Context& c, const RebuildOptions& o) {
                     source = o.from.empty() ? "the replica of this node" : o.from;
   std::vector<std::string> nodes;
   for (const auto& node : core::all_nodes(tree)) nodes.push_back(node.name);
-  if (int no =
-          confirm(c, "This overwrites the quorum LUN " + redact(config->quorum.device) + " with " + source +
-                         ", as of " + what + ". Later changes are lost. The cluster will have the nodes " +
-                         join(nodes, ", ") + ". holdfastd must be stopped on all of them"))
+  if (int no = confirm(
+          c, fmt::format("This overwrites the quorum LUN {} with {}, as of {}. Later changes are lost. The "
+                         "cluster will have the nodes {}. holdfastd must be stopped on all of them",
+                         redact(config->quorum.device), source, what, join(nodes, ", "))))
     return no;
   if (auto sealed = seal_files(*config, &*backup); !sealed) return report(c, sealed.error());
   const auto without = rebuild_quorum(*config, *backup, replica, o.force);

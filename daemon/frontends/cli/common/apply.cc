@@ -38,14 +38,16 @@ int confirm_and_apply(Context& c, client::Client& client, const Result<api::Appl
   if (dry_run) return finish(0, "nothing was changed: the cluster would take it");
 
   const std::string count = std::to_string(changes->commands_size());
-  if (int no = confirm(c, "This makes " + count + (count == "1" ? " change" : " changes at once"))) return no;
+  if (int no =
+          confirm(c, fmt::format("This makes {}{}", count, count == "1" ? " change" : " changes at once")))
+    return no;
   const auto response = submit_changes(client, *changes, false);
   if (!response) return report_service(c, response.error());
-  std::string text = done + ", as update " + std::to_string(response->sequence());
+  std::string text = fmt::format("{}, as update {}", done, response->sequence());
   if (!response->message().empty()) text += "\n  " + response->message();
   if (changes->confirm_s() != 0)
-    text += "\n  'holdfast confirm' within " + std::to_string(changes->confirm_s()) +
-            " s keeps it; otherwise it is undone";
+    text += fmt::format("\n  'holdfast confirm' within {} s keeps it; otherwise it is undone",
+                        changes->confirm_s());
   return finish(response->sequence(), text);
 }
 
@@ -117,7 +119,7 @@ int rollback(Context& c, const RollbackOptions& o) {
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
   return confirm_and_apply(c, *client, plan_rollback(*client, o.sequence, o.apply), o.apply.dry_run,
-                           "the cluster is configured as after update " + std::to_string(o.sequence));
+                           fmt::format("the cluster is configured as after update {}", o.sequence));
 }
 
 }  // namespace holdfast::cli

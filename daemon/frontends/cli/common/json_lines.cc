@@ -50,8 +50,8 @@ Result<Kind> parse_json(const std::string& text, const std::string& file, Lines*
     std::string whole = join(path, ".");
     if (!names.back().insert(path.back()).second && unique)
       unique = fail(ErrorCode::invalid_argument,
-                    "Cannot read " + file + ": line " + std::to_string(line) + " repeats the key '" + whole +
-                        "' of line " + std::to_string((*lines)[whole]),
+                    fmt::format("Cannot read {}: line {} repeats the key '{}' of line {}", file, line, whole,
+                                (*lines)[whole]),
                     0, "Merge the two entries");
     (*lines)[whole] = line;
     return true;

@@ -42,8 +42,8 @@ std::optional<Error> slip_of_the_unit(core::Scope scope, const std::string& type
     }
     if (!known || !slip) continue;
     return Error{ErrorCode::invalid_argument, 0,
-                 p.name() + "=" + text + " is " + text + " ms, which is surely a slip",
-                 "give the unit: " + text + "s, or " + text + "ms if it is meant so"};
+                 fmt::format("{}={} is {} ms, which is surely a slip", p.name(), text, text),
+                 fmt::format("give the unit: {}s, or {}ms if it is meant so", text, text)};
   }
   return std::nullopt;
 }
@@ -58,8 +58,8 @@ std::vector<std::string> slips_in(const core::Configuration& configuration) {
             core::find_property(scope, type == settings.end() ? "" : type->second.text(), property);
         if (known == nullptr || !value.has_number() || !is_short(value.number(), *known)) continue;
         const std::string number = std::to_string(value.number());
-        out.push_back(property + " of '" + name + "' is " + number + " ms; if it is a slip, write \"" +
-                      number + "s\"");
+        out.push_back(fmt::format("{} of '{}' is {} ms; if it is a slip, write \"{}s\"", property, name,
+                                  number, number));
       }
     }
   };

@@ -89,7 +89,7 @@ Result<core::Tree> parse_export(const std::string& text, const std::string& file
     key->set_path(path);
     if (!values.is_object())
       return fail(ErrorCode::invalid_argument,
-                  file + ":" + std::to_string(lines[path]) + ": '" + path + "' holds no values");
+                  fmt::format("{}:{}: '{}' holds no values", file, lines[path], path));
     for (const auto& [name, value] : values.items()) {
       auto read = value_from_json(value);
       if (!read) {
@@ -170,8 +170,8 @@ int make_changes(Context& c, client::Client& client, const std::vector<core::Cha
     return n.kind == Kind::key_deleted || n.old_value.kind_case() != tree::Value::KIND_NOT_SET;
   });
   if (replaced != 0)
-    if (int no = confirm_on_terminal(
-            c, "This overwrites or deletes " + std::to_string(replaced) + " values and keys"))
+    if (int no =
+            confirm_on_terminal(c, fmt::format("This overwrites or deletes {} values and keys", replaced)))
       return no;
   return change(c, client, edit.done(), done);
 }
@@ -215,7 +215,7 @@ int database_get(Context& c, const DatabaseOptions& o) {
   for (const auto& name : o.items) {
     const tree::Value* value = key->find(name);
     if (!value)
-      return report(c, {ErrorCode::not_found, 0, "'" + o.key + "' has no value '" + name + "'",
+      return report(c, {ErrorCode::not_found, 0, fmt::format("'{}' has no value '{}'", o.key, name),
                         "'holdfast db list " + o.key + "' shows what it has"});
     // Bytes and lines as they are, for scripts.
     if (!c.json && value->has_binary()) c.out << value->binary();
@@ -274,7 +274,7 @@ int database_delete(Context& c, const DatabaseOptions& o) {
   edit.require_key(o.key);
   for (const auto& name : o.items) {
     if (!tree->find_value(o.key, name))
-      return report(c, {ErrorCode::not_found, 0, "'" + o.key + "' has no value '" + name + "'", ""});
+      return report(c, {ErrorCode::not_found, 0, fmt::format("'{}' has no value '{}'", o.key, name), ""});
     edit.unset(o.key, name);
   }
   if (o.items.empty()) {
@@ -285,7 +285,7 @@ int database_delete(Context& c, const DatabaseOptions& o) {
   }
   if (int no = confirm_on_terminal(
           c, o.items.empty() ? "This deletes the key '" + o.key + "' and everything below it"
-                             : "This deletes " + join(o.items, ", ") + " from the key '" + o.key + "'"))
+                             : fmt::format("This deletes {} from the key '{}'", join(o.items, ", "), o.key)))
     return no;
   return change(c, *client, edit.done(), "deleted from the database");
 }
@@ -406,7 +406,7 @@ int database_rollback(Context& c, const DatabaseOptions& o) {
   Edit edit;
   edit.require_unchanged(o.key, Sequence{newest});
   return make_changes(c, *client, changes, std::move(edit), o.dry_run,
-                      "'" + o.key + "' is as after update " + std::to_string(o.sequence));
+                      fmt::format("'{}' is as after update {}", o.key, o.sequence));
 }
 
 }  // namespace holdfast::cli

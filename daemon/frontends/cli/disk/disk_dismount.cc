@@ -65,7 +65,7 @@ void print(std::ostream& out, const std::string& device, const Picture& p) {
   Table mounts({"MOUNT POINT", "TYPE", "SEEN BY"});
   for (const auto& m : p.mounts) mounts.row({m.mount_point, m.type, "everybody"});
   for (const auto& m : p.foreign)
-    mounts.row({m.mount.mount_point, m.mount.type, "the namespace of pid " + std::to_string(m.pid)});
+    mounts.row({m.mount.mount_point, m.mount.type, fmt::format("the namespace of pid {}", m.pid)});
   if (p.mounted()) mounts.print(out);
   for (const auto& a : p.above) out << "on it lies: " << a.text() << "\n";
   if (p.holders.empty()) {
@@ -96,7 +96,7 @@ Result<std::string> resource_with(Context& context, dev_t device) {
 
 int disk_dismount(Context& context, const DismountOptions& o) {
   auto refuse = [&](Error error) {
-    error.message = "cannot dismount " + o.device + ": " + error.message;
+    error.message = fmt::format("cannot dismount {}: {}", o.device, error.message);
     return report(context, error);
   };
   auto device = fs::block_device_number(o.device);
@@ -119,10 +119,10 @@ int disk_dismount(Context& context, const DismountOptions& o) {
     return refuse(
         Error{ErrorCode::busy, 0, "it belongs to resource '" + *resource + "'",
               "'holdfast resource offline " + *resource + "' ends it; --force does it past the cluster"});
-  if (int no = confirm(
-          context, "This takes " + o.device + " from " +
-                       (before.holders.empty() ? "nobody" : describe(before.holders)) +
-                       (o.kill ? "; who does not end is killed" : "; who cannot go on without it is killed")))
+  if (int no = confirm(context, fmt::format("This takes {} from {}{}", o.device,
+                                            before.holders.empty() ? "nobody" : describe(before.holders),
+                                            o.kill ? "; who does not end is killed"
+                                                   : "; who cannot go on without it is killed")))
     return no;
   fs::DismountSettings settings;
   settings.detach = true;

@@ -39,8 +39,8 @@ bool depends_on(const api::ResourceStatus& resource, const std::string& other) {
 Status run(const std::vector<std::string>& command) {
   HOLDFAST_TRY(const auto done, run_program(command, grow_limit));
   if (done.exit_code == 0) return {};
-  return fail(ErrorCode::io, command.front() + " failed with status " + std::to_string(done.exit_code) +
-                                 ": " + in_one_line(done.output));
+  return fail(ErrorCode::io, fmt::format("{} failed with status {}: {}", command.front(), done.exit_code,
+                                         in_one_line(done.output)));
 }
 
 // Every path, then the device that is used, which follows them.
@@ -55,8 +55,8 @@ Result<uint64_t> enlarge(const std::string& identity, const std::string& device)
   while (disk::bytes_of(device) < size) {
     if (boottime_now() >= until)
       return fail(ErrorCode::timeout,
-                  device + " does not follow the disk, which has " + std::to_string(size >> 20) + " MiB now",
-                  0, "'journalctl -u holdfastd' says why");
+                  fmt::format("{} does not follow the disk, which has {} MiB now", device, size >> 20), 0,
+                  "'journalctl -u holdfastd' says why");
     sleep_for(Duration::milliseconds(200));
   }
   return size;
@@ -129,7 +129,7 @@ Result<Outcome> enlarge_all(const api::Status& status, const api::ResourceStatus
     if (room) HOLDFAST_CHECK(enlarge_contents(contents, &out));
     if (!room)
       for (const auto& content : contents)
-        out.not_grown.push_back(content.name + " has not grown: " + room.error().text());
+        out.not_grown.push_back(fmt::format("{} has not grown: {}", content.name, room.error().text()));
   }
   return out;
 }
@@ -138,7 +138,7 @@ Result<Outcome> enlarge_all(const api::Status& status, const api::ResourceStatus
 
 int disk_grow(Context& context, const GrowOptions& o) {
   const auto refuse = [&](Error error) {
-    error.message = "cannot grow '" + o.resource + "': " + error.message;
+    error.message = fmt::format("cannot grow '{}': {}", o.resource, error.message);
     return report(context, error);
   };
   auto client = connect(context, Whom::here);

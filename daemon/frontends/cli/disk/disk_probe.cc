@@ -46,7 +46,7 @@ int disk_probe(Context& context, const ProbeOptions& o) {
     Error error = found ? found->error.value_or(Error{ErrorCode::ok, 0, "", ""}) : found.error();
     if (error.code != ErrorCode::ok) {
       result = exit_failed;
-      error.message = "cannot probe " + shown + ": " + error.message;
+      error.message = fmt::format("cannot probe {}: {}", shown, error.message);
     }
     if (context.json) {
       Json json = {{"device", shown},

@@ -25,7 +25,7 @@ constexpr uint32_t release_isid = 0x4d01;  // a nexus of its own: never the one 
 
 std::string owner_of(ReservationKey key, uint16_t tag) {
   if (tag == 0 || key.tag() != tag) return "a key that is not of this cluster (" + to_string(key) + ")";
-  return "node " + std::to_string(key.node().value) + " of this cluster (" + to_string(key) + ")";
+  return fmt::format("node {} of this cluster ({})", key.node().value, to_string(key));
 }
 
 // The resource that uses this disk, or nothing.
@@ -77,7 +77,7 @@ Status check(Context& context, const ReleaseOptions& o, uint16_t tag, const scsi
 int disk_release(Context& context, const ReleaseOptions& o) {
   const std::string shown = redact(o.device);
   auto refuse = [&](Error error) {
-    error.message = "cannot release " + shown + ": " + error.message;
+    error.message = fmt::format("cannot release {}: {}", shown, error.message);
     return report(context, error);
   };
   auto config = load_node_config(context.config_path);
@@ -97,8 +97,9 @@ int disk_release(Context& context, const ReleaseOptions& o) {
     if (auto may = check(context, o, tag, disk); !may) return refuse(may.error());
     const ReservationKey holder =
         disk.reservation.held() ? disk.reservation.key : disk.registered.keys.front();
-    if (int no = confirm(context, "This ends the reservation of " + shown + " by " + owner_of(holder, tag) +
-                                      "; a machine that still has it mounted can write to it afterwards"))
+    if (int no = confirm(context, fmt::format("This ends the reservation of {} by {}; a machine that still "
+                                              "has it mounted can write to it afterwards",
+                                              shown, owner_of(holder, tag))))
       return no;
     if (auto done = scsi::clear_all(**lun, release_timeout); !done) return refuse(done.error());
   }

@@ -108,7 +108,8 @@ Remark fate_of_groups(Context& context, const std::string& node) {
     for (const auto& group : status.groups()) {
       if (!is_in(group.name(), had)) continue;
       out += (out.empty() ? "; " : ", ") + ("group '" + group.name() + "' ") +
-             (group.owner() == node ? "stays there" : "is " + group.state_text() + " on " + group.owner());
+             (group.owner() == node ? "stays there"
+                                    : fmt::format("is {} on {}", group.state_text(), group.owner()));
     }
     return out.empty() ? "; it had no groups" : out;
   };
@@ -209,14 +210,15 @@ int node_maintenance(Context& c, const ChangeOptions& o) {
   if (!o.off || o.force)
     if (int no = confirm(
             c, o.off ? "Unless " + node + " is switched off, its programs may run on two nodes after this"
-                     : "For " + time + " nobody takes over the groups of " + node + ", even if it dies"))
+                     : fmt::format("For {} nobody takes over the groups of {}, even if it dies", time, node)))
       return no;
   auto command = make(C::NODE_MAINTENANCE, o);
   add(command, "Seconds", std::to_string(o.seconds));
   return run(c, command, o, true,
              o.off ? "the maintenance of " + node + " is over"
-                   : "for " + time + " the resources of " + node +
-                         " outlive a restart or crash of its service, and nobody takes them over");
+                   : fmt::format("for {} the resources of {} outlive a restart or crash of its service, and "
+                                 "nobody takes them over",
+                                 time, node));
 }
 int node_stop(Context& c, const ChangeOptions& o) {
   return run(c, make(C::NODE_STOP, o), o, true, "stopped " + named("node", o), fate_of_groups(c, o.object));
@@ -254,7 +256,7 @@ int resource_create(Context& c, const ChangeOptions& o) {
   auto command = make(C::RESOURCE_CREATE, o);
   add(command, "Group", o.group);
   add(command, "Type", o.type);
-  return run(c, command, o, false, "created " + named("resource", o) + " in group '" + o.group + "'");
+  return run(c, command, o, false, fmt::format("created {} in group '{}'", named("resource", o), o.group));
 }
 int resource_delete(Context& c, const ChangeOptions& o) {
   if (int no =
@@ -275,7 +277,7 @@ int resource_offline(Context& c, const ChangeOptions& o) {
 }
 int resource_move(Context& c, const ChangeOptions& o) {
   return run(c, make(C::RESOURCE_MOVE, o), o, true,
-             "moved " + named("resource", o) + " to group '" + o.target + "'");
+             fmt::format("moved {} to group '{}'", named("resource", o), o.target));
 }
 int resource_type_set(Context& c, const ChangeOptions& o) {
   return set(c, C::RESOURCE_TYPE_SET, o, named("resource type", o));
@@ -294,7 +296,7 @@ int resource_feedback(Context& c, const FeedbackOptions& o) {
   if (o.veto) add(command, "Veto", "1");
   if (!o.text.empty()) add(command, "Text", o.text);
   if (o.seconds != 0) add(command, "Seconds", std::to_string(o.seconds));
-  const std::string about = "resource '" + o.resource + "' about node '" + o.node + "'";
+  const std::string about = fmt::format("resource '{}' about node '{}'", o.resource, o.node);
   return run_command(c, command, false,
                      (command.properties().empty() ? "nothing is known any more of what " : "noted what ") +
                          about + " says");

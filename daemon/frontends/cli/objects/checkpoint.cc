@@ -114,9 +114,8 @@ int checkpoint_restore(Context& c, const CheckpointOptions& o) {
   auto* p = command.add_properties();
   p->set_name("Version");
   p->set_value(std::to_string(o.version));
-  return run_command(
-      c, command, false,
-      "version " + std::to_string(o.version) + " is the newest of resource '" + o.resource + "'");
+  return run_command(c, command, false,
+                     fmt::format("version {} is the newest of resource '{}'", o.version, o.resource));
 }
 
 }  // namespace holdfast::cli

@@ -41,9 +41,8 @@ struct Moment {
   std::vector<ArchivedFile> files;
 
   std::string title() const {
-    return version == 0
-               ? "the files of " + node + ", now"
-               : "version " + std::to_string(version) + " of " + wall_time(wall_time_ms) + ", from " + node;
+    return version == 0 ? "the files of " + node + ", now"
+                        : fmt::format("version {} of {}, from {}", version, wall_time(wall_time_ms), node);
   }
   Json json() const { return {{"version", version}, {"node", node}, {"wall_time_ms", wall_time_ms}}; }
 };

@@ -48,8 +48,8 @@ Status check_not_shared(const core::Tree& tree, const std::string& resource, con
     for (const auto& theirs : other == resource ? PathList{} : core::paths_of(tree, other))
       for (const auto& path : added)
         if (is_within(path, theirs) || is_within(theirs, path))
-          return fail(ErrorCode::already_exists,
-                      core::unusable_path(path) + "resource '" + other + "' already checkpoints " + theirs);
+          return fail(ErrorCode::already_exists, fmt::format("{}resource '{}' already checkpoints {}",
+                                                             core::unusable_path(path), other, theirs));
   return {};
 }
 
@@ -75,9 +75,10 @@ Result<std::vector<std::string>> describe_captured(client::Client& client, const
       bytes += file.size_bytes;
     }
     lines.push_back(
-        entries == 0 ? path + " does not exist on " + owner + ". It will be captured when it appears there."
-                     : "Captured " + path + " on " + owner + ": " + std::to_string(count) +
-                           (count == 1 ? " file, " : " files, ") + std::to_string(bytes) + " bytes");
+        entries == 0
+            ? fmt::format("{} does not exist on {}. It will be captured when it appears there.", path, owner)
+            : fmt::format("Captured {} on {}: {}{}{} bytes", path, owner, count,
+                          count == 1 ? " file, " : " files, ", bytes));
   }
   return lines;
 }
@@ -154,9 +155,10 @@ int checkpoint_remove(Context& c, const CheckpointOptions& o) {
   PathList paths = core::paths_of(*tree, o.resource);
   for (const auto& path : *removed)
     if (std::erase(paths, path) == 0)
-      return report(c, {ErrorCode::not_found, 0,
-                        "Cannot remove " + path + ": resource '" + o.resource + "' does not checkpoint it",
-                        "List the paths: holdfast checkpoint list"});
+      return report(c,
+                    {ErrorCode::not_found, 0,
+                     fmt::format("Cannot remove {}: resource '{}' does not checkpoint it", path, o.resource),
+                     "List the paths: holdfast checkpoint list"});
   return run_command(c, set_paths(o.resource, paths), false,
                      "Removed from the checkpointed paths of resource '" + o.resource + "'.");
 }

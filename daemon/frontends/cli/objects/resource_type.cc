@@ -134,13 +134,14 @@ int resource_type_test(Context& c, const TypeTestOptions& o) {
     table.row({one["check"], one["result"], one["text"]});
   }
   if (checks.empty())
-    return report(c, {ErrorCode::not_found, 0, command[0] + " could not try it: " + in_one_line(run.output),
+    return report(c, {ErrorCode::not_found, 0,
+                      fmt::format("{} could not try it: {}", command[0], in_one_line(run.output)),
                       "is the package complete?"});
   // The last check is always the same one; without it the process ended without a word.
   const bool whole = checks.back()["check"] == "terminate within 1 s" || !passed;
   if (run.exit_code != 0 ? passed : !whole) {
     passed = false;
-    const std::string how = "the process ended with status " + std::to_string(run.exit_code) + " after this";
+    const std::string how = fmt::format("the process ended with status {} after this", run.exit_code);
     checks.push_back({{"check", "end"}, {"result", "failed"}, {"text", how}});
     table.row({"end", "failed", how});
   }

@@ -56,7 +56,8 @@ Result<Template::Parameter> parameter_of(const std::string& file, const std::str
   const auto* standard = table == nullptr ? nullptr : table->get_as<std::string>("default");
   if (help == nullptr || standard == nullptr)
     return fail(ErrorCode::invalid_argument,
-                file + ": parameter '" + name + "' is neither a text nor { help = \"…\", default = \"…\" }");
+                fmt::format("{}: parameter '{}' is neither a text nor {{ help = \"…\", default = \"…\" }}",
+                            file, name));
   return Template::Parameter{name, help->get(), standard->get()};
 }
 
@@ -77,7 +78,8 @@ Result<std::string> replace(const std::string& text, const Values& values, bool 
     const std::string name = text.substr(at + 1, end - at - 1);
     const auto value = values.find(name);
     if (value == values.end())
-      return fail(ErrorCode::invalid_argument, file + ": {" + name + "} is no parameter of this template");
+      return fail(ErrorCode::invalid_argument,
+                  fmt::format("{}: {{{}}} is no parameter of this template", file, name));
     const std::string inside = quoted ? toml_text::quoted(value->second) : "";
     out += quoted ? inside.substr(1, inside.size() - 2) : value->second;
     at = end + 1;
@@ -86,9 +88,10 @@ Result<std::string> replace(const std::string& text, const Values& values, bool 
 }
 
 Error not_given(const Template& from, const Template::Parameter& parameter) {
-  return {ErrorCode::invalid_argument, 0,
-          "template '" + from.name + "' needs " + parameter.name + " (" + parameter.help + ")",
-          "add " + parameter.name + "=…; 'holdfast group templates " + from.name + "' lists all of them"};
+  return {
+      ErrorCode::invalid_argument, 0,
+      fmt::format("template '{}' needs {} ({})", from.name, parameter.name, parameter.help),
+      fmt::format("add {}=…; 'holdfast group templates {}' lists all of them", parameter.name, from.name)};
 }
 
 // Of the group: what is no parameter. It does not start by itself, so that nodes can be asked before.
@@ -101,8 +104,8 @@ Result<core::Settings> settings_of_group(const Template& from, Values rest) {
     auto read = core::read_setting(core::Scope::group, "", name, input);
     if (!read)
       return fail(ErrorCode::invalid_argument,
-                  "'" + name + "' is no parameter of template '" + from.name +
-                      "', and as a property of the group: " + read.error().message,
+                  fmt::format("'{}' is no parameter of template '{}', and as a property of the group: {}",
+                              name, from.name, read.error().message),
                   0, "'holdfast group templates " + from.name + "' lists its parameters");
     if (read->kind_case() != tree::Value::KIND_NOT_SET) out[name] = std::move(*read);
   }
@@ -120,7 +123,7 @@ Result<Template> parse_template(const std::string& text, const std::string& file
   const auto* parameters = parsed.table().get_as<toml::table>("parameters");
   if (parameters == nullptr)
     return fail(ErrorCode::invalid_argument,
-                file + " is no template: it has no table " + table_of_parameters);
+                fmt::format("{} is no template: it has no table {}", file, table_of_parameters));
   for (const auto& [name, node] : *parameters) {
     HOLDFAST_TRY(auto parameter, parameter_of(file, std::string(name.str()), node));
     out.parameters.push_back(std::move(parameter));

@@ -101,7 +101,7 @@ int why(Context& c, const api::WhyRequest& about) {
   if (!client) return report_service(c, client.error());
   auto explanation = client->why(about, service_timeout);
   if (!explanation) return report_service(c, explanation.error());
-  c.json ? print_json(c.out, to_json(*explanation)) : print_explanation(c.out, *explanation);
+  c.json ? print_json(c.out, client::to_json(*explanation)) : print_explanation(c.out, *explanation);
   return exit_ok;
 }
 
@@ -125,7 +125,7 @@ int what_if(Context& c, const WhatIfOptions& o) {
   if (!client) return report_service(c, client.error());
   auto forecast = client->what_if(*supposed, service_timeout);
   if (!forecast) return report_service(c, forecast.error());
-  c.json ? print_json(c.out, to_json(*forecast)) : print_forecast(c.out, *forecast);
+  c.json ? print_json(c.out, client::to_json(*forecast)) : print_forecast(c.out, *forecast);
   return exit_ok;
 }
 

@@ -20,8 +20,9 @@ void print(std::ostream& out, const Failover& f) {
       << wall_time(static_cast<uint64_t>(f.begun_us / 1000)) << "\n"
       << "First cause:  " << f.first_cause << "\n"
       << "Online after: "
-      << (f.ended_us ? after(f.begun_us, f.ended_us).substr(1) + " s, counted from " + f.counted_from
-                     : std::string("nothing came online there"))
+      << (f.ended_us
+              ? fmt::format("{} s, counted from {}", after(f.begun_us, f.ended_us).substr(1), f.counted_from)
+              : std::string("nothing came online there"))
       << "\n\n";
   Table steps({"AT", "TOOK", "STEP", "WHAT"});
   for (const auto& s : f.steps)

@@ -32,7 +32,7 @@ int show_one(Context& context, const Objects& objects, const char* kind, const s
     }
     append_item(known, ", ", object.name());
   }
-  return report(context, {ErrorCode::not_found, 0, std::string("there is no ") + kind + " '" + name + "'",
+  return report(context, {ErrorCode::not_found, 0, fmt::format("there is no {} '{}'", kind, name),
                           known.empty() ? "there are none" : "there are: " + known});
 }
 

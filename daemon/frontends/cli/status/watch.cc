@@ -171,7 +171,7 @@ class Watch {
     if (key == 'm') {
       const std::string node = Terminal::ask("move " + group + " to node (nothing: the best): ");
       return foretell(C::GROUP_MOVE, group, node,
-                      "move group " + group + (node.empty() ? "" : " to " + node));
+                      fmt::format("move group {}{}", group, node.empty() ? "" : " to " + node));
     }
     if (key != 'd') return false;
     for (const auto& g : view_.status().groups())

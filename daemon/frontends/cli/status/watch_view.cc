@@ -48,13 +48,13 @@ void WatchView::take(api::Status status, Instant now, time_t clock) {
   for (const auto& node : status.nodes())
     if (const auto* was = find_named(status_.nodes(), node.name());
         was && was->state_text() != node.state_text())
-      tell(clock, "node " + node.name() + " is " + node.state_text());
+      tell(clock, fmt::format("node {} is {}", node.name(), node.state_text()));
   for (const auto& g : status.groups()) {
     const auto* was = find_named(status_.groups(), g.name());
     if (was && (was->state_text() != g.state_text() || was->owner() != g.owner()) &&
         g.state_text() != "Pending")
-      tell(clock,
-           "group " + g.name() + " is " + g.state_text() + (g.owner().empty() ? "" : " on " + g.owner()));
+      tell(clock, fmt::format("group {} is {}{}", g.name(), g.state_text(),
+                              g.owner().empty() ? "" : " on " + g.owner()));
   }
   std::map<std::string, std::pair<std::string, Instant>> since;
   for (const auto& r : status.resources()) {
@@ -127,9 +127,7 @@ std::vector<WatchLine> WatchView::lines(size_t width, size_t height, Instant now
   if (trouble_.empty())
     add(s.cluster_name() + "   " + s.node_name() + ": " + s.phase() +
             "   quorum: " + (owner ? owner->name() : "nobody") +
-            (quorum.paths_size() > 1
-                 ? ", " + std::to_string(works) + " of " + std::to_string(quorum.paths_size()) + " paths"
-                 : ""),
+            (quorum.paths_size() > 1 ? fmt::format(", {} of {} paths", works, quorum.paths_size()) : ""),
         s.phase() == "member" ? Look::head : Look::bad);
   else
     add(trouble_, Look::bad);
@@ -151,8 +149,8 @@ std::vector<WatchLine> WatchView::lines(size_t width, size_t height, Instant now
                             : Look::busy);
   }
   add("");
-  add(column("GROUP", name_width) + column("STATE", state_width) + column("NODE", 10) +
-          "WHY, OR WHAT IT DOES",
+  add(fmt::format("{}{}{}WHY, OR WHAT IT DOES", column("GROUP", name_width), column("STATE", state_width),
+                  column("NODE", 10)),
       Look::head);
   const auto all = static_cast<size_t>(s.groups_size());
   const size_t first = chosen_ >= room ? chosen_ - room + 1 : 0;
@@ -164,8 +162,8 @@ std::vector<WatchLine> WatchView::lines(size_t width, size_t height, Instant now
   if (warnings) add("");
   for (size_t i = 0; i < warnings; ++i)
     add(i + 1 == warnings_shown && static_cast<size_t>(s.warnings_size()) > warnings
-            ? "… " + std::to_string(static_cast<size_t>(s.warnings_size()) - i) +
-                  " more warnings: holdfast cluster status"
+            ? fmt::format("… {} more warnings: holdfast cluster status",
+                          static_cast<size_t>(s.warnings_size()) - i)
             : s.warnings(static_cast<int>(i)),
         Look::bad);
   if (news) add("");

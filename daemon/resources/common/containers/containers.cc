@@ -110,7 +110,8 @@ Result<Inspected> inspect(const std::string& client, const std::vector<Container
     for (const auto& known : containers)
       if (line.find("o such ") != std::string::npos && line.find(known.id) != std::string::npos)
         out.emplace(known.id, std::nullopt);
-  if (out.empty()) return fail(ErrorCode::io, client + " inspect failed: " + done.output.substr(0, 300));
+  if (out.empty())
+    return fail(ErrorCode::io, fmt::format("{} inspect failed: {}", client, done.output.substr(0, 300)));
   return out;
 }
 

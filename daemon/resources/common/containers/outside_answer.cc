@@ -155,8 +155,9 @@ void Outside::answer_containers() {
       Group found = {.what = "container " + container.name};
       found.end_command = end_command(asked.client, container);
       if (!container.restarts.empty() && container.restarts != "no")
-        found.warning = "Its " + found.what + " is restarted by its engine, when this node boots, too: '" +
-                        asked.process.command + " update --restart=no " + container.name + "'.";
+        found.warning = fmt::format(
+            "Its {} is restarted by its engine, when this node boots, too: '{} update --restart=no {}'.",
+            found.what, asked.process.command, container.name);
       add(container.group, std::move(found));
     }
   }

@@ -253,15 +253,17 @@ void Outside::say_unclear() {
   std::string text;
   for (const auto& asked : asked_)
     if (asked.unclear || (asked.missed && boottime_now() > asked.since + unclear_after))
-      append_item(
-          text, " ",
-          ("What '" + abbreviated(asked.command_line) +
-           "' started cannot be told from what others start: it would run on when this node is cut off. ") +
-              "To have it held and ended, " + asked.request.advice + ".");
+      append_item(text, " ",
+                  fmt::format("{}To have it held and ended, {}.",
+                              "What '" + abbreviated(asked.command_line) +
+                                  "' started cannot be told from what others start: it would run on when "
+                                  "this node is cut off. ",
+                              asked.request.advice));
   for (const auto& [program, engine] : talkers_)
     append_item(text, " ",
-                ("'" + program + "' talks to " + engine +
-                 " by its socket: what it may have that start would run on when this node is cut off. ") +
+                (fmt::format("'{}' talks to {} by its socket: what it may have that start would run on when "
+                             "this node is cut off. ",
+                             program, engine)) +
                     "To have it held and ended, let 'docker run --name', 'podman run --name' or 'virsh "
                     "start' start it.");
   std::lock_guard lock(mutex_);

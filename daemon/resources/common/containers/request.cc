@@ -94,7 +94,7 @@ std::optional<Request> read_engine(const std::string& program, const Words& argv
   Request out;
   if (verb == "start" || verb == "restart") {
     out.names = rest(argv, read_options(argv, at + 1, start_flags).end);
-    out.advice = "name the container after '" + program + " " + verb + "'";
+    out.advice = fmt::format("name the container after '{} {}'", program, verb);
     return out;
   }
   if (verb == "compose" || verb == "play" || verb == "kube" || verb == "stack" || verb == "service") {

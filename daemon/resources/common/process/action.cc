@@ -62,9 +62,9 @@ Result<ActionEnd> run_action(ProgramSettings settings, Output& output, Duration 
   }
   end.said = output.last_lines();
   const bool dead = ProcessTree{pid, mark, {}}.kill_and_wait(kill_limit);
-  std::string text = what + (wanted ? " did not end within " + std::to_string(limit.ms()) + " ms"
-                                    : std::string(" was cancelled"));
-  if (!dead) text += ", and cannot be killed: pid " + std::to_string(pid) + " hangs in the kernel";
+  std::string text =
+      what + (wanted ? fmt::format(" did not end within {} ms", limit.ms()) : std::string(" was cancelled"));
+  if (!dead) text += fmt::format(", and cannot be killed: pid {} hangs in the kernel", pid);
   if (wanted && !end.said.empty()) text += "; its last words: " + end.text();
   return fail(wanted ? ErrorCode::timeout : ErrorCode::cancelled, text);
 }

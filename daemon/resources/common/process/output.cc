@@ -28,8 +28,8 @@ constexpr Duration told_period = Duration::seconds(10);
 constexpr int told_max = 1000;
 
 std::string missing(uint64_t lines) {
-  return std::to_string(lines) + " lines are missing here: more than " + std::to_string(told_max) + " in " +
-         std::to_string(told_period.ms() / 1000) + " s";
+  return fmt::format("{} lines are missing here: more than {} in {} s", lines, told_max,
+                     told_period.ms() / 1000);
 }
 
 }  // namespace

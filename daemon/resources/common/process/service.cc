@@ -85,10 +85,9 @@ Status Service::end_earlier() {
       default:
         break;
     }
-  host_.warn(plan_->what +
-             (probed ? " runs already, and was not started by the cluster"
-                     : " is neither running nor stopped (" + probed.error().text() + ")") +
-             ": it is stopped, then started");
+  host_.warn(fmt::format("{}{}: it is stopped, then started", plan_->what,
+                         probed ? " runs already, and was not started by the cluster"
+                                : " is neither running nor stopped (" + probed.error().text() + ")"));
   return stop(plan_->stop.limit, host_.pending("Stopping what ran already of " + plan_->what + "."));
 }
 
@@ -112,7 +111,8 @@ Status Service::await_running(Instant until) {
     if (alive || alive.error().code != ErrorCode::not_found) return alive;
     const Instant now = boottime_now();
     if (now >= until || (now - begun > settle_max && !has_daemons()))
-      return fail(ErrorCode::io, plan_->what + " was started, but does not run: " + alive.error().text(), 0,
+      return fail(ErrorCode::io,
+                  fmt::format("{} was started, but does not run: {}", plan_->what, alive.error().text()), 0,
                   "see the journal of this node");
     host_.sleep(between_looks);
   }

@@ -51,8 +51,8 @@ Result<sdk::Ended> Service::stop_by_force() {
   if (!stopped) {
     if (const Status alive = check(plan_->probe, {}); alive || alive.error().code != ErrorCode::not_found)
       return fail(ErrorCode::busy,
-                  plan_->what + " cannot be stopped: " + stopped.error().text() + "; " +
-                      (alive ? "it still runs" : alive.error().text()),
+                  fmt::format("{} cannot be stopped: {}; {}", plan_->what, stopped.error().text(),
+                              alive ? "it still runs" : alive.error().text()),
                   0, "stop it by hand on this node");
     text = "It was ended by force: " + stopped.error().text();
   }
@@ -70,7 +70,8 @@ Status Service::kill_all() {
   if (dead && who.empty()) return {};
   for (const auto& process : tree_.processes()) append_item(who, ", ", describe(process));
   return fail(ErrorCode::busy,
-              "processes of " + plan_->what + " were killed but do not end (they wait for a device): " + who);
+              fmt::format("processes of {} were killed but do not end (they wait for a device): {}",
+                          plan_->what, who));
 }
 
 // Between fork and exec.

@@ -83,7 +83,8 @@ Status ProcessSweep::end_processes(const LedgerEntry& entry) {
   // One that was killed and waits in the kernel for its disk runs no code any more.
   for (const auto& found : left_)
     if (same_thing(*found.entry, entry) && can_act(found.process.pid))
-      return fail(ErrorCode::busy, describe(found.process) + " of '" + entry.resource + "' does not die");
+      return fail(ErrorCode::busy,
+                  fmt::format("{} of '{}' does not die", describe(found.process), entry.resource));
   return {};
 }
 
@@ -96,8 +97,8 @@ Status ProcessSweep::end_control_group(const LedgerEntry& entry) {
   while (rmdir(entry.key.c_str()) != 0 && errno == EBUSY && boottime_now() < until) sleep_for(look_every);
   for (const pid_t pid : group.members())
     if (can_act(pid))
-      return fail(ErrorCode::busy, "pid " + std::to_string(pid) + " of '" + entry.resource +
-                                       "' in control group " + entry.key + " does not die");
+      return fail(ErrorCode::busy, fmt::format("pid {} of '{}' in control group {} does not die", pid,
+                                               entry.resource, entry.key));
   return {};
 }
 

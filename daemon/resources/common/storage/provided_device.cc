@@ -79,7 +79,8 @@ Result<ProvidedDevice> provided_device(const sdk::Context& context, const std::s
   if (const Status checked =
           check_stack("/sys/dev/block/" + fs::device_number_text(number), disks, &bypasses_gate);
       !checked)
-    return fail(checked.error().code, "Cannot use device " + configured + ": " + checked.error().text(), 0,
+    return fail(checked.error().code,
+                fmt::format("Cannot use device {}: {}", configured, checked.error().text()), 0,
                 "Use a name in /dev/disk/by-id, or add the disk to Dependencies. Show the disks of the "
                 "device: lsblk -s -o NAME,WWN " +
                     shell_word(configured));

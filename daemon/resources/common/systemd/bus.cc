@@ -290,7 +290,7 @@ Status Bus::await(const std::vector<std::shared_ptr<Request>>& requests, Duratio
     if (!wanted)
       return fail(ErrorCode::cancelled, "systemd's answer to " + method + " is not awaited any more");
     return fail(ErrorCode::timeout,
-                "systemd has not answered " + method + " within " + std::to_string(limit.ms()) + " ms");
+                fmt::format("systemd has not answered {} within {} ms", method, limit.ms()));
   }
 }
 

@@ -16,10 +16,10 @@ std::string signal_name(int number) {
 
 std::string how_main_ended(const Unit& unit) {
   if (unit.exit_code == CLD_EXITED)
-    return "its main process exited with status " + std::to_string(unit.exit_status);
+    return fmt::format("its main process exited with status {}", unit.exit_status);
   if (unit.exit_code == CLD_KILLED || unit.exit_code == CLD_DUMPED)
-    return "its main process was killed by signal " + signal_name(unit.exit_status) +
-           (unit.exit_code == CLD_DUMPED ? " and left a core dump" : "");
+    return fmt::format("its main process was killed by signal {}{}", signal_name(unit.exit_status),
+                       unit.exit_code == CLD_DUMPED ? " and left a core dump" : "");
   return "";
 }
 
@@ -32,9 +32,9 @@ Result<std::string> service_name(const std::string& text) {
   for (const char* other : {".socket", ".target", ".mount", ".automount", ".swap", ".timer", ".path",
                             ".slice", ".scope", ".device"})
     if (suffix == other)
-      return fail(
-          ErrorCode::invalid_argument,
-          "Unit = '" + text + "': only services can be resources, not units of type " + suffix.substr(1));
+      return fail(ErrorCode::invalid_argument,
+                  fmt::format("Unit = '{}': only services can be resources, not units of type {}", text,
+                              suffix.substr(1)));
   if (suffix != ".service") name += ".service";
   const std::string allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789:-_.\\@";
   size_t at = name.find('@');
@@ -42,9 +42,9 @@ Result<std::string> service_name(const std::string& text) {
       name == ".service")
     return fail(ErrorCode::invalid_argument, "Unit = '" + text + "' cannot be the name of a unit");
   if (at != std::string::npos && name.substr(at) == "@.service")
-    return fail(ErrorCode::invalid_argument, "Unit = '" + text +
-                                                 "' is a template: name an instance of it, such as " +
-                                                 name.substr(0, at + 1) + "main.service");
+    return fail(ErrorCode::invalid_argument,
+                fmt::format("Unit = '{}' is a template: name an instance of it, such as {}main.service", text,
+                            name.substr(0, at + 1)));
   return name;
 }
 
@@ -59,7 +59,7 @@ Status usable(const Unit& unit) {
     return fail(ErrorCode::permission, "the unit " + unit.name + " is masked on this node", 0,
                 "systemctl unmask " + shell_word(unit.name));
   return fail(ErrorCode::invalid_argument,
-              "systemd cannot load the unit " + unit.name + " (" + unit.load + ")", 0,
+              fmt::format("systemd cannot load the unit {} ({})", unit.name, unit.load), 0,
               "systemctl status " + shell_word(unit.name) + " says why");
 }
 
@@ -71,12 +71,14 @@ Status not_at_boot(const Unit& unit, const std::vector<std::string>& chain) {
                     " is enabled: it would start at every boot of this node, beside the cluster",
                 0, "systemctl disable " + shell_word(unit.name));
   std::string by = join(chain, ", which is started by ");
-  return fail(ErrorCode::conflict,
-              "the unit " + unit.name +
-                  " would start at every boot of this node, beside the cluster: it is started by " + by,
-              0,
-              "systemctl disable " + shell_word(chain.front()) + ", or take " + unit.name +
-                  " out of what that starts");
+  return fail(
+      ErrorCode::conflict,
+      fmt::format(
+          "the unit {} would start at every boot of this node, beside the cluster: it is started by {}",
+          unit.name, by),
+      0,
+      fmt::format("systemctl disable {}, or take {} out of what that starts", shell_word(chain.front()),
+                  unit.name));
 }
 
 std::string what_happened(const Unit& unit) {
@@ -99,10 +101,11 @@ std::string what_happened(const Unit& unit) {
   } else if (unit.result == "success" && unit.active == "activating") {
     why = "is still starting (" + unit.sub + ")";
   } else if (unit.result == "success") {
-    why = "is not active (" + unit.active + ", " + unit.sub + "): " +
-          (unit.exit_code == CLD_EXITED && unit.exit_status == 0
-               ? "its main process ended by itself; for one that should, set RemainAfterExit=yes in the unit"
-               : "it was stopped outside the cluster");
+    why = fmt::format(
+        "is not active ({}, {}): {}", unit.active, unit.sub,
+        unit.exit_code == CLD_EXITED && unit.exit_status == 0
+            ? "its main process ended by itself; for one that should, set RemainAfterExit=yes in the unit"
+            : "it was stopped outside the cluster");
   } else {
     why = "failed: " + (reason != reasons.end() ? reason->second : std::string());
     std::string main = how_main_ended(unit);
@@ -110,7 +113,7 @@ std::string what_happened(const Unit& unit) {
     if (main.empty() && reason == reasons.end()) why += "one of its commands did";
     why += " (Result=" + unit.result + ")";
   }
-  return unit.name + " " + why + ". See: journalctl -u " + unit.name;
+  return fmt::format("{} {}. See: journalctl -u {}", unit.name, why, unit.name);
 }
 
 }  // namespace holdfast::units

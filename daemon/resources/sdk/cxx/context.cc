@@ -22,7 +22,7 @@ Result<std::string> Context::required(const char* name) const {
   std::string value = text(name);
   if (value.empty())
     return fail(ErrorCode::invalid_argument,
-                "the property " + std::string(name) + " of resource '" + resource() + "' is not set");
+                fmt::format("the property {} of resource '{}' is not set", std::string(name), resource()));
   return value;
 }
 
@@ -33,9 +33,9 @@ Result<int64_t> Context::number(const char* name, int64_t otherwise, int64_t min
   errno = 0;
   long long n = strtoll(value.c_str(), &end, 10);
   if (*end != 0 || errno != 0 || n < min || n > max)
-    return fail(ErrorCode::invalid_argument, "the property " + std::string(name) + " = '" + value +
-                                                 "' is not a number from " + std::to_string(min) + " to " +
-                                                 std::to_string(max));
+    return fail(ErrorCode::invalid_argument,
+                fmt::format("the property {} = '{}' is not a number from {} to {}", std::string(name), value,
+                            min, max));
   return n;
 }
 
@@ -53,7 +53,7 @@ Result<bool> Context::boolean(const char* name, bool otherwise) const {
   for (const char* no : {"0", "false", "no", "off"})
     if (strcasecmp(value.c_str(), no) == 0) return false;
   return fail(ErrorCode::invalid_argument,
-              "the property " + std::string(name) + " = '" + value + "' is neither 0 nor 1");
+              fmt::format("the property {} = '{}' is neither 0 nor 1", std::string(name), value));
 }
 
 std::vector<std::string> Context::list(const char* name) const {

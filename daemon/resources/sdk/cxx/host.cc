@@ -14,7 +14,8 @@ constexpr Duration progress_every = Duration::milliseconds(1000);
 Status Host::record(const char* kind, const std::string& key, const std::string& detail) const {
   int error = h_->record(h_, kind, key.c_str(), detail.c_str());
   if (error != 0)
-    return fail(ErrorCode::io, "cannot note " + std::string(kind) + " " + key + " in the sweep file", error);
+    return fail(ErrorCode::io, fmt::format("cannot note {} {} in the sweep file", std::string(kind), key),
+                error);
   return {};
 }
 

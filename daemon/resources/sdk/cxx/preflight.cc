@@ -44,7 +44,8 @@ std::string interpreter_of(const std::string& program) {
 }  // namespace
 
 std::string how_to_copy(const std::string& path) {
-  return "copy it from a node that has it: scp -rp NODE:" + shell_word(path) + " " + shell_word(path);
+  return fmt::format("copy it from a node that has it: scp -rp NODE:{} {}", shell_word(path),
+                     shell_word(path));
 }
 
 Status installed(const Context& context, const std::string& program, const std::string& package) {

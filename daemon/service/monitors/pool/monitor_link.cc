@@ -108,9 +108,9 @@ void MonitorLink::ask_whether_it_runs(Running& running) {
     if (++running.unanswered == grants_unanswered_suspicious) look_for_its_end(running);
     if (running.unanswered < grants_unanswered_max || now - running.asked_at < monitor_answer_max) return;
     running.story.hung =
-        "it did not answer for " + std::to_string((now - running.asked_at).ms()) + " ms and was killed";
-    handlers_.trace("resource monitor, process " + std::to_string(running.process->pid()) + ": " +
-                    running.story.hung);
+        fmt::format("it did not answer for {} ms and was killed", (now - running.asked_at).ms());
+    handlers_.trace(
+        fmt::format("resource monitor, process {}: {}", running.process->pid(), running.story.hung));
     running.unanswered = -1;
     running.asked_at = now;
     return kill(running);
@@ -133,8 +133,9 @@ void MonitorLink::look_for_its_end(Running& running) {
   running.look = host_.after(look_every, [this] {
     auto& running = std::get<Running>(state_);
     if (running.process->can_act()) return look_for_its_end(running);
-    handlers_.trace("resource monitor, process " + std::to_string(running.process->pid()) +
-                    ": it has ended but for a thread that hangs in the kernel");
+    handlers_.trace(
+        fmt::format("resource monitor, process {}: it has ended but for a thread that hangs in the kernel",
+                    running.process->pid()));
     died();
   });
 }
@@ -166,8 +167,8 @@ core::MonitorDied MonitorLink::death(const Story& story, const MonitorHost::Buri
   if (!story.hung.empty()) why = story.hung;
   const std::string& culprit = story.culprit.resource();
   if (!culprit.empty())
-    why = "the plug-in of '" + culprit + "' " + (story.culprit.hangs() ? "hung" : "crashed") + " in " +
-          story.culprit.call() + "; " + why;
+    why = fmt::format("the plug-in of '{}' {} in {}; {}", culprit, story.culprit.hangs() ? "hung" : "crashed",
+                      story.culprit.call(), why);
   return {why, config_.name, culprit, false, left_, !burial.left};
 }
 
