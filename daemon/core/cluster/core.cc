@@ -45,6 +45,7 @@ Core::Core(CoreConfig config)
 }
 
 Output Core::step(Event& event, Instant now, uint64_t wall_ms) {
+  HOLDFAST_ASSERT(!now.is_never());
   out_ = Output{};
   now_ = now;
   wall_ms_ = wall_ms;

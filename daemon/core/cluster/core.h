@@ -56,7 +56,10 @@ class Core : private QuorumEvents,
  public:
   explicit Core(CoreConfig config);
 
-  // Takes what was read out of a completed read; the event is whole otherwise.
+  // Handles one event and the timers that are due. Never blocks. Calls must not overlap or nest, and `now`
+  // must
+  // not go back; `wall_ms` may jump. The caller executes the whole output before the next step, and delivers
+  // TimeReached by `next_deadline`. Moves the data out of a completed read, and changes no other event.
   Output step(Event& event, Instant now, uint64_t wall_ms);
 
   const Tree& tree() const { return updates_.tree(); }

@@ -1,4 +1,5 @@
 #include "core/quorum/quorum_manager.h"
+#include "base/assert.h"
 #include "base/mutant.h"
 
 #include <algorithm>
@@ -16,6 +17,8 @@ void QuorumManager::start(Instant now) {
 }
 
 void QuorumManager::arbitrate(ArbitrationRequest request) {
+  HOLDFAST_ASSERT(!request.predecessors.empty());
+  HOLDFAST_ASSERT(request.view.epoch() > request.predecessors.front().epoch.value);  // I1
   if (arbitrating_) return;
   arbitrating_ = true;
   lane_.push([this, request = std::move(request)] { return arbitration_job(request); }, /*urgent=*/true);

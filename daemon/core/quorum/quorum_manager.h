@@ -103,8 +103,9 @@ class QuorumManager {
 
   // Begins to watch the LUN as an observer.
   void start(Instant now);
-  // Competes for the reservation, and calls on_arbitrated() exactly once. The request must name at least one
-  // predecessor, and a newer epoch than the view that the regroup started from.
+  // Competes for the reservation, and calls on_arbitrated() once. Does nothing while an arbitration runs. The
+  // request must name at least one predecessor, and a newer epoch than the view that the regroup started
+  // from.
   void arbitrate(ArbitrationRequest request);
   // The view this node won is installed: beacons begin. `observe` ends that role (another node owns the
   // quorum).

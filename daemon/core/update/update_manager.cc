@@ -91,6 +91,7 @@ bool UpdateManager::may_order(const Asked& next) const {
 }
 
 void UpdateManager::handle_request(Asked asked) {
+  HOLDFAST_ASSERT(is_owner());
   const RequestId id{asked.origin.value, asked.incarnation.value, asked.request};
   if (auto it = known_.find(id); it != known_.end()) {
     if (it->second <= committed_.value)
@@ -117,6 +118,8 @@ void UpdateManager::order_held() {
 }
 
 void UpdateManager::order(Asked asked) {
+  HOLDFAST_ASSERT(ready_ && !paused_);
+  HOLDFAST_ASSERT(pending_.size() < limits_.in_flight_max);
   worked_on(asked.transaction);
   if (auto ok = tip_.check(asked.transaction); !ok) {
     reply(asked.origin, asked.incarnation, asked.request, ok, {});
@@ -148,6 +151,7 @@ bool UpdateManager::begin_round(uint64_t committed) {
   wire::Peer peer;
   auto* order = peer.mutable_update_order();
   order->set_committed(committed);
+  HOLDFAST_ASSERT(sent_ < received_ && received_ - sent_ <= pending_.size());
   // Lent to the message and to the batch, and back before anybody is called who could miss them.
   const auto first = pending_.end() - static_cast<ptrdiff_t>(received_ - sent_);
   for (auto it = first; it != pending_.end(); ++it) {
@@ -206,6 +210,7 @@ void UpdateManager::apply_through(uint64_t sequence) {
   while (!pending_.empty() && pending_.front().sequence() <= sequence) {
     wire::Update update = std::move(pending_.front());
     pending_.pop_front();
+    HOLDFAST_ASSERT(update.sequence() == committed_.value + 1);  // I2
     auto notices =
         tree_.apply(update.transaction(), Sequence{update.sequence()}, Tree::Tell::without_new_values);
     worked_on(update.transaction());

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/assert.h"
 #include "base/mutant.h"
 #include "core/failover/placement/history.h"
 #include "core/failover/placement/placement_text.h"
@@ -129,6 +130,8 @@ void Director::remark(const GroupFacts& group, const std::string& reason) {
 
 // The one algorithm: whatever led to it, this is what makes a new owner.
 void Director::change_owner(const GroupFacts& group, NodeId to, const std::string& reason, Edit edit) {
+  HOLDFAST_ASSERT(host_.is_locker() && group.exists);
+  HOLDFAST_ASSERT(host_.members().contains(to));
   const Tree& tree = host_.database();
   const std::string path = group_path(group.name);
   planned_[group.name] = to;
@@ -161,6 +164,7 @@ void Director::change_owner(const GroupFacts& group, NodeId to, const std::strin
 
 // The owner is gone, or there never was one.
 void Director::take_over(const GroupFacts& group, NodeId to, const std::string& reason) {
+  HOLDFAST_ASSERT(!host_.members().contains(group.owner));  // R2
   const Tree& tree = host_.database();
   const std::string path = group_path(group.name);
   Edit edit;
@@ -173,6 +177,7 @@ void Director::take_over(const GroupFacts& group, NodeId to, const std::string& 
 
 // The owner has released it.
 void Director::finish_move(const GroupFacts& group, NodeId to, const std::string& reason) {
+  HOLDFAST_ASSERT(group.released() || mutant(Mutant::moves_unreleased));  // R2
   Edit edit;
   for (const auto name : Names{group::MoveTo, group::ReleasedGeneration})
     rely_on(edit, host_.database(), group_path(group.name), name);  // R2
@@ -182,6 +187,7 @@ void Director::finish_move(const GroupFacts& group, NodeId to, const std::string
 }
 
 void Director::start_move(const GroupFacts& group, NodeId to, const std::string& reason, Edit edit) {
+  HOLDFAST_ASSERT(host_.members().contains(to));
   const Tree& tree = host_.database();
   const std::string path = group_path(group.name);
   planned_[group.name] = to;

@@ -4,9 +4,7 @@
 // Invariants:
 //   R1  one proposal a group is under way; each carries what it relied on as preconditions, so that a new
 //       locker that repeats it changes nothing twice.
-//   R2  ownership changes only when the owner left the view (and has not come back: its `Joins` is the one
-//   that
-//       was seen), or has released the group.
+//   R2  the owner changes only after it has released the group, or has left the view and not joined again.
 #pragma once
 
 #include <algorithm>
