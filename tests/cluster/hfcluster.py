@@ -13,41 +13,16 @@ import secrets
 import shutil
 import signal
 import subprocess
+import sys
 import tempfile
 import threading
 import time
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1]))
+from support import PATIENCE, ROOT, Failure, run, wait_for  # noqa: E402, F401
+
 BUILD = pathlib.Path(os.environ.get("HOLDFAST_BUILD", ROOT / "build/release"))
 NETS = ("a", "b", "san")  # san carries only the quorum LUN
-PATIENCE = float(os.environ.get("HOLDFAST_PATIENCE", "1"))
-
-
-class Failure(AssertionError):
-    """A condition that did not come true in time, with what was seen last."""
-
-
-def run(*argv: str, check: bool = True, timeout: float = 60, **kw) -> subprocess.CompletedProcess:
-    done = subprocess.run(list(argv), capture_output=True, text=True, timeout=timeout, **kw)
-    if check and done.returncode != 0:
-        raise Failure(f"{' '.join(argv)}: exit {done.returncode}\n{done.stdout}{done.stderr}")
-    return done
-
-
-def wait_for(what: str, condition, timeout: float = 30, every: float = 0.02):
-    """Waits until condition() is true and returns it; an exception of it counts as not yet."""
-    limit = time.monotonic() + timeout * PATIENCE
-    seen = None
-    while True:
-        try:
-            seen = condition()
-            if seen:
-                return seen
-        except (Failure, subprocess.TimeoutExpired, OSError, KeyError, StopIteration, ValueError) as error:
-            seen = error
-        if time.monotonic() > limit:
-            raise Failure(f"not within {timeout} s: {what}; last seen: {seen}")
-        time.sleep(every)
 
 
 def ip_in(ns: str, *argv: str, check: bool = True) -> subprocess.CompletedProcess:

@@ -4,10 +4,14 @@ from __future__ import annotations
 
 import os
 import platform
-import time
+import sys
 from collections.abc import Callable
 from pathlib import Path
 from typing import TypeVar
+
+sys.path.append(str(Path(__file__).resolve().parents[2]))
+import support  # noqa: E402
+from support import PATIENCE, patient, tool  # noqa: E402, F401
 
 LAB_DIR = Path(__file__).resolve().parent.parent
 REPOSITORY = LAB_DIR.parent.parent
@@ -33,8 +37,6 @@ POSTGRESQL = RELEASES[SUITE][1]
 #: KASAN needs an eighth of the memory for its shadow, and keeps for a while what was freed.
 MEMORY_TIMES = 3 if KERNEL == "debug" else 1
 
-#: Multiplies every limit: emulation on a busy machine is slow, and a limit only has to catch what never ends.
-PATIENCE = float(os.environ.get("HOLDFAST_PATIENCE", "4" if KERNEL == "debug" else "1"))
 
 #: What the lab needs on a bare Debian (`lab.py deps`).
 DEBIAN_PACKAGES = (
@@ -64,24 +66,6 @@ DEBIAN_PACKAGES = (
 T = TypeVar("T")
 
 
-def patient(seconds: float) -> float:
-    """A limit in seconds, stretched by HOLDFAST_PATIENCE."""
-    return seconds * PATIENCE
-
-
 def wait_for(what: str, condition: Callable[[], T], timeout: float, interval: float = 0.1) -> T:
-    """Repeats `condition` until it is true; returns its value. Tests wait for facts, never for a time to pass."""
-    deadline = time.monotonic() + patient(timeout)
-    last: Exception | None = None
-    while True:
-        try:
-            value = condition()
-            if value:
-                return value
-            last = None
-        except Exception as error:  # the next try may succeed; the last error is shown when none did
-            last = error
-        if time.monotonic() >= deadline:
-            reason = f" ({last})" if last else ""
-            raise TimeoutError(f"{what}: not within {patient(timeout):.0f} s{reason}") from last
-        time.sleep(interval)
+    """A machine that boots or crashes can raise any error, so all errors are retried."""
+    return support.wait_for(what, condition, timeout, interval, (Exception,))

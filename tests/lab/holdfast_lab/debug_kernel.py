@@ -10,7 +10,6 @@ import hashlib
 import lzma
 import os
 import shutil
-import subprocess
 from pathlib import Path
 
 from . import config
@@ -44,15 +43,6 @@ TRANSPARENT_HUGEPAGE USB_SUPPORT WIRELESS X86_5LEVEL X86_CPU_RESCTRL X86_SGX XDP
 KEY = hashlib.sha256(repr((MODULES, WATCH, WITHOUT, RELEASE)).encode()).hexdigest()[:16]
 
 
-def _run(*argv: str | Path, cwd: Path, **options: object) -> None:
-    done = subprocess.run(
-        [str(a) for a in argv], cwd=cwd, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-        **{"stdin": subprocess.DEVNULL, **options},  # type: ignore[call-overload]
-    )  # fmt: skip
-    if done.returncode:
-        raise RuntimeError(f"{argv[0]} failed ({done.returncode}):\n{done.stdout[-4000:]}")
-
-
 def _configure(source: Path, base: bytes) -> None:
     """Debian's configuration of its cloud kernel, without the modules nobody loads, and with all that watches."""
     file = source / ".config"
@@ -60,11 +50,11 @@ def _configure(source: Path, base: bytes) -> None:
     loaded = source.parent / "lsmod"
     loaded.write_text("Module Size Used by\n" + "".join(f"{name} 1 0\n" for name in MODULES))
     # localmodconfig asks about what is new: an empty line takes the default.
-    _run("make", f"LSMOD={loaded}", "localmodconfig", cwd=source, stdin=None, input="\n" * 10_000)
+    config.tool("make", f"LSMOD={loaded}", "localmodconfig", cwd=source, stdin=None, input="\n" * 10_000)
     change = [word for name in WATCH for word in ("-e", name)] + [word for name in WITHOUT for word in ("-d", name)]
-    _run("scripts/config", *change, "-e", "DEBUG_INFO_NONE", "--set-str", "LOCALVERSION", RELEASE,
-         "--set-str", "SYSTEM_TRUSTED_KEYS", "", "--set-val", "FRAME_WARN", "0", "--set-val", "NR_CPUS", "8", cwd=source)  # fmt: skip
-    _run("make", "olddefconfig", cwd=source)
+    config.tool("scripts/config", *change, "-e", "DEBUG_INFO_NONE", "--set-str", "LOCALVERSION", RELEASE,
+                "--set-str", "SYSTEM_TRUSTED_KEYS", "", "--set-val", "FRAME_WARN", "0", "--set-val", "NR_CPUS", "8", cwd=source)  # fmt: skip
+    config.tool("make", "olddefconfig", cwd=source)
     text = file.read_text()
     refused = [name for name in WATCH if f"CONFIG_{name}=y\n" not in text]
     if refused:
@@ -73,11 +63,11 @@ def _configure(source: Path, base: bytes) -> None:
 
 def _prepare(work: Path, source: Path) -> None:
     """What it is built with, and Debian's source, configured."""
-    _run("apt-get", "install", "-y", "-qq", "--no-install-recommends", *PACKAGES, cwd=work)
-    _run("apt-get", "-o", "APT::Sandbox::User=root", "download", "linux-source-6.1", "linux-config-6.1", cwd=work)
+    config.tool("apt-get", "install", "-y", "-qq", "--no-install-recommends", *PACKAGES, cwd=work)
+    config.tool("apt-get", "-o", "APT::Sandbox::User=root", "download", "linux-source-6.1", "linux-config-6.1", cwd=work)
     for package in work.glob("*.deb"):
-        _run("dpkg", "-x", package, work / "packages", cwd=work)
-    _run("tar", "-xf", work / "packages/usr/src/linux-source-6.1.tar.xz", "-C", source, "--strip-components=1", cwd=work)
+        config.tool("dpkg", "-x", package, work / "packages", cwd=work)
+    config.tool("tar", "-xf", work / "packages/usr/src/linux-source-6.1.tar.xz", "-C", source, "--strip-components=1", cwd=work)
     with lzma.open(work / "packages/usr/src/linux-config-6.1/config.amd64_none_cloud-amd64.xz") as base:
         _configure(source, base.read())
 
@@ -100,8 +90,8 @@ def build() -> Path:
             _prepare(work, source)
             (work / "configured").touch()
         # One that was interrupted goes on here.
-        _run("make", f"-j{os.cpu_count()}", "bzImage", "modules", cwd=source)
-        _run("make", f"INSTALL_MOD_PATH={work / 'out'}", "modules_install", cwd=source)
+        config.tool("make", f"-j{os.cpu_count()}", "bzImage", "modules", cwd=source)
+        config.tool("make", f"INSTALL_MOD_PATH={work / 'out'}", "modules_install", cwd=source)
         version = next((work / "out/lib/modules").iterdir())
         for link in ("build", "source"):
             (version / link).unlink(missing_ok=True)
@@ -110,9 +100,9 @@ def build() -> Path:
         shutil.copy2(source / "arch/x86/boot/bzImage", boot / f"vmlinuz-{version.name}")
         shutil.copy2(source / ".config", boot / f"config-{version.name}")
         # Modules need the headers, the tools and Module.symvers, not what the kernel was linked from.
-        _run("find", ".", "(", "-path", "./tools", "-o", "-path", "./scripts", ")", "-prune", "-o",
-             "(", "-name", "*.o", "-o", "-name", "*.a", "-o", "-name", "*.ko", "-o", "-name", "vmlinux*", ")", "-type", "f",
-             "-exec", "rm", "{}", "+", cwd=source)  # fmt: skip
+        config.tool("find", ".", "(", "-path", "./tools", "-o", "-path", "./scripts", ")", "-prune", "-o",
+                    "(", "-name", "*.o", "-o", "-name", "*.a", "-o", "-name", "*.ko", "-o", "-name", "vmlinux*", ")", "-type", "f",
+                    "-exec", "rm", "{}", "+", cwd=source)  # fmt: skip
         (work / "out").rename(target)
         shutil.rmtree(work)
     return target

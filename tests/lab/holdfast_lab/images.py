@@ -15,7 +15,6 @@ import hashlib
 import json
 import os
 import shutil
-import subprocess
 import tempfile
 import time
 from collections.abc import Iterator
@@ -138,16 +137,6 @@ class Images:
     kernel_version: str
 
 
-def _command(argv: list[str | Path], **options: object) -> str:
-    done = subprocess.run(
-        [str(a) for a in argv], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-        text=True, **options,  # type: ignore[call-overload]
-    )  # fmt: skip
-    if done.returncode:
-        raise ImageError(f"{argv[0]} failed ({done.returncode}):\n{done.stdout[-4000:]}")
-    return done.stdout
-
-
 def _digest(*parts: str | bytes | Path) -> str:
     state = hashlib.sha256()
     for part in parts:
@@ -202,12 +191,12 @@ def build_system(refresh: bool = False) -> Path:
             ]
             if config.KERNEL == "backports":  # apt takes nothing else from there
                 sources.append(f"deb {config.MIRROR} trixie-backports main")
-            _command([
+            config.tool(
                 "mmdebstrap", "--variant=minbase", "--mode=root", f"--include={','.join(ROOT_PACKAGES)}",
                 *(f"--dpkgopt=path-exclude={path}" for path in LEFT_OUT), "--aptopt=Acquire::Retries \"5\"",
                 f"--customize-hook=sh {hook} \"$1\" {out}", config.SUITE, work / "root", *sources,
-            ])  # fmt: skip
-            _command(["mksquashfs", work / "root", out / "root.squashfs", *PACK])
+            )  # fmt: skip
+            config.tool("mksquashfs", work / "root", out / "root.squashfs", *PACK)
             shutil.rmtree(target, ignore_errors=True)
             _install(out, target)
         finally:
@@ -217,7 +206,7 @@ def build_system(refresh: bool = False) -> Path:
 
 def _modules_for_boot(root_image: Path, version: str, work: Path) -> list[Path]:
     """The modules of the initramfs with what they need, in the order in which they must be loaded."""
-    _command(["unsquashfs", "-no-progress", "-q", "-d", work / "modroot", root_image, f"usr/lib/modules/{version}"])
+    config.tool("unsquashfs", "-no-progress", "-q", "-d", work / "modroot", root_image, f"usr/lib/modules/{version}")
     top = work / "modroot" / "usr/lib/modules" / version
     needs: dict[str, tuple[str, list[str]]] = {}
     for line in (top / "modules.dep").read_text().splitlines():
@@ -251,14 +240,14 @@ def build_initramfs(system: Path) -> Path:
             for name in ("bin", "proc", "sys", "dev", "modules"):
                 (tree / name).mkdir(parents=True)
             shutil.copy2("/bin/busybox", tree / "bin" / "busybox")
-            for applet in _command(["/bin/busybox", "--list"]).split():
+            for applet in config.tool("/bin/busybox", "--list").split():
                 if applet != "busybox":
                     (tree / "bin" / applet).symlink_to("busybox")
             names = []
             for path in _modules_for_boot(system / "root.squashfs", version, work):
                 names.append(path.name.removesuffix(".xz"))
                 if path.suffix == ".xz":  # newer kernels; busybox loads plain ones only
-                    _command(["sh", "-c", f"xz -dc '{path}' >'{tree}/modules/{names[-1]}'"])
+                    config.tool("sh", "-c", f"xz -dc '{path}' >'{tree}/modules/{names[-1]}'")
                 else:
                     shutil.copy2(path, tree / "modules" / path.name)
             (tree / "modules" / "order").write_text("".join(f"{n}\n" for n in names))
@@ -268,9 +257,9 @@ def build_initramfs(system: Path) -> Path:
             shutil.copytree(guest / "root", overlay, symlinks=True)
             for program in [*(overlay / "usr/lib/holdfast-lab").iterdir(), overlay / "usr/sbin/lab-init"]:
                 os.chmod(program, 0o755)
-            _command([
+            config.tool(
                 "gcc", "-static", "-O2", "-Wall", "-s", "-o", overlay / "usr/sbin/holdfast-lab-agent", agent,
-            ])  # fmt: skip
+            )  # fmt: skip
             units = overlay / "etc/systemd/system"
             units.mkdir(parents=True, exist_ok=True)
             for unit in MASKED_UNITS:
@@ -284,10 +273,10 @@ def build_initramfs(system: Path) -> Path:
                 (units / f"{wanted_by}.wants" / unit).symlink_to(f"/lib/systemd/system/{unit}")
             out = work / "out"
             out.mkdir()
-            _command([
+            config.tool(
                 "sh", "-c",
                 f"cd '{tree}' && find . | cpio --quiet -o -H newc -R 0:0 >'{out}/initramfs'",
-            ])  # fmt: skip
+            )  # fmt: skip
             _install(out, target)
         finally:
             shutil.rmtree(work, ignore_errors=True)
@@ -329,7 +318,7 @@ def pack_product(tree: Path, image: Path) -> Path:
                 (stage / "usr").mkdir(exist_ok=True)
                 shutil.copytree(stage / top, stage / "usr" / top, symlinks=True, dirs_exist_ok=True)
                 shutil.rmtree(stage / top)
-        _command(["mksquashfs", stage, image, "-all-root", *PACK])
+        config.tool("mksquashfs", stage, image, "-all-root", *PACK)
     return image
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 import shutil
-import subprocess
 import tempfile
 import time
 from pathlib import Path
@@ -22,20 +21,11 @@ SUITES = ("bookworm", "trixie", "trixie-backports")
 SUITE_DAYS = 14
 
 
-def _output(*argv: str | Path, cwd: Path | None = None) -> str:
-    done = subprocess.run(
-        [str(a) for a in argv], cwd=cwd, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
-    )
-    if done.returncode:
-        raise RuntimeError(f"{argv[0]} failed ({done.returncode}):\n{done.stdout[-4000:]}")
-    return done.stdout
-
-
 def newest(pattern: str) -> str:
     """Version of the newest kernel whose headers are in the archive under such a name."""
-    found = _output("apt-cache", "search", "--names-only", pattern).split()
+    found = config.tool("apt-cache", "search", "--names-only", pattern).split()
     names = [name for name in found if re.match(pattern, name)]
-    newest = _output("sh", "-c", f"printf '%s\\n' {' '.join(names)} | sort -V | tail -1").strip()
+    newest = config.tool("sh", "-c", f"printf '%s\\n' {' '.join(names)} | sort -V | tail -1").strip()
     return newest.removeprefix("linux-headers-")
 
 
@@ -53,9 +43,9 @@ def headers(version: str) -> Path:
               needs=$(apt-cache depends {name} | sed -nE 's/.* Depends: (linux-(headers|kbuild|compiler).*)/\\1/p')
               apt-get -o APT::Sandbox::User=root download {name} $needs"""
             # Package lists may be older than what is in the archive now.
-            _output("sh", "-c", f"set -e; ({fetch}) || (apt-get update -qq; {fetch})", cwd=work)
+            config.tool("sh", "-c", f"set -e; ({fetch}) || (apt-get update -qq; {fetch})", cwd=work)
             for package in work.glob("*.deb"):
-                _output("dpkg", "-x", package, work / "root")
+                config.tool("dpkg", "-x", package, work / "root")
             makefile = work / "root/usr/src" / name / "Makefile"
             makefile.write_text(makefile.read_text().replace("/usr/src/", f"{target}/usr/src/"))
             (work / "root").rename(target)
@@ -74,7 +64,7 @@ def _make(kernel: Path, root: Path = Path("/"), sources: Path = config.REPOSITOR
         source = Path(work) / "kmod"
         shutil.copytree(sources, source)
         there = Path("/") / source.relative_to(root)
-        said = _output(*_IN_ROOT, root, "make", "-C", there, f"KERNEL={kernel}", "W=1", "C=1", "modules")
+        said = config.tool(*_IN_ROOT, root, "make", "-C", there, f"KERNEL={kernel}", "W=1", "C=1", "modules")
         complaints = [line for line in said.splitlines() if re.search("warning:|error:", line) and "compiler differs" not in line]
         if complaints:
             raise RuntimeError("\n".join(complaints))
@@ -89,8 +79,8 @@ def build(version: str) -> bytes:
 def build_released(version: str, commit: str) -> bytes:
     """Builds the module of an earlier commit for this kernel."""
     with tempfile.TemporaryDirectory() as work:
-        _output("git", "archive", "-o", f"{work}/kmod.tar", commit, "kmod", cwd=config.REPOSITORY)
-        _output("tar", "-xf", "kmod.tar", cwd=Path(work))
+        config.tool("git", "archive", "-o", f"{work}/kmod.tar", commit, "kmod", cwd=config.REPOSITORY)
+        config.tool("tar", "-xf", "kmod.tar", cwd=Path(work))
         return _make(headers(version), sources=Path(work) / "kmod")
 
 
@@ -109,7 +99,7 @@ def _suite_root(suite: str) -> Path:
             headers_package += f"/{suite}"
         packages = f"{headers_package},gcc,make,sparse"
         how = ("--variant=essential", "--mode=root", "--dpkgopt=force-unsafe-io", f"--include={packages}")
-        _output("mmdebstrap", *how, release, work / "root", *sources)
+        config.tool("mmdebstrap", *how, release, work / "root", *sources)
         shutil.rmtree(target, ignore_errors=True)
         (work / "root").rename(target)
     finally:
