@@ -134,11 +134,11 @@ constexpr FixedTime fixed[] = {
   {"ending_orderly.end", ending_orderly.end, "... and the monitor exits", "daemon/monitor/runtime/monitor.cc"},
   {"sweep_wait_max", sweep_wait_max, "the next life waits for a monitor that is still ending", "daemon/monitor/sweep_folders.cc"},
   {"hold_each", hold_each, "I3: added to takeover_wait for each resource of the removed node, which holds one after the other", "daemon/core/failover/executor/executor_guard.cc"},
-  {"address_lifetime_default", address_lifetime_default, "the kernel removes an address when service and monitor both hang (property ValidLifetime, whole seconds)", "daemon/model/properties/rows.inc daemon/resources/ip-address/settings.cc"},
+  {"address_lifetime_default", address_lifetime_default, "the kernel removes an address when service and monitor both hang (property ValidLifetime, whole seconds)", "daemon/resources/ip-address/type.inc daemon/resources/ip-address/settings.cc"},
   {"address_lifetime_slack", address_lifetime_slack, "how late the kernel does so: it looks once a second", ""},
   {"address_refresh_max", address_refresh_max, "time between two refreshes, a quarter of a shorter lifetime (RefreshInterval)", ""},
   {"address_probe_time", address_probe_time, "duplicate detection (ProbeCount × ProbeInterval)", "docs/resource-types.md"},
-  {"address_conflict_wait", address_conflict_wait, "an address that is still answered for is awaited, then taken (AwaitConflict)", "daemon/model/properties/rows.inc daemon/resources/ip-address/settings.cc"},
+  {"address_conflict_wait", address_conflict_wait, "an address that is still answered for is awaited, then taken (AwaitConflict)", "daemon/resources/ip-address/type.inc daemon/resources/ip-address/settings.cc"},
 };
 
 // In the order of a failure: detection, lease, regroup, quorum, forming, monitor, takeover.
