@@ -53,7 +53,8 @@ Status tell_server(const std::string& script, const std::string& key_file, Durat
   auto outcome = written ? run_program(argv, limit, go_on)
                          : Result<ProgramOutcome>(fail(ErrorCode::io, "cannot write to /tmp"));
   unlink(path);
-  if (!outcome && outcome.error().code == ErrorCode::not_found)
+  constexpr int command_not_found = 127;  // exit status of env(1)
+  if (outcome && outcome->exit_code == command_not_found)
     return fail(ErrorCode::not_found, "nsupdate is not installed on this node", 0,
                 "apt install bind9-dnsutils");
   if (!outcome) return fail(outcome.error());
