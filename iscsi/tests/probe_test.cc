@@ -60,24 +60,25 @@ TEST_F(ProbeTest, FindsXfs) {
 TEST_F(ProbeTest, FindsPartitionTables) {
   put(510, "\x55\xaa");
   EXPECT_EQ(found(), "MBR partition table at byte 510");
-  put(512, "EFI PART");
+  run("echo , | sfdisk -X gpt");
   EXPECT_EQ(found(), "GPT partition table at byte 512");
 }
 
 TEST_F(ProbeTest, FindsABackupGptAtTheEnd) {
-  put((64 << 20) - 512, "EFI PART");
+  run("echo , | sfdisk -X gpt");
+  put(0, std::string(64 << 10, '\0'));
   EXPECT_TRUE(found().starts_with("GPT partition table (backup)")) << found();
 }
 
-TEST_F(ProbeTest, FindsLvmLuksAndMd) {
+TEST_F(ProbeTest, FindsDamagedSignatures) {
   put(512, "LABELONE");
-  EXPECT_TRUE(found().starts_with("LVM2")) << found();
+  EXPECT_EQ(found(), "unrecognised data at byte 512");
   put(512, std::string(8, '\0'));
   put(0, "LUKS\xba\xbe");
   EXPECT_TRUE(found().starts_with("LUKS")) << found();
   put(0, std::string(6, '\0'));
   put((64 << 20) - 8192, "\xfc\x4e\x2b\xa9");
-  EXPECT_TRUE(found().starts_with("md RAID")) << found();
+  EXPECT_EQ(found(), "unrecognised data at byte 67100672");
 }
 
 TEST_F(ProbeTest, FindsBytesThatItDoesNotKnow) {

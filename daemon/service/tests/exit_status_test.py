@@ -41,7 +41,7 @@ class ExitStatus(unittest.TestCase):
         self.ends(0, "holdfastd ", "--version")
 
     def test_wrong_command_line(self) -> None:
-        self.ends(USAGE, "usage:", "--unknown")
+        self.ends(USAGE, "--help", "--unknown")
         self.ends(USAGE, "usage:", "--config")
 
     def test_wrong_configuration(self) -> None:
