@@ -2,6 +2,7 @@
 
 #include <time.h>
 
+#include <sys/timex.h>
 #include <atomic>
 #include <cerrno>
 
@@ -62,6 +63,11 @@ Duration read_clock(clockid_t clock) {
   timespec time{};
   clock_gettime(clock, &time);
   return Duration::seconds(time.tv_sec) + Duration{time.tv_nsec};
+}
+
+bool wall_clock_is_synchronized() {
+  timex clock{};
+  return adjtimex(&clock) != TIME_ERROR && (clock.status & STA_UNSYNC) == 0;
 }
 
 }  // namespace holdfast

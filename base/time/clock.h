@@ -40,4 +40,7 @@ inline uint64_t wall_clock_ms() {
   return static_cast<uint64_t>(read_clock(CLOCK_REALTIME).ms());
 }
 
+// True if a time service such as chrony keeps the wall clock correct.
+bool wall_clock_is_synchronized();
+
 }  // namespace holdfast

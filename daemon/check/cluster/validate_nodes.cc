@@ -56,8 +56,7 @@ void judge_quorum(const CheckedNode& node, CheckReport* report) {
 }
 
 void judge_protection(const CheckedNode& node, const Others& others, CheckReport* report) {
-  if (others.gate && !has_gate(node))
-    report->add(node.name, "protection", "it has no kernel module, others have", mend_module);
+  validate_module(node.name, has_gate(node), others.gate, report);
   if (protection_of(node).contains(core::protection::module_outdated))
     report->add(node.name, "protection",
                 "The loaded kernel module is older than 0.3.0 and lacks safety fixes",
@@ -67,6 +66,9 @@ void judge_protection(const CheckedNode& node, const Others& others, CheckReport
     report->add(node.name, "protection", "there is no such watchdog as its configuration names",
                 "load its driver, such as: modprobe ipmi_watchdog; or correct [watchdog] in "
                 "/etc/holdfast/holdfast.toml");
+  else if (!protection_of(node).contains(core::protection::watchdog))
+    report->warn(node.name, "protection",
+                 "No watchdog resets the node if it hangs. Set [watchdog] in /etc/holdfast/holdfast.toml");
 }
 
 void judge_obstacle(const CheckedNode& node, api::Obstacle obstacle, CheckReport* report) {
@@ -84,10 +86,8 @@ void judge_one(const CheckedNode& node, const Others& others, CheckReport* repor
     report->add(node.name, "release",
                 fmt::format("it runs {}, most nodes {}", node.status.software(), others.software),
                 std::string(mend_release) + "; see " HOLDFAST_DOC_DIR "/runbooks/upgrade.md");
-  const int64_t apart = node.clock_ahead_ms - others.clock_ahead_ms;
-  if (std::abs(apart) > clocks_apart_ms)
-    report->add(node.name, "clock", fmt::format("its clock is {} s from that of the others", apart / 1000),
-                mend_clock);
+  validate_clock(node.name, node.clock_ahead_ms - others.clock_ahead_ms,
+                 !node.foresight.clock_unsynchronized(), report);
   judge_quorum(node, report);
   judge_protection(node, others, report);
   for (const auto& obstacle : node.foresight.obstacles()) judge_obstacle(node, obstacle, report);

@@ -1,8 +1,8 @@
 #include <sys/statvfs.h>
-#include <sys/timex.h>
 #include <sys/utsname.h>
 
 #include "base/io/read_file.h"
+#include "base/time/clock.h"
 #include "base/version.h"
 #include "check/host/host_facts.h"
 #include "config/node_config.h"
@@ -92,8 +92,7 @@ HostFacts look_at_host(const Context& context) {
   out.release = version_text();
   if (const auto config = load_node_config(context.config_path)) out.cluster = config->cluster_name;
   out.initiator = initiator_name();
-  timex clock{};
-  out.clock_synchronized = adjtimex(&clock) != TIME_ERROR && (clock.status & STA_UNSYNC) == 0;
+  out.clock_synchronized = wall_clock_is_synchronized();
   out.module = exists("/dev/holdfast");
   out.free_bytes = free_bytes();
   out.networks = networks();

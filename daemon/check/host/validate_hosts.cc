@@ -31,15 +31,6 @@ OtherHosts look_at_all(const std::vector<CheckedHost>& hosts) {
   return out;
 }
 
-void judge_clock(const CheckedHost& host, const OtherHosts& others, CheckReport* report) {
-  const int64_t apart = host.clock_ahead_ms - others.clock_ahead_ms;
-  if (std::abs(apart) > clocks_apart_ms)
-    report->add(host.name, "clock", fmt::format("its clock is {} s from that of the others", apart / 1000),
-                mend_clock);
-  else if (!host.facts.clock_synchronized)
-    report->add(host.name, "clock", "nothing keeps its clock right", mend_clock);
-}
-
 void judge_one(const CheckedHost& host, const OtherHosts& others, CheckReport* report) {
   const HostFacts& facts = host.facts;
   for (const char* item : {"service", "release", "clock", "space", "protection"})
@@ -53,12 +44,11 @@ void judge_one(const CheckedHost& host, const OtherHosts& others, CheckReport* r
   if (facts.release != others.release)
     report->add(host.name, "release", fmt::format("it has {}, most have {}", facts.release, others.release),
                 mend_release);
-  judge_clock(host, others, report);
+  validate_clock(host.name, host.clock_ahead_ms - others.clock_ahead_ms, facts.clock_synchronized, report);
   if (facts.free_bytes < free_bytes_min)
     report->add(host.name, "space", fmt::format("{} MiB are free below /var/lib", facts.free_bytes >> 20),
                 "make room there: df -h");
-  if (others.module && !facts.module)
-    report->add(host.name, "protection", "it has no kernel module, others have", mend_module);
+  validate_module(host.name, facts.module, others.module, report);
   const auto& same = others.initiators.at(facts.initiator);
   if (!facts.initiator.empty() && same != host.name)
     report->add(

@@ -87,6 +87,7 @@ void Foresight::look(std::shared_ptr<const core::Tree> tree, const api::Foresigh
     for (const auto& [topic, why] : noticed_) found->push_back({"", why});
     seen->set_node(config_.node_name);
     seen->set_wall_time_ms(wall_clock_ms());
+    seen->set_clock_unsynchronized(!wall_clock_is_synchronized());
     for (const auto& [resource, why] : *found) {
       auto* obstacle = seen->add_obstacles();
       obstacle->set_resource(resource);

@@ -36,7 +36,30 @@ std::string CheckReport::verdict(const std::string& node, const std::string& ite
   const bool bad = std::any_of(findings.begin(), findings.end(),
                                [&](const Finding& f) { return f.node == node && f.item == item; });
   if (bad) return "FAILED";
+  if (warned_.contains({node, item})) return "warning";
   return looked_.contains({node, item}) ? "ok" : "";
+}
+
+void CheckReport::warn(const std::string& node, const std::string& item, const std::string& text) {
+  warned_.emplace(node, item);
+  remarks.push_back(fmt::format("{} {}: {}", node, item, text));
+}
+
+void validate_clock(const std::string& node, int64_t offset_ms, bool synchronized, CheckReport* report) {
+  if (std::abs(offset_ms) > clocks_apart_ms)
+    report->add(node, "clock", fmt::format("its clock is {} s from that of the others", offset_ms / 1000),
+                mend_clock);
+  else if (!synchronized)
+    report->warn(node, "clock", fmt::format("The clock is not synchronized. Run {}", mend_clock));
+}
+
+void validate_module(const std::string& node, bool present, bool on_other_nodes, CheckReport* report) {
+  if (present) return;
+  if (on_other_nodes)
+    return report->add(node, "protection", "it has no kernel module, others have", mend_module);
+  report->warn(
+      node, "protection",
+      fmt::format("The kernel module is missing, so only reservations stop writes. Run {}", mend_module));
 }
 
 void CheckReport::sort() {

@@ -38,14 +38,20 @@ struct CheckReport {
   void add(const std::string& node, const std::string& item, std::string text, std::string remedy) {
     findings.push_back({node, item, std::move(text), std::move(remedy)});
   }
+  // For a weakness that the cluster can run with. It does not change the exit status.
+  void warn(const std::string& node, const std::string& item, const std::string& text);
   void looked(const std::string& node, const std::string& item) { looked_.emplace(node, item); }
   void sort();  // the findings, as the rows are
-  // "ok", "FAILED"; empty: it was not looked at, as when the machine says nothing.
+  // "ok", "warning", "FAILED"; empty: it was not looked at, as when the machine says nothing.
   std::string verdict(const std::string& node, const std::string& item) const;
 
  private:
-  std::set<std::pair<std::string, std::string>> looked_;
+  std::set<std::pair<std::string, std::string>> looked_, warned_;
 };
+
+// Rules that `host check` and `cluster check` share. `offset_ms` is the distance from the median clock.
+void validate_clock(const std::string& node, int64_t offset_ms, bool synchronized, CheckReport* report);
+void validate_module(const std::string& node, bool present, bool on_other_nodes, CheckReport* report);
 
 void print(std::ostream& out, const CheckReport& report);
 Json to_json(const CheckReport& report);
