@@ -1,6 +1,7 @@
 #include "preflight.h"
 
 #include "base/text/shell_word.h"
+#include "resources/common/process/command_line.h"
 #include "resources/common/systemd/boot.h"
 #include "resources/common/systemd/needs.h"
 #include "resources/common/systemd/words.h"
@@ -26,7 +27,40 @@ Status has_its_needs(const sdk::Context& context, const std::string& name) {
   return {};
 }
 
+std::string config_difference(const sdk::Context& context) {
+  const auto here = units::fingerprint_of_files(context.list("ConfigFiles"));
+  if (!here) return here.error().text();
+  const std::string owners = context.of_owner(config_files);
+  return owners.empty() ? "" : units::difference(owners, *here);
+}
+
+Result<std::string> last_line_of(const std::vector<std::string>& command, const GoOn& go_on) {
+  HOLDFAST_TRY(const auto outcome, run_program(command, Duration::seconds(30), go_on));
+  const std::string output = trim(outcome.output), line = output.substr(output.rfind('\n') + 1);
+  if (outcome.exit_code == 0 && line.starts_with('/')) return line;
+  return fail(ErrorCode::io,
+              fmt::format("Cannot find the data directory: {} printed '{}' and exited with status {}",
+                          command.front(), line.substr(0, 200), outcome.exit_code),
+              0, "Check DataDirectoryCommand");
+}
+
 }  // namespace
+
+Status check_data_directory(const sdk::Context& context, const GoOn& go_on) {
+  const std::string line = context.text("DataDirectoryCommand");
+  if (line.empty()) return {};
+  HOLDFAST_TRY(const auto command, program::split_command_line(line));
+  HOLDFAST_TRY(const auto configured, last_line_of(command, go_on));
+  // On a standby, a symbolic link into the shared file system has no target.
+  HOLDFAST_TRY(const auto directory, last_line_of({"realpath", "-m", configured}, go_on));
+  const auto mount_points = context.all_provided("MountPoint", nullptr);
+  for (const auto& point : mount_points)
+    if ((directory + "/").starts_with(point + "/")) return {};
+  return fail(ErrorCode::foreign,
+              fmt::format("The data directory {} is outside the file systems of the group", directory), 0,
+              mount_points.empty() ? "Add the file system to Dependencies"
+                                   : "Configure a directory below " + mount_points.front());
+}
 
 Result<std::string> unit_preflight(const sdk::Context& context) {
   HOLDFAST_TRY(const std::string text, context.required("Unit"));
@@ -40,6 +74,12 @@ Result<std::string> unit_preflight(const sdk::Context& context) {
                 "systemctl stop " + shell_word(name));
   // Only doubts from here on: what is missing may be made on the way, by a checkpoint or another unit.
   if (const Status has = has_its_needs(context, unit.name); !has) return has.error().text();
+  std::string doubts = config_difference(context);
+  // The mount points are unknown while the group is offline.
+  if (const Status placed = context.provided("MountPoint") ? check_data_directory(context, {}) : Status();
+      !placed)
+    append_item(doubts, ". ", placed.error().text());
+  if (!doubts.empty()) return doubts;
   HOLDFAST_TRY(const bool compares, context.boolean("CompareFiles", true));
   const std::string owners = context.of_owner(unit_files);
   if (!compares || owners.empty()) return "";

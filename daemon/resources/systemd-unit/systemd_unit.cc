@@ -48,6 +48,7 @@ class SystemdUnit : public sdk::Instance {
     name_ = unit.name;  // systemd tells of its end by this one, not by an alias
     HOLDFAST_TRY(auto boot, units::started_at_boot(unit, order_patience));
     HOLDFAST_CHECK(units::not_at_boot(unit, boot));
+    HOLDFAST_CHECK(check_data_directory(context, host_.pending("Checking the data directory.")));
     HOLDFAST_CHECK(take(unit));
     HOLDFAST_CHECK(units::set_latch(name_, order_patience));
     // Started before its group was complete, it may use what lies below a mount point instead of what is
@@ -218,6 +219,7 @@ class SystemdUnit : public sdk::Instance {
   Status configure(const sdk::Context& context) {
     HOLDFAST_TRY(std::string text, context.required("Unit"));
     HOLDFAST_TRY(name_, units::service_name(text));
+    config_files_ = context.list("ConfigFiles");
     HOLDFAST_TRY(start_timeout_, context.milliseconds("StartTimeout", 0, 0, 86'400'000));
     HOLDFAST_TRY(stop_timeout_, context.milliseconds("StopTimeout", 0, 0, 86'400'000));
     return {};
@@ -228,6 +230,9 @@ class SystemdUnit : public sdk::Instance {
     const auto files = units::fingerprint(name_, check_patience);
     files_due_ = boottime_now() + (files ? files_every : Duration{});
     if (files && !files->empty()) host_.publish(unit_files, *files);
+    // The preflight reports invalid ConfigFiles.
+    if (const auto sums = units::fingerprint_of_files(config_files_); sums && !sums->empty())
+      host_.publish(config_files, *sums);
   }
 
   // Notes it for the sweep; from here on terminate ends it.
@@ -334,6 +339,7 @@ class SystemdUnit : public sdk::Instance {
 
   sdk::Host host_;
   Instant files_due_;
+  std::vector<std::string> config_files_;
   std::string name_;
   Duration start_timeout_, stop_timeout_;
   std::atomic<bool> silent_ = false;  // systemd did not answer the last check

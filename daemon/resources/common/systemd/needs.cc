@@ -6,11 +6,14 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <map>
+#include <set>
 #include <sstream>
 
 #include "base/crc32c.h"
+#include "base/io/read_file.h"
 #include "resources/common/systemd/bus.h"
 
 namespace holdfast::units {
@@ -18,6 +21,9 @@ namespace {
 
 constexpr size_t file_bytes_max = 64 << 10, fingerprint_bytes_max = 3000;
 constexpr const char* elsewhere = "mounted";
+constexpr size_t config_files_max = 200;
+// Every user can read a fingerprint. Twelve bits show a difference, but cannot confirm a guessed password.
+constexpr uint32_t private_checksums = 4096;
 
 // systemd needs no entry for a user or group that is given as one.
 std::string unless_number(const std::string& text) {
@@ -37,7 +43,7 @@ bool all_may_reach(int file) {
 
 // Empty: it is not there, or not of the installed system. No mount is entered: it may be the group's, and
 // hang.
-std::string checksum_of(const std::string& path) {
+std::string checksum_of(const std::string& path, bool include_private = false) {
   const std::string top = path.substr(0, 5);
   if (top != "/etc/" && top != "/usr/") return {};
   const int folder = open(top.c_str(), O_PATH | O_CLOEXEC);
@@ -50,9 +56,11 @@ std::string checksum_of(const std::string& path) {
   struct stat about {};
   std::string text(file_bytes_max, 0);
   const bool open_to_all = fstat(file, &about) == 0 && (about.st_mode & S_IROTH) != 0 && all_may_reach(file);
-  const ssize_t size = open_to_all ? read(file, text.data(), text.size()) : -1;
+  const ssize_t size = open_to_all || include_private ? read(file, text.data(), text.size()) : -1;
   close(file);
-  return size < 0 ? "private" : std::to_string(crc32c(text.data(), static_cast<size_t>(size)));
+  if (size < 0) return "private";
+  const uint32_t checksum = crc32c(text.data(), static_cast<size_t>(size));
+  return std::to_string(open_to_all ? checksum : checksum % private_checksums);
 }
 
 std::map<std::string, std::string> checksums_in(const std::string& fingerprint) {
@@ -104,6 +112,29 @@ Result<std::string> fingerprint(const std::string& name, Duration limit) {
       out.append(out.empty() ? "" : " ").append(checksum).append(":").append(path);
   }
   return out;
+}
+
+Result<std::string> fingerprint_of_files(std::vector<std::string> paths) {
+  std::string out, rest;
+  for (size_t i = 0; i < paths.size(); ++i) {
+    std::string path = paths[i];
+    if (!path.starts_with("/etc/") && !path.starts_with("/usr/"))
+      return fail(ErrorCode::invalid_argument,
+                  "Cannot compare " + path + ": ConfigFiles must be below /etc or /usr");
+    if (i >= config_files_max)
+      return fail(ErrorCode::invalid_argument,
+                  fmt::format("Cannot compare more than {} ConfigFiles", config_files_max));
+    const std::string checksum = checksum_of(path, true);
+    if (checksum.empty()) continue;
+    if (checksum != elsewhere) {
+      const auto entries = entries_of(path);
+      for (const auto& entry : std::set<std::string>(entries.begin(), entries.end())) paths.push_back(entry);
+    }
+    std::ranges::replace_if(
+        path, [](unsigned char c) { return c <= ' '; }, '?');
+    append_item(out.size() < fingerprint_bytes_max ? out : rest, " ", checksum + ":" + path);
+  }
+  return rest.empty() ? out : fmt::format("{} {}:ConfigFiles", out, crc32c(rest.data(), rest.size()));
 }
 
 std::string difference(const std::string& owners, const std::string& here) {
