@@ -5,6 +5,8 @@
 #include "base/text/utf8.h"
 #include "model/properties/fields.h"
 #include "model/properties/secrets.h"
+#include "model/state/group_state.h"
+#include "model/state/nodes.h"
 
 namespace holdfast::core {
 namespace {
@@ -72,16 +74,20 @@ void ReadModel::replace(Tree tree) {
 
 std::vector<ChangeNotice> ReadModel::apply(const Output::ReplicaWrite& write) {
   auto notices = unshared(tree_).apply(write.update->transaction(), Sequence{write.update->sequence()});
-  if (write.news) tell_changes(notices, write);
+  if (write.news) {
+    tell_changes(notices, write);
+    publish_remote_states(notices, write);
+  }
   return notices;
 }
 
 void ReadModel::publish(api::Event event) {
   event.set_number(next_++);
-  event.set_node(node_);
+  if (event.node().empty()) event.set_node(node_);
   event.set_old_value(shortened(std::move(*event.mutable_old_value())));
   event.set_new_value(shortened(std::move(*event.mutable_new_value())));
-  ports_.record(event);
+  if (event.node() == node_) ports_.record(event);  // each node writes its own journal
+
   api::Response response;
   for (const auto& [client, subscription] : subscriptions_) {
     if (!wants(subscription.wanted, event)) continue;
@@ -146,6 +152,38 @@ void ReadModel::tell_changes(const std::vector<ChangeNotice>& notices, const Out
         *response.mutable_event() = event;
       }
       ports_.tell(client, response);
+    }
+  }
+}
+
+// The executor reports the resources of this node. Those of other nodes are known from the database.
+void ReadModel::publish_remote_states(const std::vector<ChangeNotice>& notices,
+                                      const Output::ReplicaWrite& write) {
+  std::map<std::string, bool> changed;  // true after a failure
+  for (const auto& n : notices) {
+    if (n.kind != ChangeNotice::Kind::value_set || parent_path(n.key) != "resources" ||
+        same_value(n.old_value, n.new_value))
+      continue;
+    const bool failed = n.name == resource::Restarts && n.new_value.number() > n.old_value.number();
+    if (failed || n.name == resource::State || n.name == resource::StateGeneration) changed[n.key] |= failed;
+  }
+  for (const auto& [path, failed] : changed) {
+    const Tree::Key& key = tree_->key(path);
+    const std::string owner =
+        node_name(*tree_, NodeId{tree_->get(group_path(key.get(resource::Group)), group::Owner)});
+    if (owner == node_ || !may_read(*tree_, path, {})) continue;
+    api::Event event;
+    event.set_kind("RESOURCE_STATE");
+    event.set_node(owner);
+    event.set_object(path.substr(path.find('/') + 1));
+    event.set_wall_time_ms(write.wall_ms);
+    event.set_boottime_ns(static_cast<uint64_t>(write.at.ns));
+    event.set_cause(key.get(resource::Message));
+    for (const auto state : {ResourceState::failed, ResourceState::offline, ResourceState::online}) {
+      event.set_new_value(std::string(to_string(state)));
+      if (key.get(resource::State) == static_cast<uint64_t>(state) ||
+          (failed && state == ResourceState::failed))
+        publish(event);
     }
   }
 }

@@ -42,6 +42,7 @@ class ReadModel {
 
  private:
   void tell_changes(const std::vector<ChangeNotice>& notices, const Output::ReplicaWrite& write);
+  void publish_remote_states(const std::vector<ChangeNotice>& notices, const Output::ReplicaWrite& write);
 
   std::string node_;
   Ports ports_;
