@@ -101,3 +101,9 @@ HOLDFAST_MUTANT(cold_start_keeps_resources, "ColdStartSetting ignores resources 
 HOLDFAST_MUTANT(failback_forgotten_at_limit, "a return is forgotten while the failback limit is reached")
 HOLDFAST_MUTANT(unfit_return_forgotten, "a return is forgotten while the node is paused or drained")
 HOLDFAST_MUTANT(leaves_before_notice, "a node leaves before the others know that it stops")
+// Caught with --daily.
+HOLDFAST_MUTANT(new_resource_fails_group, "a resource that was just added fails its running group")
+HOLDFAST_MUTANT(failed_move_stays, "a group that cannot start after a planned move follows the ordinary failure policy")
+HOLDFAST_MUTANT(drain_repeats_failed_move, "a drain moves a group to the same broken node again and again")
+HOLDFAST_MUTANT(drain_does_not_wait, "a drain succeeds before its groups run elsewhere")
+HOLDFAST_MUTANT(repair_is_interrupted, "RetryPeriodOnFailure restarts a group that is under repair")

@@ -139,6 +139,7 @@ Json to_json(const api::ResourceStatus& r) {
           {"properties", to_json(r.properties())},
           {"published", list(r.published())},
           {"restarts", r.restarts()},
+          {"pending_changes", list(r.pending_changes())},
           {"held", r.held()},
           {"unsaved_files", r.unsaved_files()},
           {"maintenance", r.maintenance()}};
@@ -155,6 +156,7 @@ Json to_json(const api::GroupStatus& g) {
           {"properties", to_json(g.properties())},
           {"resources", list(g.resources())},
           {"reason", g.reason()},
+          {"reason_time_ms", g.reason_time_ms()},
           {"owner_cause", core::owner_cause_of(g)},
           {"maintenance", g.maintenance()},
           {"failover_ms", g.failover_ms()}};

@@ -2,6 +2,8 @@
 
 #include <stdlib.h>
 
+#include <fcntl.h>
+#include <unistd.h>
 #include <filesystem>
 #include <optional>
 #include <sstream>
@@ -184,6 +186,27 @@ std::string describe_content(const std::string& device, Duration limit) {
     if (line.starts_with("PTTYPE=")) out = "a partition table (" + line.substr(7) + ")";
   }
   return out;
+}
+
+bool is_blank(const std::string& node, Duration limit) {
+  constexpr int blank = 0, used = 1;
+  const auto found = run_in_helper(
+      [&] {
+        constexpr off_t examined = 1 << 20, piece = 4096;
+        const int device = open(node.c_str(), O_RDONLY | O_CLOEXEC);
+        const off_t size = lseek(device, 0, SEEK_END);
+        for (const off_t start : {off_t{0}, std::max<off_t>(0, size - examined)})
+          for (off_t at = start; at < std::min(size, start + examined); at += piece) {
+            char bytes[piece];
+            const ssize_t got = pread(device, bytes, sizeof bytes, at);
+            if (got <= 0) return used;
+            for (ssize_t i = 0; i < got; ++i)
+              if (bytes[i] != 0) return used;
+          }
+        return size > 0 ? blank : used;
+      },
+      limit, "reading " + node);
+  return found && *found == blank;
 }
 
 }  // namespace holdfast::disk

@@ -45,4 +45,7 @@ int partition_meant(const std::string& text, const std::string& identity, const 
 // What is on a device that has no file system, in words: "a partition table (gpt)"; empty: nothing known.
 std::string describe_content(const std::string& device, Duration limit);
 
+// True if the first and the last MiB of the device can be read, and contain only zeros.
+bool is_blank(const std::string& node, Duration limit);
+
 }  // namespace holdfast::disk

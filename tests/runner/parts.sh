@@ -74,6 +74,7 @@ part_simulation() {
   build/release/bin/holdfast-sim --seed 1000 --count 500
   build/release/bin/holdfast-sim --seed 2000 --count 200 --administrator
   build/release/bin/holdfast-sim --seed 3000 --count 200 --policy
+  build/release/bin/holdfast-sim --seed 4000 --count 200 --daily
 }
 
 # Tests marked "serial" load every core or compare times, so they run after the other tests.

@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "base/tests/random.h"
@@ -45,6 +46,8 @@ class Machine {
   uint64_t wall_ms() const { return static_cast<uint64_t>(clock().ns / 1'000'000) + wall_offset_ms; }
   void set_drift(int64_t parts_per_million);
   uint64_t wall_offset_ms = 1'700'000'000'000ULL;
+  std::set<std::string> cannot_start;  // resources that lack something on this machine
+  std::map<std::string, int> starts;   // by resource
 
   bool powered() const { return powered_; }
   uint64_t boots() const { return power_cycles_; }

@@ -11,6 +11,7 @@
 
 #include "base/mutant.h"
 #include "simulation/administrator.h"
+#include "simulation/daily_history.h"
 #include "simulation/diagram.h"
 #include "simulation/history.h"
 #include "simulation/policy_history.h"
@@ -162,7 +163,8 @@ int main(int argc, char** argv) {
   int nodes = 0;
   double budget_s = 0;
   bool verbose = false, live = false, twice = false, no_shrink = false, first = false, list = false;
-  bool update = false, conforms = false, conforming = false, administrator = false, policy = false;
+  bool update = false, conforms = false, conforming = false, administrator = false, policy = false,
+       daily = false;
   std::string mutant_name = "none";
   std::vector<std::string> scenarios;
   app.add_option("--seed", seed, "the first seed");
@@ -183,6 +185,9 @@ int main(int argc, char** argv) {
       ->excludes("--conform");
   app.add_flag("--policy", policy, "Check histories of ordinary operation against the policy model")
       ->excludes("--conform", "--administrator", "--twice");
+  app.add_flag("--daily", daily,
+               "Check moves, drains, restarts and repairs with resources that cannot start on some nodes")
+      ->excludes("--conform", "--administrator", "--twice", "--policy");
   app.add_flag("--conforms", conforms,
                "the same, and: all of the model occurs, and falsified histories are refused");
   app.add_flag("--update", update, "write the traces of scenarios anew");
@@ -206,7 +211,7 @@ int main(int argc, char** argv) {
   uint64_t failed = 0, played = 0, acknowledged = 0, steps = 0;
   double simulated_s = 0;
   for (uint64_t s = seed; s < seed + count && (budget_s <= 0 || passed_s() < budget_s); ++s) {
-    Plan plan = policy ? Plan() : random_plan(s, nodes);
+    Plan plan = policy || daily ? Plan() : random_plan(s, nodes);
     if (administrator) add_administrator(&plan);
     if (first) {  // an assertion ends the process: the seed has to be known
       printf("\rseed %llu ", static_cast<unsigned long long>(s));
@@ -215,7 +220,9 @@ int main(int argc, char** argv) {
     plan.world.keep_log = verbose;
     plan.world.live = live;
     plan.world.conformance.on = conforming;
-    Outcome outcome = policy ? play_policy_history(s, verbose) : play(plan);
+    Outcome outcome = daily    ? play_daily_history(s, verbose)
+                      : policy ? play_policy_history(s, verbose)
+                               : play(plan);
     ++played;
     acknowledged += outcome.acknowledged;
     steps += outcome.steps;

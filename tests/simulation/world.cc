@@ -779,6 +779,10 @@ bool World::act_as_administrator(const std::string& verb, std::istream& words) {
   if (object != "-") command.set_object(object);
   if (target != "-") command.set_target(target);
   for (std::string pair; words >> pair;) {
+    if (pair == "wait") {
+      command.set_wait_ms(90'000);
+      continue;
+    }
     if (pair == "force") {
       command.set_force(true);
       continue;

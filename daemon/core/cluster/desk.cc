@@ -9,6 +9,7 @@
 #include "core/explain/forecast.h"
 #include "core/status/status.h"
 #include "model/database/refusal.h"
+#include "model/properties/bounds.h"
 #include "model/properties/secrets.h"
 #include "model/properties/timing.h"
 #include "model/schema/schema.h"
@@ -348,7 +349,7 @@ void Desk::committed(Waiting waiting) {
   judged_on_ = {};  // this may be the middle of an update
 }
 
-bool Desk::judge_waiting(const Waiting& w) {
+bool Desk::judge_waiting(Waiting& w) {
   const Call& call = w.call;
   const Membership& membership = around_.core.membership();
   WaitVerdict verdict;
@@ -362,7 +363,15 @@ bool Desk::judge_waiting(const Waiting& w) {
       (membership.view().owner != w.plan.wait.node || !around_.updates.ready()))
     verdict = {WaitVerdict::Kind::pending,
                "node '" + node_name(around_.core.tree(), membership.view().owner) + "' owns the quorum"};
-  if (verdict.kind == WaitVerdict::Kind::pending && now_ < call.deadline) return false;
+  if (verdict.kind == WaitVerdict::Kind::pending && now_ < call.deadline) {
+    w.needs_confirmation = w.plan.wait.starts_resources();
+    w.check_at = call.deadline;
+    return false;
+  }
+  // A program with a wrong option is online for a moment too.
+  if (std::exchange(w.needs_confirmation, false))
+    w.check_at = std::min(call.deadline, now_ + start_confirmed_after);
+  if (verdict.kind == WaitVerdict::Kind::reached && now_ < w.check_at) return false;
   if (verdict.kind == WaitVerdict::Kind::reached) {
     api::Response r;
     r.set_id(call.id);
@@ -389,12 +398,12 @@ void Desk::on_time() {
                         around_.updates.ready()};
   const bool same = std::exchange(judged_on_, grounds) == grounds && around_.updates.ready();
   for (auto it = waiting_.begin(); it != waiting_.end();)
-    it = (!same || now_ >= it->call.deadline) && judge_waiting(*it) ? waiting_.erase(it) : it + 1;
+    it = (!same || now_ >= it->check_at) && judge_waiting(*it) ? waiting_.erase(it) : it + 1;
 }
 
 Instant Desk::next_deadline() const {
   Instant next = Instant::infinite();
-  for (const auto& w : waiting_) next = std::min(next, w.call.deadline);
+  for (const auto& w : waiting_) next = std::min(next, w.check_at);
   return next;
 }
 
@@ -411,10 +420,26 @@ void Desk::close(const std::string& why, bool ended) {
     const Wait& wait = w.plan.wait;
     const bool reached =
         ended && wait.kind == Wait::Kind::node_gone && wait.node == around_.core.config().self;
-    const Status status = reached ? Status() : Status(left);
+    Status status = reached ? Status() : Status(left);
+    if (const WaitVerdict groups = reached ? judge_departure(wait) : WaitVerdict();
+        reached && groups.kind != WaitVerdict::Kind::reached)
+      status = fail(groups.kind == WaitVerdict::Kind::failed ? ErrorCode::io : ErrorCode::timeout,
+                    "the node has stopped, but " + groups.why);
     answer_done(w.call.client, w.call.id, status, Sequence{w.sequence});
   }
   waiting_.clear();
+}
+
+WaitVerdict Desk::judge_departure(const Wait& wait) const {
+  return judge(around_.core.tree(), around_.core.membership().view().set() - NodeSet::of(wait.node), wait);
+}
+
+bool Desk::awaits_moved_groups() const {
+  return std::ranges::any_of(waiting_, [&](const Waiting& w) {
+    const Wait& wait = w.plan.wait;
+    return wait.kind == Wait::Kind::node_gone && wait.node == around_.core.config().self &&
+           judge_departure(wait).kind == WaitVerdict::Kind::pending;
+  });
 }
 
 }  // namespace holdfast::core

@@ -44,6 +44,8 @@ class Desk {
   void on_time();
   Instant next_deadline() const;
   bool somebody_waits_for(Wait::Kind kind) const;
+  // True while a local client of `node stop` waits for the groups of this node to start elsewhere.
+  bool awaits_moved_groups() const;
   // This life is over. Who asked the node to stop got what it wanted when everything has `ended`.
   void close(const std::string& why, bool ended);
 
@@ -64,6 +66,8 @@ class Desk {
     Call call;
     CommandPlan plan;
     uint64_t sequence = 0;
+    bool needs_confirmation = false;
+    Instant check_at = {};
   };
 
   void answer(uint64_t client, api::Response response);
@@ -88,7 +92,8 @@ class Desk {
   void start(Call call);
   void order(Call call, Result<CommandPlan> plan);
   void committed(Waiting waiting);
-  bool judge_waiting(const Waiting& waiting);  // true when it was answered
+  bool judge_waiting(Waiting& waiting);  // true when it was answered
+  WaitVerdict judge_departure(const Wait& wait) const;
 
   const Around around_;
   Instant now_;

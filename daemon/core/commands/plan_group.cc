@@ -136,6 +136,7 @@ Status Planner::start_move(const std::string& group, const NodeRecord& target) {
   for (const auto name : Names{node::Name, node::Paused, node::Draining, node::Stopping})
     rely_on(target.key, name);
   put(key, group::MoveTo, target.id.value);
+  for (const auto name : Names{group::MoveFailedOn, group::MoveReason}) drop(key, name);
   return {};
 }
 
@@ -178,12 +179,14 @@ Status Planner::group_online() {
     plan_.remark = "no node that is up can own it now; it starts as soon as one can";
   }
   put(key, group::PersistentState, 1);
-  for (const auto name : Names{group::Failed, group::FailoverCount, group::FailoverSince, group::Reason})
+  for (const auto name :
+       Names{group::Failed, group::FailoverCount, group::FailoverSince, group::Reason, group::Repair})
     drop(key, name);
   auto resources = tree_.resources_of(object_);
   for (const auto& resource : resources) {
     edit_.require_key(resource_path(resource));
     drop(resource_path(resource), resource::PersistentState);
+    drop(resource_path(resource), resource::RestartRequest);
     forget_failure(resource);
   }
   if (resources.empty()) plan_.remark = "the group has no resources: there is nothing to bring online";
@@ -203,8 +206,10 @@ Status Planner::group_offline() {
   edit_.require_key(key);
   HOLDFAST_CHECK(check_can_stop(tree_.resources_of(object_)));
   put(key, group::PersistentState, 0);
-  drop(key, group::MoveTo);
-  drop(key, group::Failed);
+  if (tree_.get(key, group::Failed)) drop(key, group::Reason);
+  for (const auto name : Names{group::MoveTo, group::Failed, group::Repair}) drop(key, name);
+  if (tree_.get(key, group::OwnerCauseGeneration) > tree_.get(key, group::Generation))
+    drop(key, group::OwnerCauseGeneration);
   for (const auto& resource : tree_.resources_of(object_)) {
     edit_.require_key(resource_path(resource));
     drop(resource_path(resource), resource::PersistentState);

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "base/mutant.h"
 #include "core/commands/planner.h"
 #include "model/properties/fields.h"
 #include "model/state/left.h"
@@ -174,6 +175,9 @@ Status Planner::check_drain(const NodeRecord& node) {
   Survey known = survey(others);
   for (const auto& group : tree_.children("groups")) {
     if (tree_.get(group_path(group), group::Owner) != node.id.value) continue;
+    if (!failover::read_group(tree_, group).repair.empty())
+      return refuse(ErrorCode::busy, "group '" + group + "' is under repair",
+                    "Finish the repair, then run: holdfast group online " + group);
     if (command_.verb() == api::Command::NODE_PAUSE)
       HOLDFAST_CHECK(check_can_stop(tree_.resources_of(group)));
     const NodeId to =
@@ -184,6 +188,18 @@ Status Planner::check_drain(const NodeRecord& node) {
                     "make another node fit, take the group offline, or use --force to leave it");
   }
   return {};
+}
+
+// Each drain tries all nodes again. A group that has failed before need not come online.
+void Planner::wait_for_drain(Wait::Kind kind, NodeId node) {
+  for (const auto& group : tree_.children("groups")) {
+    if (tree_.get(group_path(group), group::Owner) != node.value) continue;
+    if (tree_.get(group_path(group), group::MoveTo) == 0) drop(group_path(group), group::MoveFailedOn);
+    if (effective_group_state(tree_, context_.members, group) != GroupState::failed &&
+        !mutant(Mutant::drain_does_not_wait))
+      plan_.wait.objects.push_back(group);
+  }
+  wait_for(kind, {}, node);
 }
 
 Status Planner::node_pause() {
@@ -197,7 +213,7 @@ Status Planner::node_pause() {
     return refuse(ErrorCode::busy, "the node is down, there is nothing to drain", "pause it without drain");
   HOLDFAST_CHECK(check_drain(node));
   put(node.key, node::Draining, 1);
-  wait_for(Wait::Kind::node_empty, {}, node.id);
+  wait_for_drain(Wait::Kind::node_empty, node.id);
   return {};
 }
 
@@ -221,7 +237,7 @@ Status Planner::node_stop() {
   HOLDFAST_CHECK(check_drain(node));
   edit_.require_key(node.key);
   put(node.key, node::Stopping, 1);
-  wait_for(Wait::Kind::node_gone, {}, node.id);
+  wait_for_drain(Wait::Kind::node_gone, node.id);
   return {};
 }
 

@@ -243,6 +243,10 @@ Status Planner::resource_create() {
       return refuse(ErrorCode::invalid_argument,
                     fmt::format("a resource of type '{}' needs {}", type, std::string(p.name)),
                     std::string(p.name) + ": " + std::string(p.help));
+  if (failover::protects_from_new_resources(tree_, group)) edit_.set(key, resource::Unproven, uint64_t{1});
+  const bool starts = edited(key).number(resource::PersistentState,
+                                         tree_.number(group_path(group), group::PersistentState)) != 0;
+  if (starts && !context_.whole_configuration && !command_.force()) HOLDFAST_CHECK(check_can_start(type));
   if (type == filesystem::type_name && !given(resource::Dependencies) && !context_.whole_configuration &&
       node_ids(tree_).size() > 1)
     add_remark("Warning: " + unfenced_mount_warning(object_));
@@ -306,14 +310,27 @@ Status Planner::resource_set() {
   rely_on(key, resource::Type);
   HOLDFAST_CHECK(set_resource_properties(object_, tree_.get(key, resource::Group),
                                          tree_.get(key, resource::Type), false));
+  const auto before = tree_.get(key, resource::PendingChanges);
+  std::set<std::string> pending(before.begin(), before.end());
   bool changes_online = false;
   for (const auto& p : command_.properties()) {
     const Property* known = find_property(Scope::resource, tree_.get(key, resource::Type), p.name());
-    changes_online |= !known || !known->live;
+    if (known != nullptr && known->live) continue;
+    changes_online = true;
+    pending.insert(known != nullptr ? std::string(known->name) : p.name());
   }
-  if (changes_online) drop(key, resource::EndedGeneration);  // the last owner had something else online
-  if (changes_online && effective_resource_state(tree_, context_.members, object_) != ResourceState::offline)
-    add_remark("some of it takes effect when the resource next comes online");
+  if (!changes_online) return {};
+  const bool changed = !edit_.empty();
+  drop(key, resource::EndedGeneration);  // the last owner had something else online
+  if (effective_resource_state(tree_, context_.members, object_) == ResourceState::offline) return {};
+  add_remark(
+      "The change takes effect when the resource next comes online. Apply it now with: holdfast resource "
+      "restart " +
+      object_);
+  // The owner corrects this list, but a status that follows at once must not miss the change.
+  const NodeId owner = failover::read_group(tree_, tree_.get(key, resource::Group)).owner;
+  if (changed && failover::supervises_changes(tree_, owner))
+    put(key, resource::PendingChanges, std::vector(pending.begin(), pending.end()));
   return {};
 }
 
@@ -379,9 +396,13 @@ Status Planner::resource_online() {
     else
       put(resource_path(name), resource::PersistentState, 1);
     forget_failure(name);
+    drop(resource_path(name), resource::RestartRequest);
   }
-  for (const auto name : Names{group::Failed, group::FailoverCount, group::FailoverSince})
-    drop(group_path(group), name);
+  if (!start_for_repair(group, chain)) {
+    if (tree_.get(group_path(group), group::Failed)) drop(group_path(group), group::Reason);
+    for (const auto name : Names{group::Failed, group::FailoverCount, group::FailoverSince, group::Repair})
+      drop(group_path(group), name);
+  }
   wait_for(Wait::Kind::resource_online, object_);
   return {};
 }
@@ -434,6 +455,8 @@ Status Planner::resource_move() {
     for (const auto value : Names{resource::State, resource::StateGeneration, resource::PersistentState})
       rely_on(key, value);
     edit_.set(key, resource::Group, to);
+    drop(key, resource::RestartRequest);
+    if (failover::protects_from_new_resources(tree_, to)) put(key, resource::Unproven, 1);
     keys_go_on_above(name, to, key_counter(name));
     // In the new group it stays offline until it is asked for; an old report must not count for the new
     // generation.
@@ -458,6 +481,9 @@ Status Planner::resource_fail() {
                   "only a resource that is Online can fail");
   for (const auto name : Names{resource::State, resource::StateGeneration, resource::FailRequest})
     rely_on(key, name);
+  // The command tests the ordinary failure policy.
+  for (const auto name : Names{resource::Unproven, resource::RestartRequest}) drop(key, name);
+  drop(group_path(tree_.get(key, resource::Group)), group::ReturnTo);
   edit_.set(key, resource::FailRequest, tree_.get(key, resource::FailRequest) + 1);
   return {};
 }

@@ -55,6 +55,8 @@ Result<CommandPlan> Planner::plan() {
       {C::RESOURCE_OFFLINE, &Planner::resource_offline},
       {C::RESOURCE_MOVE, &Planner::resource_move},
       {C::RESOURCE_FAIL, &Planner::resource_fail},
+      {C::RESOURCE_RESTART, &Planner::resource_restart},
+      {C::GROUP_RESTART, &Planner::group_restart},
       {C::RESOURCE_FEEDBACK, &Planner::resource_feedback},
       {C::RESOURCE_RESTORE, &Planner::resource_restore},
       {C::RESOURCE_TYPE_SET, &Planner::resource_type_set},
@@ -131,6 +133,10 @@ std::string Planner::describe() const {
       return "set properties of resource type" + name;
     case C::RESOURCE_RESTORE:
       return "restore files of resource" + name;
+    case C::RESOURCE_RESTART:
+      return "restart resource" + name;
+    case C::GROUP_RESTART:
+      return "restart group" + name;
     case C::RESOURCE_FAIL:
       return "fail resource" + name;
     case C::RESOURCE_FEEDBACK:

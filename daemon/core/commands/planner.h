@@ -10,6 +10,7 @@
 #include "core/failover/placement/survey.h"
 #include "model/properties/property.h"
 #include "model/schema/objects.h"
+#include "model/state/supervised.h"
 
 namespace holdfast::core {
 
@@ -39,6 +40,7 @@ class Planner {
   Result<std::vector<std::string>> new_addresses();
   Status check_same_networks(const std::vector<std::string>& addresses);
   Status check_drain(const NodeRecord& node);
+  void wait_for_drain(Wait::Kind kind, NodeId node);
   std::vector<std::string> places_of(const NodeRecord& node) const;
   void take_former_places(NodeId now);
   void take_former_place(NodeId now, const std::string& place);
@@ -90,6 +92,13 @@ class Planner {
   void raise_generation_floor(uint64_t counter);
   void forget_failure(const std::string& resource);
 
+  // plan_restart.cc
+  Status resource_restart();
+  Status group_restart();
+  Status restart(const std::string& group, const std::vector<std::string>& resources);
+  bool start_for_repair(const std::string& group, const std::vector<std::string>& resources);
+  Status check_can_start(const std::string& type) const;
+
   // plan_type.cc
   std::vector<std::string> known_types() const;  // built in, or registered below `types`
   Status resource_type_set();
@@ -124,7 +133,7 @@ class Planner {
   }
   void drop(const std::string& key, std::string_view name);
   void wait_for(Wait::Kind kind, std::string object, NodeId node = {}) {
-    plan_.wait = {kind, std::move(object), node};
+    plan_.wait = {kind, std::move(object), node, std::move(plan_.wait.objects)};
   }
   std::string describe() const;  // "move group 'web'"
 

@@ -6,6 +6,7 @@
 #include "model/schema/objects.h"
 #include "model/state/disks.h"
 #include "model/state/node_maintenance.h"
+#include "model/state/supervised.h"
 
 namespace holdfast::core {
 namespace {
@@ -26,10 +27,20 @@ bool at_rest(ResourceState state) {
   return state == ResourceState::offline || state == ResourceState::failed;
 }
 
-// A failed resource that its policy does not restart stays failed until somebody acts.
-bool stays_failed(const Tree& tree, NodeSet members, const std::string& resource) {
-  return effective_resource_state(tree, members, resource) == ResourceState::failed &&
-         tree.get(resource_path(resource), resource::RestartAction) == 0;
+// Paths and device names differ between nodes, so a message names the node that it comes from.
+std::string state_text(const Tree& tree, const std::string& resource, std::string_view state) {
+  const Tree::Key& key = tree.key(resource_path(resource));
+  const Tree::Key& group = tree.key(group_path(key.get(resource::Group)));
+  const bool current = key.get(resource::StateGeneration) == group.get(group::Generation);
+  const NodeId owner{group.get(group::Owner)};
+  return with_reason(fmt::format("resource '{}' {}{}", resource, state,
+                                 owner.is_none() ? "" : " on " + node_name(tree, owner)),
+                     current ? key.get(resource::Message) : "");
+}
+
+bool failed_to_stop(const Tree& tree, const std::string& resource) {
+  return failover::read_group(tree, tree.get(resource_path(resource), resource::Group)).stuck() ||
+         !failover::read_left(tree, resource).empty();
 }
 
 WaitVerdict resource_online(const Tree& tree, NodeSet members, const std::string& name) {
@@ -40,7 +51,8 @@ WaitVerdict resource_online(const Tree& tree, NodeSet members, const std::string
   if (!wanted_online(tree, name))
     return failed("resource '" + name + "' was taken offline by another command");
   std::string group = tree.get(key, resource::Group);
-  if (tree.get(group_path(group), group::Failed))
+  const auto facts = failover::read_group(tree, group);
+  if (facts.failed && !is_in(name, facts.repair))
     return failed(with_reason("group '" + group + "' failed", tree.get(group_path(group), group::Reason)));
   if (auto question = disk_question(tree, name); !question.empty()) return failed(question);
   // Only lasting bans count, because a veto with an end may be over within the wait.
@@ -51,21 +63,22 @@ WaitVerdict resource_online(const Tree& tree, NodeSet members, const std::string
       derive_group_state(tree, group, members) == GroupState::partial_online)
     return failed(fmt::format("node '{}' {}. Move the group: holdfast group move {}", node_name(tree, owner),
                               permission.text(), group));
-  if (stays_failed(tree, members, name))
-    return failed(with_reason("resource '" + name + "' failed", tree.get(key, resource::Message)));
-  return pending(with_reason(fmt::format("resource '{}' is {}", name, std::string(to_string(state))),
-                             tree.get(key, resource::Message)));
+  if (state == ResourceState::failed && !facts.moving() &&
+      !failover::failure_moves_group(tree, facts, failover::read_resource(tree, name)))
+    return failed(state_text(tree, name, "failed"));
+  return pending(state_text(tree, name, fmt::format("is {}", to_string(state))));
 }
 
 WaitVerdict resource_offline(const Tree& tree, NodeSet members, const std::string& name) {
   std::string key = resource_path(name);
   if (!tree.exists(key)) return reached();
   auto state = effective_resource_state(tree, members, name);
+  if (state == ResourceState::failed && failed_to_stop(tree, name))
+    return failed(state_text(tree, name, "may still be running"));
   if (at_rest(state)) return reached();
   if (wanted_online(tree, name))
     return failed("resource '" + name + "' was brought online by another command");
-  return pending(with_reason(fmt::format("resource '{}' is {}", name, std::string(to_string(state))),
-                             tree.get(key, resource::Message)));
+  return pending(state_text(tree, name, fmt::format("is {}", to_string(state))));
 }
 
 WaitVerdict group_online(const Tree& tree, NodeSet members, const std::string& name) {
@@ -100,11 +113,68 @@ WaitVerdict group_offline(const Tree& tree, NodeSet members, const std::string& 
   return reached();
 }
 
+// After a move: the resources that ran before run again.
+WaitVerdict group_runs(const Tree& tree, NodeSet members, const std::string& name) {
+  if (tree.get(group_path(name), group::MoveTo) != 0) return pending("group '" + name + "' is moving");
+  auto out = reached();
+  for (const auto& resource : failover::wanted_resources(tree, failover::read_group(tree, name))) {
+    auto verdict = resource_online(tree, members, resource);
+    if (verdict.kind == WaitVerdict::Kind::failed && !failover::is_unproven(tree, resource)) return verdict;
+    if (verdict.kind == WaitVerdict::Kind::pending && out.kind == WaitVerdict::Kind::reached) out = verdict;
+  }
+  return out;
+}
+
+// The answer waits for the return, so that it can say where the group is.
+WaitVerdict failed_move(const Tree& tree, NodeSet members, const std::string& name) {
+  const Tree::Key& key = tree.key(group_path(name));
+  const WaitVerdict now = group_runs(tree, members, name);
+  const std::string outcome = now.kind == WaitVerdict::Kind::reached
+                                  ? "it runs on " + node_name(tree, NodeId{key.get(group::Owner)})
+                                  : now.why;
+  const std::string text = fmt::format("group '{}' {}; {}", name, key.get(group::MoveFailure), outcome);
+  return now.kind == WaitVerdict::Kind::pending ? pending(text) : failed(text);
+}
+
+// Skips the groups that have not left the node. Reports a failure only when no other group is under way.
+WaitVerdict groups_run_elsewhere(const Tree& tree, NodeSet members, const Wait& wait) {
+  auto out = reached();
+  for (const auto& name : wait.objects) {
+    const auto group = failover::read_group(tree, name);
+    if (group.owner == wait.node && group.move_failed_on.empty() && !group.moving()) continue;
+    auto verdict = group.owner == wait.node && !group.moving() ? failed_move(tree, members, name)
+                                                               : group_runs(tree, members, name);
+    if (verdict.kind == WaitVerdict::Kind::pending) return verdict;
+    if (verdict.kind == WaitVerdict::Kind::failed) out = verdict;
+  }
+  return out;
+}
+
+WaitVerdict restarted(const Tree& tree, NodeSet members, const Wait& wait) {
+  const auto wanted = failover::wanted_resources(tree, failover::read_group(tree, wait.object));
+  const std::set<std::string> asked(wait.objects.begin(), wait.objects.end());
+  auto out = failed("the resources are offline, or depend on a resource that is offline");
+  for (const auto& name : wanted) {
+    if (!asked.contains(name)) continue;
+    out = resource_online(tree, members, name);
+    const Tree::Key& key = tree.key(resource_path(name));
+    if (const uint64_t request = failover::restart_request(tree, key);
+        out.kind == WaitVerdict::Kind::reached && request != 0 && request != key.get(resource::RestartDone))
+      out = pending(state_text(tree, name, "is restarting"));
+    if (out.kind != WaitVerdict::Kind::reached) break;
+  }
+  return out;
+}
+
 WaitVerdict group_owner(const Tree& tree, NodeSet members, const std::string& name, NodeId node) {
   std::string key = group_path(name);
   if (!tree.exists(key)) return failed("group '" + name + "' was deleted");
   NodeId owner{tree.get(key, group::Owner)};
   const Value* move_to = tree.find_value(key, group::MoveTo);
+  if (NodeSet(tree.get(key, group::MoveFailedOn)).contains(node) && (move_to || owner != node))
+    return failed_move(tree, members, name);
+  if (move_to && NodeId{move_to->number()} != node && tree.find_value(key, group::MoveReason))
+    return failed(tree.get(key, group::MoveReason));
   if (move_to && NodeId{move_to->number()} != node)
     return failed(fmt::format("group '{}' is being moved to {} by another command", name,
                               node_name(tree, NodeId{move_to->number()})));
@@ -115,9 +185,7 @@ WaitVerdict group_owner(const Tree& tree, NodeSet members, const std::string& na
     if (!members.contains(node)) return pending("node '" + node_name(tree, node) + "' went down");
     return pending(fmt::format("group '{}' is still on {}", name, node_name(tree, owner)));
   }
-  if (!tree.number(key, group::PersistentState))
-    return move_to ? pending("the move is being finished") : reached();
-  return group_online(tree, members, name);
+  return move_to ? pending("the move is being finished") : group_runs(tree, members, name);
 }
 
 WaitVerdict node_empty(const Tree& tree, NodeId node) {
@@ -165,9 +233,14 @@ WaitVerdict judge(const Tree& tree, NodeSet members, const Wait& wait) {
     case Wait::Kind::resource_offline:
       return resource_offline(tree, members, wait.object);
     case Wait::Kind::node_empty:
+      if (auto verdict = groups_run_elsewhere(tree, members, wait);
+          verdict.kind != WaitVerdict::Kind::reached)
+        return verdict;
       return node_empty(tree, wait.node);
+    case Wait::Kind::restarted:
+      return restarted(tree, members, wait);
     case Wait::Kind::node_gone:
-      if (!members.contains(wait.node)) return reached();
+      if (!members.contains(wait.node)) return groups_run_elsewhere(tree, members, wait);
       return pending("node '" + node_name(tree, wait.node) + "' is still a member");
     case Wait::Kind::in_maintenance:
     case Wait::Kind::maintenance_over:

@@ -17,17 +17,24 @@ struct Wait {
     group_owner,  // `object` is owned by `node`, and online there if it is wanted online
     resource_online,
     resource_offline,
-    node_empty,       // `node` owns no group any more
-    node_gone,        // `node` is no member any more
+    node_empty,       // `node` owns no group any more, and the groups `objects` run
+    node_gone,        // `node` is no member any more, and the groups `objects` run
     all_offline,      // nothing runs on any node
     quorum_moved,     // `node` became quorum owner
     quorum_replaced,  // another LUN is the quorum
     in_maintenance,   // `node` is, and its monitors know
     maintenance_over,
+    restarted,  // the resources `objects` of group `object`
   };
   Kind kind = Kind::nothing;
   std::string object;
   NodeId node;
+  std::vector<std::string> objects = {};
+
+  bool starts_resources() const {
+    return kind == Kind::group_online || kind == Kind::group_owner || kind == Kind::resource_online ||
+           !objects.empty();
+  }
 };
 
 struct WaitVerdict {

@@ -50,6 +50,9 @@ std::string group_obstacle(const Surroundings& around, const std::string& group)
   const NodeId owner{key.get(group::Owner)};
   if (tree.get("cluster", cluster::Maintenance)) return "the cluster is in maintenance: nothing is acted on";
   if (key.get(group::Maintenance)) return "group '" + group + "' is in maintenance: nothing is acted on";
+  if (!failover::read_group(tree, group).repair.empty())
+    return fmt::format("{}; the group is under repair. Continue with: holdfast group online {}",
+                       key.get(group::Reason), group);
   if (key.get(group::Failed))
     return fmt::format(
         "{}; it is tried again when a node reaches what it lacked, and after RetryPeriodOnFailure{}",
@@ -84,9 +87,12 @@ void say_why_not_online(const Surroundings& around, const std::string& resource,
   const auto state = effective_resource_state(tree, around.members, resource);
   if (state == ResourceState::online) return;
   const std::string name = "resource '" + resource + "'";
+  const auto group = failover::read_group(tree, key.get(resource::Group));
   if (auto question = disk_question(tree, resource); !question.empty()) *because->Add() = question;
-  if (const auto message = key.get(resource::Message); !message.empty())
-    *because->Add() = name + " is " + std::string(to_string(state)) + ": " + message;
+  if (const auto message = key.get(resource::Message);
+      !message.empty() && key.get(resource::StateGeneration) == group.generation)
+    *because->Add() =
+        fmt::format("{} is {} on '{}': {}", name, to_string(state), node_name(tree, group.owner), message);
   if (!wanted_online(tree, resource)) {
     *because->Add() =
         key.find(resource::PersistentState) != nullptr
@@ -108,6 +114,25 @@ void say_why_not_online(const Surroundings& around, const std::string& resource,
     }
     if (!missing.empty()) *because->Add() = name + " needs " + missing;
   }
+}
+
+// Returns why a group has not failed back yet, or an empty string if no failback is due.
+std::string failback_wait(const Surroundings& around, const std::string& group) {
+  const Tree::Key& key = around.tree.key(group_path(group));
+  const NodeId to{key.get(group::FailbackTo)};
+  if (to.is_none() || to.value == key.get(group::Owner)) return {};
+  const Survey survey(around.tree, around.members, around.wall_ms, around.load_of);
+  std::string cause = fmt::format("the group must run, and the node must be healthy for FailbackDelay ({} s)",
+                                  key.get(group::FailbackDelay));
+  if (const Fitness fitness = survey.fitness(to, around.tree.resources_of(group)); !fitness.ok())
+    cause = "the node " + fitness.text();
+  else if (failover::is_quarantined(around.tree, to, around.wall_ms))
+    cause = "the node is in quarantine";
+  else if (failover::failback_limit_reached(key, around.wall_ms))
+    cause = "the group has failed back too often within FailoverPeriod";
+  else if (!failover::in_failback_window(around.tree, group_path(group), around.wall_ms))
+    cause = "the failback window is closed (FailbackWindowStart, FailbackWindowEnd, FailbackDays)";
+  return fmt::format("a failback to '{}' is waiting: {}", node_name(around.tree, to), cause);
 }
 
 void fill_nodes(const Surroundings& around, const std::string& group, api::Explanation* out) {
@@ -210,6 +235,7 @@ Result<api::Explanation> explain(const Surroundings& around, const api::WhyReque
     for (const auto& name : resource.empty() ? resources : std::vector<std::string>{resource})
       say_why_not_online(around, name, out.mutable_because());
   }
+  if (auto waiting = failback_wait(around, group); !waiting.empty()) out.add_because(std::move(waiting));
   fill_nodes(around, group, &out);
   fill_moves(tree, group, &out);
   fill_happened(group, resource.empty() ? resources : std::vector<std::string>{resource}, remembered, &out);

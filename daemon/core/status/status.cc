@@ -17,6 +17,7 @@
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
 #include "model/state/obstacles.h"
+#include "model/state/supervised.h"
 
 namespace holdfast::core {
 namespace {
@@ -165,6 +166,11 @@ void warn_group(const Tree& tree, NodeSet members, const std::string& name, Grou
          with_reason("group '" + name + "' is online only in part", reason));
   }
   NodeId owner{tree.get(key, group::Owner)};
+  if (const auto repair = failover::read_group(tree, name).repair; !repair.empty())
+    warn(status, warning::group_under_repair, {.group = name},
+         fmt::format(
+             "group '{0}' runs only {1}, for a repair on '{2}'. Continue with: holdfast group online {0}",
+             name, quoted_list(repair), node_name(tree, owner)));
   if (wanted && members.contains(owner) && !possible_owners(tree, resources).contains(owner))
     warn(status, warning::group_misplaced, {.group = name},
          fmt::format("group '{}' is on '{}', which is no possible owner", name, node_name(tree, owner)));
@@ -189,6 +195,10 @@ void fill_groups(const Tree& tree, NodeSet members, bool properties, api::Status
     if (properties) add_properties(tree, key, Scope::group, {}, out->mutable_properties());
     copy_list(resources, out->mutable_resources());
     out->set_reason(tree.get(key, group::Reason));
+    if (const auto& move = tree.key(fmt::format("{}/History/{}", key, out->generation()));
+        move.get(history::Reason) == out->reason())
+      out->set_reason_time_ms(move.get(history::Time));
+    if (tree.get(key, group::Failed)) out->set_reason_time_ms(tree.get(key, group::FailedSince));
     if (tree.get(key, group::OwnerCauseGeneration) == out->generation())
       out->set_owner_cause(tree.get(key, group::OwnerCause));
     out->set_maintenance(is_left_alone(tree, key));
@@ -199,6 +209,24 @@ void fill_groups(const Tree& tree, NodeSet members, bool properties, api::Status
     if (auto warning = failover::failback_window_warning(name, tree.key(key)); !warning.empty())
       warn(status, warning::failback_window_incomplete, {.group = name}, std::move(warning));
   }
+}
+
+void warn_resource(const Tree& tree, const api::ResourceStatus& resource, api::Status* status) {
+  const std::string& name = resource.name();
+  if (!resource.pending_changes().empty())
+    warn(status, warning::changes_pending, {.resource = name},
+         fmt::format("resource '{0}' still runs with the old value of {1}. Apply the change with: holdfast "
+                     "resource restart {0}",
+                     name, join(resource.pending_changes())));
+  if (resource.state() != static_cast<int32_t>(ResourceState::failed)) return;
+  const WarningSubject subject{node_name(tree, NodeId{tree.get(group_path(resource.group()), group::Owner)}),
+                               resource.group(), name};
+  const std::string failure =
+      with_reason(fmt::format("resource '{}' failed on '{}'", name, subject.node), resource.message());
+  if (!failover::is_unproven(tree, name)) return warn(status, warning::resource_failed, subject, failure);
+  warn(status, warning::new_resource_failed, subject,
+       fmt::format("new {}. Group '{}' runs without it. Correct it, then run: holdfast resource restart {}",
+                   failure, subject.group, name));
 }
 
 void fill_resources(const Tree& tree, NodeSet members, bool properties, api::Status* status) {
@@ -225,16 +253,16 @@ void fill_resources(const Tree& tree, NodeSet members, bool properties, api::Sta
       add_properties(tree, key + "/Parameters", Scope::parameter, type, out->mutable_properties());
       add_unknown_parameters(tree, key + "/Parameters", type, out->mutable_properties());
     }
-    if (state == ResourceState::online)
+    if (state == ResourceState::online) {
       copy_list(tree.get(key, resource::Published), out->mutable_published());
+      copy_list(tree.get(key, resource::PendingChanges), out->mutable_pending_changes());
+    }
     for (const auto& value : out->published())
       if (value.starts_with("Warning="))
         warn(status, warning::resource_notice, {.resource = name},
              "resource '" + name + "': " + value.substr(8));
     out->set_maintenance(is_left_alone(tree, key));
-    if (state == ResourceState::failed)
-      warn(status, warning::resource_failed, {.resource = name},
-           with_reason("resource '" + name + "' failed", tree.get(key, resource::Message)));
+    warn_resource(tree, *out, status);
     if (auto unsaved = unsaved_warning(tree, name, generation); !unsaved.empty()) {
       out->set_unsaved_files(true);
       warn(status, warning::files_unsaved, {.resource = name}, std::move(unsaved));

@@ -24,6 +24,8 @@ constexpr Duration answer_limit = Duration::seconds(5);
 // Events say when to look; this is for what passes without one, and for what is under way.
 constexpr Duration look_every = Duration::seconds(30), look_soon = Duration::milliseconds(500);
 constexpr Duration event_limit = Duration::milliseconds(200);
+// Delay between an event and the next status while the duration of a failover is measured.
+constexpr Duration outage_resolution = Duration::milliseconds(100);
 // A storm: then the rest becomes one message.
 constexpr size_t single_max = 5;
 // Whoever sends has had the time to.
@@ -61,9 +63,13 @@ class Teller {
     auto client = client::Client::connect(socket_, answer_limit, "holdfast-alert");
     if (!events || !client || !events->subscribe_to_changes(answer_limit)) return sleep_for(look_soon);
     for (Instant next = boottime_now(); !stop;) {
-      const auto event = events->next_event(event_limit);
+      const auto event =
+          events->next_event(std::clamp(next - boottime_now(), Duration::milliseconds(1), event_limit));
       if (!event && event.error().code != ErrorCode::timeout) return;
-      if (event) next = std::min(next, boottime_now() + look_soon);
+      if (event)
+        next = std::min(
+            next, boottime_now() + (story_.unfinished() || event->kind() == "NODE_REMOVED" ? outage_resolution
+                                                                                           : look_soon));
       if (boottime_now() < next) continue;
       if (!look(*client)) return;
       next = boottime_now() + (story_.unfinished() || !pending_.empty() ? look_soon : look_every);

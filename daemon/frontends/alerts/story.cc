@@ -30,7 +30,9 @@ bool has_own_alert(const api::Warning& warning) {
   using namespace core::warning;
   static const std::set<std::string> node_states{single_node,   node_down,        node_stopped,
                                                  node_draining, node_maintenance, node_leaving};
-  if (warning.code() == files_unsaved || warning.code() == failback_window_incomplete) return false;
+  if (warning.code() == new_resource_failed || warning.code() == files_unsaved ||
+      warning.code() == failback_window_incomplete)
+    return false;
   return !warning.group().empty() || !warning.resource().empty() || node_states.contains(warning.code());
 }
 
@@ -56,7 +58,6 @@ std::vector<Alert> Story::look(const api::Status& status, Instant now) {
   }
   look_at_warnings(status, now, &out);
   before_ = status;
-  seen_at_ = now;
   return out;
 }
 
@@ -68,7 +69,9 @@ void Story::look_at_nodes(const api::Status& status, Instant now, std::vector<Al
     if ((was->state() != state_down || was->maintenance_until_ms() != 0) && node.state() == state_down &&
         is_down_unexpectedly(status, node.name())) {
       Loss& loss = lost_[node.name()];
-      loss.since = seen_at_;
+      // Like `holdfast postmortem`, count from the last heartbeat. In node maintenance the groups outlive it.
+      const bool heard = node.heartbeat_age_ms() != 0 && was->maintenance_until_ms() == 0;
+      loss.since = heard ? now - Duration::milliseconds(node.heartbeat_age_ms()) : now;
       for (const auto& group : before_->groups())
         if (group.owner() == node.name()) loss.groups[group.name()] = "";
     }
@@ -162,7 +165,8 @@ void Story::look_at_warnings(const api::Status& status, Instant now, std::vector
     const auto known = warned_.find(warning);
     const Instant since = known == warned_.end() ? now : known->second;
     present[warning] = since;
-    if (now - since < warning_patience || !told_.insert(warning).second) continue;
+    const bool lasts = coded.code() == core::warning::new_resource_failed || now - since >= warning_patience;
+    if (!lasts || !told_.insert(warning).second) continue;
     out->push_back({id_of_warning(warning), Level::warning, "warning", object_of(warning),
                     status.cluster_name() + ": " + warning, "holdfast cluster status\n", false, true});
   }

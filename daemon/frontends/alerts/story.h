@@ -32,7 +32,6 @@ class Story {
                          Instant now);
 
   std::optional<api::Status> before_;
-  Instant seen_at_;
   std::map<std::string, Loss> lost_;
   std::set<std::string> down_;             // nodes of which it was told
   std::map<std::string, Instant> warned_;  // since when

@@ -71,6 +71,8 @@ void add_cluster_verbs(CLI::App* root, Registry& r) {
   v = r.verb(cluster, "status", "how the cluster is: quorum, nodes, groups, resources, warnings",
              "  holdfast cluster status\n  holdfast cluster status --json | jq '.groups[] | {name, owner}'",
              std::make_shared<NoOptions>(), cluster_status);
+  r.verb(root, "status", "Show the cluster: short for 'holdfast cluster status'", "  holdfast status",
+         std::make_shared<NoOptions>(), cluster_status);
   auto check = std::make_shared<CheckOptions>();
   v = r.verb(
       cluster, "check", "asks every node whether all is as it should be; exit status 1: something is not",

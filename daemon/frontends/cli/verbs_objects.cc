@@ -120,6 +120,12 @@ void add_group_verbs(CLI::App* root, Registry& r) {
   v->add_flag("--force", o->force, "even when no node can run it now: it starts as soon as one can");
   change(r, group, "offline", "take all its resources offline", "  holdfast group offline web --wait 300", &o,
          group_offline);
+  r.here(change(r, group, "prepare",
+                "Reserve the disks on this node, create file systems on empty disks, and mount them",
+                "  holdfast group prepare db", &o, group_prepare));
+  change(r, group, "restart",
+         "Stop and start its resources on the same node, which applies changed properties",
+         "  holdfast group restart web", &o, group_restart);
   v = change(r, group, "move", "orderly move to another node; leaves no lasting preference behind",
              "  holdfast group move web n2\n  holdfast group move web          to the best possible node", &o,
              group_move);
@@ -173,6 +179,9 @@ void add_resource_verbs(CLI::App* root, Registry& r) {
          "  holdfast resource online web-app", &o, resource_online);
   change(r, resource, "offline", "take it offline, and what depends on it",
          "  holdfast resource offline web-app", &o, resource_offline);
+  change(r, resource, "restart",
+         "Stop and start the resource and its dependents on the same node, which applies changed properties",
+         "  holdfast resource restart web-app", &o, resource_restart);
   v = change(r, resource, "move", "put it into another group", "  holdfast resource move web-app other-group",
              &o, resource_move);
   v->add_option("GROUP", o->target, "the other group")->required();

@@ -195,6 +195,10 @@ inline constexpr Duration stop_notice_max = Duration::seconds(3);
 // looked at again.
 inline constexpr Duration failback_settled_after = Duration::seconds(60);
 inline constexpr Duration failback_looks_again = Duration::seconds(10);
+// See model/state/supervised.h. It is longer than the default interval of the quick health check.
+inline constexpr Duration proven_after = Duration::seconds(10);
+// A command that starts resources succeeds only if they are still online after this time.
+inline constexpr Duration start_confirmed_after = Duration::milliseconds(250);
 // QuarantineThreshold counts departures without a word within this.
 inline constexpr Duration departures_period = Duration::seconds(3600);
 // How long a maintenance of a node may be.

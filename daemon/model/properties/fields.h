@@ -78,6 +78,11 @@ inline constexpr TextField Reason{"Reason"}, MoveReason{"MoveReason"}, MoveQuest
 // A code of model/codes/codes.h, and the generation that it explains. A failover sets both when it begins.
 inline constexpr TextField OwnerCause{"OwnerCause"};
 inline constexpr NumberField OwnerCauseGeneration{"OwnerCauseGeneration"};
+// See model/state/supervised.h.
+inline constexpr NumberField ReturnTo{"ReturnTo"}, ReturnGeneration{"ReturnGeneration"},
+    MoveFailedOn{"MoveFailedOn"}, RepairOf{"RepairOf"};
+inline constexpr ListField FailedBeforeMove{"FailedBeforeMove"}, Repair{"Repair"};
+inline constexpr TextField MoveFailure{"MoveFailure"};
 }  // namespace group
 
 namespace history {
@@ -103,6 +108,12 @@ inline constexpr ListField Published{"Published"}, GivenDisk{"GivenDisk"};
 inline constexpr NumberField CaptureGeneration{"CaptureGeneration"};
 inline constexpr ListField CapturePaths{"CapturePaths"};
 inline constexpr TextField CaptureProblem{"CaptureProblem"};
+// See model/state/supervised.h.
+inline constexpr FlagField Unproven{"Unproven"};
+inline constexpr NumberField RestartRequest{"RestartRequest"}, RestartGeneration{"RestartGeneration"},
+    RestartDone{"RestartDone"};
+// Properties that have changed since the resource started.
+inline constexpr ListField PendingChanges{"PendingChanges"};
 }  // namespace resource
 
 namespace feedback {

@@ -42,6 +42,9 @@ struct TypeTraits {
   bool starts_first = false;        // mostly waits while it starts, so it goes ahead in the start queue
   bool needs_stop_command = false;  // killing its processes may not stop it
   bool provides_no_files = false;   // files that are missing on a standby cannot come from it
+  // It cannot start without a dependency of one of these types, separated by commas, or the property
+  // `unless`.
+  std::string_view needs = {}, unless = {};
 };
 // A type from outside this project has no traits.
 TypeTraits traits_of(std::string_view type);

@@ -116,6 +116,8 @@ constexpr FixedTime fixed[] = {
   {"terminate_again_after", terminate_again_after, "what could not be ended is terminated again", "daemon/core/failover/executor/executor_reports.cc"},
   {"failback_settled_after", failback_settled_after, "a node that returned stays so long before a group fails back to it", "daemon/core/failover/scheduler/director_failback.cc"},
   {"failback_looks_again", failback_looks_again, "... and if it is not sound then, it is looked at again", "daemon/core/failover/scheduler/director_failback.cc"},
+  {"proven_after", proven_after, "a new, restarted or moved resource must be online for this time before the ordinary failure policy applies", "daemon/core/failover/executor/executor_supervision.cc"},
+  {"start_confirmed_after", start_confirmed_after, "a command that starts resources succeeds only if they stay online for this time", "daemon/core/cluster/desk.cc"},
   {"departures_period", departures_period, "QuarantineThreshold counts departures without a word within this", "daemon/core/failover/scheduler/director_nodes.cc"},
   {"leave_max", leave_max, "a node that leaves waits for its resources, then the monitor goes on by itself", "daemon/core/cluster/core.cc"},
   {"stop_notice_max", stop_notice_max, "a stopping node waits until the others know that it stops", "daemon/core/cluster/core.cc"},

@@ -9,6 +9,7 @@
 #include "model/schema/objects.h"
 #include "model/state/disks.h"
 #include "model/state/node_maintenance.h"
+#include "model/state/supervised.h"
 
 namespace holdfast::core {
 namespace {
@@ -61,6 +62,13 @@ bool is_group_state(std::string_view name) {
                           MoveReason,
                           OwnerCause,
                           OwnerCauseGeneration,
+                          ReturnTo,
+                          ReturnGeneration,
+                          MoveFailedOn,
+                          MoveFailure,
+                          FailedBeforeMove,
+                          Repair,
+                          RepairOf,
                           MoveQuestion,
                           ReleasedGeneration,
                           SettledGeneration,
@@ -82,7 +90,8 @@ bool is_group_state(std::string_view name) {
 bool is_resource_state(std::string_view name) {
   using namespace resource;
   return is_one_of(name, {State, StateGeneration, EndedGeneration, KeyOffset, Restarts, FailRequest, OnlineMs,
-                          Message, Published, FormerClaims, CaptureGeneration, CapturePaths, CaptureProblem});
+                          Message, Published, FormerClaims, CaptureGeneration, CapturePaths, CaptureProblem,
+                          Unproven, RestartRequest, RestartGeneration, RestartDone, PendingChanges});
 }
 
 Status check_raw_change(const Tree& before, const Tree& after, const tree::Change& change) {
@@ -169,8 +178,11 @@ Status protect_runtime_state(const Tree& before, const Tree& after, Transaction*
   if (floor != before.get("cluster", cluster::GenerationFloor))
     edit.set("cluster", cluster::GenerationFloor, floor);
   for (const auto& name : after.children("resources")) {
-    if (same_key_counter(before, after, name)) continue;
     const std::string key = resource_path(name);
+    if (!same_instance(before, after, name) &&
+        failover::protects_from_new_resources(before, after.get(key, resource::Group)))
+      edit.set(key, resource::Unproven, uint64_t{1});
+    if (same_key_counter(before, after, name)) continue;
     if (floor != 0)
       edit.set(key, resource::KeyOffset,
                floor + 1 - std::min(floor, after.get(group_key_of(after, name), group::Generation)));

@@ -1,6 +1,7 @@
 #include "model/state/facts.h"
 #include "model/properties/fields.h"
 #include "model/state/storage_stack.h"
+#include "model/state/supervised.h"
 
 #include <algorithm>
 
@@ -60,6 +61,7 @@ ResourceFacts read_resource(const Tree& tree, const std::string& resource) {
   if (facts.type == physical_disk::type_name)
     thorough.fallback = tree.get(parameters_path(resource), physical_disk::DiskArbInterval) * 1000;
   facts.is_alive_ms = common(key, type, thorough);
+  facts.restart_request = restart_request(tree, key);
   facts.retry_period_ms = key.get(resource::RetryPeriodOnFailure);
   facts.deadlock_timeout = ms(common(key, type, resource::DeadlockTimeout));
   if (key.find(resource::SeparateMonitor)) facts.separate_monitor = key.get(resource::SeparateMonitor);
@@ -101,6 +103,11 @@ GroupFacts read_group(const Tree& tree, const std::string& group) {
   facts.maintenance = facts.maintenance || key.get(group::Maintenance);
   facts.start_delay = ms(key.get(group::GroupStartDelay));
   facts.dependencies = key.get(group::Dependencies);
+  if (key.get(group::ReturnGeneration) == facts.generation)
+    facts.return_to = NodeId{key.get(group::ReturnTo)};
+  facts.move_failed_on = NodeSet(key.get(group::MoveFailedOn));
+  if (facts.failed && key.get(group::RepairOf) == key.get(group::FailedSince))
+    facts.repair = key.get(group::Repair);
   return facts;
 }
 

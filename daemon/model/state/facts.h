@@ -24,8 +24,9 @@ struct ResourceFacts {
   std::vector<std::string> dependencies;        // all that these name
   std::optional<bool> persistent;               // absent: as its group
   bool maintenance = false;
-  uint64_t key_offset = 0;      // added to the group's generation in the keys of its disk
-  uint64_t restart_action = 2;  // 0 DontRestart, 1 RestartNoNotify, 2 RestartNotify
+  uint64_t restart_request = 0;  // see supervised.h
+  uint64_t key_offset = 0;       // added to the group's generation in the keys of its disk
+  uint64_t restart_action = 2;   // 0 DontRestart, 1 RestartNoNotify, 2 RestartNotify
   uint64_t restart_threshold = 3;
   Duration restart_period;
   Duration restart_delay;
@@ -55,6 +56,9 @@ struct GroupFacts {
   bool maintenance = false;  // of the group or of the whole cluster
   Duration start_delay;
   std::vector<std::string> dependencies;  // groups that are online before it starts
+  NodeId return_to;                       // none unless a planned move has yet to succeed; see supervised.h
+  NodeSet move_failed_on;
+  std::vector<std::string> repair;  // resources that run although the group has failed
 
   bool moving() const { return !move_to.is_none() && move_to != owner; }
   bool released() const { return generation != 0 && released_generation == generation; }

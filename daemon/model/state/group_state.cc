@@ -4,6 +4,7 @@
 #include "model/properties/fields.h"
 #include "model/state/facts.h"
 #include "model/state/node_maintenance.h"
+#include "model/state/supervised.h"
 
 namespace holdfast::core {
 
@@ -40,7 +41,7 @@ GroupState derive_group_state(const Tree& tree, std::string_view group, NodeSet 
   size_t online = 0;
   for (const auto& resource : resources) {
     ResourceState state = resource_state(tree, resource, members);
-    any_failed |= state == ResourceState::failed;
+    any_failed = any_failed || (state == ResourceState::failed && !failover::is_unproven(tree, resource));
     any_pending |= state == ResourceState::online_pending || state == ResourceState::offline_pending;
     online += state == ResourceState::online;
   }

@@ -7,6 +7,7 @@
 
 #include "base/text/shell_word.h"
 #include "base/time/clock.h"
+#include "base/version.h"
 #include "holdfast/named.h"
 #include "ops/nodes/preflight.h"
 #include "ops/session/follow.h"
@@ -197,7 +198,9 @@ Status Patch::drain(const std::string& node) {
   api::Command command = order(api::Command::NODE_PAUSE, node);
   command.set_wait_ms(static_cast<uint32_t>(limit().ms()));
   HOLDFAST_CHECK(send(command));
-  // It is empty before they run elsewhere.
+  // The service waits for the groups itself, unless it runs a release before 0.3, as it does during an
+  // upgrade.
+  if (before.software() == version_text()) online.clear();
   HOLDFAST_CHECK(wait_until(node, "its groups are not online elsewhere", [&]() -> std::string {
     const auto now = settled_status(c_);
     if (!now) return now.error().text();

@@ -94,11 +94,18 @@ int exit_code_of(const Error& error) {
 }
 
 int report_service(Context& context, const Error& error) {
-  // With a configuration that it cannot read the service does not start.
-  if (auto config = load_node_config(context.config_path);
-      error.code == ErrorCode::unreachable && !config && config.error().code == ErrorCode::invalid_argument)
+  if (error.code != ErrorCode::unreachable) return report(context, error, exit_code_of(error));
+  // The service does not start without a valid configuration.
+  const auto config = load_node_config(context.config_path);
+  if (!config && config.error().code == ErrorCode::invalid_argument)
     return report(context, config.error(), exit_unreachable);
-  return report(context, error, exit_code_of(error));
+  if (!config && config.error().code == ErrorCode::not_found && context.socket.empty())
+    return report(
+        context,
+        {error.code, 0, "This host is not part of a cluster: " + context.config_path + " does not exist",
+         "Create a cluster with 'holdfast cluster create', or join one with 'holdfast cluster join'"},
+        exit_unreachable);
+  return report(context, error, exit_unreachable);
 }
 
 Result<std::vector<api::Property>> parse_properties(const std::vector<std::string>& given,
@@ -156,6 +163,12 @@ int run_command(Context& context, api::Command command, bool waits, const std::s
   context.out << "\n";
   if (!response->message().empty()) context.out << "  " << response->message() << "\n";
   return exit_ok;
+}
+
+std::string published(const api::ResourceStatus& resource, const std::string& name) {
+  for (const auto& text : resource.published())
+    if (text.starts_with(name + "=")) return text.substr(name.size() + 1);
+  return {};
 }
 
 }  // namespace holdfast::ops

@@ -40,4 +40,7 @@ using Remark = std::function<Result<std::string>(client::Client&)>;
 int run_command(Context& context, api::Command command, bool waits, const std::string& done,
                 const Remark& where = {});
 
+// Returns a value that an online resource publishes, or an empty string.
+std::string published(const api::ResourceStatus& resource, const std::string& name);
+
 }  // namespace holdfast::ops

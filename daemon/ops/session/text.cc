@@ -6,6 +6,7 @@
 #include "ops/session/output.h"
 
 #include "base/text/utf8.h"
+#include "model/codes/released_text.h"
 
 namespace holdfast::ops {
 namespace {
@@ -33,6 +34,7 @@ void field(std::ostream& out, const char* name, const std::string& value) {
 std::string group_remark(const api::GroupStatus& g) {
   std::string text = g.maintenance() ? "[maintenance] " : "";
   if (!g.moving_to().empty()) text += "moving to " + g.moving_to() + "; ";
+  if (g.reason_time_ms() != 0 && !g.reason().empty()) text += "[" + wall_time(g.reason_time_ms()) + "] ";
   return text + g.reason();
 }
 
@@ -45,6 +47,7 @@ std::string failover_time(const api::GroupStatus& g) {
 std::string resource_remark(const api::ResourceStatus& r) {
   std::string text = r.maintenance() ? "[maintenance] " : "";
   if (r.held()) text += "[held] ";
+  if (!r.pending_changes().empty()) text += "[pending: " + join(r.pending_changes()) + "] ";
   return text + r.message();
 }
 
@@ -104,14 +107,15 @@ void Table::print(std::ostream& out, const std::string& indent) const {
 }
 
 void print_nodes(std::ostream& out, const api::Status& s, const std::string& indent) {
-  Table table({"NODE", "ID", "STATE", "QUORUM", "HEARTBEAT", "ADDRESSES"});
+  Table table({"NODE", "ID", "STATE", "QUORUM", "HEARTBEAT", "ADDRESSES", "PROTECTION"});
   for (const auto& n : s.nodes()) {
     bool self = n.id() == s.node_id();
     std::string quorum = n.quorum_owner() ? "owner" : n.reaches_lun() ? "reached" : "-";
     std::string heartbeat = self             ? "this node"
                             : n.state() == 1 ? "-"
                                              : std::to_string(n.heartbeat_age_ms()) + " ms";
-    table.row({n.name(), std::to_string(n.id()), n.state_text(), quorum, heartbeat, join(n.addresses())});
+    table.row({n.name(), std::to_string(n.id()), n.state_text(), quorum, heartbeat, join(n.addresses()),
+               join(core::protection_of(n))});
   }
   table.print(out, indent);
 }
@@ -239,6 +243,9 @@ void print_resource(std::ostream& out, const api::ResourceStatus& r) {
   field(out, "State",
         r.state_text() + (r.maintenance() ? " [maintenance]" : "") + (r.held() ? " [held]" : ""));
   field(out, "Message", r.message());
+  if (!r.pending_changes().empty())
+    field(out, "Pending",
+          join(r.pending_changes()) + " (in effect after: holdfast resource restart " + r.name() + ")");
   field(out, "Depends on", join(r.dependencies()));
   field(out, "May run on", r.possible_owners().empty() ? "every node" : join(r.possible_owners()));
   field(out, "Published", join(r.published()));

@@ -14,35 +14,14 @@ namespace {
 
 constexpr Duration look_limit = Duration::seconds(10);
 
-// Both ends of it are zero, as far as any file system, volume or database begins and ends.
-bool is_blank(const std::string& node) {
-  constexpr int blank = 0, used = 1;
-  const auto found = run_in_helper(
-      [&] {
-        constexpr off_t examined = 1 << 20, piece = 4096;
-        const int device = open(node.c_str(), O_RDONLY | O_CLOEXEC);
-        const off_t size = lseek(device, 0, SEEK_END);
-        for (const off_t start : {off_t{0}, std::max<off_t>(0, size - examined)})
-          for (off_t at = start; at < std::min(size, start + examined); at += piece) {
-            char bytes[piece];
-            const ssize_t got = pread(device, bytes, sizeof bytes, at);
-            if (got <= 0) return used;
-            for (ssize_t i = 0; i < got; ++i)
-              if (bytes[i] != 0) return used;
-          }
-        return size > 0 ? blank : used;
-      },
-      look_limit, "reading " + node);
-  return found && *found == blank;
-}
-
 // Whoever follows advice must not destroy what is there: a file system is made on an empty device only.
 Error no_file_system(const std::string& node) {
   const std::string what = node + " holds neither an ext4 nor an xfs file system";
   if (const std::string content = disk::describe_content(node, look_limit); !content.empty())
     return {ErrorCode::foreign, 0, what + ", but " + content, "set Device to what is meant"};
-  if (is_blank(node))
-    return {ErrorCode::foreign, 0, what + ": it is empty", "make one with mkfs, once, on one node"};
+  if (disk::is_blank(node, look_limit))
+    return {ErrorCode::foreign, 0, what + ": it is empty",
+            "Create the file system with: holdfast group prepare GROUP"};
   return {ErrorCode::foreign, 0, what + ", but data that nobody recognizes",
           "find out whose they are before anybody writes there"};
 }

@@ -1,5 +1,5 @@
 // Traits and properties of this type. See model/properties/rows.inc.
-TYPE(filesystem, "filesystem", .fenced_by_provider = true, .verifies_disks = true)
+TYPE(filesystem, "filesystem", .fenced_by_provider = true, .verifies_disks = true, .needs = "physical-disk,volume-group", .unless = "Device")
 TEXT(filesystem, Device, "", "device or UUID=...; empty: the disk or the only volume of the group that it depends on")
 TEXT(filesystem, MountPoint, "", "absolute path", .must().identifies(Uniqueness::node, NameForm::path))
 TEXT(filesystem, FileSystemType, "", "ext4, xfs, ...; empty: found by probing")

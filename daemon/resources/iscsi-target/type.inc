@@ -1,5 +1,5 @@
 // Traits and properties of this type. See model/properties/rows.inc.
-TYPE(iscsi_target, "iscsi-target", .verifies_disks = true)
+TYPE(iscsi_target, "iscsi-target", .verifies_disks = true, .needs = "ip-address")
 TEXT(iscsi_target, Target, "", "its name: iqn.2026-12.com.example:shop", .must().identifies(Uniqueness::cluster))
 LIST(iscsi_target, Initiators, "names of those who may use it; * for anybody", .must())
 LIST(iscsi_target, LogicalUnits, "each NUMBER=DEVICE; empty: unit 0 is the disk it depends on")

@@ -1,5 +1,5 @@
 // Traits and properties of this type. See model/properties/rows.inc.
-TYPE(network_name, "network-name")
+TYPE(network_name, "network-name", .needs = "ip-address")
 TEXT(network_name, Name, "", "what clients call the group, with its domain: db.example.com", .must().identifies(Uniqueness::advisory))
 TEXT(network_name, DnsServer, "", "name server that takes updates; empty: the master of the zone")
 TEXT(network_name, DnsZone, "", "zone of the name; empty: found by asking")

@@ -99,6 +99,7 @@ size_t Executor::evaluate(Instant now) {
   if (agenda_.has_all() || !former_claims_.empty())
     former_claims_ = failover::former_claims(host_.database());
   beside_owner_.clear();
+  check_supervised_groups(now);
   const auto due = agenda_.take(host_.database());
   allow_for_holds(agenda_.groups(), now);
   for (const auto& [name, resources] : due) {
@@ -232,7 +233,9 @@ void Executor::ask_for_failover(const GroupFacts& group, const Resources& resour
   for (const auto& facts : resources) {
     const Local& local = locals_[facts.name];
     if (local.phase != Phase::failed || !local.exhausted) continue;
-    if (facts.restart_action != 2 || !facts.persistent.value_or(group.persistent)) continue;
+    if (!facts.persistent.value_or(group.persistent) ||
+        !failover::failure_moves_group(host_.database(), group, facts))
+      continue;
     failover_asked_[group.name] =
         fmt::format("resource '{}' failed {} times: {}", facts.name, local.failures.size(), local.message);
     return;
@@ -276,7 +279,8 @@ bool Executor::is_permitted(const GroupRun& run, const std::string& resource, Lo
 bool Executor::may_start(const GroupRun& run, const ResourceFacts& resource, Local& local, Instant now) {
   const GroupFacts& group = run.group;
   if (local.exhausted) {
-    if (resource.restart_action != 1 || resource.retry_period_ms == infinite || local.failures.empty())
+    // A failure that moves the group does not get here, because the group may not run.
+    if (resource.restart_action == 0 || resource.retry_period_ms == infinite || local.failures.empty())
       return false;
     if (mutant(Mutant::retry_stays_exhausted) && local.restarting) return false;
     const Instant retry_at =
@@ -289,7 +293,9 @@ bool Executor::may_start(const GroupRun& run, const ResourceFacts& resource, Loc
   if (!is_permitted(run, resource.name, local)) return false;
   if (!announced_) return false;  // R4
   if (is_disk_unclear(host_.database(), resource.name) || !claim_is_free(resource, local)) return false;
-  if (!(local.started_here && local.generation == group.generation) && !its_turn(group, now)) return false;
+  if (!(local.started_here && local.generation == group.generation) && !run.may_repair &&
+      !its_turn(group, now))
+    return false;
   if (local.inherits_object) local.not_before = std::max(local.not_before, guard_until(resource.name));
   if (now < local.not_before) {
     wake(local.not_before);
@@ -354,9 +360,10 @@ void Executor::drive(const GroupRun& run, size_t i, Instant now) {
   const GroupFacts& group = run.group;
   const ResourceFacts& resource = run.resources[i];
   Local& local = *run.locals[i];
-  const bool goal = run.may_run && resource.persistent.value_or(group.persistent);
+  const bool goal = is_wanted(run, i);
   const bool providers_online = provided(run, i);
-  const bool keep = goal && providers_online && local.generation == group.generation;
+  const bool keep =
+      goal && providers_online && local.generation == group.generation && !restart_is_due(run, i);
   local.wanted = goal && !local.exhausted;
   if (!active(local) && local.wanted)
     choose_monitor(resource, local);  // it starts while providers come online
@@ -381,6 +388,7 @@ void Executor::drive(const GroupRun& run, size_t i, Instant now) {
       if (!mutant(Mutant::retry_stays_exhausted)) local.exhausted = false;
       local.started_here = true;
       local.inherits_object = false;
+      local.restart = resource.restart_request;
       local.generation = group.generation;
       send(resource.name, local, monitor::Order::ONLINE, now);
       return;
@@ -433,6 +441,7 @@ void Executor::send(const std::string& name, Local& local, monitor::Order::Actio
       local.published.clear();
       local.handed_over = order.handed_over();
       local.ordered_at = now;
+      local.settings = failover::start_settings(host_.database(), name);
       local.claim = failover::claim_of(host_.database(), name).object;
       break;
     case monitor::Order::OFFLINE:

@@ -27,6 +27,7 @@
 #include "model/schema/claims.h"
 #include "model/state/dependency_graph.h"
 #include "model/state/facts.h"
+#include "model/state/supervised.h"
 
 namespace holdfast::core {
 
@@ -112,7 +113,9 @@ class Executor {
     std::string claim;  // the object with which it was started; empty: none, or unknown after an adoption
     bool inherits_object = false;  // another resource may have used its object on a node that was removed
     bool held = false;
-    bool uses_files = false;  // as the host was told
+    bool uses_files = false;                          // as the host was told
+    uint64_t restart = 0;                             // the restart request that its last start fulfilled
+    std::optional<failover::StartSettings> settings;  // of its last start; unknown after an adoption
     std::string message;
     std::vector<std::string> published;
   };
@@ -135,6 +138,7 @@ class Executor {
     failover::DependencyGraph graph;
     std::vector<bool> sound;  // online and staying online, like everything that it needs
     bool may_run = false;
+    bool may_repair = false;
     bool overrides_maintenance = false;
     Fitness permission;  // of a stopped group to start on this node
   };
@@ -183,6 +187,15 @@ class Executor {
   static bool provided(const GroupRun& run, size_t i);
   static bool needed(const GroupRun& run, size_t i);
   bool alternative_comes(const failover::ResourceFacts& resource) const;
+  static bool is_wanted(const GroupRun& run, size_t i);
+  static bool restart_is_due(const GroupRun& run, size_t i);
+
+  // executor_supervision.cc
+  void end_supervision(Edit& edit, const failover::GroupFacts& group,
+                       const std::vector<std::string>& resources, Instant now);
+  void add_pending_changes(Edit& edit, const std::string& resource);
+  void check_supervised_groups(Instant now);
+
   // executor_guard.cc
   Instant guard_until(const std::string& resource) const;
   void allow_for_holds(const failover::GroupIndex& index, Instant now);
@@ -208,6 +221,7 @@ class Executor {
   std::map<std::string, std::string> failover_asked_;      // group -> why this node gave it up
   std::map<std::string, Instant> unpublished_since_;       // groups whose states in the database are behind
   std::map<std::string, Turn> turns_;                      // by group
+  std::map<std::string, Instant> supervised_;              // groups, and when to check them again
   LocalMonitors monitors_;
   std::map<std::string, GroupRun> runs_;
   std::multimap<std::string, std::string> former_claims_;

@@ -19,6 +19,8 @@ Executor::GroupRun Executor::read_run(const GroupFacts& group, const std::vector
     run.locals.push_back(&locals_[name]);
     run.locals.back()->group = group.name;
     run.resources.push_back(failover::read_resource(host_.database(), name));
+    if (Local& local = *run.locals.back(); active(local) && !local.settings)  // adopted
+      local.restart = host_.database().get(resource_path(name), resource::RestartDone);
   }
   failover::order_nested_mounts(host_.database(), run.resources, [&](const ResourceFacts& outer) {
     return outer.persistent.value_or(group.persistent) || active(locals_[outer.name]);
@@ -31,6 +33,7 @@ Executor::GroupRun Executor::read_run(const GroupFacts& group, const std::vector
   });
   ask_for_failover(group, run.resources);
   run.may_run = group_may_run(group) && !any_stuck(names);
+  run.may_repair = !group.repair.empty() && !group.moving() && !group.released() && !is_stopping();
   // No resource outlives holdfastd, and a move that has begun must finish.
   run.overrides_maintenance =
       is_stopping() || (group.moving() && !group.maintenance && !mutant(Mutant::moves_despite_maintenance));
@@ -66,13 +69,24 @@ bool Executor::advance(GroupRun& run, const std::set<std::string>& reported, Ins
   return true;
 }
 
+bool Executor::is_wanted(const GroupRun& run, size_t i) {
+  const ResourceFacts& resource = run.resources[i];
+  return resource.persistent.value_or(run.group.persistent) &&
+         (run.may_run || (run.may_repair && is_in(resource.name, run.group.repair)));
+}
+
+bool Executor::restart_is_due(const GroupRun& run, size_t i) {
+  const uint64_t request = run.resources[i].restart_request;
+  return request != 0 && request != run.locals[i]->restart;
+}
+
 bool Executor::is_sound(const GroupRun& run, size_t i) {
   const Local& local = *run.locals[i];
   const ResourceFacts& resource = run.resources[i];
   if (local.phase != Phase::online || local.generation != run.group.generation || local.play_failure)
     return false;
-  const bool stays = (resource.maintenance && !run.overrides_maintenance) ||
-                     (run.may_run && resource.persistent.value_or(run.group.persistent));
+  const bool stays =
+      (resource.maintenance && !run.overrides_maintenance) || (is_wanted(run, i) && !restart_is_due(run, i));
   return stays && !local.replaced && provided(run, i);
 }
 

@@ -128,8 +128,9 @@ void Executor::left_swept(const LeftSwept& swept) {
 }
 
 bool Executor::any_stuck(const std::vector<std::string>& resources) const {
-  return std::any_of(resources.begin(), resources.end(),
-                     [&](const auto& name) { return locals_.at(name).phase == Phase::stuck; });
+  return std::any_of(resources.begin(), resources.end(), [&](const auto& name) {
+    return locals_.at(name).phase == Phase::stuck && !failover::is_unproven(host_.database(), name);
+  });
 }
 
 // What an earlier life said is renewed along with the first word of this one, or taken back: whatever a

@@ -163,14 +163,19 @@ void Executor::publish(const GroupFacts& group, const std::vector<std::string>& 
     settled = settled && !pending(local);
     // Nobody else starts it before the database says that nothing is left of it here (R7).
     ended = ended && !active(local) && local.told.empty() && host_.files_kept(name);
-    if (local.phase == Phase::stuck) stuck = "resource '" + name + "': " + local.message;
+    if (local.phase == Phase::stuck && (group.moving() || !failover::is_unproven(tree, name)))
+      stuck = "resource '" + name + "': " + local.message;
   };
   std::for_each(resources.begin(), resources.end(), count);
   std::for_each(deleted_.begin(), deleted_.end(), count);  // they may still run
   Edit edit;
   std::string what;
   add_states(edit, what, group, resources);
-  for (const auto& name : resources) release_claims(edit, group, name, now);
+  for (const auto& name : resources) {
+    release_claims(edit, group, name, now);
+    add_pending_changes(edit, name);
+  }
+  end_supervision(edit, group, resources, now);
   bool urgent = settled;
   // R5: what is said about the whole group holds for the group as it is now, not for a later move.
   const auto about_group = [&](const std::string& text) {
@@ -201,7 +206,7 @@ void Executor::publish(const GroupFacts& group, const std::vector<std::string>& 
     edit.set(path, group::Failed, uint64_t{1})
         .set(path, group::FailedSince, host_.wall_time_ms())
         .set(path, group::StuckGeneration, group.generation)
-        .set(path, group::Reason, "failed: " + stuck);
+        .set(path, group::Reason, fmt::format("failed on '{}': {}", node_name(tree, host_.self()), stuck));
     about_group("failed");
   } else if (stuck.empty() && group.stuck()) {
     forgive(edit, path);

@@ -7,8 +7,10 @@
 #include "model/state/dependency_graph.h"
 #include "model/state/group_state.h"
 #include "model/state/left.h"
+#include "model/state/local_time.h"
 #include "model/state/node_maintenance.h"
 #include "model/state/nodes.h"
+#include "model/state/supervised.h"
 #include "model/state/wall_time.h"
 
 namespace holdfast::core::failover {
@@ -19,7 +21,7 @@ bool is_about_to_stop(const Tree& tree, const GroupFacts& group, NodeSet members
   if (owner.get(node::Stopping)) return true;
   if (group.maintenance || !members.contains(group.owner)) return false;
   if (group.moving() || group.failover_wanted()) return true;
-  if (!owner.get(node::Draining)) return false;
+  if (!owner.get(node::Draining) || !group.move_failed_on.empty()) return false;
   const auto resources = tree.resources_of(group.name);
   return running_in_maintenance(tree, resources).empty() &&
          !Survey(tree, members, wall_ms, {}).able(group.name, resources).empty();
@@ -91,11 +93,29 @@ bool runs_as_wanted(const Tree& tree, const GroupFacts& group, NodeSet members, 
     const ResourceState state = resource_state(tree, names[i], members);
     if (state == ResourceState::online)
       running.insert(names[i]);
+    else if (state == ResourceState::failed && is_unproven(tree, names[i]))
+      continue;
     else if (state != ResourceState::offline ||
              permission_to_start(tree, names[i], group.owner, wall_ms).ok())
       return false;
   }
   return !running.empty();
+}
+
+std::vector<std::string> wanted_resources(const Tree& tree, const GroupFacts& group) {
+  const auto names = tree.resources_of(group.name);
+  const auto needs_of = [&](size_t i) { return tree.get(resource_path(names[i]), resource::Dependencies); };
+  const DependencyGraph graph(names, [&](size_t i) { return providers_named(needs_of(i)); });
+  std::set<std::string> found;
+  std::vector<std::string> ordered;
+  const auto is_met = [&](const std::string& need) {
+    return std::ranges::any_of(alternatives(need), [&](const auto& name) { return found.contains(name); });
+  };
+  for (const size_t i : graph.providers_first)
+    if (tree.number(resource_path(names[i]), resource::PersistentState, group.persistent ? 1 : 0) != 0 &&
+        std::ranges::all_of(needs_of(i), is_met))
+      found.insert(ordered.emplace_back(names[i]));
+  return ordered;
 }
 
 std::string awaited_group(const Tree& tree, const GroupFacts& group, NodeSet members, NodeSet arriving,
@@ -171,6 +191,33 @@ NodeId left_elsewhere(const FailoverHost& host, const std::string& resource) {
   for (NodeId node : node_ids(host.database()))
     if (node != host.self() && left_on(host, resource, node)) return node;
   return {};
+}
+
+// Days and hours by the cluster's clock (TimeZone). Without both hours: all day. End before start: past
+// midnight, and the night belongs to the day on which it began.
+bool in_failback_window(const Tree& tree, const std::string& path, uint64_t wall_ms) {
+  const auto days = tree.get(path, group::FailbackDays);
+  const bool any_hour =
+      !tree.find_value(path, group::FailbackWindowStart) || !tree.find_value(path, group::FailbackWindowEnd);
+  if (any_hour && days.empty()) return true;
+  const auto zone = TimeZone::parse(tree.get("cluster", cluster::TimeZone));
+  const LocalTime local = (zone ? *zone : TimeZone()).at(wall_ms);
+  const uint64_t start = tree.get(path, group::FailbackWindowStart),
+                 end = tree.get(path, group::FailbackWindowEnd);
+  unsigned day = local.weekday;
+  bool inside = any_hour || start == end;
+  if (!inside && start < end) inside = local.hour >= start && local.hour < end;
+  if (!inside && start > end) {
+    inside = local.hour >= start || local.hour < end;
+    if (local.hour < end) day = (day + 6) % 7;
+  }
+  if (!days.empty()) inside = inside && is_in(day_names[day], days);
+  return inside;
+}
+
+bool failback_limit_reached(const Tree::Key& group, uint64_t wall_ms) {
+  return group.get(group::FailbackCount) >= failback_attempts_max &&
+         within_span(group.get(group::FailbackSince), group.get(group::FailoverPeriod) * 3'600'000, wall_ms);
 }
 
 }  // namespace holdfast::core::failover

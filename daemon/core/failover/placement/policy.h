@@ -20,6 +20,8 @@ bool is_quarantined(const Tree& tree, NodeId node, uint64_t wall_ms);
 
 bool is_stopped(const Tree& tree, const std::vector<std::string>& resources, NodeSet members);
 
+// The resources that are wanted online together with everything that they need, providers first.
+std::vector<std::string> wanted_resources(const Tree& tree, const GroupFacts& group);
 // True if at least one resource is online, and so is every wanted resource that may run on the owner.
 bool runs_as_wanted(const Tree& tree, const GroupFacts& group, NodeSet members, uint64_t wall_ms);
 
@@ -38,6 +40,10 @@ NodeSet failback_nodes(const Tree& tree, const std::string& group);
 // Stores those of `nodes` that the group prefers to `owner`, which may be none.
 void set_failback_nodes(const Tree& tree, const std::string& group, NodeSet nodes, NodeId owner, Edit* edit);
 
+// A node that comes and goes must not drag its groups along for ever.
+constexpr uint64_t failback_attempts_max = 3;
+bool failback_limit_reached(const Tree::Key& group, uint64_t wall_ms);
+bool in_failback_window(const Tree& tree, const std::string& path, uint64_t wall_ms);
 // Returns a warning if the group has only one end of a failback window.
 std::string failback_window_warning(const std::string& group, const Tree::Key& key);
 

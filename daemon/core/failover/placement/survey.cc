@@ -6,6 +6,7 @@
 #include "core/failover/placement/policy.h"
 #include "model/properties/fields.h"
 #include "model/state/facts.h"
+#include "model/state/supervised.h"
 #include "model/state/wall_time.h"
 
 namespace holdfast::core {
@@ -79,7 +80,8 @@ void Survey::judge(CandidateNode* node, const std::vector<Demand>& demands) cons
     if (demand.restricted)
       node->fitness = failover::permission_to_start(tree_, demand.resource, node->id, wall_ms_);
     if (!node->fitness.ok()) return;
-    if (missing != unreachable_.end() && is_in(demand.resource, missing->second))
+    if (missing != unreachable_.end() && is_in(demand.resource, missing->second) &&
+        !failover::is_unproven(tree_, demand.resource))
       node->out_of_reach = demand.resource;
   }
   for (const auto& demand : demands) {

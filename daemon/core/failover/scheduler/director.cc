@@ -28,11 +28,6 @@ void rely_on(Edit& edit, const Tree& tree, const std::string& path, std::string_
   else
     edit.require_unset(path, name);
 }
-// Records why the group gets its next owner.
-void set_owner_cause(Edit& edit, const GroupFacts& group, const char* cause) {
-  edit.set(group_path(group.name), group::OwnerCause, std::string(cause))
-      .set(group_path(group.name), group::OwnerCauseGeneration, group.generation + 1);
-}
 
 }  // namespace
 
@@ -128,6 +123,12 @@ void Director::remark(const GroupFacts& group, const std::string& reason) {
   propose(group.name, std::move(edit), reason);
 }
 
+// Records why the group gets its next owner.
+void Director::set_owner_cause(Edit& edit, const GroupFacts& group, const char* cause) {
+  edit.set(group_path(group.name), group::OwnerCause, std::string(cause))
+      .set(group_path(group.name), group::OwnerCauseGeneration, group.generation + 1);
+}
+
 // The one algorithm: whatever led to it, this is what makes a new owner.
 void Director::change_owner(const GroupFacts& group, NodeId to, const std::string& reason, Edit edit) {
   HOLDFAST_ASSERT(host_.is_locker() && group.exists);
@@ -171,6 +172,7 @@ void Director::take_over(const GroupFacts& group, NodeId to, const std::string& 
   if (!group.owner.is_none()) rely_on(edit, tree, node_path(group.owner), node::Joins);  // R2
   if (!group.last_owner().is_none() && tree.get(path, group::Priority) == 0)
     edit.set(path, group::PersistentState, uint64_t{0});
+  supervise_move(edit, group, to, false);
   set_owner_cause(edit, group, group.last_owner().is_none() ? owner_cause::planned : owner_cause::node);
   change_owner(group, to, reason, std::move(edit));
 }
@@ -181,8 +183,10 @@ void Director::finish_move(const GroupFacts& group, NodeId to, const std::string
   Edit edit;
   for (const auto name : Names{group::MoveTo, group::ReleasedGeneration})
     rely_on(edit, host_.database(), group_path(group.name), name);  // R2
-  if (host_.database().get(group_path(group.name), group::OwnerCauseGeneration) != group.generation + 1)
-    set_owner_cause(edit, group, owner_cause::planned);
+  const bool planned =
+      host_.database().get(group_path(group.name), group::OwnerCauseGeneration) != group.generation + 1;
+  supervise_move(edit, group, to, planned);
+  if (planned) set_owner_cause(edit, group, owner_cause::planned);
   change_owner(group, to, reason, std::move(edit));
 }
 
@@ -229,6 +233,11 @@ void Director::evaluate_group(const std::string& name, const Resources& resource
     if (wanted) finish_move(group, group.owner, "stays: the move was taken back");
   } else if (!group.failover_wanted() && !group.failed && !running_in_maintenance(tree, resources).empty()) {
     return;  // the end of the maintenance puts the group on the agenda again
+  } else if (!group.repair.empty() && !tree.get(node_path(group.owner), node::Stopping) &&
+             !mutant(Mutant::repair_is_interrupted)) {
+    return;  // until the administrator continues
+  } else if (group.failover_wanted() && !group.return_to.is_none()) {
+    evaluate_failed_move(group, resources);
   } else if (group.failover_wanted() && !draining) {
     evaluate_failover_request(group, resources);
   } else if (failover::awaits_cold_start(tree, group)) {
@@ -256,7 +265,10 @@ void Director::evaluate_group(const std::string& name, const Resources& resource
 
 void Director::evaluate_drain(const GroupFacts& group, const Resources& resources) {
   const Tree& tree = host_.database();
-  const auto placement = choose(group, resources, PlacementCause::drain, NodeSet::of(group.owner));
+  const NodeSet tried = mutant(Mutant::drain_repeats_failed_move) ? NodeSet() : group.move_failed_on;
+  auto placement = choose(group, resources, PlacementCause::drain, tried | NodeSet::of(group.owner));
+  if (placement.chosen.is_none() && !tried.empty() && tree.get(node_path(group.owner), node::Stopping))
+    placement = choose(group, resources, PlacementCause::drain, NodeSet::of(group.owner));
   if (placement.chosen.is_none()) return;
   Edit edit;
   // The group may fail back after `node resume`.
@@ -323,7 +335,8 @@ void Director::evaluate_move(const GroupFacts& group, const Resources& resources
   const std::string path = group_path(group.name);
   std::string unfit = group.move_to == group.owner ? "it is there already"
                                                    : survey().fitness(group.move_to, resources).text();
-  if (unfit.empty()) {
+  const bool returns = group.move_to == group.return_to && group.move_failed_on.contains(group.owner);
+  if (unfit.empty() || (returns && may_return(group, resources))) {
     if (group.released() || mutant(Mutant::moves_unreleased))  // R2
       finish_move(group, group.move_to,
                   tree.text(path, group::MoveReason, "moved as an administrator asked"));
@@ -400,7 +413,8 @@ void Director::evaluate_failover_request(const GroupFacts& group, const Resource
   edit.unset(path, group::FailoverRequested)
       .set(path, group::Failed, uint64_t{1})
       .set(path, group::FailedSince, host_.wall_time_ms())
-      .set(path, group::Reason, "failed: " + cause + "; " + why);
+      .set(path, group::Reason,
+           fmt::format("failed on '{}': {}; {}", node_name(tree, group.owner), cause, why));
   host_.event("GROUP_STATE", group.name, "", "Failed", cause + "; " + why);
   propose(group.name, std::move(edit), fmt::format("group '{}' has failed: {}; {}", group.name, cause, why));
 }

@@ -60,11 +60,17 @@ class Director {
                    NodeSet excluded);
   void wake(Instant at) { wake_at_ = std::min(wake_at_, at); }
 
+  static void set_owner_cause(Edit& edit, const failover::GroupFacts& group, const char* cause);
+
+  // director_return.cc
+  void supervise_move(Edit& edit, const failover::GroupFacts& group, NodeId to, bool planned) const;
+  void evaluate_failed_move(const failover::GroupFacts& group, const Resources& resources);
+  bool may_return(const failover::GroupFacts& group, const Resources& resources);
+
   // director_failback.cc
   void evaluate_failback(const failover::GroupFacts& group, const Resources& resources, Instant now);
   void record_returns();
   bool may_fail_back(const std::string& group, NodeId to, const Resources& resources, Instant now);
-  bool in_failback_window(const std::string& path, Instant now);
   // director_nodes.cc
   void count_departures();
   bool waits_for_preferred(const failover::GroupFacts& group, const Resources& resources, Instant now);

@@ -15,34 +15,7 @@ using failover::GroupFacts;
 
 namespace {
 constexpr uint64_t quarter_ms = hour_ms / 4;  // local hours begin at a quarter of an hour everywhere
-// A node that comes and goes must not drag its groups along for ever.
-constexpr uint64_t failback_attempts_max = 3;
 }  // namespace
-
-// Days and hours by the cluster's clock (TimeZone). Without both hours: all day. End before start: past
-// midnight, and the night belongs to the day on which it began.
-bool Director::in_failback_window(const std::string& path, Instant now) {
-  const Tree& tree = host_.database();
-  const auto days = tree.get(path, group::FailbackDays);
-  const bool any_hour =
-      !tree.find_value(path, group::FailbackWindowStart) || !tree.find_value(path, group::FailbackWindowEnd);
-  if (any_hour && days.empty()) return true;
-  const uint64_t wall_ms = host_.wall_time_ms();
-  const auto zone = TimeZone::parse(tree.get("cluster", cluster::TimeZone));
-  const LocalTime local = (zone ? *zone : TimeZone()).at(wall_ms);
-  const uint64_t start = tree.get(path, group::FailbackWindowStart),
-                 end = tree.get(path, group::FailbackWindowEnd);
-  unsigned day = local.weekday;
-  bool inside = any_hour || start == end;
-  if (!inside && start < end) inside = local.hour >= start && local.hour < end;
-  if (!inside && start > end) {
-    inside = local.hour >= start || local.hour < end;
-    if (local.hour < end) day = (day + 6) % 7;
-  }
-  if (!days.empty()) inside = inside && is_in(day_names[day], days);
-  if (!inside) wake(now + Duration::milliseconds(static_cast<int64_t>(quarter_ms - wall_ms % quarter_ms)));
-  return inside;
-}
 
 // It has to be back for good: a while in the cluster (FailbackDelay, and never less than it takes to settle),
 // heard on every network, with the disks and networks that the group needs, not in quarantine, and no
@@ -82,7 +55,8 @@ void Director::record_returns() {
   }
   if (edit.empty()) return;
   tree.visit_children("groups", [&](std::string_view child, const Tree::Key& key) {
-    if (mutant(Mutant::failback_forgotten_at_limit) && key.get(group::FailbackCount) >= failback_attempts_max)
+    if (mutant(Mutant::failback_forgotten_at_limit) &&
+        key.get(group::FailbackCount) >= failover::failback_attempts_max)
       return;
     const std::string name(child);
     const NodeId at{key.number(group::MoveTo, key.get(group::Owner))};
@@ -109,12 +83,15 @@ void Director::evaluate_failback(const GroupFacts& group, const Resources& resou
   uint64_t since = tree.get(path, group::FailbackSince), count = tree.get(path, group::FailbackCount);
   const uint64_t period_ms = tree.get(path, group::FailoverPeriod) * hour_ms;
   if (!within_span(since, period_ms, wall_ms)) since = wall_ms, count = 0;
-  if (count >= failback_attempts_max) return wake(now + until_wall_time(since + period_ms, wall_ms));
+  if (failover::failback_limit_reached(tree.key(path), wall_ms))
+    return wake(now + until_wall_time(since + period_ms, wall_ms));
 
   const bool at_rest = failover::wanted_online(tree, group, resources)
                            ? failover::runs_as_wanted(tree, group, host_.members(), wall_ms)
                            : failover::is_stopped(tree, resources, host_.members());
-  if ((returned & host_.members()).empty() || !at_rest || !in_failback_window(path, now)) return;
+  if ((returned & host_.members()).empty() || !at_rest) return;
+  if (!failover::in_failback_window(tree, path, wall_ms))
+    return wake(now + Duration::milliseconds(static_cast<int64_t>(quarter_ms - wall_ms % quarter_ms)));
   for (const auto& name : tree.get(path, group::PreferredOwners)) {
     const NodeId to = node_named(tree, name);
     if (!returned.contains(to) || !survey().fitness(to, resources).ok()) continue;

@@ -90,10 +90,18 @@ int group_drill(Context& c, const DrillOptions& o) {
     const auto verdicts = drill(c, *client, group);
     if (!verdicts) return report_service(c, verdicts.error());
     for (const auto& v : *verdicts) ready = ready && v.ready;
-    if (c.json)
-      all.push_back(to_json(group.name(), *verdicts, measured->of(group.name())));
-    else
-      print(c.out, group.name(), *verdicts, measured->of(group.name()));
+    Json pending = Json::object();
+    if (!c.json) print(c.out, group.name(), *verdicts, measured->of(group.name()));
+    for (const auto& resource : status->resources()) {
+      if (resource.group() != group.name() || resource.pending_changes().empty()) continue;
+      for (const auto& name : resource.pending_changes()) pending[resource.name()].push_back(name);
+      if (!c.json)
+        c.out << in_one_line(fmt::format("  Resource '{}' has never started with its new value of {}",
+                                         resource.name(), join(resource.pending_changes())))
+              << "\n";
+    }
+    all.push_back(to_json(group.name(), *verdicts, measured->of(group.name())));
+    all.back()["pending_changes"] = pending;
   }
   if (c.json) print_json(c.out, Json{{"ready", ready}, {"groups", all}});
   return ready ? exit_ok : exit_failed;

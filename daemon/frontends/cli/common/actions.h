@@ -47,12 +47,15 @@ int group_delete(Context&, const ChangeOptions&);
 int group_set(Context&, const ChangeOptions&);
 int group_online(Context&, const ChangeOptions&);
 int group_offline(Context&, const ChangeOptions&);
+int group_restart(Context&, const ChangeOptions&);
+int group_prepare(Context&, const ChangeOptions&);
 int group_move(Context&, const ChangeOptions&);
 int resource_create(Context&, const ChangeOptions&);
 int resource_delete(Context&, const ChangeOptions&);
 int resource_set(Context&, const ChangeOptions&);
 int resource_online(Context&, const ChangeOptions&);
 int resource_offline(Context&, const ChangeOptions&);
+int resource_restart(Context&, const ChangeOptions&);
 int resource_move(Context&, const ChangeOptions&);
 int resource_fail(Context&, const ChangeOptions&);
 struct FeedbackOptions {

@@ -24,12 +24,6 @@ constexpr Duration follow_limit = Duration::seconds(40);
 constexpr Duration grow_limit = Duration::seconds(3600);
 constexpr Duration look_limit = Duration::seconds(10), table_limit = Duration::seconds(60);
 
-std::string published(const api::ResourceStatus& resource, const std::string& name) {
-  for (const auto& text : resource.published())
-    if (text.starts_with(name + "=")) return text.substr(name.size() + 1);
-  return {};
-}
-
 bool depends_on(const api::ResourceStatus& resource, const std::string& other) {
   for (const auto& property : resource.properties())
     if (property.name() == "Dependencies") return is_in(other, property.list());

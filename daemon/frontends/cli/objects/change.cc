@@ -93,7 +93,7 @@ Remark place_of_resource(const std::string& resource) {
   };
 }
 
-// Where the groups are that a node had, since a node is empty before they run elsewhere.
+// Where the groups are that a node had.
 Remark fate_of_groups(Context& context, const std::string& node) {
   if (context.json || context.wait_seconds == 0) return {};
   auto client = connect(context);
@@ -248,6 +248,9 @@ int group_online(Context& c, const ChangeOptions& o) {
 int group_offline(Context& c, const ChangeOptions& o) {
   return run(c, make(C::GROUP_OFFLINE, o), o, true, named("group", o) + " is offline");
 }
+int group_restart(Context& c, const ChangeOptions& o) {
+  return run(c, make(C::GROUP_RESTART, o), o, true, "restarted " + named("group", o), place_of(o.object));
+}
 int group_move(Context& c, const ChangeOptions& o) {
   return run(c, make(C::GROUP_MOVE, o), o, true, "moved " + named("group", o), place_of(o.object, " to "));
 }
@@ -274,6 +277,10 @@ int resource_online(Context& c, const ChangeOptions& o) {
 }
 int resource_offline(Context& c, const ChangeOptions& o) {
   return run(c, make(C::RESOURCE_OFFLINE, o), o, true, named("resource", o) + " is offline");
+}
+int resource_restart(Context& c, const ChangeOptions& o) {
+  return run(c, make(C::RESOURCE_RESTART, o), o, true, "restarted " + named("resource", o),
+             place_of_resource(o.object));
 }
 int resource_move(Context& c, const ChangeOptions& o) {
   return run(c, make(C::RESOURCE_MOVE, o), o, true,

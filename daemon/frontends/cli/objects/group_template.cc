@@ -5,6 +5,7 @@
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/common/apply.h"
 #include "frontends/cli/objects/template.h"
+#include "model/properties/fields.h"
 #include "ops/session/read.h"
 #include "ops/session/service.h"
 
@@ -60,6 +61,11 @@ int group_from_template(Context& c, const ChangeOptions& o) {
   if (const auto added = add(*fresh, &wanted); !added) return report(c, added.error());
   const int exit_code = confirm_and_apply(c, *client, plan_changes(*client, wanted, {}), false,
                                           "created group '" + o.object + "'");
+  const bool has_disk = std::ranges::any_of(fresh->resources, [](const auto& entry) {
+    return entry.second.contains(std::string(core::filesystem::MountPoint.name));
+  });
+  if (exit_code == exit_ok && !c.json && has_disk)
+    c.out << "  If the disk is empty, first run: holdfast group prepare " << in_one_line(o.object) << "\n";
   if (exit_code == exit_ok && !c.json)
     c.out << "  next: 'holdfast group drill " << in_one_line(o.object) << "', then 'holdfast group online "
           << in_one_line(o.object) << "'\n";

@@ -127,7 +127,8 @@ TEST(Output, StatusAsJsonHasEverythingOfTheApi) {
                                              "networks",
                                              "counters",
                                              "cluster_properties",
-                                             "warnings"}));
+                                             "warnings",
+                                             "warning_details"}));
   EXPECT_EQ(j["nodes"][0]["incarnation"], "0xfedcba9876543210");
   EXPECT_EQ(j["nodes"][1]["state_text"], "Down");
   EXPECT_EQ(j["groups"][0]["owner"], "n1");

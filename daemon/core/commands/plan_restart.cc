@@ -1,0 +1,100 @@
+// Commands that start resources beside a running or failed group. See model/state/supervised.h.
+#include "core/commands/planner.h"
+#include "model/properties/fields.h"
+
+namespace holdfast::core {
+
+Status Planner::resource_restart() {
+  HOLDFAST_CHECK(need_resource(object_));
+  if (!wanted_online(tree_, object_))
+    return refuse(ErrorCode::busy, "the resource is offline",
+                  "Start it with: holdfast resource online " + object_);
+  return restart(tree_.get(resource_path(object_), resource::Group), connected_with(tree_, object_, false));
+}
+
+Status Planner::group_restart() {
+  HOLDFAST_CHECK(need_group(object_));
+  return restart(object_, tree_.resources_of(object_));
+}
+
+Status Planner::restart(const std::string& group, const std::vector<std::string>& resources) {
+  HOLDFAST_CHECK(only_properties({}));
+  const auto facts = failover::read_group(tree_, group);
+  if (facts.failed || !context_.members.contains(facts.owner) ||
+      !failover::wanted_online(tree_, facts, resources))
+    return refuse(ErrorCode::busy, "group '" + group + "' is not running",
+                  "Start it with: holdfast group online " + group);
+  if (facts.maintenance || facts.moving() || facts.failover_wanted())
+    return refuse(ErrorCode::busy,
+                  fmt::format("group '{}' is {}", group, facts.maintenance ? "in maintenance" : "moving"),
+                  "Check it with: holdfast why group " + group);
+  if (!failover::supervises_changes(tree_, facts.owner))
+    return refuse(ErrorCode::version, "node '" + node_name(tree_, facts.owner) + "' runs an earlier release",
+                  fmt::format("Run: holdfast group offline {0} && holdfast group online {0}", group));
+  HOLDFAST_CHECK(check_can_stop(resources));
+  for (const auto name : Names{group::Generation, group::MoveTo, group::Failed})
+    rely_on(group_path(group), name);
+  for (const auto& name : resources) {
+    if (!wanted_online(tree_, name)) continue;
+    const std::string path = resource_path(name);
+    // The sequence number of the key's last change differs for each request.
+    const uint64_t version = tree_.key(path).newest_below;
+    edit_.require_key(path).require_unchanged(path, Sequence{version});
+    edit_.set(path, resource::RestartRequest, version + 1)
+        .set(path, resource::RestartGeneration, facts.generation);
+    forget_failure(name);
+    plan_.wait.objects.push_back(name);
+  }
+  wait_for(Wait::Kind::restarted, group);
+  return {};
+}
+
+// `resources` are the object of `resource online` and its dependencies. Returns false if the command must
+// resume the whole group instead.
+bool Planner::start_for_repair(const std::string& group, const std::vector<std::string>& resources) {
+  auto facts = failover::read_group(tree_, group);
+  if (!facts.failed || facts.stuck() || !failover::supervises_changes(tree_, facts.owner)) return false;
+  const auto has_failed = [&](const std::string& name) {
+    return effective_resource_state(tree_, context_.members, name) == ResourceState::failed &&
+           !is_in(name, facts.repair);
+  };
+  if (std::ranges::any_of(resources, has_failed) ||
+      std::ranges::none_of(connected_with(tree_, object_, false), has_failed))
+    return false;
+
+  const std::string path = group_path(group);
+  for (const auto name : Names{group::Generation, group::Failed, group::FailedSince, group::Repair})
+    rely_on(path, name);
+  for (const auto& name : resources)
+    if (!is_in(name, facts.repair)) facts.repair.push_back(name);
+  put(path, group::Repair, facts.repair);
+  put(path, group::RepairOf, tree_.get(path, group::FailedSince));
+  add_remark("The rest of the failed group stays offline. After the repair, run: holdfast group online " +
+             group);
+  return true;
+}
+
+// Finds the mistakes that the configuration alone shows.
+Status Planner::check_can_start(const std::string& type) const {
+  const Tree::Key parameters = edited(parameters_path(object_));
+  for (const Property& property : all_properties())
+    if (const std::string value = parameters.text(property.name);
+        property.type == type && property.form == NameForm::path && !value.empty() && !value.starts_with('/'))
+      return refuse(ErrorCode::invalid_argument,
+                    fmt::format("{} is '{}', but must be an absolute path", property.name, value));
+  const TypeTraits traits = traits_of(type);
+  if (traits.needs.empty() || !parameters.text(traits.unless).empty()) return {};
+  const auto wanted = split(traits.needs, ',');
+  for (const auto& provider :
+       failover::providers_named(edited(resource_path(object_)).get(resource::Dependencies)))
+    if (const auto given = tree_.get(resource_path(provider), resource::Type);
+        is_in(given, wanted) || !is_builtin_type(given))
+      return {};
+  return refuse(
+      ErrorCode::invalid_argument,
+      fmt::format("type {} cannot start without a dependency of type {}", type, join(wanted, " or ")),
+      fmt::format("Add Dependencies=NAME{}{}, or add PersistentState=0 to create it offline",
+                  traits.unless.empty() ? "" : " or set ", traits.unless));
+}
+
+}  // namespace holdfast::core

@@ -1,0 +1,61 @@
+#include "model/state/supervised.h"
+#include <algorithm>
+#include "base/mutant.h"
+#include "model/properties/fields.h"
+#include "model/state/nodes.h"
+
+namespace holdfast::core::failover {
+
+bool supervises_changes(const Tree& tree, NodeId node) {
+  const Tree::Key& key = tree.key(node_path(node));
+  return key.get(node::Joins) == 0 || key.find(node::JoinedAs) != nullptr;
+}
+
+bool protects_from_new_resources(const Tree& tree, const std::string& group) {
+  for (const NodeId node : node_ids(tree))
+    if (!supervises_changes(tree, node)) return false;
+  const GroupFacts facts = read_group(tree, group);
+  if (facts.generation == 0 || facts.failed) return false;
+  // The states do not matter, because a running group is briefly offline during a move.
+  return std::ranges::any_of(tree.resources_of(group), [&](const std::string& name) {
+    const Tree::Key& key = tree.key(resource_path(name));
+    return key.find(resource::State) != nullptr &&
+           key.number(resource::PersistentState, facts.persistent ? 1 : 0) != 0;
+  });
+}
+
+bool is_unproven(const Tree& tree, const std::string& resource) {
+  const Tree::Key& key = tree.key(resource_path(resource));
+  if (!key.get(resource::Unproven) || mutant(Mutant::new_resource_fails_group)) return false;
+  return std::ranges::none_of(tree.resources_of(key.get(resource::Group)), [&](const std::string& other) {
+    return is_in(resource, providers_named(tree.get(resource_path(other), resource::Dependencies)));
+  });
+}
+
+uint64_t restart_request(const Tree& tree, const Tree::Key& resource) {
+  const uint64_t request = resource.get(resource::RestartRequest);
+  if (request == 0) return 0;
+  const uint64_t generation = tree.get(group_path(resource.get(resource::Group)), group::Generation);
+  return resource.get(resource::RestartGeneration) == generation ? request : 0;
+}
+
+bool failure_moves_group(const Tree& tree, const GroupFacts& group, const ResourceFacts& resource) {
+  if (group.failed || resource.restart_request != 0) return false;
+  if (resource.restart_action == 2 && !is_unproven(tree, resource.name)) return true;
+  return !group.return_to.is_none() &&
+         !is_in(resource.name, tree.get(group_path(group.name), group::FailedBeforeMove));
+}
+
+StartSettings start_settings(const Tree& tree, const std::string& resource) {
+  StartSettings settings;
+  for (const auto& [name, value] : tree.key(parameters_path(resource)).values)
+    settings[name] = value.SerializeAsString();
+  const Tree::Key& key = tree.key(resource_path(resource));
+  for (const Property& property : all_properties())
+    if (property.scope == Scope::resource && !property.live)
+      if (const Value* value = key.find(property.name))
+        settings[std::string(property.name)] = value->SerializeAsString();
+  return settings;
+}
+
+}  // namespace holdfast::core::failover
