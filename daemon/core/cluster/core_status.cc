@@ -5,7 +5,7 @@
 #include "build_config.h"
 #include "core/cluster/core.h"
 #include "core/failover/placement/policy.h"
-#include "model/state/local_time.h"
+#include "model/time/local_time.h"
 
 namespace holdfast::core {
 

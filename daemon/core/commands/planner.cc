@@ -3,7 +3,7 @@
 #include "base/text/utf8.h"
 #include "model/properties/fields.h"
 #include "model/properties/secrets.h"
-#include "model/state/local_time.h"
+#include "model/time/local_time.h"
 
 namespace holdfast::core {
 

@@ -4,8 +4,8 @@
 
 #include "model/properties/fields.h"
 #include "model/state/facts.h"
-#include "model/state/local_time.h"
 #include "model/state/nodes.h"
+#include "model/time/local_time.h"
 
 namespace holdfast::core::failover {
 

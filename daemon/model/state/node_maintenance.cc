@@ -1,7 +1,7 @@
 #include "model/state/node_maintenance.h"
 
 #include "model/properties/fields.h"
-#include "model/state/local_time.h"
+#include "model/time/local_time.h"
 
 namespace holdfast::core {
 namespace {

@@ -7,11 +7,11 @@
 #include "model/state/dependency_graph.h"
 #include "model/state/group_state.h"
 #include "model/state/left.h"
-#include "model/state/local_time.h"
 #include "model/state/node_maintenance.h"
 #include "model/state/nodes.h"
 #include "model/state/supervised.h"
-#include "model/state/wall_time.h"
+#include "model/time/local_time.h"
+#include "model/time/wall_time.h"
 
 namespace holdfast::core::failover {
 namespace {

@@ -7,7 +7,7 @@
 #include "model/properties/fields.h"
 #include "model/state/facts.h"
 #include "model/state/supervised.h"
-#include "model/state/wall_time.h"
+#include "model/time/wall_time.h"
 
 namespace holdfast::core {
 

@@ -13,7 +13,7 @@
 #include "model/state/group_state.h"
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
-#include "model/state/wall_time.h"
+#include "model/time/wall_time.h"
 
 namespace holdfast::core {
 

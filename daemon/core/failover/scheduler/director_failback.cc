@@ -6,8 +6,8 @@
 #include "model/properties/bounds.h"
 #include "model/properties/fields.h"
 #include "model/state/group_state.h"
-#include "model/state/local_time.h"
-#include "model/state/wall_time.h"
+#include "model/time/local_time.h"
+#include "model/time/wall_time.h"
 
 namespace holdfast::core {
 

@@ -8,7 +8,7 @@
 #include "model/properties/bounds.h"
 #include "model/properties/fields.h"
 #include "model/state/node_maintenance.h"
-#include "model/state/wall_time.h"
+#include "model/time/wall_time.h"
 
 namespace holdfast::core {
 

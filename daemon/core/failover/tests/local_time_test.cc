@@ -1,5 +1,5 @@
 // Local time against the C library, which knows the same rules.
-#include "model/state/local_time.h"
+#include "model/time/local_time.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "model/state/local_time.h"
+#include "model/time/local_time.h"
 
 #include <algorithm>
 #include <chrono>
