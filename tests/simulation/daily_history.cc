@@ -52,7 +52,7 @@ class DailyHistory {
     if (!condition && world_.failure().empty()) world_.fail("daily: " + what);
   }
   void await(const std::string& what, const std::function<bool()>& condition) {
-    expect(world_.run_until(condition, Duration::seconds(100)), what + " takes too long");
+    expect(world_.run_until(condition, Duration::seconds(60)), what + " takes too long");
   }
 
   // Waits for the result. A failure must not be a timeout, and must name `cause`.

@@ -18,6 +18,7 @@ ALLOWED = {
     "fs-hooks": "kmod",
     "config": "",
     "pki": "proto",
+    "proto": "",
     "model": "proto",
     "core": "proto model",
     "journal": "proto",

@@ -4,9 +4,11 @@
 
 #include "model/database/paths.h"
 #include "model/lun/store.h"
+#include "model/properties/fields.h"
 #include "ops/nodes/preflight.h"
 #include "ops/session/read.h"
 #include "ops/session/service.h"
+#include "proto/published.h"
 
 namespace holdfast::ops {
 namespace {
@@ -37,13 +39,18 @@ Result<std::vector<Verdict>> drill(const Context& c, client::Client& client, con
   api::WhyRequest about;
   about.set_group(group.name());
   HOLDFAST_TRY(const auto explanation, client.why(about, service_timeout));
-  std::vector<std::string> resources, unsaved;
+  std::vector<std::string> resources, common;  // `common`: problems that concern every node
+
   for (const auto& name : group.resources()) {
     HOLDFAST_TRY(const auto tree, read_database(client, core::resource_path(name)));
+    if (const auto problem = published_value(tree.get(core::resource_path(name), core::resource::Published),
+                                             published_name::start_problem);
+        !problem.empty() && group.state_text() != "Offline")
+      common.push_back(fmt::format("'{}', checked on {}: {}", name, group.owner(), problem));
     if (core::paths_of(tree, name).empty()) continue;
     if (core::version_of(tree, name, 0)) resources.push_back(name);
     if (auto warning = core::unsaved_warning(tree, name, group.generation()); !warning.empty())
-      unsaved.push_back(std::move(warning));
+      common.push_back(std::move(warning));
   }
   std::vector<std::future<Verdict>> answers;
   for (const auto& node : explanation.nodes())
@@ -54,9 +61,9 @@ Result<std::vector<Verdict>> drill(const Context& c, client::Client& client, con
   out.reserve(answers.size());
   for (auto& answer : answers) out.push_back(answer.get());
   for (auto& verdict : out) {
-    if (verdict.owner || unsaved.empty()) continue;
+    if (verdict.owner || common.empty()) continue;
     verdict.ready = false;
-    verdict.why.insert(verdict.why.end(), unsaved.begin(), unsaved.end());
+    verdict.why.insert(verdict.why.end(), common.begin(), common.end());
   }
   return out;
 }

@@ -114,6 +114,8 @@ Foresight::Obstacles Foresight::with(Obstacles known, const std::shared_ptr<cons
     });
   }
   known.insert(known.end(), found_.begin(), found_.end());
+  if (!trouble_.empty())
+    known.push_back({"", "Cannot check whether the node could start resources: " + trouble_});
   for (const auto& [topic, why] : noticed_) known.push_back({"", why});
   std::sort(known.begin(), known.end(), [](const auto& a, const auto& b) {
     return std::tie(a.resource, a.why) < std::tie(b.resource, b.why);

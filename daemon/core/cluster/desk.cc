@@ -364,13 +364,14 @@ bool Desk::judge_waiting(Waiting& w) {
     verdict = {WaitVerdict::Kind::pending,
                "node '" + node_name(around_.core.tree(), membership.view().owner) + "' owns the quorum"};
   if (verdict.kind == WaitVerdict::Kind::pending && now_ < call.deadline) {
-    w.needs_confirmation = w.plan.wait.starts_resources();
+    w.was_pending = true;
     w.check_at = call.deadline;
     return false;
   }
   // A program with a wrong option is online for a moment too.
-  if (std::exchange(w.needs_confirmation, false))
-    w.check_at = std::min(call.deadline, now_ + start_confirmed_after);
+  if (std::exchange(w.was_pending, false))
+    w.check_at =
+        w.plan.wait.starts_resources() ? std::min(call.deadline, now_ + start_confirmed_after) : now_;
   if (verdict.kind == WaitVerdict::Kind::reached && now_ < w.check_at) return false;
   if (verdict.kind == WaitVerdict::Kind::reached) {
     api::Response r;

@@ -66,7 +66,7 @@ class Desk {
     Call call;
     CommandPlan plan;
     uint64_t sequence = 0;
-    bool needs_confirmation = false;
+    bool was_pending = false;
     Instant check_at = {};
   };
 

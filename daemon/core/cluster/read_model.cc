@@ -5,6 +5,7 @@
 #include "base/text/utf8.h"
 #include "model/properties/fields.h"
 #include "model/properties/secrets.h"
+#include "model/schema/objects.h"
 #include "model/state/group_state.h"
 #include "model/state/nodes.h"
 
@@ -180,7 +181,7 @@ void ReadModel::publish_remote_states(const std::vector<ChangeNotice>& notices,
     event.set_boottime_ns(static_cast<uint64_t>(write.at.ns));
     event.set_cause(key.get(resource::Message));
     for (const auto state : {ResourceState::failed, ResourceState::offline, ResourceState::online}) {
-      event.set_new_value(std::string(to_string(state)));
+      event.set_new_value(std::string(objects::to_string(state)));
       if (key.get(resource::State) == static_cast<uint64_t>(state) ||
           (failed && state == ResourceState::failed))
         publish(event);

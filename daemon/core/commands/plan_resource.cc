@@ -243,7 +243,8 @@ Status Planner::resource_create() {
       return refuse(ErrorCode::invalid_argument,
                     fmt::format("a resource of type '{}' needs {}", type, std::string(p.name)),
                     std::string(p.name) + ": " + std::string(p.help));
-  if (failover::protects_from_new_resources(tree_, group)) edit_.set(key, resource::Unproven, uint64_t{1});
+  if (failover::protects_from_new_resources(tree_, group))
+    edit_.set(key, resource::Unproven, tree_.get(group_path(group), group::Generation));
   const bool starts = edited(key).number(resource::PersistentState,
                                          tree_.number(group_path(group), group::PersistentState)) != 0;
   if (starts && !context_.whole_configuration && !command_.force()) HOLDFAST_CHECK(check_can_start(type));
@@ -415,6 +416,15 @@ Status Planner::resource_offline() {
   rely_on(key, resource::Group);
   put(key, resource::PersistentState, 0);
   auto dependents = dependents_of(tree_, object_);
+  const auto has_alternative = [&](const std::string& need) {
+    const auto either = failover::alternatives(need);
+    return !is_in(object_, either) || std::ranges::any_of(either, [&](const auto& name) {
+      return name != object_ && wanted_online(tree_, name);
+    });
+  };
+  std::erase_if(dependents, [&](const auto& name) {
+    return std::ranges::all_of(tree_.get(resource_path(name), resource::Dependencies), has_alternative);
+  });
   if (!dependents.empty())
     plan_.remark = quoted_list(dependents) + " go offline with it, and come back with it";
   wait_for(Wait::Kind::resource_offline, object_);
@@ -456,7 +466,8 @@ Status Planner::resource_move() {
       rely_on(key, value);
     edit_.set(key, resource::Group, to);
     drop(key, resource::RestartRequest);
-    if (failover::protects_from_new_resources(tree_, to)) put(key, resource::Unproven, 1);
+    if (failover::protects_from_new_resources(tree_, to))
+      put(key, resource::Unproven, tree_.get(group_path(to), group::Generation));
     keys_go_on_above(name, to, key_counter(name));
     // In the new group it stays offline until it is asked for; an old report must not count for the new
     // generation.

@@ -17,7 +17,9 @@
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
 #include "model/state/obstacles.h"
+#include "model/state/storage_stack.h"
 #include "model/state/supervised.h"
+#include "proto/published.h"
 
 namespace holdfast::core {
 namespace {
@@ -184,6 +186,13 @@ void fill_groups(const Tree& tree, NodeSet members, bool properties, api::Status
     auto* out = status->add_groups();
     const auto& resources = failover::resources_in(index, name);
     auto state = derive_group_state(tree, name, members, resources);
+    const auto check_failed = [&](const std::string& resource) {
+      return !published_value(tree.get(resource_path(resource), resource::Published),
+                              published_name::failed_check)
+                  .empty();
+    };
+    if (state == GroupState::online && std::ranges::any_of(resources, check_failed))
+      state = GroupState::failed;
     NodeId owner{tree.get(key, group::Owner)}, to{tree.get(key, group::MoveTo)};
     out->set_name(name);
     out->set_state(static_cast<int32_t>(state));
@@ -206,6 +215,11 @@ void fill_groups(const Tree& tree, NodeSet members, bool properties, api::Status
       if (const auto time = expected_failover(tree, timing, resources))
         out->set_failover_ms(static_cast<uint32_t>(std::min<int64_t>(time->ms(), UINT32_MAX)));
     warn_group(tree, members, name, state, resources, status);
+    for (const auto& resource : failover::unordered_exports(tree, resources))
+      warn(status, warning::address_order, {.resource = resource},
+           fmt::format("no address depends on export '{0}', so its clients may get errors during a move. Add "
+                       "'{0}' to the Dependencies of the address",
+                       resource));
     if (auto warning = failover::failback_window_warning(name, tree.key(key)); !warning.empty())
       warn(status, warning::failback_window_incomplete, {.group = name}, std::move(warning));
   }
@@ -213,6 +227,14 @@ void fill_groups(const Tree& tree, NodeSet members, bool properties, api::Status
 
 void warn_resource(const Tree& tree, const api::ResourceStatus& resource, api::Status* status) {
   const std::string& name = resource.name();
+  if (const auto notice = published_value(resource.published(), published_name::warning); !notice.empty())
+    warn(status, warning::resource_notice, {.resource = name}, "resource '" + name + "': " + notice);
+  if (const auto problem = published_value(resource.published(), published_name::start_problem);
+      !problem.empty()) {
+    const std::string owner = node_name(tree, NodeId{tree.get(group_path(resource.group()), group::Owner)});
+    warn(status, warning::start_would_fail, {owner, resource.group(), name},
+         fmt::format("resource '{}' runs on '{}', but may not start again: {}", name, owner, problem));
+  }
   if (!resource.pending_changes().empty())
     warn(status, warning::changes_pending, {.resource = name},
          fmt::format("resource '{0}' still runs with the old value of {1}. Apply the change with: holdfast "
@@ -257,10 +279,13 @@ void fill_resources(const Tree& tree, NodeSet members, bool properties, api::Sta
       copy_list(tree.get(key, resource::Published), out->mutable_published());
       copy_list(tree.get(key, resource::PendingChanges), out->mutable_pending_changes());
     }
-    for (const auto& value : out->published())
-      if (value.starts_with("Warning="))
-        warn(status, warning::resource_notice, {.resource = name},
-             "resource '" + name + "': " + value.substr(8));
+    // The monitor still controls such a resource, so the database has it as online.
+    if (const auto failure = published_value(out->published(), published_name::failed_check);
+        !failure.empty()) {
+      out->set_state(static_cast<int32_t>(ResourceState::failed));
+      out->set_state_text(std::string(to_string(ResourceState::failed)));
+      out->set_message(failure);
+    }
     out->set_maintenance(is_left_alone(tree, key));
     warn_resource(tree, *out, status);
     if (auto unsaved = unsaved_warning(tree, name, generation); !unsaved.empty()) {

@@ -30,8 +30,8 @@ bool has_own_alert(const api::Warning& warning) {
   using namespace core::warning;
   static const std::set<std::string> node_states{single_node,   node_down,        node_stopped,
                                                  node_draining, node_maintenance, node_leaving};
-  if (warning.code() == new_resource_failed || warning.code() == files_unsaved ||
-      warning.code() == failback_window_incomplete)
+  if (warning.code() == start_would_fail || warning.code() == new_resource_failed ||
+      warning.code() == files_unsaved || warning.code() == failback_window_incomplete)
     return false;
   return !warning.group().empty() || !warning.resource().empty() || node_states.contains(warning.code());
 }

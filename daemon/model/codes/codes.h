@@ -8,6 +8,7 @@
 namespace holdfast::core {
 
 namespace warning {
+inline constexpr const char* address_order = "address-order";
 inline constexpr const char* backup_failed = "backup-failed";
 inline constexpr const char* backup_old = "backup-old";
 inline constexpr const char* ca_key_lost = "ca-key-lost";
@@ -42,6 +43,7 @@ inline constexpr const char* replica_diverged = "replica-diverged";
 inline constexpr const char* resource_failed = "resource-failed";
 inline constexpr const char* resource_notice = "resource-notice";
 inline constexpr const char* single_node = "single-node";
+inline constexpr const char* start_would_fail = "start-would-fail";
 inline constexpr const char* stop_failed = "stop-failed";
 inline constexpr const char* timing_invalid = "timing-invalid";
 inline constexpr const char* undo_failed = "undo-failed";

@@ -109,11 +109,13 @@ inline constexpr NumberField CaptureGeneration{"CaptureGeneration"};
 inline constexpr ListField CapturePaths{"CapturePaths"};
 inline constexpr TextField CaptureProblem{"CaptureProblem"};
 // See model/state/supervised.h.
-inline constexpr FlagField Unproven{"Unproven"};
+inline constexpr NumberField Unproven{"Unproven"};  // the generation in which it was added
 inline constexpr NumberField RestartRequest{"RestartRequest"}, RestartGeneration{"RestartGeneration"},
     RestartDone{"RestartDone"};
 // Properties that have changed since the resource started.
 inline constexpr ListField PendingChanges{"PendingChanges"};
+// What the plug-in has chosen by itself, such as a volume. See proto/published.h.
+inline constexpr TextField Chosen{"Chosen"};
 }  // namespace resource
 
 namespace feedback {

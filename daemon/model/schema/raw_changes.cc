@@ -91,7 +91,7 @@ bool is_resource_state(std::string_view name) {
   using namespace resource;
   return is_one_of(name, {State, StateGeneration, EndedGeneration, KeyOffset, Restarts, FailRequest, OnlineMs,
                           Message, Published, FormerClaims, CaptureGeneration, CapturePaths, CaptureProblem,
-                          Unproven, RestartRequest, RestartGeneration, RestartDone, PendingChanges});
+                          Unproven, RestartRequest, RestartGeneration, RestartDone, PendingChanges, Chosen});
 }
 
 Status check_raw_change(const Tree& before, const Tree& after, const tree::Change& change) {
@@ -181,7 +181,7 @@ Status protect_runtime_state(const Tree& before, const Tree& after, Transaction*
     const std::string key = resource_path(name);
     if (!same_instance(before, after, name) &&
         failover::protects_from_new_resources(before, after.get(key, resource::Group)))
-      edit.set(key, resource::Unproven, uint64_t{1});
+      edit.set(key, resource::Unproven, before.get(group_key_of(after, name), group::Generation));
     if (same_key_counter(before, after, name)) continue;
     if (floor != 0)
       edit.set(key, resource::KeyOffset,

@@ -5,6 +5,7 @@
 #include "base/disk_identity.h"
 #include "model/properties/fields.h"
 #include "model/state/facts.h"
+#include "proto/published.h"
 
 namespace holdfast::core {
 namespace {
@@ -27,9 +28,7 @@ std::optional<std::string> found_by(const Tree& tree, const std::string& resourc
 
 // What it runs with, or ran with when its node died.
 std::string published_disk(const Tree& tree, const std::string& resource) {
-  for (const auto& item : tree.get(resource_path(resource), resource::Published))
-    if (item.starts_with("Identity=")) return item.substr(9);
-  return {};
+  return published_value(tree.get(resource_path(resource), resource::Published), "Identity");
 }
 
 }  // namespace

@@ -1,12 +1,18 @@
 #include "model/state/parameters.h"
 
 #include "model/database/paths.h"
+#include "model/state/storage_stack.h"
 
 namespace holdfast::core {
 
 void add_parameters(const Tree& tree, const std::string& resource, monitor::Order* order) {
   const Tree::Key* parameters = tree.find(parameters_path(resource));
   if (parameters == nullptr) return;
+  if (failover::is_served_whole(tree, resource)) {
+    auto* served = order->add_parameters();
+    served->set_name("ServedWhole");
+    served->set_value("1");
+  }
   for (const auto& [name, value] : parameters->values) {
     auto* p = order->add_parameters();
     p->set_name(name);

@@ -29,6 +29,34 @@ std::vector<std::string> direct_providers(const Tree& tree, const std::string& n
   return providers_named(tree.get(resource_path(name), resource::Dependencies));
 }
 
+std::string type_of(const Tree& tree, const std::string& name) {
+  return tree.get(resource_path(name), resource::Type);
+}
+
+// `unit` is NUMBER=DEVICE.
+bool names_whole_disk(std::string_view unit) {
+  const std::string_view device = unit.substr(unit.find('=') + 1);
+  if (device.find("-part") != std::string_view::npos) return false;
+  if (device.starts_with("/dev/sd") || device.starts_with("/dev/mapper/mpath")) return device.back() > '9';
+  return std::ranges::any_of(Names{"/dev/disk/by-id/wwn-", "/dev/disk/by-id/scsi-",
+                                   "/dev/disk/by-id/dm-uuid-mpath-", "/dev/disk/by-path/"},
+                             [&](auto prefix) { return device.starts_with(prefix); });
+}
+
+bool target_serves(const Tree& tree, const std::string& target, const std::string& disk) {
+  const Tree::Key& parameters = tree.key(parameters_path(target));
+  auto units = parameters.get(iscsi_target::LogicalUnits);
+  if (units.empty()) {
+    for (const auto& provider : direct_providers(tree, target))
+      if (traits_of(type_of(tree, provider)).disk_fenced) return provider == disk;
+    return false;
+  }
+  const std::string identity = tree.get(parameters_path(disk), physical_disk::Device),
+                    digits = identity.substr(identity.find('.') + 1);
+  return std::ranges::all_of(units, names_whole_disk) ||
+         std::ranges::any_of(units, [&](const auto& unit) { return unit.ends_with(digits); });
+}
+
 }  // namespace
 
 std::vector<std::string> indirect_disks(const Tree& tree, const ResourceFacts& resource) {
@@ -100,6 +128,34 @@ void order_nested_mounts(const Tree& tree, std::vector<ResourceFacts>& resources
       inner->needs.push_back({outer->second->name});
       break;
     }
+}
+
+bool is_served_whole(const Tree& tree, const std::string& disk) {
+  if (type_of(tree, disk) != physical_disk::type_name) return false;
+  bool served = false;
+  for (const auto& name : tree.resources_of(tree.get(resource_path(disk), resource::Group))) {
+    const std::string type = type_of(tree, name);
+    const bool is_local_user = type == filesystem::type_name || type == volume_group::type_name;
+    if ((!is_local_user && type != iscsi_target::type_name) || !is_in(disk, direct_providers(tree, name)))
+      continue;
+    if (is_local_user) return false;
+    served = served || target_serves(tree, name, disk);
+  }
+  return served;
+}
+
+std::vector<std::string> unordered_exports(const Tree& tree, const std::vector<std::string>& resources) {
+  std::vector<std::string> addresses, exports;
+  for (const auto& name : resources) {
+    const std::string type = type_of(tree, name);
+    if (type == ip_address::type_name) addresses.push_back(name);
+    if (traits_of(type).precedes_address) exports.push_back(name);
+  }
+  if (addresses.empty() || exports.empty()) return {};
+  const auto ordered =
+      closure_of(addresses, [&](const std::string& name) { return direct_providers(tree, name); });
+  std::erase_if(exports, [&](const std::string& name) { return ordered.contains(name); });
+  return exports;
 }
 
 }  // namespace holdfast::core::failover

@@ -24,4 +24,10 @@ Duration time_to_suspend(const Tree& tree, NodeId node);
 void order_nested_mounts(const Tree& tree, std::vector<ResourceFacts>& resources,
                          const std::function<bool(const ResourceFacts&)>& counts);
 
+// True if an iscsi-target serves all of this physical disk, whose contents then belong to the initiators.
+bool is_served_whole(const Tree& tree, const std::string& disk);
+
+// Returns the exports of a group with addresses on which none of these addresses depends.
+std::vector<std::string> unordered_exports(const Tree& tree, const std::vector<std::string>& resources);
+
 }  // namespace holdfast::core::failover

@@ -26,7 +26,7 @@ bool protects_from_new_resources(const Tree& tree, const std::string& group) {
 
 bool is_unproven(const Tree& tree, const std::string& resource) {
   const Tree::Key& key = tree.key(resource_path(resource));
-  if (!key.get(resource::Unproven) || mutant(Mutant::new_resource_fails_group)) return false;
+  if (key.get(resource::Unproven) == 0 || mutant(Mutant::new_resource_fails_group)) return false;
   return std::ranges::none_of(tree.resources_of(key.get(resource::Group)), [&](const std::string& other) {
     return is_in(resource, providers_named(tree.get(resource_path(other), resource::Dependencies)));
   });
@@ -42,7 +42,9 @@ uint64_t restart_request(const Tree& tree, const Tree::Key& resource) {
 bool failure_moves_group(const Tree& tree, const GroupFacts& group, const ResourceFacts& resource) {
   if (group.failed || resource.restart_request != 0) return false;
   if (resource.restart_action == 2 && !is_unproven(tree, resource.name)) return true;
+  // A planned move goes back for each resource that ran before it, even for a new one.
   return !group.return_to.is_none() &&
+         tree.get(resource_path(resource.name), resource::Unproven) != group.generation &&
          !is_in(resource.name, tree.get(group_path(group.name), group::FailedBeforeMove));
 }
 

@@ -19,6 +19,7 @@ struct Plugin {
   bool unguarded() const { return (table->flags & HOLDFAST_UNGUARDED) != 0; }
   // May be null.
   auto preflight() const { return table->size > HOLDFAST_PLUGIN_SIZE_MIN ? table->preflight : nullptr; }
+  auto review() const { return table->size > offsetof(holdfast_plugin, review) ? table->review : nullptr; }
 };
 
 // Loads and checks in this process.

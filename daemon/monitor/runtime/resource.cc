@@ -125,6 +125,7 @@ bool Resource::due(const Order& order, Instant now) {
 
 void Resource::order(const Order& order, Instant now) {
   touch();
+  if (order.action() == Order::REFRESH) return refresh(order, now);
   if (order.action() == Order::TERMINATE) {
     if (!due(order, now)) return;
     generation_ = std::max<uint64_t>(generation_, order.generation());
@@ -259,6 +260,7 @@ void Resource::online(const Order& order, Instant now) {
   if (std::holds_alternative<Up>(life_))
     return report(order.order(), State::ONLINE, 0, "It is online already.");
   life_ = ComingUp{};
+  configured_ = order;
   stop_with_lease_ = order.stop_with_lease();
   online_number_ = next_online_number();
   auto context = std::make_shared<Context>(order, around_.identity);
@@ -291,13 +293,17 @@ void Resource::offline(const Order& order, Instant now) {
                       .state = State::OFFLINE,
                       .message = "It was ended by force, since it was held after the lease had lapsed."},
                      now);
-  life_ = GoingDown{};
+  call_offline("", now);
+  report(order.order(), State::OFFLINE_PENDING, 0, "");
+}
+
+void Resource::call_offline(std::string failure, Instant now) {
+  life_ = GoingDown{std::move(failure)};
   call(Step::offline, now, [work = entry(plugin_.table->offline), glue = glue_] {
     Outcome outcome = work();
     if (outcome.code == HOLDFAST_PENDING) outcome.code = glue->wait_completion(&outcome.text);
     return outcome;
   });
-  report(order.order(), State::OFFLINE_PENDING, 0, "");
 }
 
 void Resource::control(const Order& order, Instant now) {
@@ -338,6 +344,8 @@ const char* Resource::name_of(Step step) {
     case Step::is_alive:
     case Step::event:
       return "is_alive";
+    case Step::review:
+      return "review";
     case Step::control:
       return "control";
     case Step::close:
@@ -392,6 +400,9 @@ void Resource::finished(uint64_t number, Outcome outcome) {
     case Step::event:
       finished_check(call.step, outcome, now);
       break;
+    case Step::review:
+      finished_review(outcome);
+      break;
     case Step::control:
       report(order, state(), code, outcome.text);
       break;
@@ -406,7 +417,7 @@ void Resource::finished(uint64_t number, Outcome outcome) {
 // Of an operation that was terminated.
 void Resource::finished_late(Step step, Instant now) {
   // R2: what came up beside terminate, wholly or in part, is ended again.
-  if (step == Step::online) {
+  if (step == Step::online || step == Step::review) {
     if (ending() != nullptr)
       ending()->again = true;
     else
@@ -432,6 +443,7 @@ void Resource::finished_online(Outcome outcome, Instant now) {
   up.event_fd = outcome.event_fd;
   up.looks_alive_at = next_check(now, looks_alive_every_);
   up.is_alive_at = next_check(now, is_alive_every_);
+  up.review_at = plugin_.review() != nullptr ? next_check(now, review_interval) : Instant::infinite();
   up.said = outcome.text;
   up.published = glue_->published();
   life_ = std::move(up);
@@ -439,6 +451,10 @@ void Resource::finished_online(Outcome outcome, Instant now) {
 }
 
 void Resource::finished_offline(const Outcome& outcome, Instant now) {
+  if (const auto* down = std::get_if<GoingDown>(&life_); down != nullptr && !down->failure.empty())
+    return terminate(
+        {.state = State::FAILED, .error = HOLDFAST_IO, .message = trim(down->failure + " " + outcome.text)},
+        now);
   if (outcome.code != HOLDFAST_OK)
     return terminate({.order = current_.order(),
                       .state = State::OFFLINE,
@@ -449,28 +465,6 @@ void Resource::finished_offline(const Outcome& outcome, Instant now) {
   life_ = Down{};
   glue_->clear_published();
   report(current_.order(), State::OFFLINE, 0, outcome.text, outcome.dirty);
-}
-
-void Resource::finished_check(Step step, const Outcome& outcome, Instant now) {
-  auto* up = std::get_if<Up>(&life_);
-  if (up == nullptr) return;
-  if (step == Step::is_alive) up->is_alive_at = next_check(now, is_alive_every_);
-  up->looks_alive_at = next_check(now, looks_alive_every_);
-  if (outcome.code == HOLDFAST_OK && glue_->published() != up->published) {  // it has found something out
-    up->published = glue_->published();
-    report(0, State::ONLINE, 0, up->said);
-  }
-  if (step == Step::event) return failed(outcome.text.empty() ? "It reported a failure." : outcome.text, now);
-  if (outcome.code == HOLDFAST_OK || grip_ != Grip::free) return;
-  failed(outcome.text.empty() ? "Its check failed." : outcome.text, now, static_cast<uint32_t>(outcome.code));
-}
-
-void Resource::failed(const std::string& why, Instant now, uint32_t error) {
-  if (!std::holds_alternative<Up>(life_)) return;
-  // At once, so that the service can prepare; Failed follows when it has ended.
-  ++progress_;
-  report(0, State::OFFLINE_PENDING, error, why);
-  terminate({.order = 0, .state = State::FAILED, .error = error, .message = why}, now);
 }
 
 }  // namespace holdfast::monitor

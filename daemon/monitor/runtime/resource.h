@@ -29,6 +29,7 @@ namespace holdfast::monitor {
 // What a plug-in says is cut to this: the database, where messages and published values go, takes 64 KiB a
 // value.
 constexpr size_t text_bytes_max = 4096;
+constexpr Duration review_interval = Duration::seconds(20);
 
 struct Identity {  // from Hello
   std::string cluster_id, cluster_name, node_name;
@@ -72,11 +73,13 @@ struct ResourceLife {
     int event_fd = -1;
     enum class Event : uint8_t { awaited, fired, told } event = Event::awaited;
     Instant event_deadline;  // fired: another call may delay the question for its reason so long
-    Instant looks_alive_at, is_alive_at;
+    Instant looks_alive_at, is_alive_at, review_at;
     std::string said;  // when it came online
     std::map<std::string, std::string> published;
   };
-  struct GoingDown {};
+  struct GoingDown {
+    std::string failure;  // set if the stop began outside the cluster
+  };
   struct Ending {  // by force
     State as;      // reported meanwhile
     enum class Stage : uint8_t { called, late, returned } stage = Stage::called;
@@ -133,7 +136,7 @@ class Resource : private ResourceLife, public std::enable_shared_from_this<Resou
   uint64_t online_number() const { return online_number_; }  // order in which resources came up; 0 = never
 
  private:
-  enum class Step { open, online, offline, looks_alive, is_alive, event, control, close };
+  enum class Step { open, online, offline, looks_alive, is_alive, event, review, control, close };
   struct Outcome {
     int code = 0;
     std::string text;
@@ -183,6 +186,12 @@ class Resource : private ResourceLife, public std::enable_shared_from_this<Resou
   void finished_online(Outcome outcome, Instant now);
   void finished_offline(const Outcome& outcome, Instant now);
   void finished_check(Step step, const Outcome& outcome, Instant now);
+  void refresh(const Order& order, Instant now);
+  void review(Instant now);
+  void finished_review(const Outcome& outcome);
+  void set_finding(std::string_view name, const std::string& text);
+  void report_published();
+  void call_offline(std::string failure, Instant now);
   void failed(const std::string& why, Instant now, uint32_t error = HOLDFAST_IO);
   void terminate(Verdict verdict, Instant now);
   void call_terminate(Instant now);
@@ -221,6 +230,7 @@ class Resource : private ResourceLife, public std::enable_shared_from_this<Resou
   std::vector<Order> successors_orders_;
   bool stop_with_lease_ = false;
   Order current_;
+  Order configured_;  // the last ONLINE or REFRESH
   std::optional<Call> call_;
   uint64_t calls_ = 0;
   Duration pending_timeout_, looks_alive_every_, is_alive_every_;

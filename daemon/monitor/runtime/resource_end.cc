@@ -169,30 +169,15 @@ void Resource::give_up_call(Instant now) {
     case Step::looks_alive:
     case Step::is_alive:
     case Step::event:
+      if (configured_.maintenance()) call_->deadline = now + pending_timeout_;
       return failed("Its check has not answered" + limit + ".", now, error);
+    case Step::review:
+      call_->deadline = Instant::infinite();
+      return finished_review({.code = HOLDFAST_TIMEOUT, .text = "The check has not answered" + limit});
     default:
       call_->given_up = true;
       report(current_.order(), call_->step == Step::open ? State::FAILED : state(), error,
              "The plug-in has not answered" + limit + ".");
-  }
-}
-
-// Up to a tenth early, together with others: to wake the monitor costs more than most checks.
-Instant Resource::next_check(Instant now, Duration every) {
-  const Instant due = now + every;
-  return due - Duration{due.ns % (every.ns / 10)};
-}
-
-void Resource::check(Instant now) {
-  auto* up = std::get_if<Up>(&life_);
-  if (up == nullptr) return;
-  if (up->event == Up::Event::fired && now >= up->event_deadline)
-    return failed("It reported a failure.", now);
-  if (call_ || grip_ != Grip::free) return;
-  if (now >= up->is_alive_at) {
-    call(Step::is_alive, now, entry(plugin_.table->is_alive));
-  } else if (up->event_fd < 0 && now >= up->looks_alive_at) {
-    call(Step::looks_alive, now, entry(plugin_.table->looks_alive));
   }
 }
 
@@ -209,6 +194,7 @@ Instant Resource::next_deadline() const {
     if (up->event == Up::Event::fired) consider(up->event_deadline);
     if (!call_ && grip_ == Grip::free) {
       consider(up->is_alive_at);
+      consider(up->review_at);
       if (up->event_fd < 0) consider(up->looks_alive_at);
     }
   }

@@ -5,6 +5,7 @@
 
 #include "holdfast/elsewhere.h"
 #include "ops/session/output.h"
+#include "proto/published.h"
 
 namespace holdfast::ops {
 
@@ -166,9 +167,7 @@ int run_command(Context& context, api::Command command, bool waits, const std::s
 }
 
 std::string published(const api::ResourceStatus& resource, const std::string& name) {
-  for (const auto& text : resource.published())
-    if (text.starts_with(name + "=")) return text.substr(name.size() + 1);
-  return {};
+  return published_value(resource.published(), name);
 }
 
 }  // namespace holdfast::ops

@@ -74,6 +74,12 @@ class GenericProgram : public sdk::Instance {
     return folder ? "" : folder.error().text();  // a checkpoint may bring it
   }
 
+  static Status review(const sdk::Context& context) {
+    HOLDFAST_TRY(const auto argv, split_command_line(context.text("CommandLine")));
+    HOLDFAST_CHECK(sdk::present_on_owner(context, argv.front(), X_OK));
+    return sdk::present_on_owner(context, context.text("CurrentDirectory"));
+  }
+
   Result<sdk::Ended> offline() override {
     pid_t leader;
     {

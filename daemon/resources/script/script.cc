@@ -19,6 +19,9 @@ class Script : public program::Service {
   }
 
   static Status preflight(const sdk::Context& context) { return sdk::installed(context, path_from(context)); }
+  static Status review(const sdk::Context& context) {
+    return sdk::present_on_owner(context, path_from(context), X_OK);
+  }
 
  protected:
   Result<program::Plan> plan(const sdk::Context& context) override {

@@ -42,7 +42,7 @@ class ExitStatus(unittest.TestCase):
 
     def test_wrong_command_line(self) -> None:
         self.ends(USAGE, "--help", "--unknown")
-        self.ends(USAGE, "usage:", "--config")
+        self.ends(USAGE, "--help", "--config")
 
     def test_wrong_configuration(self) -> None:
         self.certificates("authority.pem", "node.pem", "node.key")

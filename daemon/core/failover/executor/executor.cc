@@ -204,6 +204,7 @@ void Executor::evaluate_group(const GroupFacts& group, const std::vector<std::st
   GroupRun run = read_run(group, names);
   if (!run.may_run || !failover::wanted_online(host_.database(), group, names)) end_turn(group);
   for (size_t i = 0; i < names.size(); ++i) evaluate_resource(run, i, now);
+  for (size_t i = 0; i < names.size(); ++i) refresh(names[i], *run.locals[i]);
   publish(group, names, now);
   if (run.may_run && at_rest(group, names)) return;
   agenda_.add(group.name);
@@ -441,6 +442,7 @@ void Executor::send(const std::string& name, Local& local, monitor::Order::Actio
       local.published.clear();
       local.handed_over = order.handed_over();
       local.ordered_at = now;
+      local.context = context_hash(order);
       local.settings = failover::start_settings(host_.database(), name);
       local.claim = failover::claim_of(host_.database(), name).object;
       break;

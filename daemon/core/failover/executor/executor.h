@@ -115,6 +115,7 @@ class Executor {
     bool held = false;
     bool uses_files = false;                          // as the host was told
     uint64_t restart = 0;                             // the restart request that its last start fulfilled
+    size_t context = 0;                               // context_hash() of the last ONLINE or REFRESH
     std::optional<failover::StartSettings> settings;  // of its last start; unknown after an adoption
     std::string message;
     std::vector<std::string> published;
@@ -178,6 +179,8 @@ class Executor {
   void end_idle_monitors();
   void send(const std::string& name, Local& local, monitor::Order::Action action, Instant now);
   void fill_online(monitor::Order& order, const std::string& name) const;
+  static size_t context_hash(const monitor::Order& order);
+  void refresh(const std::string& name, Local& local);
   void drop_deleted(Instant now);
   static uint64_t published_state(const Local& local);
   // executor_dependencies.cc

@@ -11,6 +11,7 @@
 #include "model/state/left.h"
 #include "model/state/parameters.h"
 #include "model/state/storage_stack.h"
+#include "proto/published.h"
 
 namespace holdfast::core {
 
@@ -23,6 +24,8 @@ void Executor::fill_online(monitor::Order& order, const std::string& name) const
   const GroupFacts group = failover::read_group(tree, facts.group);
   order.set_type(facts.type);
   order.set_starts_first(traits_of(facts.type).starts_first);
+  order.set_needs_stop_command(traits_of(facts.type).needs_stop_command);
+  order.set_maintenance(group.maintenance || facts.maintenance);
   order.set_pending_timeout_ms(
       static_cast<uint32_t>(std::min<int64_t>(facts.pending_timeout.ms(), INT32_MAX)));
   order.set_looks_alive_ms(static_cast<uint32_t>(std::min<uint64_t>(facts.looks_alive_ms, UINT32_MAX)));
@@ -49,10 +52,37 @@ void Executor::fill_online(monitor::Order& order, const std::string& name) const
     for (const auto& item : it->second.published) p->add_list(prefix + item);
   };
   for (const auto& provider : facts.dependencies) add_provider(provider, "");
+  if (const std::string chosen = tree.get(resource_path(name), resource::Chosen); !chosen.empty()) {
+    auto* own = order.add_providers();
+    own->set_name(name);
+    own->set_value(facts.type);
+    own->add_list(fmt::format("{}={}", published_name::chosen, chosen));
+  }
   // These types verify that their device is on one of their disks. The prefix keeps an indirect disk from
   // becoming their default device.
   if (traits_of(facts.type).verifies_disks)
     for (const auto& disk : failover::indirect_disks(tree, facts)) add_provider(disk, "Indirect");
+}
+
+// Covers the parts of an order that can change while the resource is online.
+size_t Executor::context_hash(const monitor::Order& order) {
+  std::string context = order.maintenance() ? "maintenance" : "";
+  for (const auto& parameter : order.parameters()) parameter.AppendToString(&context);
+  for (const auto& provider : order.providers()) provider.AppendToString(&context);
+  return std::hash<std::string>()(context);
+}
+
+// A monitor of an earlier release refuses this order, and on_report() ignores that answer.
+void Executor::refresh(const std::string& name, Local& local) {
+  if (local.phase != Phase::online || local.replaced || !ready(local)) return;
+  monitor::Order order;
+  fill_online(order, name);
+  if (const size_t hash = context_hash(order); std::exchange(local.context, hash) == hash) return;
+  order.set_order(next_order_++);
+  order.set_action(monitor::Order::REFRESH);
+  order.set_resource(name);
+  order.set_monitor(local.monitor);
+  host_.order(std::move(order));
 }
 
 uint64_t Executor::published_state(const Local& local) {
@@ -121,6 +151,9 @@ void Executor::add_states(Edit& edit, std::string& what, const GroupFacts& group
       edit.unset(path, resource::Restarts);
     if (online && !local.ordered_at.is_never())
       edit.set(path, resource::OnlineMs, static_cast<uint64_t>((local.online_since - local.ordered_at).ms()));
+    if (const auto chosen = published_value(local.published, published_name::chosen);
+        online && chosen != key.get(resource::Chosen))
+      edit.set(path, resource::Chosen, chosen);
     if (online && !local.published.empty())
       edit.set(path, resource::Published, local.published);
     else if (key.find(resource::Published) && !outlives_it(key))

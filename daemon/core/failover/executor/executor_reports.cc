@@ -6,6 +6,7 @@
 #include "model/properties/bounds.h"
 #include "model/properties/fields.h"
 #include "model/properties/secrets.h"
+#include "proto/published.h"
 
 namespace holdfast::core {
 
@@ -43,11 +44,15 @@ void Executor::on_report(monitor::Report report, Instant now) {
   if (it == locals_.end()) return;
   Local& local = it->second;
   report.set_message(without_secrets_of(host_.database(), report.resource(), report.message()));
+  for (auto& value : *report.mutable_published())
+    if (value.name() == published_name::failed_check || value.name() == published_name::start_problem)
+      value.set_value(without_secrets_of(host_.database(), report.resource(), value.value()));
   reported_[local.group].insert(report.resource());
   agenda_.add(local.group);
   // Reports about an order that was followed by a newer one say nothing any more.
   if (local.left || (report.order() != 0 && report.order() != local.order)) return;
-  if (report.held() != local.held) {
+  const bool is_hold_report = report.held() != local.held;
+  if (is_hold_report) {
     local.held = report.held();
     host_.event("RESOURCE_HELD", report.resource(), "", local.held ? "held" : "released",
                 local.held ? "the working lease of this node lapsed" : "the lease was renewed");
@@ -56,7 +61,10 @@ void Executor::on_report(monitor::Report report, Instant now) {
   switch (report.state()) {
     case monitor::ONLINE:
       if (local.phase != Phase::online_pending && local.phase != Phase::online) return;
-      if (local.phase == Phase::online && report.order() == 0 && report.published().empty()) return;
+      if (is_hold_report && local.phase == Phase::online && report.published().empty()) return;
+      if (const auto failure = published_value(published_by(report), published_name::failed_check);
+          failure.empty() != published_value(local.published, published_name::failed_check).empty())
+        host_.event("RESOURCE_STATE", report.resource(), "", failure.empty() ? "Online" : "Failed", failure);
       local.phase = Phase::online;
       if (before != Phase::online) local.online_in = local.generation, local.online_since = now;
       local.restarting = false;

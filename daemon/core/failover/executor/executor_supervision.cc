@@ -2,6 +2,7 @@
 #include "core/failover/executor/executor.h"
 #include "model/properties/bounds.h"
 #include "model/properties/fields.h"
+#include "proto/published.h"
 
 namespace holdfast::core {
 
@@ -37,7 +38,7 @@ void Executor::end_supervision(Edit& edit, const failover::GroupFacts& group,
       edit.require_key(path).set(path, resource::RestartDone, request);
     if (request != 0 && (failover::restart_request(tree, key) == 0 || (restarted && is_proven(local))))
       edit.require_equal(path, resource::RestartRequest, request).unset(path, resource::RestartRequest);
-    if (key.get(resource::Unproven) && !local.replaced && is_proven(local))
+    if (key.get(resource::Unproven) != 0 && !local.replaced && is_proven(local))
       edit.require_unchanged(path, Sequence{key.newest_below})
           .require_key(path)
           .unset(path, resource::Unproven);

@@ -38,8 +38,9 @@ TEST_F(Disks, ANameGivesWayToWhatTheRunningResourcePublishes) {
   c.command(std::move(Edit().set(parameters, "Device", "/dev/sdb")));  // as a node of that release may do
   ASSERT_TRUE(c.run_until([&] { return device() == "naa.disk1"; }, soon)) << c.text();
   c.run(soon);
-  EXPECT_EQ(c.updates - before, 2u) << "the command, and one that writes it, though both nodes saw it\n"
-                                    << c.text();
+  EXPECT_EQ(c.updates - before, 4u)
+      << "the command, one correction for both nodes, and PendingChanges twice\n"
+      << c.text();
   EXPECT_EQ(disk_called(c.tip(), "disk1", "/dev/sdb"), "naa.disk1");
   c.kill(static_cast<int>(c.owner("g1").value));
   EXPECT_TRUE(online()) << c.text();

@@ -39,6 +39,7 @@ void FakeNode::propose(const Transaction& transaction, std::string cause,
 
 void FakeNode::order(monitor::Order order) {
   const auto action = order.action();
+  if (action == monitor::Order::REFRESH) return;
   Resource& r = resources[order.resource()];
   if (!order.type().empty()) r.type = order.type();
   r.monitor = order.monitor();

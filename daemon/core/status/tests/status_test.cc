@@ -160,10 +160,10 @@ TEST(Status, WarnsOfWhatIsWrong) {
   auto s = status_of(tree, NodeSet(3));
   EXPECT_EQ(s.nodes(1).state(), 2);
   EXPECT_EQ(s.groups(0).state(), 2);
-  EXPECT_THAT(
-      s.warnings(),
-      ElementsAre("the cluster is in maintenance: failures are seen, nothing is done about them",
-                  "group 'web' failed: 3 failovers in 6 hours", "resource 'ip' failed: no such interface"));
+  EXPECT_THAT(s.warnings(),
+              ElementsAre("the cluster is in maintenance: failures are seen, nothing is done about them",
+                          "group 'web' failed: 3 failovers in 6 hours",
+                          "resource 'ip' failed on 'n1': no such interface"));
 }
 
 TEST(Status, PassesOnWhatAResourceWarnsOf) {

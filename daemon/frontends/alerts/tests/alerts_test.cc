@@ -50,6 +50,7 @@ class StoryTest : public ::testing::Test {
 
 TEST_F(StoryTest, AFailoverIsOneAlertWhenItHasEnded) {
   lose_n1();
+  status.mutable_nodes(0)->set_heartbeat_age_ms(700);
   take_over(0, "Online");
   take_over(1, "Pending");
   EXPECT_THAT(look(1), IsEmpty());
@@ -57,7 +58,7 @@ TEST_F(StoryTest, AFailoverIsOneAlertWhenItHasEnded) {
   take_over(1, "Online");
   const auto alerts = look(3);
   ASSERT_EQ(alerts.size(), 1u);
-  EXPECT_EQ(alerts[0].subject, "node n1 of prod is down; its 2 groups run elsewhere after 3.0 s");
+  EXPECT_EQ(alerts[0].subject, "node n1 of prod is down; its 2 groups run elsewhere after 2.7 s");
   EXPECT_EQ(alerts[0].level, Level::warning);
   EXPECT_THAT(alerts[0].text, HasSubstr("web runs on n2\n"));
   EXPECT_THAT(look(4), IsEmpty());

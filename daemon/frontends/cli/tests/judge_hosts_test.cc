@@ -49,6 +49,15 @@ Hosts sound_hosts() {
   return out;
 }
 
+TEST(JudgeHosts, WeaknessesAreWarnings) {
+  Hosts hosts = sound_hosts();
+  for (auto& host : hosts) host.facts.module = host.facts.clock_synchronized = false;
+  const CheckReport report = judge_hosts(hosts);
+  EXPECT_TRUE(report.findings.empty());
+  EXPECT_EQ(report.verdict("root@n1", "clock"), "warning");
+  EXPECT_EQ(report.verdict("root@n1", "protection"), "warning");
+}
+
 struct HostFault {
   const char* name;
   std::function<void(CheckedHost&)> plant;
@@ -68,8 +77,6 @@ const std::vector<HostFault> host_faults = {
      "another program", "ss -lnptu"},
     {"OtherRelease", [](auto& h) { h.facts.release = "0.0.9"; }, "release", "it has 0.0.9", "same package"},
     {"WrongClock", [](auto& h) { h.clock_ahead_ms += 91'000; }, "clock", "90 s", "timedatectl"},
-    {"FreeRunningClock", [](auto& h) { h.facts.clock_synchronized = false; }, "clock", "nothing keeps",
-     "chrony"},
     {"NoRoom", [](auto& h) { h.facts.free_bytes = 1 << 20; }, "space", "1 MiB", "df -h"},
     {"NoModule", [](auto& h) { h.facts.module = false; }, "protection", "no kernel module",
      "kernel-module.md"},

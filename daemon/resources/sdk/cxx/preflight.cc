@@ -9,6 +9,7 @@
 #include <iterator>
 #include <sstream>
 
+#include "base/process/process.h"
 #include "base/text/shell_word.h"
 
 namespace holdfast::sdk {
@@ -65,6 +66,13 @@ Status installed(const Context& context, const std::string& program, const std::
 Status present(const Context& context, const std::string& path) {
   if (may_come_with_group(context, path) || access(path.c_str(), F_OK) == 0) return {};
   return fail(ErrorCode::not_found, path + " is missing", 0, how_to_copy(path));
+}
+
+Status present_on_owner(const Context& context, const std::string& path, int mode) {
+  if (!path.starts_with('/') || !may_come_with_group(context, path)) return {};
+  HOLDFAST_TRY(const int error, run_in_helper([&] { return access(path.c_str(), mode) == 0 ? 0 : errno; },
+                                              Duration::seconds(5), "checking " + path));
+  return error == 0 ? Status() : fail(ErrorCode::not_found, "Cannot use " + path, error);
 }
 
 Status user_known(const std::string& name) {

@@ -43,6 +43,8 @@ class Context {
   std::vector<std::string> all_provided(const char* name, const char* type) const;
   // In a preflight: what this resource publishes where it is online; empty when it does not.
   std::string of_owner(const char* name) const;
+  // The value that this resource published as "Chosen" when it was last online, on any node.
+  std::string chosen() const { return of_owner("Chosen"); }
 
  private:
   const holdfast_parameter* find(const char* name) const;

@@ -16,6 +16,10 @@ class Host {
   void progress(const std::string& text) const { h_->progress(h_, text.c_str()); }
   void failed(const std::string& text) const { h_->fail(h_, text.c_str()); }
   void publish(const char* name, const std::string& value) const { h_->publish(h_, name, value.c_str()); }
+  // An empty value withdraws the name.
+  void publish_if_set(const char* name, const std::string& value) const {
+    h_->publish(h_, name, value.empty() ? nullptr : value.c_str());
+  }
   void warn(const std::string& text) const { h_->log(h_, 4, text.c_str()); }
   void info(const std::string& text) const { h_->log(h_, 6, text.c_str()); }
   bool lease_valid() const { return h_->lease_remaining_ms(h_) > 0; }

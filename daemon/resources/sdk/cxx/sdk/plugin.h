@@ -20,6 +20,7 @@ struct Ended {
 //   static Result<std::unique_ptr<Derived>> open(Host, const Context&);
 // and may have
 //   static Status preflight(const Context&);  or Result<std::string>, whose text is a doubt
+//   Status review(const Context&);
 class Instance {
  public:
   virtual ~Instance() = default;
@@ -29,6 +30,8 @@ class Instance {
   virtual Result<Ended> terminate() = 0;
   virtual Status looks_alive() { return is_alive(); }
   virtual Status is_alive() = 0;
+  // Called after a failed check. True if an orderly stop has begun, which offline() should complete.
+  virtual bool is_stopping() { return false; }
   virtual Result<std::string> control(const std::string& verb) {
     return fail(ErrorCode::unsupported, "there is no control verb '" + verb + "'");
   }
@@ -81,7 +84,10 @@ holdfast_plugin plugin_table(const char* type, const char* description, uint32_t
   t.offline = [](void* p, holdfast_answer* answer) { return put(answer, self(p).offline()); };
   t.terminate = [](void* p, holdfast_answer* answer) { return put(answer, self(p).terminate()); };
   t.looks_alive = [](void* p, holdfast_answer* answer) { return put(answer, self(p).looks_alive()); };
-  t.is_alive = [](void* p, holdfast_answer* answer) { return put(answer, self(p).is_alive()); };
+  t.is_alive = [](void* p, holdfast_answer* answer) {
+    const int code = put(answer, self(p).is_alive());
+    return code != HOLDFAST_OK && self(p).is_stopping() ? HOLDFAST_PENDING : code;
+  };
   t.control = [](void* p, const char* verb, holdfast_answer* answer) {
     return put(answer, self(p).control(verb));
   };
@@ -90,6 +96,10 @@ holdfast_plugin plugin_table(const char* type, const char* description, uint32_t
   if constexpr (requires(const Context& context) { Type::preflight(context); })
     t.preflight = [](const holdfast_context* context, holdfast_answer* answer) {
       return put(answer, Type::preflight(Context(context)));
+    };
+  if constexpr (requires { &Type::review; })
+    t.review = [](void* p, const holdfast_context* context, holdfast_answer* answer) {
+      return put(answer, static_cast<Type&>(self(p)).review(Context(context)));
     };
   return t;
 }

@@ -15,6 +15,8 @@ std::string how_to_copy(const std::string& path);
 Status installed(const Context& context, const std::string& program, const std::string& package = {});
 // The same of any file or folder.
 Status present(const Context& context, const std::string& path);
+// For review(): checks the paths that present() skips, with a timeout. `mode` is that of access(2).
+Status present_on_owner(const Context& context, const std::string& path, int mode = 0);
 // Ok for an empty name, too.
 Status user_known(const std::string& name);
 Status group_known(const std::string& name);

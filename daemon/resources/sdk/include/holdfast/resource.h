@@ -7,17 +7,17 @@
  * call does not return for DeadlockTimeout, the monitor ends with everything that it had online, and the
  * resource gets a monitor of its own from then on. Put risky work into a child process.
  *
- * Threads. For one instance at most one of open, online, offline, looks_alive, is_alive, control and close
- * runs at a time. `terminate`, `hold` and `release` come from another thread and may run beside any of them
- * (but not beside each other): lock what they share. A terminate may even run just before the online that it
- * overtakes begins: let online look at host->cancelled, and never reset a flag of its own that terminate set.
- * Different instances are called in parallel.
+ * Threads. For one instance at most one of open, online, offline, looks_alive, is_alive, review, control and
+ * close runs at a time. `terminate`, `hold` and `release` come from another thread and may run beside any of
+ * them (but not beside each other): lock what they share. A terminate may even run just before the online
+ * that it overtakes begins: let online look at host->cancelled, and never reset a flag of its own that
+ * terminate set. Different instances are called in parallel.
  *
  * Time. Calls may block: each instance has a thread of its own. looks_alive should answer within 5 ms,
  * is_alive within 300 ms, terminate within 1 s. online and offline must report progress (host->progress) more
  * often than PendingTimeout, otherwise the monitor terminates the resource.
  *
- * Results. Every entry point returns HOLDFAST_OK, HOLDFAST_PENDING (online and offline only) or an error
+ * Results. Every entry point returns HOLDFAST_OK, HOLDFAST_PENDING (where stated) or an error
  * code, and writes a sentence for people into answer->text: what failed, on which object, why, what to do
  * next.
  */
@@ -166,7 +166,9 @@ struct holdfast_plugin {
   int (*terminate)(void* instance, struct holdfast_answer*);
 
   /* Cheap and thorough check of an online resource; anything but HOLDFAST_OK = failed. After the event
-   * descriptor fired is_alive is called once for its sentence. */
+   * descriptor fired is_alive is called once for its sentence. HOLDFAST_PENDING means that the resource has
+   * begun to stop in an orderly way: the monitor calls offline before terminate. In maintenance the checks
+   * continue after any failure except HOLDFAST_CONFLICT. */
   int (*looks_alive)(void* instance, struct holdfast_answer*);
   int (*is_alive)(void* instance, struct holdfast_answer*);
 
@@ -186,6 +188,12 @@ struct holdfast_plugin {
    * right after. `provided` is what the present owner has published; a device may have another name here.
    * A text with HOLDFAST_OK is a doubt: people are warned, and the node is chosen like any other. */
   int (*preflight)(const struct holdfast_context*, struct holdfast_answer*);
+
+  /* Optional. Would a new online succeed? Called for an online resource every 20 s, and when its context has
+   * changed. The context has the configured parameters and the current values of the dependencies. Check what
+   * preflight cannot see, such as the contents of a shared disk. An error raises a warning, and never stops
+   * the resource. Orders wait for this call, so give each step a timeout. */
+  int (*review)(void* instance, const struct holdfast_context*, struct holdfast_answer*);
 };
 
 /* A plug-in that was built before an optional entry point was added has a shorter table. */

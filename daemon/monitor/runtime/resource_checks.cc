@@ -1,0 +1,103 @@
+// The checks of an online resource, and their consequences.
+#include "monitor/runtime/context.h"
+#include "monitor/runtime/resource.h"
+#include "proto/published.h"
+
+namespace holdfast::monitor {
+
+// Up to a tenth early, together with others: to wake the monitor costs more than most checks.
+Instant Resource::next_check(Instant now, Duration every) {
+  const Instant due = now + every;
+  return due - Duration{due.ns % (every.ns / 10)};
+}
+
+void Resource::check(Instant now) {
+  auto* up = std::get_if<Up>(&life_);
+  if (up == nullptr) return;
+  if (up->event == Up::Event::fired && now >= up->event_deadline)
+    return failed("It reported a failure.", now);
+  if (call_ || grip_ != Grip::free) return;
+  if (now >= up->is_alive_at) {
+    call(Step::is_alive, now, entry(plugin_.table->is_alive));
+  } else if (up->event_fd < 0 && now >= up->looks_alive_at) {
+    call(Step::looks_alive, now, entry(plugin_.table->looks_alive));
+  } else if (now >= up->review_at) {
+    review(now);
+  }
+}
+
+void Resource::finished_check(Step step, const Outcome& outcome, Instant now) {
+  auto* up = std::get_if<Up>(&life_);
+  if (up == nullptr) return;
+  if (step == Step::is_alive) up->is_alive_at = next_check(now, is_alive_every_);
+  up->looks_alive_at = next_check(now, looks_alive_every_);
+  if (outcome.code == HOLDFAST_OK && step != Step::event) {
+    if (step == Step::looks_alive) return report_published();
+    // Only the thorough check shows that a resource has recovered in maintenance.
+    if (up->event == Up::Event::told) up->event = Up::Event::awaited;
+    return set_finding(published_name::failed_check, "");
+  }
+  if (step != Step::event && grip_ != Grip::free) return;
+  std::string why = outcome.text;
+  if (why.empty()) why = step == Step::event ? "It reported a failure." : "Its check failed.";
+  if (outcome.code == HOLDFAST_PENDING && !configured_.maintenance() && grip_ == Grip::free)
+    return call_offline(why, now);
+  const bool has_code = outcome.code == HOLDFAST_CONFLICT || (step != Step::event && outcome.code > 0);
+  failed(why, now, has_code ? outcome.code : HOLDFAST_IO);
+}
+
+void Resource::failed(const std::string& why, Instant now, uint32_t error) {
+  auto* up = std::get_if<Up>(&life_);
+  if (up == nullptr) return;
+  // A conflict means that another node has taken the disk or the address.
+  if (configured_.maintenance() && error != HOLDFAST_CONFLICT) {
+    up->event_deadline = Instant::infinite();
+    stop_with_lease_ = stop_with_lease_ || configured_.needs_stop_command();
+    return set_finding(published_name::failed_check, why);
+  }
+  // At once, so that the service can prepare; Failed follows when it has ended.
+  ++progress_;
+  report(0, State::OFFLINE_PENDING, error, why);
+  terminate({.order = 0, .state = State::FAILED, .error = error, .message = why}, now);
+}
+
+void Resource::refresh(const Order& order, Instant now) {
+  auto* up = std::get_if<Up>(&life_);
+  if (up == nullptr || order.generation() != generation_) return;
+  if (configured_.maintenance() && !order.maintenance()) up->is_alive_at = now;
+  if (plugin_.review() != nullptr) up->review_at = now;
+  configured_ = order;
+}
+
+void Resource::review(Instant now) {
+  std::get<Up>(life_).review_at = next_check(now, review_interval);
+  configured_.clear_expires_boottime_ns();
+  call(Step::review, now,
+       [function = plugin_.review(), instance = instance_,
+        context = std::make_shared<Context>(configured_, around_.identity)] {
+         holdfast_answer answer{};
+         const int code = function(instance, context->get(), &answer);
+         answer.text[sizeof answer.text - 1] = 0;
+         return Outcome{.code = code, .text = answer.text};
+       });
+}
+
+void Resource::finished_review(const Outcome& outcome) {
+  const std::string problem = outcome.text.empty() ? "The plug-in gave no cause" : outcome.text;
+  set_finding(published_name::start_problem, outcome.code == HOLDFAST_OK ? "" : problem);
+}
+
+// An empty text withdraws the finding.
+void Resource::set_finding(std::string_view name, const std::string& text) {
+  glue_->host()->publish(glue_->host(), std::string(name).c_str(), text.empty() ? nullptr : text.c_str());
+  report_published();
+}
+
+void Resource::report_published() {
+  auto* up = std::get_if<Up>(&life_);
+  if (up == nullptr || glue_->published() == up->published) return;
+  up->published = glue_->published();
+  report(0, State::ONLINE, 0, up->said);
+}
+
+}  // namespace holdfast::monitor

@@ -1,0 +1,25 @@
+// Names of the published values that the cluster itself evaluates.
+#pragma once
+#include <string>
+#include <string_view>
+
+namespace holdfast::published_name {
+
+inline constexpr std::string_view warning = "Warning";
+inline constexpr std::string_view chosen = "Chosen";               // kept, and passed to the next start
+inline constexpr std::string_view start_problem = "StartProblem";  // the result of review()
+inline constexpr std::string_view failed_check = "FailedCheck";    // in maintenance
+
+}  // namespace holdfast::published_name
+
+namespace holdfast {
+
+// Returns the value of `name` in a list of "Name=Value", or an empty string.
+template <typename List>
+std::string published_value(const List& items, std::string_view name) {
+  for (const std::string& item : items)
+    if (item.starts_with(name) && item[name.size()] == '=') return item.substr(name.size() + 1);
+  return {};
+}
+
+}  // namespace holdfast
