@@ -31,7 +31,7 @@ std::string config_difference(const sdk::Context& context) {
   const auto here = units::fingerprint_of_files(context.list("ConfigFiles"));
   if (!here) return here.error().text();
   const std::string owners = context.of_owner(config_files);
-  return owners.empty() ? "" : units::difference(owners, *here);
+  return owners.empty() || context.list("ConfigFiles").empty() ? "" : units::difference(owners, *here);
 }
 
 Result<std::string> last_line_of(const std::vector<std::string>& command, const GoOn& go_on) {

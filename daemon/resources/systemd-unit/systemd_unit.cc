@@ -1,4 +1,5 @@
 // Resource type systemd-unit: runs a service of systemd. docs/resource-types.md has its properties.
+#include <unistd.h>
 #include <algorithm>
 #include <atomic>
 #include <mutex>
@@ -18,6 +19,7 @@
 #include "resources/common/systemd/needs.h"
 #include "resources/common/systemd/words.h"
 #include "sdk/plugin.h"
+#include "sdk/preflight.h"
 
 namespace holdfast {
 namespace {
@@ -25,6 +27,7 @@ namespace {
 // Questions to systemd: a check must not take long, an order may have to wait for a daemon-reload.
 constexpr Duration check_patience = Duration::milliseconds(250);
 constexpr Duration order_patience = Duration::seconds(20);
+constexpr Duration state_timeout = Duration::seconds(2);
 constexpr Duration files_every = Duration::seconds(30);
 constexpr Duration end_limit = Duration::seconds(8);
 constexpr Duration progress_every = Duration::milliseconds(1000);
@@ -82,6 +85,7 @@ class SystemdUnit : public sdk::Instance {
     if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
     latch_outside(external->units(), order_patience);
     *event_fd = watch->fd();
+    stop_reported_ = false;
     publish_files();
     warning_.start_anew();
     warning_.tell(host_, *external);
@@ -159,7 +163,10 @@ class SystemdUnit : public sdk::Instance {
   }
 
   Status is_alive() override {
+    // Only in maintenance does a check follow a reported stop.
+    if (stop_reported_) adopt_restarted_unit();
     if (auto end = end_seen()) {
+      stop_reported_ = true;
       units::Unit unit = units::unit_from(name_, *end);
       if (end->empty())  // it ended while systemd could not tell
         if (auto now = units::read_unit(name_, check_patience)) unit = *now;
@@ -194,6 +201,24 @@ class SystemdUnit : public sdk::Instance {
     return {};
   }
 
+  // A unit whose main process has crashed is also "deactivating", but has no job.
+  bool is_stopping() override {
+    const auto state = units::read_state(name_, state_timeout);
+    return state && state->active == "deactivating" && state->job != 0;
+  }
+
+  Status review(const sdk::Context& context) {
+    if (const auto files = context.list("ConfigFiles"); std::exchange(config_files_, files) != files)
+      publish_files();
+    if (!needs_) {
+      HOLDFAST_TRY(needs_, units::read_needs(name_, state_timeout));
+    }
+    for (const auto& program : needs_->programs)
+      HOLDFAST_CHECK(sdk::present_on_owner(context, program, X_OK));
+    for (const auto& path : needs_->paths) HOLDFAST_CHECK(sdk::present_on_owner(context, path));
+    return {};
+  }
+
   Status hold() override {
     std::lock_guard lock(mutex_);
     held_ = true;
@@ -225,9 +250,20 @@ class SystemdUnit : public sdk::Instance {
     return {};
   }
 
+  void adopt_restarted_unit() {
+    const auto state = units::read_state(name_, order_patience);
+    const std::lock_guard lock(mutex_);
+    if (!state || !units::is_up(state->active) || !watch_) return;
+    // A changed Slice= moves the unit to a control group that the cleanup record does not cover.
+    if (!state->control_group.empty() && state->control_group != control_group_) return;
+    units::Bus::shared().reset(watch_);
+    stop_reported_ = false;
+  }
+
   // For the preflight of the other nodes. When systemd is busy it is left to the next check.
   void publish_files() {
     const auto files = units::fingerprint(name_, check_patience);
+    if (files && std::exchange(unit_checksums_, *files) != *files) needs_.reset();
     files_due_ = boottime_now() + (files ? files_every : Duration{});
     if (files && !files->empty()) host_.publish(unit_files, *files);
     // The preflight reports invalid ConfigFiles.
@@ -339,6 +375,9 @@ class SystemdUnit : public sdk::Instance {
 
   sdk::Host host_;
   Instant files_due_;
+  bool stop_reported_ = false;
+  std::string unit_checksums_;
+  std::optional<units::Needs> needs_;  // read again when the unit files change
   std::vector<std::string> config_files_;
   std::string name_;
   Duration start_timeout_, stop_timeout_;

@@ -401,6 +401,17 @@ void Bus::ask_state(const std::shared_ptr<Watch>& watch) {
               }}));
 }
 
+void Bus::reset(const std::shared_ptr<Watch>& watch) {
+  {
+    const std::lock_guard lock(mutex_);
+    eventfd_t count = 0;
+    eventfd_read(watch->fd_, &count);
+    watch->ended_ = false;
+    watch->said_.clear();
+  }
+  ask_state(watch);
+}
+
 std::optional<Properties> Bus::end_of(const Watch& watch) {
   std::lock_guard lock(mutex_);
   return watch.ended_ ? std::optional(watch.said_) : std::nullopt;

@@ -41,7 +41,7 @@ struct Job {
   std::string result;  // empty until it has ended: "done", "failed", "timeout", "dependency", ...
 };
 
-// Becomes readable, once and for good, when the unit is not active any more. Ended by the last one who has
+// Becomes readable, until Bus::reset(), when the unit is not active any more. Ended by the last one who has
 // it.
 class Watch {
  public:
@@ -87,6 +87,8 @@ class Bus {
   std::optional<std::string> await(const std::shared_ptr<Job>& job, Duration limit);
   // Also readable at once when the unit is not active now.
   std::shared_ptr<Watch> watch(const std::string& unit);
+  // Makes the watch wait for the next stop of its unit.
+  void reset(const std::shared_ptr<Watch>& watch);
   // What systemd said of the unit's properties up to the moment in which it was not active any more. Nothing:
   // it still is. Empty: that moment was missed.
   std::optional<Properties> end_of(const Watch& watch);

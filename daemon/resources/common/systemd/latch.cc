@@ -27,7 +27,7 @@ int add_order(sd_bus_message* m, const char* property, const std::string& unit) 
 }
 
 int add_shutdown_properties(sd_bus_message* m) {
-  int r = sd_bus_message_append(m, "(sv)(sv)(sv)(sv)(sv)", "Description", "s",
+  int r = sd_bus_message_append(m, "(sv)(sv)(sv)(sv)(sv)(sv)", "IgnoreOnIsolate", "b", 1, "Description", "s",
                                 "Holdfast moves its groups before a shutdown stops what they need", "Type",
                                 "s", "oneshot", "RemainAfterExit", "b", 1, "RefuseManualStop", "b", 1,
                                 "TimeoutStopUSec", "t", UINT64_MAX);
