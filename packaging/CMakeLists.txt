@@ -25,6 +25,7 @@ install(FILES org.holdfast.Cluster1.conf DESTINATION ${CMAKE_INSTALL_DATAROOTDIR
 install(FILES org.holdfast.Cluster1.service DESTINATION ${CMAKE_INSTALL_DATAROOTDIR}/dbus-1/system-services)
 install(FILES org.holdfast.cluster.policy DESTINATION ${CMAKE_INSTALL_DATAROOTDIR}/polkit-1/actions)
 holdfast_install_adapted(holdfast.rules DESTINATION lib/udev/rules.d RENAME 90-holdfast.rules)
+holdfast_install_adapted(holdfast-served.rules DESTINATION lib/udev/rules.d RENAME 62-holdfast-served.rules)
 install(FILES holdfast.sysctl DESTINATION lib/sysctl.d RENAME 50-holdfast.conf)
 install(FILES holdfast.tmpfiles DESTINATION lib/tmpfiles.d RENAME holdfast.conf)
 install(FILES holdfast.needrestart DESTINATION ${CMAKE_INSTALL_FULL_SYSCONFDIR}/needrestart/conf.d RENAME holdfast.conf)

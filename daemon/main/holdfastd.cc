@@ -39,7 +39,7 @@ int sweep_after_service(const holdfast::NodeConfig& config) {
 int main(int argc, char** argv) {
   using namespace holdfast;
   std::string path = default_config_path;
-  std::string new_disk;
+  std::string new_disk, served;
   bool check = false, sweep = false, read_journal = false;
   CLI::App app("Run this node of a Holdfast cluster");
   app.option_defaults()->take_last();
@@ -48,6 +48,8 @@ int main(int argc, char** argv) {
   app.add_flag("--check", check, "Validate the configuration and the certificates, then exit");
   app.add_flag("--sweep", sweep, "Clean up after the service has exited (for systemd)");
   app.add_option("--guard-disk", new_disk, "Protect a disk that has just appeared (for udev)");
+  app.add_option("--is-served", served,
+                 "Exit with 0 if this block device belongs to iSCSI initiators (for udev)");
   app.add_flag("--read-journal", read_journal)->group("");
   try {
     app.parse(argc, argv);
@@ -59,6 +61,7 @@ int main(int argc, char** argv) {
     return 0;
   }
   auto config = load_node_config(path);
+  if (!served.empty()) return config && is_on_served_disk(*config, served) ? 0 : 1;
   if (!new_disk.empty()) {  // for udev, which has no use for the errors of a node without a cluster
     if (config) guard_new_disk(*config, new_disk);
     return 0;

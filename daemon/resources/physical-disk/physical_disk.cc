@@ -10,6 +10,7 @@
 #include "base/text/shell_word.h"
 #include "base/time/clock.h"
 #include "fs-hooks/mounts/fstab.h"
+#include "iscsi/block/client_volumes.h"
 #include "iscsi/block/disk.h"
 #include "iscsi/block/disk_name.h"
 #include "iscsi/block/disk_size.h"
@@ -28,6 +29,11 @@ namespace {
 constexpr Duration gate_limit = Duration::seconds(2);
 // In a terminate: whoever looked at the device just now lets go of it at once, and nobody else does.
 constexpr Duration gate_again = Duration::milliseconds(300);
+
+// holdfastd adds this parameter. It is not a property.
+bool is_served_whole(const sdk::Context& context) {
+  return context.text("ServedWhole") == "1";
+}
 
 std::string initiator_of(const sdk::Context& context) {
   return context.text("InitiatorName", default_disk_initiator(context.node_name()));
@@ -77,7 +83,10 @@ class PhysicalDisk : public sdk::Instance {
     // A service of an earlier release, whose plug-ins have been replaced while it runs, gives what people
     // typed.
     HOLDFAST_TRY(const std::string identity, identify(text_));
-    HOLDFAST_TRY(Device device, find_device(identity));
+    HOLDFAST_TRY(Device device, find_paths(identity));
+    served_whole_ = is_served_whole(context);
+    if (served_whole_) HOLDFAST_CHECK(deactivate_client_volumes(device, gate_limit));
+    HOLDFAST_TRY(device, find_device(identity));
     HOLDFAST_CHECK(end_left_mounts(device, host_, gate_limit));
     const auto drain = [&]() -> Status {
       HOLDFAST_TRY(device, find_device(identity));  // paths can fail or return during the wait
@@ -128,9 +137,14 @@ class PhysicalDisk : public sdk::Instance {
   // Of a disk that the kernel attaches the service knows by itself whether a path leads to it.
   static Status preflight(const sdk::Context& context) {
     const auto device =
-        identify(context.text("Device")).and_then([](const auto& identity) { return find_device(identity); });
-    if (!device) return {};
+        identify(context.text("Device")).and_then([](const auto& identity) { return find_paths(identity); });
+    if (!device) return device.error().code == ErrorCode::not_found ? Status() : fail(device.error());
     if (!device->kernel()) return answers(*device, initiator_of(context));
+    if (is_served_whole(context)) {
+      HOLDFAST_CHECK(find_client_volumes(*device));
+    } else {
+      HOLDFAST_CHECK(find_device(device->identity));
+    }
     auto names = device->paths;
     names.push_back(device->multipath);
     for (const auto& name : names)
@@ -139,6 +153,15 @@ class PhysicalDisk : public sdk::Instance {
                     fmt::format("line {} of /etc/fstab mounts disk {} at boot", line, device->identity), 0,
                     fs::how_to_take_out(line));
     return {};
+  }
+
+  // A target that is added to the online disk cannot open it while its partitions are mapped.
+  Status review(const sdk::Context& context) {
+    const Current now = current();
+    if (served_whole_ || !is_served_whole(context) || !now.device.kernel()) return {};
+    HOLDFAST_CHECK(gates::remove_parts(now.gate.empty() ? plain_name(now.device) : now.gate, gate_limit));
+    served_whole_ = true;
+    return publish_partitions(now.device, "");
   }
 
   Result<sdk::Ended> offline() override {
@@ -304,7 +327,7 @@ class PhysicalDisk : public sdk::Instance {
 
   // A disk that is used as it is has the kernel's own.
   Status publish_partitions(const Device& device, const std::string& node) {
-    if (!device.kernel()) {
+    if (!device.kernel() || served_whole_) {
       host_.publish("Partitions", "");
       return {};
     }
@@ -424,6 +447,7 @@ class PhysicalDisk : public sdk::Instance {
   // Touched by serialised calls only.
   std::string initiator_;
   int64_t isid_qualifier_ = 1;
+  bool served_whole_ = false;
   std::set<std::string> joined_;  // paths that are registered
   bool map_is_behind_ = false;    // multipathd has not done what it was told about one
   std::string resource_, gate_device_;

@@ -1,9 +1,12 @@
 #include "service/host/disk_guard.h"
 
+#include <algorithm>
+#include "iscsi/block/client_volumes.h"
 #include "iscsi/block/disk.h"
 #include "iscsi/scsi/join.h"
 #include "journal/journal.h"
 #include "model/state/disks.h"
+#include "model/state/storage_stack.h"
 #include "storage/replica/replica.h"
 
 namespace holdfast {
@@ -38,6 +41,10 @@ void guard(const NodeConfig& config, const std::string& only) {
         continue;
       }
       device->paths = {only};
+    } else if (core::failover::is_served_whole(*tree, name)) {
+      // The initramfs does not know the disks of the cluster, and may have activated volumes.
+      if (const auto done = disk::deactivate_client_volumes(*device, guard_timeout); !done)
+        log(Priority::warning, "resource " + name + ": " + done.error().text());
     }
     if (disk::in_use(*device)) continue;
     if (auto done = disk::set_read_only(*device, true, guard_timeout); !done)
@@ -53,6 +60,14 @@ void guard_disks(const NodeConfig& config) {
 
 void guard_new_disk(const NodeConfig& config, const std::string& path) {
   guard(config, path);
+}
+
+bool is_on_served_disk(const NodeConfig& config, const std::string& device) {
+  const auto tree = Replica::load_tree(config.replica_path(), "resources");
+  return tree && std::ranges::any_of(tree->children("resources"), [&](const std::string& name) {
+           return core::failover::is_served_whole(*tree, name) &&
+                  disk::is_entirely_on(device, core::disk_of(*tree, name));
+         });
 }
 
 }  // namespace holdfast
