@@ -238,11 +238,11 @@ TEST_F(Filesystem, AdvisesToMakeOneOnAnEmptyDeviceOnly) {
     return message;
   };
   const std::string clear = "dd if=/dev/zero of=" + loop_ + " bs=1M count=64 status=none";
-  EXPECT_NE(message_after(clear).find("mkfs"), std::string::npos);
+  EXPECT_NE(message_after(clear).find("group prepare"), std::string::npos);
   for (const std::string& used : {"mkswap -q " + loop_, "echo precious >" + loop_,
                                   "echo precious | dd of=" + loop_ + " bs=512 seek=131071 status=none"}) {
     const std::string message = message_after(clear + " && " + used);
-    EXPECT_EQ(message.find("mkfs"), std::string::npos) << message;
+    EXPECT_EQ(message.find("group prepare"), std::string::npos) << message;
     EXPECT_NE(message.find(used.starts_with("mkswap") ? "but swap" : "but data"), std::string::npos)
         << message;
   }

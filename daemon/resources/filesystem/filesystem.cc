@@ -72,8 +72,8 @@ class Filesystem : public sdk::Instance {
 
   Result<std::string> online(const sdk::Context& context, int*) override {
     HOLDFAST_TRY(Settings settings, Settings::read(context));
-    HOLDFAST_TRY(const std::string named, device_of(settings, context));
-    HOLDFAST_TRY(const auto provided, storage::provided_device(context, named));
+    HOLDFAST_TRY(const auto choice, device_of(settings.device, context));
+    HOLDFAST_TRY(const auto provided, storage::provided_device(context, choice.device));
     const std::string& node = provided.node;
     HOLDFAST_TRY(dev_t device, fs::block_device_number(node));
     HOLDFAST_CHECK(refuse_when_mounted(device, node, settings.mount_point));
@@ -111,6 +111,7 @@ class Filesystem : public sdk::Instance {
       host_.warn(fmt::format("There are no quotas on {}: {}", settings.mount_point, why));
     host_.publish("MountPoint", settings.mount_point);
     host_.publish("Device", node);
+    host_.publish_if_set("Chosen", choice.record);
     if (!provided.warning.empty()) host_.publish("Warning", provided.warning);
     host_.publish("FileSystemType", type);
     return fmt::format("{} ({}) is mounted on {}.", node, type, settings.mount_point);
@@ -135,6 +136,13 @@ class Filesystem : public sdk::Instance {
     const bool checks =
         settings.check && (settings.type == "ext4" || context.of_owner("FileSystemType") == "ext4");
     return checks ? sdk::installed(context, "e2fsck", "e2fsprogs") : Status{};
+  }
+
+  static Status review(const sdk::Context& context) {
+    // Settings::read() would resolve the mount point, which can hang.
+    HOLDFAST_TRY(const auto choice, device_of(context.text("Device"), context));
+    HOLDFAST_CHECK(storage::provided_device(context, choice.device));
+    return storage::check_same_choice(context, choice);
   }
 
   Result<sdk::Ended> offline() override {
@@ -194,15 +202,25 @@ class Filesystem : public sdk::Instance {
  private:
   explicit Filesystem(sdk::Host host) : host_(host) {}
 
-  static Result<std::string> device_of(const Settings& settings, const sdk::Context& context) {
-    std::string node = settings.device;
-    if (node.empty()) node = context.provided("Device", "volume-group").value_or("");
-    // Of several volumes one has to be named: the disks that they lie on are not meant.
-    if (node.empty() && !context.provided("VolumeGroup")) {
+  static Result<storage::Choice> partition_of(const sdk::Context& context, const std::string& node,
+                                              const disk::Partitions& partitions) {
+    std::map<std::string, std::string> records;  // by device
+    for (const auto& [number, device] : partitions) {
+      records[device] = fmt::format("partition {} of {}", number,
+                                    context.provided("Identity", "physical-disk").value_or(""));
+      if (records[device] == context.chosen()) return storage::Choice{device, records[device]};
+    }
+    HOLDFAST_TRY(const std::string device, choose_partition(node, partitions));
+    return storage::Choice{device, records[device]};
+  }
+
+  static Result<storage::Choice> device_of(std::string node, const sdk::Context& context) {
+    if (node.empty() && context.provided("VolumeGroup")) return storage::choose_volume(context, "Device");
+    if (node.empty()) {
       node = context.provided("Device", "physical-disk").value_or("");
       const auto partitions =
           disk::read_partitions(context.provided("Partitions", "physical-disk").value_or(""));
-      if (!partitions.empty()) return choose_partition(node, partitions);
+      if (!partitions.empty()) return partition_of(context, node, partitions);
     }
     if (node.empty())
       return fail(ErrorCode::invalid_argument,
@@ -213,7 +231,7 @@ class Filesystem : public sdk::Instance {
     HOLDFAST_TRY(node, fs::find_tagged_device(node));
     if (!node.starts_with("/"))
       return fail(ErrorCode::unsupported, node + " is not a block device of this node and cannot be mounted");
-    return node;
+    return storage::Choice{node, ""};
   }
 
   Status mount_it(const std::string& node, const std::string& type, const Settings& settings) {

@@ -22,6 +22,8 @@ constexpr Duration modprobe_limit = Duration::seconds(5);
 struct Settings {
   Target target;
   Duration limit;
+  storage::Choice volume;  // without LogicalUnits
+  std::string warning;
 
   static Result<Settings> read(const sdk::Context& context) {
     Settings s;
@@ -48,6 +50,32 @@ struct Settings {
   }
 };
 
+// Finds and verifies the devices, which only the owner can do.
+Result<Settings> resolve(const sdk::Context& context) {
+  HOLDFAST_TRY(Settings settings, Settings::read(context));
+  Target& target = settings.target;
+  const auto device = context.provided("Device");
+  const bool serves_volume =
+      context.provided("VolumeGroup") &&
+      (!context.chosen().empty() || device == context.provided("Device", "volume-group"));
+  if (serves_volume && context.list("LogicalUnits").empty()) {
+    HOLDFAST_TRY(settings.volume, storage::choose_volume(context, "LogicalUnits=0"));
+    HOLDFAST_TRY(target.units, parse_units({"0=" + settings.volume.device}, target.name));
+  }
+  if (target.portals.empty())
+    return fail(ErrorCode::invalid_argument, "'" + context.resource() + "' depends on no ip-address", 0,
+                "initiators need one that goes where the group goes");
+  if (target.units.empty())
+    return fail(ErrorCode::invalid_argument,
+                "'" + context.resource() + "' has no LogicalUnits and depends on no disk");
+  for (auto& unit : settings.target.units) {
+    HOLDFAST_TRY(const auto provided, storage::provided_device(context, unit.device));
+    unit.device = provided.node;
+    if (!provided.warning.empty()) settings.warning = provided.warning;
+  }
+  return settings;
+}
+
 class IscsiTarget : public sdk::Instance {
  public:
   static Result<std::unique_ptr<IscsiTarget>> open(sdk::Host host, const sdk::Context& context) {
@@ -57,19 +85,10 @@ class IscsiTarget : public sdk::Instance {
   ~IscsiTarget() override { (void)terminate(); }
 
   Result<std::string> online(const sdk::Context& context, int*) override {
-    HOLDFAST_TRY(Settings settings, Settings::read(context));
+    HOLDFAST_TRY(const Settings settings, resolve(context));
+    host_.publish_if_set("Warning", settings.warning);
+    host_.publish_if_set("Chosen", settings.volume.record);
     const Target& target = settings.target;
-    if (target.portals.empty())
-      return fail(ErrorCode::invalid_argument, "'" + context.resource() + "' depends on no ip-address", 0,
-                  "initiators need one that goes where the group goes");
-    if (target.units.empty())
-      return fail(ErrorCode::invalid_argument,
-                  "'" + context.resource() + "' has no LogicalUnits and depends on no disk");
-    for (auto& unit : settings.target.units) {
-      HOLDFAST_TRY(const auto provided, storage::provided_device(context, unit.device));
-      unit.device = provided.node;
-      if (!provided.warning.empty()) host_.publish("Warning", provided.warning);
-    }
     // Of an attempt that ended half way.
     HOLDFAST_CHECK(end_target(target.name, left_over_limit, host_.pending("Removing what is left of it.")));
     HOLDFAST_CHECK(host_.record("target", target.name));
@@ -96,6 +115,11 @@ class IscsiTarget : public sdk::Instance {
     if (module && module->exit_code == 0) return {};
     return fail(ErrorCode::unsupported, "this kernel has no iSCSI target, the module iscsi_target_mod", 0,
                 "boot one that has it: apt install linux-image-amd64");
+  }
+
+  static Status review(const sdk::Context& context) {
+    HOLDFAST_TRY(const Settings settings, resolve(context));
+    return storage::check_same_choice(context, settings.volume);
   }
 
   Result<sdk::Ended> offline() override {

@@ -43,7 +43,8 @@ start() {
     make "$store/unit$number"
     put "udev_path=${unit#*=}" "$store/unit$number/control"
     put "${unit%%=*}" "$store/unit$number/wwn/vpd_unit_serial"
-    put 1 "$store/unit$number/enable"
+    cause=$(env printf 1 2>&1 >"$store/unit$number/enable") ||
+      refuse "the kernel cannot open ${unit#*=} exclusively:${cause##*:}. Show its users: lsblk ${unit#*=}"
     make "$group/lun/lun_$number"
     ln -s "$store/unit$number" "$group/lun/lun_$number/unit" || exit 1
   done

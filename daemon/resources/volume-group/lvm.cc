@@ -11,7 +11,8 @@ namespace {
 
 constexpr size_t name_max = 127;
 constexpr const char* fields =
-    "vg_uuid,vg_missing_pv_count,vg_systemid,vg_lock_type,vg_autoactivation,lv_name,lv_uuid";
+    "vg_uuid,vg_missing_pv_count,vg_systemid,vg_lock_type,vg_autoactivation,lv_name,lv_uuid,lv_role,lv_skip_"
+    "activation";
 
 // "LVM2_VG_UUID='…'|LVM2_LV_NAME='data'" -> {"VG_UUID": "…", …}
 std::map<std::string, std::string> fields_of(const std::string& line) {
@@ -56,7 +57,11 @@ Result<VolumeGroup> parse_report(const std::string& report) {
     out.system_id = row["VG_SYSTEMID"];
     out.lock_type = row["VG_LOCK_TYPE"] == "none" ? "" : row["VG_LOCK_TYPE"];
     out.activated_at_boot = !row["VG_AUTOACTIVATION"].empty() && row["VG_AUTOACTIVATION"] != "0";
-    if (!row["LV_NAME"].empty()) out.volumes.push_back({plain_id(row["LV_UUID"]), row["LV_NAME"]});
+    const auto roles = split(row["LV_ROLE"], ',');
+    const bool holds_data = !is_in("private", roles) && !is_in("snapshot", roles) &&
+                            !row["LV_SKIP_ACTIVATION"].starts_with("skip");
+    if (!row["LV_NAME"].empty())
+      out.volumes.push_back({plain_id(row["LV_UUID"]), row["LV_NAME"], holds_data});
   }
   if (out.id.empty()) return fail(ErrorCode::not_found, "there is no such volume group on the disks");
   return out;
@@ -78,7 +83,7 @@ Result<std::string> Lvm::run(std::vector<std::string> command) const {
 
 Result<VolumeGroup> Lvm::read(const std::string& group) const {
   HOLDFAST_TRY(auto report, run({"vgs", "--foreign", "--shared", "--noheadings", "--nameprefixes",
-                                 "--separator", "|", "-o", fields, group}));
+                                 "--separator", "|", "--sort", "lv_time", "-o", fields, group}));
   return parse_report(report);
 }
 

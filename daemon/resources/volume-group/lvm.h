@@ -12,6 +12,7 @@ namespace holdfast::volumes {
 
 struct LogicalVolume {
   std::string id, name;
+  bool holds_data = true;  // false for snapshots, pools and volumes that are not activated
 };
 
 struct VolumeGroup {

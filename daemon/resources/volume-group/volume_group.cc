@@ -18,6 +18,8 @@ namespace {
 
 constexpr Duration left_over_limit = Duration::milliseconds(2000);
 constexpr Duration cut_off_limit = Duration::milliseconds(2500);
+constexpr Duration review_timeout = Duration::seconds(10);
+constexpr size_t listed_volumes_max = 12;  // fits into a published value
 
 struct Settings {
   std::string group;
@@ -80,13 +82,28 @@ class VolumeGroupResource : public sdk::Instance {
     host_.publish("VolumeGroup", settings.group);
     if (const std::string warning = behind_gates(settings) ? against_changes() : ""; !warning.empty())
       host_.publish("Warning", warning);
-    // A file system needs no Device of its own when there is only one that could be meant.
-    if (found.volumes.size() == 1)
-      host_.publish("Device", "/dev/" + settings.group + "/" + found.volumes.front().name);
+    publish_volumes(settings.group, found);
     return fmt::format("Volume group {} is active, with {} volumes.", settings.group, found.volumes.size());
   }
 
   static Status preflight(const sdk::Context& context) { return sdk::installed(context, "lvm", "lvm2"); }
+
+  Status review(const sdk::Context& context) {
+    HOLDFAST_TRY(const Settings settings, Settings::read(context));
+    HOLDFAST_CHECK(check_disks(settings, context.resource()));
+    HOLDFAST_TRY(const VolumeGroup found, Lvm(settings.disks, review_timeout, [this] {
+                                            return !host_.cancelled();
+                                          }).read(settings.group));
+    if (found.id == current().group.id) {
+      // Later checks need the disks that were added since the start.
+      {
+        const std::lock_guard lock(mutex_);
+        settings_ = settings;
+      }
+      publish_volumes(settings.group, found);
+    }
+    return check_group(settings, found);
+  }
 
   Result<sdk::Ended> offline() override {
     auto [settings, group] = current();
@@ -125,6 +142,16 @@ class VolumeGroupResource : public sdk::Instance {
 
  private:
   explicit VolumeGroupResource(sdk::Host host) : host_(host) {}
+
+  // A dependent chose its volume when that was the only one, so the oldest volumes are enough.
+  void publish_volumes(const std::string& group, const VolumeGroup& found) const {
+    std::vector<std::string> listed;
+    for (const auto& volume : found.volumes)
+      if (volume.holds_data && listed.size() < listed_volumes_max)
+        listed.push_back(fmt::format("{}=/dev/{}/{}", volume.id, group, volume.name));
+    host_.publish("Volumes", join(listed, " "));
+    host_.publish_if_set("Device", listed.size() == 1 ? listed[0].substr(listed[0].find('=') + 1) : "");
+  }
 
   static Status check_disks(const Settings& settings, const std::string& resource) {
     if (settings.disks.empty())

@@ -93,4 +93,34 @@ Result<ProvidedDevice> provided_device(const sdk::Context& context, const std::s
   return found;
 }
 
+Result<Choice> choose_volume(const sdk::Context& context, const std::string& property) {
+  const auto groups = context.all_provided("Volumes", "volume-group");
+  std::optional<Choice> only;
+  std::string names;
+  for (const auto& group : groups) {
+    const auto volumes = split(group, ' ');
+    for (const auto& volume : volumes) {
+      const size_t equals = volume.find('=');
+      const Choice choice{volume.substr(equals + 1), "volume " + volume.substr(0, equals)};
+      if (choice.record == context.chosen()) return choice;
+      if (volumes.size() == 1 && !only) only = choice;
+      append_item(names, ", ", choice.device);
+    }
+  }
+  if (only) return *only;
+  // A volume-group that an earlier release has started publishes no list.
+  if (const auto device = context.provided("Device", "volume-group")) return Choice{*device, ""};
+  return fail(
+      ErrorCode::invalid_argument,
+      fmt::format("Cannot choose a volume for '{}': the volume group has {}", context.resource(),
+                  names.empty() ? "no volume" : names),
+      0, fmt::format("Run: holdfast resource set {} {}=/dev/GROUP/VOLUME", context.resource(), property));
+}
+
+Status check_same_choice(const sdk::Context& context, const Choice& next) {
+  if (next.record.empty() || context.chosen().empty() || next.record == context.chosen()) return {};
+  return fail(ErrorCode::not_found, fmt::format("The next start would use {}, because {} is not available",
+                                                next.device, context.chosen()));
+}
+
 }  // namespace holdfast::storage

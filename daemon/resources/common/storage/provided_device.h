@@ -18,4 +18,16 @@ struct ProvidedDevice {
 // resource depends on no disk.
 Result<ProvidedDevice> provided_device(const sdk::Context& context, const std::string& configured);
 
+struct Choice {
+  std::string device;
+  std::string record;  // to publish as "Chosen"; empty if there was nothing to choose
+};
+
+// For a resource that names no device and depends on a volume-group: returns the volume that it used before,
+// or else the only volume. `property` is the property that would name a volume.
+Result<Choice> choose_volume(const sdk::Context& context, const std::string& property);
+
+// For review(): fails if the next start would choose another volume or partition than the last start.
+Status check_same_choice(const sdk::Context& context, const Choice& next);
+
 }  // namespace holdfast::storage
