@@ -59,6 +59,12 @@ Status take_off(dev_t device, const DismountSettings& settings) {
   return fail(ErrorCode::busy, "device " + device_number_text(device) + " is unmounted, but still in use");
 }
 
+// A request that was in progress when its export ended can refill the caches of the NFS server.
+void flush_nfs(const DismountSettings& settings) {
+  if (const Status flushed = flush_nfs_caches(settings.flush, settings.go_on); !flushed)
+    settings.progress(flushed.error().text());
+}
+
 std::vector<Holder> who_holds(dev_t device) {
   auto holders = find_holders(device);
   return holders.empty() ? find_hidden_holders(device) : holders;
@@ -73,7 +79,10 @@ Status insist(dev_t device, const char* doing, const Action& action, Duration ti
   bool first = true;
   while (true) {
     auto holders = who_holds(device);
-    if (!holders.empty()) *names = describe(holders);
+    if (holders.empty())
+      flush_nfs(settings);
+    else
+      *names = describe(holders);
     action(holders, first);
     if (first && !holders.empty()) settings.progress(doing + *names);
     first = false;

@@ -130,7 +130,11 @@ std::vector<Export> parse_exports(const std::string& text) {
 }
 
 std::vector<Export> exported_now() {
-  return parse_exports(read_file(table).value_or(""));
+  return parse_exports(export_table());
+}
+
+std::string export_table() {
+  return read_file(table).value_or("");
 }
 
 Status keep_exported(const Export& exported, const std::string& options, const std::string& mounted) {

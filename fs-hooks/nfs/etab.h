@@ -20,6 +20,8 @@ struct Export {
 std::vector<Export> parse_exports(const std::string& text);
 
 std::vector<Export> exported_now();
+// The same with all options, one line for each export.
+std::string export_table();
 
 // A link in /etc/exports.d, so that `exportfs -ra`, a reload and a restart of the server leave the export
 // alone. What it leads to does not outlive a boot, after which the server would export it before anybody

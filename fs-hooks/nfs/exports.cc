@@ -106,4 +106,9 @@ Status end_exports_of_earlier_boots(Duration limit) {
   return found ? flush(limit, {}) : Status{};
 }
 
+Status flush_nfs_caches(Duration limit, const GoOn& go_on) {
+  const bool serves = trim(read_file(std::string(server) + "/threads").value_or("0")) != "0";
+  return serves ? flush(limit, go_on) : Status();
+}
+
 }  // namespace holdfast::fs

@@ -32,4 +32,7 @@ Status end_exports_of(const std::string& path, const std::string& note, Duration
 // What this node exported before it lost its power, and would give to its clients of then.
 Status end_exports_of_earlier_boots(Duration limit);
 
+// Makes a running NFS server drop its cached exports and open files. Clients do not notice this.
+Status flush_nfs_caches(Duration limit, const GoOn& go_on);
+
 }  // namespace holdfast::fs

@@ -110,8 +110,12 @@ TEST_F(NfsExport, TakesClientsThatTheTableHasByAnotherName) {
   EXPECT_EQ(m.run(Order::OFFLINE, "nfs").state(), State::OFFLINE);
   EXPECT_EQ(read_text(table), "");
   EXPECT_TRUE(std::filesystem::is_empty("/etc/exports.d"));
-  const auto refused = online(m, {"nobody"});
-  EXPECT_NE(refused.message().find("does not take 'nobody'"), std::string::npos) << refused.message();
+  const auto partly = online(m, {"nobody", "db"});
+  EXPECT_EQ(partly.state(), State::ONLINE) << partly.message();
+  EXPECT_EQ(read_lines(table).size(), 1u);
+  EXPECT_EQ(m.run(Order::OFFLINE, "nfs").state(), State::OFFLINE);
+  write_file(table, "/srv\t*(rw,no_root_squash)\n");
+  EXPECT_NE(online(m, {"nobody"}).message().find("could give it more rights"), std::string::npos);
 }
 
 TEST_F(NfsExport, IsNothingWithoutTheDaemonThatLetsClientsIn) {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <fstream>
 #include <mutex>
+#include <set>
 #include <sstream>
 
 #include "base/process/process.h"
@@ -14,6 +15,7 @@
 #include "fs-hooks/nfs/exports.h"
 #include "grace.h"
 #include "lock_keeper.h"
+#include "resources/nfs-export/clients.h"
 #include "sdk/plugin.h"
 #include "sdk/preflight.h"
 
@@ -84,7 +86,17 @@ class NfsExport : public sdk::Instance {
     }
     const std::string note = fs::export_note(settings.directory, directory.st_dev);
     HOLDFAST_CHECK(host_.record("export", settings.directory, note));
-    for (const auto& client : settings.clients) HOLDFAST_CHECK(export_to(client, settings));
+    skipped_.clear();
+    unresolved_.clear();
+    for (const auto& client : settings.clients) {
+      if (resolves(client, host_.pending("Resolving " + client + "."))) {
+        HOLDFAST_CHECK(export_to(client, settings));
+      } else {
+        skipped_.insert(client);
+      }
+    }
+    HOLDFAST_CHECK(check_can_skip(skipped_, settings));
+    publish_warning();
     if (keeper) {
       std::lock_guard lock(mutex_);
       keeper_ = keeper;
@@ -99,8 +111,35 @@ class NfsExport : public sdk::Instance {
     return settings.directory + " is exported.";
   }
 
-  static Status preflight(const sdk::Context& context) {
-    return sdk::installed(context, "exportfs", "nfs-kernel-server");
+  static Result<std::string> preflight(const sdk::Context& context) {
+    HOLDFAST_CHECK(sdk::installed(context, "exportfs", "nfs-kernel-server"));
+    for (const auto& client : context.list("Clients"))
+      if (!resolves(client))
+        return fmt::format("NFS client '{}' does not resolve, and would be skipped", client);
+    return "";
+  }
+
+  // Retries the skipped clients. With a slow name server, the names take turns over several calls.
+  Status review(const sdk::Context& context) {
+    const Settings running = current().settings;
+    std::set<std::string> names = skipped_;
+    names.insert(running.clients.begin(), running.clients.end());
+    const Instant deadline = boottime_now() + Duration::seconds(3);
+    for (size_t left = names.size(); left > 0 && boottime_now() < deadline; --left) {
+      const auto next = names.upper_bound(last_resolved_);
+      const std::string& client = last_resolved_ = next == names.end() ? *names.begin() : *next;
+      if (!resolves(client, [this] { return !host_.cancelled(); })) {
+        unresolved_.insert(client);
+        continue;
+      }
+      unresolved_.erase(client);
+      if (!skipped_.contains(client)) continue;
+      HOLDFAST_CHECK(export_to(client, running));
+      skipped_.erase(client);
+    }
+    publish_warning();
+    HOLDFAST_CHECK(check_can_skip(unresolved_, running));
+    return sdk::present_on_owner(context, context.text("Directory"));
   }
 
   Result<sdk::Ended> offline() override {
@@ -140,11 +179,37 @@ class NfsExport : public sdk::Instance {
   Status exports() {
     if (!serves()) return fail(ErrorCode::not_found, "The NFS server of this node does not run.");
     const auto there = fs::exported_now();
-    for (const auto& exported : current().exports)
-      if (!is_in(exported, there))
+    const Current now = current();
+    for (const auto& exported : now.exports) {
+      if (is_in(exported, there) || skipped_.contains(exported.client)) continue;
+      if (resolves(exported.client, [this] { return !host_.cancelled(); }))
         return fail(ErrorCode::not_found,
                     fmt::format("{} is no longer exported to {}.", exported.path, exported.client));
-    return {};
+      skipped_.insert(exported.client);  // each run of exportfs drops such a client
+    }
+    return check_can_skip(skipped_, now.settings);  // the broader export may have started later
+  }
+
+  static Status check_can_skip(const std::set<std::string>& clients, const Settings& settings) {
+    const std::string entry =
+        clients.empty() ? ""
+                        : more_permissive_entry(fs::export_table(), settings.directory, settings.options);
+    if (entry.empty()) return {};
+    return fail(
+        ErrorCode::not_found,
+        fmt::format(
+            "Cannot skip NFS client '{}', which does not resolve: the export {} could give it more rights",
+            *clients.begin(), entry),
+        0, "Correct the name, or remove it from Clients");
+  }
+
+  void publish_warning() {
+    unresolved_.insert(skipped_.begin(), skipped_.end());
+    host_.publish_if_set(
+        "Warning",
+        unresolved_.empty()
+            ? ""
+            : "These NFS clients do not resolve, and have no access until they do: " + join(unresolved_));
   }
 
   explicit NfsExport(sdk::Host host) : host_(host) {}
@@ -277,6 +342,8 @@ class NfsExport : public sdk::Instance {
   }
 
   sdk::Host host_;
+  std::set<std::string> skipped_, unresolved_;  // clients; terminate() uses neither
+  std::string last_resolved_;
   std::mutex mutex_;  // guards what follows
   Settings settings_;
   std::vector<fs::Export> exports_;  // none while it is offline

@@ -1,5 +1,5 @@
 // Traits and properties of this type. See model/properties/rows.inc.
-TYPE(nfs_export, "nfs-export", .needs = "filesystem", .unless = "Directory")
+TYPE(nfs_export, "nfs-export", .precedes_address = true, .needs = "filesystem", .unless = "Directory")
 LIST(nfs_export, Clients, "who may mount it: addresses, networks such as 192.0.2.0/24, host names, *", .must())
 TEXT(nfs_export, Directory, "", "what is exported; empty: the mount point of the file system it depends on")
 TEXT(nfs_export, ExportOptions, "rw,sync,no_subtree_check", "as in exports(5)")
