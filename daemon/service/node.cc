@@ -96,6 +96,10 @@ Node::Node(asio::io_context& io, Supervisor& supervisor, const pki::Credentials&
              counters["certificate-ends"] = static_cast<uint64_t>(certificates_.expires_unix());
              return counters;
            }),
+      dns_cleanup_(io,
+                   [post = poster()](auto change, auto cause, auto done) {
+                     post(core::TransactionAsked{std::move(change), std::move(cause), std::move(done)});
+                   }),
       sampler_("sampler", io),
       timer_(io) {}
 
@@ -124,7 +128,8 @@ void Node::poll() {
   network_.select_journal_entries(core.tree());
   if (core.takes_part() && core.updates().ready()) {
     keep_large_blocks();
-    if (const Sequence newest = core.updates().committed(); std::exchange(polled_at_, newest) != newest)
+    if (const Sequence newest = core.updates().committed();
+        std::exchange(polled_at_, newest) != newest || dns_cleanup_.has_work(core.tree()))
       dns_cleanup_.look(core.tree(), runtime_.config().node, core.membership().view().set());
     certificates_.poll();
   }

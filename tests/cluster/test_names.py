@@ -48,7 +48,7 @@ def test_a_name_server_that_refuses(three, name_server):
     first.cli("group", "online", "db")
     online_on(three, "db", first, 30)
     message = lambda: next(r["message"] for r in first.status()["resources"] if r["name"] == "name")  # noqa: E731
-    assert "REFUSED" in message(), message()
+    assert "REFUSED" in str(first.status()["warnings"])
     assert hosts.read_text() == "127.0.0.1 localhost\n10.99.1.121 db.cluster.test db  # holdfast: name\n"
     first.cli("group", "offline", "db")
     first.cli("resource", "set", "name", "RequireDNS=1", "RestartAction=0")
@@ -125,3 +125,50 @@ def test_a_machine_that_leaves_forgets_the_names(three):
     said = last.cli("cluster", "destroy", "--yes", "--config", str(last.config)).stdout
     assert f"db.cluster.test in {hosts}" in said, said
     assert hosts.read_text() == "127.0.0.1 localhost\n"
+
+
+@pytest.mark.long
+def test_records_converge_on_the_configuration(three, name_server):
+    first = three.nodes[0]
+
+    def converges(name, *addresses):
+        wait_for(f"{name} has {addresses}", lambda: asked(three, name) == {f"10.99.1.{last}" for last in addresses}, 60)
+
+    def rename(name):
+        first.cli("resource", "set", "name", f"Name={name}")
+        first.cli("resource", "restart", "name")
+
+    def withdrawals():
+        return first.json("db", "list", "cluster").get("cluster/DnsWithdrawals")
+
+    first.cli("group", "create", "db")
+    for number in 1, 2:
+        first.cli("resource", "create", f"ip{number}", "--group", "db", "--type", "ip-address", f"Address=10.99.1.{120 + number}", "Network=a")
+    first.cli("resource", "create", "name", "--group", "db", "--type", "network-name", "Name=db.cluster.test", f"DnsServer={SERVER}",
+              f"KeyFile={name_server}", "UpdateTimeout=2000", "Dependencies=ip1|ip2")
+    converges("db.cluster.test", 121, 122)
+    assert "go offline with it" not in first.cli("resource", "offline", "ip1").stdout
+    converges("db.cluster.test", 122)
+    first.cli("resource", "set", "ip1", "Address=10.99.1.123")
+    first.cli("resource", "online", "ip1")
+    converges("db.cluster.test", 122, 123)
+
+    rename("DB.cluster.test")
+    wait_for("no withdrawal is left", lambda: not withdrawals(), 60)
+    assert len(asked(three, "db.cluster.test")) == 2
+
+    # The DNS server is unreachable during a rename, and every node restarts before it returns.
+    for node in three.nodes:
+        node.sh("nft 'add table inet dns; add chain inet dns out { type filter hook output priority 0; }; add rule inet dns out th dport 53 reject'")
+    rename("shop.cluster.test")
+    assert "is not registered" in str(first.status()["warnings"])
+    wait_for("the withdrawal is stored", withdrawals)
+    for node in three.nodes:
+        node.stop()
+        node.start()
+        three.wait_members(three.nodes, 60)
+    for node in three.nodes:
+        node.sh("nft delete table inet dns")
+    converges("shop.cluster.test", 122, 123)
+    converges("db.cluster.test")
+    wait_for("the warning is gone", lambda: "is not registered" not in str(first.status()["warnings"]) and not withdrawals(), 60)

@@ -5,7 +5,6 @@
 
 #include <cerrno>
 #include <map>
-#include <mutex>
 #include <tuple>
 
 #include "base/text/shell_word.h"
@@ -20,7 +19,7 @@ namespace holdfast::names {
 namespace {
 
 // Records vanish when somebody edits the zone or old ones are scavenged.
-constexpr Duration look_again = Duration::seconds(300);
+constexpr Duration look_again = Duration::seconds(30);
 constexpr Duration try_again = Duration::seconds(15);
 constexpr Duration preflight_limit = Duration::seconds(4);
 
@@ -77,16 +76,24 @@ class NetworkName : public sdk::Instance {
     auto told = tell(settings, host_.pending("Registering " + settings.records.name + "."));
     if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
     if (!told && settings.require_dns) return fail(told.error());
-    if (!told)
-      host_.warn(fmt::format("{}; trying again every {} s", told.error().text(), try_again.ms() / 1000));
-    std::lock_guard lock(mutex_);
     settings_ = settings;
-    next_look_ = boottime_now() + (told ? look_again : try_again);
-    for (const auto& item : settings.to_published()) {
-      const size_t equals = item.find('=');
-      host_.publish(item.substr(0, equals).c_str(), item.substr(equals + 1));
+    problem_.clear();
+    record_result(told);
+    return told ? settings.records.name + " is registered." : "";
+  }
+
+  // Follows the addresses that are online. Changed properties wait for the next start.
+  Status review(const sdk::Context& context) {
+    HOLDFAST_TRY(const Settings configured, Settings::read(context));
+    const auto& addresses = configured.records.addresses;
+    if (!addresses.empty() && addresses != settings_.records.addresses && host_.lease_valid()) {
+      settings_.records.addresses = addresses;
+      record_result(tell(settings_, [this] { return !host_.cancelled(); }));
     }
-    return told ? settings.records.name + " is registered." : told.error().text();
+    HOLDFAST_CHECK(is_alive());
+    if (configured.require_dns && !problem_.empty())
+      return fail(ErrorCode::unreachable, "RequireDNS is set, and the name is not registered");
+    return {};
   }
 
   static Result<std::string> preflight(const sdk::Context& context) {
@@ -108,28 +115,38 @@ class NetworkName : public sdk::Instance {
 
   // A name server that is down harms nobody who knows the address: no failure.
   Status is_alive() override {
-    std::unique_lock lock(mutex_);
     // One that may not act must not take the name back from its next owner.
     if (boottime_now() < next_look_ || !host_.lease_valid()) return {};
-    const Settings settings = settings_;
-    lock.unlock();
     const GoOn go_on = [this] { return !host_.cancelled(); };
-    Status fine = run(settings, forward_question(settings.records), go_on);
-    if (!fine) {
-      fine = tell(settings, go_on);
-      const std::string what =
-          fine ? settings.records.name + " was registered anew: the name server had other records for it"
-               : fine.error().text();
-      if (what != said_) host_.warn(what);  // once, however long it lasts
-      said_ = what;
+    if (problem_.empty() && run(settings_, forward_question(settings_.records), go_on)) {
+      next_look_ = boottime_now() + look_again;
+      return {};
     }
-    lock.lock();
-    next_look_ = boottime_now() + (fine ? look_again : try_again);
+    const Status registered = tell(settings_, go_on);
+    if (registered)
+      host_.warn(settings_.records.name + " was registered again: the name server had other records for it");
+    record_result(registered);
     return {};
   }
 
  private:
   explicit NetworkName(sdk::Host host) : host_(host) {}
+
+  // holdfastd corrects the hosts file and withdraws old records by the published values.
+  void record_result(const Status& registered) {
+    next_look_ = boottime_now() + (registered ? look_again : try_again);
+    if (registered) {
+      problem_.clear();
+    } else if (problem_.empty()) {
+      problem_ = fmt::format("{} is not registered: {}", settings_.records.name, registered.error().text());
+      host_.warn(fmt::format("{}; trying again every {} s", problem_, try_again.ms() / 1000));
+    }
+    host_.publish_if_set("Warning", problem_);
+    for (const auto& item : settings_.to_published()) {
+      const size_t equals = item.find('=');
+      host_.publish(item.substr(0, equals).c_str(), item.substr(equals + 1));
+    }
+  }
 
   Status tell(const Settings& settings, const GoOn& go_on) {
     HOLDFAST_CHECK(run(settings, forward_update(settings.records), go_on));
@@ -162,10 +179,9 @@ class NetworkName : public sdk::Instance {
   }
 
   sdk::Host host_;
-  std::mutex mutex_;  // guards what follows
   Settings settings_;
   Instant next_look_;
-  std::string said_;  // of is_alive only
+  std::string problem_;  // why the name is not registered
 };
 
 }  // namespace

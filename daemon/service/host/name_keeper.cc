@@ -3,12 +3,15 @@
 #include <algorithm>
 #include <optional>
 
+#include "base/stable_id.h"
+#include "base/time/clock.h"
 #include "journal/journal.h"
 #include "model/properties/fields.h"
 #include "model/schema/objects.h"
 #include "model/state/facts.h"
 #include "netaddr/names/hosts.h"
 #include "netaddr/names/update.h"
+#include "proto/published.h"
 
 namespace holdfast {
 namespace {
@@ -17,18 +20,24 @@ using core::ChangeNotice;
 
 constexpr Duration dns_timeout = Duration::seconds(10);
 
-void withdraw(const names::Registration& former, bool name_is_used) {
-  const names::Records& records = former.records;
-  const netaddr::Address& address = records.addresses.front();
-  const auto tell = [&](const std::string& script) {
-    if (auto done = names::tell_server(script, former.key_file, dns_timeout, records.name); !done)
-      log(Priority::warning,
-          fmt::format("the name server may still have {} for {}, which no resource stands for any more: {}",
-                      records.name, address.to_string(), done.error().text()));
-  };
-  // Whoever has the name now has replaced all its addresses.
-  if (!name_is_used) tell(names::forward_withdrawal(records, address));
-  if (records.reverse) tell(names::reverse_withdrawal(records, address));
+// Each value is a record to withdraw: a Registration of one address, with Record, Owner and Since.
+constexpr const char* withdrawals = "cluster/DnsWithdrawals";
+constexpr Duration retry_interval = Duration::seconds(15);
+// Many networks have no reverse zone that accepts updates.
+constexpr uint64_t reverse_retry_ms = 24ULL * 3'600'000;
+
+uint64_t number_in(const std::vector<std::string>& entry, std::string_view name) {
+  return to_number<uint64_t>(published_value(entry, name)).value_or(0);
+}
+
+bool is_reverse(const std::vector<std::string>& entry) {
+  return published_value(entry, "Record") == "reverse";
+}
+
+Status withdraw(const names::Registration& former, bool reverse) {
+  const auto script = reverse ? names::reverse_withdrawal : names::forward_withdrawal;
+  return names::tell_server(script(former.records, former.records.addresses.front()), former.key_file,
+                            dns_timeout, former.records.name);
 }
 
 std::vector<std::string> items(const core::Value& value) {
@@ -60,7 +69,7 @@ struct NameKeeper::Names {
   bool has(const std::string& name, const netaddr::Address& address) const {
     return std::any_of(registered.begin(), registered.end(), [&](const auto& entry) {
       const names::Records& records = entry.second.records;
-      return records.name == name && is_in(address, records.addresses);
+      return same_letters(records.name, name) && is_in(address, records.addresses);
     });
   }
 };
@@ -74,7 +83,8 @@ NameKeeper::Names NameKeeper::read(const core::Tree& tree) {
     auto what = names::Registration::from_published(tree.get(key, core::resource::Published));
     const std::string wanted = tree.get(core::parameters_path(resource), core::network_name::Name);
     const bool registered = !what.records.addresses.empty();
-    (registered && what.records.name == wanted ? out.used : out.awaited).insert(wanted);
+    (registered && same_letters(what.records.name, wanted) ? out.used : out.awaited)
+        .insert(to_lower_ascii(wanted));
     if (registered) out.registered[resource] = std::move(what);
   }
   return out;
@@ -116,26 +126,78 @@ void NameKeeper::look(const core::Tree& tree, NodeId self, NodeSet members) {
   if (!looked_ || now.registered != registered_) correct_hosts(now);
   looked_ = true;
   registered_ = now.registered;
-  std::vector<Former> waiting;
-  for (auto& former : former_) {
-    const names::Records& records = former.what.records;
-    if (now.has(records.name, records.addresses.front())) continue;
-    // A resource with this name is about to register it, perhaps with this very address.
-    if (now.awaited.count(records.name) != 0) {
-      waiting.push_back(std::move(former));
-      continue;
-    }
-    const NodeId one = members.contains(former.owner) ? former.owner : members.lowest();
-    if (one == self)
-      lane_.post([what = former.what, used = now.used.count(records.name) != 0] { withdraw(what, used); });
+  std::erase_if(former_, [&](const Former& former) {
+    return now.has(former.what.records.name, former.what.records.addresses.front());
+  });
+  store_withdrawals();
+  if (running_ > 0) return;
+  for (const auto& [id, value] : tree.key(withdrawals).values) {
+    const NodeId owner{number_in(items(value), "Owner")};
+    if (self == (members.contains(owner) ? owner : members.lowest())) try_withdrawal(id, items(value), now);
   }
-  former_ = std::move(waiting);
+}
+
+bool NameKeeper::has_work(const core::Tree& tree) const {
+  return !former_.empty() || !tree.key(withdrawals).values.empty();
+}
+
+// Every member stores the same entries, so the failure of a node loses nothing.
+void NameKeeper::store_withdrawals() {
+  if (former_.empty()) return;
+  core::Edit edit;
+  for (const auto& [what, owner] : former_)
+    for (const std::string record : {"forward", "reverse"}) {
+      if (record == "reverse" && !what.records.reverse) continue;
+      auto entry = what.to_published();
+      entry.push_back("Record=" + record);
+      const std::string id = stable_id(join(entry));
+      entry.push_back(fmt::format("Owner={}", owner.value));
+      entry.push_back(fmt::format("Since={}", wall_clock_ms()));
+      edit.set(withdrawals, id, entry);
+    }
+  propose_(edit.done(), "DNS records are no longer in use",
+           [this, stored = std::exchange(former_, {})](const Status& done) {
+             if (!done) former_.insert(former_.end(), stored.begin(), stored.end());
+           });
+}
+
+void NameKeeper::try_withdrawal(const std::string& id, const std::vector<std::string>& entry,
+                                const Names& now) {
+  const auto former = names::Registration::from_published(entry);
+  const std::string name = to_lower_ascii(former.records.name);
+  // A registration replaces all addresses of its name.
+  if (former.records.addresses.empty() || now.has(name, former.records.addresses.front()) ||
+      (!is_reverse(entry) && now.used.contains(name)))
+    return forget(id);
+  // A resource with this name is about to register it, perhaps with this very address.
+  if (now.awaited.contains(name) || (retry_at_.contains(id) && boottime_now() < retry_at_[id])) return;
+  ++running_;
+  worker_.run(
+      [former, reverse = is_reverse(entry)] { return withdraw(former, reverse); },
+      [this, id, entry, name](const Status& done) {
+        --running_;
+        if (done || (is_reverse(entry) && wall_clock_ms() > number_in(entry, "Since") + reverse_retry_ms))
+          return forget(id);
+        if (retry_at_.insert_or_assign(id, boottime_now() + retry_interval).second)
+          log(Priority::warning,
+              fmt::format("Cannot withdraw the old {} DNS record of {} for {}, retrying: {}",
+                          published_value(entry, "Record"), name, published_value(entry, "Addresses"),
+                          done.error().text()));
+      });
+}
+
+// If the update fails, the entry stays, and the withdrawal is repeated.
+void NameKeeper::forget(const std::string& id) {
+  retry_at_.erase(id);
+  ++running_;
+  propose_(core::Edit().unset(withdrawals, id).done(), "an old DNS record is gone",
+           [this](const Status&) { --running_; });
 }
 
 void NameKeeper::correct_hosts(const Names& now) {
   for (const auto& [resource, what] : now.registered)
     if (!what.hosts_file.empty()) hosts_files_.insert(what.hosts_file);
-  lane_.post([files = hosts_files_, now] {
+  worker_.run([files = hosts_files_, now] {
     for (const auto& file : files) {
       const auto records = [&](const std::string& resource) -> std::optional<names::Records> {
         auto what = now.registered.find(resource);

@@ -3,20 +3,28 @@
 // every node corrects its hosts file. Nothing here blocks.
 #pragma once
 
+#include <asio/io_context.hpp>
 #include <map>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "base/ids.h"
+#include "base/threads/loop_queue.h"
 #include "base/threads/thread_pool.h"
 #include "model/database/tree.h"
 #include "netaddr/names/registration.h"
+#include "service/certificates/renewal.h"
 
 namespace holdfast {
 
 class NameKeeper {
  public:
+  // `propose` must not run the core within the call.
+  NameKeeper(asio::io_context& io, Propose propose) : propose_(std::move(propose)), worker_("names", io) {}
+
+  // True while look() must be called even if the database does not change.
+  bool has_work(const core::Tree& tree) const;
   // An update was committed while this node is in the cluster; `tree` has it already.
   void follow(const std::vector<core::ChangeNotice>& notices, const core::Tree& tree, NodeId self,
               NodeSet members);
@@ -31,13 +39,19 @@ class NameKeeper {
   struct Names;
   static Names read(const core::Tree& tree);
   void correct_hosts(const Names& now);
+  void store_withdrawals();
+  void try_withdrawal(const std::string& id, const std::vector<std::string>& entry, const Names& now);
+  void forget(const std::string& id);
 
   bool looked_ = false;  // into all hosts_files_
   std::map<std::string, names::Registration>
       registered_;  // by resource, when hosts files were looked at last
   std::vector<Former> former_;
   std::set<std::string> hosts_files_ = {"/etc/hosts"};
-  WorkerThread lane_{"names"};
+  std::map<std::string, Instant> retry_at_;  // by withdrawal
+  int running_ = 0;
+  Propose propose_;
+  Background worker_;
 };
 
 }  // namespace holdfast
