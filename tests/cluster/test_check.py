@@ -47,7 +47,7 @@ def test_a_spare_disk_changes_hands_and_is_free_again():
         status, report = check(n1, "--disk", spare)
         assert status == 0, report
         assert [node["items"]["reservations"] for node in report["nodes"]] == ["ok", "ok"]
-        assert len(report["remarks"]) == 2 and all("could not write any more" in remark for remark in report["remarks"])
+        assert sum("could not write any more" in remark for remark in report["remarks"]) == 2
         assert not (c.folder / "lun2.img").read_bytes().strip(b"\0")
 
         # One is cut off while it has the disk. What it leaves is cleared by the next check.

@@ -98,8 +98,7 @@ def test_it_says_where_and_what_is_left_to_do():
         assert "moved group 'shop' to n2" in n1.cli("group", "move", "shop").stdout
         n1.cli("group", "move", "shop", "n1")
         said = n1.cli("node", "pause", "n1", "--drain").stdout
-        assert "group 'slow' is Pending on n2" in said or "group 'slow' is Offline on n2" in said, said
-        wait_for("it has started", lambda: c.group_online("slow", n1) == "n2")
+        assert "group 'slow' is Online on n2" in said, said
         assert "stopped node 'n1'" in n1.cli("node", "stop", "n1").stdout, "also when it is asked itself"
         c.wait_members([n2])
         status = n2.status()

@@ -37,15 +37,14 @@ def cluster(lab):
         lab.each(lambda node: node.put(f"/etc/postgresql/{VERSION}/main/{name}", text, persist=True))  # noqa: B023
     first = made.nodes[0]
     disk = lab.attach_data()[first.name][1]
-    first.check(f"mkfs.ext4 -q -F {disk} && sync", timeout=120)
-    make = f"holdfast resource create %s --group {GROUP} --type %s %s"
-    first.check(f"holdfast group create {GROUP}")
-    first.check(make % ("disk", "physical-disk", f"Device=naa.{lab.storage.luns[1].naa.removeprefix('naa.')}"))
-    first.check(make % ("files", "filesystem", "MountPoint=/srv/db FileSystemType=ext4 Dependencies=disk"))
-    first.check(make % ("address", "ip-address", f"Address={made.address} PrefixLength=24 Network=front"))
+    first.check(f"mkswap -q {disk} && sync")
+    first.check(f"holdfast -y group create {GROUP} --template postgresql Version={VERSION} Device={disk} Address={made.address}", timeout=60)
+    assert "contains swap" in first.check(f"! holdfast -y group prepare {GROUP} 2>&1", timeout=120)
+    first.check(f"dd if=/dev/zero of={disk} bs=1M count=1 oflag=direct && ! holdfast group prepare {GROUP} && ! blkid -p {disk}", timeout=120)
+    assert "the new file system on /srv/db" in first.check(f"holdfast -y group prepare {GROUP}", timeout=180)
+    first.check(f"cp -a /var/lib/postgresql/{VERSION}/main /srv/db/ && sync", timeout=120)
+    assert "the existing file system" in first.check(f"holdfast -y group prepare {GROUP}", timeout=120)
     first.check(f"holdfast --wait 120 group online {GROUP}", timeout=150)
-    made.wait_owner(first, GROUP).check(f"cp -a /var/lib/postgresql/{VERSION}/main /srv/db/ && sync", timeout=120)
-    first.check(make % ("service", "systemd-unit", f"Unit={UNIT} Dependencies=files,address"))
     owner = made.wait_owner(first, GROUP)
     sql(owner, "CREATE TABLE records (number bigint PRIMARY KEY, data text)")
     return made
@@ -72,6 +71,20 @@ def start_seconds(node) -> float:
     return (ended - begun) / 1e6
 
 
+def test_a_wrong_data_directory_on_one_node(cluster):
+    """The template sets ConfigFiles and DataDirectoryCommand."""
+    owner, other = cluster.owner_and_other(GROUP)
+    path = f"/etc/postgresql/{VERSION}/main/postgresql.conf"
+    owner.check(f"holdfast group drill {GROUP}", timeout=90)
+    other.put(path, CONFIG["postgresql.conf"].replace("/srv/db", f"/var/lib/postgresql/{VERSION}"))
+    assert f"{path} differs" in owner.check(f"! holdfast group drill {GROUP}", timeout=90)
+    error = owner.check(f"! holdfast --wait 180 group move {GROUP} {other.name} 2>&1", timeout=210)
+    assert "is outside the file systems of the group" in error
+    assert cluster.owner(owner, GROUP) is owner
+    assert sql(owner, "SELECT count(*) FROM records").strip() == "0"
+    other.put(path, CONFIG["postgresql.conf"])
+
+
 def test_a_planned_move(cluster, client):
     owner, other = cluster.owner_and_other(GROUP)
     with client("planned move", 1_000_000) as writer:
@@ -96,13 +109,13 @@ def test_killed_postgres_and_killed_cluster_service(cluster, client, figures):
 def test_a_restart_on_one_machine(cluster, client, figures):
     """What the power cuts are compared with: PostgreSQL killed under load and started again, without any cluster."""
     owner, _ = cluster.owner_and_other(GROUP)
-    owner.check("holdfast --wait 60 resource offline service", timeout=90)
+    owner.check("holdfast --wait 60 resource offline db-service", timeout=90)
     owner.check(f"systemctl start {UNIT}", timeout=90)
     with client("one machine, no cluster", 4_000_000) as writer:
         owner.check(f"systemctl kill -s KILL {UNIT}; systemctl start {UNIT}", timeout=90)
         writer.progress()
     figures(f"one machine, no cluster: start with recovery {start_seconds(owner):.1f} s")
-    owner.check(f"systemctl stop {UNIT} && holdfast --wait 90 resource online service", timeout=120)
+    owner.check(f"systemctl stop {UNIT} && holdfast --wait 90 resource online db-service", timeout=120)
 
 
 def test_power_cuts_of_the_owner(cluster, client, figures):

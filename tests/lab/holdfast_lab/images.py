@@ -34,7 +34,7 @@ ROOT_PACKAGES = (
     "netcat-openbsd", "nftables", "dmsetup", "strace", "openssl", "nfs-kernel-server", "fio", "fdisk",
     "multipath-tools",
     # What test_agents.py runs under the cluster.
-    "lvm2", "thin-provisioning-tools", "quota", "resource-agents", f"postgresql-{config.POSTGRESQL}", "nginx-light", "apache2", "rsync", "wget",
+    "lvm2", "mdadm", "thin-provisioning-tools", "quota", "resource-agents", f"postgresql-{config.POSTGRESQL}", "nginx-light", "apache2", "rsync", "wget",
     # And test_containers.py.
     "podman", "docker.io",
     # And test_neighbours.py.
