@@ -41,9 +41,10 @@ def test_volumes_and_disks_are_added_and_removed(pair):
     pair.add("shop", "disk2", "physical-disk", f"Device={disk(first, 2)}")
     pair.holdfast("resource online disk2")
     pair.holdfast("resource set volumes Dependencies=disk1,disk2")
-    first.check(f"vgextend -q shop {device_of('disk2')} && lvextend -q -L +8M shop/added {device_of('disk2')}", timeout=120)
+    added = f"{device_of('disk2')} --devices {device_of('disk1')},{device_of('disk2')}"
+    first.check(f"vgextend -q shop {added} && lvextend -q -L +8M shop/added {added}", timeout=120)
     pair.move("shop", "test -e /srv/shop/kept")
-    second.check(f"pvmove -i1 {device_of('disk2')} && vgreduce shop {device_of('disk2')}", timeout=180)
+    second.check(f"pvmove -i1 {added} && vgreduce shop {added}", timeout=180)
     for command in "set volumes Dependencies=disk1", "offline disk2", "delete disk2":
         pair.holdfast(f"resource {command}")
     pair.move("shop", "test -e /srv/shop/kept")
@@ -64,10 +65,10 @@ def test_an_initiator_creates_partitions_volumes_and_an_array(pair):
     pair.start("san", ("disk4", "physical-disk", f"Device={disk(first, 4)}"), ("portal", "ip-address", f"Address={address}"),
                ("target", "iscsi-target", f"Target={target} 'Initiators=*' Dependencies=disk4,portal"))
     record, served = f"iscsiadm -m node -T {target} -p {address}:3260", f"/dev/disk/by-path/ip-{address}:3260-iscsi-{target}-lun-0"
-    client.check(f"{record} -o new && {record} --login && udevadm settle && printf ',60M\\n,\\n' | sfdisk -qX gpt {served} && udevadm settle && "
-                 f"vgcreate -q guest {served}-part1 && lvcreate -qn root -L 20M guest && vgchange -qan guest && "
+    client.check(f"{record} -o new && {record} --login && udevadm settle && printf '32M,30M\\n64M,20M\\n' | sfdisk -qX gpt {served} && udevadm settle && "
+                 f"vgcreate -q --dataalignment 1m guest {served}-part1 && lvcreate -qn root -L 20M guest && vgchange -qan guest && "
                  f"mdadm -C /dev/md7 -R -f -l1 -n1 {served}-part2 && udevadm settle && mdadm -S /dev/md7", timeout=240)
-    checksum = f"dd if={served} iflag=direct bs=1M count=63 | cksum"
+    checksum = f"dd if={served} iflag=direct bs=1M skip=32 count=34 | cksum"
     before = client.check(checksum, timeout=180)
 
     second.check(f"blockdev --rereadpt {disk(second, 4)} && udevadm settle && test -b {disk(second, 4)}2 && {NO_CLIENT_VOLUMES}", timeout=120)
@@ -103,6 +104,10 @@ def test_twenty_moves_of_two_exports_under_writers(pair, nas):
     for _ in range(20):
         pair.wait_more_lines(client, ["/run/lines3", "/run/lines4"], 5)
         pair.move("nas", "test -s /srv/nas/two/4")
+    # Several runs of exportfs in one second make the next flush of the kernel's export cache ineffective.
+    pair.wait_more_lines(client, ["/run/lines3", "/run/lines4"], 5)
+    pair.wait_owner(pair.first, "nas").check("for i in $(seq 15); do exportfs -f; done")
+    pair.move("nas", "test -s /srv/nas/two/4")
     pair.wait_more_lines(client, ["/run/lines3", "/run/lines4"], 5)
     client.check("systemctl stop writer3 writer4 && umount /mnt/3 /mnt/4", timeout=90)
     pair.on_both("! journalctl -u holdfastd | grep -E 'still in use|ended by force'")
