@@ -59,12 +59,6 @@ Status take_off(dev_t device, const DismountSettings& settings) {
   return fail(ErrorCode::busy, "device " + device_number_text(device) + " is unmounted, but still in use");
 }
 
-// A request that was in progress when its export ended can refill the caches of the NFS server.
-void flush_nfs(const DismountSettings& settings) {
-  if (const Status flushed = flush_nfs_caches(settings.flush, settings.go_on); !flushed)
-    settings.progress(flushed.error().text());
-}
-
 std::vector<Holder> who_holds(dev_t device) {
   auto holders = find_holders(device);
   return holders.empty() ? find_hidden_holders(device) : holders;
@@ -79,10 +73,7 @@ Status insist(dev_t device, const char* doing, const Action& action, Duration ti
   bool first = true;
   while (true) {
     auto holders = who_holds(device);
-    if (holders.empty())
-      flush_nfs(settings);
-    else
-      *names = describe(holders);
+    if (!holders.empty()) *names = describe(holders);
     action(holders, first);
     if (first && !holders.empty()) settings.progress(doing + *names);
     first = false;
@@ -217,6 +208,11 @@ Result<DismountOutcome> dismount(dev_t device, const DismountSettings& settings)
   const bool disk_responds = flush_in_time(device, settings);
   auto done = take_off(device, settings);
   auto busy = [&] { return !done && done.error().code == ErrorCode::busy; };
+  if (busy()) {
+    const auto dropped = drop_expired_exports(device, settings.flush, settings.go_on);
+    if (!dropped) settings.progress(dropped.error().text());
+    if (dropped.value_or(false)) done = take_off(device, settings);
+  }
   if (busy() && release_nfs_locks(device)) {
     outcome.forced = true;
     done = take_off(device, settings);

@@ -2,6 +2,8 @@
 
 #include <sys/sysmacros.h>
 
+#include <algorithm>
+#include <ctime>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -9,6 +11,7 @@
 #include <sstream>
 
 #include "base/io/read_file.h"
+#include "base/time/clock.h"
 #include "fs-hooks/mounts/mounts.h"
 #include "fs-hooks/mounts/place.h"
 
@@ -106,9 +109,25 @@ Status end_exports_of_earlier_boots(Duration limit) {
   return found ? flush(limit, {}) : Status{};
 }
 
-Status flush_nfs_caches(Duration limit, const GoOn& go_on) {
-  const bool serves = trim(read_file(std::string(server) + "/threads").value_or("0")) != "0";
-  return serves ? flush(limit, go_on) : Status();
+Result<bool> drop_expired_exports(dev_t device, Duration limit, const GoOn& go_on) {
+  const Place place(device);
+  const auto is_expired_here = [&](const std::string& line) {
+    return line.starts_with("# /") && place.has(unescape(line.substr(2, line.find('\t') - 2)));
+  };
+  if (std::ranges::none_of(read_lines("/proc/net/rpc/nfsd.export/content"), is_expired_here)) return false;
+
+  // Each run of exportfs advances the flush time of the kernel's caches by at least a second. While that time
+  // is in the future, a flush frees nothing, and only advances the time further.
+  const auto is_ahead = [](const std::string& cache) {
+    return to_number<time_t>(trim(read_file("/proc/net/rpc/" + cache + "/flush").value_or(""))).value_or(0) >=
+           time(nullptr);
+  };
+  const Instant deadline = boottime_now() + limit;
+  for (; is_ahead("nfsd.export") || is_ahead("nfsd.fh"); sleep_for(Duration::milliseconds(20)))
+    if (boottime_now() >= deadline || (go_on && !go_on()))
+      return fail(ErrorCode::timeout, "The NFS server still caches an export of the file system");
+  HOLDFAST_CHECK(flush(limit, go_on));
+  return true;
 }
 
 }  // namespace holdfast::fs

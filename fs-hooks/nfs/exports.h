@@ -32,7 +32,8 @@ Status end_exports_of(const std::string& path, const std::string& note, Duration
 // What this node exported before it lost its power, and would give to its clients of then.
 Status end_exports_of_earlier_boots(Duration limit);
 
-// Makes a running NFS server drop its cached exports and open files. Clients do not notice this.
-Status flush_nfs_caches(Duration limit, const GoOn& go_on);
+// For a dismount: frees the expired cache entries of the NFS server that keep the device busy. This can take
+// a few seconds. Returns false if there are none.
+Result<bool> drop_expired_exports(dev_t device, Duration limit, const GoOn& go_on);
 
 }  // namespace holdfast::fs
