@@ -5,6 +5,7 @@
 #include "model/properties/property.h"
 #include "model/schema/objects.h"
 #include "model/state/disks.h"
+#include "model/state/left.h"
 #include "model/state/node_maintenance.h"
 #include "model/state/supervised.h"
 

@@ -1,4 +1,5 @@
 #include "ops/configuration/changes.h"
+#include <nlohmann/json.hpp>
 #include "ops/session/read.h"
 #include "ops/session/service.h"
 

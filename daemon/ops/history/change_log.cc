@@ -1,4 +1,5 @@
 #include "ops/history/change_log.h"
+#include <nlohmann/json.hpp>
 #include "ops/session/output.h"
 #include "ops/session/service.h"
 

@@ -1,5 +1,6 @@
 #include "ops/history/events.h"
 #include <algorithm>
+#include <nlohmann/json.hpp>
 #include "ops/history/event_kinds.h"
 #include "ops/session/output.h"
 #include "ops/session/service.h"

@@ -1,9 +1,11 @@
 // `holdfast group prepare`: from empty LUNs to mounted file systems.
+#include <nlohmann/json.hpp>
 #include <ostream>
 #include "base/process/process.h"
 #include "base/text/shell_word.h"
 #include "base/text/utf8.h"
 #include "frontends/cli/common/actions.h"
+#include "holdfast/named.h"
 #include "iscsi/block/partitions.h"
 #include "model/properties/fields.h"
 #include "ops/session/output.h"
