@@ -136,7 +136,7 @@ Alert Story::tell_loss(const api::Status& status, const api::NodeStatus& node, c
 void Story::look_at_groups(const api::Status& status, std::vector<Alert>* out) {
   for (const auto& group : status.groups()) {
     const auto* was = find_named(before_->groups(), group.name());
-    if (!was) continue;
+    if (!was) was = &api::GroupStatus::default_instance();  // a new group may have failed already
     const std::string of = group.name() + " of " + status.cluster_name();
     const bool failed = group.state_text() == "Failed", had_failed = was->state_text() == "Failed";
     if (failed && !had_failed)
