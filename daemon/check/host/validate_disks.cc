@@ -37,11 +37,14 @@ void judge_disk(const std::string& identity, const std::vector<SeenHostDisk>& al
     const auto add = [&, &host = host](const std::string& text, std::string remedy) {
       report->add(host, "disks", what + text, std::move(remedy));
     };
+    const std::string name = disk->identity.starts_with("naa.")
+                                 ? "/dev/disk/by-id/wwn-0x" + to_lower_ascii(disk->identity.substr(4))
+                                 : disk->device;
     if (!disk->in_use.empty())
       add("is in use: " + disk->in_use,
-          "there: findmnt " + disk->device + "; unmount it, and take it out of /etc/fstab, LVM and MD");
+          "there: findmnt " + name + "; unmount it, and take it out of /etc/fstab, LVM and MD");
     else if (!disk->reservations)
-      add("offers no persistent reservations", "there: holdfast disk probe " + disk->device);
+      add("offers no persistent reservations", "there: holdfast disk probe " + name);
     if (disk->size_bytes != usual)
       add(fmt::format("has {}, on others {} MiB", size_text(*disk), usual >> 20),
           "there: iscsiadm -m session --rescan");

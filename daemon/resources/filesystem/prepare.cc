@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "base/io/read_file.h"
 #include "fs-hooks/dismount/dismount.h"
 #include "resources/filesystem/superblock.h"
 
@@ -13,6 +14,14 @@ namespace holdfast::files {
 namespace {
 
 constexpr Duration look_limit = Duration::seconds(10);
+
+// A hint may be followed on another node, where /dev/sdX is another disk.
+std::string name_by_identity(const std::string& node) {
+  std::error_code ignored;
+  for (const auto& link : entries_of("/dev/disk/by-id"))
+    if (std::filesystem::canonical(link, ignored) == node) return link;
+  return node;
+}
 
 // Whoever follows advice must not destroy what is there: a file system is made on an empty device only.
 Error no_file_system(const std::string& node) {
@@ -42,7 +51,7 @@ Status refuse_when_mounted(dev_t device, const std::string& node, const std::str
                                              node, foreign.mount.mount_point, foreign.pid));
   if (!fs::is_gone(device))
     return fail(ErrorCode::busy, node + " is still in use, though it is not mounted", 0,
-                "'holdfast disk dismount --explain " + node + "' shows who has to end");
+                "'holdfast disk dismount --explain " + name_by_identity(node) + "' shows who has to end");
   return {};
 }
 

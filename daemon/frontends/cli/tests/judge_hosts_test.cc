@@ -100,9 +100,9 @@ const std::vector<HostFault> host_faults = {
     {"FewerPaths", [](auto& h) { h.facts.disks[0].working_paths = 1; }, "disks", "1 paths that work",
      "multipath"},
     {"NoReservations", [](auto& h) { h.facts.disks[0].reservations = false; }, "disks",
-     "offers no persistent reservations", "holdfast disk probe /dev/sdb"},
+     "offers no persistent reservations", "holdfast disk probe /dev/disk/by-id/wwn-0x6001aa"},
     {"MountedThere", [](auto& h) { h.facts.disks[0].in_use = "mounted"; }, "disks", "is in use: mounted",
-     "findmnt /dev/sdb"},
+     "findmnt /dev/disk/by-id/wwn-0x6001aa"},
 };
 
 TEST(JudgeHosts, HasNothingToSayOfGoodMachines) {
