@@ -122,12 +122,15 @@ def test_after_maintenance_only_the_present_state_counts(web):
     for command, state in ("rm", "Failed"), ("touch", "Online"):
         n1.exec(command, "/srv/up")
         wait_for(f"the script is {state}", lambda state=state: resource(n1, "app")["state_text"] == state)
+    n1.port("a", up=False)
+    wait_for("the address has failed", lambda: resource(n1, "web-ip")["state_text"] == "Failed")
+    n1.port("a", up=True)
     before = server_pid(n1)
     n1.exec("kill", before.partition("=")[2])
-    wait_for("the program has failed", lambda: warned(n1, "resource-failed") == {"web-srv"})
+    wait_for("the program has failed", lambda: warned(n1, "resource-failed") == {"web-srv"}, 30)
     n1.cli("cluster", "maintenance", "group:web", "--off")
     wait_for("the program is restarted", lambda: web.group_online("web", n1) == "n1" and server_pid(n1) != before)
-    assert resource(n1, "app")["restarts"] == 0
+    assert resource(n1, "app")["restarts"] == resource(n1, "web-ip")["restarts"] == 0
 
 
 @pytest.mark.long

@@ -64,6 +64,7 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
       key_ = interface_.name + " " + settings_.address.to_string() + "/" + std::to_string(settings_.prefix);
       HOLDFAST_CHECK(host_.record("address", key_));
       failure_.clear();
+      failure_reported_ = false;
       eventfd_t ignored;
       eventfd_read(event_fd_, &ignored);
       listen_locked();
@@ -108,6 +109,7 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
   }
 
   Status is_alive() override {
+    HOLDFAST_CHECK(recover());
     HOLDFAST_CHECK(looks_alive());
     std::unique_lock lock(mutex_);
     if (!active_ || held_) return {};
@@ -148,6 +150,21 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
   }
 
  private:
+  // Only in maintenance does a check follow a reported failure.
+  Status recover() {
+    const std::lock_guard lock(mutex_);
+    if (failure_.empty() || !std::exchange(failure_reported_, true) || !active_ || held_ ||
+        !host_.lease_valid())
+      return {};
+    HOLDFAST_CHECK(check_carrier(network_, settings_));
+    HOLDFAST_CHECK(begin_locked());
+    failure_.clear();
+    failure_reported_ = false;
+    eventfd_t count = 0;
+    eventfd_read(event_fd_, &count);
+    return {};
+  }
+
   static Status find_prefix(Settings& settings) {
     int on = 0;
     if (!settings.network.empty()) {
@@ -361,6 +378,7 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
   int announcements_left_ = 0, probes_left_ = 0;
   Instant refresh_at_, refreshed_at_, announce_at_, probe_at_, defended_at_;
   std::string failure_;
+  bool failure_reported_ = false;
 };
 
 }  // namespace

@@ -100,6 +100,7 @@ Status Service::start() {
   HOLDFAST_CHECK(await_running(until));
   std::lock_guard lock(mutex_);
   running_ = true;
+  had_daemons_ = plan_->on_lapse == OnLapse::freeze && has_daemons();
   return {};
 }
 

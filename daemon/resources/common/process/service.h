@@ -116,6 +116,7 @@ class Service : public sdk::Instance {
   pid_t action_ = 0;       // the verb that runs
   pid_t start_group_ = 0;  // process group of "start", once it was begun: who stays in it is no daemon
   bool running_ = false;
+  bool had_daemons_ = false;  // after the start
 
   std::atomic<bool> held_ = false;
   std::atomic<bool> watching_ = false;

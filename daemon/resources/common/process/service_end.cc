@@ -118,6 +118,8 @@ Status Service::hold() {
         return fail(ErrorCode::unsupported, plan_->what + " has no daemon that could be frozen");
       break;
     case OnLapse::freeze:
+      if (running_ && had_daemons_ && !has_daemons())
+        return fail(ErrorCode::unsupported, plan_->what + " may have been restarted outside the cluster");
       break;
   }
   return freeze(true);
