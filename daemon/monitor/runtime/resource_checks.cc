@@ -1,4 +1,6 @@
 // The checks of an online resource, and their consequences.
+#include <algorithm>
+#include "base/time/resource_times.h"
 #include "monitor/runtime/context.h"
 #include "monitor/runtime/resource.h"
 #include "proto/published.h"
@@ -80,6 +82,8 @@ void Resource::review(Instant now) {
          answer.text[sizeof answer.text - 1] = 0;
          return Outcome{.code = code, .text = answer.text};
        });
+  // A slow review must not end the monitor because of a short DeadlockTimeout.
+  call_->patience.begin(now + std::max(deadlock_timeout_, deadlock_timeout_default));
 }
 
 void Resource::finished_review(const Outcome& outcome) {
