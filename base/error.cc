@@ -39,6 +39,11 @@ ErrorCode error_code_from(uint64_t number) {
                                                                               : ErrorCode::internal;
 }
 
+tl::unexpected<Error> fail(std::string_view context, Error cause) {
+  cause.message = with_reason(std::string(context), cause.message);
+  return fail(std::move(cause));
+}
+
 std::string Error::text() const {
   std::string out = message.empty() ? std::string(to_string(code)) : message;
   if (os_errno != 0) out += std::string(": ") + strerror(os_errno);

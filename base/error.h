@@ -72,6 +72,9 @@ using Status = Result<void>;
   return tl::unexpected<Error>(std::move(error));
 }
 
+// Returns the error with "CONTEXT: " before its message. Use it where the callee cannot know the subject.
+[[gnu::cold]] tl::unexpected<Error> fail(std::string_view context, Error cause);
+
 }  // namespace holdfast
 
 #define HOLDFAST_CONCAT_(a, b) a##b
