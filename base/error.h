@@ -86,6 +86,6 @@ using Status = Result<void>;
     return ::holdfast::fail(std::move(HOLDFAST_CONCAT(try_, __LINE__).error())); \
   decl = std::move(*HOLDFAST_CONCAT(try_, __LINE__))
 // The same for a Status.
-#define HOLDFAST_CHECK(expr)                                                           \
+#define RETURN_IF_ERROR(expr)                                                          \
   if (auto HOLDFAST_CONCAT(chk_, __LINE__) = (expr); !HOLDFAST_CONCAT(chk_, __LINE__)) \
   return ::holdfast::fail(std::move(HOLDFAST_CONCAT(chk_, __LINE__).error()))

@@ -108,9 +108,9 @@ Result<std::optional<std::string>> arp_probe(const Interface& interface, const A
                                              const ProbeSettings& settings) {
   if (address.family != AF_INET || !interface.resolves) return std::nullopt;
   HOLDFAST_TRY(ArpSocket arp, ArpSocket::open(interface));
-  HOLDFAST_CHECK(arp.hear_only(address, settings.rivals));
+  RETURN_IF_ERROR(arp.hear_only(address, settings.rivals));
   for (int i = 0; i < settings.count; ++i) {
-    HOLDFAST_CHECK(arp.request(interface, nullptr, address));
+    RETURN_IF_ERROR(arp.request(interface, nullptr, address));
     Instant until = boottime_now() + settings.interval;
     for (Duration left = settings.interval; left.ns > 0; left = until - boottime_now()) {
       pollfd p{arp.fd(), POLLIN, 0};

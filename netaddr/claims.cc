@@ -154,7 +154,7 @@ Result<std::unique_ptr<Claims>> Claims::open(const Interface& interface, const A
   } else {
     HOLDFAST_TRY(made->socket_, Socket::of_arp());
   }
-  HOLDFAST_CHECK(made->socket_->add(made.get()));
+  RETURN_IF_ERROR(made->socket_->add(made.get()));
   return made;
 }
 

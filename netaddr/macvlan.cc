@@ -49,8 +49,8 @@ Status admit_packets(const std::string& macvlan) {
 
 Result<Interface> make_macvlan(const Interface& parent, const std::string& name, const Mac& mac) {
   const std::string what = fmt::format("cannot make interface {} on {}", name, parent.name);
-  HOLDFAST_CHECK(set_at_least("ipv4/conf/" + parent.name + "/arp_ignore", 1));
-  HOLDFAST_CHECK(set_at_least("ipv4/conf/" + parent.name + "/arp_announce", 2));
+  RETURN_IF_ERROR(set_at_least("ipv4/conf/" + parent.name + "/arp_ignore", 1));
+  RETURN_IF_ERROR(set_at_least("ipv4/conf/" + parent.name + "/arp_announce", 2));
   HOLDFAST_TRY(auto socket, connect());
   Owned<rtnl_link> link(rtnl_link_macvlan_alloc());
   Owned<nl_addr> address(nl_addr_build(AF_LLC, mac.data(), mac.size()));
@@ -62,10 +62,10 @@ Result<Interface> make_macvlan(const Interface& parent, const std::string& name,
   if (int e = rtnl_link_add(socket.get(), link.get(), NLM_F_CREATE | NLM_F_EXCL); e < 0)
     return failed(what, e);
   HOLDFAST_TRY(auto made, find_interface(name));
-  HOLDFAST_CHECK(admit_packets(name));
+  RETURN_IF_ERROR(admit_packets(name));
   // Routers would give it addresses of its own; where there is no IPv6 there is no such file.
   std::ofstream("/proc/sys/net/ipv6/conf/" + name + "/accept_ra") << 0;
-  HOLDFAST_CHECK(take_up(socket.get(), made));
+  RETURN_IF_ERROR(take_up(socket.get(), made));
   return find_interface(name);
 }
 

@@ -169,7 +169,7 @@ class Pinger {
 
 Result<std::vector<Ping>> ping(const Address& source, unsigned mtu, const std::vector<Address>& targets) {
   Pinger pinger(source.family, targets);
-  HOLDFAST_CHECK(pinger.open(source));
+  RETURN_IF_ERROR(pinger.open(source));
   mtu = std::min<unsigned>(mtu, packet_bytes_max);
   for (unsigned i = 0; i < small_pings; ++i) pinger.round(small_bytes, pace);
   for (unsigned i = 0; i < largest_pings; ++i) pinger.round(mtu, pace);

@@ -114,7 +114,7 @@ Status prefer_as_source(const Interface& interface, const Address& address) {
     if (twin != found.twins.end())
       found.twins.erase(twin);
     else
-      HOLDFAST_CHECK(add_twin(socket.get(), route, priority, source.get()));
+      RETURN_IF_ERROR(add_twin(socket.get(), route, priority, source.get()));
   }
   // Their routes are gone, or lead elsewhere.
   for (rtnl_route* twin : found.twins)

@@ -22,7 +22,7 @@ std::string parent_directory(const std::string& path) {
 }
 
 Status fill_and_sync(int fd, std::string_view content, mode_t mode, const std::string& path) {
-  HOLDFAST_CHECK(write_all(fd, content, path));
+  RETURN_IF_ERROR(write_all(fd, content, path));
   if (fchmod(fd, mode) != 0 || fsync(fd) != 0) return file_error("write", path);
   return {};
 }
@@ -46,7 +46,7 @@ Status create_whole(const std::string& path, std::string_view content, mode_t mo
   const Descriptor file(open(parent_directory(path).c_str(), O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600));
   if (file.get() < 0)
     return errno == EOPNOTSUPP ? create_through_name(path, content, mode) : file_error("create", path);
-  HOLDFAST_CHECK(fill_and_sync(file.get(), content, mode, path));
+  RETURN_IF_ERROR(fill_and_sync(file.get(), content, mode, path));
   if (linkat(AT_FDCWD, file.path().c_str(), AT_FDCWD, path.c_str(), AT_SYMLINK_FOLLOW) != 0)
     return file_error("create", path);
   return {};
@@ -62,7 +62,7 @@ Status remove_at(int parent, const std::string& name, const std::string& path) {
   if ((s.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0)
     return fail(ErrorCode::busy, "Cannot remove " + path + ": a file system is mounted there");
   HOLDFAST_TRY(const auto children, list_directory(directory.path()));
-  for (const auto& child : children) HOLDFAST_CHECK(remove_at(directory.get(), child, path + "/" + child));
+  for (const auto& child : children) RETURN_IF_ERROR(remove_at(directory.get(), child, path + "/" + child));
   if (unlinkat(parent, name.c_str(), AT_REMOVEDIR) != 0) return file_error("remove", path);
   return {};
 }
@@ -97,7 +97,7 @@ Status sync_parent(const std::string& path) {
 }
 
 Status write_new_file(const std::string& path, std::string_view content, mode_t mode) {
-  HOLDFAST_CHECK(create_whole(path, content, mode));
+  RETURN_IF_ERROR(create_whole(path, content, mode));
   Status synced = sync_parent(path);
   if (!synced) unlink(path.c_str());
   return synced;
@@ -105,8 +105,8 @@ Status write_new_file(const std::string& path, std::string_view content, mode_t 
 
 Status replace_file(const std::string& path, std::string_view content, mode_t mode) {
   const std::string temporary = path + ".holdfast-new";
-  HOLDFAST_CHECK(remove_file(temporary));  // a crash may have left it
-  HOLDFAST_CHECK(create_whole(temporary, content, mode));
+  RETURN_IF_ERROR(remove_file(temporary));  // a crash may have left it
+  RETURN_IF_ERROR(create_whole(temporary, content, mode));
   if (rename(temporary.c_str(), path.c_str()) == 0) return sync_parent(path);
   const auto error = file_error("replace", path);
   unlink(temporary.c_str());

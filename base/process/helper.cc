@@ -143,7 +143,7 @@ bool drop_other_ids() {
 Result<Descriptor> open_input(const std::string& text) {
   Descriptor file(text.empty() ? open("/dev/null", O_RDWR | O_CLOEXEC) : memfd_create("input", MFD_CLOEXEC));
   if (file.get() < 0) return file_error("open", "the input of a program");
-  HOLDFAST_CHECK(write_all(file.get(), text, "the input of a program"));
+  RETURN_IF_ERROR(write_all(file.get(), text, "the input of a program"));
   lseek(file.get(), 0, SEEK_SET);
   return file;
 }

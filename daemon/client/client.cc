@@ -155,7 +155,7 @@ Result<api::Response> Client::call(api::Request request, Duration timeout) {
   request.set_version_max(protocol_version_max);
   request.set_client(c.program);
   if (c.remote) disk::find_named_disks(&request);  // the service of this machine does it for its clients
-  HOLDFAST_CHECK(c.send_frame(request.SerializeAsString(), deadline));
+  RETURN_IF_ERROR(c.send_frame(request.SerializeAsString(), deadline));
   for (;;) {
     auto response = c.receive(deadline);
     if (!response) {

@@ -57,7 +57,7 @@ Result<NetworkAddress> parse_network_address(std::string_view text) {
   if (!is_plain_name(out.network))
     return fail(ErrorCode::invalid_argument, "'" + out.network + "' is no name for a network", 0,
                 "letters, digits, '-', '.', '_'");
-  HOLDFAST_CHECK(check_ip_address(out.address));
+  RETURN_IF_ERROR(check_ip_address(out.address));
   out.address = as_the_system_writes_it(out.address);
   return out;
 }

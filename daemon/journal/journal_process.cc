@@ -73,7 +73,7 @@ class Process {
       return {};
     }
     const JournalSelection wanted{true, {search.units().begin(), search.units().end()}, search.priority()};
-    if (!opened_ || wanted != selection_) HOLDFAST_CHECK(file_.open(wanted));
+    if (!opened_ || wanted != selection_) RETURN_IF_ERROR(file_.open(wanted));
     selection_ = wanted;
     auto found = file_.read(search.after(), search.entries_max(), search.bytes_max());
     opened_ = found.has_value();

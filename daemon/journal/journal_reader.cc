@@ -59,7 +59,7 @@ Result<std::string> JournalReader::newest_from(const std::string& node) {
 }
 
 Result<journal::Found> JournalReader::ask(const journal::Search& search) {
-  if (process_ == 0) HOLDFAST_CHECK(start());
+  if (process_ == 0) RETURN_IF_ERROR(start());
   journal::Found found;
   const auto answer = send_frame(socket_, search.SerializeAsString()).and_then([this] {
     return receive_frame(socket_, boottime_now() + answer_timeout);

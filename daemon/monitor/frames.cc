@@ -50,7 +50,7 @@ void FrameSocket::replace(int fd) {
 Status FrameSocket::send(const std::string& message, int descriptor) {
   out_ += make_frame(message);
   if (descriptor >= 0) {
-    HOLDFAST_CHECK(send_descriptor(fd_, out_[sent_], descriptor));
+    RETURN_IF_ERROR(send_descriptor(fd_, out_[sent_], descriptor));
     ++sent_;
   }
   return flush();

@@ -27,25 +27,25 @@ Status check_server(const TlsClient& server, const Token& token) {
 
 Result<std::string> receive(TlsClient& server, Instant deadline) {
   std::string body(frame_prefix_bytes, '\0');
-  HOLDFAST_CHECK(server.read_all(body.data(), body.size(), deadline));
+  RETURN_IF_ERROR(server.read_all(body.data(), body.size(), deadline));
   size_t size = frame_length(body);
   if (size > enroll_bytes_max)
     return fail(ErrorCode::corrupt, server.address() + " sent an answer that is too long");
   body.resize(size);
-  HOLDFAST_CHECK(server.read_all(body.data(), size, deadline));
+  RETURN_IF_ERROR(server.read_all(body.data(), size, deadline));
   return body;
 }
 
 Result<EnrollAnswer> enroll_at(const std::string& address, const Token& token, const std::string& csr_pem,
                                Instant deadline) {
   HOLDFAST_TRY(TlsClient server, TlsClient::connect(address, enroll_alpn, nullptr, deadline));
-  HOLDFAST_CHECK(check_server(server, token));
+  RETURN_IF_ERROR(check_server(server, token));
   transport::EnrollRequest request;
   request.set_node_name(token.node_name);
   request.set_node(static_cast<uint32_t>(token.node.value));
   request.set_secret(token.secret);
   request.set_csr_pem(csr_pem);
-  HOLDFAST_CHECK(server.write(make_frame(request.SerializeAsString()), deadline));
+  RETURN_IF_ERROR(server.write(make_frame(request.SerializeAsString()), deadline));
   HOLDFAST_TRY(std::string body, receive(server, deadline));
   return check_enroll_answer(token, csr_pem, body);
 }
@@ -67,7 +67,7 @@ Result<EnrollAnswer> check_enroll_answer(const Token& token, const std::string& 
                       reply.checkpoint_key()};
   if (fingerprint(answer.authority_pem) != token.authority_fingerprint)
     return fail(ErrorCode::corrupt, "the cluster's answer carries another authority");
-  HOLDFAST_CHECK(check_signed_by(answer.certificate_pem, answer.authority_pem));
+  RETURN_IF_ERROR(check_signed_by(answer.certificate_pem, answer.authority_pem));
   X509Ptr leaf = parse_certificate(answer.certificate_pem);
   X509ReqPtr request = parse_request(csr_pem);
   if (!request || EVP_PKEY_eq(X509_get0_pubkey(leaf.get()), X509_REQ_get0_pubkey(request.get())) != 1)

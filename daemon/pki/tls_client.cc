@@ -184,14 +184,14 @@ TlsClient::~TlsClient() = default;
 Result<TlsClient> TlsClient::connect(const std::string& address, std::string_view protocol,
                                      const KeyPair* own, Instant deadline) {
   auto c = std::make_unique<Connection>(address);
-  HOLDFAST_CHECK(c->connect_tcp(deadline));
+  RETURN_IF_ERROR(c->connect_tcp(deadline));
   notice_death(c->fd);
-  HOLDFAST_CHECK(c->set_up(protocol, own));
+  RETURN_IF_ERROR(c->set_up(protocol, own));
   for (;;) {
     ERR_clear_error();
     const int result = SSL_connect(c->ssl.get());
     if (result == 1) return TlsClient(std::move(c));
-    HOLDFAST_CHECK(c->want(result, "the TLS handshake with", deadline));
+    RETURN_IF_ERROR(c->want(result, "the TLS handshake with", deadline));
   }
 }
 
@@ -206,7 +206,7 @@ std::vector<std::string> TlsClient::chain() const {
 Result<NodeIdentity> TlsClient::identity(const std::string& authority_pem) const {
   X509Ptr leaf(SSL_get1_peer_certificate(connection_->ssl.get()));
   const std::string pem = leaf ? certificate_to_pem(leaf.get()) : std::string();
-  HOLDFAST_CHECK(check_signed_by(pem, authority_pem));
+  RETURN_IF_ERROR(check_signed_by(pem, authority_pem));
   return read_identity(pem);
 }
 
@@ -215,7 +215,7 @@ Status TlsClient::write(std::string_view bytes, Instant deadline) {
     ERR_clear_error();
     const int result = SSL_write(connection_->ssl.get(), bytes.data(), static_cast<int>(bytes.size()));
     if (result > 0) return {};
-    HOLDFAST_CHECK(connection_->want(result, "sending to", deadline));
+    RETURN_IF_ERROR(connection_->want(result, "sending to", deadline));
   }
 }
 
@@ -224,7 +224,7 @@ Result<size_t> TlsClient::read(char* to, size_t size, Instant deadline) {
     ERR_clear_error();
     const int result = SSL_read(connection_->ssl.get(), to, static_cast<int>(size));
     if (result > 0) return static_cast<size_t>(result);
-    HOLDFAST_CHECK(connection_->want(result, "the answer of", deadline));
+    RETURN_IF_ERROR(connection_->want(result, "the answer of", deadline));
   }
 }
 

@@ -111,9 +111,9 @@ std::function<void(core::Event)> Node::poster() {
 }
 
 Status Node::start(LeftByFolder left) {
-  HOLDFAST_CHECK(make_quorum_lun(runtime_.config().quorum));
-  HOLDFAST_CHECK(network_.transport().start());
-  HOLDFAST_CHECK(api_.start(network_.transport()));
+  RETURN_IF_ERROR(make_quorum_lun(runtime_.config().quorum));
+  RETURN_IF_ERROR(network_.transport().start());
+  RETURN_IF_ERROR(api_.start(network_.transport()));
   std::vector<monitor::Handover> adopted;
   for (const auto& monitor : monitors_.survivors()) adopted.push_back(monitor.handover);
   runtime_.start({network_, api_, *this, monitors_, *this}, std::move(left), std::move(adopted));

@@ -61,7 +61,7 @@ class Service final : private Supervisor::Host {
   Status start_incarnation(LeftByFolder left) override {
     HOLDFAST_TRY(const auto credentials, pki::load_credentials(supervisor_.config().tls_dir));
     node_ = std::make_unique<Node>(io_, supervisor_, credentials, std::move(adopted_->monitors));
-    HOLDFAST_CHECK(node_->start(std::move(left)));
+    RETURN_IF_ERROR(node_->start(std::move(left)));
     idle_reason_ = "Rejoining the cluster";
     notify("READY=1");  // the socket answers; membership follows when the other nodes answer
     return {};

@@ -54,7 +54,7 @@ std::string device_node(dev_t device) {
 // Unmounted everywhere, and nobody is left who uses it without a mount: a mapping through an overlay, a mount
 // that a container had just begun. `busy` otherwise.
 Status take_off(dev_t device, const DismountSettings& settings) {
-  HOLDFAST_CHECK(unmount_all(device, 0, settings.flush, settings.go_on));
+  RETURN_IF_ERROR(unmount_all(device, 0, settings.flush, settings.go_on));
   if (wait_until_gone(device, last_moments)) return {};
   return fail(ErrorCode::busy, "device " + device_number_text(device) + " is unmounted, but still in use");
 }

@@ -51,8 +51,8 @@ Status detach_covers(pid_t pid, const Mount& covered, Duration limit) {
   for (const auto& cover : read_mounts(pid)) {
     if (cover.parent != covered.id || cover.id == covered.id || cover.mount_point != covered.mount_point)
       continue;
-    HOLDFAST_CHECK(detach_covers(pid, cover, limit));
-    if (cover.device != covered.device) HOLDFAST_CHECK(unmount(pid, cover, MNT_DETACH, limit));
+    RETURN_IF_ERROR(detach_covers(pid, cover, limit));
+    if (cover.device != covered.device) RETURN_IF_ERROR(unmount(pid, cover, MNT_DETACH, limit));
   }
   return {};
 }
@@ -87,16 +87,17 @@ Status unmount(pid_t pid, const Mount& mount, int flags, Duration limit, const G
 Status unmount_all(dev_t device, int flags, Duration limit, const GoOn& go_on) {
   const auto own = read_mounts();
   for (auto mount = own.rbegin(); mount != own.rend(); ++mount)
-    if (mount->device == device) HOLDFAST_CHECK(unmount(0, *mount, flags, limit, go_on));
+    if (mount->device == device) RETURN_IF_ERROR(unmount(0, *mount, flags, limit, go_on));
   // Most copies in other namespaces have now disappeared through mount propagation.
   const auto others = find_foreign_mounts(device);
   for (auto other = others.rbegin(); other != others.rend(); ++other)
-    HOLDFAST_CHECK(unmount(other->pid, other->mount, flags, limit, go_on));
+    RETURN_IF_ERROR(unmount(other->pid, other->mount, flags, limit, go_on));
   return {};
 }
 
 Status uncover(dev_t device, Duration limit) {
-  for (const auto& [pid, mount] : mounts_everywhere(device)) HOLDFAST_CHECK(detach_covers(pid, mount, limit));
+  for (const auto& [pid, mount] : mounts_everywhere(device))
+    RETURN_IF_ERROR(detach_covers(pid, mount, limit));
   return {};
 }
 

@@ -142,7 +142,7 @@ Status keep_exported(const Export& exported, const std::string& options, const s
   if (escaped(mounted) != mounted || mounted.find(',') != std::string::npos) return {};
   std::error_code error;
   for (const char* made : {folder, targets}) files::create_directories(made, error);
-  HOLDFAST_CHECK(replace(
+  RETURN_IF_ERROR(replace(
       target_of(exported),
       fmt::format("# While this node has it; made by Holdfast.\n{} {}({}{})\n", escaped(exported.path),
                   exported.client, options, mounted.empty() ? "" : ",mp=" + mounted)));
@@ -164,7 +164,7 @@ Result<bool> withdraw_those_of_earlier_boots(Duration limit) {
   for (const auto& file : kept_files(folder)) {
     if (is_of_this_boot(file)) continue;
     for (const auto& exported : parse_exports(read_file(file).value_or(""))) {
-      HOLDFAST_CHECK(withdraw(exported, limit));
+      RETURN_IF_ERROR(withdraw(exported, limit));
       found = true;
     }
     unlink(file.c_str());

@@ -73,7 +73,7 @@ std::vector<Export> find_exports(dev_t device) {
 
 Status end_export(const Export& exported, dev_t device, Duration limit, const GoOn& go_on) {
   // Else the server would ask for it again, and get it.
-  HOLDFAST_CHECK(withdraw(exported, limit));
+  RETURN_IF_ERROR(withdraw(exported, limit));
   const Status flushed = flush(limit, go_on);
   if (!exported_path_on(device)) release_state(exported.path, device);
   return flushed;
@@ -126,7 +126,7 @@ Result<bool> drop_expired_exports(dev_t device, Duration limit, const GoOn& go_o
   for (; is_ahead("nfsd.export") || is_ahead("nfsd.fh"); sleep_for(Duration::milliseconds(20)))
     if (boottime_now() >= deadline || (go_on && !go_on()))
       return fail(ErrorCode::timeout, "The NFS server still caches an export of the file system");
-  HOLDFAST_CHECK(flush(limit, go_on));
+  RETURN_IF_ERROR(flush(limit, go_on));
   return true;
 }
 

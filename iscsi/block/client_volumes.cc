@@ -76,10 +76,10 @@ Result<std::vector<std::string>> find_client_volumes(const Device& disk) {
 
 Status deactivate_client_volumes(const Device& disk, Duration timeout) {
   HOLDFAST_TRY(const auto volumes, find_client_volumes(disk));
-  if (!volumes.empty()) HOLDFAST_CHECK(set_read_only(disk, true, timeout));
+  if (!volumes.empty()) RETURN_IF_ERROR(set_read_only(disk, true, timeout));
   for (const auto& name : volumes) {
     const std::string map = attribute(sysfs_entry(name) / "dm/name");
-    HOLDFAST_CHECK(map.empty() ? stop_array("/dev/" + name, timeout) : gates::remove_map(map, timeout));
+    RETURN_IF_ERROR(map.empty() ? stop_array("/dev/" + name, timeout) : gates::remove_map(map, timeout));
   }
   return {};
 }

@@ -46,13 +46,13 @@ Status check_holders(const std::string& sys, const std::string& name, const std:
   if (partition.empty())
     for (const auto& part : files::directory_iterator(block, ignored))
       if (const std::string own = part.path().filename(); own.starts_with(name))
-        HOLDFAST_CHECK(check_holders(sys, name, own));
+        RETURN_IF_ERROR(check_holders(sys, name, own));
   for (const auto& holder : files::directory_iterator(block + "/" + partition + "/holders", ignored)) {
     const std::string device = holder.path().filename();
     const std::string mapped = attribute(sys + "/block/" + device + "/dm/name");
     const std::string uuid = attribute(sys + "/block/" + device + "/dm/uuid");
     if (uuid.starts_with("mpath-") || is_made_by_kpartx(uuid)) {
-      HOLDFAST_CHECK(check_holders(sys, device));
+      RETURN_IF_ERROR(check_holders(sys, device));
       continue;
     }
     // A write gate of an earlier ownership: see drain.h.
@@ -74,7 +74,7 @@ Status check_holders(const std::string& sys, const std::string& name, const std:
 Result<Device> find_device(const std::string& identity, const std::string& sys) {
   HOLDFAST_TRY(Device device, find_paths(identity, sys));
   if (device.kernel())
-    for (const auto& path : device.paths) HOLDFAST_CHECK(check_holders(sys, files::path(path).filename()));
+    for (const auto& path : device.paths) RETURN_IF_ERROR(check_holders(sys, files::path(path).filename()));
   return device;
 }
 

@@ -32,9 +32,9 @@ Status collect_stack(const std::string& name, Duration limit, BlockNames* stack)
   if (gates::is_gate_name(map) && !gates::is_part_name(map)) return gates::disconnect_gate(map, limit);
   if (!stack->insert(name).second) return {};
   for (const auto& holder : names_in(sysfs_of(name) + "/holders"))
-    HOLDFAST_CHECK(collect_stack(holder, limit, stack));
+    RETURN_IF_ERROR(collect_stack(holder, limit, stack));
   for (const auto& entry : names_in(sysfs_of(name)))
-    if (entry.starts_with(name)) HOLDFAST_CHECK(collect_stack(entry, limit, stack));
+    if (entry.starts_with(name)) RETURN_IF_ERROR(collect_stack(entry, limit, stack));
   return {};
 }
 
@@ -89,10 +89,10 @@ Status check_unused_and_sync(const std::string& name, Duration limit) {
 Status check_drained(const Device& device, Duration limit) {
   BlockNames stack;
   for (const auto& path : device.paths)
-    HOLDFAST_CHECK(collect_stack(std::filesystem::path(path).filename(), limit, &stack));
-  HOLDFAST_CHECK(check_no_writer(stack));
+    RETURN_IF_ERROR(collect_stack(std::filesystem::path(path).filename(), limit, &stack));
+  RETURN_IF_ERROR(check_no_writer(stack));
   // The page cache of each device bypasses the caches below it, so the order does not matter.
-  for (const auto& name : stack) HOLDFAST_CHECK(check_unused_and_sync(name, limit));
+  for (const auto& name : stack) RETURN_IF_ERROR(check_unused_and_sync(name, limit));
   for (const auto& path : device.paths) {
     uint64_t reads = 0, writes = 0;
     std::istringstream(attribute(block_folder(path) + "/inflight")) >> reads >> writes;
@@ -110,10 +110,10 @@ Status drain_writes(const Device& device, Duration limit) {
   const std::string map = attribute(block_folder(device.multipath) + "/dm/name");
   HOLDFAST_TRY(const bool queues, gates::table_contains(map, "queue_if_no_path", limit));
   if (!queues) return drained;
-  HOLDFAST_CHECK(gates::send_message(map, "fail_if_no_path", limit));
+  RETURN_IF_ERROR(gates::send_message(map, "fail_if_no_path", limit));
   sleep_for(Duration::milliseconds(200));  // multipath retries a queued request within 100 ms
   drained = check_drained(device, limit);
-  HOLDFAST_CHECK(gates::send_message(map, "queue_if_no_path", limit));
+  RETURN_IF_ERROR(gates::send_message(map, "queue_if_no_path", limit));
   return drained;
 }
 

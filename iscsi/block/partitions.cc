@@ -130,7 +130,7 @@ Result<Partitions> open_partitions(const std::string& device, const std::string&
       continue;
     }
     const std::string part = gates::part_name(name, number);
-    HOLDFAST_CHECK(gates::remove_map(part, limit));  // of an attempt that ended half way
+    RETURN_IF_ERROR(gates::remove_map(part, limit));  // of an attempt that ended half way
     HOLDFAST_TRY(out[number], gates::make_part(part, device, extent.start, extent.sectors, limit));
   }
   if (!all_known) {  // another node made or enlarged them since this one found the disk

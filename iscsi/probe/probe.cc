@@ -160,12 +160,12 @@ Result<std::vector<Content>> read_contents(Lun& lun, Duration limit) {
   Deadline deadline(limit);
   uint64_t size = lun.size_bytes();
   std::vector<uint8_t> head(std::min(examined_head_bytes, size / 4096 * 4096));
-  HOLDFAST_CHECK(lun.read(0, head.data(), head.size(), deadline.left()));
+  RETURN_IF_ERROR(lun.read(0, head.data(), head.size(), deadline.left()));
   // A size that is no multiple of 4 KiB leaves a last piece that aligned requests cannot reach: start the
   // tail before.
   uint64_t aligned_end = size / 4096 * 4096;
   std::vector<uint8_t> tail(std::min(examined_tail_bytes, aligned_end));
-  HOLDFAST_CHECK(lun.read(aligned_end - tail.size(), tail.data(), tail.size(), deadline.left()));
+  RETURN_IF_ERROR(lun.read(aligned_end - tail.size(), tail.data(), tail.size(), deadline.left()));
   tail.resize(tail.size() + (size - aligned_end));  // the unreachable rest counts as zero
   return recognise(head, tail, size);
 }

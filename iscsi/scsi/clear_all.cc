@@ -7,7 +7,7 @@ constexpr ReservationKey clearing_key{0x0000'5d1e'77aa'0006};
 }  // namespace
 
 Status clear_all(Lun& lun, Duration deadline) {
-  HOLDFAST_CHECK(lun.register_ignore(clearing_key, deadline));
+  RETURN_IF_ERROR(lun.register_ignore(clearing_key, deadline));
   Status cleared = lun.clear(clearing_key, deadline);
   if (!cleared && lun.is_open()) (void)lun.register_key(clearing_key, {}, deadline);
   return cleared;

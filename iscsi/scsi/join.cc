@@ -3,14 +3,14 @@
 namespace holdfast::scsi {
 
 Result<bool> join_own(Lun& lun, uint16_t tag, NodeId node, Duration limit) {
-  if (!lun.is_open()) HOLDFAST_CHECK(lun.open(limit));
+  if (!lun.is_open()) RETURN_IF_ERROR(lun.open(limit));
   HOLDFAST_TRY(const auto before, lun.read_reservation(limit));
   const ReservationKey own = before.key;
   if (!before.held() || own.tag() != tag || own.node() != node) return false;
-  HOLDFAST_CHECK(lun.register_ignore(own, limit));
+  RETURN_IF_ERROR(lun.register_ignore(own, limit));
   HOLDFAST_TRY(const auto after, lun.read_reservation(limit));
   if (after.key == own) return true;
-  HOLDFAST_CHECK(lun.register_key(own, ReservationKey{}, limit));
+  RETURN_IF_ERROR(lun.register_key(own, ReservationKey{}, limit));
   return false;
 }
 

@@ -15,7 +15,7 @@ Status come_back(Lun& lun, Duration limit) {
 }
 
 Status reset_and_come_back(Lun& lun, Duration limit) {
-  HOLDFAST_CHECK(lun.lun_reset(limit));
+  RETURN_IF_ERROR(lun.lun_reset(limit));
   return come_back(lun, limit);
 }
 

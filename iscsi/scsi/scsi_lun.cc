@@ -71,7 +71,7 @@ Status ScsiLun::fetch(const Command& command, std::vector<uint8_t>& answer, cons
 Status ScsiLun::open(Duration limit) {
   Deadline deadline(limit);
   ready_ = false;
-  HOLDFAST_CHECK(transport_->open(deadline));
+  RETURN_IF_ERROR(transport_->open(deadline));
   Status done = become_ready(deadline);
   if (done) done = learn_basics(deadline);
   if (done) {
@@ -101,7 +101,7 @@ Status ScsiLun::become_ready(const Deadline& deadline) {
 
 Status ScsiLun::learn_basics(const Deadline& deadline) {
   std::vector<uint8_t> answer;
-  HOLDFAST_CHECK(fetch(inquiry_command(answer), answer, deadline));
+  RETURN_IF_ERROR(fetch(inquiry_command(answer), answer, deadline));
   if (answer.empty() || (answer[0] & 0xe0) != 0)
     return fail(ErrorCode::not_found, "There is no LUN " + name_);
   if ((answer[0] & 0x1f) != 0)
@@ -114,13 +114,13 @@ Status ScsiLun::learn_basics(const Deadline& deadline) {
 
 Result<uint64_t> ScsiLun::measure(Duration limit) {
   if (!is_open()) return fail(ErrorCode::unreachable, "No session to LUN " + name_ + " is open");
-  HOLDFAST_CHECK(learn_size(Deadline(limit)));
+  RETURN_IF_ERROR(learn_size(Deadline(limit)));
   return size_bytes();
 }
 
 Status ScsiLun::learn_size(const Deadline& deadline) {
   std::vector<uint8_t> answer;
-  HOLDFAST_CHECK(fetch(read_capacity_command(answer), answer, deadline));
+  RETURN_IF_ERROR(fetch(read_capacity_command(answer), answer, deadline));
   if (answer.size() < 12) return fail(ErrorCode::corrupt, "LUN " + name_ + " does not tell its size");
   const uint64_t last_block = get_be(&answer[0], 8);
   basics_.block_count = last_block + 1;
@@ -181,7 +181,7 @@ Status ScsiLun::reserve_out(ReserveOut action, const ReserveOutParameters& param
       action == ReserveOut::reserve || action == ReserveOut::release || action == ReserveOut::clear;
   if (about_own_key && answer.error().code == ErrorCode::busy && !deadline.passed()) {
     std::vector<uint8_t> listed;
-    HOLDFAST_CHECK(fetch_reserve_in(ReserveIn::read_keys, listed, deadline));
+    RETURN_IF_ERROR(fetch_reserve_in(ReserveIn::read_keys, listed, deadline));
     HOLDFAST_TRY(RegisteredKeys registered, decode_keys(listed));
     if (!is_in(parameters.key, registered.keys))
       return fail(ErrorCode::conflict,
@@ -219,7 +219,7 @@ Status ScsiLun::preempt(ReservationKey own, ReservationKey victim, ReservationTy
 
 Status ScsiLun::fetch_reserve_in(ReserveIn action, std::vector<uint8_t>& answer, const Deadline& deadline) {
   answer.assign(4096, 0);
-  HOLDFAST_CHECK(fetch(reserve_in_command(action, answer), answer, deadline));
+  RETURN_IF_ERROR(fetch(reserve_in_command(action, answer), answer, deadline));
   if (action == ReserveIn::report_capabilities || announced_bytes(answer) <= answer.size()) return {};
   answer.assign(std::min(announced_bytes(answer), reserve_in_bytes_max), 0);
   // Registrations may come in between; the decoders refuse an answer that is still cut.
@@ -228,20 +228,20 @@ Status ScsiLun::fetch_reserve_in(ReserveIn action, std::vector<uint8_t>& answer,
 
 Result<RegisteredKeys> ScsiLun::read_keys(Duration limit) {
   std::vector<uint8_t> answer;
-  HOLDFAST_CHECK(fetch_reserve_in(ReserveIn::read_keys, answer, Deadline(limit)));
+  RETURN_IF_ERROR(fetch_reserve_in(ReserveIn::read_keys, answer, Deadline(limit)));
   return decode_keys(answer);
 }
 
 Result<Reservation> ScsiLun::read_reservation(Duration limit) {
   std::vector<uint8_t> answer;
-  HOLDFAST_CHECK(fetch_reserve_in(ReserveIn::read_reservation, answer, Deadline(limit)));
+  RETURN_IF_ERROR(fetch_reserve_in(ReserveIn::read_reservation, answer, Deadline(limit)));
   shaken_ = false;
   return decode_reservation(answer);
 }
 
 Result<std::vector<FullStatusEntry>> ScsiLun::read_full_status(Duration limit) {
   std::vector<uint8_t> answer;
-  HOLDFAST_CHECK(fetch_reserve_in(ReserveIn::read_full_status, answer, Deadline(limit)));
+  RETURN_IF_ERROR(fetch_reserve_in(ReserveIn::read_full_status, answer, Deadline(limit)));
   return decode_full_status(answer);
 }
 
@@ -272,7 +272,7 @@ size_t ScsiLun::transfer_bytes_max() const {
 }
 
 Status ScsiLun::read(uint64_t offset_bytes, void* buffer, size_t size, Duration limit) {
-  HOLDFAST_CHECK(check_range(offset_bytes, size));
+  RETURN_IF_ERROR(check_range(offset_bytes, size));
   Deadline deadline(limit);
   auto* bytes = static_cast<uint8_t*>(buffer);
   for (size_t done = 0; done < size;) {
@@ -294,7 +294,7 @@ Status ScsiLun::read(uint64_t offset_bytes, void* buffer, size_t size, Duration 
 }
 
 Status ScsiLun::write(uint64_t offset_bytes, const void* buffer, size_t size, Duration limit) {
-  HOLDFAST_CHECK(check_range(offset_bytes, size));
+  RETURN_IF_ERROR(check_range(offset_bytes, size));
   Deadline deadline(limit);
   const auto* bytes = static_cast<const uint8_t*>(buffer);
   for (size_t done = 0; done < size;) {

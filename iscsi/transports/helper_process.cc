@@ -36,7 +36,7 @@ class HelperLun : public Lun {
   uint64_t unit_attention_count() const override { return unit_attentions_; }
   bool stands_by() const override { return stands_by_; }
   Result<uint64_t> measure(Duration limit) override {
-    HOLDFAST_CHECK(order(HelperCall::measure, {}, limit));
+    RETURN_IF_ERROR(order(HelperCall::measure, {}, limit));
     return size_bytes_;
   }
 
@@ -83,7 +83,7 @@ class HelperLun : public Lun {
     return {};
   }
   Result<std::string> exchange(const std::string& request, Instant deadline) {
-    HOLDFAST_CHECK(send_frame(fd_, request, deadline));
+    RETURN_IF_ERROR(send_frame(fd_, request, deadline));
     return receive_frame(fd_, deadline);
   }
 

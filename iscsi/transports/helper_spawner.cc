@@ -70,7 +70,7 @@ class Spawner {
   Status order(int socket) {
     const std::lock_guard lock(mutex_);
     if (orders_.get() >= 0 && send_descriptor(orders_.get(), 'o', socket)) return {};
-    HOLDFAST_CHECK(start());
+    RETURN_IF_ERROR(start());
     return send_descriptor(orders_.get(), 'o', socket);
   }
 

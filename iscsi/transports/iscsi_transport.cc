@@ -219,8 +219,8 @@ Result<std::string> IscsiTransport::redirected() {
 }
 
 Result<std::string> IscsiTransport::log_in(const std::string& portal, const Deadline& deadline) {
-  HOLDFAST_CHECK(configure());
-  HOLDFAST_CHECK(connect(portal, deadline));
+  RETURN_IF_ERROR(configure());
+  RETURN_IF_ERROR(connect(portal, deadline));
   Pending login;
   Wait outcome = Wait::broken;
   if (iscsi_login_async(context_, on_done, &login) == 0) outcome = wait(login, deadline);

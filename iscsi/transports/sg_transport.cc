@@ -87,7 +87,7 @@ Status SgTransport::open(const Deadline&) {
                 "Device " + name_ + " cannot be found", why);
   }
   if (!S_ISBLK(about.st_mode)) return fail(ErrorCode::invalid_argument, name_ + " is not a block device");
-  HOLDFAST_CHECK(refuse_indirect(about.st_rdev));
+  RETURN_IF_ERROR(refuse_indirect(about.st_rdev));
   fd_ = ::open(name_.c_str(), O_RDWR | O_DIRECT | O_CLOEXEC | O_NONBLOCK);
   if (fd_ < 0) {
     int why = errno;

@@ -73,11 +73,11 @@ Status close_gate(const std::string& name, Duration limit) {
 }
 
 Status disconnect_gate(const std::string& name, Duration limit) {
-  HOLDFAST_CHECK(send_message(name, "close", limit));
-  HOLDFAST_CHECK(drain_gate(name, limit));
+  RETURN_IF_ERROR(send_message(name, "close", limit));
+  RETURN_IF_ERROR(drain_gate(name, limit));
   remove_parts_later(name, limit);
   // The gate does not count SG_IO commands, but device mapper waits for them before it changes the table.
-  HOLDFAST_CHECK(ask_device_mapper("disconnecting the write gate " + name, limit, [&](int control) {
+  RETURN_IF_ERROR(ask_device_mapper("disconnecting the write gate " + name, limit, [&](int control) {
     Command status(name.c_str());
     if (const int error = status.send(control, DM_TABLE_STATUS); error != 0) return error;
     return reload_map(control, name.c_str(), "error", status.target()->length, "");
@@ -86,7 +86,7 @@ Status disconnect_gate(const std::string& name, Duration limit) {
 }
 
 Status remove_gate(const std::string& name, Duration limit) {
-  HOLDFAST_CHECK(remove_parts(name, limit));
+  RETURN_IF_ERROR(remove_parts(name, limit));
   return remove_map(name, limit);
 }
 
@@ -99,7 +99,7 @@ std::string gate_name(const std::string& disk_identity, uint64_t generation, uin
 }
 
 Status remove_parts(const std::string& name, Duration limit) {
-  for (const auto& part : maps_below(part_name(name, 0))) HOLDFAST_CHECK(remove_map(part, limit));
+  for (const auto& part : maps_below(part_name(name, 0))) RETURN_IF_ERROR(remove_map(part, limit));
   return {};
 }
 

@@ -18,7 +18,7 @@ Result<std::string> make_part(const std::string& name, const std::string& disk, 
   const SharedWithHelper<uint64_t> shared;
   if (!shared) return fail(ErrorCode::internal, what, errno);
   auto* device = shared.get();
-  HOLDFAST_CHECK(
+  RETURN_IF_ERROR(
       outcome(run_in_helper([&] { return make_map(name.c_str(), "linear", sectors, table.c_str(), device); },
                             limit, what),
               what));
@@ -76,7 +76,7 @@ Result<bool> table_contains(const std::string& map, const char* text, Duration l
   const std::string what = "reading the table of " + map;
   const SharedWithHelper<bool> found;
   if (!found) return fail(ErrorCode::internal, what, errno);
-  HOLDFAST_CHECK(ask_device_mapper(what, limit, [&](int control) {
+  RETURN_IF_ERROR(ask_device_mapper(what, limit, [&](int control) {
     Command status(map.c_str());
     status.want_table();
     const int error = status.send(control, DM_TABLE_STATUS);

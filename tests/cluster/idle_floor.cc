@@ -80,13 +80,13 @@ struct Owner {
   }
 
   Status renew() {
-    for (const auto& address : addresses) HOLDFAST_CHECK(address.send(kernel));
+    for (const auto& address : addresses) RETURN_IF_ERROR(address.send(kernel));
     return {};
   }
 
   Status write_beacon() const {
     static const std::array<char, 4096> beacon{};
-    HOLDFAST_CHECK(lun->write(0, beacon.data(), beacon.size(), limit));
+    RETURN_IF_ERROR(lun->write(0, beacon.data(), beacon.size(), limit));
     return lun->read_reservation(limit).map([](const auto&) {});
   }
 };
@@ -103,7 +103,7 @@ Status serve(const Duties& duties, Instant until) {
   for (Duration passed; boottime_now() < until; passed = passed + step) {
     sleep_for(step - Duration{boottime_now().ns % step.ns});
     for (const Duty& duty : duties)
-      if (passed.ns % duty.period.ns == 0) HOLDFAST_CHECK(duty.work());
+      if (passed.ns % duty.period.ns == 0) RETURN_IF_ERROR(duty.work());
   }
   return {};
 }
@@ -123,12 +123,12 @@ Status measure(const std::vector<std::string>& words) {
   std::array<Network, networks> all;
   std::vector<Duties> threads(1);
   for (int i = 0; i < networks; ++i) {
-    HOLDFAST_CHECK(all[i].open(i + 1, std::stoi(words[0])));
+    RETURN_IF_ERROR(all[i].open(i + 1, std::stoi(words[0])));
     threads.front().push_back({core::Timing().heartbeat_interval, [&all, i] { return all[i].beat(); }});
   }
   Owner owner;
   if (words.size() > 2) {
-    HOLDFAST_CHECK(owner.open(words[2], std::stoi(words[3])));
+    RETURN_IF_ERROR(owner.open(words[2], std::stoi(words[3])));
     add_duties(owner, words.back() == "apart", threads);
   }
   // To begin and end threads, and to add addresses, is not counted.
@@ -140,7 +140,7 @@ Status measure(const std::vector<std::string>& words) {
   const clock_t before = clock();
   sleep_for(Duration::seconds(seconds));
   printf("%.2f\n", 100.0 * static_cast<double>(clock() - before) / CLOCKS_PER_SEC / seconds);
-  for (auto& one : served) HOLDFAST_CHECK(one.get());
+  for (auto& one : served) RETURN_IF_ERROR(one.get());
   return {};
 }
 

@@ -29,7 +29,7 @@ Status run(const std::string& operation, const std::string& directory, const std
   const std::vector<std::string> paths = {directory + "/live/app", directory + "/live/home/licence"};
   const std::string file = directory + "/file";
   if (operation == "capture") {
-    HOLDFAST_CHECK(files.started(paths));
+    RETURN_IF_ERROR(files.started(paths));
     HOLDFAST_TRY(const Capture capture, files.capture(paths));
     std::cout << capture.archive;
     return files.stored(capture.archive);
@@ -49,7 +49,7 @@ Status run(const std::string& operation, const std::string& directory, const std
   if (operation == "record") {
     monitor::Ledger ledger(file);
     for (const char* kind : {"address", "mount"})
-      HOLDFAST_CHECK(ledger.record({argument, kind, "key", "", ""}));
+      RETURN_IF_ERROR(ledger.record({argument, kind, "key", "", ""}));
     return {};
   }
   if (operation == "show-records") {

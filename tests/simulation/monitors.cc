@@ -319,18 +319,18 @@ LeftByFolder Monitors::sweep_folders(const std::vector<std::string>& folders) {
                        return {};
                      }};
   ends["command"] = {CleanupPhase::services, [this, stubborn](const LedgerEntry& entry) -> Status {
-                       HOLDFAST_CHECK(stubborn(entry));
+                       RETURN_IF_ERROR(stubborn(entry));
                        machine_.end_program(entry.key);
                        return {};
                      }};
   ends["process"] = {CleanupPhase::processes, [this, stubborn](const LedgerEntry& entry) -> Status {
                        machine_.freeze_program(entry.key, true);  // SIGKILL waits for it
-                       HOLDFAST_CHECK(stubborn(entry));
+                       RETURN_IF_ERROR(stubborn(entry));
                        machine_.end_program(entry.key);
                        return {};
                      }};
   ends["mount"] = {CleanupPhase::mounts, [this, stubborn](const LedgerEntry& entry) -> Status {
-                     HOLDFAST_CHECK(stubborn(entry));
+                     RETURN_IF_ERROR(stubborn(entry));
                      if (Target* target = around_.find_disk(entry.key, machine_.id))
                        machine_.unmount(*target);
                      return {};

@@ -128,7 +128,7 @@ class Disk final : public Simulated {
 
   // As daemon/resources/physical-disk does, by its own code.
   Result<std::string> online(const sdk::Context& context, int*) override {
-    HOLDFAST_CHECK(begin());
+    RETURN_IF_ERROR(begin());
     const std::string device = context.text("Device");
     target_ = monitor_.around().find_disk(device, machine().id);
     if (target_ == nullptr) return fail(ErrorCode::not_found, "there is no such disk");
@@ -136,7 +136,7 @@ class Disk final : public Simulated {
       if (machine().has_queued_writes(*target_)) return fail(ErrorCode::busy, "a write is queued");
       return {};
     };
-    HOLDFAST_CHECK(disk::wait_for_earlier_writes(device, drain, [this] { return !host_.cancelled(); }));
+    RETURN_IF_ERROR(disk::wait_for_earlier_writes(device, drain, [this] { return !host_.cancelled(); }));
     own_ = {context.reservation_key()};
     luns_.clear();
     luns_.push_back(std::make_unique<scsi::ScsiLun>(
@@ -149,7 +149,7 @@ class Disk final : public Simulated {
       *answered = *claim.answered;
       return taken;
     };
-    HOLDFAST_CHECK(disk::take_patiently(attempt, acquire_limit, [this] { return !host_.cancelled(); }));
+    RETURN_IF_ERROR(disk::take_patiently(attempt, acquire_limit, [this] { return !host_.cancelled(); }));
     // Who slept between the last look and now is wrong, and harmless: its writes are refused.
     if (target_->lun.holder_key() == own_)
       monitor_.around().disk_acquired(*target_, machine().id, name_, context.generation());
@@ -183,11 +183,11 @@ class FileSystem final : public Simulated {
   ~FileSystem() override { close(); }
 
   Result<std::string> online(const sdk::Context& context, int*) override {
-    HOLDFAST_CHECK(begin());
+    RETURN_IF_ERROR(begin());
     // Nothing fences this device, so its mount must be exclusive like a program.
     unfenced_ = context.text("Device") == "/dev/unfenced";
     if (unfenced_) {
-      HOLDFAST_CHECK(host_.record("process", name_));
+      RETURN_IF_ERROR(host_.record("process", name_));
       machine().start_program(name_, false);
       up();
       return std::string();
@@ -195,7 +195,7 @@ class FileSystem final : public Simulated {
     target_ = monitor_.around().find_disk(context.provided("Device").value_or(""), machine().id);
     if (target_ == nullptr) return fail(ErrorCode::not_found, "there is no disk");
     device_ = *context.provided("Device");
-    HOLDFAST_CHECK(host_.record("mount", device_));
+    RETURN_IF_ERROR(host_.record("mount", device_));
     machine().mount(*target_, context.generation(), monitor_.grant() ? monitor_.grant()->grant() : nullptr);
     up();
     if (monitor_.grant()) watch_gate(++watch_);
@@ -242,7 +242,7 @@ class Address final : public Simulated {
   ~Address() override { close(); }
 
   Result<std::string> online(const sdk::Context& context, int*) override {
-    HOLDFAST_CHECK(begin());
+    RETURN_IF_ERROR(begin());
     address_ = context.text("Address");
     if (!core::objects::parse_ip(address_)) return fail(ErrorCode::invalid_argument, "it has no address");
     // Waits for an owner whose kernel still has to expire the address; then takes it.
@@ -253,7 +253,7 @@ class Address final : public Simulated {
       if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
       if (!monitor_.around().somebody_answers_for(address_, machine().id) || boottime_now() >= until) break;
     }
-    HOLDFAST_CHECK(host_.record("address", address_));
+    RETURN_IF_ERROR(host_.record("address", address_));
     up();
     keeps_ = true;
     refresh();
@@ -315,8 +315,8 @@ class Program final : public Simulated {
   ~Program() override { close(); }
 
   Result<std::string> online(const sdk::Context&, int*) override {
-    HOLDFAST_CHECK(begin());
-    for (const auto& part : found(parts_)) HOLDFAST_CHECK(host_.record("process", part));
+    RETURN_IF_ERROR(begin());
+    for (const auto& part : found(parts_)) RETURN_IF_ERROR(host_.record("process", part));
     // One that is held is frozen before it executes anything.
     for (const auto& part : parts_) machine().start_program(part, held_);
     freeze(held_);
@@ -366,8 +366,8 @@ class Agent final : public Simulated {
   ~Agent() override { close(); }
 
   Result<std::string> online(const sdk::Context&, int*) override {
-    HOLDFAST_CHECK(begin());
-    HOLDFAST_CHECK(host_.record("command", program_));
+    RETURN_IF_ERROR(begin());
+    RETURN_IF_ERROR(host_.record("command", program_));
     machine().start_program(program_, false);
     up();
     return std::string();

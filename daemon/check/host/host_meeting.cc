@@ -151,7 +151,7 @@ class Meeting {
 
 Status meet(std::vector<HostPeer>* peers, uint16_t port, Duration time) {
   Meeting meeting(peers, port);
-  HOLDFAST_CHECK(meeting.open());
+  RETURN_IF_ERROR(meeting.open());
   meeting.run(time);
   return {};
 }

@@ -55,7 +55,7 @@ Result<api::Exercise> run_fencing_test(const core::Tree& tree, const NodeConfig&
                                        const api::ExerciseRequest& wanted) {
   HOLDFAST_TRY(const auto asked, question(tree, config, wanted));
   const auto answer = ask_monitor(config.monitor_program, "--exercise", asked, fencing_test_timeout);
-  HOLDFAST_CHECK(answer.ended);
+  RETURN_IF_ERROR(answer.ended);
   api::Exercise out;
   if (answer.text.empty() || !out.ParseFromString(answer.text))
     return fail(ErrorCode::internal, "the exercise ended without an answer");

@@ -26,7 +26,7 @@ constexpr Duration both_limit = Duration::seconds(65), close_limit = Duration::s
 
 Result<Foresight::Obstacles> ask(const std::string& program, const monitor::Preflight& question) {
   const auto answer = ask_monitor(program, "--preflight", question, preflight_timeout);
-  HOLDFAST_CHECK(answer.ended);
+  RETURN_IF_ERROR(answer.ended);
   std::vector<std::string> reasons;
   for (auto& line : split(answer.text, '\n')) reasons.push_back(line);
   return core::parse_obstacles(reasons);

@@ -93,7 +93,7 @@ Status run(const Exercise& asked, api::Exercise* out) {
     sleep_for(Duration::milliseconds(500));
     looked = look(asked, luns, out);
   }
-  HOLDFAST_CHECK(looked);
+  RETURN_IF_ERROR(looked);
   if (!out->in_use().empty() || asked.part() == api::ExerciseRequest::LOOK) return {};
   disk::ExerciseOrder order;
   order.tag = static_cast<uint16_t>(asked.cluster_tag());

@@ -57,8 +57,8 @@ auto planner_of(Transaction transaction, std::string cause) {
     CommandPlan plan;
     plan.transaction = *asked;
     plan.cause = cause;
-    HOLDFAST_CHECK(keep_timing_legal(tree, &plan.transaction));
-    HOLDFAST_CHECK(hold_to_schema(tree, &plan.transaction));
+    RETURN_IF_ERROR(keep_timing_legal(tree, &plan.transaction));
+    RETURN_IF_ERROR(hold_to_schema(tree, &plan.transaction));
     return plan;
   };
 }

@@ -81,8 +81,8 @@ Result<CommandPlan> plan_apply(const Tree& tree, const api::Apply& apply, const 
   out.cause =
       fmt::format("{}, asked by {}", number == 1 ? "a change" : fmt::format("{} changes at once", number),
                   context.who.empty() ? "an unknown client" : context.who);
-  if (apply.confirm_s() != 0) HOLDFAST_CHECK(keep_way_back(tree, apply, context, &out.transaction));
-  HOLDFAST_CHECK(tree.check(out.transaction));
+  if (apply.confirm_s() != 0) RETURN_IF_ERROR(keep_way_back(tree, apply, context, &out.transaction));
+  RETURN_IF_ERROR(tree.check(out.transaction));
   if (apply.only_judge()) out.transaction.Clear();
   // It lies scattered between the keys of the scratch tree; the core goes through a copy in half the time.
   out.transaction = Transaction(out.transaction);

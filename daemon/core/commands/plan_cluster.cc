@@ -11,10 +11,10 @@ namespace holdfast::core {
 
 Status Planner::cluster_set() {
   if (command_.properties().empty()) return refuse(ErrorCode::invalid_argument, "no property is given");
-  for (const auto& p : command_.properties()) HOLDFAST_CHECK(set_property(Scope::cluster, {}, "cluster", p));
+  for (const auto& p : command_.properties()) RETURN_IF_ERROR(set_property(Scope::cluster, {}, "cluster", p));
   // Timing is judged as a whole, with the values that stay; those must then really stay.
   Tree changed;
-  HOLDFAST_CHECK(changed.load(tree_.to_proto("cluster")));
+  RETURN_IF_ERROR(changed.load(tree_.to_proto("cluster")));
   changed.apply(edit_.done(), Sequence{1});
   // Also when it is what it was here: this node may not know yet what the others do.
   const bool timed =
@@ -29,14 +29,14 @@ Status Planner::cluster_set() {
 }
 
 Status Planner::cluster_maintenance() {
-  HOLDFAST_CHECK(only_properties({cluster::Maintenance}));
+  RETURN_IF_ERROR(only_properties({cluster::Maintenance}));
   HOLDFAST_TRY(bool on, flag(cluster::Maintenance, true));
   std::string key = "cluster";
   if (object_.rfind("group:", 0) == 0) {
-    HOLDFAST_CHECK(need_group(object_.substr(6)));
+    RETURN_IF_ERROR(need_group(object_.substr(6)));
     key = group_path(object_.substr(6));
   } else if (object_.rfind("resource:", 0) == 0) {
-    HOLDFAST_CHECK(need_resource(object_.substr(9)));
+    RETURN_IF_ERROR(need_resource(object_.substr(9)));
     key = resource_path(object_.substr(9));
     const std::string group = tree_.get(key, resource::Group);
     rely_on(group_path(group), group::MoveTo);
@@ -55,14 +55,14 @@ Status Planner::cluster_maintenance() {
 }
 
 Status Planner::cluster_shutdown() {
-  HOLDFAST_CHECK(only_properties({}));
+  RETURN_IF_ERROR(only_properties({}));
   put("cluster", cluster::Shutdown, 1);
   wait_for(Wait::Kind::all_offline, {}, {});
   return {};
 }
 
 Status Planner::cluster_upgrade() {
-  HOLDFAST_CHECK(only_properties({}));
+  RETURN_IF_ERROR(only_properties({}));
   uint32_t common = 0;
   for (const auto& node : all_nodes(tree_)) {
     auto speaks = context_.version_max.find(node.id);
@@ -88,7 +88,7 @@ Status Planner::cluster_upgrade() {
 }
 
 Status Planner::cluster_confirm() {
-  HOLDFAST_CHECK(only_properties({}));
+  RETURN_IF_ERROR(only_properties({}));
   if (!tree_.exists("unconfirmed"))
     return refuse(ErrorCode::not_found, "no change waits for a confirmation",
                   "it was confirmed or undone already: 'holdfast log' tells");
@@ -98,7 +98,7 @@ Status Planner::cluster_confirm() {
 }
 
 Status Planner::quorum_move() {
-  HOLDFAST_CHECK(only_properties({}));
+  RETURN_IF_ERROR(only_properties({}));
   HOLDFAST_TRY(NodeRecord node, need_node(command_.target()));
   if (!context_.members.contains(node.id))
     return refuse(ErrorCode::busy, "the node is down", "choose a node that is up");
@@ -118,7 +118,7 @@ Status Planner::quorum_move() {
 }
 
 Status Planner::quorum_replace() {
-  HOLDFAST_CHECK(only_properties({}));
+  RETURN_IF_ERROR(only_properties({}));
   const std::string& device = command_.target();
   if (!device.starts_with("iscsi://") && !device.starts_with("/dev/"))
     return refuse(ErrorCode::invalid_argument, "'" + device + "' is no LUN that every node can find",

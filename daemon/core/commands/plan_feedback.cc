@@ -9,8 +9,8 @@ std::string feedback_key(std::string_view resource, NodeId node) {
 }
 
 Status Planner::resource_feedback() {
-  HOLDFAST_CHECK(only_properties({feedback::Score, feedback::Veto, feedback::Text, "Seconds"}));
-  HOLDFAST_CHECK(need_resource(object_));
+  RETURN_IF_ERROR(only_properties({feedback::Score, feedback::Veto, feedback::Text, "Seconds"}));
+  RETURN_IF_ERROR(need_resource(object_));
   HOLDFAST_TRY(const NodeRecord node, need_node(command_.target()));
   const std::string key = feedback_key(object_, node.id);
   if (command_.properties().empty()) {

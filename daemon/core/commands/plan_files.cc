@@ -9,8 +9,8 @@ namespace holdfast::core {
 
 // An older version becomes the newest; both lie at the same place on the quorum LUN.
 Status Planner::resource_restore() {
-  HOLDFAST_CHECK(only_properties({"Version"}));
-  HOLDFAST_CHECK(need_resource(object_));
+  RETURN_IF_ERROR(only_properties({"Version"}));
+  RETURN_IF_ERROR(need_resource(object_));
   const auto versions = versions_of(tree_, object_);
   const api::Property* wanted = given("Version");
   const auto found = std::find_if(versions.begin(), versions.end(), [&](const auto& version) {

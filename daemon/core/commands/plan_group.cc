@@ -13,7 +13,7 @@ Status Planner::set_group_dependencies(const std::vector<std::string>& names) {
     if (!seen.insert(name).second)
       return refuse(ErrorCode::invalid_argument, "Dependencies name '" + name + "' twice");
     if (name == object_) return refuse(ErrorCode::invalid_argument, "it cannot depend on itself");
-    HOLDFAST_CHECK(need_group(name));
+    RETURN_IF_ERROR(need_group(name));
   }
   if (auto cycle = group_cycle(tree_, object_, names); !cycle.empty())
     return refuse(ErrorCode::invalid_argument, "the dependencies would go round: " + cycle,
@@ -24,7 +24,7 @@ Status Planner::set_group_dependencies(const std::vector<std::string>& names) {
 }
 
 Status Planner::group_create() {
-  HOLDFAST_CHECK(check_new_name(object_, tree_.children("groups")));
+  RETURN_IF_ERROR(check_new_name(object_, tree_.children("groups")));
   std::string key = group_path(object_);
   change_structure();
   edit_.require_absent(key);
@@ -36,20 +36,20 @@ Status Planner::group_create() {
   edit_.set(key, group::PersistentState, uint64_t{wanted});
   for (const auto& p : command_.properties()) {
     if (p.name() == group::PersistentState) continue;
-    if (p.name() == group::PreferredOwners) HOLDFAST_CHECK(check_node_names(p.name(), items_of(p)));
+    if (p.name() == group::PreferredOwners) RETURN_IF_ERROR(check_node_names(p.name(), items_of(p)));
     if (p.name() == group::Dependencies) {
-      HOLDFAST_CHECK(set_group_dependencies(items_of(p)));
+      RETURN_IF_ERROR(set_group_dependencies(items_of(p)));
       continue;
     }
-    HOLDFAST_CHECK(set_property(Scope::group, {}, key, p));
+    RETURN_IF_ERROR(set_property(Scope::group, {}, key, p));
   }
   check_failback_window(key);
   return {};
 }
 
 Status Planner::group_delete() {
-  HOLDFAST_CHECK(only_properties({}));
-  HOLDFAST_CHECK(need_group(object_));
+  RETURN_IF_ERROR(only_properties({}));
+  RETURN_IF_ERROR(need_group(object_));
   std::string key = group_path(object_);
   auto resources = tree_.resources_of(object_);
   if (!resources.empty() && !command_.force())
@@ -65,7 +65,7 @@ Status Planner::group_delete() {
       return refuse(ErrorCode::busy,
                     fmt::format("its resource '{}' is {}", resource, std::string(to_string(state))),
                     "take it offline first: 'holdfast group offline " + object_ + "'");
-    HOLDFAST_CHECK(ended_everywhere(resource));
+    RETURN_IF_ERROR(ended_everywhere(resource));
     for (const auto name : Names{resource::State, resource::StateGeneration})
       rely_on(resource_path(resource), name);
   }
@@ -91,20 +91,20 @@ Status Planner::group_delete() {
 }
 
 Status Planner::group_set() {
-  HOLDFAST_CHECK(need_group(object_));
+  RETURN_IF_ERROR(need_group(object_));
   if (command_.properties().empty()) return refuse(ErrorCode::invalid_argument, "no property is given");
   std::string key = group_path(object_);
   edit_.require_key(key);
   for (const auto& p : command_.properties()) {
     if (p.name() == group::PreferredOwners) {
-      HOLDFAST_CHECK(check_node_names(p.name(), items_of(p)));
+      RETURN_IF_ERROR(check_node_names(p.name(), items_of(p)));
       change_structure();
     }
     if (p.name() == group::Dependencies) {
-      HOLDFAST_CHECK(set_group_dependencies(p.unset() ? std::vector<std::string>() : items_of(p)));
+      RETURN_IF_ERROR(set_group_dependencies(p.unset() ? std::vector<std::string>() : items_of(p)));
       continue;
     }
-    HOLDFAST_CHECK(set_property(Scope::group, {}, key, p));
+    RETURN_IF_ERROR(set_property(Scope::group, {}, key, p));
   }
   check_failback_window(key);
   return {};
@@ -114,7 +114,7 @@ Status Planner::start_move(const std::string& group, const NodeRecord& target) {
   std::string key = group_path(group);
   const Survey known = survey(context_.members);
   const auto resources = tree_.resources_of(group);
-  HOLDFAST_CHECK(check_can_stop(resources));
+  RETURN_IF_ERROR(check_can_stop(resources));
   if (const Fitness fitness = known.fitness(target.id, resources); !fitness.ok()) {
     const auto able = known.able(group, resources);
     return refuse(ErrorCode::busy, "node '" + target.name + "' " + fitness.text(),
@@ -162,14 +162,14 @@ void Planner::check_failback_window(const std::string& key) {
 }
 
 Status Planner::group_online() {
-  HOLDFAST_CHECK(only_properties({}));
-  HOLDFAST_CHECK(need_group(object_));
+  RETURN_IF_ERROR(only_properties({}));
+  RETURN_IF_ERROR(need_group(object_));
   std::string key = group_path(object_);
   edit_.require_key(key);
   NodeId owner{tree_.get(key, group::Owner)};
   if (!command_.target().empty()) {
     HOLDFAST_TRY(NodeRecord target, need_node(command_.target()));
-    if (target.id != owner) HOLDFAST_CHECK(start_move(object_, target));
+    if (target.id != owner) RETURN_IF_ERROR(start_move(object_, target));
     keep_chosen_node(key);
   } else if (needs_another_owner(owner) &&
              survey(context_.members).able(object_, tree_.resources_of(object_)).empty()) {
@@ -200,11 +200,11 @@ Status Planner::group_online() {
 }
 
 Status Planner::group_offline() {
-  HOLDFAST_CHECK(only_properties({}));
-  HOLDFAST_CHECK(need_group(object_));
+  RETURN_IF_ERROR(only_properties({}));
+  RETURN_IF_ERROR(need_group(object_));
   std::string key = group_path(object_);
   edit_.require_key(key);
-  HOLDFAST_CHECK(check_can_stop(tree_.resources_of(object_)));
+  RETURN_IF_ERROR(check_can_stop(tree_.resources_of(object_)));
   put(key, group::PersistentState, 0);
   if (tree_.get(key, group::Failed)) drop(key, group::Reason);
   for (const auto name : Names{group::MoveTo, group::Failed, group::Repair}) drop(key, name);
@@ -219,8 +219,8 @@ Status Planner::group_offline() {
 }
 
 Status Planner::group_move() {
-  HOLDFAST_CHECK(only_properties({}));
-  HOLDFAST_CHECK(need_group(object_));
+  RETURN_IF_ERROR(only_properties({}));
+  RETURN_IF_ERROR(need_group(object_));
   std::string key = group_path(object_);
   NodeId owner{tree_.get(key, group::Owner)};
   NodeId to;
@@ -238,7 +238,7 @@ Status Planner::group_move() {
   if (to == owner && !tree_.find_value(key, group::MoveTo)) {
     plan_.remark = "it is there already";
   } else {
-    HOLDFAST_CHECK(start_move(object_, *find_node(tree_, std::to_string(to.value))));
+    RETURN_IF_ERROR(start_move(object_, *find_node(tree_, std::to_string(to.value))));
     drop(key, group::Failed);
   }
   keep_chosen_node(key);

@@ -14,7 +14,7 @@ constexpr uint64_t level_of_maintenance = 3;
 }  // namespace
 
 Status Planner::node_maintenance() {
-  HOLDFAST_CHECK(only_properties({"Seconds"}));
+  RETURN_IF_ERROR(only_properties({"Seconds"}));
   HOLDFAST_TRY(const NodeRecord node, need_node(object_));
   const api::Property* given_seconds = given("Seconds");
   if (given_seconds == nullptr) return refuse(ErrorCode::invalid_argument, "it needs Seconds", "0 ends it");

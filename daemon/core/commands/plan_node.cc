@@ -99,8 +99,8 @@ Status Planner::check_same_networks(const std::vector<std::string>& addresses) {
 }
 
 Status Planner::node_add() {
-  HOLDFAST_CHECK(only_properties({node::Addresses, node::Port, node::Fingerprint, node::EnrollmentHash,
-                                  node::EnrollmentExpires, node::Description}));
+  RETURN_IF_ERROR(only_properties({node::Addresses, node::Port, node::Fingerprint, node::EnrollmentHash,
+                                   node::EnrollmentExpires, node::Description}));
   std::vector<std::string> taken;
   for (const auto& node : all_nodes(tree_)) {
     taken.push_back(node.name);
@@ -111,11 +111,11 @@ Status Planner::node_add() {
                   fmt::format("{}: 'holdfast node evict {}', then add it again",
                               joined ? "if its machine is replaced" : "if its token is lost", node.name));
   }
-  HOLDFAST_CHECK(check_new_name(object_, taken));
+  RETURN_IF_ERROR(check_new_name(object_, taken));
   if (!is_alphanumeric(object_, "-._"))
     return refuse(ErrorCode::invalid_argument, "the name is not allowed", "letters, digits, '-', '.', '_'");
   HOLDFAST_TRY(auto addresses, new_addresses());
-  HOLDFAST_CHECK(check_same_networks(addresses));
+  RETURN_IF_ERROR(check_same_networks(addresses));
 
   uint64_t id = tree_.number("cluster", cluster::NextNode, 1);
   for (const auto& node : all_nodes(tree_)) id = std::max(id, node.id.value + 1);
@@ -161,7 +161,7 @@ Status Planner::node_add() {
     edit_.set(key, node::Port, *value);
   }
   if (const api::Property* p = given(node::Description))
-    HOLDFAST_CHECK(set_property(Scope::node, {}, key, *p));
+    RETURN_IF_ERROR(set_property(Scope::node, {}, key, *p));
   take_former_places(NodeId{id});
   plan_.text = std::to_string(id);
   return {};
@@ -179,7 +179,7 @@ Status Planner::check_drain(const NodeRecord& node) {
       return refuse(ErrorCode::busy, "group '" + group + "' is under repair",
                     "Finish the repair, then run: holdfast group online " + group);
     if (command_.verb() == api::Command::NODE_PAUSE)
-      HOLDFAST_CHECK(check_can_stop(tree_.resources_of(group)));
+      RETURN_IF_ERROR(check_can_stop(tree_.resources_of(group)));
     const NodeId to =
         place(known.question(group, tree_.resources_of(group), PlacementCause::drain, {})).chosen;
     known.decided(group, to);
@@ -203,7 +203,7 @@ void Planner::wait_for_drain(Wait::Kind kind, NodeId node) {
 }
 
 Status Planner::node_pause() {
-  HOLDFAST_CHECK(only_properties({"Drain"}));
+  RETURN_IF_ERROR(only_properties({"Drain"}));
   HOLDFAST_TRY(NodeRecord node, need_node(object_));
   HOLDFAST_TRY(bool drain, flag("Drain", false));
   edit_.require_key(node.key);
@@ -211,14 +211,14 @@ Status Planner::node_pause() {
   if (!drain) return {};
   if (!context_.members.contains(node.id))
     return refuse(ErrorCode::busy, "the node is down, there is nothing to drain", "pause it without drain");
-  HOLDFAST_CHECK(check_drain(node));
+  RETURN_IF_ERROR(check_drain(node));
   put(node.key, node::Draining, 1);
   wait_for_drain(Wait::Kind::node_empty, node.id);
   return {};
 }
 
 Status Planner::node_resume() {
-  HOLDFAST_CHECK(only_properties({}));
+  RETURN_IF_ERROR(only_properties({}));
   HOLDFAST_TRY(NodeRecord node, need_node(object_));
   edit_.require_key(node.key);
   drop(node.key, node::Paused);
@@ -229,12 +229,12 @@ Status Planner::node_resume() {
 }
 
 Status Planner::node_stop() {
-  HOLDFAST_CHECK(only_properties({}));
+  RETURN_IF_ERROR(only_properties({}));
   HOLDFAST_TRY(NodeRecord node, need_node(object_));
   if (!context_.members.contains(node.id)) return refuse(ErrorCode::busy, "the node is down already");
   if (context_.members.size() == 1)
     return refuse(ErrorCode::busy, "it is the last node that is up", "use 'holdfast cluster shutdown'");
-  HOLDFAST_CHECK(check_drain(node));
+  RETURN_IF_ERROR(check_drain(node));
   edit_.require_key(node.key);
   put(node.key, node::Stopping, 1);
   wait_for_drain(Wait::Kind::node_gone, node.id);
@@ -332,7 +332,7 @@ void Planner::free_group(const std::string& group, NodeId node) {
 }
 
 Status Planner::node_evict() {
-  HOLDFAST_CHECK(only_properties({}));
+  RETURN_IF_ERROR(only_properties({}));
   HOLDFAST_TRY(NodeRecord node, need_node(object_));
   if (all_nodes(tree_).size() == 1)
     return refuse(ErrorCode::busy, "it is the only node", "use 'holdfast cluster destroy'");
@@ -369,7 +369,7 @@ Status Planner::node_evict() {
   rely_on(node.key, node::Fingerprint);
   rely_on(node.key, node::FormerFingerprints);
   const auto places = places_of(node);
-  HOLDFAST_CHECK(forget_in_lists(node));
+  RETURN_IF_ERROR(forget_in_lists(node));
   edit_.remove(node.key);
   // One that never joined has no certificate, but it may have places.
   const std::string fingerprint = tree_.get(node.key, node::Fingerprint);

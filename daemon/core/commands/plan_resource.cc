@@ -38,7 +38,7 @@ Status Planner::set_dependencies(const std::string& resource, const std::string&
 
 Status Planner::set_possible_owners(const std::string& resource, const std::string& group,
                                     const std::vector<std::string>& names) {
-  HOLDFAST_CHECK(check_node_names(resource::PossibleOwners, names));
+  RETURN_IF_ERROR(check_node_names(resource::PossibleOwners, names));
   NodeSet left;
   for (const auto& node : all_nodes(tree_)) left.add(node.id);
   if (!names.empty()) left = nodes_of_list(tree_, names);
@@ -94,9 +94,9 @@ Status Planner::set_disk(const std::string& resource, const std::string& group, 
   HOLDFAST_TRY(const auto device, identified(given));
   const std::string &name = given.value(), &disk = device.value(), key = resource_path(resource);
   const std::string lun = is_lun_url(name) && !is_lun_url(given.disk()) ? given.disk() : "";
-  HOLDFAST_CHECK(check_disk_is_free(resource, disk));
-  if (!lun.empty()) HOLDFAST_CHECK(check_disk_is_free(resource, lun));
-  HOLDFAST_CHECK(set_property(Scope::resource, physical_disk::type_name, key, device));
+  RETURN_IF_ERROR(check_disk_is_free(resource, disk));
+  if (!lun.empty()) RETURN_IF_ERROR(check_disk_is_free(resource, lun));
+  RETURN_IF_ERROR(set_property(Scope::resource, physical_disk::type_name, key, device));
   if (lun.empty())
     drop(key, resource::LunIdentity);
   else
@@ -150,21 +150,21 @@ Status Planner::set_resource_properties(const std::string& resource, const std::
     if (creating && (p.name() == resource::Group || p.name() == resource::Type)) continue;
     auto items = p.unset() ? std::vector<std::string>() : items_of(p);
     if (p.name() == resource::Dependencies) {
-      HOLDFAST_CHECK(set_dependencies(resource, group, items));
+      RETURN_IF_ERROR(set_dependencies(resource, group, items));
     } else if (p.name() == resource::PossibleOwners) {
-      HOLDFAST_CHECK(set_possible_owners(resource, group, items));
+      RETURN_IF_ERROR(set_possible_owners(resource, group, items));
     } else if (p.name() == resource::PersistentState && creating) {
       HOLDFAST_TRY(bool wanted, flag(resource::PersistentState, true));
       edit_.set(resource_path(resource), resource::PersistentState, uint64_t{wanted});
     } else {
       if (type == physical_disk::type_name && p.name() == physical_disk::Device && !p.unset()) {
-        HOLDFAST_CHECK(set_disk(resource, group, p, creating));
+        RETURN_IF_ERROR(set_disk(resource, group, p, creating));
         continue;
       }
       if (type == ip_address::type_name && p.name() == ip_address::Address && !p.unset() &&
           !p.value().empty())
-        HOLDFAST_CHECK(check_address_is_free(resource, p.value()));
-      HOLDFAST_CHECK(set_property(Scope::resource, type, resource_path(resource), p));
+        RETURN_IF_ERROR(check_address_is_free(resource, p.value()));
+      RETURN_IF_ERROR(set_property(Scope::resource, type, resource_path(resource), p));
     }
   }
   return check_claim(group, type);
@@ -217,13 +217,13 @@ Status Planner::check_can_stop(const std::vector<std::string>& resources) {
 }
 
 Status Planner::resource_create() {
-  HOLDFAST_CHECK(check_new_name(object_, tree_.children("resources")));
+  RETURN_IF_ERROR(check_new_name(object_, tree_.children("resources")));
   std::string group = given(resource::Group) ? given(resource::Group)->value() : "",
               type = given(resource::Type) ? given(resource::Type)->value() : "";
   if (group.empty())
     return refuse(ErrorCode::invalid_argument, "no Group is given",
                   "every resource belongs to a group: Group=NAME");
-  HOLDFAST_CHECK(need_group(group));
+  RETURN_IF_ERROR(need_group(group));
   const auto types = known_types();
   if (type.empty() || !valid_component(type) || (!is_in(type, types) && !command_.force())) {
     std::string known = join(types, ", ");
@@ -237,7 +237,7 @@ Status Planner::resource_create() {
   edit_.set(key, resource::Group, group).set(key, resource::Type, type);
   rely_on("cluster", cluster::GenerationFloor);
   keys_go_on_above(object_, group, tree_.get("cluster", cluster::GenerationFloor));
-  HOLDFAST_CHECK(set_resource_properties(object_, group, type, true));
+  RETURN_IF_ERROR(set_resource_properties(object_, group, type, true));
   for (const auto& p : all_properties())
     if (p.required && p.type == type && !given(p.name))
       return refuse(ErrorCode::invalid_argument,
@@ -247,7 +247,7 @@ Status Planner::resource_create() {
     edit_.set(key, resource::Unproven, tree_.get(group_path(group), group::Generation));
   const bool starts = edited(key).number(resource::PersistentState,
                                          tree_.number(group_path(group), group::PersistentState)) != 0;
-  if (starts && !context_.whole_configuration && !command_.force()) HOLDFAST_CHECK(check_can_start(type));
+  if (starts && !context_.whole_configuration && !command_.force()) RETURN_IF_ERROR(check_can_start(type));
   if (type == filesystem::type_name && !given(resource::Dependencies) && !context_.whole_configuration &&
       node_ids(tree_).size() > 1)
     add_remark("Warning: " + unfenced_mount_warning(object_));
@@ -256,7 +256,7 @@ Status Planner::resource_create() {
 
 // Its name keeps every other node from starting what may still run.
 Status Planner::ended_everywhere(const std::string& resource) const {
-  HOLDFAST_CHECK(owner_not_in_maintenance(tree_.get(resource_path(resource), resource::Group)));
+  RETURN_IF_ERROR(owner_not_in_maintenance(tree_.get(resource_path(resource), resource::Group)));
   const auto notes = failover::read_left(tree_, resource);
   if (notes.empty()) return {};
   const NodeId node = notes.front().node;
@@ -267,14 +267,14 @@ Status Planner::ended_everywhere(const std::string& resource) const {
 }
 
 Status Planner::resource_delete() {
-  HOLDFAST_CHECK(only_properties({}));
-  HOLDFAST_CHECK(need_resource(object_));
+  RETURN_IF_ERROR(only_properties({}));
+  RETURN_IF_ERROR(need_resource(object_));
   std::string key = resource_path(object_), group = tree_.get(key, resource::Group);
   auto state = effective_resource_state(tree_, context_.members, object_);
   if (state != ResourceState::offline && state != ResourceState::failed)
     return refuse(ErrorCode::busy, "it is " + std::string(to_string(state)),
                   "take it offline first: 'holdfast resource offline " + object_ + "'");
-  HOLDFAST_CHECK(ended_everywhere(object_));
+  RETURN_IF_ERROR(ended_everywhere(object_));
   bool may_start = wanted_online(tree_, object_) && !tree_.get(group_path(group), group::Failed);
   if (may_start && !command_.force())
     return refuse(ErrorCode::busy, "it is wanted online and may start at any moment",
@@ -304,13 +304,13 @@ Status Planner::resource_delete() {
 }
 
 Status Planner::resource_set() {
-  HOLDFAST_CHECK(need_resource(object_));
+  RETURN_IF_ERROR(need_resource(object_));
   if (command_.properties().empty()) return refuse(ErrorCode::invalid_argument, "no property is given");
   std::string key = resource_path(object_);
   edit_.require_key(key);
   rely_on(key, resource::Type);
-  HOLDFAST_CHECK(set_resource_properties(object_, tree_.get(key, resource::Group),
-                                         tree_.get(key, resource::Type), false));
+  RETURN_IF_ERROR(set_resource_properties(object_, tree_.get(key, resource::Group),
+                                          tree_.get(key, resource::Type), false));
   const auto before = tree_.get(key, resource::PendingChanges);
   std::set<std::string> pending(before.begin(), before.end());
   bool changes_online = false;
@@ -383,8 +383,8 @@ void Planner::forget_failure(const std::string& resource) {
 }
 
 Status Planner::resource_online() {
-  HOLDFAST_CHECK(only_properties({}));
-  HOLDFAST_CHECK(need_resource(object_));
+  RETURN_IF_ERROR(only_properties({}));
+  RETURN_IF_ERROR(need_resource(object_));
   std::string group = tree_.get(resource_path(object_), resource::Group);
   rely_on(group_path(group), group::PersistentState);
   bool group_wanted = tree_.number(group_path(group), group::PersistentState) != 0;
@@ -409,10 +409,10 @@ Status Planner::resource_online() {
 }
 
 Status Planner::resource_offline() {
-  HOLDFAST_CHECK(only_properties({}));
-  HOLDFAST_CHECK(need_resource(object_));
+  RETURN_IF_ERROR(only_properties({}));
+  RETURN_IF_ERROR(need_resource(object_));
   std::string key = resource_path(object_), group = tree_.get(key, resource::Group);
-  HOLDFAST_CHECK(check_can_stop(connected_with(tree_, object_, false)));
+  RETURN_IF_ERROR(check_can_stop(connected_with(tree_, object_, false)));
   rely_on(key, resource::Group);
   put(key, resource::PersistentState, 0);
   auto dependents = dependents_of(tree_, object_);
@@ -432,15 +432,15 @@ Status Planner::resource_offline() {
 }
 
 Status Planner::resource_move() {
-  HOLDFAST_CHECK(only_properties({}));
-  HOLDFAST_CHECK(need_resource(object_));
-  HOLDFAST_CHECK(need_group(command_.target()));
+  RETURN_IF_ERROR(only_properties({}));
+  RETURN_IF_ERROR(need_resource(object_));
+  RETURN_IF_ERROR(need_group(command_.target()));
   std::string to = command_.target(), from = tree_.get(resource_path(object_), resource::Group);
   if (from == to) {
     plan_.remark = "it is there already";
     return {};
   }
-  HOLDFAST_CHECK(owner_not_in_maintenance(from));
+  RETURN_IF_ERROR(owner_not_in_maintenance(from));
   auto moved = connected_with(tree_, object_);  // dependencies stay within a group
   if (moved.size() > 1 && !command_.force())
     return refuse(ErrorCode::busy, "it hangs together with other resources: " + quoted_list(moved),
@@ -456,7 +456,7 @@ Status Planner::resource_move() {
     if (state != ResourceState::offline && state != ResourceState::failed)
       return refuse(ErrorCode::busy, "'" + name + "' is " + std::string(to_string(state)),
                     "take it offline first: 'holdfast resource offline " + name + "'");
-    HOLDFAST_CHECK(ended_everywhere(name));
+    RETURN_IF_ERROR(ended_everywhere(name));
     if (wanted_online(tree_, name))
       return refuse(ErrorCode::busy, "'" + name + "' is wanted online and may start at any moment",
                     "take it offline first: 'holdfast resource offline " + name + "'");
@@ -483,8 +483,8 @@ Status Planner::resource_move() {
 }
 
 Status Planner::resource_fail() {
-  HOLDFAST_CHECK(only_properties({}));
-  HOLDFAST_CHECK(need_resource(object_));
+  RETURN_IF_ERROR(only_properties({}));
+  RETURN_IF_ERROR(need_resource(object_));
   std::string key = resource_path(object_);
   auto state = effective_resource_state(tree_, context_.members, object_);
   if (state != ResourceState::online)

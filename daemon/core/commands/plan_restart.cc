@@ -5,7 +5,7 @@
 namespace holdfast::core {
 
 Status Planner::resource_restart() {
-  HOLDFAST_CHECK(need_resource(object_));
+  RETURN_IF_ERROR(need_resource(object_));
   if (!wanted_online(tree_, object_))
     return refuse(ErrorCode::busy, "the resource is offline",
                   "Start it with: holdfast resource online " + object_);
@@ -13,12 +13,12 @@ Status Planner::resource_restart() {
 }
 
 Status Planner::group_restart() {
-  HOLDFAST_CHECK(need_group(object_));
+  RETURN_IF_ERROR(need_group(object_));
   return restart(object_, tree_.resources_of(object_));
 }
 
 Status Planner::restart(const std::string& group, const std::vector<std::string>& resources) {
-  HOLDFAST_CHECK(only_properties({}));
+  RETURN_IF_ERROR(only_properties({}));
   const auto facts = failover::read_group(tree_, group);
   if (facts.failed || !context_.members.contains(facts.owner) ||
       !failover::wanted_online(tree_, facts, resources))
@@ -31,7 +31,7 @@ Status Planner::restart(const std::string& group, const std::vector<std::string>
   if (!failover::supervises_changes(tree_, facts.owner))
     return refuse(ErrorCode::version, "node '" + node_name(tree_, facts.owner) + "' runs an earlier release",
                   fmt::format("Run: holdfast group offline {0} && holdfast group online {0}", group));
-  HOLDFAST_CHECK(check_can_stop(resources));
+  RETURN_IF_ERROR(check_can_stop(resources));
   for (const auto name : Names{group::Generation, group::MoveTo, group::Failed})
     rely_on(group_path(group), name);
   for (const auto& name : resources) {

@@ -30,7 +30,7 @@ Status Planner::resource_type_set() {
   }
   const std::string key = type_path(object_);
   if (!tree_.exists(key)) edit_.create(key);
-  for (const auto& p : command_.properties()) HOLDFAST_CHECK(set_property(Scope::resource_type, {}, key, p));
+  for (const auto& p : command_.properties()) RETURN_IF_ERROR(set_property(Scope::resource_type, {}, key, p));
   plan_.remark = "resources that are online stay as they are until they next come online";
   return {};
 }

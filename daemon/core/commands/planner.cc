@@ -63,7 +63,7 @@ Result<CommandPlan> Planner::plan() {
   };
   for (const auto& entry : verbs) {
     if (entry.verb != command_.verb()) continue;
-    HOLDFAST_CHECK((this->*entry.plan)());
+    RETURN_IF_ERROR((this->*entry.plan)());
     if (edit_.empty()) edit_ = Edit();  // nothing to do, so nothing to require
     plan_.transaction = edit_.done();
     plan_.cause =
@@ -244,7 +244,7 @@ Status Planner::set_property(Scope scope, std::string_view type, const std::stri
                   "what " + p.name() + " was is not in the file, as it was withheld",
                   "write it there, or have an administrator export the configuration");
   if (known != nullptr && value->kind_case() != Value::KIND_NOT_SET)
-    HOLDFAST_CHECK(check_meaning(*known, *value));
+    RETURN_IF_ERROR(check_meaning(*known, *value));
   bool is_parameter = known ? known->scope == Scope::parameter : scope == Scope::resource;
   std::string where = is_parameter ? key + "/Parameters" : key;
   if (p.unset() || value->kind_case() == Value::KIND_NOT_SET) {

@@ -31,7 +31,7 @@ class ImaginedCluster : public FailoverHost {
     CommandContext context{locker_, members_, {}, wall_time_ms(), who, around_.load_of};
     for (NodeId id : members_) context.version_max[id] = protocol_version_max;
     HOLDFAST_TRY(const CommandPlan plan, plan_command(tree_, command, context));
-    HOLDFAST_CHECK(tree_.check(plan.transaction));
+    RETURN_IF_ERROR(tree_.check(plan.transaction));
     apply(plan.transaction);
     return {};
   }
@@ -130,7 +130,7 @@ Result<api::Forecast> forecast(const Surroundings& around, const api::WhatIf& su
   HOLDFAST_TRY(const NodeSet back, named(around.tree, supposed.start()));
   ImaginedCluster cluster(around, supposed.wall_time_ms() != 0 ? supposed.wall_time_ms() : around.wall_ms);
   cluster.set_members(around.members);
-  for (const auto& command : supposed.commands()) HOLDFAST_CHECK(cluster.command(command, who));
+  for (const auto& command : supposed.commands()) RETURN_IF_ERROR(cluster.command(command, who));
 
   const NodeSet after = (around.members - gone) | back;
   if (after.empty()) return fail(ErrorCode::busy, "no node would be left: every group would be down");

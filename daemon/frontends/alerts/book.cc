@@ -38,7 +38,7 @@ Result<Level> level_named(const std::string& name) {
 Result<Book> read_book(client::Client& client) {
   HOLDFAST_TRY(const auto proto, client.read_tree(folder, answer_limit));
   core::Tree tree;
-  HOLDFAST_CHECK(tree.load(proto));
+  RETURN_IF_ERROR(tree.load(proto));
   Book out;
   for (const auto& name : tree.children(recipients)) {
     const auto text = [&](std::string_view value) {

@@ -32,13 +32,13 @@ Status become(uid_t id) {
 
 Result<api::Response> ask_as(uid_t user, const std::string& program, const api::Request& request,
                              Duration timeout) {
-  HOLDFAST_CHECK(become(user));
+  RETURN_IF_ERROR(become(user));
   HOLDFAST_TRY(auto service, client::Client::connect(client::default_socket(), timeout, program));
   return service.call(request, timeout);
 }
 
 Result<std::string> run_as(uid_t user, const std::string& program, const Operation& operation) {
-  HOLDFAST_CHECK(become(user));
+  RETURN_IF_ERROR(become(user));
   ops::Context context{.socket = client::default_socket(),
                        .program = program,
                        .out = std::cerr,

@@ -159,7 +159,7 @@ int on_events(sd_bus_message* m, void* self, sd_bus_error* error) {
     std::string lines;
     // On a busy cluster the stream never falls silent.
     const Instant deadline = boottime_now() + Duration::seconds(10);
-    HOLDFAST_CHECK(ops::read_events(client, selection, false, [&](const api::Event& event) {
+    RETURN_IF_ERROR(ops::read_events(client, selection, false, [&](const api::Event& event) {
       lines += ops::json_line(event);
       return boottime_now() < deadline;
     }));

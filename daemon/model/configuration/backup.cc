@@ -48,8 +48,8 @@ Result<disk::Backup> decode_backup(const std::string& bytes) {
   if (!backup.ParseFromArray(bytes.data() + backup_header_bytes, static_cast<int>(size)))
     return fail(ErrorCode::corrupt, "the backup cannot be decoded");
   Tree tree;
-  HOLDFAST_CHECK(tree.load(backup.state().tree()));
-  HOLDFAST_CHECK(check_schema(tree));
+  RETURN_IF_ERROR(tree.load(backup.state().tree()));
+  RETURN_IF_ERROR(check_schema(tree));
   for (const auto& files : backup.files()) {
     const auto version = version_of(tree, files.resource(), files.version());
     if (!version || crc32c(files.data().data(), files.data().size()) != version->crc)

@@ -78,10 +78,10 @@ Transaction forget_evicted_nodes(const Tree& tree, const Tree& replica, NodeId s
 Result<disk::Checkpoint> with_current_members(disk::Checkpoint source, const disk::Checkpoint* replica,
                                               NodeId self, std::vector<std::string>* notes) {
   Tree tree;
-  HOLDFAST_CHECK(tree.load(source.tree()));
+  RETURN_IF_ERROR(tree.load(source.tree()));
   if (replica != nullptr && is_newer_state(*replica, source)) {
     Tree current;
-    HOLDFAST_CHECK(current.load(replica->tree()));
+    RETURN_IF_ERROR(current.load(replica->tree()));
     const Sequence now{source.sequence()};
     tree.apply(copy_membership(current), now, Tree::Tell::nothing);
     tree.apply(forget_evicted_nodes(tree, current, self, notes), now, Tree::Tell::nothing);

@@ -87,19 +87,19 @@ class Judge {
   Status judge(Transaction* transaction) {
     std::set<std::string> watched, deleted;
     for (const auto& p : transaction->preconditions()) {
-      HOLDFAST_CHECK(need(p.key(), false));
+      RETURN_IF_ERROR(need(p.key(), false));
       if (guesses_at_parameter(p)) return refuse("compare the parameters in", p.key());
       if (p.kind() == tree::Precondition::KEY_UNCHANGED) watched.insert(p.key());
     }
     for (const auto& change : transaction->changes()) {
-      HOLDFAST_CHECK(need(change.key(), true));
+      RETURN_IF_ERROR(need(change.key(), true));
       if (change.name() == access_name)
         return fail(ErrorCode::permission, "only administrators change who may use '" + change.key() + "'", 0,
                     "ask root or a member of group holdfast-admin");
       if (change.kind() == Change::DELETE_KEY) deleted.insert(change.key());
     }
-    HOLDFAST_CHECK(need_below(watched, false));
-    HOLDFAST_CHECK(need_below(deleted, true));
+    RETURN_IF_ERROR(need_below(watched, false));
+    RETURN_IF_ERROR(need_below(deleted, true));
     rely(transaction);
     return {};
   }
@@ -135,7 +135,7 @@ class Judge {
         if (values.find(access_name)) below = need(key, write);
         return below.has_value();
       });
-      HOLDFAST_CHECK(below);
+      RETURN_IF_ERROR(below);
     }
     return {};
   }
@@ -187,7 +187,7 @@ bool AccessBefore::may_read(std::string_view path, const Asker& who) const {
 
 Status hold_to_access(const Tree& tree, const Asker& who, Transaction* transaction) {
   for (const auto& change : transaction->changes())
-    if (is_application_key(change.key())) HOLDFAST_CHECK(check_entries(change));
+    if (is_application_key(change.key())) RETURN_IF_ERROR(check_entries(change));
   if (who.administrator) return {};
   if (transaction->preconditions_size() > expectations_max)
     return fail(ErrorCode::full,

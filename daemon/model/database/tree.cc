@@ -261,12 +261,12 @@ Status Tree::check(const Transaction& t) const {
     return fail(ErrorCode::full,
                 fmt::format("a transaction may hold {} {}, this one has {}", most, what, count), 0, in_parts);
   };
-  HOLDFAST_CHECK(hold(t.changes_size(), TreeLimits::changes_max, "changes"));
-  HOLDFAST_CHECK(hold(t.preconditions_size(), TreeLimits::preconditions_max, "preconditions"));
+  RETURN_IF_ERROR(hold(t.changes_size(), TreeLimits::changes_max, "changes"));
+  RETURN_IF_ERROR(hold(t.preconditions_size(), TreeLimits::preconditions_max, "preconditions"));
   if (t.ByteSizeLong() > TreeLimits::transaction_bytes_max)
     return fail(ErrorCode::full, "the transaction is larger than 2.75 MiB", 0, in_parts);
-  for (const auto& precondition : t.preconditions()) HOLDFAST_CHECK(check_precondition(precondition));
-  for (const auto& change : t.changes()) HOLDFAST_CHECK(check_change(change));
+  for (const auto& precondition : t.preconditions()) RETURN_IF_ERROR(check_precondition(precondition));
+  for (const auto& change : t.changes()) RETURN_IF_ERROR(check_change(change));
   return check_growth(t);
 }
 

@@ -108,9 +108,9 @@ Status keep_timing_legal(const Tree& tree, Transaction* transaction) {
   };
   if (std::none_of(transaction->changes().begin(), transaction->changes().end(), concerns)) return {};
   Tree changed;
-  HOLDFAST_CHECK(changed.load(tree.to_proto("cluster")));
+  RETURN_IF_ERROR(changed.load(tree.to_proto("cluster")));
   changed.apply(*transaction, Sequence{1});
-  HOLDFAST_CHECK(check_timing(timing_from(changed)));
+  RETURN_IF_ERROR(check_timing(timing_from(changed)));
   Edit rely;
   for (const auto& p : timing_properties) {
     const Value* present = tree.find_value("cluster", p.name);

@@ -172,7 +172,7 @@ bool is_runtime_state(std::string_view key, std::string_view name) {
 }
 
 Status protect_runtime_state(const Tree& before, const Tree& after, Transaction* transaction) {
-  for (const auto& change : transaction->changes()) HOLDFAST_CHECK(check_raw_change(before, after, change));
+  for (const auto& change : transaction->changes()) RETURN_IF_ERROR(check_raw_change(before, after, change));
   Edit edit;
   HOLDFAST_TRY(const uint64_t floor, release_old_objects(before, after, &edit));
   if (floor != before.get("cluster", cluster::GenerationFloor))

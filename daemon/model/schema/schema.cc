@@ -81,7 +81,7 @@ Status check_nodes(const Tree& tree) {
         return broken("S2", "the certificate of '" + node.name + "' is revoked");
       fingerprints.push_back(fingerprint);
     }
-    HOLDFAST_CHECK(check_values(tree, node.key, Scope::node, {}));
+    RETURN_IF_ERROR(check_values(tree, node.key, Scope::node, {}));
   }
   if (has_twice(fingerprints)) return broken("S2", "two nodes have one certificate");
   return check_names(std::move(names), "nodes");
@@ -96,11 +96,11 @@ Status check_groups(const Tree& tree) {
         return broken(
             "S4", fmt::format("{} of '{}' is the unknown node {}", std::string(reference), key, id.value));
     }
-    HOLDFAST_CHECK(check_node_list(tree, key, group::PreferredOwners));
+    RETURN_IF_ERROR(check_node_list(tree, key, group::PreferredOwners));
     for (const auto& other : tree.get(key, group::Dependencies))
       if (other == name || !tree.exists(group_path(other)))
         return broken("S4", fmt::format("'{}' starts after '{}', which is no other group", key, other));
-    HOLDFAST_CHECK(check_values(tree, key, Scope::group, {}));
+    RETURN_IF_ERROR(check_values(tree, key, Scope::group, {}));
   }
   return check_names(tree.children("groups"), "groups");
 }
@@ -129,9 +129,9 @@ Status check_resources(const Tree& tree) {
     }
     if (auto cycle = has_cycle ? dependency_cycle(tree, name, dependencies) : ""; !cycle.empty())
       return broken("S6", "dependencies go round: " + cycle);
-    HOLDFAST_CHECK(check_node_list(tree, key, resource::PossibleOwners));
-    HOLDFAST_CHECK(check_values(tree, key, Scope::resource, type));
-    HOLDFAST_CHECK(check_values(tree, key + "/Parameters", Scope::parameter, type));
+    RETURN_IF_ERROR(check_node_list(tree, key, resource::PossibleOwners));
+    RETURN_IF_ERROR(check_values(tree, key, Scope::resource, type));
+    RETURN_IF_ERROR(check_values(tree, key + "/Parameters", Scope::parameter, type));
     if (type == physical_disk::type_name)
       disks.push_back(tree.get(key + "/Parameters", physical_disk::Device));
     if (type == ip_address::type_name)
@@ -169,16 +169,16 @@ Status check_given_disks(const Tree& before, const Tree& after) {
 Status check_schema(const Tree& tree) {
   if (tree.get("cluster", cluster::Id).empty() || tree.get("cluster", cluster::Name).empty())
     return broken("S1", "the cluster has no Id or Name");
-  HOLDFAST_CHECK(check_values(tree, "cluster", Scope::cluster, {}));
+  RETURN_IF_ERROR(check_values(tree, "cluster", Scope::cluster, {}));
   if (auto timing = check_timing(timing_from(tree)); !timing) {
     auto refusal = broken("S8", timing.error().message);
     refusal.value().hint = timing.error().hint;
     return refusal;
   }
-  HOLDFAST_CHECK(check_nodes(tree));
-  HOLDFAST_CHECK(check_groups(tree));
+  RETURN_IF_ERROR(check_nodes(tree));
+  RETURN_IF_ERROR(check_groups(tree));
   for (const auto& type : tree.children("types"))
-    HOLDFAST_CHECK(check_values(tree, type_path(type), Scope::resource_type, {}));
+    RETURN_IF_ERROR(check_values(tree, type_path(type), Scope::resource_type, {}));
   return check_resources(tree);
 }
 
@@ -190,15 +190,15 @@ bool changes_cluster_keys(const Transaction& transaction) {
 Status hold_to_schema(const Tree& tree, Transaction* transaction) {
   if (!changes_cluster_keys(*transaction)) return {};
   // Not left to whoever orders it: by then its preconditions may hold, and nobody has judged the rest.
-  HOLDFAST_CHECK(tree.check(*transaction));
+  RETURN_IF_ERROR(tree.check(*transaction));
   Tree changed = tree;
   changed.apply(*transaction, Sequence{1}, Tree::Tell::nothing);
   if (auto sound = check_schema(changed); !sound && check_schema(tree))
     return fail(ErrorCode::invalid_argument, "the database would break: " + sound.error().message, 0,
                 sound.error().hint.empty() ? "use the command for it, which keeps the rest in step"
                                            : sound.error().hint);
-  HOLDFAST_CHECK(check_given_disks(tree, changed));
-  HOLDFAST_CHECK(protect_runtime_state(tree, changed, transaction));
+  RETURN_IF_ERROR(check_given_disks(tree, changed));
+  RETURN_IF_ERROR(protect_runtime_state(tree, changed, transaction));
   // As any command that changes how objects refer to each other: it was judged against this tree.
   const Value* structure = tree.find_value("cluster", cluster::Structure);
   const uint64_t counter = tree.get("cluster", cluster::Structure);

@@ -97,11 +97,11 @@ Result<TimeZone> TimeZone::parse(std::string_view rule) {
   TimeZone zone;
   if (rule.empty()) return zone;
   Reader reader(rule);
-  HOLDFAST_CHECK(reader.name());
+  RETURN_IF_ERROR(reader.name());
   HOLDFAST_TRY(const int64_t west, reader.time(24));
   zone.standard_ = zone.summer_ = -west;
   if (reader.done()) return zone;
-  HOLDFAST_CHECK(reader.name());
+  RETURN_IF_ERROR(reader.name());
   zone.summer_ = zone.standard_ + 3600;
   zone.changes_ = true;
   if (!reader.done() && !reader.at(',')) {

@@ -43,7 +43,7 @@ Result<Plugin> load_plugin(const std::string& path) {
     dlclose(library);
     return fail(ErrorCode::corrupt, "the plug-in " + path + " does not export " HOLDFAST_PLUGIN_SYMBOL);
   }
-  HOLDFAST_CHECK(check(path, table));
+  RETURN_IF_ERROR(check(path, table));
   return Plugin{path, table};
 }
 

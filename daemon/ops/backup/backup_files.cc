@@ -54,7 +54,7 @@ Status FileRestore::give(const disk::BackupFiles& files) {
   gift->set_files(files.data());
   gift->set_count(version->files);
   for (const auto& path : version->paths) gift->add_paths(path);
-  HOLDFAST_CHECK(client_.call(std::move(request), store_timeout));
+  RETURN_IF_ERROR(client_.call(std::move(request), store_timeout));
   return {};
 }
 
@@ -65,7 +65,7 @@ Status FileRestore::start(const core::Tree& present, const std::string& resource
   api::Command command;
   command.set_verb(api::Command::RESOURCE_ONLINE);
   command.set_object(resource);
-  HOLDFAST_CHECK(client_.command(command, service_timeout));
+  RETURN_IF_ERROR(client_.command(command, service_timeout));
   return {};
 }
 

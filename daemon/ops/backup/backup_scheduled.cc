@@ -63,17 +63,17 @@ Result<std::string> back_up(Context& c, client::Client& client, const api::Statu
   Status complete;
   HOLDFAST_TRY(const auto backup, read_cluster(c, client, true, &complete));
   const std::string bytes = core::encode_backup(backup);
-  if (!exists(folder)) HOLDFAST_CHECK(make_dir(folder, 0700));
+  if (!exists(folder)) RETURN_IF_ERROR(make_dir(folder, 0700));
   const files::path file = folder / (format_utc(c.environment.unix_time()) + "-" + status.cluster_id() + "-" +
                                      std::to_string(status.node_id()) + ".backup");
-  HOLDFAST_CHECK(drop_oldest(file, keep));
+  RETURN_IF_ERROR(drop_oldest(file, keep));
   std::error_code unknown;  // then the write says what is wrong
   if (files::space(folder, unknown).available < bytes.size() + spare_bytes)
     return fail(ErrorCode::full, "less than 256 MiB would be left in " + folder.string(), 0,
                 "make room, or set BackupFolder");
-  HOLDFAST_CHECK(write_config_file(bytes, file));
-  HOLDFAST_CHECK(drop_oldest(file, keep));
-  HOLDFAST_CHECK(complete);
+  RETURN_IF_ERROR(write_config_file(bytes, file));
+  RETURN_IF_ERROR(drop_oldest(file, keep));
+  RETURN_IF_ERROR(complete);
   return file.string();
 }
 
@@ -86,7 +86,7 @@ Status note(Context& c, client::Client& client, NodeId node, const Result<std::s
         .unset(key, core::node::BackupProblem);
   else
     edit.set(key, core::node::BackupProblem, in_one_line(outcome.error().text(), 512));
-  HOLDFAST_CHECK(client.transact(edit.done(), "the daily backup", service_timeout));
+  RETURN_IF_ERROR(client.transact(edit.done(), "the daily backup", service_timeout));
   return {};
 }
 

@@ -26,7 +26,7 @@ Result<api::Apply> plan_changes(client::Client& client, core::Configuration want
 
 Result<api::Apply> plan_rollback(client::Client& client, uint64_t sequence, ApplyOptions options) {
   HOLDFAST_TRY(auto tree, read_database(client));
-  HOLDFAST_CHECK(go_back(client, sequence, "", false, &tree));
+  RETURN_IF_ERROR(go_back(client, sequence, "", false, &tree));
   options.stored = true;
   return plan_changes(client, core::configuration_of(tree), options);
 }

@@ -21,7 +21,7 @@ Result<api::Subscribe> select_events(const std::vector<std::string>& kinds, bool
 
 Status read_events(client::Client& client, const api::Subscribe& selection, bool follow,
                    const std::function<bool(const api::Event&)>& consume) {
-  HOLDFAST_CHECK(client.subscribe(selection, service_timeout));
+  RETURN_IF_ERROR(client.subscribe(selection, service_timeout));
   // The history is complete when the stream falls silent.
   const Duration timeout = follow ? Duration::seconds(3600) : Duration::milliseconds(300);
   while (true) {

@@ -47,7 +47,7 @@ std::vector<Noted> noted_in(const std::string& journal) {
 // Without a journal: what this node's service still remembers.
 Result<std::vector<Noted>> noted_by_service(client::Client& client) {
   std::vector<Noted> out;
-  HOLDFAST_CHECK(read_events(client, *select_events({}, true), false, [&](const api::Event& e) {
+  RETURN_IF_ERROR(read_events(client, *select_events({}, true), false, [&](const api::Event& e) {
     out.push_back({static_cast<int64_t>(e.wall_time_ms()) * 1000,
                    e.node(),
                    e.kind(),

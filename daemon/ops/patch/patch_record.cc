@@ -30,7 +30,7 @@ void put(core::Edit& edit, const PatchRecord& r) {
 Result<std::optional<PatchRecord>> read_patch(client::Client& client) {
   HOLDFAST_TRY(const auto proto, client.read_tree(key, service_timeout));
   core::Tree tree;
-  HOLDFAST_CHECK(tree.load(proto));
+  RETURN_IF_ERROR(tree.load(proto));
   const core::Tree::Key& found = tree.key(key);
   PatchRecord r;
   r.run = found.text(run_name);

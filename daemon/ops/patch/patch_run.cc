@@ -158,12 +158,12 @@ Result<std::vector<std::string>> Patch::obstacles_of(const std::string& node) co
 }
 
 Status Patch::check(const api::Status& status) const {
-  HOLDFAST_CHECK(others_are_up(status, record_.away));
+  RETURN_IF_ERROR(others_are_up(status, record_.away));
   for (const auto& node : nodes_left(status)) {
     if (node == record_.away) continue;
-    if (node != own_) HOLDFAST_CHECK(remote_.check(node, status.cluster_id()));
+    if (node != own_) RETURN_IF_ERROR(remote_.check(node, status.cluster_id()));
     // While one is away this says nothing of the time when it is back.
-    if (record_.away.empty()) HOLDFAST_CHECK(can_be_spared(node, nullptr));
+    if (record_.away.empty()) RETURN_IF_ERROR(can_be_spared(node, nullptr));
   }
   return {};
 }
@@ -174,7 +174,7 @@ Status Patch::show_plan(const api::Status& status) const {
                                                    : "; it reboots if the system asks for it";
   for (const auto& node : nodes_left(status)) {
     std::vector<std::string> moves;
-    if (record_.away.empty()) HOLDFAST_CHECK(can_be_spared(node, &moves));
+    if (record_.away.empty()) RETURN_IF_ERROR(can_be_spared(node, &moves));
     tell(node, "plan",
          (moves.empty() ? "has no group to move" : "groups move: " + join(moves, ", ")) +
              "; then: " + line_of(record_.command) + reboot +
@@ -190,18 +190,18 @@ Status Patch::save() {
 
 Status Patch::drain(const std::string& node) {
   HOLDFAST_TRY(const auto before, settled_status(c_));
-  HOLDFAST_CHECK(others_are_up(before, node));
+  RETURN_IF_ERROR(others_are_up(before, node));
   std::set<std::string> online;
   for (const auto& group : before.groups())
     if (group.state_text() == "Online") online.insert(group.name());
   tell(node, "drain", "its groups move away");
   api::Command command = order(api::Command::NODE_PAUSE, node);
   command.set_wait_ms(static_cast<uint32_t>(limit().ms()));
-  HOLDFAST_CHECK(send(command));
+  RETURN_IF_ERROR(send(command));
   // The service waits for the groups itself, unless it runs a release before 0.3, as it does during an
   // upgrade.
   if (before.software() == version_text()) online.clear();
-  HOLDFAST_CHECK(wait_until(node, "its groups are not online elsewhere", [&]() -> std::string {
+  RETURN_IF_ERROR(wait_until(node, "its groups are not online elsewhere", [&]() -> std::string {
     const auto now = settled_status(c_);
     if (!now) return now.error().text();
     for (const auto& group : now->groups())
@@ -247,19 +247,19 @@ Result<Patch::Outcome> Patch::reboot(const std::string& node) const {
   const auto now = ask(node, boot_id_script);
   if (now && *now != record_.boot_id) return Outcome::done;
   if (node == own_) {
-    HOLDFAST_CHECK(now.map([](auto&&) {}));
+    RETURN_IF_ERROR(now.map([](auto&&) {}));
     return Outcome::reboot_is_yours;
   }
   if (now) {
     HOLDFAST_TRY(const auto others, settled_status(c_));  // the command may have taken long
-    HOLDFAST_CHECK(others_are_up(others, node));
+    RETURN_IF_ERROR(others_are_up(others, node));
     tell(node, "reboot", "it reboots");
     // The connection may end before the answer.
     const auto done = c_.environment.run(remote_.command(node, {"systemctl", "reboot"}), ask_limit);
     if (done.exit_code != 0 && done.exit_code != ssh_failed && done.exit_code != killed_late)
       return fail(ErrorCode::io, "it does not reboot: " + in_one_line(cut(trim(done.output), 300)));
   }
-  HOLDFAST_CHECK(wait_until(node, "it has not come back", [&]() -> std::string {
+  RETURN_IF_ERROR(wait_until(node, "it has not come back", [&]() -> std::string {
     const auto boot = ask(node, boot_id_script);
     if (!boot) return "it cannot be reached by ssh yet";
     return *boot == record_.boot_id ? "it has not gone down yet" : "";
@@ -275,7 +275,7 @@ Status Patch::bring_back(const std::string& node) const {
     if (!found) return fail(ErrorCode::not_found, "it is in the cluster no more");
     return *found;
   };
-  HOLDFAST_CHECK(wait_until(node, "it is not well", [&]() -> std::string {
+  RETURN_IF_ERROR(wait_until(node, "it is not well", [&]() -> std::string {
     const auto state = state_of();
     if (!state) return state.error().text();
     if (state->state() == node_down || state->state() == node_joining)
@@ -286,8 +286,8 @@ Status Patch::bring_back(const std::string& node) const {
       if (!is_in(obstacle, record_.obstacles)) return "it could not take every group: " + obstacle;
     return "";
   }));
-  HOLDFAST_CHECK(send(order(api::Command::NODE_RESUME, node)));
-  HOLDFAST_CHECK(wait_until(node, "it takes no groups", [&]() -> std::string {
+  RETURN_IF_ERROR(send(order(api::Command::NODE_RESUME, node)));
+  RETURN_IF_ERROR(wait_until(node, "it takes no groups", [&]() -> std::string {
     const auto state = state_of();
     if (!state) return state.error().text();
     return state->state() == node_up ? "" : "it is " + state->state_text() + " in the cluster";
@@ -298,7 +298,7 @@ Status Patch::bring_back(const std::string& node) const {
 
 Result<Patch::Outcome> Patch::treat(const std::string& node, bool skip) {
   if (record_.away != node) {
-    HOLDFAST_CHECK(can_be_spared(node, nullptr));
+    RETURN_IF_ERROR(can_be_spared(node, nullptr));
     HOLDFAST_TRY(record_.obstacles, obstacles_of(node));
     record_.away = node;
     if (auto saved = save(); !saved) {
@@ -308,21 +308,21 @@ Result<Patch::Outcome> Patch::treat(const std::string& node, bool skip) {
   }
   if (skip) record_.boot_id.clear();
   if (!skip && record_.boot_id.empty()) {
-    HOLDFAST_CHECK(drain(node));
-    HOLDFAST_CHECK(run_command(node));
-    HOLDFAST_CHECK(mark_reboot(node));
-    HOLDFAST_CHECK(save());  // it also says whether this is still the one who works on it
+    RETURN_IF_ERROR(drain(node));
+    RETURN_IF_ERROR(run_command(node));
+    RETURN_IF_ERROR(mark_reboot(node));
+    RETURN_IF_ERROR(save());  // it also says whether this is still the one who works on it
   }
   if (!record_.boot_id.empty()) {
     HOLDFAST_TRY(const auto outcome, reboot(node));
     if (outcome != Outcome::done) return outcome;
   }
-  HOLDFAST_CHECK(bring_back(node));
+  RETURN_IF_ERROR(bring_back(node));
   record_.done.push_back(node);
   record_.away.clear();
   record_.boot_id.clear();
   record_.obstacles.clear();
-  HOLDFAST_CHECK(save());
+  RETURN_IF_ERROR(save());
   return Outcome::done;
 }
 

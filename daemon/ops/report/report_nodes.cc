@@ -27,7 +27,7 @@ std::string report_script(const std::string& around) {
 Status unpack(const Context& context, const std::string& archive, const std::string& node,
               const std::string& folder) {
   const std::string file = folder + ".tar.gz";
-  HOLDFAST_CHECK(write_new_file(file, archive, 0600));
+  RETURN_IF_ERROR(write_new_file(file, archive, 0600));
   const auto done = context.environment.run(
       {"tar", "-C", folder, "--strip-components=1", "--no-same-owner", "-xzf", file}, unpack_limit);
   std::error_code ignored;  // all of it is removed with the folder around it

@@ -13,7 +13,7 @@ namespace holdfast::ops {
 Result<core::Tree> read_database(client::Client& client, const std::string& key, uint32_t depth) {
   HOLDFAST_TRY(const auto proto, client.read_tree(key, service_timeout, depth));
   core::Tree tree;
-  HOLDFAST_CHECK(tree.load(proto));
+  RETURN_IF_ERROR(tree.load(proto));
   return tree;
 }
 

@@ -65,7 +65,7 @@ struct Settings {
 class Filesystem : public sdk::Instance {
  public:
   static Result<std::unique_ptr<Filesystem>> open(sdk::Host host, const sdk::Context& context) {
-    HOLDFAST_CHECK(Settings::read(context).map([](auto&&) {}));
+    RETURN_IF_ERROR(Settings::read(context).map([](auto&&) {}));
     return std::unique_ptr<Filesystem>(new Filesystem(host));
   }
   ~Filesystem() override { (void)terminate(); }
@@ -76,16 +76,16 @@ class Filesystem : public sdk::Instance {
     HOLDFAST_TRY(const auto provided, storage::provided_device(context, choice.device));
     const std::string& node = provided.node;
     HOLDFAST_TRY(dev_t device, fs::block_device_number(node));
-    HOLDFAST_CHECK(refuse_when_mounted(device, node, settings.mount_point));
+    RETURN_IF_ERROR(refuse_when_mounted(device, node, settings.mount_point));
     HOLDFAST_TRY(std::string type, decide_type(node, settings.type));
     if (settings.check && !settings.options.read_only())
-      HOLDFAST_CHECK(
+      RETURN_IF_ERROR(
           check_file_system(node, type, settings.check_limit, host_.pending("Checking " + node + ".")));
-    HOLDFAST_CHECK(refuse_to_hide_mounts(settings.mount_point));  // after the check, which can take minutes
+    RETURN_IF_ERROR(refuse_to_hide_mounts(settings.mount_point));  // after the check, which can take minutes
     std::error_code error;
     std::filesystem::create_directories(settings.mount_point, error);
     if (error) return fail(ErrorCode::io, "cannot make the directory " + settings.mount_point, error.value());
-    HOLDFAST_CHECK(host_.record("mount", settings.mount_point, fs::device_number_text(device)));
+    RETURN_IF_ERROR(host_.record("mount", settings.mount_point, fs::device_number_text(device)));
     {
       std::lock_guard lock(mutex_);
       settings_ = settings;
@@ -129,7 +129,7 @@ class Filesystem : public sdk::Instance {
       if (mount.mount_point == point)
         return fail(ErrorCode::busy, fmt::format("{} is mounted on {} already", mount.source, point), 0,
                     "umount " + shell_word(point));
-    HOLDFAST_CHECK(refuse_to_hide_mounts(point));
+    RETURN_IF_ERROR(refuse_to_hide_mounts(point));
     if (access((point + "/").c_str(), F_OK) != 0 && errno == ENOTDIR)
       return fail(ErrorCode::busy, "a file is in the way of the mount point " + point, 0,
                   "move it away; this shows it: namei -l " + shell_word(point));
@@ -141,7 +141,7 @@ class Filesystem : public sdk::Instance {
   static Status review(const sdk::Context& context) {
     // Settings::read() would resolve the mount point, which can hang.
     HOLDFAST_TRY(const auto choice, device_of(context.text("Device"), context));
-    HOLDFAST_CHECK(storage::provided_device(context, choice.device));
+    RETURN_IF_ERROR(storage::provided_device(context, choice.device));
     return storage::check_same_choice(context, choice);
   }
 
@@ -185,7 +185,7 @@ class Filesystem : public sdk::Instance {
   }
 
   Status is_alive() override {
-    HOLDFAST_CHECK(looks_alive());
+    RETURN_IF_ERROR(looks_alive());
     const Current now = current();
     return answers(now.settings.mount_point, now.device, statfs_limit);
   }
@@ -259,7 +259,7 @@ class Filesystem : public sdk::Instance {
     if (std::lock_guard lock(mutex_); found == errors_) return {};
     const Status changes = takes_changes(settings.mount_point, statfs_limit);
     if (!changes && changes.error().code == ErrorCode::timeout) return {};  // asked again
-    HOLDFAST_CHECK(changes);
+    RETURN_IF_ERROR(changes);
     {
       std::lock_guard lock(mutex_);
       errors_ = found;

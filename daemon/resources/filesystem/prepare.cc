@@ -101,7 +101,7 @@ Status check_file_system(const std::string& node, const std::string& type, Durat
   if (type != "ext4") return {};
   HOLDFAST_TRY(auto found, fs::read_superblock(node));
   if (found.needs_recovery) {
-    HOLDFAST_CHECK(
+    RETURN_IF_ERROR(
         run_program({"e2fsck", "-p", "-E", "journal_only", node}, limit, go_on).map([](auto&&) {}));
     HOLDFAST_TRY(found, fs::read_superblock(node));
   }

@@ -34,13 +34,13 @@ class GenericProgram : public sdk::Instance {
  public:
   static Result<std::unique_ptr<GenericProgram>> open(sdk::Host host, const sdk::Context& context) {
     std::unique_ptr<GenericProgram> made(new GenericProgram(host));
-    HOLDFAST_CHECK(made->configure(context));
+    RETURN_IF_ERROR(made->configure(context));
     return made;
   }
   ~GenericProgram() override { (void)terminate(); }
 
   Result<std::string> online(const sdk::Context& context, int* event_fd) override {
-    HOLDFAST_CHECK(configure(context));
+    RETURN_IF_ERROR(configure(context));
     HOLDFAST_TRY(auto output, Output::make([host = host_](const std::string& line) { host.info(line); }));
     settings_.mark = fresh_mark();
     auto control_group = ControlGroup::make(control_group_, context.resource());
@@ -68,15 +68,15 @@ class GenericProgram : public sdk::Instance {
   static Result<std::string> preflight(const sdk::Context& context) {
     HOLDFAST_TRY(const std::string line, context.required("CommandLine"));
     HOLDFAST_TRY(const auto argv, split_command_line(line));
-    HOLDFAST_CHECK(sdk::installed(context, argv.front()));
-    HOLDFAST_CHECK(sdk::user_known(context.text("User")));
+    RETURN_IF_ERROR(sdk::installed(context, argv.front()));
+    RETURN_IF_ERROR(sdk::user_known(context.text("User")));
     const Status folder = sdk::present(context, context.text("CurrentDirectory"));
     return folder ? "" : folder.error().text();  // a checkpoint may bring it
   }
 
   static Status review(const sdk::Context& context) {
     HOLDFAST_TRY(const auto argv, split_command_line(context.text("CommandLine")));
-    HOLDFAST_CHECK(sdk::present_on_owner(context, argv.front(), X_OK));
+    RETURN_IF_ERROR(sdk::present_on_owner(context, argv.front(), X_OK));
     return sdk::present_on_owner(context, context.text("CurrentDirectory"));
   }
 
@@ -140,7 +140,7 @@ class GenericProgram : public sdk::Instance {
   Status hold() override {
     std::lock_guard lock(mutex_);
     held_ = true;
-    HOLDFAST_CHECK(tree_.freeze(true));
+    RETURN_IF_ERROR(tree_.freeze(true));
     if (outside_) outside_->freeze();
     return {};
   }
@@ -175,11 +175,11 @@ class GenericProgram : public sdk::Instance {
     if (!info) return fail(ErrorCode::internal, fmt::format("the new process {} disappeared", child));
     record_key_ = std::to_string(child) + " " + std::to_string(info->start_ticks);
     std::lock_guard lock(mutex_);
-    HOLDFAST_CHECK(host_.record("process", record_key_, settings_.mark));
+    RETURN_IF_ERROR(host_.record("process", record_key_, settings_.mark));
     tree_ = {child, settings_.mark, {}};
     if (!control_group.path().empty() && control_group.add(child)) {
       tree_.control_group = control_group;
-      HOLDFAST_CHECK(host_.record("cgroup", control_group.path()));
+      RETURN_IF_ERROR(host_.record("cgroup", control_group.path()));
     }
     outside_ = look_outside(host_, tree_);
     if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");

@@ -38,7 +38,7 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
 
   Result<std::string> online(const sdk::Context& context, int* event_fd) override {
     HOLDFAST_TRY(Settings settings, Settings::read(context));
-    if (settings.prefix == 0) HOLDFAST_CHECK(find_prefix(settings));
+    if (settings.prefix == 0) RETURN_IF_ERROR(find_prefix(settings));
     HOLDFAST_TRY(const netaddr::Interface interface,
                  settings.network.empty()
                      ? netaddr::find_interface_of_subnet(settings.address, settings.prefix)
@@ -47,7 +47,7 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
       return fail(ErrorCode::unreachable, fmt::format("network interface {}{}", interface.name,
                                                       interface.up ? " has no carrier" : " is down"));
     // The last stop or the cleanup has removed our own address, unless that address is about to expire.
-    HOLDFAST_CHECK(refuse_foreign(settings, address_lifetime_default.ms() / 1000));
+    RETURN_IF_ERROR(refuse_foreign(settings, address_lifetime_default.ms() / 1000));
     std::string remark;
     if (!context.handed_over()) {
       HOLDFAST_TRY(remark, wait_until_free(interface, settings));
@@ -58,17 +58,17 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
       interface_ = network_ = interface;
       if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
       // It may have gone during the probes. From here on the keeper hears of every change.
-      HOLDFAST_CHECK(check_carrier(network_, settings_));
+      RETURN_IF_ERROR(check_carrier(network_, settings_));
       active_ = true;
-      if (!settings.own_interface.empty()) HOLDFAST_CHECK(make_interface_locked());
+      if (!settings.own_interface.empty()) RETURN_IF_ERROR(make_interface_locked());
       key_ = interface_.name + " " + settings_.address.to_string() + "/" + std::to_string(settings_.prefix);
-      HOLDFAST_CHECK(host_.record("address", key_));
+      RETURN_IF_ERROR(host_.record("address", key_));
       failure_.clear();
       failure_reported_ = false;
       eventfd_t ignored;
       eventfd_read(event_fd_, &ignored);
       listen_locked();
-      if (!held_) HOLDFAST_CHECK(begin_locked());
+      if (!held_) RETURN_IF_ERROR(begin_locked());
       // One that was handed over is not kept waiting for the answer of a machine that took it as well.
       refresh_at_ = {};
       kept_ = true;
@@ -94,10 +94,10 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
     if (!active_) return sdk::Ended{};
     active_ = kept_ = false;
     claims_.reset();
-    HOLDFAST_CHECK(netaddr::delete_address(interface_.name, settings_.address, settings_.prefix));
+    RETURN_IF_ERROR(netaddr::delete_address(interface_.name, settings_.address, settings_.prefix));
     host_.forget("address", key_);
     if (settings_.own_interface.empty()) return sdk::Ended{};
-    HOLDFAST_CHECK(netaddr::delete_macvlan(settings_.own_interface, netaddr::to_text(settings_.own_mac)));
+    RETURN_IF_ERROR(netaddr::delete_macvlan(settings_.own_interface, netaddr::to_text(settings_.own_mac)));
     host_.forget("interface", own_key_);
     return sdk::Ended{};
   }
@@ -109,8 +109,8 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
   }
 
   Status is_alive() override {
-    HOLDFAST_CHECK(recover());
-    HOLDFAST_CHECK(looks_alive());
+    RETURN_IF_ERROR(recover());
+    RETURN_IF_ERROR(looks_alive());
     std::unique_lock lock(mutex_);
     if (!active_ || held_) return {};
     // Then the next refresh puts it back; to list all addresses for each would take the square of their
@@ -126,7 +126,7 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
     if (check_carrier(interface, settings) && is_there(interface, settings.address)) return {};
     lock.lock();
     if (!active_ || held_) return {};
-    HOLDFAST_CHECK(check_carrier(interface_, settings_));
+    RETURN_IF_ERROR(check_carrier(interface_, settings_));
     // It has expired in a stall, or somebody has removed it: a failure only if it cannot be put back.
     Descriptor kernel;
     refresh_locked(kernel);
@@ -144,7 +144,7 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
     std::lock_guard lock(mutex_);
     held_ = false;
     if (!active_) return {};
-    HOLDFAST_CHECK(begin_locked());
+    RETURN_IF_ERROR(begin_locked());
     keeper_->wake(this);
     return {};
   }
@@ -156,8 +156,8 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
     if (failure_.empty() || !std::exchange(failure_reported_, true) || !active_ || held_ ||
         !host_.lease_valid())
       return {};
-    HOLDFAST_CHECK(check_carrier(network_, settings_));
-    HOLDFAST_CHECK(begin_locked());
+    RETURN_IF_ERROR(check_carrier(network_, settings_));
+    RETURN_IF_ERROR(begin_locked());
     failure_.clear();
     failure_reported_ = false;
     eventfd_t count = 0;
@@ -227,10 +227,10 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
 
   Status make_interface_locked() {
     const std::string mac = netaddr::to_text(settings_.own_mac);
-    HOLDFAST_CHECK(
+    RETURN_IF_ERROR(
         netaddr::delete_macvlan(settings_.own_interface, mac));  // of an attempt that ended half way
     own_key_ = settings_.own_interface + " " + mac;
-    HOLDFAST_CHECK(host_.record("interface", own_key_));
+    RETURN_IF_ERROR(host_.record("interface", own_key_));
     HOLDFAST_TRY(interface_, netaddr::make_macvlan(network_, settings_.own_interface, settings_.own_mac));
     // Others of the subnet are reached as before; a second route to them would only be in the way.
     if (netaddr::find_interface_of_subnet(settings_.address, settings_.prefix))
@@ -249,7 +249,7 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
                  netaddr::Renewal::make(interface_, settings_.address, settings_.prefix, settings_.valid_s,
                                         settings_.address.family == AF_INET || settings_.as_source));
     Descriptor kernel;
-    HOLDFAST_CHECK(renewal_.send(kernel));
+    RETURN_IF_ERROR(renewal_.send(kernel));
     return has_routes() ? netaddr::prefer_as_source(network_, settings_.address) : Status{};
   }
   bool has_routes() const { return settings_.as_source && settings_.address.family == AF_INET; }

@@ -33,7 +33,7 @@ Result<std::shared_ptr<Keeper>> Keeper::shared() {
   const std::lock_guard lock(mutex);
   if (auto keeper = one.lock()) return keeper;
   std::shared_ptr<Keeper> keeper(new Keeper);
-  HOLDFAST_CHECK(keeper->start());
+  RETURN_IF_ERROR(keeper->start());
   one = keeper;
   return keeper;
 }
@@ -42,10 +42,10 @@ Status Keeper::start() {
   inherit_priority(mutex_);
   events_ = Descriptor(epoll_create1(EPOLL_CLOEXEC));
   wake_ = Descriptor(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
-  HOLDFAST_CHECK(watch(events_.get(), wake_.get(), 0));
+  RETURN_IF_ERROR(watch(events_.get(), wake_.get(), 0));
   HOLDFAST_TRY(links_, netaddr::Watcher::open(netaddr::Watcher::Of::links));
   HOLDFAST_TRY(routes_, netaddr::Watcher::open(netaddr::Watcher::Of::routes));  // they wait for a refresh
-  HOLDFAST_CHECK(watch(events_.get(), links_->fd(), 0));
+  RETURN_IF_ERROR(watch(events_.get(), links_->fd(), 0));
   thread_ = std::thread([this] { run(); });
   return {};
 }

@@ -44,7 +44,7 @@ struct Settings {
           "the property Initiators of resource '" + context.resource() + "' is not set", 0,
           "list the names in /etc/iscsi/initiatorname.iscsi of those who may use it, or * for anybody");
     s.target.credentials_file = context.text("CredentialsFile");
-    HOLDFAST_CHECK(check_words(s.target));
+    RETURN_IF_ERROR(check_words(s.target));
     if (s.target.initiators == std::vector<std::string>{"*"}) s.target.initiators.clear();
     return s;
   }
@@ -79,7 +79,7 @@ Result<Settings> resolve(const sdk::Context& context) {
 class IscsiTarget : public sdk::Instance {
  public:
   static Result<std::unique_ptr<IscsiTarget>> open(sdk::Host host, const sdk::Context& context) {
-    HOLDFAST_CHECK(Settings::read(context).map([](auto&&) {}));
+    RETURN_IF_ERROR(Settings::read(context).map([](auto&&) {}));
     return std::unique_ptr<IscsiTarget>(new IscsiTarget(host));
   }
   ~IscsiTarget() override { (void)terminate(); }
@@ -90,8 +90,8 @@ class IscsiTarget : public sdk::Instance {
     host_.publish_if_set("Chosen", settings.volume.record);
     const Target& target = settings.target;
     // Of an attempt that ended half way.
-    HOLDFAST_CHECK(end_target(target.name, left_over_limit, host_.pending("Removing what is left of it.")));
-    HOLDFAST_CHECK(host_.record("target", target.name));
+    RETURN_IF_ERROR(end_target(target.name, left_over_limit, host_.pending("Removing what is left of it.")));
+    RETURN_IF_ERROR(host_.record("target", target.name));
     set_current(settings);
     auto started = start_target(target, settings.limit, host_.pending("Serving " + target.name + "."));
     if (host_.cancelled()) {
@@ -138,7 +138,7 @@ class IscsiTarget : public sdk::Instance {
 
   Result<sdk::Ended> end(const Settings& settings, Duration limit, const GoOn& go_on) {
     if (settings.target.name.empty()) return sdk::Ended{};
-    HOLDFAST_CHECK(end_target(settings.target.name, limit, go_on));
+    RETURN_IF_ERROR(end_target(settings.target.name, limit, go_on));
     host_.forget("target", settings.target.name);
     set_current({});
     return sdk::Ended{};

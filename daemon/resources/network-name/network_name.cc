@@ -62,7 +62,7 @@ struct Settings : Registration {
 class NetworkName : public sdk::Instance {
  public:
   static Result<std::unique_ptr<NetworkName>> open(sdk::Host host, const sdk::Context& context) {
-    HOLDFAST_CHECK(Settings::read(context).map([](auto&&) {}));
+    RETURN_IF_ERROR(Settings::read(context).map([](auto&&) {}));
     return std::unique_ptr<NetworkName>(new NetworkName(host));
   }
 
@@ -72,7 +72,7 @@ class NetworkName : public sdk::Instance {
       return fail(ErrorCode::invalid_argument, "'" + context.resource() + "' depends on no ip-address", 0,
                   "the name stands for the addresses in its Dependencies");
     if (!settings.hosts_file.empty())
-      HOLDFAST_CHECK(put_into_hosts(settings.hosts_file, settings.resource, settings.records));
+      RETURN_IF_ERROR(put_into_hosts(settings.hosts_file, settings.resource, settings.records));
     auto told = tell(settings, host_.pending("Registering " + settings.records.name + "."));
     if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
     if (!told && settings.require_dns) return fail(told.error());
@@ -90,7 +90,7 @@ class NetworkName : public sdk::Instance {
       settings_.records.addresses = addresses;
       record_result(tell(settings_, [this] { return !host_.cancelled(); }));
     }
-    HOLDFAST_CHECK(is_alive());
+    RETURN_IF_ERROR(is_alive());
     if (configured.require_dns && !problem_.empty())
       return fail(ErrorCode::unreachable, "RequireDNS is set, and the name is not registered");
     return {};
@@ -101,7 +101,7 @@ class NetworkName : public sdk::Instance {
     if (!settings.key_file.empty() && access(settings.key_file.c_str(), R_OK) != 0)
       return fail(ErrorCode::not_found, "the key " + settings.key_file + " for the name server is missing",
                   errno, sdk::how_to_copy(settings.key_file));
-    HOLDFAST_CHECK(sdk::installed(context, "nsupdate", "bind9-dnsutils"));
+    RETURN_IF_ERROR(sdk::installed(context, "nsupdate", "bind9-dnsutils"));
     const Status answers = answers_updates(settings);
     if (!answers && settings.require_dns) return fail(answers.error());
     return answers ? "" : answers.error().text();
@@ -149,7 +149,7 @@ class NetworkName : public sdk::Instance {
   }
 
   Status tell(const Settings& settings, const GoOn& go_on) {
-    HOLDFAST_CHECK(run(settings, forward_update(settings.records), go_on));
+    RETURN_IF_ERROR(run(settings, forward_update(settings.records), go_on));
     if (!settings.records.reverse) return {};
     for (const auto& address : settings.records.addresses)
       if (auto done = run(settings, reverse_update(settings.records, address), go_on); !done)

@@ -27,13 +27,13 @@ Status end(const char* file) {
 
 Result<std::unique_ptr<Grace>> Grace::begin(bool serves_others, const Run& run) {
   if (auto module = gates::Grant::open(); module && (*module)->begin_nfs_grace()) {
-    HOLDFAST_CHECK(end_grace_of_locks());
+    RETURN_IF_ERROR(end_grace_of_locks());
     return std::unique_ptr<Grace>(new Grace(std::move(*module)));
   }
   // Once after each boot this unit ends the grace period when the node itself has nobody to tell.
-  HOLDFAST_CHECK(run({"systemctl", "start", "rpc-statd-notify.service"}).map([](auto&&) {}));
+  RETURN_IF_ERROR(run({"systemctl", "start", "rpc-statd-notify.service"}).map([](auto&&) {}));
   if (!locks_are_in_grace() && !serves_others)
-    HOLDFAST_CHECK(run({"systemctl", "restart", "nfs-server.service"}).map([](auto&&) {}));
+    RETURN_IF_ERROR(run({"systemctl", "restart", "nfs-server.service"}).map([](auto&&) {}));
   if (locks_are_in_grace()) return std::unique_ptr<Grace>(new Grace(nullptr));
   return fail(ErrorCode::unsupported,
               "the NFS server of this node runs already, and lets nobody take up locks of before", 0,

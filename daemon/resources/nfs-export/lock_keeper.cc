@@ -59,7 +59,7 @@ int new_state() {
 // The folder as sm-notify wants it.
 Status write_notify_list(const std::string& folder, const std::string& server, const LockHolders& holders) {
   std::error_code error;
-  HOLDFAST_CHECK(remove_tree(folder));
+  RETURN_IF_ERROR(remove_tree(folder));
   for (const char* part : {"/sm", "/sm.bak"}) files::create_directories(folder + part, error);
   const int state = new_state();
   std::ofstream(folder + "/state", std::ios::binary)

@@ -58,7 +58,7 @@ struct Settings {
 class NfsExport : public sdk::Instance {
  public:
   static Result<std::unique_ptr<NfsExport>> open(sdk::Host host, const sdk::Context& context) {
-    HOLDFAST_CHECK(Settings::read(context).map([](auto&&) {}));
+    RETURN_IF_ERROR(Settings::read(context).map([](auto&&) {}));
     return std::unique_ptr<NfsExport>(new NfsExport(host));
   }
   ~NfsExport() override { (void)terminate(); }
@@ -85,17 +85,17 @@ class NfsExport : public sdk::Instance {
       device_ = directory.st_dev;
     }
     const std::string note = fs::export_note(settings.directory, directory.st_dev);
-    HOLDFAST_CHECK(host_.record("export", settings.directory, note));
+    RETURN_IF_ERROR(host_.record("export", settings.directory, note));
     skipped_.clear();
     unresolved_.clear();
     for (const auto& client : settings.clients) {
       if (resolves(client, host_.pending("Resolving " + client + "."))) {
-        HOLDFAST_CHECK(export_to(client, settings));
+        RETURN_IF_ERROR(export_to(client, settings));
       } else {
         skipped_.insert(client);
       }
     }
-    HOLDFAST_CHECK(check_can_skip(skipped_, settings));
+    RETURN_IF_ERROR(check_can_skip(skipped_, settings));
     publish_warning();
     if (keeper) {
       std::lock_guard lock(mutex_);
@@ -112,7 +112,7 @@ class NfsExport : public sdk::Instance {
   }
 
   static Result<std::string> preflight(const sdk::Context& context) {
-    HOLDFAST_CHECK(sdk::installed(context, "exportfs", "nfs-kernel-server"));
+    RETURN_IF_ERROR(sdk::installed(context, "exportfs", "nfs-kernel-server"));
     for (const auto& client : context.list("Clients"))
       if (!resolves(client))
         return fmt::format("NFS client '{}' does not resolve, and would be skipped", client);
@@ -134,11 +134,11 @@ class NfsExport : public sdk::Instance {
       }
       unresolved_.erase(client);
       if (!skipped_.contains(client)) continue;
-      HOLDFAST_CHECK(export_to(client, running));
+      RETURN_IF_ERROR(export_to(client, running));
       skipped_.erase(client);
     }
     publish_warning();
-    HOLDFAST_CHECK(check_can_skip(unresolved_, running));
+    RETURN_IF_ERROR(check_can_skip(unresolved_, running));
     return sdk::present_on_owner(context, context.text("Directory"));
   }
 
@@ -156,7 +156,7 @@ class NfsExport : public sdk::Instance {
 
   Status is_alive() override {
     return patiently([this]() -> Status {
-      HOLDFAST_CHECK(exports());
+      RETURN_IF_ERROR(exports());
       if (lets_in()) return {};
       return fail(ErrorCode::not_found, "rpc.mountd of this node does not run: no client gets in.");
     });
@@ -275,7 +275,7 @@ class NfsExport : public sdk::Instance {
   // It serves exports of other groups and of nobody as well, so it is started and never stopped.
   Result<std::unique_ptr<Grace>> start_server(const Settings& settings, bool locks_were_held) {
     const bool served = serves(), serves_others = served && !fs::exported_now().empty();
-    if (!served || !lets_in()) HOLDFAST_CHECK(start_all_of_it(settings));
+    if (!served || !lets_in()) RETURN_IF_ERROR(start_all_of_it(settings));
     std::unique_ptr<Grace> grace;
     if (locks_were_held) {
       auto begun = Grace::begin(serves_others, [&](const auto& command) {
@@ -334,7 +334,7 @@ class NfsExport : public sdk::Instance {
     }
     keeper.reset();  // before clients lose their locks here: the next owner has to know them
     for (const auto& exported : now.exports)
-      HOLDFAST_CHECK(fs::end_export(exported, now.device, limit, go_on));
+      RETURN_IF_ERROR(fs::end_export(exported, now.device, limit, go_on));
     host_.forget("export", now.settings.directory);
     std::lock_guard lock(mutex_);
     exports_.clear();

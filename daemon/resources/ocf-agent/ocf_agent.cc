@@ -34,7 +34,7 @@ Result<MetaData> ask_meta_data(const Agent& agent, const std::vector<std::string
     HOLDFAST_TRY(auto end,
                  program::run_action({{agent.path, "meta-data"}, environment, "/", "", program::fresh_mark()},
                                      *output, meta_data_limit, what, {.go_on = go_on}));
-    HOLDFAST_CHECK(judge(agent.name(), "meta-data", end));
+    RETURN_IF_ERROR(judge(agent.name(), "meta-data", end));
   }
   auto parsed = parse_meta_data(text);
   if (!parsed)
@@ -48,7 +48,7 @@ class OcfAgent : public program::Service {
   static Result<std::unique_ptr<OcfAgent>> open(sdk::Host host, const sdk::Context& context) {
     std::unique_ptr<OcfAgent> made(new OcfAgent(host));
     HOLDFAST_TRY(auto plan, made->plan(context));
-    HOLDFAST_CHECK(made->validate(plan));
+    RETURN_IF_ERROR(made->validate(plan));
     return made;
   }
 
@@ -70,7 +70,7 @@ class OcfAgent : public program::Service {
     HOLDFAST_TRY(agent_, Agent::find(name, ocf_root()));
     mkdir(scratch, 01755);
     const auto common = environment(context);
-    HOLDFAST_CHECK(refresh_meta_data(common));
+    RETURN_IF_ERROR(refresh_meta_data(common));
     HOLDFAST_TRY(auto parameters, read_parameters(context.list("Parameters"), meta_));
     given_ = common;
     for (const auto& [key, value] : parameters) given_.push_back("OCF_RESKEY_" + key + "=" + value);
@@ -80,7 +80,7 @@ class OcfAgent : public program::Service {
     HOLDFAST_TRY(plan.start, call(context, "start", "StartTimeout"));
     HOLDFAST_TRY(plan.stop, call(context, "stop", "StopTimeout"));
     HOLDFAST_TRY(plan.probe, call(context, "monitor", "MonitorTimeout"));
-    HOLDFAST_CHECK(add_checks(context, plan));
+    RETURN_IF_ERROR(add_checks(context, plan));
     plan.judge = [name = agent_.name()](program::Verb verb, const program::ActionEnd& end) {
       static constexpr const char* actions[] = {"start", "stop", "monitor"};
       return judge(name, actions[static_cast<int>(verb)], end);

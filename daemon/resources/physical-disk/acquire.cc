@@ -46,7 +46,7 @@ Status judge(const scsi::Reservation& now, const std::vector<ReservationKey>& ke
 
 // After an unknown outcome only the reservation itself tells.
 Result<bool> holds(scsi::Lun& lun, ReservationKey own, Duration limit) {
-  HOLDFAST_CHECK(ensure_open(lun, limit));
+  RETURN_IF_ERROR(ensure_open(lun, limit));
   HOLDFAST_TRY(auto now, lun.read_reservation(limit));
   return now.key == own && now.type == our_type;
 }
@@ -74,9 +74,9 @@ Status take(scsi::Lun& lun, const Claim& claim, const scsi::Capabilities& can) {
   Duration limit = claim.command_limit;
   HOLDFAST_TRY(auto now, lun.read_reservation(limit));
   HOLDFAST_TRY(auto registered, lun.read_keys(limit));
-  HOLDFAST_CHECK(judge(now, registered.keys, claim));
+  RETURN_IF_ERROR(judge(now, registered.keys, claim));
   if (claim.answered) *claim.answered = true;
-  HOLDFAST_CHECK(join(lun, claim));
+  RETURN_IF_ERROR(join(lun, claim));
   // Held by us already: an earlier attempt may have ended before its reset.
   bool reset = now.held() && now.key == claim.own;
   if (!now.held()) {
@@ -86,7 +86,7 @@ Status take(scsi::Lun& lun, const Claim& claim, const scsi::Capabilities& can) {
     }
     reset = true;  // whoever held it before may have commands in flight
   } else if (now.key != claim.own) {
-    HOLDFAST_CHECK(preempt(lun, claim.own, now.key, can.may_abort(), limit, &reset));
+    RETURN_IF_ERROR(preempt(lun, claim.own, now.key, can.may_abort(), limit, &reset));
   }
   // With this type every registrant may write: old registrations go too.
   std::vector<ReservationKey> others = registered.keys;
@@ -94,10 +94,10 @@ Status take(scsi::Lun& lun, const Claim& claim, const scsi::Capabilities& can) {
   others.erase(std::unique(others.begin(), others.end()), others.end());
   for (auto key : others) {
     if (key == claim.own || (now.held() && key == now.key)) continue;
-    HOLDFAST_CHECK(preempt(lun, claim.own, key, can.may_abort(), limit, &reset));
+    RETURN_IF_ERROR(preempt(lun, claim.own, key, can.may_abort(), limit, &reset));
   }
-  if (reset && !mutant(Mutant::no_reset_of_a_disk)) HOLDFAST_CHECK(reset_and_come_back(lun, limit));
-  HOLDFAST_CHECK(verify(lun, claim.own, limit));
+  if (reset && !mutant(Mutant::no_reset_of_a_disk)) RETURN_IF_ERROR(reset_and_come_back(lun, limit));
+  RETURN_IF_ERROR(verify(lun, claim.own, limit));
   HOLDFAST_TRY(auto left, lun.read_keys(limit));
   for (auto key : left.keys)
     if (key != claim.own)
@@ -154,7 +154,7 @@ std::string describe_key(ReservationKey key, uint16_t tag) {
 }
 
 Status verify(scsi::Lun& lun, ReservationKey own, Duration limit) {
-  HOLDFAST_CHECK(ensure_open(lun, limit));
+  RETURN_IF_ERROR(ensure_open(lun, limit));
   HOLDFAST_TRY(auto now, lun.read_reservation(limit));
   if (now.key == own && now.type == our_type) return {};
   if (!now.held()) return fail(ErrorCode::conflict, "the reservation of the disk is gone: nobody holds it");
@@ -169,7 +169,7 @@ Status acquire(Luns& luns, const Claim& claim, Taken* paths) {
     return fail(
         ErrorCode::unsupported,
         fmt::format("the disk has no persistent reservations of type 5 ({} {})", can.vendor, can.product));
-  HOLDFAST_CHECK(confirm_identity(can, claim.identity));
+  RETURN_IF_ERROR(confirm_identity(can, claim.identity));
   if (Status taken = take(*first, claim, can); !taken) {
     withdraw(*first, claim.own, claim.command_limit);
     return taken;

@@ -91,7 +91,7 @@ class Exercise {
         if (!result) result = open;
         continue;
       }
-      HOLDFAST_CHECK(nobody_else(lun));
+      RETURN_IF_ERROR(nobody_else(lun));
       Status joined = lun.register_key({}, own_, order_.command_limit);
       if (!joined) joined = lun.register_key(own_, own_, order_.command_limit);  // of an earlier exercise
       if (!joined) return joined;
@@ -118,7 +118,7 @@ class Exercise {
                 std::make_shared<std::atomic<bool>>(false)};
     claim.is_registered = true;
     const auto attempt = [&](Duration, bool* answered) -> Status {
-      HOLDFAST_CHECK(join());  // an attempt that fails unregisters
+      RETURN_IF_ERROR(join());  // an attempt that fails unregisters
       Taken taken;
       Status done = acquire(luns_, claim, &taken);
       if (done) serving_ = taken.serving;
@@ -130,7 +130,7 @@ class Exercise {
 
   Status read_zeros() {
     std::vector<uint8_t> seen(block_bytes, 1);
-    HOLDFAST_CHECK(wait_until(
+    RETURN_IF_ERROR(wait_until(
         [&](scsi::Lun& lun) {
           return lun.read(block_at, seen.data(), seen.size(), order_.command_limit).map([] { return true; });
         },
@@ -209,9 +209,9 @@ class Exercise {
                   "(" HOLDFAST_DOC_DIR "/storage.md)");
     };
     for (int again = 0; again < 3; ++again) {
-      HOLDFAST_CHECK(refused(serving()));
+      RETURN_IF_ERROR(refused(serving()));
       for (auto& lun : luns_)
-        if (lun.get() != &serving() && opened(*lun) && !lun->stands_by()) HOLDFAST_CHECK(refused(*lun));
+        if (lun.get() != &serving() && opened(*lun) && !lun->stands_by()) RETURN_IF_ERROR(refused(*lun));
     }
     return {};
   }

@@ -71,13 +71,13 @@ class PhysicalDisk : public sdk::Instance {
  public:
   static Result<std::unique_ptr<PhysicalDisk>> open(sdk::Host host, const sdk::Context& context) {
     std::unique_ptr<PhysicalDisk> made(new PhysicalDisk(host));
-    HOLDFAST_CHECK(made->configure(context));
+    RETURN_IF_ERROR(made->configure(context));
     return made;  // its disk need not be attached yet
   }
   ~PhysicalDisk() override { (void)terminate(); }
 
   Result<std::string> online(const sdk::Context& context, int*) override {
-    HOLDFAST_CHECK(configure(context));
+    RETURN_IF_ERROR(configure(context));
     ReservationKey own{context.reservation_key()}, victim{context.victim_key()};
     if (own.is_none()) return fail(ErrorCode::invalid_argument, "the order carries no reservation key");
     // A service of an earlier release, whose plug-ins have been replaced while it runs, gives what people
@@ -85,14 +85,14 @@ class PhysicalDisk : public sdk::Instance {
     HOLDFAST_TRY(const std::string identity, identify(text_));
     HOLDFAST_TRY(Device device, find_paths(identity));
     served_whole_ = is_served_whole(context);
-    if (served_whole_) HOLDFAST_CHECK(deactivate_client_volumes(device, gate_limit));
+    if (served_whole_) RETURN_IF_ERROR(deactivate_client_volumes(device, gate_limit));
     HOLDFAST_TRY(device, find_device(identity));
-    HOLDFAST_CHECK(end_left_mounts(device, host_, gate_limit));
+    RETURN_IF_ERROR(end_left_mounts(device, host_, gate_limit));
     const auto drain = [&]() -> Status {
       HOLDFAST_TRY(device, find_device(identity));  // paths can fail or return during the wait
       return drain_writes(device, gate_limit);
     };
-    HOLDFAST_CHECK(
+    RETURN_IF_ERROR(
         wait_for_earlier_writes(std::string(device.identity), drain, [this] { return !host_.cancelled(); }));
     initiator_ = initiator_of(context);
     HOLDFAST_TRY(isid_qualifier_, context.number("IsidQualifier", 1, 0, 65535));
@@ -106,7 +106,7 @@ class PhysicalDisk : public sdk::Instance {
       own_ = own;
       leaving_ = false;
     }
-    HOLDFAST_CHECK(host_.record("device", device.identity));
+    RETURN_IF_ERROR(host_.record("device", device.identity));
     HOLDFAST_TRY(const Taken taken, take(*worker, {own, victim, device.identity, command_limit_,
                                                    std::make_shared<std::atomic<bool>>(false)}));
     joined_.clear();
@@ -119,13 +119,13 @@ class PhysicalDisk : public sdk::Instance {
       device_ = device;
     }
     keep_to_registered_paths(device);
-    HOLDFAST_CHECK(set_read_only(device, false, gate_limit));
+    RETURN_IF_ERROR(set_read_only(device, false, gate_limit));
     // It may have grown while another node had it; a file system that is larger than its disk is not mounted.
     if (auto grown = grow(*worker, device, ""); !grown) host_.warn(grown.error().text());
     token_ = context.gate_token();
     generation_ = context.generation();
     HOLDFAST_TRY(std::string node, make_gate(device, context));
-    HOLDFAST_CHECK(publish_partitions(device, node));
+    RETURN_IF_ERROR(publish_partitions(device, node));
     if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
     std::lock_guard lock(mutex_);
     good_at_ = boottime_now();
@@ -141,9 +141,9 @@ class PhysicalDisk : public sdk::Instance {
     if (!device) return device.error().code == ErrorCode::not_found ? Status() : fail(device.error());
     if (!device->kernel()) return answers(*device, initiator_of(context));
     if (is_served_whole(context)) {
-      HOLDFAST_CHECK(find_client_volumes(*device));
+      RETURN_IF_ERROR(find_client_volumes(*device));
     } else {
-      HOLDFAST_CHECK(find_device(device->identity));
+      RETURN_IF_ERROR(find_device(device->identity));
     }
     auto names = device->paths;
     names.push_back(device->multipath);
@@ -159,7 +159,7 @@ class PhysicalDisk : public sdk::Instance {
   Status review(const sdk::Context& context) {
     const Current now = current();
     if (served_whole_ || !is_served_whole(context) || !now.device.kernel()) return {};
-    HOLDFAST_CHECK(gates::remove_parts(now.gate.empty() ? plain_name(now.device) : now.gate, gate_limit));
+    RETURN_IF_ERROR(gates::remove_parts(now.gate.empty() ? plain_name(now.device) : now.gate, gate_limit));
     served_whole_ = true;
     return publish_partitions(now.device, "");
   }
@@ -167,10 +167,10 @@ class PhysicalDisk : public sdk::Instance {
   Result<sdk::Ended> offline() override {
     auto [worker, device, own, gate] = leave();
     if (!worker) return sdk::Ended{};
-    if (gate.empty()) HOLDFAST_CHECK(gates::remove_parts(plain_name(device), gate_limit));
+    if (gate.empty()) RETURN_IF_ERROR(gates::remove_parts(plain_name(device), gate_limit));
     if (!gate.empty()) {
-      HOLDFAST_CHECK(gates::drain_gate(gate, gate_limit));
-      HOLDFAST_CHECK(gates::remove_gate(gate, gate_limit));
+      RETURN_IF_ERROR(gates::drain_gate(gate, gate_limit));
+      RETURN_IF_ERROR(gates::remove_gate(gate, gate_limit));
     }
     if (in_use(device)) return fail(ErrorCode::busy, "disk " + device.node() + " is still in use");
     protect(device);
@@ -237,10 +237,10 @@ class PhysicalDisk : public sdk::Instance {
     auto [worker, device, own, gate] = current();
     if (!worker) return std::string("The disk is not reserved by this node.");
     auto text = std::make_shared<std::string>();
-    HOLDFAST_CHECK(worker->run(
+    RETURN_IF_ERROR(worker->run(
         [own = own, text, limit = command_limit_](Luns& luns) -> Status {
           scsi::Lun& lun = *luns.front();
-          if (!lun.is_open()) HOLDFAST_CHECK(lun.open(limit));
+          if (!lun.is_open()) RETURN_IF_ERROR(lun.open(limit));
           HOLDFAST_TRY(auto now, lun.read_reservation(limit));
           HOLDFAST_TRY(auto registered, lun.read_keys(limit));
           *text = now.held() ? fmt::format("held by {}, {}", describe_key(now.key, own.tag()),
@@ -268,7 +268,7 @@ class PhysicalDisk : public sdk::Instance {
         host_.progress(fmt::format("Taking disk {}: {}", claim.identity, taken.error().text()));
       return taken;
     };
-    HOLDFAST_CHECK(take_patiently(attempt, acquire_limit_, [this] { return !host_.cancelled(); }));
+    RETURN_IF_ERROR(take_patiently(attempt, acquire_limit_, [this] { return !host_.cancelled(); }));
     return *paths;
   }
 
@@ -291,7 +291,7 @@ class PhysicalDisk : public sdk::Instance {
   Status grow(LunWorker& worker, const Device& device, const std::string& gate) {
     if (!device.kernel()) return {};
     auto size = std::make_shared<uint64_t>(0);
-    HOLDFAST_CHECK(worker.run(
+    RETURN_IF_ERROR(worker.run(
         [size, limit = command_limit_](Luns& luns) -> Status {
           Status asked = fail(ErrorCode::unreachable, "no path to the disk is open");
           for (const auto& lun : luns) {
@@ -308,11 +308,11 @@ class PhysicalDisk : public sdk::Instance {
     const uint64_t before = bytes_of(used);
     if (*size <= before) return {};
     for (const auto& path : joined_)
-      if (bytes_of(path) < *size) HOLDFAST_CHECK(rescan_size(path, gate_limit));
+      if (bytes_of(path) < *size) RETURN_IF_ERROR(rescan_size(path, gate_limit));
     if (!device.multipath.empty() && bytes_of(device.multipath) < *size)
-      HOLDFAST_CHECK(enlarge_multipath(device.multipath, gate_limit));
+      RETURN_IF_ERROR(enlarge_multipath(device.multipath, gate_limit));
     if (!gate.empty()) {
-      HOLDFAST_CHECK(gates::grow_gate(gate, device.node(), token_, generation_, gate_limit));
+      RETURN_IF_ERROR(gates::grow_gate(gate, device.node(), token_, generation_, gate_limit));
       // The new table knows nothing of a terminate that closed the old one meanwhile.
       std::lock_guard lock(mutex_);
       if (leaving_) return gates::close_gate(gate, gate_limit);
@@ -399,8 +399,8 @@ class PhysicalDisk : public sdk::Instance {
     if (context.gate_token() == 0) return device.node();
     const std::string name = gates::gate_name(device.identity, context.generation(), context.gate_token());
     // Of an attempt that ended half way.
-    HOLDFAST_CHECK(gates::remove_gate(name, gate_limit));
-    HOLDFAST_CHECK(host_.record("gate", name));
+    RETURN_IF_ERROR(gates::remove_gate(name, gate_limit));
+    RETURN_IF_ERROR(host_.record("gate", name));
     {
       std::lock_guard lock(mutex_);
       gate_ = name;

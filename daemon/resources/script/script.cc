@@ -14,7 +14,7 @@ class Script : public program::Service {
  public:
   static Result<std::unique_ptr<Script>> open(sdk::Host host, const sdk::Context& context) {
     std::unique_ptr<Script> made(new Script(host));
-    HOLDFAST_CHECK(made->plan(context).map([](auto&&) {}));
+    RETURN_IF_ERROR(made->plan(context).map([](auto&&) {}));
     return made;
   }
 
@@ -25,7 +25,7 @@ class Script : public program::Service {
 
  protected:
   Result<program::Plan> plan(const sdk::Context& context) override {
-    HOLDFAST_CHECK(context.required("Script").map([](auto&&) {}));
+    RETURN_IF_ERROR(context.required("Script").map([](auto&&) {}));
     const std::string path = path_from(context);
     if (!path.starts_with("/"))
       return fail(ErrorCode::invalid_argument, "the property Script = '" + path +

@@ -14,10 +14,10 @@ constexpr Duration patience = Duration::seconds(3);
 
 Status has_its_needs(const sdk::Context& context, const std::string& name) {
   HOLDFAST_TRY(const units::Needs needs, units::read_needs(name, patience));
-  HOLDFAST_CHECK(sdk::user_known(needs.user));
-  HOLDFAST_CHECK(sdk::group_known(needs.group));
-  for (const auto& program : needs.programs) HOLDFAST_CHECK(sdk::installed(context, program));
-  for (const auto& path : needs.paths) HOLDFAST_CHECK(sdk::present(context, path));
+  RETURN_IF_ERROR(sdk::user_known(needs.user));
+  RETURN_IF_ERROR(sdk::group_known(needs.group));
+  for (const auto& program : needs.programs) RETURN_IF_ERROR(sdk::installed(context, program));
+  for (const auto& path : needs.paths) RETURN_IF_ERROR(sdk::present(context, path));
   for (const auto& required : needs.units) {
     HOLDFAST_TRY(const units::Unit unit, units::read_unit(required, patience));
     if (unit.load != "loaded")
@@ -66,9 +66,9 @@ Result<std::string> unit_preflight(const sdk::Context& context) {
   HOLDFAST_TRY(const std::string text, context.required("Unit"));
   HOLDFAST_TRY(const std::string name, units::service_name(text));
   HOLDFAST_TRY(const units::Unit unit, units::read_unit(name, patience));
-  HOLDFAST_CHECK(units::usable(unit));
+  RETURN_IF_ERROR(units::usable(unit));
   HOLDFAST_TRY(const auto boot, units::started_at_boot(unit, patience));
-  HOLDFAST_CHECK(units::not_at_boot(unit, boot));
+  RETURN_IF_ERROR(units::not_at_boot(unit, boot));
   if (!units::has_ended(unit))
     return fail(ErrorCode::busy, name + " runs already, started by somebody else", 0,
                 "systemctl stop " + shell_word(name));

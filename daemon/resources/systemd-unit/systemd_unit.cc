@@ -39,31 +39,31 @@ class SystemdUnit : public sdk::Instance {
  public:
   static Result<std::unique_ptr<SystemdUnit>> open(sdk::Host host, const sdk::Context& context) {
     std::unique_ptr<SystemdUnit> made(new SystemdUnit(host));
-    HOLDFAST_CHECK(made->configure(context));
+    RETURN_IF_ERROR(made->configure(context));
     return made;
   }
   ~SystemdUnit() override { (void)terminate(); }
 
   Result<std::string> online(const sdk::Context& context, int* event_fd) override {
-    HOLDFAST_CHECK(configure(context));
+    RETURN_IF_ERROR(configure(context));
     HOLDFAST_TRY(units::Unit unit, units::read_unit(name_, order_patience));
-    HOLDFAST_CHECK(units::usable(unit));
+    RETURN_IF_ERROR(units::usable(unit));
     name_ = unit.name;  // systemd tells of its end by this one, not by an alias
     HOLDFAST_TRY(auto boot, units::started_at_boot(unit, order_patience));
-    HOLDFAST_CHECK(units::not_at_boot(unit, boot));
-    HOLDFAST_CHECK(check_data_directory(context, host_.pending("Checking the data directory.")));
-    HOLDFAST_CHECK(take(unit));
-    HOLDFAST_CHECK(units::set_latch(name_, order_patience));
+    RETURN_IF_ERROR(units::not_at_boot(unit, boot));
+    RETURN_IF_ERROR(check_data_directory(context, host_.pending("Checking the data directory.")));
+    RETURN_IF_ERROR(take(unit));
+    RETURN_IF_ERROR(units::set_latch(name_, order_patience));
     // Started before its group was complete, it may use what lies below a mount point instead of what is
     // mounted there.
     if (!units::has_ended(unit)) {
       host_.warn(name_ + " runs already, started by somebody else: it is stopped and started anew.");
-      HOLDFAST_CHECK(
+      RETURN_IF_ERROR(
           units::stop_unit(name_, patience(stop_timeout_, "It ran already and is being stopped.")));
     }
-    HOLDFAST_CHECK(begin());
+    RETURN_IF_ERROR(begin());
     // Forgets failures of before, which count towards the unit's StartLimitBurst=.
-    HOLDFAST_CHECK(units::reset_failed(name_, order_patience));
+    RETURN_IF_ERROR(units::reset_failed(name_, order_patience));
     auto started = units::start_unit(name_, patience(start_timeout_, "systemd is starting it."));
     if (!started && started.error().code == ErrorCode::cancelled && !host_.cancelled())
       return fail(ErrorCode::timeout,
@@ -73,7 +73,7 @@ class SystemdUnit : public sdk::Instance {
     HOLDFAST_TRY(unit, units::read_unit(name_, order_patience));
     if (*started == "dependency") unit.result = *started;
     if (!units::is_up(unit.active)) return fail(ErrorCode::io, units::what_happened(unit));
-    HOLDFAST_CHECK(started_as(unit));
+    RETURN_IF_ERROR(started_as(unit));
     // terminate() may reset the members at any time.
     const auto external = outside();
     const auto watch = [this] {
@@ -104,13 +104,13 @@ class SystemdUnit : public sdk::Instance {
 
   Result<sdk::Ended> offline() override {
     // From here on the shutdown of the machine may stop it too: that is what is wanted.
-    HOLDFAST_CHECK(units::lift_latch(name_, order_patience));
+    RETURN_IF_ERROR(units::lift_latch(name_, order_patience));
     latch_outside({}, order_patience);
     HOLDFAST_TRY(units::Unit unit, units::read_state(name_, order_patience));
     // A socket would start it again at the next connection; not one whose stop is ordered. That is not
     // awaited: at a shutdown its turn comes after the cluster's service.
     for (const auto& trigger : unit.triggered_by)
-      HOLDFAST_CHECK(
+      RETURN_IF_ERROR(
           units::Bus::shared().begin_job("StopUnit", trigger, "replace", order_patience).map([](auto&&) {}));
     auto stopped = units::stop_unit(name_, patience(stop_timeout_, "systemd is stopping it."));
     if (!stopped && host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook offline");
@@ -134,7 +134,7 @@ class SystemdUnit : public sdk::Instance {
     } else if (const std::string left = external ? external->running() : ""; !left.empty()) {
       ended = {fmt::format("{}, which {} left behind when it stopped, was killed.", left, name_), true};
     }
-    HOLDFAST_CHECK(terminate());
+    RETURN_IF_ERROR(terminate());
     return ended;
   }
 
@@ -150,7 +150,7 @@ class SystemdUnit : public sdk::Instance {
       freezer_.reset();
     }
     outside->look();  // as long as those run who can tell what is theirs
-    HOLDFAST_CHECK(units::end_at_once(name_, control_group, end_limit));
+    RETURN_IF_ERROR(units::end_at_once(name_, control_group, end_limit));
     if (const std::string left = outside->kill(outside_end); !left.empty())
       return fail(ErrorCode::busy, fmt::format("{} of {} was killed and does not end", left, name_));
     latch_outside({}, check_patience);
@@ -214,8 +214,8 @@ class SystemdUnit : public sdk::Instance {
       HOLDFAST_TRY(needs_, units::read_needs(name_, state_timeout));
     }
     for (const auto& program : needs_->programs)
-      HOLDFAST_CHECK(sdk::present_on_owner(context, program, X_OK));
-    for (const auto& path : needs_->paths) HOLDFAST_CHECK(sdk::present_on_owner(context, path));
+      RETURN_IF_ERROR(sdk::present_on_owner(context, program, X_OK));
+    for (const auto& path : needs_->paths) RETURN_IF_ERROR(sdk::present_on_owner(context, path));
     return {};
   }
 
@@ -277,7 +277,7 @@ class SystemdUnit : public sdk::Instance {
     if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
     control_group_ = units::control_group_of(unit);
     up_ = had_processes_ = false;
-    HOLDFAST_CHECK(host_.record("unit", name_, control_group_));
+    RETURN_IF_ERROR(host_.record("unit", name_, control_group_));
     taken_ = true;
     outside_ = look_outside();
     return {};

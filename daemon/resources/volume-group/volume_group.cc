@@ -44,25 +44,25 @@ struct Settings {
 class VolumeGroupResource : public sdk::Instance {
  public:
   static Result<std::unique_ptr<VolumeGroupResource>> open(sdk::Host host, const sdk::Context& context) {
-    HOLDFAST_CHECK(Settings::read(context).map([](auto&&) {}));
+    RETURN_IF_ERROR(Settings::read(context).map([](auto&&) {}));
     return std::unique_ptr<VolumeGroupResource>(new VolumeGroupResource(host));
   }
   ~VolumeGroupResource() override { (void)terminate(); }
 
   Result<std::string> online(const sdk::Context& context, int*) override {
     HOLDFAST_TRY(Settings settings, Settings::read(context));
-    HOLDFAST_CHECK(check_disks(settings, context.resource()));
+    RETURN_IF_ERROR(check_disks(settings, context.resource()));
     const Lvm lvm(settings.disks, settings.limit,
                   host_.pending("Activating volume group " + settings.group + "."));
     HOLDFAST_TRY(VolumeGroup found, lvm.read(settings.group));
-    HOLDFAST_CHECK(check_group(settings, found));
+    RETURN_IF_ERROR(check_group(settings, found));
     if (found.activated_at_boot) {
-      HOLDFAST_CHECK(lvm.run({"vgchange", "--setautoactivation", "n", settings.group}).map([](auto&&) {}));
+      RETURN_IF_ERROR(lvm.run({"vgchange", "--setautoactivation", "n", settings.group}).map([](auto&&) {}));
       host_.info("Volume group " + settings.group + " is no longer activated by every node that boots.");
     }
     // Of an attempt that ended half way, or activated behind the cluster's back when the disks appeared.
-    HOLDFAST_CHECK(remove_volumes(found.id, left_over_limit, [this] { return !host_.cancelled(); }));
-    HOLDFAST_CHECK(host_.record("volumes", found.id, settings.group));
+    RETURN_IF_ERROR(remove_volumes(found.id, left_over_limit, [this] { return !host_.cancelled(); }));
+    RETURN_IF_ERROR(host_.record("volumes", found.id, settings.group));
     set_current(settings, found);
     // Where lvm.conf names the groups that a boot may activate (volume_list), LVM would leave this one out
     // and say nothing.
@@ -90,7 +90,7 @@ class VolumeGroupResource : public sdk::Instance {
 
   Status review(const sdk::Context& context) {
     HOLDFAST_TRY(const Settings settings, Settings::read(context));
-    HOLDFAST_CHECK(check_disks(settings, context.resource()));
+    RETURN_IF_ERROR(check_disks(settings, context.resource()));
     HOLDFAST_TRY(const VolumeGroup found, Lvm(settings.disks, review_timeout, [this] {
                                             return !host_.cancelled();
                                           }).read(settings.group));
@@ -114,7 +114,7 @@ class VolumeGroupResource : public sdk::Instance {
     for (size_t before = SIZE_MAX, left = active_volumes(group.id).size(); left < before;
          before = left, left = active_volumes(group.id).size())
       removed = remove_volumes(group.id, left_over_limit, go_on);
-    HOLDFAST_CHECK(removed);
+    RETURN_IF_ERROR(removed);
     forget(group);
     return sdk::Ended{};
   }

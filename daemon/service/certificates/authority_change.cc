@@ -24,7 +24,7 @@ Status change_key(const std::string& tls_dir, const std::string& authority_pem) 
   };
   const std::string path = tls_dir + "/authority.key", next = tls_dir + "/" + pki::next_authority_key_file;
   if (const auto key = read_file(next); fits(key)) {
-    HOLDFAST_CHECK(write_config_file(*key, path));
+    RETURN_IF_ERROR(write_config_file(*key, path));
     unlink(next.c_str());
   } else if (!fits(read_file(path)) && unlink(path.c_str()) != 0 && errno != ENOENT) {
     return fail(ErrorCode::io, path + " cannot be removed", errno);

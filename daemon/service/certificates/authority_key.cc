@@ -28,7 +28,7 @@ std::string path_in(const std::string& tls_dir) {
 Result<std::string> open_key(const FileSeal& seal, const std::string& stored,
                              const std::string& authority_pem) {
   HOLDFAST_TRY(std::string key, seal.open(stored));
-  HOLDFAST_CHECK(pki::check_matches_key(authority_pem, key));
+  RETURN_IF_ERROR(pki::check_matches_key(authority_pem, key));
   return key;
 }
 
@@ -62,8 +62,8 @@ Result<std::string> read_key(const std::string& tls_dir, const std::string& auth
 
 Status keep_copy(const std::string& tls_dir, const std::string& authority_pem, const std::string& sealed) {
   if (read_key(tls_dir, authority_pem)) return {};
-  HOLDFAST_CHECK(open_key(read_seal(tls_dir), sealed, authority_pem));
-  HOLDFAST_CHECK(write_config_file(sealed, path_in(tls_dir)));
+  RETURN_IF_ERROR(open_key(read_seal(tls_dir), sealed, authority_pem));
+  RETURN_IF_ERROR(write_config_file(sealed, path_in(tls_dir)));
   log(Priority::notice, "this node keeps a copy of the authority's key");
   return {};
 }

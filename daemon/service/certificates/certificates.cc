@@ -43,7 +43,7 @@ void Certificates::poll() {
 }
 
 Status Certificates::trust(const std::string& ca_pem) {
-  HOLDFAST_CHECK(transport_.set_authorities(ca_pem));
+  RETURN_IF_ERROR(transport_.set_authorities(ca_pem));
   own_.believe(ca_pem);
   ca_key_.turn_to(pki::certificates_in(ca_pem).front());
   return {};

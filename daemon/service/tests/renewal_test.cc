@@ -59,7 +59,7 @@ struct Renewal : testing::Test {
   }
 
   Status commit(const core::Transaction& change) {
-    HOLDFAST_CHECK(tree.check(change));
+    RETURN_IF_ERROR(tree.check(change));
     tree.apply(change, Sequence{++sequence});
     return {};
   }

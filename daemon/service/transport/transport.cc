@@ -114,7 +114,7 @@ Status Transport::Impl::open_network(int number, std::vector<asio::ip::address>&
   addresses.push_back(local);
   sockets_.push_back(std::make_shared<HeartbeatSocket>(
       *context_, [this, number](const uint8_t* bytes, size_t size) { receive(number, bytes, size); }));
-  HOLDFAST_CHECK(sockets_.back()->open(local, network.port));
+  RETURN_IF_ERROR(sockets_.back()->open(local, network.port));
   listeners_.push_back(std::make_shared<Listener>(*context_, number));
   return listeners_.back()->open(local, network.port);
 }

@@ -78,7 +78,7 @@ Status visit_archive(const std::string& data,
       if (read == 0) break;  // the rest of a sparse file is a hole
       done += static_cast<size_t>(read);
     }
-    HOLDFAST_CHECK(visit(entry, content));
+    RETURN_IF_ERROR(visit(entry, content));
   }
 }
 

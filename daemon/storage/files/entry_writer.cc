@@ -25,7 +25,7 @@ Status write_regular(const std::string& name, archive_entry* entry, std::string_
   if (archive_entry_sparse_reset(entry) == 0) return write_all(file.get(), content, path);
   for (la_int64_t offset = 0, length = 0; archive_entry_sparse_next(entry, &offset, &length) == ARCHIVE_OK;) {
     if (lseek(file.get(), offset, SEEK_SET) < 0) return file_error("write", path);
-    HOLDFAST_CHECK(
+    RETURN_IF_ERROR(
         write_all(file.get(), content.substr(std::min<size_t>(offset, content.size()), length), path));
   }
   if (ftruncate(file.get(), std::ssize(content)) != 0) return file_error("write", path);
@@ -41,7 +41,7 @@ EntryWriter::EntryWriter() {
 Status EntryWriter::create(const std::string& name, archive_entry* entry, std::string_view content) {
   const char* target = archive_entry_symlink(entry);
   if (archive_entry_filetype(entry) == AE_IFREG) {
-    HOLDFAST_CHECK(write_regular(name, entry, content));
+    RETURN_IF_ERROR(write_regular(name, entry, content));
   } else if ((target ? symlink(target, name.c_str()) : mkdir(name.c_str(), 0700)) != 0) {
     return file_error("create", entry_path(entry));
   }
@@ -66,17 +66,17 @@ Status EntryWriter::apply_metadata(const std::string& name, archive_entry* entry
     return file_error("set the owner of", path);
   if (!S_ISLNK(s.st_mode)) {
     if (chmod(file.c_str(), archive_entry_perm(entry)) != 0) return file_error("set the mode of", path);
-    HOLDFAST_CHECK(set_attribute(file, entry, "system.posix_acl_access",
-                                 encode_acl(entry, ARCHIVE_ENTRY_ACL_TYPE_ACCESS)));
+    RETURN_IF_ERROR(set_attribute(file, entry, "system.posix_acl_access",
+                                  encode_acl(entry, ARCHIVE_ENTRY_ACL_TYPE_ACCESS)));
   }
   if (S_ISDIR(s.st_mode))
-    HOLDFAST_CHECK(set_attribute(file, entry, "system.posix_acl_default",
-                                 encode_acl(entry, ARCHIVE_ENTRY_ACL_TYPE_DEFAULT)));
+    RETURN_IF_ERROR(set_attribute(file, entry, "system.posix_acl_default",
+                                  encode_acl(entry, ARCHIVE_ENTRY_ACL_TYPE_DEFAULT)));
   const char* attribute = nullptr;
   const void* value = nullptr;
   archive_entry_xattr_reset(entry);
   for (size_t size = 0; archive_entry_xattr_next(entry, &attribute, &value, &size) == ARCHIVE_OK;)
-    HOLDFAST_CHECK(set_attribute(file, entry, attribute, {static_cast<const char*>(value), size}));
+    RETURN_IF_ERROR(set_attribute(file, entry, attribute, {static_cast<const char*>(value), size}));
   const timespec times[] = {{0, UTIME_OMIT}, {archive_entry_mtime(entry), archive_entry_mtime_nsec(entry)}};
   if (!S_ISDIR(s.st_mode) && utimensat(AT_FDCWD, file.c_str(), times, 0) != 0)
     return file_error("set the time of", path);

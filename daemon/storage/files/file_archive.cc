@@ -27,10 +27,10 @@ class Packer {
     if (archive_write_open(to_.get(), &out_.data, nullptr, append, nullptr) != ARCHIVE_OK)
       return archive_error("Cannot create an archive", to_.get());
     for (const auto& [path, stamp] : scan.files) {
-      if (!scan.files.contains(std::filesystem::path(path).parent_path())) HOLDFAST_CHECK(add_parents(path));
-      HOLDFAST_CHECK(add_file(path));
+      if (!scan.files.contains(std::filesystem::path(path).parent_path())) RETURN_IF_ERROR(add_parents(path));
+      RETURN_IF_ERROR(add_file(path));
     }
-    if (!carried_paths.empty()) HOLDFAST_CHECK(carry(carried_paths, previous));
+    if (!carried_paths.empty()) RETURN_IF_ERROR(carry(carried_paths, previous));
     if (archive_write_close(to_.get()) != ARCHIVE_OK)
       return archive_error("Cannot finish the archive", to_.get());
     if (out_.data.size() > archive_bytes_max) return too_large();
@@ -62,13 +62,13 @@ class Packer {
 
   Status add_file(const std::string& path) {
     HOLDFAST_TRY(const ArchiveEntry entry, disk_.read(path));
-    HOLDFAST_CHECK(add_header(entry.get()));
+    RETURN_IF_ERROR(add_header(entry.get()));
     if (archive_entry_filetype(entry.get()) != AE_IFREG) return {};
     int64_t unread = archive_entry_size(entry.get());
     const auto wrong_size = [&] {
       return fail(ErrorCode::io, "Cannot read " + path + ": its content does not match its size");
     };
-    HOLDFAST_CHECK(read_pieces(path, [&](std::string_view piece) -> Status {
+    RETURN_IF_ERROR(read_pieces(path, [&](std::string_view piece) -> Status {
       unread -= std::ssize(piece);
       return unread < 0 ? wrong_size() : add_content(piece);
     }));
@@ -79,7 +79,7 @@ class Packer {
   Status add_parents(const std::filesystem::path& path) {
     const std::string parent = path.parent_path();
     if (parent == "/" || !parents_.insert(parent).second) return {};
-    HOLDFAST_CHECK(add_parents(parent));
+    RETURN_IF_ERROR(add_parents(parent));
     HOLDFAST_TRY(const ArchiveEntry entry, disk_.read(parent + parent_suffix));
     const ArchivedFile found = describe_entry(entry.get());
     const bool is_default =
@@ -94,7 +94,7 @@ class Packer {
                               ? parents_.insert(std::filesystem::path(path).parent_path()).second
                               : is_within_any(path, roots);
       if (!wanted) return {};
-      HOLDFAST_CHECK(add_header(entry));
+      RETURN_IF_ERROR(add_header(entry));
       return add_content(content);
     });
   }
@@ -124,7 +124,7 @@ Result<FileArchive> pack_files(const std::vector<std::string>& paths,
 
 Result<std::vector<ArchivedFile>> read_archive(const std::string& data) {
   std::vector<ArchivedFile> files;
-  HOLDFAST_CHECK(visit_archive(data, [&](archive_entry* entry, std::string& content) {
+  RETURN_IF_ERROR(visit_archive(data, [&](archive_entry* entry, std::string& content) {
     ArchivedFile file = describe_entry(entry);
     if (file.kind == ArchivedFile::Kind::file) {
       file.size_bytes = content.size();

@@ -50,7 +50,7 @@ Result<std::string> digest_of_file(const std::string& path, mode_t type) {
   Digest digest(type);
   if (type == S_IFLNK)
     return read_link(path).map([&](const std::string& target) { return digest.add(target).finish(); });
-  HOLDFAST_CHECK(read_pieces(path, [&](std::string_view piece) {
+  RETURN_IF_ERROR(read_pieces(path, [&](std::string_view piece) {
     digest.add(piece);
     return Status{};
   }));
@@ -85,17 +85,17 @@ class Restorer {
 
   Result<std::string> run(const std::string& archive) {
     HOLDFAST_TRY(found_, scan_files(paths_));
-    HOLDFAST_CHECK(visit_archive(archive, [this](archive_entry* entry, const std::string& content) {
+    RETURN_IF_ERROR(visit_archive(archive, [this](archive_entry* entry, const std::string& content) {
       return plan_entry(entry, content);
     }));
-    HOLDFAST_CHECK(plan_removals());
-    for (const auto& path : found_.staged) HOLDFAST_CHECK(remove_path(path));
-    HOLDFAST_CHECK(prepare_directories());
-    HOLDFAST_CHECK(visit_archive(
+    RETURN_IF_ERROR(plan_removals());
+    for (const auto& path : found_.staged) RETURN_IF_ERROR(remove_path(path));
+    RETURN_IF_ERROR(prepare_directories());
+    RETURN_IF_ERROR(visit_archive(
         archive, [this](archive_entry* entry, const std::string& content) { return stage(entry, content); }));
-    HOLDFAST_CHECK(sync_files(unsynced_));
-    HOLDFAST_CHECK(save(only_copies_));
-    HOLDFAST_CHECK(commit());
+    RETURN_IF_ERROR(sync_files(unsynced_));
+    RETURN_IF_ERROR(save(only_copies_));
+    RETURN_IF_ERROR(commit());
     return remark_ + writer_.remark();
   }
 
@@ -165,7 +165,7 @@ class Restorer {
       const auto wanted = wanted_.find(path);
       const bool stays = wanted != wanted_.end() && (stamp.type != S_IFDIR || wanted->second == S_IFDIR);
       if (stays || is_kept(path) || is_within_any(path, foreign_mounts)) continue;
-      HOLDFAST_CHECK(compare_content(path, ""));
+      RETURN_IF_ERROR(compare_content(path, ""));
       removals_.push_back(path);
     }
     return {};
@@ -212,8 +212,8 @@ class Restorer {
   // The directory appears with its owner and mode, because a later restore would not correct a parent.
   Status create_directory(const Location& at, const std::string& path, archive_entry* entry) {
     const std::string staged = staged_name(at.path());
-    HOLDFAST_CHECK(remove_tree(staged));
-    HOLDFAST_CHECK(writer_.create(staged, entry, {}));
+    RETURN_IF_ERROR(remove_tree(staged));
+    RETURN_IF_ERROR(writer_.create(staged, entry, {}));
     if (rename(staged.c_str(), at.path().c_str()) != 0) return file_error("create", path);
     directory_changed(path);
     return {};
@@ -232,11 +232,11 @@ class Restorer {
   Status prepare_directories() {
     for (const auto& [path, entry] : changes_) {
       if (wanted_.at(path) != S_IFDIR) continue;
-      if (only_copies_.erase(path) != 0) HOLDFAST_CHECK(save({*found_.files.find(path)}));
-      if (type_found(path) != 0 && type_found(path) != S_IFDIR) HOLDFAST_CHECK(remove_path(path));
+      if (only_copies_.erase(path) != 0) RETURN_IF_ERROR(save({*found_.files.find(path)}));
+      if (type_found(path) != 0 && type_found(path) != S_IFDIR) RETURN_IF_ERROR(remove_path(path));
       HOLDFAST_TRY(const Location at, locate_for_change(path));
-      HOLDFAST_CHECK(type_found(path) == S_IFDIR ? writer_.apply_metadata(at.path(), entry.get())
-                                                 : create_directory(at, path, entry.get()));
+      RETURN_IF_ERROR(type_found(path) == S_IFDIR ? writer_.apply_metadata(at.path(), entry.get())
+                                                  : create_directory(at, path, entry.get()));
     }
     return {};
   }
@@ -245,14 +245,15 @@ class Restorer {
     const std::string path = entry_path(entry);
     if (!changes_.contains(path) || wanted_.at(path) == S_IFDIR) return {};
     HOLDFAST_TRY(const Location at, locate_for_change(path));
-    HOLDFAST_CHECK(remove_tree(staged_name(at.path())));
+    RETURN_IF_ERROR(remove_tree(staged_name(at.path())));
     staged_.insert(path);
     if (wanted_.at(path) == S_IFREG) unsynced_.push_back(staged_name(path));
     return writer_.create(staged_name(at.path()), entry, content);
   }
 
   Status commit() {
-    for (auto path = removals_.rbegin(); path != removals_.rend(); ++path) HOLDFAST_CHECK(remove_path(*path));
+    for (auto path = removals_.rbegin(); path != removals_.rend(); ++path)
+      RETURN_IF_ERROR(remove_path(*path));
     for (auto path = staged_.begin(); path != staged_.end(); path = staged_.erase(path)) {
       HOLDFAST_TRY(const Location at, locate_for_change(*path));
       if (rename(staged_name(at.path()).c_str(), at.path().c_str()) != 0) return file_error("replace", *path);
@@ -285,7 +286,7 @@ class Restorer {
 
 Result<FileDigests> digests_of(const std::string& archive) {
   FileDigests digests;
-  HOLDFAST_CHECK(visit_archive(archive, [&](archive_entry* entry, const std::string& content) {
+  RETURN_IF_ERROR(visit_archive(archive, [&](archive_entry* entry, const std::string& content) {
     if (archive_entry_filetype(entry) != AE_IFDIR)
       digests[entry_path(entry)] = digest_of_entry(entry, content);
     return Status{};

@@ -38,7 +38,7 @@ Status scan_at(int parent, const std::string& name, const std::string& path, Fil
       (child.starts_with(staged_prefix) ? scan->staged : scan->old_copies).insert(path + "/" + child);
       continue;
     }
-    HOLDFAST_CHECK(scan_at(file.get(), child, path + "/" + child, scan));
+    RETURN_IF_ERROR(scan_at(file.get(), child, path + "/" + child, scan));
   }
   return {};
 }
@@ -71,7 +71,7 @@ Result<FileScan> scan_files(const std::vector<std::string>& roots) {
     const auto at = locate(root);
     if (!at && at.error().code == ErrorCode::not_found) continue;
     if (!at) return fail(at.error());
-    HOLDFAST_CHECK(scan_at(at->directory.get(), at->name, root, &scan));
+    RETURN_IF_ERROR(scan_at(at->directory.get(), at->name, root, &scan));
     if (struct stat s{}; lstat((at->path() + old_copy_suffix).c_str(), &s) == 0)
       scan.old_copies.insert(root + old_copy_suffix);
   }
@@ -84,7 +84,7 @@ Status read_pieces(const std::string& path, const std::function<Status(std::stri
   while (const ssize_t size = read(file.get(), buffer.data(), buffer.size())) {
     if (size < 0 && errno == EINTR) continue;
     if (size < 0) return file_error("read", path);
-    HOLDFAST_CHECK(consume({buffer.data(), static_cast<size_t>(size)}));
+    RETURN_IF_ERROR(consume({buffer.data(), static_cast<size_t>(size)}));
   }
   return {};
 }

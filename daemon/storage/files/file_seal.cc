@@ -31,7 +31,7 @@ Status FileSeal::refresh() {
 
 Result<std::string> FileSeal::seal(const std::string& archive) const {
   if (!keys_.empty()) return keys_.seal(archive);
-  HOLDFAST_CHECK(usable_);
+  RETURN_IF_ERROR(usable_);
   return archive;
 }
 
@@ -48,7 +48,7 @@ Result<std::string> FileSeal::open(const std::string& stored) const {
 }
 
 Result<std::string> FileSeal::text() const {
-  HOLDFAST_CHECK(usable_);
+  RETURN_IF_ERROR(usable_);
   return text_;
 }
 

@@ -132,7 +132,7 @@ Paths ResourceFiles::unmounted(const Paths& roots) const {
 
 Result<std::string> ResourceFiles::restore(const std::string& archive, const std::string& version,
                                            const Paths& paths) {
-  HOLDFAST_CHECK(load_record());
+  RETURN_IF_ERROR(load_record());
   const Paths roots = allowed(paths);
   RestoreOptions options{state_dir_, resource_, to_map(record_->stored()), {}};
   if (record_->unstored_base() == version)
@@ -150,14 +150,14 @@ Result<std::string> ResourceFiles::restore(const std::string& archive, const std
       previous_ = std::move(local->data);
   mounts_.clear();
   HOLDFAST_TRY(const FileScan scan, scan_files(roots));
-  HOLDFAST_CHECK(note_mounts(roots, scan));
+  RETURN_IF_ERROR(note_mounts(roots, scan));
   return remark;
 }
 
 Status ResourceFiles::started(const Paths& covered) {
   covered_ = {covered.begin(), covered.end()};
   stopped_ = {};
-  HOLDFAST_CHECK(load_record());
+  RETURN_IF_ERROR(load_record());
   if (record_->unstored_roots().empty()) return {};
   // If the node fails from now on, the files may be half written, and the next start must restore the
   // version.
@@ -186,7 +186,7 @@ Result<Capture> ResourceFiles::capture(const Paths& paths) {
     if (packed.scan.files.contains(root)) covered_.insert(root);
     add_problem(root, layout_problem(root, readable, packed.scan));
   }
-  HOLDFAST_CHECK(note_mounts(readable, packed.scan));
+  RETURN_IF_ERROR(note_mounts(readable, packed.scan));
   for (const auto& path : covered_)
     if (is_within_any(path, roots)) out.covered.push_back(path);
   if (lost.empty()) previous_ = packed.data;
@@ -209,7 +209,7 @@ Status ResourceFiles::stopped(const Paths& paths) {
 }
 
 Status ResourceFiles::stored(const std::string& archive) {
-  HOLDFAST_CHECK(load_record());
+  RETURN_IF_ERROR(load_record());
   HOLDFAST_TRY(const FileDigests digests, digests_of(archive));
   if (digests == to_map(record_->stored())) return {};
   *record_->mutable_stored() = to_facts(digests);
@@ -217,7 +217,7 @@ Status ResourceFiles::stored(const std::string& archive) {
 }
 
 Status ResourceFiles::not_stored(const std::string& version) {
-  HOLDFAST_CHECK(load_record());
+  RETURN_IF_ERROR(load_record());
   record_->set_unstored_base(version);
   *record_->mutable_unstored_roots() = {stopped_.roots.begin(), stopped_.roots.end()};
   *record_->mutable_unstored_stamps() = to_facts(stopped_.stamps);
@@ -226,7 +226,7 @@ Status ResourceFiles::not_stored(const std::string& version) {
   Paths files;
   for (const auto& [path, stamp] : scan.files)
     if (stamp.type != S_IFLNK) files.push_back(path);
-  HOLDFAST_CHECK(sync_files(files));
+  RETURN_IF_ERROR(sync_files(files));
   return save_record();
 }
 

@@ -28,7 +28,7 @@ Result<Descriptor> enter(Location at, const std::string& path, const CreateParen
   };
   Descriptor found = open_name();
   if (found.get() < 0 && errno == ENOENT && create) {
-    HOLDFAST_CHECK(create(at, path));
+    RETURN_IF_ERROR(create(at, path));
     found = open_name();
   }
   struct stat s {};

@@ -31,7 +31,7 @@ Status copy_files(const std::map<std::string, FileStamp>& files, const std::stri
     }
     const Descriptor file(open(at.path().c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
     if (file.get() < 0) return file_error("create", copy);
-    HOLDFAST_CHECK(
+    RETURN_IF_ERROR(
         read_pieces(path, [&](std::string_view piece) { return write_all(file.get(), piece, copy); }));
     created.push_back(copy);
   }
@@ -44,7 +44,7 @@ Result<std::string> save_files(const std::string& state_dir, const std::string& 
                                const std::map<std::string, FileStamp>& files) {
   // The originals of an unfinished copy are still in place, so that copy can be removed.
   const std::string root = saved_files_dir(state_dir), unfinished = root + "/" + staged_prefix + "copy";
-  HOLDFAST_CHECK(remove_tree(unfinished));
+  RETURN_IF_ERROR(remove_tree(unfinished));
   if (Status copied = copy_files(files, unfinished); !copied) {
     if (const Status removed = remove_tree(unfinished); !removed)
       copied.error().hint = removed.error().text();
@@ -56,8 +56,8 @@ Result<std::string> save_files(const std::string& state_dir, const std::string& 
     if (errno != ENOTEMPTY && errno != EEXIST) return file_error("create", name);
     name = first_name + "." + std::to_string(number);
   }
-  HOLDFAST_CHECK(sync_parent(name));
-  HOLDFAST_CHECK(sync_parent(root));
+  RETURN_IF_ERROR(sync_parent(name));
+  RETURN_IF_ERROR(sync_parent(root));
   return name;
 }
 

@@ -31,7 +31,7 @@ Result<std::vector<scsi::Attachment>> find_paths(const std::string& device, std:
 Result<std::unique_ptr<scsi::Lun>> make_quorum_lun(const NodeConfig::Quorum& quorum, uint32_t session,
                                                    std::shared_ptr<scsi::PathBoard> board) {
   if (quorum.kind == "local") return make_local_lun(quorum.device);
-  HOLDFAST_CHECK(scsi::Attachment::parse_all(quorum.device).map([](auto&&) {}));
+  RETURN_IF_ERROR(scsi::Attachment::parse_all(quorum.device).map([](auto&&) {}));
   return make_unit_lun(quorum.device, quorum.initiator_name, session, std::move(board));
 }
 

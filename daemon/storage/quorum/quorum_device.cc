@@ -38,7 +38,7 @@ class Device {
     // Not the service's own nexus: our look must not disturb its session.
     const uint32_t session = 0x4c00 | (static_cast<uint32_t>(getpid()) & 0xff);
     HOLDFAST_TRY(d->lun_, make_quorum_lun(c.quorum, session));
-    HOLDFAST_CHECK(d->lun_->open(command_deadline));
+    RETURN_IF_ERROR(d->lun_->open(command_deadline));
     return d;
   }
   scsi::Lun* lun() { return lun_.get(); }
@@ -50,7 +50,7 @@ class Device {
     if (lun_) {
       const uint64_t left = lun_->size_bytes() - std::min(offset, lun_->size_bytes());
       bytes.resize(std::min<uint64_t>(size, left) / 4096 * 4096);
-      HOLDFAST_CHECK(lun_->read(offset, bytes.data(), bytes.size(), command_deadline));
+      RETURN_IF_ERROR(lun_->read(offset, bytes.data(), bytes.size(), command_deadline));
       return bytes;
     }
     int fd = ::open(path_.c_str(), O_RDONLY | O_CLOEXEC);
@@ -97,7 +97,7 @@ Status look_at_reservations(scsi::Lun& lun, QuorumContent* content) {
 
 Result<QuorumContent> inspect(Device& device) {
   QuorumContent content;
-  if (device.lun()) HOLDFAST_CHECK(look_at_reservations(*device.lun(), &content));
+  if (device.lun()) RETURN_IF_ERROR(look_at_reservations(*device.lun(), &content));
   HOLDFAST_TRY(std::string head, device.read(core::head_bytes));
   if (head.size() < core::head_bytes) {
     content.blank = head.empty();
@@ -127,14 +127,14 @@ Result<QuorumContent> inspect(Device& device) {
 // Takes the reservation from a dead holder, writes, and clears every registration.
 Status wipe_lun(scsi::Lun& lun, const NodeConfig& c, uint64_t epoch) {
   auto own = ReservationKey::make(cluster_tag(c.cluster_id), epoch + 1, c.node);
-  HOLDFAST_CHECK(lun.register_ignore(own, command_deadline));
+  RETURN_IF_ERROR(lun.register_ignore(own, command_deadline));
   auto take = [&]() -> Status {
     HOLDFAST_TRY(auto held, lun.read_reservation(command_deadline));
     if (!held.held()) return lun.reserve(own, scsi::ReservationType::write_exclusive, command_deadline);
     if (held.key == own) return {};
     auto type = scsi::ReservationType::write_exclusive;
     HOLDFAST_TRY(auto can, lun.capabilities(command_deadline));
-    HOLDFAST_CHECK(lun.preempt(own, held.key, type, can.may_abort(), command_deadline));
+    RETURN_IF_ERROR(lun.preempt(own, held.key, type, can.may_abort(), command_deadline));
     return can.may_abort() ? Status{} : scsi::reset_and_come_back(lun, command_deadline);
   };
   Status done = take();
@@ -151,7 +151,7 @@ Status wipe_lun(scsi::Lun& lun, const NodeConfig& c, uint64_t epoch) {
 // A running cluster may overwrite older versions at any time, so only its newest versions are checked.
 Status verify_files(Device& device, const disk::Checkpoint& checkpoint, QuorumFindings* out) {
   core::Tree tree;
-  HOLDFAST_CHECK(tree.load(checkpoint.tree()));
+  RETURN_IF_ERROR(tree.load(checkpoint.tree()));
   for (const auto& update : out->updates)
     tree.apply(update.transaction(), Sequence{update.sequence()}, core::Tree::Tell::nothing);
   for (const auto& resource : tree.children("resources")) {
@@ -231,7 +231,7 @@ Result<QuorumFindings> verify_quorum(const NodeConfig& config) {
   out.updates = std::move(found->updates);
   out.last_sequence = out.updates.empty() ? out.checkpoint_sequence : out.updates.back().sequence();
   out.log_used_bytes = log.used_bytes();
-  if (out.usable) HOLDFAST_CHECK(verify_files(*device, found->checkpoint, &out));
+  if (out.usable) RETURN_IF_ERROR(verify_files(*device, found->checkpoint, &out));
   return out;
 }
 

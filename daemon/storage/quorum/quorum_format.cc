@@ -34,7 +34,7 @@ constexpr size_t write_bytes = 256 * 1024;
 
 Result<std::string> read_head(scsi::Lun& lun) {
   std::string head(core::head_bytes, '\0');
-  HOLDFAST_CHECK(lun.read(0, head.data(), head.size(), deadline));
+  RETURN_IF_ERROR(lun.read(0, head.data(), head.size(), deadline));
   return head;
 }
 
@@ -70,17 +70,17 @@ Status refuse_foreign(scsi::Lun& lun, const NodeConfig& config, const std::strin
 Result<std::unique_ptr<scsi::Lun>> take_device(const NodeConfig& config,
                                                const std::function<Status(scsi::Lun&)>& ours,
                                                bool take_reservation) {
-  if (config.quorum.kind == "local") HOLDFAST_CHECK(create_local_file(config.quorum.device));
+  if (config.quorum.kind == "local") RETURN_IF_ERROR(create_local_file(config.quorum.device));
   HOLDFAST_TRY(auto lun, make_quorum_lun(config.quorum));
-  HOLDFAST_CHECK(lun->open(deadline));
+  RETURN_IF_ERROR(lun->open(deadline));
   if (lun->size_bytes() < core::quorum_lun_bytes_min)
     return fail(ErrorCode::full,
                 fmt::format("the quorum device {} has {} MiB", config.quorum.device, lun->size_bytes() >> 20),
                 0, "a quorum LUN needs at least 32 MiB");
-  HOLDFAST_CHECK(ours(*lun));
+  RETURN_IF_ERROR(ours(*lun));
   HOLDFAST_TRY(auto held, lun->read_reservation(deadline));
   // An ended cluster leaves its LUN reserved.
-  if (held.held() && take_reservation) HOLDFAST_CHECK(scsi::clear_all(*lun, deadline));
+  if (held.held() && take_reservation) RETURN_IF_ERROR(scsi::clear_all(*lun, deadline));
   if (held.held() && !take_reservation)
     return fail(ErrorCode::busy,
                 fmt::format("key {} holds a reservation on {}", to_string(held.key), config.quorum.device), 0,
@@ -112,7 +112,7 @@ disk::Superblock new_superblock(const scsi::Lun& lun) {
 Status write_padded(scsi::Lun& lun, uint64_t offset, std::string bytes) {
   bytes.resize(core::round_up_block(bytes.size()), '\0');
   for (size_t at = 0; at < bytes.size(); at += write_bytes)
-    HOLDFAST_CHECK(
+    RETURN_IF_ERROR(
         lun.write(offset + at, bytes.data() + at, std::min(write_bytes, bytes.size() - at), deadline));
   return {};
 }
@@ -156,16 +156,17 @@ struct Piece {
 Status write_quorum(scsi::Lun& lun, disk::Superblock superblock, disk::Checkpoint checkpoint, uint64_t epoch,
                     const std::string& device, const std::vector<Piece>& files = {}) {
   core::Tree tree;
-  HOLDFAST_CHECK(tree.load(checkpoint.tree()));
+  RETURN_IF_ERROR(tree.load(checkpoint.tree()));
   const std::string zero(core::block_bytes, '\0');
   // The superblocks come last: a format that ends half way leaves a LUN that is not a quorum.
   for (int block = 0; block < 3; ++block)
-    HOLDFAST_CHECK(lun.write(block * core::block_bytes, zero.data(), zero.size(), deadline));
-  HOLDFAST_CHECK(lun.write(core::checkpoint_offset_bytes + core::checkpoint_slot_bytes, zero.data(),
-                           zero.size(), deadline));
-  for (const auto& piece : files) HOLDFAST_CHECK(write_padded(lun, piece.offset_bytes, piece.bytes));
-  HOLDFAST_CHECK(write_padded(lun, core::checkpoint_offset_bytes,
-                              core::encode_checkpoint(core::first_checkpoint(std::move(checkpoint), epoch))));
+    RETURN_IF_ERROR(lun.write(block * core::block_bytes, zero.data(), zero.size(), deadline));
+  RETURN_IF_ERROR(lun.write(core::checkpoint_offset_bytes + core::checkpoint_slot_bytes, zero.data(),
+                            zero.size(), deadline));
+  for (const auto& piece : files) RETURN_IF_ERROR(write_padded(lun, piece.offset_bytes, piece.bytes));
+  RETURN_IF_ERROR(
+      write_padded(lun, core::checkpoint_offset_bytes,
+                   core::encode_checkpoint(core::first_checkpoint(std::move(checkpoint), epoch))));
 
   superblock.set_cluster_id(tree.get("cluster", core::cluster::Id));
   superblock.set_cluster_name(tree.get("cluster", core::cluster::Name));
@@ -176,7 +177,7 @@ Status write_quorum(scsi::Lun& lun, disk::Superblock superblock, disk::Checkpoin
 
   for (int copy = 0; copy < 2; ++copy) {
     auto block = core::encode_superblock(superblock, copy);
-    HOLDFAST_CHECK(lun.write(copy * core::block_bytes, block.data(), block.size(), deadline));
+    RETURN_IF_ERROR(lun.write(copy * core::block_bytes, block.data(), block.size(), deadline));
   }
   HOLDFAST_TRY(auto back, read_head(lun));
   if (!core::decode_superblocks(back).valid)
@@ -190,7 +191,7 @@ Status format_quorum(const NodeConfig& config, const FormatOptions& options) {
   core::InitialCluster initial{options.cluster_id,  options.cluster_name,   functional_level_max,
                                options.node_name,   options.node_addresses, options.port,
                                options.fingerprint, options.time_zone};
-  HOLDFAST_CHECK(core::check_initial_cluster(initial));
+  RETURN_IF_ERROR(core::check_initial_cluster(initial));
   const auto ours = [&](scsi::Lun& lun) -> Status {
     HOLDFAST_TRY(auto head, read_head(lun));
     return options.force ? Status{} : refuse_foreign(lun, config, head);
@@ -198,7 +199,7 @@ Status format_quorum(const NodeConfig& config, const FormatOptions& options) {
   HOLDFAST_TRY(auto lun, take_device(config, ours, options.force));
   core::Tree tree;
   auto transaction = core::initial_database(initial);
-  HOLDFAST_CHECK(tree.check(transaction));
+  RETURN_IF_ERROR(tree.check(transaction));
   tree.apply(transaction, Sequence{1});
   disk::Checkpoint checkpoint;
   checkpoint.set_sequence(1);
@@ -212,14 +213,14 @@ Result<std::vector<std::string>> rebuild_quorum(const NodeConfig& config, const 
   disk::Checkpoint state = source.state();
   const auto& files = source.files();
   core::Tree tree, known;
-  HOLDFAST_CHECK(tree.load(state.tree()));
-  HOLDFAST_CHECK(known.load(replica.tree()));
+  RETURN_IF_ERROR(tree.load(state.tree()));
+  RETURN_IF_ERROR(known.load(replica.tree()));
   uint64_t epoch = std::max(state.last_epoch(), replica.last_epoch());
   uint64_t created_ms = std::max(core::quorum_created_ms(tree), core::quorum_created_ms(known));
   const auto ours = [&](scsi::Lun& lun) -> Status {
     HOLDFAST_TRY(const auto capabilities, lun.capabilities(deadline));
     for (const core::Tree* database : {&tree, &known})
-      HOLDFAST_CHECK(core::check_not_a_data_disk(*database, config.quorum.device, capabilities.identities));
+      RETURN_IF_ERROR(core::check_not_a_data_disk(*database, config.quorum.device, capabilities.identities));
     HOLDFAST_TRY(auto head, read_head(lun));
     const auto view = core::decode_superblocks(head);
     epoch = std::max(epoch, view.superblock.epoch());
@@ -258,7 +259,7 @@ Result<std::vector<std::string>> rebuild_quorum(const NodeConfig& config, const 
            Sequence{state.sequence()}, &tree, &gone))
     pieces.push_back({version.place.offset_bytes, content(resource, version)->data()});
   *state.mutable_tree() = tree.to_proto();
-  HOLDFAST_CHECK(write_quorum(*lun, superblock, std::move(state), epoch, config.quorum.device, pieces));
+  RETURN_IF_ERROR(write_quorum(*lun, superblock, std::move(state), epoch, config.quorum.device, pieces));
   return gone;
 }
 

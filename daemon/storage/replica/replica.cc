@@ -59,7 +59,7 @@ class Copy {
       // The database holds secrets, and SQLite would create a file that every user can read.
       if (mknod(path_.c_str(), S_IFREG | 0600, 0) != 0 && errno != EEXIST) return file_error("create", path_);
       auto file = std::make_unique<ReplicaFile>();
-      HOLDFAST_CHECK(file->open(path_));
+      RETURN_IF_ERROR(file->open(path_));
       file_ = std::move(file);
     }
     return work(*file_);
@@ -90,7 +90,7 @@ Status write_together(ReplicaFile& file, const std::deque<Work>& batch) {
   std::map<std::string_view, const std::string*> latest;
   const Work* newest = nullptr;
   const auto write_latest = [&]() -> Status {
-    for (const auto& [path, data] : latest) HOLDFAST_CHECK(file.put(std::string(path), *data));
+    for (const auto& [path, data] : latest) RETURN_IF_ERROR(file.put(std::string(path), *data));
     latest.clear();
     return newest ? file.set_sequence(newest->sequence, newest->epoch) : Status{};
   };
@@ -98,18 +98,18 @@ Status write_together(ReplicaFile& file, const std::deque<Work>& batch) {
     for (const auto& work : batch) {
       if (work.read) continue;
       if (work.whole) {
-        HOLDFAST_CHECK(write_latest());
-        HOLDFAST_CHECK(file.replace(work.keys, work.sequence, work.epoch, work.wall_time_ms));
+        RETURN_IF_ERROR(write_latest());
+        RETURN_IF_ERROR(file.replace(work.keys, work.sequence, work.epoch, work.wall_time_ms));
         newest = nullptr;
         continue;
       }
       for (const auto& [path, data] : work.keys) latest[path] = &data;
-      HOLDFAST_CHECK(file.add(work.past));
+      RETURN_IF_ERROR(file.add(work.past));
       newest = &work;
     }
     return write_latest();
   };
-  HOLDFAST_CHECK(file.begin());
+  RETURN_IF_ERROR(file.begin());
   if (auto written = write(); !written) {
     file.rollback();
     return written;
@@ -249,7 +249,7 @@ Result<disk::Checkpoint> Replica::load(const std::string& path, const std::strin
   if (access(path.c_str(), F_OK) != 0) return fail(ErrorCode::not_found, "there is no local replica yet");
   ReplicaFile file;
   auto read = [&]() -> Result<disk::Checkpoint> {
-    HOLDFAST_CHECK(file.open(path));
+    RETURN_IF_ERROR(file.open(path));
     return file.read(root);
   }();
   if (!read && read.error().code == ErrorCode::corrupt)
@@ -261,7 +261,7 @@ Result<disk::Checkpoint> Replica::load(const std::string& path, const std::strin
 Result<core::Tree> Replica::load_tree(const std::string& path, const std::string& root) {
   HOLDFAST_TRY(const auto stored, load(path, root));
   core::Tree tree;
-  HOLDFAST_CHECK(tree.load(stored.tree()));
+  RETURN_IF_ERROR(tree.load(stored.tree()));
   return tree;
 }
 

@@ -82,7 +82,7 @@ Status ReplicaFile::open(const std::string& path) {
     return fail(ErrorCode::io,
                 fmt::format("the local replica {} cannot be opened: {}", path, sqlite3_errmsg(handle_)));
   sqlite3_busy_timeout(handle_, 2000);
-  HOLDFAST_CHECK(run("PRAGMA journal_mode=WAL; PRAGMA synchronous=FULL;"));
+  RETURN_IF_ERROR(run("PRAGMA journal_mode=WAL; PRAGMA synchronous=FULL;"));
   return run(
       "CREATE TABLE IF NOT EXISTS keys(path TEXT PRIMARY KEY, data BLOB) WITHOUT ROWID;"
       "CREATE TABLE IF NOT EXISTS meta(name TEXT PRIMARY KEY, value INTEGER) WITHOUT ROWID;"
@@ -129,13 +129,13 @@ Status ReplicaFile::set_meta(const std::string& name, uint64_t value) {
 }
 
 Status ReplicaFile::set_sequence(Sequence sequence, uint64_t epoch) {
-  HOLDFAST_CHECK(set_meta("epoch", epoch));
+  RETURN_IF_ERROR(set_meta("epoch", epoch));
   return set_meta("sequence", sequence.value);
 }
 
 Status ReplicaFile::add(const core::Past& past) {
-  if (past.configuration) HOLDFAST_CHECK(add(configuration, *past.configuration));
-  if (past.applications) HOLDFAST_CHECK(add(applications, *past.applications));
+  if (past.configuration) RETURN_IF_ERROR(add(configuration, *past.configuration));
+  if (past.applications) RETURN_IF_ERROR(add(applications, *past.applications));
   return {};
 }
 
@@ -146,7 +146,7 @@ Status ReplicaFile::add(int kind, const tree::PastUpdate& update) {
   bind(raw, 1, static_cast<uint64_t>(kind));
   bind(raw, 2, update.sequence());
   bind(raw, 3, data, true);
-  HOLDFAST_CHECK(step_once(raw));
+  RETURN_IF_ERROR(step_once(raw));
   unshortened_[kind] += data.size();
   return unshortened_[kind] > history_bytes_max[kind] / 8 ? shorten(kind) : Status{};
 }
@@ -169,7 +169,7 @@ Status ReplicaFile::shorten(int kind) {
     statement.reset(remove);
     bind(remove, 1, static_cast<uint64_t>(kind));
     bind(remove, 2, forgotten);
-    HOLDFAST_CHECK(step_once(remove));
+    RETURN_IF_ERROR(step_once(remove));
     return set_meta("since" + std::to_string(kind), forgotten);
   }
   if (code != SQLITE_DONE) return failed();
@@ -181,17 +181,17 @@ Status ReplicaFile::replace(const std::vector<std::pair<std::string, std::string
   HOLDFAST_TRY(const auto known, meta("sequence"));
   if (!known) {
     for (int kind : {configuration, applications})
-      HOLDFAST_CHECK(set_meta("since" + std::to_string(kind), sequence.value));
+      RETURN_IF_ERROR(set_meta("since" + std::to_string(kind), sequence.value));
   } else if (*known < sequence.value) {
     tree::Tree proto;
     for (const auto& [path, data] : keys)
       if (!proto.add_keys()->ParseFromString(data))
         return fail(ErrorCode::internal, "a key cannot be decoded");
     core::Tree now;
-    HOLDFAST_CHECK(now.load(proto));
+    RETURN_IF_ERROR(now.load(proto));
     HOLDFAST_TRY(const auto stored, read());
     core::Tree before;
-    HOLDFAST_CHECK(before.load(stored.tree()));
+    RETURN_IF_ERROR(before.load(stored.tree()));
     wire::Update update;
     update.set_sequence(sequence.value);
     update.set_wall_time_ms(wall_time_ms);
@@ -199,13 +199,13 @@ Status ReplicaFile::replace(const std::vector<std::pair<std::string, std::string
     auto past = core::past_of(update, core::changes_between(before, now));
     for (auto* entry : {&past.configuration, &past.applications})
       if (*entry) (*entry)->set_several(true);
-    HOLDFAST_CHECK(add(past));
+    RETURN_IF_ERROR(add(past));
   } else {
     // A checkpoint: what was committed after it comes again, unless it never happened.
-    HOLDFAST_CHECK(run((fmt::format("DELETE FROM history WHERE sequence>{}", sequence.value)).c_str()));
+    RETURN_IF_ERROR(run((fmt::format("DELETE FROM history WHERE sequence>{}", sequence.value)).c_str()));
   }
-  HOLDFAST_CHECK(run("DELETE FROM keys"));
-  for (const auto& [path, data] : keys) HOLDFAST_CHECK(put(path, data));
+  RETURN_IF_ERROR(run("DELETE FROM keys"));
+  for (const auto& [path, data] : keys) RETURN_IF_ERROR(put(path, data));
   return set_sequence(sequence, epoch);
 }
 

@@ -61,7 +61,7 @@ inline void apply(Tree& tree, const Transaction& transaction) {
 
 inline Status run(Tree& tree, const Asked& asked, NodeSet members = NodeSet(7)) {
   HOLDFAST_TRY(auto plan, plan_command(tree, asked.command, context(members)));
-  HOLDFAST_CHECK(tree.check(plan.transaction));
+  RETURN_IF_ERROR(tree.check(plan.transaction));
   apply(tree, plan.transaction);
   return {};
 }

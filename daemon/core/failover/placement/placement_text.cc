@@ -171,7 +171,7 @@ Result<PlacementQuestion> parse_question(std::string_view text) {
     CandidateNode node;
     node.id = NodeId{q.nodes.size() + 1};
     node.name = words[0][0];
-    for (size_t i = 1; i < words.size(); ++i) HOLDFAST_CHECK(read_node_word(words[i], &node));
+    for (size_t i = 1; i < words.size(); ++i) RETURN_IF_ERROR(read_node_word(words[i], &node));
     q.nodes.push_back(std::move(node));
   }
   if (head.empty()) return fail(ErrorCode::invalid_argument, "the question is empty");

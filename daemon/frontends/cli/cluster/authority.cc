@@ -64,15 +64,15 @@ Status begin_replacement(const Context& c, client::Client& client) {
   }
   HOLDFAST_TRY(const auto next,
                pki::create_authority(config.cluster_name, config.cluster_id, authority_days));
-  HOLDFAST_CHECK(
+  RETURN_IF_ERROR(
       write_config_file(next.private_key_pem, config.tls_dir + "/" + pki::next_authority_key_file));
   edit.set("cluster", core::cluster::NextAuthority, next.certificate_pem);
-  HOLDFAST_CHECK(client.transact(edit.done(), "the certificate authority is replaced", service_timeout));
+  RETURN_IF_ERROR(client.transact(edit.done(), "the certificate authority is replaced", service_timeout));
   return {};
 }
 
 Result<State> replace(const Context& c, client::Client& client) {
-  HOLDFAST_CHECK(begin_replacement(c, client));
+  RETURN_IF_ERROR(begin_replacement(c, client));
   for (const Instant until = boottime_now() + Duration::seconds(c.wait_seconds);;
        sleep_for(ca_poll_interval)) {
     HOLDFAST_TRY(State state, read_state(client));

@@ -16,7 +16,7 @@ namespace holdfast::cli {
 namespace {
 
 Result<NodeConfig> plan(const Context& context, const CreateOptions& o) {
-  HOLDFAST_CHECK(check_host_is_free(context, o.dir));
+  RETURN_IF_ERROR(check_host_is_free(context, o.dir));
   HOLDFAST_TRY(auto addresses, check_addresses(context, o.addresses));
   NodeConfig c;
   c.cluster_id = pki::random_uuid();
@@ -36,7 +36,7 @@ Result<NodeConfig> plan(const Context& context, const CreateOptions& o) {
   if (!o.state_dir.empty()) c.state_dir = o.state_dir;
   if (!o.runtime_dir.empty()) c.runtime_dir = o.runtime_dir;
   // The same judgement as for a file that somebody wrote.
-  HOLDFAST_CHECK(parse_node_config(to_toml(c), "the new configuration"));
+  RETURN_IF_ERROR(parse_node_config(to_toml(c), "the new configuration"));
   return c;
 }
 
@@ -78,14 +78,14 @@ Status build(Context& context, const CreateOptions& o, const NodeConfig& c, cons
   format.fingerprint = pki::fingerprint(node.certificate_pem);
   format.port = o.port;
   format.time_zone = time_zone_rule({});  // of this host
-  HOLDFAST_CHECK(install_files(c, o.dir, files, undo, [&] {
+  RETURN_IF_ERROR(install_files(c, o.dir, files, undo, [&] {
     undo.on_failure(fmt::format("quorum device {}{}", redact(c.quorum.device),
                                 content.blank ? "" : " (what was on it before is lost)"),
                     [&context, c] { return wipe_new_quorum(context, c); });
     return context.environment.format_quorum(c, format);
   }));
   HOLDFAST_TRY(*started, start_service(context, o.dir, !o.no_start, &undo));
-  if (*started == Started::yes) HOLDFAST_CHECK(wait_until_member(context, c));
+  if (*started == Started::yes) RETURN_IF_ERROR(wait_until_member(context, c));
   undo.keep();
   return {};
 }

@@ -39,13 +39,13 @@ Status check_addresses_agree(const Context& context, const NodeConfig& c,
       return fail(ErrorCode::conflict, "the cluster knows this node without " + g.text(), 0,
                   "what 'holdfast node add' was given counts: evict the node and add it again");
   }
-  for (const auto& n : c.networks) HOLDFAST_CHECK(check_is_local(context, n.address));
+  for (const auto& n : c.networks) RETURN_IF_ERROR(check_is_local(context, n.address));
   return {};
 }
 
 Status check_answer(const pki::Token& token, const pki::EnrollAnswer& answer, const std::string& key) {
-  HOLDFAST_CHECK(pki::check_signed_by(answer.certificate_pem, answer.authority_pem));
-  HOLDFAST_CHECK(pki::check_matches_key(answer.certificate_pem, key));
+  RETURN_IF_ERROR(pki::check_signed_by(answer.certificate_pem, answer.authority_pem));
+  RETURN_IF_ERROR(pki::check_matches_key(answer.certificate_pem, key));
   HOLDFAST_TRY(auto identity, pki::read_identity(answer.certificate_pem));
   if (identity.node != token.node || identity.cluster_id != token.cluster_id)
     return fail(ErrorCode::corrupt, "the certificate is for another node ('" + identity.node_name + "')");
@@ -66,7 +66,7 @@ Result<JoinRequest> saved_request(const std::string& path, const std::string& no
     HOLDFAST_TRY(const auto key, pki::make_private_key());
     HOLDFAST_TRY(const auto csr, pki::make_csr(key, node_name));
     text = key + csr;
-    HOLDFAST_CHECK(write_new_file(path, *text, 0600));
+    RETURN_IF_ERROR(write_new_file(path, *text, 0600));
   }
   const size_t csr = text->find("-----BEGIN CERTIFICATE REQUEST");
   if (csr == std::string::npos)

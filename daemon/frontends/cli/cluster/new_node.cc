@@ -40,8 +40,8 @@ Status undo_interrupted_setup(const Context& context, const std::string& dir) {
   HOLDFAST_TRY(const Descriptor lock, lock_setup(dir));
   if (access((dir + "/holdfast.toml").c_str(), F_OK) == 0 || errno != ENOENT) return {};
   HOLDFAST_TRY(const auto config, load_node_config(pending_config(dir)));
-  if (config.peers.empty()) HOLDFAST_CHECK(wipe_new_quorum(context, config));  // a joining node has peers
-  for (const char* name : tls_files) HOLDFAST_CHECK(remove_file(config.tls_dir + "/" + name));
+  if (config.peers.empty()) RETURN_IF_ERROR(wipe_new_quorum(context, config));  // a joining node has peers
+  for (const char* name : tls_files) RETURN_IF_ERROR(remove_file(config.tls_dir + "/" + name));
   return remove_file(pending_config(dir));
 }
 
@@ -68,7 +68,7 @@ Status check_host_is_free(const Context& context, const std::string& dir) {
     return fail(ErrorCode::permission, "this changes the host", 0, "run it as root");
   if (dir.empty() || dir[0] != '/')
     return fail(ErrorCode::invalid_argument, "'" + dir + "' is no absolute path", 0, "give --dir as /…");
-  HOLDFAST_CHECK(undo_interrupted_setup(context, dir));
+  RETURN_IF_ERROR(undo_interrupted_setup(context, dir));
   for (const char* name : {"/holdfast.toml", "/tls/node.key", "/tls/authority.key"})
     if (exists(dir + name))
       return fail(ErrorCode::already_exists,
@@ -98,7 +98,7 @@ Result<std::vector<NetworkAddress>> check_addresses(const Context& context,
       return fail(ErrorCode::invalid_argument, "network '" + address.network + "' is given twice");
     if (!addresses.insert(address.address).second)
       return fail(ErrorCode::invalid_argument, "address " + address.address + " is given twice");
-    HOLDFAST_CHECK(check_is_local(context, address.address));
+    RETURN_IF_ERROR(check_is_local(context, address.address));
     out.push_back(std::move(address));
   }
   return out;
@@ -110,26 +110,26 @@ Status install_files(const NodeConfig& config, const std::string& dir, const Nod
     undo.on_failure("file " + path, [path] { return remove_file(path); });
   };
   const std::string pending = pending_config(dir), path = dir + "/holdfast.toml";
-  HOLDFAST_CHECK(make_setup_dir(dir, 0755, undo));
+  RETURN_IF_ERROR(make_setup_dir(dir, 0755, undo));
   HOLDFAST_TRY(const Descriptor lock, lock_setup(dir));
-  HOLDFAST_CHECK(make_setup_dir(config.tls_dir, 0700, undo));
-  HOLDFAST_CHECK(make_setup_dir(config.state_dir, 0700, undo));
+  RETURN_IF_ERROR(make_setup_dir(config.tls_dir, 0700, undo));
+  RETURN_IF_ERROR(make_setup_dir(config.state_dir, 0700, undo));
   // The next attempt removes these files, so they must be ours.
   for (const char* name : tls_files)
     if (exists(config.tls_dir + "/" + name))
       return fail(ErrorCode::already_exists, fmt::format("{}/{} already exists", config.tls_dir, name));
   remove_later(pending);
-  HOLDFAST_CHECK(save_node_config(config, pending));
+  RETURN_IF_ERROR(save_node_config(config, pending));
   const std::string* contents[std::size(tls_files)] = {&files.authority_pem, &files.certificate_pem,
                                                        &files.private_key_pem, &files.authority_key_pem,
                                                        &files.checkpoint_key};
   for (size_t i = 0; i < std::size(tls_files); ++i) {
     if (contents[i]->empty()) continue;
     const std::string file = config.tls_dir + "/" + tls_files[i];
-    HOLDFAST_CHECK(write_new_file(file, *contents[i], file.ends_with(".pem") ? 0644 : 0600));
+    RETURN_IF_ERROR(write_new_file(file, *contents[i], file.ends_with(".pem") ? 0644 : 0600));
     remove_later(file);
   }
-  if (before_commit) HOLDFAST_CHECK(before_commit());
+  if (before_commit) RETURN_IF_ERROR(before_commit());
   if (rename(pending.c_str(), path.c_str()) != 0) return file_error("create", path);
   remove_later(path);
   return sync_parent(path);

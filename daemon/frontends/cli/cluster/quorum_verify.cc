@@ -52,7 +52,7 @@ Result<disk::Backup> read_state(const NodeConfig& config, const std::string& fil
     HOLDFAST_TRY(backup, core::decode_backup(bytes));
   }
   core::Tree tree;
-  HOLDFAST_CHECK(tree.load(backup.state().tree()));
+  RETURN_IF_ERROR(tree.load(backup.state().tree()));
   if (tree.text("cluster", "Id") == config.cluster_id) return backup;
   return fail(ErrorCode::foreign,
               "it is the database of another cluster, '" + tree.text("cluster", "Name") + "'", 0,
@@ -62,9 +62,9 @@ Result<disk::Backup> read_state(const NodeConfig& config, const std::string& fil
 // As they are to lie on the LUN: what it still holds of them is found to be the same.
 Status seal_files(const NodeConfig& config, disk::Backup* backup) {
   FileSeal seal(config.tls_dir);
-  HOLDFAST_CHECK(seal.refresh());
+  RETURN_IF_ERROR(seal.refresh());
   core::Tree tree;
-  HOLDFAST_CHECK(tree.load(backup->state().tree()));
+  RETURN_IF_ERROR(tree.load(backup->state().tree()));
   for (auto& files : *backup->mutable_files()) {
     HOLDFAST_TRY(*files.mutable_data(), seal.seal(files.data()));
     // decode_backup() has found it

@@ -114,7 +114,7 @@ class Reader {
                  std::map<std::string, Settings>* out) {
     if (!from.is_object()) return wrong(where, "it is no table");
     for (const auto& [name, value] : from.items())
-      HOLDFAST_CHECK(settings(value, scope, where + "." + name, &(*out)[name]));
+      RETURN_IF_ERROR(settings(value, scope, where + "." + name, &(*out)[name]));
     return {};
   }
   tl::unexpected<Error> wrong(const std::string& where, const std::string& what,
@@ -175,7 +175,7 @@ Result<core::Configuration> parse_configuration(const std::string& text, const s
       read = reader.objects(value, Scope::resource, name, &out.resources);
     else
       read = reader.wrong(name, "there is no such table", "cluster, types, groups, resources");
-    HOLDFAST_CHECK(read);
+    RETURN_IF_ERROR(read);
   }
   return out;
 }

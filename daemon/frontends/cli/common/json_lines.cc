@@ -58,7 +58,7 @@ Result<Kind> parse_json(const std::string& text, const std::string& file, Lines*
   };
   Kind json =
       Kind::parse(Counting{text.data(), &line}, Counting{text.data() + text.size(), nullptr}, note, false);
-  HOLDFAST_CHECK(unique);
+  RETURN_IF_ERROR(unique);
   return json;
 }
 

@@ -102,7 +102,7 @@ Result<core::Tree> parse_export(const std::string& text, const std::string& file
     }
   }
   core::Tree tree;
-  HOLDFAST_CHECK(tree.load(proto));
+  RETURN_IF_ERROR(tree.load(proto));
   return tree;
 }
 
@@ -144,7 +144,7 @@ Result<Compared> compare(Context& c, const DatabaseOptions& o, int* exit_code) {
     HOLDFAST_TRY(const auto part, client->read_tree(key, service_timeout));
     proto.MergeFrom(part);
   }
-  HOLDFAST_CHECK(present.load(proto));
+  RETURN_IF_ERROR(present.load(proto));
   return Compared{std::move(*client), changes_to(present, wanted, o.exact)};
 }
 

@@ -42,7 +42,7 @@ Result<uint64_t> enlarge(const std::string& identity, const std::string& device)
   HOLDFAST_TRY(const auto disk, disk::find_paths(identity));
   uint64_t size = 0;
   for (size_t i = 0; i < disk.working; ++i) {
-    HOLDFAST_CHECK(disk::rescan_size(disk.paths[i], rescan_limit));
+    RETURN_IF_ERROR(disk::rescan_size(disk.paths[i], rescan_limit));
     size = std::max(size, disk::bytes_of(disk.paths[i]));
   }
   const Instant until = boottime_now() + follow_limit;
@@ -103,7 +103,7 @@ struct Outcome {
 
 Status enlarge_contents(const std::vector<Content>& contents, Outcome* outcome) {
   for (const auto& content : contents) {
-    HOLDFAST_CHECK(run(content.command));
+    RETURN_IF_ERROR(run(content.command));
     outcome->grown.push_back(content.name);
   }
   return {};
@@ -114,13 +114,13 @@ Result<Outcome> enlarge_all(const api::Status& status, const api::ResourceStatus
                             const std::string& device) {
   Outcome out;
   const auto partitions = disk::read_partitions(published(disk, "Partitions"));
-  if (partitions.empty()) HOLDFAST_CHECK(enlarge_contents(contents_of(device, disk, status), &out));
+  if (partitions.empty()) RETURN_IF_ERROR(enlarge_contents(contents_of(device, disk, status), &out));
   for (const auto& [number, part] : partitions) {
     const auto contents = contents_of(part, disk, status);
     if (contents.empty()) continue;
     const Status room = disk::grow_partition(device, number, part, table_limit);
     if (!room && room.error().code != ErrorCode::conflict) return fail(room.error());
-    if (room) HOLDFAST_CHECK(enlarge_contents(contents, &out));
+    if (room) RETURN_IF_ERROR(enlarge_contents(contents, &out));
     if (!room)
       for (const auto& content : contents)
         out.not_grown.push_back(fmt::format("{} has not grown: {}", content.name, room.error().text()));

@@ -17,7 +17,7 @@ constexpr uint32_t probe_isid = 0x4d00;  // a nexus of its own: never the one of
 
 Result<scsi::ProbeReport> look(const std::string& device, const std::string& initiator, bool exercise) {
   HOLDFAST_TRY(auto lun, make_unit_lun(device, initiator, probe_isid));
-  HOLDFAST_CHECK(lun->open(deadline));
+  RETURN_IF_ERROR(lun->open(deadline));
   return scsi::probe(*lun, {.deadline = deadline, .exercise = exercise});
 }
 

@@ -126,14 +126,14 @@ Status prepare_group(Context& context, client::Client& client, const std::string
     return fail(ErrorCode::busy, "the group runs on " + group->owner(), 0,
                 "Run this command on " + group->owner());
   if (!runs) {  // the service must not start before it has its data
-    HOLDFAST_CHECK(send_command(context, client, api::Command::GROUP_OFFLINE, name));
-    HOLDFAST_CHECK(send_command(context, client, api::Command::GROUP_MOVE, name, status.node_name()));
+    RETURN_IF_ERROR(send_command(context, client, api::Command::GROUP_OFFLINE, name));
+    RETURN_IF_ERROR(send_command(context, client, api::Command::GROUP_MOVE, name, status.node_name()));
   }
   Json prepared = Json::array();
   for (const Volume& volume : volumes) {
-    HOLDFAST_CHECK(send_command(context, client, api::Command::RESOURCE_ONLINE, volume.disk->name()));
+    RETURN_IF_ERROR(send_command(context, client, api::Command::RESOURCE_ONLINE, volume.disk->name()));
     HOLDFAST_TRY(const bool created, format_if_empty(context, client, volume));
-    HOLDFAST_CHECK(send_command(context, client, api::Command::RESOURCE_ONLINE, volume.filesystem->name()));
+    RETURN_IF_ERROR(send_command(context, client, api::Command::RESOURCE_ONLINE, volume.filesystem->name()));
     const std::string point = property_of(*volume.filesystem, core::filesystem::MountPoint);
     prepared.push_back(
         {{"resource", volume.filesystem->name()}, {"mount_point", point}, {"created", created}});

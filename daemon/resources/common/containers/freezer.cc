@@ -47,7 +47,7 @@ Freezer::~Freezer() {
 Status Freezer::freeze() {
   if (watch_.joinable()) return {};
   // For a moment the whole group, so that nobody runs until his turn has come.
-  HOLDFAST_CHECK(group_.freeze(true));
+  RETURN_IF_ERROR(group_.freeze(true));
   freeze_below();
   if (move(group_)) (void)group_.freeze(false);
   watch_ = std::thread([this] { watch(); });

@@ -101,7 +101,7 @@ Result<std::unique_ptr<Output>> Output::make(std::function<void(std::string)> li
   if (pipe2(ends, O_CLOEXEC) != 0) return fail(ErrorCode::internal, "cannot make a pipe", errno);
   fcntl(ends[0], F_SETFL, O_NONBLOCK);
   std::unique_ptr<Output> made(new Output(ends[0], ends[1], std::move(line), line_max));
-  HOLDFAST_CHECK(Reader::shared().add(made.get()));
+  RETURN_IF_ERROR(Reader::shared().add(made.get()));
   return made;
 }
 

@@ -39,9 +39,9 @@ Result<std::string> Service::online(const sdk::Context& context, int*) {
   HOLDFAST_TRY(Plan made, plan(context));
   Lock actions = wait_for_action();
   if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
-  HOLDFAST_CHECK(prepare(context, std::move(made)));
-  HOLDFAST_CHECK(end_earlier());
-  HOLDFAST_CHECK(start());
+  RETURN_IF_ERROR(prepare(context, std::move(made)));
+  RETURN_IF_ERROR(end_earlier());
+  RETURN_IF_ERROR(start());
   settle_outside(host_, *outside_, warning_);
   if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
   begin_watch();
@@ -61,8 +61,9 @@ Status Service::prepare(const sdk::Context& context, Plan made) {
   }
   stop_failed_ = false;
   checked_at_.assign(plan_->checks.size(), boottime_now());
-  HOLDFAST_CHECK(host_.record("process", any_process, tree_.mark));
-  if (!tree_.control_group.path().empty()) HOLDFAST_CHECK(host_.record("cgroup", tree_.control_group.path()));
+  RETURN_IF_ERROR(host_.record("process", any_process, tree_.mark));
+  if (!tree_.control_group.path().empty())
+    RETURN_IF_ERROR(host_.record("cgroup", tree_.control_group.path()));
   CommandNote note{plan_->stop.argv, plan_->stop.environment};
   if (!plan_->stop.limit_name.empty())
     note.environment.push_back(plan_->stop.limit_name + "=" + std::to_string(CommandNote::limit.ms()));
@@ -96,8 +97,8 @@ Status Service::start() {
   HOLDFAST_TRY(output_, Output::make([host = host_](const std::string& line) { host.info(line); }));
   HOLDFAST_TRY(auto end,
                run(Verb::start, plan_->start, *output_, host_.pending("Starting " + plan_->what + ".")));
-  HOLDFAST_CHECK(plan_->judge(Verb::start, end));
-  HOLDFAST_CHECK(await_running(until));
+  RETURN_IF_ERROR(plan_->judge(Verb::start, end));
+  RETURN_IF_ERROR(await_running(until));
   std::lock_guard lock(mutex_);
   running_ = true;
   had_daemons_ = plan_->on_lapse == OnLapse::freeze && has_daemons();
@@ -165,7 +166,7 @@ Result<sdk::Ended> Service::offline() {
     stop_failed_ = true;
     return fail(stopped.error());
   }
-  HOLDFAST_CHECK(kill_all());
+  RETURN_IF_ERROR(kill_all());
   forget();
   return sdk::Ended{};
 }

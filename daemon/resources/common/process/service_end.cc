@@ -44,9 +44,9 @@ Result<sdk::Ended> Service::stop_by_force() {
   if (may_act) stopped = stop(orderly_limit, [this] { return host_.lease_valid(); });
   const Status killed = kill_all();
   held_ = false;
-  HOLDFAST_CHECK(killed);
+  RETURN_IF_ERROR(killed);
   if (!may_act || !stopped) stopped = stop(plan_->stop.limit, {});
-  HOLDFAST_CHECK(kill_all());
+  RETURN_IF_ERROR(kill_all());
   std::string text;
   if (!stopped) {
     if (const Status alive = check(plan_->probe, {}); alive || alive.error().code != ErrorCode::not_found)
@@ -95,7 +95,7 @@ bool Service::has_daemons() const {
 
 Status Service::freeze(bool frozen) {
   if (action_ != 0 && tree_.control_group.path().empty()) kill(action_, frozen ? SIGSTOP : SIGCONT);
-  HOLDFAST_CHECK(tree_.freeze(frozen));
+  RETURN_IF_ERROR(tree_.freeze(frozen));
   frozen ? outside_->freeze() : outside_->thaw();
   return {};
 }

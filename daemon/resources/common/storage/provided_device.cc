@@ -64,7 +64,7 @@ Status check_stack(const std::string& entry, const std::vector<ProvidedDisk>& di
   if (lower.empty())
     return fail(ErrorCode::foreign, "/dev/" + name + " is not a disk that the resource depends on");
   for (const auto& device : lower)
-    HOLDFAST_CHECK(check_stack(real / "slaves" / device, disks, bypasses_gate));
+    RETURN_IF_ERROR(check_stack(real / "slaves" / device, disks, bypasses_gate));
   return {};
 }
 

@@ -274,7 +274,7 @@ Status Bus::await(const std::vector<std::shared_ptr<Request>>& requests, Duratio
     Instant now = boottime_now();
     Duration slice = std::min(until - now, go_on ? Duration::milliseconds(50) : until - now);
     if (changed_.wait_for(lock, std::chrono::nanoseconds(slice.ns), answered)) {
-      for (const auto& request : requests) HOLDFAST_CHECK(*request->result);
+      for (const auto& request : requests) RETURN_IF_ERROR(*request->result);
       return {};
     }
     bool wanted = true;
@@ -312,7 +312,7 @@ Status Bus::manage(const char* method, const std::string& unit, Duration limit) 
 
 Result<Properties> Bus::all_properties(const std::string& object, Duration limit) {
   Properties out;
-  HOLDFAST_CHECK(call(
+  RETURN_IF_ERROR(call(
       object, properties_interface, "GetAll",
       [](sd_bus_message* m) { return sd_bus_message_append(m, "s", ""); },
       [&out](sd_bus_message* m) { return read_properties(m, out); }, limit));
@@ -329,7 +329,7 @@ Result<Properties> Bus::properties(const std::string& object, const Names& names
                 [&out, each](sd_bus_message* m) { return read_variant(m, out[each.second]); }}));
     add(requests.back());
   }
-  HOLDFAST_CHECK(await(requests, limit));
+  RETURN_IF_ERROR(await(requests, limit));
   return out;
 }
 
@@ -351,7 +351,7 @@ Result<std::shared_ptr<Job>> Bus::begin_job(const char* method, const std::strin
                 return 0;
               }});
   add(request);
-  HOLDFAST_CHECK(await({request}, limit, go_on));
+  RETURN_IF_ERROR(await({request}, limit, go_on));
   return job;
 }
 

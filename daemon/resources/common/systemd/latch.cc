@@ -68,7 +68,7 @@ std::string latch_name(const std::string& unit) {
 }
 
 Status set_latch(const std::string& unit, Duration limit) {
-  HOLDFAST_CHECK(follow_shutdowns(limit));
+  RETURN_IF_ERROR(follow_shutdowns(limit));
   const std::string what = "Holdfast, not the shutdown, stops " + unit;
   auto made = start_transient(
       latch_name(unit),

@@ -227,7 +227,7 @@ TEST(Api, GarbageEndsItsOwnConnectionOnly) {
     auto answer = net.beside([&]() -> Result<size_t> {
       const Instant end = boottime_now() + patience;
       HOLDFAST_TRY(auto raw, pki::TlsClient::connect(address, pki::api_alpn, &own, end));
-      HOLDFAST_CHECK(raw.write(bytes, end));
+      RETURN_IF_ERROR(raw.write(bytes, end));
       char byte = 0;
       return raw.read(&byte, 1, end);
     });

@@ -67,8 +67,8 @@ Result<TlsContext> make_tls_context(const std::string& authority_pem, const std:
   EvpKeyPtr key = parse_private_key(private_key_pem);
   if (authorities.empty()) return unusable("the authority's certificate cannot be read");
   if (!certificate || !key) return unusable("this node's certificate or private key cannot be read");
-  HOLDFAST_CHECK(check_signed_by(certificate_pem, authority_pem));
-  HOLDFAST_CHECK(check_matches_key(certificate_pem, private_key_pem));
+  RETURN_IF_ERROR(check_signed_by(certificate_pem, authority_pem));
+  RETURN_IF_ERROR(check_matches_key(certificate_pem, private_key_pem));
   SslCtxPtr context(SSL_CTX_new(TLS_method()));
   SSL_CTX* raw = context.get();
   bool ok = raw && SSL_CTX_set_min_proto_version(raw, TLS1_3_VERSION) == 1 &&
