@@ -5,17 +5,31 @@ install(TARGETS holdfast-monitor holdfast-dbus holdfast-metrics holdfast-alert R
 install(DIRECTORY templates DESTINATION ${CMAKE_INSTALL_DATADIR}/holdfast)
 holdfast_install_adapted(holdfast.toml DESTINATION ${CMAKE_INSTALL_DOCDIR} RENAME holdfast.toml.sample)
 install(FILES prometheus/holdfast.rules.yml prometheus/holdfast-dashboard.json DESTINATION ${CMAKE_INSTALL_DOCDIR}/prometheus)
-# All of it: the pages lead to each other.
 install(DIRECTORY ${CMAKE_SOURCE_DIR}/docs/ DESTINATION ${CMAKE_INSTALL_DOCDIR} FILES_MATCHING PATTERN "*.md" PATTERN "*.png")
+# Older nodes and copied alert rules refer to the released paths of the pages.
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS moved-pages.txt)
+file(STRINGS moved-pages.txt moved_pages)
+foreach(paths ${moved_pages})
+  separate_arguments(paths)
+  list(POP_FRONT paths old new)
+  get_filename_component(directory /${old} DIRECTORY)
+  file(RELATIVE_PATH link ${directory} /${new})
+  file(CONFIGURE OUTPUT moved/${old} CONTENT "This page has moved to [${new}](${link}).\n")
+endforeach()
+install(DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/moved/ DESTINATION ${CMAKE_INSTALL_DOCDIR})
 # Where Ansible looks for roles.
 install(DIRECTORY ansible/roles DESTINATION ${CMAKE_INSTALL_DATAROOTDIR}/ansible)
 set(manual ${CMAKE_CURRENT_BINARY_DIR}/holdfast.8)
 holdfast_adapt_paths(holdfast.8.in)
 add_custom_command(OUTPUT ${manual} DEPENDS holdfast-manual ${manual}.in VERBATIM
   COMMAND holdfast-manual ${manual}.in > ${manual})
-add_custom_target(manual ALL DEPENDS ${manual})
+add_custom_command(OUTPUT holdfast.toml.5 DEPENDS config_manual.awk ${CMAKE_CURRENT_BINARY_DIR}/holdfast.toml VERBATIM
+  COMMAND awk -f ${CMAKE_CURRENT_SOURCE_DIR}/config_manual.awk holdfast.toml > holdfast.toml.5)
+add_custom_target(manual ALL DEPENDS ${manual} holdfast.toml.5)
 add_dependencies(programs manual)
 install(FILES ${manual} DESTINATION ${CMAKE_INSTALL_MANDIR}/man8)
+install(FILES ${CMAKE_CURRENT_BINARY_DIR}/holdfast.toml.5 DESTINATION ${CMAKE_INSTALL_MANDIR}/man5)
+holdfast_install_adapted(holdfastd.8 DESTINATION ${CMAKE_INSTALL_MANDIR}/man8)
 install(FILES holdfast.bash-completion DESTINATION ${CMAKE_INSTALL_DATAROOTDIR}/bash-completion/completions RENAME holdfast)
 foreach(unit holdfastd.service holdfast-dbus.service holdfast-metrics.service holdfast-alert.service holdfast-drill.service holdfast-drill.timer
         holdfast-backup.service holdfast-backup.timer)

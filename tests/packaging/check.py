@@ -65,9 +65,10 @@ for verb in known:
 if len(known) < 15:
     problems.append(f"holdfast --complete knows only {known}")
 if shutil.which("man"):
-    manual = run("man", "--warnings", "-l", "-Tutf8", str(manual_page))
-    if manual.returncode != 0 or manual.stderr.strip():
-        problems.append(f"holdfast.8: {manual.stderr.strip()}")
+    for name in ("holdfast.8", "holdfastd.8", "holdfast.toml.5"):
+        manual = run("man", "--warnings", "-l", "-Tutf8", str(manual_page.with_name(name)))
+        if manual.returncode != 0 or manual.stderr.strip():
+            problems.append(f"{name}: {manual.stderr.strip()}")
 
 print("\n".join(problems) or "packaging: fine")
 sys.exit(bool(problems))
