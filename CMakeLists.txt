@@ -25,7 +25,7 @@ if(CCACHE)
   add_compile_options($<$<COMPILE_LANG_AND_ID:CXX,GNU>:-fpch-preprocess>)
 endif()
 
-option(HOLDFAST_MUTANTS "compile deliberate protocol errors in, for tests/simulation/teeth.py; never for use" OFF)
+option(HOLDFAST_MUTANTS "compile deliberate protocol errors in, for tests/simulation/mutants.py; never for use" OFF)
 if(HOLDFAST_MUTANTS)
   add_compile_definitions(HOLDFAST_MUTANTS)
 endif()

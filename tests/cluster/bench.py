@@ -1,8 +1,8 @@
 """The figures of the release, measured in network namespaces: `./run bench [SECTION …] [--rounds N] [--json FILE]`.
 
 Sections: move powerloss groups smallest arbitration join killed hung partition frozen forgot locker away garbage idle updates keys files stress
-groups500 drain among sweep idle100 floor hasty hasty-stress sixteen scrape.
-Without a section: all but `smallest`, `stress` and `hasty-stress` (half an hour each). Every section prints its figure and fails loudly;
+groups500 drain among sweep idle100 floor short-timeouts short-timeouts-stress sixteen scrape.
+Without a section: all but `smallest`, `stress` and `short-timeouts-stress` (half an hour each). Every section prints its figure and fails loudly;
 the exit status is the number of sections that failed. Run it on a machine that does nothing else.
 """
 from __future__ import annotations
@@ -102,9 +102,9 @@ def powerloss(rounds: int) -> None:
     report("arbitration", **spread("contest", contests, 20))
 
 
-def hasty(rounds: int) -> None:
+def short_timeouts(rounds: int) -> None:
     """The same with a heartbeat timeout of 300 ms."""
-    report("hasty", heartbeat_timeout_ms=300, **spread("outage", power_losses(rounds, 300)[0], 450))
+    report("short-timeouts", heartbeat_timeout_ms=300, **spread("outage", power_losses(rounds, 300)[0], 450))
 
 
 def sixteen(rounds: int) -> None:
@@ -593,9 +593,9 @@ def nobody_removed(c: Cluster) -> None:
         must(not removed, f"{node.name}: {removed[:3]}")
 
 
-def hasty_stress(seconds: int) -> None:
+def short_timeouts_stress(seconds: int) -> None:
     """The same as `stress` with a heartbeat timeout of 300 ms."""
-    report("hasty-stress", seconds=seconds, heartbeat_timeout_ms=300, removed=0, **under_stress(seconds, 300))
+    report("short-timeouts-stress", seconds=seconds, heartbeat_timeout_ms=300, removed=0, **under_stress(seconds, 300))
 
 
 def stress(seconds: int = 1800) -> None:
@@ -606,9 +606,9 @@ def stress(seconds: int = 1800) -> None:
 ALL = {"move": (move, 20), "powerloss": (powerloss, 20), "groups": (groups, 10), "join": (join, 50), "killed": (killed, 20), "hung": (hung, 10),
        "partition": (partition, 5), "frozen": (frozen, 20), "forgot": (forgot, 20), "locker": (locker, 50), "away": (away, 1000), "garbage": (garbage, 100_000),
        "idle": (idle, 60), "updates": (updates, 10), "keys": (keys, 100_000), "files": (files, 10_000), "smallest": (smallest, 20), "stress": (stress, 1800),
-       "groups500": (groups500, 10), "drain": (drain, 10), "idle100": (idle100, 60), "hasty": (hasty, 20), "sixteen": (sixteen, 10), "scrape": (scrape, 21),
-       "among": (one_among, 40), "sweep": (sweep, 3), "floor": (floor, 60), "hasty-stress": (hasty_stress, 1800)}
-LONG = ("smallest", "stress", "hasty-stress")
+       "groups500": (groups500, 10), "drain": (drain, 10), "idle100": (idle100, 60), "short-timeouts": (short_timeouts, 20), "sixteen": (sixteen, 10), "scrape": (scrape, 21),
+       "among": (one_among, 40), "sweep": (sweep, 3), "floor": (floor, 60), "short-timeouts-stress": (short_timeouts_stress, 1800)}
+LONG = ("smallest", "stress", "short-timeouts-stress")
 
 
 def main() -> int:

@@ -18,6 +18,7 @@ from typing import Any
 import pytest
 from holdfast_lab import Lab, config
 
+BUILD = Path(os.environ.get("HOLDFAST_BUILD", config.REPOSITORY / "build" / "release"))
 _figures: list[str] = []
 _failed_setups: set[str] = set()  # modules
 _report_key = pytest.StashKey[dict[str, pytest.CollectReport]]()
@@ -46,15 +47,25 @@ def product(tmp_path_factory: pytest.TempPathFactory) -> Path | None:
     stage = os.environ.get("HOLDFAST_STAGE")
     if stage:
         return Path(stage)
-    build = Path(os.environ.get("HOLDFAST_BUILD", config.REPOSITORY / "build" / "release"))
-    if not (build / "cmake_install.cmake").exists():
+    if not (BUILD / "cmake_install.cmake").exists():
         return None
     target = tmp_path_factory.mktemp("stage")
     subprocess.run(
-        ["cmake", "--install", str(build), "--prefix", "/usr", "--strip"],
+        ["cmake", "--install", str(BUILD), "--prefix", "/usr", "--strip"],
         check=True, stdout=subprocess.DEVNULL, env={**os.environ, "DESTDIR": str(target)},
     )  # fmt: skip
     return target
+
+
+@pytest.fixture(scope="session")
+def deb(tmp_path_factory) -> Path:
+    """The package as ./run package makes it."""
+    if not (BUILD / "CPackConfig.cmake").exists():
+        pytest.skip("no build to package (HOLDFAST_BUILD)")
+    folder = tmp_path_factory.mktemp("deb")
+    subprocess.run(["cpack", "-G", "DEB", "-B", str(folder)], cwd=BUILD, check=True, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
+    (made,) = folder.glob("holdfast_*.deb")
+    return made
 
 
 def _artifacts(name: str) -> Path:

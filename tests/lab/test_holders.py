@@ -1,6 +1,6 @@
 """A dismount ends, whoever holds the file system: every kind of holder, on ext4 and XFS, by each way to get rid of it.
 
-Plain runs try ext4 with the kernel module. HOLDFAST_LAB_HOLDERS=all tries everything and writes docs/holders.md;
+Plain runs try ext4 with the kernel module. HOLDFAST_LAB_HOLDERS=all tries everything;
 HOLDFAST_LAB_REPEAT=N repeats the dismount under load.
 """
 
@@ -60,7 +60,6 @@ FIO = ("fio --name=load --directory=/mnt --size=24m --rw=randrw --bs=4k --ioengi
        "--verify=crc32c --fsync=8 --thread")  # fmt: skip
 REPEAT = int(os.environ.get("HOLDFAST_LAB_REPEAT", "1").split(",")[0])
 WAYS = {"module": "", "user space": "", "killing": "--kill"}
-_table: dict[str, dict[str, list[tuple[str, float]]]] = {}
 
 
 @pytest.fixture(scope="module")
@@ -72,9 +71,7 @@ def node(lab):
     node.check("modprobe nfsd; mount -t nfsd nfsd /proc/fs/nfsd; mkdir -p /run/rpc_pipefs /var/lib/nfs/v4recovery; "
                "mount -t rpc_pipefs rpc_pipefs /run/rpc_pipefs; rpc.mountd -N 2 -N 3; rpc.nfsd -N 3 -G 10 -L 10 1; "
                "echo Y >/proc/fs/nfsd/v4_end_grace", timeout=60)  # fmt: skip
-    yield node
-    if ALL:
-        _write_table(node.check("uname -r").strip())
+    return node
 
 
 @pytest.fixture(scope="module", params=[(kind, way) for way in WAYS for kind in ("ext4", "xfs")] if ALL else [("ext4", "module")],
@@ -106,7 +103,6 @@ def _check(node, kind: str, disk: str, detached: bool) -> None:
 
 
 def _note(kind: str, way: str, holder: str, outcome: str, took: float, figures) -> None:
-    _table.setdefault(holder, {}).setdefault(way, []).append((outcome, took))
     if ALL:
         figures(f"{kind}, {way}, {holder}: {outcome}, {took:.2f} s")
 
@@ -198,20 +194,3 @@ def test_nothing_acknowledged_is_lost(node, disk, figures):
     _check(node, kind, device, False)
     figures(f"{kind}, {way}: {REPEAT} dismounts under load, {blocks} acknowledged blocks, none lost; the slowest took {slowest:.2f} s")
     assert blocks > 0
-
-
-def _write_table(kernel: str) -> None:
-    lines = ["# Who holds a file system, and what a dismount does about it", "",
-             "Made by `HOLDFAST_LAB_HOLDERS=all ./run test lab tests/lab/test_holders.py`: `holdfast disk dismount` of a file system in use, on",
-             f"emulated machines with Linux {kernel}. Each holder ignores SIGTERM, for which it is given one second. The time is the longer one",
-             "of ext4 and XFS, with the command itself; afterwards `fsck.ext4 -fn` or `xfs_repair -n` found nothing wrong. *Shut down and",
-             "detached*: the file system can write nothing any more, and the disk is free when that process ends; with a write gate, at once.", "",
-             "| it is held by | " + " | ".join(f"by {way}" if way != "module" else "by the kernel module" for way in WAYS) + " |",
-             "|---" * (len(WAYS) + 1) + "|"]  # fmt: skip
-    for holder, ways in _table.items():
-        cells = []
-        for way in WAYS:
-            tried = ways.get(way, [])
-            cells.append(f"{' / '.join(sorted({outcome for outcome, _ in tried}))}, {max(took for _, took in tried):.1f} s" if tried else "failed")
-        lines.append(f"| {holder} | {' | '.join(cells)} |")
-    (config.REPOSITORY / "docs" / "holders.md").write_text("\n".join(lines) + "\n")

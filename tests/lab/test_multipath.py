@@ -7,7 +7,7 @@ from holdfast_lab.cluster import LabCluster
 
 LAB = {"nodes": 2, "product": True, "luns": (64, 256)}
 GROUP = "data"
-CONFIG = "defaults {\n  find_multipaths no\n  user_friendly_names yes\n  polling_interval 2\n  no_path_retry fail\n}\n"
+CONFIG = "defaults {\n  user_friendly_names yes\n  polling_interval 2\n  no_path_retry fail\n}\n"
 #: A second login of the same initiator to the same target, as by another cable.
 ADD = """
 first=$(iscsiadm -m session | sed -n 's/.*\\[\\([0-9]*\\)\\].*/\\1/p' | head -1)
@@ -33,6 +33,7 @@ def cluster(lab):
     first.check(f"mkfs.ext4 -q -F {disk} && sync", timeout=120)
     for node in made.nodes:
         node.put("/etc/multipath.conf", CONFIG, persist=True)
+        node.register_multipath(lab.storage.luns[1].naa)
         node.check(ADD, timeout=90)
         node.check("modprobe dm-multipath && systemctl unmask --quiet multipathd.service multipathd.socket && systemctl start multipathd", timeout=60)
         node.wait("both paths are one device", "test $(multipathd show paths format '%m' | grep -c mpath) = 2", 60)

@@ -8,7 +8,7 @@ from holdfast_lab.cluster import Client, LabCluster
 LAB = {"nodes": 2, "product": True}
 #: Which takes over the interface of the clients, with the node's own address and nothing else.
 NETWORKD = "[Match]\nName=front\n[Network]\nAddress=%s/24\nLinkLocalAddressing=no\nIPv6AcceptRA=no\n"
-MULTIPATH = 'defaults {\n  find_multipaths no\n  user_friendly_names yes\n}\nblacklist {\n  devnode "^vd"\n}\n'
+MULTIPATH = 'defaults {\n  user_friendly_names yes\n}\nblacklist {\n  devnode "^vd"\n}\n'
 NEIGHBOURS = ["systemd-networkd", "dbus", "systemd-journald", "systemd-udevd", "nfs-server", "multipathd", "chrony"]
 NFS = "nfs-server nfs-mountd nfs-idmapd nfsdcld rpcbind.service rpcbind.socket rpc-statd run-rpc_pipefs.mount"
 NOTICED = 1.0  # seconds that a client may wait longer than without a restart
@@ -19,6 +19,7 @@ def cluster(lab):
     for node in lab.nodes:
         node.put("/etc/systemd/network/10-front.network", NETWORKD % node.ip("front"))
         node.put("/etc/multipath.conf", MULTIPATH)
+        node.register_multipath(lab.storage.luns[1].naa)
         node.check(f"systemctl unmask --quiet {NFS} multipathd.service multipathd.socket && systemctl daemon-reload && modprobe dm-multipath && "
                    f"systemctl start {' '.join(NEIGHBOURS)}", timeout=180)  # fmt: skip
     made = LabCluster.formed(lab)

@@ -1,21 +1,17 @@
-"""The Debian package on machines that never saw a build, and the manual's first hour, taken literally."""
+"""The Debian package on machines that never saw a build."""
 
 from __future__ import annotations
 
-import os
 import re
 import subprocess
-import time
 from pathlib import Path
 
 import pytest
 from holdfast_lab import config, kernel_module
 
-LAB = {"nodes": 2}
+LAB = {"nodes": 1}
 DOCS = config.REPOSITORY / "docs"
-BUILD = Path(os.environ.get("HOLDFAST_BUILD", config.REPOSITORY / "build" / "release"))
 README = (config.REPOSITORY / "README.md").read_text()
-FIRST_HOUR = (DOCS / "first-hour.md").read_text()
 
 #: Run in the guest: libraries that the installed programs load, but whose packages `Depends` does not pull in.
 CLOSURE = r"""
@@ -52,17 +48,6 @@ print("\n".join(sorted(missing)))
 
 
 @pytest.fixture(scope="module")
-def deb(tmp_path_factory) -> Path:
-    """The package as ./run package makes it."""
-    if not (BUILD / "CPackConfig.cmake").exists():
-        pytest.skip("no build to package (HOLDFAST_BUILD)")
-    folder = tmp_path_factory.mktemp("deb")
-    subprocess.run(["cpack", "-G", "DEB", "-B", str(folder)], cwd=BUILD, check=True, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
-    (made,) = folder.glob("holdfast_*.deb")
-    return made
-
-
-@pytest.fixture(scope="module")
 def installed(lab, deb):
     """Every node with the package, installed as README says; without a network apt can use only what is there already."""
     command = re.search(r"^apt install (\S+)", README, re.MULTILINE)
@@ -92,6 +77,12 @@ def test_files_are_where_they_belong(deb):
     names = [Path(f).name for f in files if f.endswith(".so") or "/holdfast-monitor" in f]
     assert len(names) == len(set(names)), sorted(files)
     assert not [f for f in files if f.startswith(("/usr/local", "/usr/libexec", "/opt"))], sorted(files)
+
+
+def test_the_installed_manual_has_no_broken_links(deb, tmp_path):
+    subprocess.run(["dpkg-deb", "-x", str(deb), str(tmp_path)], check=True)
+    subprocess.run([config.REPOSITORY / "tests/tidy/links.py", tmp_path / "usr/share/doc/holdfast"], check=True)
+    assert "guides/upgrade.md" in (tmp_path / "usr/share/doc/holdfast/runbooks/upgrade.md").read_text()
 
 
 def test_plug_in_header_compiles(deb, tmp_path):
@@ -174,45 +165,3 @@ def test_one_machine_with_a_file_for_the_quorum(installed):
     assert destroyed.rc == 0 or "not removed: /var/lib/holdfast (Device or resource busy)" in destroyed.err, destroyed
     # .seeded is the lab's mark of a disk that it has filled.
     assert node.check("find /etc/holdfast /var/lib/holdfast -type f ! -name .seeded 2>/dev/null; true") == ""
-
-
-def test_the_first_hour(lab, installed, figures):
-    """Every line of the manual's first hour, in its order, on the machine that its comment names."""
-    n1, n2 = installed
-    storage = lab.storage
-    disk = {name: found[1] for name, found in lab.attach_data().items()}
-    assert disk[n1.name] == disk[n2.name], "one line of README names the disk for both"
-    literal = {
-        "10.0.1.1 ": n1.ip("front") + " ", "10.0.2.1 ": n1.ip("back") + " ", "10.0.1.2 ": n2.ip("front") + " ", "10.0.2.2 ": n2.ip("back") + " ",
-        "10.0.2.9:": storage.portal + ":", "10.0.1.50 ": lab.free_ip("front", 0) + " ", "iqn.2026-11.example:s/": storage.iqn + "/",
-        "/dev/sdb": disk[n1.name], "Network=eth0": "Network=front",
-    }  # fmt: skip
-    app = '#!/bin/sh\nwhile date +%s >>"$1/beat"; do sync -d "$1/beat"; sleep 0.2; done\n'
-    for node in installed:
-        node.put("/usr/bin/app", app, mode=0o755)
-    lines = "".join(FIRST_HOUR.split("```")[1::2]).replace("\\\n", " ").splitlines()
-    token, done, began = "", 0, time.monotonic()
-    for line in filter(None, map(str.strip, lines)):
-        command, _, comment = line.partition(" #")
-        command = " ".join(command.split()) + " "
-        for example, real in literal.items():
-            command = command.replace(example, real)
-        if command.startswith(("apt install", "iscsiadm", "holdfast cluster check --ssh")):
-            continue  # done by the fixture, and by the lab; its machines have no ssh (tests/cluster/test_check.py has)
-        where = n2 if comment.strip().startswith("on n2") else n1
-        out = where.check(command.replace("TOKEN", token) if token else command, timeout=240)
-        done += 1
-        if "cluster create" in command:
-            wait_status(where, "the first node is a member", 's["phase"] == "member"')
-            # Emulated machines on shared cores: heartbeats get more patience than on real hardware.
-            where.check("holdfast cluster set HeartbeatTimeoutMs=4000 UpdateTimeoutMs=15000", timeout=60)
-        if "node add" in command:
-            found = re.search(r"holdfast cluster join (\S+)", out)
-            assert found, out
-            token = found[1]
-    assert done >= 15, "the commands were not found"
-    wait_status(n1, "n2 has the group", '[g["owner"] for g in s["groups"] if g["state_text"] == "Online"] == ["n2"]')
-    assert "/srv/db ext4" in n2.check("cat /proc/mounts") and "/srv/db" not in n1.check("cat /proc/mounts")
-    assert lab.free_ip("front", 0) in n2.check("ip -4 addr show dev front")
-    n2.wait("the program writes", 'a=$(stat -c %s /srv/db/beat); sleep 1; [ "$(stat -c %s /srv/db/beat)" -gt "$a" ]')
-    figures(f"The manual's first hour: {done} commands, {time.monotonic() - began:.0f} s")

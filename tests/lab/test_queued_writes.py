@@ -8,7 +8,7 @@ from holdfast_lab.cluster import LabCluster
 NETS = ("front", "back", "san")
 LAB = {"nodes": 2, "product": True, "nets": NETS, "luns": (64, 64)}
 ROUNDS = int(os.environ.get("HOLDFAST_LAB_REPEAT", "3"))
-MULTIPATH = "defaults {\n find_multipaths no\n user_friendly_names yes\n polling_interval 2\n}\noverrides {\n no_path_retry queue\n}\n"
+MULTIPATH = "defaults {\n user_friendly_names yes\n polling_interval 2\n}\noverrides {\n no_path_retry queue\n}\n"
 BLOCK = 65536
 #: One writer for each block. Each writer exits at its first error.
 WRITERS = {100: "oflag=direct conv=nocreat", 101: "conv=fsync,nocreat"}
@@ -20,6 +20,7 @@ def formed(lab):
     lab.attach_data()
     for node in lab.nodes:
         node.put("/etc/multipath.conf", MULTIPATH)
+        node.register_multipath(lab.storage.luns[1].naa)
         node.check(f"yes old | head -c {BLOCK} >/run/old; yes new | head -c {BLOCK} >/run/new")
         node.check("modprobe dm-multipath && systemctl unmask --quiet multipathd.service multipathd.socket && systemctl start multipathd", timeout=60)
         node.wait("multipath queues writes", "dmsetup table mpatha | grep -q queue_if_no_path", 60)

@@ -23,7 +23,6 @@ CUTS = int(os.environ.get("HOLDFAST_CUTS", "5"))
 LAST_PATHS = int(os.environ.get("HOLDFAST_LAST_PATHS", "2"))
 SEED = int(os.environ.get("HOLDFAST_LAB_SEED", str(int(time.time()))))
 MULTIPATH = """defaults {
-  find_multipaths no
   user_friendly_names yes
   polling_interval 2
   no_path_retry queue
@@ -52,6 +51,7 @@ class San(Controllers):
                    "udevadm settle", timeout=60)
         node.wait("it has four paths to both", "test $(/usr/lib/holdfast-lab/disks | wc -l) = 8", 60)
         node.put("/etc/multipath.conf", MULTIPATH % self.storage.luns[1].naa)
+        node.register_multipath(self.storage.luns[1].naa)
         node.check("modprobe dm-multipath && systemctl unmask --quiet multipathd.service multipathd.socket && systemctl start multipathd", timeout=60)
         node.wait("multipath has them", "test $(multipathd show paths format '%m' | grep -c mpath) = 4", 60)
 

@@ -3,7 +3,7 @@
 # shellcheck disable=SC2034,SC2120  # tiers.sh reads the tables and passes the arguments
 
 STANDARD_PARTS="\
-style         Check layers, formatting, scripts and JavaScript
+style         Check layers, formatting, wording, links, scripts and JavaScript
 build         Build the programs and their tests
 lint          Run clang-tidy
 unit          Run the unit tests, the scenarios and the fuzzing corpus
@@ -48,7 +48,7 @@ run_pytest() {
 part_style() {
   local check
   install_packages "${PACKAGES_LINT[@]}"
-  for check in layers format property_tests plugin_defaults scripts lint_scope javascript; do
+  for check in layers format property_tests plugin_defaults scripts lint_scope javascript wording links; do
     /usr/bin/python3 "tests/tidy/$check.py"
   done
 }
@@ -125,7 +125,7 @@ part_crash_points() {
 
 part_mutants() {
   build mutants
-  /usr/bin/python3 -u tests/simulation/teeth.py "$@"
+  /usr/bin/python3 -u tests/simulation/mutants.py "$@"
 }
 
 part_coverage() {

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""Shows that the simulation has teeth: each deliberate protocol error of base/mutants.inc must be caught.
+"""Mutation test: each deliberate protocol error of base/mutants.inc must be caught.
 
-    teeth.py [--count HISTORIES] [--seed FIRST] [--jobs N] [MUTANT…]      needs: cmake --preset mutants && cmake --build --preset mutants
+    mutants.py [--count HISTORIES] [--seed FIRST] [--jobs N] [MUTANT…]      needs: cmake --preset mutants && cmake --build --preset mutants
 
 Each history is also compared with the model. The same seeds are played without an error first: whatever they find then is no
 tooth.
@@ -41,7 +41,7 @@ def hunt(mutant, seed, count, kind=None):
         return int(seeds[-1]) - seed + 1, done.stdout.rsplit(f"seed {seeds[-1]} ", 1)[-1].strip()
     if done.returncode < 0 and "assertion failed" in done.stderr:
         return int(seeds[-1]) - seed + 1, done.stderr.strip().splitlines()[-1]
-    sys.exit(f"teeth: {mutant}: holdfast-sim ended with {done.returncode}: {done.stderr[-500:]}")
+    sys.exit(f"mutants: {mutant}: holdfast-sim ended with {done.returncode}: {done.stderr[-500:]}")
 
 
 def main():

@@ -41,6 +41,10 @@ ROOT_PACKAGES = (
     "chrony",
 )  # fmt: skip
 
+#: The image for `Lab(servers=True)` also has the packages that the guides install.
+SERVER_PACKAGES = ("dkms", "pahole", "linux-headers-cloud-amd64", "postgresql", "mariadb-server", "libvirt-daemon-system", "qemu-system-x86", "libxml2-utils")
+SERVER_NOT_AT_BOOT = ("mariadb", "libvirtd", "libvirt-guests", "nfs-server")
+
 #: Files of packages that nothing here needs: what PostgreSQL compiles queries with is bigger than PostgreSQL.
 LEFT_OUT = (
     "/usr/share/doc/*", "/usr/share/man/*", "/usr/share/locale/*", "/usr/share/snmp/*",
@@ -165,13 +169,12 @@ def _install(temporary: Path, target: Path) -> None:
     temporary.rename(target)
 
 
-def _system_key() -> str:
-    return _digest(config.SUITE, config.MIRROR, "\n".join((*ROOT_PACKAGES, *LEFT_OUT, *NOT_AT_BOOT)), CUSTOMIZE_HOOK, KERNEL_PATTERN)
-
-
-def build_system(refresh: bool = False) -> Path:
+def build_system(refresh: bool = False, servers: bool = False) -> Path:
     """Kernel and Debian root; `refresh` rebuilds with today's packages."""
-    target = config.CACHE / f"system-{_system_key()}"
+    packages = ROOT_PACKAGES + (SERVER_PACKAGES if servers else ())
+    not_at_boot = NOT_AT_BOOT + (SERVER_NOT_AT_BOOT if servers else ())
+    key = _digest(config.SUITE, config.MIRROR, "\n".join((*packages, *LEFT_OUT, *not_at_boot)), CUSTOMIZE_HOOK, KERNEL_PATTERN)
+    target = config.CACHE / f"system-{key}"
     with locked("system"):
         if target.exists() and not refresh:
             return target
@@ -181,7 +184,7 @@ def build_system(refresh: bool = False) -> Path:
             hook = work / "hook.sh"
             built = debug_kernel.build() if config.KERNEL == "debug" else ""
             text = CUSTOMIZE_HOOK.replace("{pattern}", KERNEL_PATTERN).replace("{built}", str(built))
-            hook.write_text(text.replace("{not_at_boot}", " ".join(NOT_AT_BOOT)))
+            hook.write_text(text.replace("{not_at_boot}", " ".join(not_at_boot)))
             out = work / "out"
             out.mkdir()
             sources = [
@@ -192,7 +195,7 @@ def build_system(refresh: bool = False) -> Path:
             if config.KERNEL == "backports":  # apt takes nothing else from there
                 sources.append(f"deb {config.MIRROR} trixie-backports main")
             config.tool(
-                "mmdebstrap", "--variant=minbase", "--mode=root", f"--include={','.join(ROOT_PACKAGES)}",
+                "mmdebstrap", "--variant=minbase", "--mode=root", f"--include={','.join(packages)}",
                 *(f"--dpkgopt=path-exclude={path}" for path in LEFT_OUT), "--aptopt=Acquire::Retries \"5\"",
                 f"--customize-hook=sh {hook} \"$1\" {out}", config.SUITE, work / "root", *sources,
             )  # fmt: skip
@@ -291,9 +294,9 @@ def _forget_old(kept: Path) -> None:
             shutil.rmtree(path, ignore_errors=True)
 
 
-def build(refresh: bool = False) -> Images:
+def build(refresh: bool = False, servers: bool = False) -> Images:
     """Everything needed to boot, from the cache where possible."""
-    system = build_system(refresh)
+    system = build_system(refresh, servers)
     _forget_old(system)
     _forget_old(build_initramfs(system).parent)
     return Images(

@@ -75,9 +75,10 @@ class Lab:
         node_memory: int = NODE_MEMORY,
         boot_words: str = "",
         keep: bool = False,
+        servers: bool = False,
     ) -> None:
         """`luns` are sizes in MiB, LUN 0 (quorum) first; `storage_nets` have portals, the last network by default; `boot_words` are
-        arguments of the nodes' kernels."""
+        arguments of the nodes' kernels. With `servers`, nodes keep their root file system and run Debian's own storage units."""
         if os.geteuid() != 0:
             raise LabError("the lab needs root (network namespaces, taps)")
         self.name = name or f"hf{secrets.token_hex(3)}"
@@ -93,6 +94,7 @@ class Lab:
             "node_memory": node_memory,
             "boot_words": boot_words,
             "keep": keep,
+            "servers": servers,
         }
         self._closed = False
         self._guardian: subprocess.Popen[bytes] | None = None
@@ -133,7 +135,7 @@ class Lab:
                 (self.run_dir / "lab.json").write_text(json.dumps(d))
                 if not d["keep"]:
                     self._guard()
-            self.images = images.build()
+            self.images = images.build(servers=bool(d["servers"]))
             self.accel = accelerator.choose(self.images)
             if create:
                 self.network.create()
@@ -175,8 +177,8 @@ class Lab:
         for index, name in enumerate(names):
             memory = int(d["node_memory"])  # type: ignore[call-overload]
             spec = Spec(name, "node", memory, nics(name, NODE_HOST + index, nets), _initiator(name))
-            spec.boot_words = str(d["boot_words"])
-            spec.disks.append(disk(f"{name}.disk", "persist", 256, ext4=True))
+            spec.boot_words = str(d["boot_words"]) + (" lab.server" if d["servers"] else "")
+            spec.disks.append(disk(f"{name}.disk", "persist", 4096 if d["servers"] else 256, ext4=True))
             if product.exists():
                 spec.disks.append(Disk("holdfast", product, readonly=True))
             self.nodes.append(Node(spec, *place))

@@ -437,6 +437,10 @@ class Node(Machine):
 
         return wait_for(f"{self.name}: LUNs {list(luns)}", found, timeout)
 
+    def register_multipath(self, naa: str) -> None:
+        """Debian's default, `find_multipaths strict`, ignores a LUN until its WWID is registered."""
+        self.put("/etc/multipath/wwids", f"/3{naa}/\n", persist=True)
+
     def disks(self) -> list[str]:
         """Lines "device LUN identity" of the SCSI disks."""
         return self.check("/usr/lib/holdfast-lab/disks").splitlines()

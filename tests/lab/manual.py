@@ -1,0 +1,71 @@
+"""Runs the console blocks of a guide on two lab machines, and compares the output with the page."""
+import re
+
+from holdfast_lab import config
+
+POWER_CUT = "echo o >/proc/sysrq-trigger"
+#: A reader repeats these commands until they show the result.
+POLLED = ("holdfast node list", "holdfast group list", "lsblk")
+#: Guests have no Internet, so their packages are preinstalled. These units would start at a real installation.
+UNITS = {"postgresql": "postgresql", "mariadb-server": "mariadb", "nginx": "nginx", "multipath-tools": "multipathd", "nfs-kernel-server": "nfs-server"}
+
+
+def steps(page):
+    """Yields the prompt, the command and the expected lines of each step."""
+    text = (config.REPOSITORY / "docs/guides" / page).read_text().replace("\\\n", "")
+    text = text.replace("192.0.2.", "10.77.1.").replace("198.51.100.", "10.77.2.").replace("headers-amd64", "headers-cloud-amd64")
+    text = re.sub(r"\b15\b", str(config.POSTGRESQL), text)
+    for block in re.findall(r"```console\n(.*?)```", text, re.DOTALL):
+        parts = re.split(r"^ *(n1|n2|both)# (.*)\n", block, flags=re.MULTILINE)
+        for prompt, command, output in zip(parts[1::3], parts[2::3], parts[3::3]):
+            yield prompt, command, output.strip().splitlines()
+
+
+def has_line(output, expected):
+    pattern = ".*".join(re.escape(" ".join(part.split())) for part in expected.replace("TOKEN", "...").split("..."))
+    return any(re.fullmatch(pattern, " ".join(line.split())) for line in output.splitlines())
+
+
+class Reader:
+    def __init__(self, lab):
+        self.lab = lab
+        self.token = ""
+
+    def follow(self, page):
+        n1, n2 = self.lab.nodes
+        found = list(steps(page))
+        assert found, f"{page} has no commands"
+        for prompt, command, expected in found:
+            nodes = {"n1": [n1], "n2": [n2], "both": [n1, n2]}[prompt]
+            if command.startswith("apt"):
+                self.lab.each(lambda node: self.apt(node, command), nodes)
+            else:
+                for node in nodes:
+                    self.step(node, command, expected)
+
+    def apt(self, node, command):
+        node.check(f"cd /root && DEBIAN_FRONTEND=noninteractive {command} -y", timeout=1200)
+        for package in UNITS.keys() & command.split():
+            node.check(f"systemctl enable --now {UNITS[package]}", timeout=300)
+
+    def step(self, node, command, expected):
+        if not node.running:
+            node.boot()
+        if command == POWER_CUT:
+            node.check("sync -f /", timeout=120)  # A reader is slow enough for the system disk to be written.
+            node.power_cut()
+        elif command.startswith(POLLED):
+            config.wait_for(command, lambda: self.type(node, command, expected), 180, 2)
+        else:
+            self.type(node, command, expected)
+        if "cluster create" in command:  # Emulated machines pause, as in the tuning guide.
+            node.check("holdfast cluster set HeartbeatTimeoutMs=5000 UpdateTimeoutMs=20000", timeout=60)
+
+    def type(self, node, command, expected):
+        output = node.check("exec 2>&1; " + command.replace("TOKEN", self.token), timeout=300)
+        print(f"{node.name}# {command}\n{output}")
+        if "node add" in command:
+            self.token = re.search(r"holdfast cluster join (\S{20,})", output)[1]
+        for line in expected:
+            assert has_line(output, line), f"'{command}' did not print '{line.strip()}':\n{output}"
+        return True
