@@ -606,7 +606,8 @@ def stress(seconds: int = 1800) -> None:
 ALL = {"move": (move, 20), "powerloss": (powerloss, 20), "groups": (groups, 10), "join": (join, 50), "killed": (killed, 20), "hung": (hung, 10),
        "partition": (partition, 5), "frozen": (frozen, 20), "forgot": (forgot, 20), "locker": (locker, 50), "away": (away, 1000), "garbage": (garbage, 100_000),
        "idle": (idle, 60), "updates": (updates, 10), "keys": (keys, 100_000), "files": (files, 10_000), "smallest": (smallest, 20), "stress": (stress, 1800),
-       "groups500": (groups500, 10), "drain": (drain, 10), "idle100": (idle100, 60), "short-timeouts": (short_timeouts, 20), "sixteen": (sixteen, 10), "scrape": (scrape, 21),
+       "groups500": (groups500, 10), "drain": (drain, 10), "idle100": (idle100, 60), "short-timeouts": (short_timeouts, 20),
+       "sixteen": (sixteen, 10), "scrape": (scrape, 21),
        "among": (one_among, 40), "sweep": (sweep, 3), "floor": (floor, 60), "short-timeouts-stress": (short_timeouts_stress, 1800)}
 LONG = ("smallest", "stress", "short-timeouts-stress")
 
@@ -617,6 +618,7 @@ def main() -> int:
     parser.add_argument("--rounds", type=int, help="instead of the default of each section")
     parser.add_argument("--json", help="writes the figures there as well")
     options = parser.parse_args()
+    options.sections = [name.replace("hasty", "short-timeouts") for name in options.sections]  # the name in earlier releases
     unknown = [s for s in options.sections if s not in ALL]
     if unknown:
         parser.error(f"no such section: {', '.join(unknown)}; there are {', '.join(ALL)}")
