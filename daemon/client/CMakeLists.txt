@@ -3,7 +3,7 @@ holdfast_library(holdfast_client SOURCES client.cc elsewhere.cc api_json.cc LINK
 target_include_directories(holdfast_client PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/include)
 holdfast_test(client_test THREADED SOURCES tests/client_test.cc LINK holdfast_client)
 
-# What is installed: a shared library with a C interface that stays, and a C++ header on top of it.
+# The installed shared library has a stable C interface, and a C++ header on top of it.
 if(NOT HOLDFAST_SANITIZE)
   add_library(holdfast_shared SHARED c_api.cc)
   target_link_libraries(holdfast_shared PRIVATE holdfast_flags holdfast_client)

@@ -64,8 +64,9 @@ Json value_json(const tree::Value& value) {
 Result<tree::Value> value_from_json(const Json& json) {
   tree::Value out;
   const auto refuse = [] {
-    return fail(ErrorCode::invalid_argument, "this is no value of the database", 0,
-                "text, a whole number, a list of texts, or {\"binary\": \"<hexadecimal>\"}");
+    return fail(
+        ErrorCode::invalid_argument, "the JSON value has a type that the cluster database cannot store", 0,
+        "Use a string, a non-negative integer, a list of strings, or {\"binary\": \"<hexadecimal>\"}");
   };
   if (json.is_string()) {
     out.set_text(json.get<std::string>());

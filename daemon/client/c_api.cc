@@ -120,8 +120,9 @@ int holdfast_command(holdfast_client* client, const char* verb, const char* obje
   api::Command command;
   command.set_verb(client::command_named(verb));
   if (command.verb() == api::Command::NONE)
-    return refuse(error, {ErrorCode::invalid_argument, 0, "there is no command '" + std::string(verb) + "'",
-                          "such as group-move, resource-online: noun and verb of the holdfast command"});
+    return refuse(error,
+                  {ErrorCode::invalid_argument, 0, fmt::format("Unknown command '{}'", verb),
+                   "Join the noun and the verb of a holdfast command, as in group-move or resource-online"});
   if (object != nullptr) command.set_object(object);
   if (target != nullptr) command.set_target(target);
   command.set_wait_ms(static_cast<uint32_t>(std::max(0, wait_ms)));
@@ -159,8 +160,11 @@ holdfast_value* holdfast_get(holdfast_client* client, const char* key, const cha
     *out = {kind, v.number(), data, bytes.size()};
     return out;
   }
-  refuse(error, {ErrorCode::not_found, 0,
-                 fmt::format("'{}' has no value '{}' that this user may read", std::string(key), name), ""});
+  refuse(error,
+         {ErrorCode::not_found, 0,
+          fmt::format("Cannot read value '{}' of key '{}': the value does not exist, or you may not read it",
+                      name, key),
+          ""});
   return nullptr;
 }
 

@@ -22,12 +22,11 @@ namespace {
 constexpr size_t frame_bytes_max = 64 << 20;  // a status of 64 nodes and 5000 resources is about 8 MiB
 
 Error cannot_connect(const std::string& socket, int why) {
-  std::string name = "the cluster service on " + socket;
   if (why == EACCES || why == EPERM)
-    return {ErrorCode::permission, why, "cannot connect to " + name,
-            "run it as root or as a member of holdfast-admin"};
-  return {ErrorCode::unreachable, why, "cannot reach " + name,
-          "is it running? 'systemctl status holdfastd', 'journalctl -u holdfastd -n 50'"};
+    return {ErrorCode::permission, why, fmt::format("Cannot connect to holdfastd at {}", socket),
+            "Run the command as root or as a member of the group holdfast-admin"};
+  return {ErrorCode::unreachable, why, fmt::format("Cannot reach holdfastd at {}", socket),
+          "Check whether holdfastd is running with: systemctl status holdfastd"};
 }
 
 }  // namespace
@@ -58,9 +57,11 @@ struct Client::Connection {
   }
 
   Error closed() const {
-    return {ErrorCode::connection_lost, 0, "the connection to the " + service() + " is closed", ""};
+    return {ErrorCode::connection_lost, 0, fmt::format("The connection to {} is closed", service()), ""};
   }
-  std::string service() const { return "cluster service" + (node.empty() ? "" : " of node " + node); }
+  std::string service() const {
+    return node.empty() ? "holdfastd" : fmt::format("holdfastd on node '{}'", node);
+  }
 
   Status send_frame(const std::string& payload, Instant deadline) {
     if (fd < 0) return fail(closed());
@@ -69,7 +70,7 @@ struct Client::Connection {
     if (sent) return {};
     drop();
     return fail(sent.error().code,
-                fmt::format("Cannot send a request to the {}: {}", service(), sent.error().text()));
+                fmt::format("Cannot send a request to {}: {}", service(), sent.error().text()));
   }
 
   // On timeout what was received so far is kept.
@@ -80,8 +81,9 @@ struct Client::Connection {
         if (api::Response response; frame && response.ParseFromString(**frame)) return response;
         drop();
         return fail(ErrorCode::corrupt,
-                    frame ? "the cluster service's answer cannot be read" : frame.error().message, 0,
-                    "is that socket really the cluster service's?");
+                    fmt::format("Cannot read the response of {}: {}", service(),
+                                frame ? "the message is malformed" : frame.error().message),
+                    0, "Check that the socket belongs to holdfastd");
       }
       char buffer[65536];
       if (remote) {
@@ -94,14 +96,14 @@ struct Client::Connection {
         return fail(got.error());
       }
       if (!wait_ready(fd, POLLIN, deadline))
-        return fail(ErrorCode::timeout, "the cluster service did not answer in time");
+        return fail(ErrorCode::timeout, "holdfastd did not answer in time");
       ssize_t n = ::recv(fd, buffer, sizeof buffer, MSG_DONTWAIT);
       if (n > 0) {
         received.append(buffer, static_cast<size_t>(n));
       } else if (n == 0 || (errno != EAGAIN && errno != EINTR)) {
         int why = n == 0 ? 0 : errno;
         drop();
-        return fail(ErrorCode::connection_lost, "the cluster service closed the connection", why);
+        return fail(ErrorCode::connection_lost, "holdfastd closed the connection", why);
       }
     }
   }
@@ -117,18 +119,24 @@ Result<Client> Client::connect(const std::string& socket, Duration timeout, std:
   sockaddr_un address{};
   address.sun_family = AF_UNIX;
   if (socket.size() >= sizeof address.sun_path)
-    return fail(ErrorCode::invalid_argument, "the socket path is longer than 107 characters: " + socket);
+    return fail(
+        ErrorCode::invalid_argument,
+        fmt::format("Cannot connect to holdfastd at {}: the socket path is longer than 107 characters",
+                    socket));
   memcpy(address.sun_path, socket.c_str(), socket.size() + 1);
   auto connection = std::make_unique<Connection>();
   connection->program = std::move(program);
   connection->fd = ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-  if (connection->fd < 0) return fail(ErrorCode::internal, "cannot make a socket", errno);
+  if (connection->fd < 0)
+    return fail(ErrorCode::internal, "Cannot create a socket to connect to holdfastd", errno);
   // EAGAIN: the queue of the listener is full. A Unix socket cannot be polled for that.
   while (::connect(connection->fd, reinterpret_cast<sockaddr*>(&address), sizeof address) != 0) {
     if (errno == EINTR) continue;
     if (errno != EAGAIN) return fail(cannot_connect(socket, errno));
     if (boottime_now() >= deadline)
-      return fail(ErrorCode::timeout, "the cluster service does not take connections");
+      return fail(ErrorCode::timeout,
+                  fmt::format("Cannot connect to holdfastd at {}: its connection queue is full", socket), 0,
+                  "Check whether holdfastd is hung with: systemctl status holdfastd");
     poll(nullptr, 0, 10);
   }
   return Client(std::move(connection));
@@ -175,7 +183,8 @@ Result<api::Status> ask_status(Client& client, const api::StatusRequest& wanted,
   *request.mutable_status() = wanted;
   HOLDFAST_TRY(auto response, client.call(std::move(request), timeout));
   if (!response.has_status())
-    return fail(ErrorCode::corrupt, "the cluster service answered without a status");
+    return fail(ErrorCode::corrupt,
+                "Cannot read the cluster status: the response of holdfastd contains no status");
   return std::move(*response.mutable_status());
 }
 }  // namespace
@@ -213,7 +222,8 @@ Result<api::History> Client::history(const api::HistoryRequest& wanted, Duration
   *request.mutable_history() = wanted;
   HOLDFAST_TRY(auto response, call(std::move(request), timeout));
   if (!response.has_history())
-    return fail(ErrorCode::corrupt, "the cluster service answered without the history");
+    return fail(ErrorCode::corrupt,
+                "Cannot read the change history: the response of holdfastd contains no history");
   return std::move(*response.mutable_history());
 }
 
@@ -223,7 +233,8 @@ Result<tree::Tree> Client::read_tree(const std::string& prefix, Duration timeout
   request.mutable_read_tree()->set_depth(depth);
   HOLDFAST_TRY(auto response, call(std::move(request), timeout));
   if (!response.has_tree())
-    return fail(ErrorCode::corrupt, "the cluster service answered without the database");
+    return fail(ErrorCode::corrupt,
+                "Cannot read the cluster database: the response of holdfastd contains no data");
   return std::move(*response.mutable_tree());
 }
 
@@ -240,7 +251,8 @@ Result<api::Explanation> Client::why(const api::WhyRequest& about, Duration time
   *request.mutable_why() = about;
   HOLDFAST_TRY(auto response, call(std::move(request), timeout));
   if (!response.has_explanation())
-    return fail(ErrorCode::corrupt, "the cluster service answered without an explanation");
+    return fail(ErrorCode::corrupt,
+                "Cannot explain the state: the response of holdfastd contains no explanation");
   return std::move(*response.mutable_explanation());
 }
 
@@ -249,7 +261,8 @@ Result<api::Forecast> Client::what_if(const api::WhatIf& supposed, Duration time
   *request.mutable_what_if() = supposed;
   HOLDFAST_TRY(auto response, call(std::move(request), timeout));
   if (!response.has_forecast())
-    return fail(ErrorCode::corrupt, "the cluster service answered without a forecast");
+    return fail(ErrorCode::corrupt,
+                "Cannot preview the change: the response of holdfastd contains no preview");
   return std::move(*response.mutable_forecast());
 }
 

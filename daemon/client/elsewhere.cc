@@ -17,7 +17,7 @@ constexpr Duration local_limit = Duration::seconds(2), better_than_local_limit =
 
 Result<pki::Credentials> own_credentials(const NodeConfig& config) {
   auto own = pki::load_credentials(config.tls_dir);
-  if (!own) own.error().message = "other nodes want the certificate of this one: " + own.error().message;
+  if (!own) return fail("Cannot connect to other nodes without the certificate of this node", own.error());
   return own;
 }
 
@@ -26,8 +26,8 @@ bool in_cluster(const api::Status& status) {
 }
 
 std::string part_of(const api::Status& status) {
-  return fmt::format("it is not in the cluster ({}{})", status.phase(),
-                     status.phase_reason().empty() ? "" : ": " + status.phase_reason());
+  return fmt::format("the node is not in the cluster ({})",
+                     with_reason(status.phase(), status.phase_reason()));
 }
 
 Result<Client> connect_at(const std::string& address, const NodeConfig& config, const std::string& name,
@@ -38,7 +38,8 @@ Result<Client> connect_at(const std::string& address, const NodeConfig& config, 
   HOLDFAST_TRY(const auto there, connection.identity(credentials.authority_pem));
   if (there.cluster_id != config.cluster_id || there.node_name != name)
     return fail(ErrorCode::permission,
-                fmt::format("node {} answers at {}, the address of node {}", there.node_name, address, name));
+                fmt::format("node '{}' answers at {}, which is the address of node '{}'", there.node_name,
+                            address, name));
   Client client = Client::over(std::move(connection), name, program);
   // In TLS 1.3 only the first answer tells whether the certificate of this node was good enough.
   HOLDFAST_TRY(*status, client.brief_status(deadline - boottime_now()));
@@ -48,7 +49,8 @@ Result<Client> connect_at(const std::string& address, const NodeConfig& config, 
 Result<Client> connect_peer(const NodeConfig::Peer& peer, const NodeConfig& config,
                             const pki::Credentials& credentials, Instant end, const std::string& program,
                             api::Status* status) {
-  Result<Client> result = fail(ErrorCode::not_found, "node " + peer.name + " has no address");
+  Result<Client> result =
+      fail(ErrorCode::not_found, fmt::format("node '{}' has no known address", peer.name));
   for (size_t i = 0; i < peer.addresses.size(); ++i) {
     // A network that swallows everything uses up its share only.
     const Instant now = boottime_now();
@@ -63,9 +65,9 @@ Result<Client> connect_peer(const NodeConfig::Peer& peer, const NodeConfig& conf
 // What no other node could change.
 Error with_others(Error local, const Error& others) {
   if (others.code == ErrorCode::not_found) return local;
-  local.message = local.text() + "; " + others.message;
+  local.message = fmt::format("{}. {}", local.text(), others.message);
   local.os_errno = 0;
-  if (others.code == ErrorCode::permission) local.hint = "root can ask another node";
+  if (others.code == ErrorCode::permission) local.hint = "Run the command as root to use another node";
   return local;
 }
 
@@ -82,17 +84,16 @@ Result<Client> connect_node(const NodeConfig& config, const std::string& name, D
     api::Status status;
     auto client = connect_peer(peer, config, credentials, end, program, &status);
     if (client) return client;
-    Error error = client.error();
-    error.message = fmt::format("cannot ask node '{}': {}", name, error.message);
-    return fail(error);
+    return fail(fmt::format("Cannot query node '{}'", name), client.error());
   }
-  return fail(ErrorCode::not_found, "there is no node '" + name + "'", 0, "this node knows " + known);
+  return fail(ErrorCode::not_found, fmt::format("Cannot connect to node '{}': no such node is known", name),
+              0, fmt::format("Use one of these nodes: {}", known));
 }
 
 Result<Client> connect_elsewhere(const NodeConfig& config, Duration timeout, const std::string& program) {
   const Instant end = boottime_now() + timeout;
   const auto peers = known_peers(config);
-  if (peers.empty()) return fail(ErrorCode::not_found, "this node knows no other");
+  if (peers.empty()) return fail(ErrorCode::not_found, "Cannot use another node: no other node is known");
   HOLDFAST_TRY(const auto credentials, own_credentials(config));
   std::string said;
   for (size_t i = 0; i < peers.size() && boottime_now() < end; ++i) {
@@ -102,10 +103,11 @@ Result<Client> connect_elsewhere(const NodeConfig& config, Duration timeout, con
     auto client = connect_peer(peers[i], config, credentials,
                                now + std::clamp(share, node_limit_min, node_limit_max), program, &status);
     if (client && in_cluster(status)) return client;
-    append_item(said, ", ",
-                ("node " + peers[i].name + ": ") + (client ? part_of(status) : client.error().text()));
+    append_item(
+        said, ", ",
+        fmt::format("node '{}': {}", peers[i].name, client ? part_of(status) : client.error().text()));
   }
-  return fail(ErrorCode::unreachable, "no other node helps (" + said + ")");
+  return fail(ErrorCode::unreachable, fmt::format("No other node is available ({})", said));
 }
 
 Result<Client> connect_anywhere(const Wish& wish, Duration timeout, const std::string& program,
@@ -126,8 +128,8 @@ Result<Client> connect_anywhere(const Wish& wish, Duration timeout, const std::s
   auto local = Client::connect(own, std::min(timeout, local_limit), program);
   if (!config) {
     if (!local && config.error().code == ErrorCode::permission)
-      local.error().hint +=
-          (local.error().hint.empty() ? "" : "; ") + std::string("root can ask another node");
+      local.error().hint =
+          trim(fmt::format("Run the command as root to use another node. {}", local.error().hint));
     return local;
   }
   Error trouble;

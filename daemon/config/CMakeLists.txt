@@ -1,4 +1,4 @@
-# What one node knows before it knows the cluster: /etc/holdfast/holdfast.toml.
+# The local configuration of a node: /etc/holdfast/holdfast.toml.
 holdfast_library(holdfast_config DIRECTORIES . LINK holdfast_base)
 holdfast_test(config_test SOURCES tests/node_config_test.cc LINK holdfast_config
   DEFINE HOLDFAST_SAMPLE_CONFIG="${CMAKE_BINARY_DIR}/packaging/holdfast.toml")

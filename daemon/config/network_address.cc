@@ -19,25 +19,29 @@ Status check_ip_address(const std::string& address) {
   in_addr v4{};
   in6_addr v6{};
   auto refuse = [&](const char* why, const char* hint) {
-    return fail(ErrorCode::invalid_argument, "'" + address + "' " + why, 0, hint);
+    return fail(ErrorCode::invalid_argument,
+                fmt::format("Cannot use '{}' as a node address: {}", address, why), 0, hint);
   };
   const bool text = address.find('\0') == std::string::npos;  // the C library would stop reading at a NUL
   if (text && inet_pton(AF_INET, address.c_str(), &v4) == 1) {
     uint32_t host = ntohl(v4.s_addr);
     if (host == 0 || host == 0xffffffff || (host >> 28) == 0xe)
-      return refuse("is no address of a host", "give the address that this node has on that network");
+      return refuse("the address is not a unicast address",
+                    "Specify the address that the node has on that network");
     return {};
   }
   if (text && inet_pton(AF_INET6, address.c_str(), &v6) == 1) {
     if (IN6_IS_ADDR_UNSPECIFIED(&v6) || IN6_IS_ADDR_MULTICAST(&v6))
-      return refuse("is no address of a host", "give the address that this node has on that network");
+      return refuse("the address is not a unicast address",
+                    "Specify the address that the node has on that network");
     if (IN6_IS_ADDR_LINKLOCAL(&v6))
-      return refuse("is a link-local address, which other nodes cannot use without knowing the interface",
-                    "give a global or unique-local address (fd00::/8)");
+      return refuse("link-local addresses are not supported",
+                    "Specify a global address, or a unique local address in fd00::/8");
     return {};
   }
-  return refuse("is no IPv4 or IPv6 address",
-                "host names are not used: a cluster must come up without DNS; example 192.0.2.11");
+  return refuse("the value is not an IPv4 or IPv6 address",
+                "Specify an IP address such as 192.0.2.11. Host names are not allowed, because the cluster "
+                "must start without DNS");
 }
 
 // IPv6 may be written in many ways.
@@ -51,12 +55,13 @@ static std::string as_the_system_writes_it(const std::string& address) {
 Result<NetworkAddress> parse_network_address(std::string_view text) {
   auto equals = text.find('=');
   if (equals == std::string_view::npos)
-    return fail(ErrorCode::invalid_argument, "'" + std::string(text) + "' is not NETWORK=ADDRESS", 0,
-                "for example lan=192.0.2.11; every node uses the same network names");
+    return fail(ErrorCode::invalid_argument,
+                fmt::format("Cannot parse node address '{}': expected NETWORK=ADDRESS", text), 0,
+                "Write the address as in lan=192.0.2.11, and use the same network names on every node");
   NetworkAddress out{std::string(text.substr(0, equals)), std::string(text.substr(equals + 1))};
   if (!is_plain_name(out.network))
-    return fail(ErrorCode::invalid_argument, "'" + out.network + "' is no name for a network", 0,
-                "letters, digits, '-', '.', '_'");
+    return fail(ErrorCode::invalid_argument, fmt::format("Invalid network name '{}'", out.network), 0,
+                "Use 1 to 63 letters, digits, '-', '.' or '_', starting with a letter or digit");
   RETURN_IF_ERROR(check_ip_address(out.address));
   out.address = as_the_system_writes_it(out.address);
   return out;

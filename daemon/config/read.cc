@@ -35,10 +35,11 @@ class Reader {
       if (is_in(name, known)) continue;
       std::string like = nearest_word(name, known), all;
       for (const auto& k : known) append_item(all, ", ", k);
-      std::string what = section.empty() ? "unknown section or option '" + name + "'"
+      std::string what = section.empty() ? fmt::format("unknown section or option '{}'", name)
                                          : fmt::format("unknown option '{}' in [{}]", name, section);
       reject(&value, what,
-             like.empty() ? "known: " + all : fmt::format("did you mean '{}'? known: {}", like, all));
+             like.empty() ? fmt::format("Use one of: {}", all)
+                          : fmt::format("Did you mean '{}'? Use one of: {}", like, all));
     }
   }
 
@@ -46,7 +47,8 @@ class Reader {
     const toml::node* node = root.get(name);
     if (!node) {
       if (required)
-        reject(nullptr, std::string("section [") + name + "] is missing", "see packaging/holdfast.toml");
+        reject(nullptr, fmt::format("section [{}] is missing", name),
+               "Add the section as shown in " HOLDFAST_DOC_DIR "/holdfast.toml.sample");
       return nullptr;
     }
     if (!node->is_table()) reject(node, fmt::format("'{}' must be a section, written [{}]", name, name));
@@ -59,12 +61,12 @@ class Reader {
     if (!node) return out;
     const toml::array* array = node->as_array();
     if (!array) {
-      reject(node, fmt::format("'{}' may be there several times, so it is written [[{}]]", name, name));
+      reject(node, fmt::format("'{}' must be a repeatable section, written [[{}]]", name, name));
       return out;
     }
     for (auto&& item : *array) {
       if (!item.is_table())
-        reject(&item, fmt::format("'{}' must be sections, written [[{}]]", name, name));
+        reject(&item, fmt::format("each '{}' must be a section, written [[{}]]", name, name));
       else
         out.push_back(item.as_table());
     }
@@ -74,15 +76,15 @@ class Reader {
   std::string text(const toml::table& table, const char* name, const std::string& fallback, bool required) {
     const toml::node* node = table.get(name);
     if (!node) {
-      if (required) reject(&table, std::string("'") + name + "' is missing");
+      if (required) reject(&table, fmt::format("option '{}' is missing", name));
       return fallback;
     }
     if (!node->is_string()) {
-      reject(node, std::string("'") + name + "' must be text in quotes");
+      reject(node, fmt::format("option '{}' must be a quoted string", name));
       return fallback;
     }
     std::string value = **node->as_string();
-    if (required && value.empty()) reject(node, std::string("'") + name + "' is empty");
+    if (required && value.empty()) reject(node, fmt::format("option '{}' is empty", name));
     return value;
   }
 
@@ -90,11 +92,11 @@ class Reader {
                  bool required) {
     const toml::node* node = table.get(name);
     if (!node) {
-      if (required) reject(&table, std::string("'") + name + "' is missing");
+      if (required) reject(&table, fmt::format("option '{}' is missing", name));
       return fallback;
     }
     if (!node->is_integer() || **node->as_integer() < low || **node->as_integer() > high) {
-      reject(node, fmt::format("'{}' must be a number from {} to {}", name, low, high));
+      reject(node, fmt::format("option '{}' must be a number from {} to {}", name, low, high));
       return fallback;
     }
     return **node->as_integer();
@@ -111,8 +113,8 @@ class Reader {
       given = 0;
     if (given >= static_cast<uint64_t>(low) && given <= static_cast<uint64_t>(high))
       return static_cast<int64_t>(given);
-    reject(node,
-           fmt::format("'{}' must be a time from {} to {} seconds, such as 60 or \"2m\"", name, low, high));
+    reject(node, fmt::format("option '{}' must be a time from {} to {} seconds, such as 60 or \"2m\"", name,
+                             low, high));
     return fallback;
   }
 
@@ -120,32 +122,32 @@ class Reader {
                                  std::vector<std::string> fallback, bool required) {
     const toml::node* node = table.get(name);
     if (!node) {
-      if (required) reject(&table, std::string("'") + name + "' is missing");
+      if (required) reject(&table, fmt::format("option '{}' is missing", name));
       return fallback;
     }
     std::vector<std::string> out;
     const toml::array* array = node->as_array();
     if (!array) {
-      reject(node, std::string("'") + name + "' must be a list, written [\"…\", \"…\"]");
+      reject(node, fmt::format("option '{}' must be a list, written [\"…\", \"…\"]", name));
       return fallback;
     }
     for (auto&& item : *array) {
       if (item.is_string())
         out.push_back(**item.as_string());
       else
-        reject(&item, std::string("'") + name + "' must hold texts in quotes");
+        reject(&item, fmt::format("option '{}' must contain only quoted strings", name));
     }
     return out;
   }
 
   void plain_name(const toml::table& table, const char* name, const std::string& value) {
     if (!is_plain_name(value))
-      reject(table.get(name), "'" + value + "' is not allowed as a name",
-             "1 to 63 letters, digits, '-', '.', '_', beginning with a letter or digit");
+      reject(table.get(name), fmt::format("'{}' is not allowed as a name", value),
+             "Use 1 to 63 letters, digits, '-', '.' or '_', starting with a letter or digit");
   }
   void absolute(const toml::table& table, const char* name, const std::string& path) {
     if (path.empty() || path[0] != '/')
-      reject(table.get(name), fmt::format("'{}' must be an absolute path, not '{}'", name, path));
+      reject(table.get(name), fmt::format("option '{}' must be an absolute path, not '{}'", name, path));
   }
   void address(const toml::node* at, const std::string& value) {
     if (auto ok = check_ip_address(value); !ok) take(ok.error(), at, "");
@@ -172,8 +174,8 @@ void read_identity(Reader& r, const toml::table& root, NodeConfig& c) {
     c.cluster_id = r.text(*t, "id", "", true);
     c.cluster_name = r.text(*t, "name", "", true);
     if (!is_uuid(c.cluster_id))
-      r.reject(t->get("id"), "'" + c.cluster_id + "' is no cluster id",
-               "it is a UUID made by 'holdfast cluster create'; copy it from another node's file");
+      r.reject(t->get("id"), fmt::format("cluster id '{}' is not a UUID", c.cluster_id),
+               "Copy the id from the [cluster] section of holdfast.toml on another node");
     r.plain_name(*t, "name", c.cluster_name);
   }
   if (auto* t = r.section(root, "node", true)) {
@@ -194,15 +196,19 @@ void read_networks(Reader& r, const toml::table& root, NodeConfig& c) {
     n.port = static_cast<uint16_t>(r.number(*t, "port", default_port, 1, 65535, false));
     r.plain_name(*t, "name", n.name);
     r.address(t->get("address"), n.address);
-    if (!names.insert(n.name).second) r.reject(t->get("name"), "network '" + n.name + "' is there twice");
+    if (!names.insert(n.name).second)
+      r.reject(t->get("name"), fmt::format("network '{}' is defined twice", n.name));
     if (!addresses.insert(n.address).second)
-      r.reject(t->get("address"), "address '" + n.address + "' is there twice", "each network has its own");
+      r.reject(t->get("address"), fmt::format("address '{}' is used twice", n.address),
+               "Use a different address for each network");
     c.networks.push_back(std::move(n));
   }
   if (c.networks.empty())
-    r.reject(nullptr, "no [[network]]", "give one to eight networks with this node's address on each");
+    r.reject(nullptr, "the file has no [[network]] section",
+             "Add 1 to 8 [[network]] sections, each with an address of this node");
   if (c.networks.size() > networks_max)
-    r.reject(root.get("network"), fmt::format("{} networks, at most 8 are supported", c.networks.size()));
+    r.reject(root.get("network"),
+             fmt::format("the file defines {} networks, but at most 8 are supported", c.networks.size()));
 }
 
 void read_peers(Reader& r, const toml::table& root, NodeConfig& c) {
@@ -221,10 +227,11 @@ void read_peers(Reader& r, const toml::table& root, NodeConfig& c) {
       r.reject(t->get("addresses"),
                fmt::format("peer '{}' has {} addresses, but there are {} networks", p.name,
                            p.addresses.size(), c.networks.size()),
-               "give one address for each [[network]], in the same order");
-    if (!names.insert(p.name).second) r.reject(t->get("name"), "node name '" + p.name + "' is there twice");
+               "Specify one address for each [[network]], in the same order");
+    if (!names.insert(p.name).second)
+      r.reject(t->get("name"), fmt::format("node name '{}' is used twice", p.name));
     if (!ids.insert(p.node.value).second)
-      r.reject(t->get("id"), fmt::format("node id {} is there twice", p.node.value));
+      r.reject(t->get("id"), fmt::format("node id {} is used twice", p.node.value));
     c.peers.push_back(std::move(p));
   }
 }
@@ -242,20 +249,23 @@ void read_quorum(Reader& r, const toml::table& root, NodeConfig& c) {
     r.absolute(*t, "device", q.device);
   } else if (q.kind == "lun") {
     if (!iscsi && q.device.rfind("/dev/", 0) != 0)
-      r.reject(t->get("device"), "'" + q.device + "' is no quorum device",
-               "iscsi://ADDRESS:3260/TARGET/LUN, or /dev/disk/by-id/… for a disk that the kernel attached");
+      r.reject(t->get("device"),
+               fmt::format("quorum device '{}' is neither an iSCSI URL nor a path in /dev", q.device),
+               "Use iscsi://ADDRESS:3260/TARGET/LUN, or /dev/disk/by-id/… for a disk that the kernel has "
+               "attached");
     if (iscsi && q.initiator_name.empty())
-      r.reject(t, "'initiator_name' is missing",
-               "an iSCSI quorum needs the initiator name of this node: " +
-                   default_initiator_name(c.cluster_name, c.node_name));
+      r.reject(t, "option 'initiator_name' is missing, but an iSCSI quorum LUN requires it",
+               fmt::format("Set it to the iSCSI initiator name of this node, such as {}",
+                           default_initiator_name(c.cluster_name, c.node_name)));
   } else {
-    r.reject(t->get("kind"), "quorum kind '" + q.kind + "' is not known", "known: lun, local");
+    r.reject(t->get("kind"), fmt::format("unknown quorum kind '{}'", q.kind), "Use one of: lun, local");
   }
   bool iqn = q.initiator_name.rfind("iqn.", 0) == 0 || q.initiator_name.rfind("eui.", 0) == 0 ||
              q.initiator_name.rfind("naa.", 0) == 0;
   if (!q.initiator_name.empty() && (!iqn || q.initiator_name.size() > 223))
-    r.reject(t->get("initiator_name"), "'" + q.initiator_name + "' is no iSCSI initiator name",
-             "it begins with iqn., eui. or naa. and has at most 223 characters");
+    r.reject(t->get("initiator_name"),
+             fmt::format("'{}' is not a valid iSCSI initiator name", q.initiator_name),
+             "Use a name that starts with iqn., eui. or naa. and has at most 223 characters");
 }
 
 void read_watchdog(Reader& r, const toml::table& root, NodeConfig& c) {
@@ -290,8 +300,8 @@ void read_paths(Reader& r, const toml::table& root, NodeConfig& c) {
     c.log_level = r.text(*t, "level", c.log_level, false);
     std::vector<std::string> levels = {"trace", "debug", "info", "warning", "error"};
     if (!is_in(c.log_level, levels))
-      r.reject(t->get("level"), "log level '" + c.log_level + "' is not known",
-               "known: trace, debug, info, warning, error");
+      r.reject(t->get("level"), fmt::format("unknown log level '{}'", c.log_level),
+               "Use one of: trace, debug, info, warning, error");
   }
 }
 
@@ -343,8 +353,10 @@ Result<NodeConfig> load_node_config(const std::string& path) {
     return parse_node_config(text, path);
   }
   if (bytes.error().code != ErrorCode::not_found) return fail(bytes.error());
-  return fail(ErrorCode::not_found, "there is no configuration " + path, 0,
-              "this node is in no cluster: 'holdfast cluster create' or 'holdfast cluster join'");
+  return fail(
+      ErrorCode::not_found,
+      fmt::format("This host is not a cluster node: the configuration file {} does not exist", path), 0,
+      "Create a cluster with 'holdfast cluster create', or join a cluster with: holdfast cluster join TOKEN");
 }
 
 }  // namespace holdfast

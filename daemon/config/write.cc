@@ -30,7 +30,7 @@ std::string to_toml(const std::vector<NodeConfig::Peer>& peers) {
 
 std::string to_toml(const NodeConfig& c) {
   std::string out =
-      "# This node of the Holdfast cluster. Every option: " HOLDFAST_DOC_DIR "/holdfast.toml.sample\n\n";
+      "# Holdfast node configuration. For all options, see " HOLDFAST_DOC_DIR "/holdfast.toml.sample\n\n";
   out += "[cluster]\n" + line("id", quoted(c.cluster_id)) + line("name", quoted(c.cluster_name));
   out += "\n[node]\n" + line("name", quoted(c.node_name)) + line("id", std::to_string(c.node.value));
   for (const auto& n : c.networks)
@@ -56,7 +56,8 @@ Status save_node_config(const NodeConfig& config, const std::string& path) {
 
 Status write_config_file(const std::string& text, const std::string& path) {
   Status written = replace_file(path, text, 0600);
-  if (!written && written.error().code == ErrorCode::permission) written.error().hint = "run it as root";
+  if (!written && written.error().code == ErrorCode::permission)
+    written.error().hint = "Run the command as root";
   return written;
 }
 

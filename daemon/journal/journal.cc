@@ -85,8 +85,10 @@ class Writer {
       send_entry(fields);
       state->waiting -= bytes;
       if (const uint64_t dropped = state->dropped.exchange(0); dropped > 0)
-        send_entry(message(static_cast<int>(Priority::warning),
-                           fmt::format("{} lines are missing here: the journal did not take them", dropped)));
+        send_entry(
+            message(static_cast<int>(Priority::warning),
+                    fmt::format("Dropped {} log messages because journald did not accept them fast enough",
+                                dropped)));
     });
   }
   // The last words.

@@ -20,8 +20,8 @@ constexpr const char* service_name = "holdfastd";
 constexpr uint64_t first_look_us = 600'000'000;
 constexpr size_t value_bytes_max = 16 * 1024;
 
-tl::unexpected<Error> failed(const char* what, int code) {
-  return fail(ErrorCode::io, std::string(what) + " the journal failed", -code);
+tl::unexpected<Error> failed(const char* message, int code) {
+  return fail(ErrorCode::io, message, -code);
 }
 
 void match(sd_journal* journal, const std::string& text) {
@@ -125,7 +125,7 @@ Status send(const std::vector<std::string>& fields) {
   std::vector<iovec> parts;
   for (const auto& field : fields) parts.push_back({const_cast<char*>(field.data()), field.size()});
   if (const int code = sd_journal_sendv(parts.data(), static_cast<int>(parts.size())); code < 0)
-    return failed("writing to", code);
+    return failed("Cannot write an entry of another node to the systemd journal", code);
   return {};
 }
 
@@ -144,7 +144,7 @@ Status JournalFile::open(const JournalSelection& selection) {
   journal_ = nullptr;
   if (const int code = sd_journal_open(&journal_, SD_JOURNAL_LOCAL_ONLY); code < 0) {
     journal_ = nullptr;
-    return failed("opening", code);
+    return failed("Cannot open the systemd journal for replication", code);
   }
   match_own(journal_);
   match(journal_, std::string("SYSLOG_IDENTIFIER=") + service_name);
@@ -172,7 +172,7 @@ Result<journal::Answer> JournalFile::read(const std::string& cursor, int entries
   out.set_reached(cursor);
   int code = cursor.empty() ? sd_journal_seek_realtime_usec(journal_, wall_us() - first_look_us)
                             : sd_journal_seek_cursor(journal_, cursor.c_str());
-  if (code < 0) return failed("searching", code);
+  if (code < 0) return failed("Cannot seek in the systemd journal for replication", code);
   code = sd_journal_next(journal_);
   if (code > 0 && !cursor.empty()) {
     // It stands at the entry, or at the next one when that is gone, or not selected any more.
@@ -190,7 +190,7 @@ Result<journal::Answer> JournalFile::read(const std::string& cursor, int entries
     }
     code = sd_journal_next(journal_);
   }
-  if (code < 0) return failed("reading", code);
+  if (code < 0) return failed("Cannot read the systemd journal for replication", code);
   return out;
 }
 
@@ -198,14 +198,14 @@ Result<std::string> newest_from(const std::string& node) {
   synchronise();
   sd_journal* journal = nullptr;
   if (const int code = sd_journal_open(&journal, SD_JOURNAL_LOCAL_ONLY); code < 0)
-    return failed("opening", code);
+    return failed("Cannot open the systemd journal for replication", code);
   match_own(journal);
   match(journal, "HOLDFAST_ORIGIN=" + node);
   sd_journal_seek_tail(journal);
   const int code = sd_journal_previous(journal);
   std::string cursor = code > 0 ? value_of(journal, "HOLDFAST_ORIGIN_CURSOR") : std::string();
   sd_journal_close(journal);
-  if (code < 0) return failed("reading", code);
+  if (code < 0) return failed("Cannot read the systemd journal for replication", code);
   return cursor;
 }
 
@@ -225,7 +225,9 @@ Status write_foreign(const std::string& node, const journal::Entry& entry, int64
 }
 
 Status write_gap(const std::string& node, const std::string& cursor) {
-  return send({"MESSAGE=entries of node " + node + " may be missing here: its journal no longer has them",
+  return send({fmt::format("MESSAGE=Journal entries of node '{}' may be missing here: that node deleted them "
+                           "before they were replicated",
+                           node),
                "PRIORITY=5", "SYSLOG_IDENTIFIER=holdfastd", "HOLDFAST_ORIGIN=" + node,
                "HOLDFAST_ORIGIN_GAP=1", "HOLDFAST_ORIGIN_CURSOR=" + cursor});
 }

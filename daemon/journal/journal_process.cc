@@ -20,7 +20,7 @@
 namespace holdfast {
 namespace {
 
-std::string damaged;  // the last file of which a page could not be read
+std::string damaged;  // the last file with an unreadable page
 
 std::string file_mapped_at(uintptr_t address) {
   std::ifstream maps("/proc/self/maps");
@@ -34,9 +34,9 @@ std::string file_mapped_at(uintptr_t address) {
   return {};
 }
 
-// As journald does itself: zeros take the place of the page. libsystemd finds them wrong and goes on with the
-// other files. The signal comes from a look at mapped memory, never out of the C library's own work, so all
-// of it may be used here.
+// Replaces the unreadable page with zeros, as journald does. libsystemd then rejects the file and continues
+// with the other files. The signal comes from an access to mapped memory and never interrupts the C library's
+// own bookkeeping, so this handler may call any library function.
 void replace_page(int, siginfo_t* info, void*) {
   const auto address = reinterpret_cast<uintptr_t>(info->si_addr);
   const auto page_size = static_cast<uintptr_t>(sysconf(_SC_PAGESIZE));
@@ -82,7 +82,7 @@ class Process {
   }
 
   JournalSelection selection_;
-  bool opened_ = false;  // and fine
+  bool opened_ = false;  // false again after a failed read
   JournalFile file_;
 };
 

@@ -18,9 +18,9 @@ namespace holdfast {
 namespace {
 
 constexpr Duration first_pause = Duration::seconds(10), longest_pause = Duration::seconds(3600);
-// One that lived longer did not end because of the journal's files.
+// If the process ran longer than this, a damaged journal file did not cause its exit.
 constexpr Duration fine_after = Duration::seconds(2 * 3600);
-constexpr Duration answer_timeout = Duration::seconds(60);  // journald may have much to write down before
+constexpr Duration answer_timeout = Duration::seconds(60);  // journald may have to flush a backlog first
 
 }  // namespace
 
@@ -66,14 +66,15 @@ Result<journal::Found> JournalReader::ask(const journal::Search& search) {
   });
   if (!answer || !found.ParseFromString(*answer)) {
     if (boottime_now() - started_at_ > fine_after) pause_.start_anew();
-    return rest("the process that reads the journal " + end(),
-                "'journalctl --verify' names the file that is damaged; it may be moved away");
+    return rest(fmt::format("Cannot read the systemd journal for replication: {}", end()),
+                "Find damaged journal files and move them out of the journal directory. List them with: "
+                "journalctl --verify");
   }
   if (!found.damaged().empty() && damaged_.insert(found.damaged()).second)
     trouble_(
-        found.damaged() +
-        " cannot be read to its end, so other nodes may miss entries that are in it ('journalctl --verify' "
-        "says more; the file may be moved away)");
+        fmt::format("Cannot read all of the journal file {}, so other nodes may miss some of its entries "
+                    "(Check the file with: journalctl --verify)",
+                    found.damaged()));
   if (!found.error().empty()) return fail(ErrorCode::io, found.error());
   return found;
 }
@@ -81,10 +82,10 @@ Result<journal::Found> JournalReader::ask(const journal::Search& search) {
 Status JournalReader::start() {
   if (boottime_now() < start_at_) return last_;
   HOLDFAST_TRY(auto ends, socket_pair());
-  // The process has its own name, because a search for holdfastd must find only the service.
+  // The process has its own name, so that a search for holdfastd finds only the daemon.
   const auto started = start_program("/proc/self/exe", {"holdfast-journal", "--read-journal"},
                                      {ends.second.get(), changed_, 2});
-  if (!started) return rest(started.error().text(), "");
+  if (!started) return rest(fmt::format("Cannot start journal replication: {}", started.error().text()), "");
   socket_ = ends.first.release();
   process_ = *started;
   started_at_ = boottime_now();
@@ -100,15 +101,17 @@ tl::unexpected<Error> JournalReader::rest(const std::string& why, const std::str
 std::string JournalReader::end() {
   close(std::exchange(socket_, -1));
   int status = 0;
-  // It may wait for a disk, and this thread does not wait with it for long.
+  // The process may be blocked on a disk, so wait for one second at most.
   const pid_t pid = std::exchange(process_, 0);
   for (int i = 0; i < 100; ++i) {
     if (waitpid(pid, &status, WNOHANG) == pid)
-      return WIFSIGNALED(status) ? std::string("was ended by ") + strsignal(WTERMSIG(status)) : "has ended";
+      return WIFSIGNALED(status)
+                 ? fmt::format("the reader process was killed by a signal ({})", strsignal(WTERMSIG(status)))
+                 : "the reader process exited";
     if (i == 50) kill(pid, SIGKILL);
     usleep(10'000);
   }
-  return "hangs";
+  return "the reader process is hung";
 }
 
 }  // namespace holdfast

@@ -1,5 +1,5 @@
-// JournalReader: this node's journal, read by a process of its own (journal_process.h). One that ends is
-// started again, after pauses that grow. Blocking; of one thread.
+// Reads the local journal through a child process (journal_process.h), and restarts that process with a
+// backoff. Calls block. Not thread-safe.
 #pragma once
 
 #include <sys/types.h>
@@ -16,18 +16,18 @@ namespace holdfast {
 
 class JournalReader {
  public:
-  // `trouble` is told of files that cannot be read; what is in the others is found all the same.
+  // Reports unreadable journal files to `trouble`. The other files are still read.
   explicit JournalReader(std::function<void(const std::string&)> trouble);
   ~JournalReader();
   JournalReader(const JournalReader&) = delete;
   JournalReader& operator=(const JournalReader&) = delete;
 
-  // Readable: something was written; then call changed().
+  // Becomes readable when the journal changes. Call changed() to reset it.
   int descriptor() const { return changed_; }
   void changed() const;
 
-  // JournalFile::read() of what is selected, and newest_from(). When the process has ended the error says
-  // how, until it is time for the next one.
+  // Run JournalFile::read() and newest_from() in the child process. After the process dies, they return the
+  // cause until the next restart is due.
   Result<journal::Answer> read(const JournalSelection& selection, const std::string& cursor, int entries_max,
                                size_t bytes_max);
   Result<std::string> newest_from(const std::string& node);
@@ -35,8 +35,8 @@ class JournalReader {
  private:
   Result<journal::Found> ask(const journal::Search& search);
   Status start();
-  std::string end();  // says how it ended
-  // No process for a while, and this is why.
+  std::string end();  // stops the process, and describes how it exited
+  // Delays the next start, and returns the error that callers get until then.
   tl::unexpected<Error> rest(const std::string& why, const std::string& hint);
 
   std::function<void(const std::string&)> trouble_;
@@ -45,8 +45,8 @@ class JournalReader {
   pid_t process_ = 0;
   Backoff pause_;
   Instant start_at_, started_at_;
-  Status last_;                    // why there is a pause
-  std::set<std::string> damaged_;  // files that `trouble` was told of
+  Status last_;                    // the reason for the current delay
+  std::set<std::string> damaged_;  // files already reported
 };
 
 }  // namespace holdfast

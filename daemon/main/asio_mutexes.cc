@@ -1,5 +1,6 @@
-// A thread that hands something to the event loop wakes it while it holds Asio's mutex, and is put aside by
-// it at once. Asio has no setting for its mutexes, so the program is linked with --wrap=pthread_mutex_init.
+// Makes Asio's mutexes inherit priority. A thread that posts to the event loop wakes the loop while it holds
+// Asio's mutex, and the loop preempts it at once. Asio has no setting for its mutexes, so the program is
+// linked with --wrap=pthread_mutex_init.
 #include "base/threads/priority.h"
 
 // NOLINTBEGIN(bugprone-reserved-identifier, readability-identifier-naming): the linker's names

@@ -91,7 +91,7 @@ int main(int argc, char** argv) {
   // Without these rights it works all the same, only later under load or memory pressure.
   if (const auto locked = holdfast::lock_memory(); !locked)
     fprintf(stderr, "holdfast-monitor: %s, ignoring\n", locked.error().text().c_str());
-  if (!holdfast::make_real_time()) perror("holdfast-monitor: cannot get real-time priority, ignoring");
+  if (!holdfast::make_real_time()) perror("holdfast-monitor: Cannot get real-time priority, ignoring");
   MainLoop loop(socket, std::move(watchdog));
   _exit(loop.run());  // threads may hang in plug-ins: no destructors
 }

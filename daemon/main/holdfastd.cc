@@ -46,10 +46,10 @@ int main(int argc, char** argv) {
   app.set_version_flag("--version", "holdfastd " + version_text());
   app.add_option("--config", path, "Read this configuration file")->capture_default_str();
   app.add_flag("--check", check, "Validate the configuration and the certificates, then exit");
-  app.add_flag("--sweep", sweep, "Clean up after the service has exited (for systemd)");
+  app.add_flag("--sweep", sweep, "Stop all remaining resources after holdfastd has exited (for systemd)");
   app.add_option("--guard-disk", new_disk, "Protect a disk that has just appeared (for udev)");
   app.add_option("--is-served", served,
-                 "Exit with 0 if this block device belongs to iSCSI initiators (for udev)");
+                 "Exit with 0 if the cluster exports this block device over iSCSI (for udev)");
   app.add_flag("--read-journal", read_journal)->group("");
   try {
     app.parse(argc, argv);
@@ -68,9 +68,9 @@ int main(int argc, char** argv) {
   }
   if (sweep) {
     if (getenv("SERVICE_RESULT") == nullptr) {
-      fprintf(
-          stderr,
-          "holdfastd: --sweep ends all that the cluster runs here: it is for systemd, after the service\n");
+      fprintf(stderr,
+              "holdfastd: Cannot run --sweep outside systemd: the option stops all cluster resources on this "
+              "node, and is only for cleanup after holdfastd exits\n");
       return EX_USAGE;
     }
     // What was started with a configuration that has become unreadable runs all the same.
@@ -93,14 +93,14 @@ int main(int argc, char** argv) {
       fprintf(stderr, "holdfastd: %s\n", good.error().text().c_str());
       return EX_DATAERR;
     }
-    printf("%s is good\n", path.c_str());
+    printf("%s is valid\n", path.c_str());
     return 0;
   }
   set_log_level(config->log_level);
   set_log_node(config->node_name);
   for (const auto& dir : {config->state_dir, config->runtime_dir})
     if (mkdir(dir.c_str(), 0755) != 0 && errno != EEXIST) {
-      fprintf(stderr, "holdfastd: the folder %s cannot be made: %s\n", dir.c_str(), strerror(errno));
+      fprintf(stderr, "holdfastd: Cannot create directory %s: %s\n", dir.c_str(), strerror(errno));
       return EXIT_FAILURE;
     }
   keep_to_own_heap();
@@ -110,8 +110,10 @@ int main(int argc, char** argv) {
   sched_param parameters{};
   parameters.sched_priority = 20;
   if (sched_setscheduler(0, SCHED_RR | SCHED_RESET_ON_FORK, &parameters) != 0)
-    log(Priority::warning, std::string("no real-time priority: ") + strerror(errno) + ", ignoring");
-  log(Priority::notice, fmt::format("holdfastd {} on node {}", version_text(), config->node_name));
+    log(Priority::warning,
+        fmt::format("Cannot get real-time priority, so heartbeats may be late under load: {}",
+                    strerror(errno)));
+  log(Priority::notice, fmt::format("Starting holdfastd {} on node '{}'", version_text(), config->node_name));
   run_service(std::move(*config), path);
   return 0;
 }

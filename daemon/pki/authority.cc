@@ -68,17 +68,28 @@ X509Ptr make_certificate(EVP_PKEY* public_key, X509_NAME* issuer, Duration life)
 Result<std::string> sign_node(const KeyPair& authority, EVP_PKEY* public_key, const std::string& node_name,
                               NodeId node, const std::string& cluster_id, Duration life) {
   if (node.value < 1 || node.value > nodes_max)
-    return fail(ErrorCode::invalid_argument, fmt::format("node id {} is not in 1..64", node.value));
+    return fail(ErrorCode::invalid_argument,
+                fmt::format("Cannot issue a certificate for node '{}': node id {} is not between 1 and 64",
+                            node_name, node.value));
   if (node_name.empty() || node_name.size() > 64 || cluster_id.empty() || cluster_id.size() > 64)
-    return fail(ErrorCode::invalid_argument, "node name and cluster id must have 1 to 64 characters");
+    return fail(ErrorCode::invalid_argument,
+                fmt::format("Cannot issue a certificate for node '{}': the node name and the cluster id must "
+                            "have 1 to 64 characters",
+                            node_name));
   X509Ptr issuer = parse_certificate(authority.certificate_pem);
   EvpKeyPtr issuer_key = parse_private_key(authority.private_key_pem);
   if (!issuer || !issuer_key)
-    return fail(ErrorCode::invalid_argument, "the authority's certificate or key cannot be read");
+    return fail(
+        ErrorCode::invalid_argument,
+        fmt::format("Cannot issue a certificate for node '{}': the CA certificate or the CA key is malformed",
+                    node_name));
   if (X509_check_private_key(issuer.get(), issuer_key.get()) != 1)
-    return fail(ErrorCode::invalid_argument, "the authority's key does not belong to its certificate");
+    return fail(
+        ErrorCode::invalid_argument,
+        fmt::format("Cannot issue a certificate for node '{}': the CA key does not match the CA certificate",
+                    node_name));
   X509Ptr leaf = make_certificate(public_key, X509_get_subject_name(issuer.get()), life);
-  if (!leaf) return openssl_failure("cannot make a certificate for " + node_name);
+  if (!leaf) return openssl_failure(fmt::format("Cannot create a certificate for node '{}'", node_name));
   X509_NAME* subject = X509_get_subject_name(leaf.get());
   bool ok = add_name(subject, "CN", node_name) && add_name(subject, "O", cluster_id) &&
             add_name(subject, "OU", "node-" + std::to_string(node.value)) &&
@@ -87,7 +98,7 @@ Result<std::string> sign_node(const KeyPair& authority, EVP_PKEY* public_key, co
             add_extension(leaf.get(), issuer.get(), NID_ext_key_usage, "serverAuth,clientAuth") &&
             add_extension(leaf.get(), issuer.get(), NID_authority_key_identifier, "keyid:always") &&
             X509_sign(leaf.get(), issuer_key.get(), EVP_sha256()) > 0;
-  if (!ok) return openssl_failure("cannot sign the certificate of " + node_name);
+  if (!ok) return openssl_failure(fmt::format("Cannot sign the certificate of node '{}'", node_name));
   return certificate_to_pem(leaf.get());
 }
 
@@ -95,11 +106,15 @@ Result<std::string> sign_node(const KeyPair& authority, EVP_PKEY* public_key, co
 
 Result<KeyPair> create_authority(const std::string& cluster_name, const std::string& cluster_id, int days) {
   if (cluster_name.empty() || cluster_name.size() > 64 || cluster_id.empty() || cluster_id.size() > 64)
-    return fail(ErrorCode::invalid_argument, "cluster name and id must have 1 to 64 characters");
+    return fail(
+        ErrorCode::invalid_argument,
+        fmt::format(
+            "Cannot create a CA for cluster '{}': the cluster name and id must have 1 to 64 characters",
+            cluster_name));
   EvpKeyPtr key = make_key();
-  if (!key) return openssl_failure("cannot make a key");
+  if (!key) return openssl_failure("Cannot generate the CA key");
   X509Ptr root = make_certificate(key.get(), nullptr, life_of_days(days));
-  if (!root) return openssl_failure("cannot make the authority's certificate");
+  if (!root) return openssl_failure("Cannot create the CA certificate");
   X509_NAME* name = X509_get_subject_name(root.get());
   bool ok = add_name(name, "CN", cluster_name) && add_name(name, "O", cluster_id) &&
             add_name(name, "OU", "authority") && X509_set_issuer_name(root.get(), name) == 1 &&
@@ -107,14 +122,14 @@ Result<KeyPair> create_authority(const std::string& cluster_name, const std::str
             add_extension(root.get(), root.get(), NID_key_usage, "critical,keyCertSign,cRLSign") &&
             add_extension(root.get(), root.get(), NID_subject_key_identifier, "hash") &&
             X509_sign(root.get(), key.get(), EVP_sha256()) > 0;
-  if (!ok) return openssl_failure("cannot sign the authority's certificate");
+  if (!ok) return openssl_failure("Cannot sign the CA certificate");
   return KeyPair{certificate_to_pem(root.get()), private_key_to_pem(key.get())};
 }
 
 Result<KeyPair> issue_node(const KeyPair& authority, const std::string& node_name, NodeId node,
                            const std::string& cluster_id, int days) {
   EvpKeyPtr key = make_key();
-  if (!key) return openssl_failure("cannot make a key");
+  if (!key) return openssl_failure(fmt::format("Cannot generate a private key for node '{}'", node_name));
   HOLDFAST_TRY(std::string certificate,
                sign_node(authority, key.get(), node_name, node, cluster_id, life_of_days(days)));
   return KeyPair{std::move(certificate), private_key_to_pem(key.get())};
@@ -122,20 +137,23 @@ Result<KeyPair> issue_node(const KeyPair& authority, const std::string& node_nam
 
 Result<std::string> make_private_key() {
   EvpKeyPtr key = make_key();
-  if (!key) return openssl_failure("cannot make a key");
+  if (!key) return openssl_failure("Cannot generate a private key");
   return private_key_to_pem(key.get());
 }
 
 Result<std::string> make_csr(const std::string& private_key_pem, const std::string& node_name) {
   EvpKeyPtr key = parse_private_key(private_key_pem);
-  if (!key) return fail(ErrorCode::invalid_argument, "the private key cannot be read");
+  if (!key)
+    return fail(ErrorCode::invalid_argument,
+                fmt::format("Cannot create a certificate request for node '{}': the private key is malformed",
+                            node_name));
   X509ReqPtr request(X509_REQ_new());
   bool ok = request && add_name(X509_REQ_get_subject_name(request.get()), "CN", node_name) &&
             X509_REQ_set_pubkey(request.get(), key.get()) == 1 &&
             X509_REQ_sign(request.get(), key.get(), EVP_sha256()) > 0;
   BioPtr bio(BIO_new(BIO_s_mem()));
   if (!ok || !bio || PEM_write_bio_X509_REQ(bio.get(), request.get()) != 1)
-    return openssl_failure("cannot make a certificate request for " + node_name);
+    return openssl_failure(fmt::format("Cannot create a certificate request for node '{}'", node_name));
   char* data = nullptr;
   long size = BIO_get_mem_data(bio.get(), &data);
   return std::string(data, static_cast<size_t>(size));
@@ -152,7 +170,7 @@ Result<std::string> sign_csr(const KeyPair& authority, const std::string& csr_pe
                              Duration life) {
   X509ReqPtr request = parse_request(csr_pem);
   EVP_PKEY* key = request ? X509_REQ_get0_pubkey(request.get()) : nullptr;
-  if (!key) return fail(ErrorCode::invalid_argument, "the certificate request cannot be read");
+  if (!key) return fail(ErrorCode::invalid_argument, "the certificate request is malformed");
   // Proof that the asker holds the private key, and a bound on what the authority puts its name under.
   if (X509_REQ_verify(request.get(), key) != 1)
     return fail(ErrorCode::invalid_argument, "the certificate request is not signed by its own key");

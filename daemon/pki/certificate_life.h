@@ -1,4 +1,4 @@
-// How long the certificate of a node lives, when it is due for renewal, and how it is kept with its key.
+// The validity period of a node certificate, its renewal time, and its storage with the private key.
 #pragma once
 
 #include <cstdint>
@@ -9,26 +9,26 @@
 
 namespace holdfast::pki {
 
-// Clocks of nodes may differ, and a battery-less clock may be behind: certificates are valid from so long
-// before they are made.
+// A certificate is valid from this long before its creation, because the clocks of nodes may differ, and a
+// clock without a battery may be behind.
 constexpr Duration backdated = Duration::seconds(86400);
 
 struct CertificateLife {
   int64_t issued_unix = 0, ends_unix = 0;
 };
-// invalid_argument: it is no certificate.
+// Returns `invalid_argument` if the text is not a certificate.
 Result<CertificateLife> life_of(const std::string& certificate_pem);
-// After two thirds of its life, or of `longest` if that is shorter.
+// Renewal is due after two thirds of the validity period, or of `longest` if that is shorter.
 int64_t renewal_due_unix(const CertificateLife& certificate, Duration longest);
 
-// As sign_csr() of pki.h, for a life that need not be days.
+// Like sign_csr() in pki.h, for a lifetime that need not be whole days.
 Result<std::string> sign_csr(const KeyPair& authority, const std::string& csr_pem,
                              const std::string& node_name, NodeId node, const std::string& cluster_id,
                              Duration life);
 
-// What node.key holds since the first renewal: the certificate behind its key. One file is replaced as a
-// whole, so there is never one of them without the other. node.pem is a copy for people. `own` is new: a key
-// that was loaded may have its certificate behind it already.
+// Returns the content of node.key after a renewal: the key, followed by the certificate. One file can be
+// replaced atomically, so the two always match. node.pem is only a copy for administrators. `own` must be a
+// new pair, because a loaded key may already include its certificate.
 std::string key_file_text(const KeyPair& own);
 
 }  // namespace holdfast::pki

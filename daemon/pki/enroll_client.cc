@@ -16,12 +16,16 @@ Status check_server(const TlsClient& server, const Token& token) {
   for (const auto& certificate : server.chain())
     if (fingerprint(certificate) == token.authority_fingerprint) authority = certificate;
   if (authority.empty())
-    return fail(ErrorCode::permission, server.address() + " does not belong to the cluster of this token", 0,
-                "it shows another authority; make a new token");
+    return fail(
+        ErrorCode::permission,
+        fmt::format("Cannot join the cluster: the node at {} does not use the CA that the join token names",
+                    server.address()),
+        0, "Create a new token on a cluster node with 'holdfast node add'");
   HOLDFAST_TRY(NodeIdentity identity, server.identity(authority));
   if (identity.cluster_id != token.cluster_id)
     return fail(ErrorCode::permission,
-                fmt::format("{} is a node of another cluster, {}", server.address(), identity.cluster_id));
+                fmt::format("Cannot join the cluster: the node at {} belongs to another cluster, with id {}",
+                            server.address(), identity.cluster_id));
   return {};
 }
 
@@ -30,7 +34,9 @@ Result<std::string> receive(TlsClient& server, Instant deadline) {
   RETURN_IF_ERROR(server.read_all(body.data(), body.size(), deadline));
   size_t size = frame_length(body);
   if (size > enroll_bytes_max)
-    return fail(ErrorCode::corrupt, server.address() + " sent an answer that is too long");
+    return fail(ErrorCode::corrupt,
+                fmt::format("Cannot join the cluster: the response from {} is too long ({} bytes)",
+                            server.address(), size));
   body.resize(size);
   RETURN_IF_ERROR(server.read_all(body.data(), size, deadline));
   return body;
@@ -61,25 +67,33 @@ bool worth_another_address(ErrorCode code) {
 Result<EnrollAnswer> check_enroll_answer(const Token& token, const std::string& csr_pem,
                                          const std::string& body) {
   transport::EnrollReply reply;
-  if (!reply.ParseFromString(body)) return fail(ErrorCode::corrupt, "the cluster's answer cannot be read");
-  if (reply.error() != 0) return fail(error_code_from(reply.error()), reply.message());
+  if (!reply.ParseFromString(body))
+    return fail(ErrorCode::corrupt, "Cannot join the cluster: its response is malformed");
+  if (reply.error() != 0)
+    return fail(error_code_from(reply.error()), fmt::format("Cannot join the cluster: {}", reply.message()));
   EnrollAnswer answer{reply.certificate_pem(), reply.authority_pem(), reply.config_text(),
                       reply.checkpoint_key()};
   if (fingerprint(answer.authority_pem) != token.authority_fingerprint)
-    return fail(ErrorCode::corrupt, "the cluster's answer carries another authority");
-  RETURN_IF_ERROR(check_signed_by(answer.certificate_pem, answer.authority_pem));
+    return fail(ErrorCode::corrupt,
+                "Cannot join the cluster: the CA in its response does not match the join token");
+  if (const Status issued = check_signed_by(answer.certificate_pem, answer.authority_pem); !issued)
+    return fail("Cannot use the node certificate that the cluster sent", issued.error());
   X509Ptr leaf = parse_certificate(answer.certificate_pem);
   X509ReqPtr request = parse_request(csr_pem);
   if (!request || EVP_PKEY_eq(X509_get0_pubkey(leaf.get()), X509_REQ_get0_pubkey(request.get())) != 1)
-    return fail(ErrorCode::corrupt, "the cluster's answer certifies another key");
+    return fail(ErrorCode::corrupt,
+                "Cannot join the cluster: the certificate in its response does not match the private key of "
+                "this node");
   if (!answer.checkpoint_key.empty() && !BoxKeys::parse(answer.checkpoint_key))
-    return fail(ErrorCode::corrupt, "the cluster's answer carries a key for files that is none");
+    return fail(ErrorCode::corrupt,
+                "Cannot join the cluster: the checkpoint key in its response is malformed");
   return answer;
 }
 
 Result<EnrollAnswer> enroll(const Token& token, const std::string& csr_pem, Duration timeout) {
   Instant end = boottime_now() + timeout;
-  Result<EnrollAnswer> result = fail(ErrorCode::invalid_argument, "the token names no address");
+  Result<EnrollAnswer> result =
+      fail(ErrorCode::invalid_argument, "Cannot join the cluster: the join token contains no node address");
   for (size_t i = 0; i < token.addresses.size(); ++i) {
     // A dead address may use up its share only, so that the last one still gets a chance.
     Instant now = boottime_now();

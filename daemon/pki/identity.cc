@@ -5,6 +5,7 @@
 #include <charconv>
 
 #include "base/io/read_file.h"
+#include "build_config.h"
 #include "pki/certificate_life.h"
 #include "pki/openssl.h"
 #include "pki/pki.h"
@@ -43,7 +44,9 @@ Result<Credentials> load_credentials(const std::string& tls_dir) {
     }
     auto text = read_file(tls_dir + name);
     if (!text && text.error().code == ErrorCode::not_found)
-      text.error().hint = "'holdfast cluster create' or 'holdfast cluster join' makes it";
+      text.error().hint =
+          "Restore the file from a backup. On a new node, run 'holdfast cluster create' or 'holdfast cluster "
+          "join'";
     if (!text) return fail(text.error());
     *to = std::move(*text);
   }
@@ -56,7 +59,7 @@ std::string key_file_text(const KeyPair& own) {
 
 Result<CertificateLife> life_of(const std::string& certificate_pem) {
   const X509Ptr certificate = parse_certificate(certificate_pem);
-  if (!certificate) return fail(ErrorCode::invalid_argument, "this is not a certificate");
+  if (!certificate) return fail(ErrorCode::invalid_argument, "the data is not a certificate in PEM format");
   return CertificateLife{to_unix(X509_get0_notBefore(certificate.get())) + backdated.ms() / 1000,
                          to_unix(X509_get0_notAfter(certificate.get()))};
 }
@@ -68,7 +71,7 @@ int64_t renewal_due_unix(const CertificateLife& certificate, Duration longest) {
 
 Result<NodeIdentity> read_identity(const std::string& certificate_pem) {
   X509Ptr certificate = parse_certificate(certificate_pem);
-  if (!certificate) return fail(ErrorCode::invalid_argument, "this is not a certificate");
+  if (!certificate) return fail(ErrorCode::invalid_argument, "the data is not a certificate in PEM format");
   X509_NAME* subject = X509_get_subject_name(certificate.get());
   NodeIdentity out;
   out.cluster_id = only_entry(subject, NID_organizationName);
@@ -83,7 +86,7 @@ Result<NodeIdentity> read_identity(const std::string& certificate_pem) {
     if (error != std::errc{} || rest != end || out.node.value > nodes_max) out.node = {};
   }
   if (out.cluster_id.empty() || out.node_name.empty() || out.node.is_none())
-    return fail(ErrorCode::invalid_argument, "this is not the certificate of a Holdfast node");
+    return fail(ErrorCode::invalid_argument, "the certificate does not identify a Holdfast node");
   return out;
 }
 
@@ -102,19 +105,22 @@ std::vector<std::string> certificates_in(const std::string& pem) {
 Status check_signed_by(const std::string& certificate_pem, const std::string& authority_pem) {
   const X509Ptr leaf = parse_certificate(certificate_pem);
   const auto roots = parse_certificates(authority_pem);
-  if (!leaf || roots.empty()) return fail(ErrorCode::invalid_argument, "this is not a certificate");
+  if (!leaf || roots.empty())
+    return fail(ErrorCode::invalid_argument, "the node certificate or the CA certificate is malformed");
   X509StorePtr store(X509_STORE_new());
   X509StoreCtxPtr context(X509_STORE_CTX_new());
   const auto add = [&](const X509Ptr& root) { return X509_STORE_add_cert(store.get(), root.get()) == 1; };
   if (!store || !context || !std::all_of(roots.begin(), roots.end(), add) ||
       X509_STORE_CTX_init(context.get(), store.get(), leaf.get(), nullptr) != 1)
-    return fail(ErrorCode::internal, "cannot check the certificate: " + openssl_error());
+    return fail(ErrorCode::internal,
+                fmt::format("OpenSSL cannot verify the certificate: {}", openssl_error()));
   X509_STORE_CTX_set_flags(context.get(), X509_V_FLAG_NO_CHECK_TIME);
   if (X509_verify_cert(context.get()) == 1) return {};
   int why = X509_STORE_CTX_get_error(context.get());
   ERR_clear_error();
-  return fail(ErrorCode::permission, std::string("the certificate was not issued by this authority: ") +
-                                         X509_verify_cert_error_string(why));
+  return fail(ErrorCode::permission,
+              fmt::format("the certificate was not issued by the CA of this cluster: {}",
+                          X509_verify_cert_error_string(why)));
 }
 
 Status check_matches_key(const std::string& certificate_pem, const std::string& private_key_pem) {
@@ -122,20 +128,20 @@ Status check_matches_key(const std::string& certificate_pem, const std::string& 
   EvpKeyPtr key = parse_private_key(private_key_pem);
   bool ok = leaf && key && X509_check_private_key(leaf.get(), key.get()) == 1;
   ERR_clear_error();
-  if (!ok)
-    return fail(ErrorCode::invalid_argument, "the certificate and the private key do not belong together");
+  if (!ok) return fail(ErrorCode::invalid_argument, "the private key does not match the certificate");
   return {};
 }
 
 Status check_credentials(const Credentials& credentials, const std::string& tls_dir) {
   const auto wrong = [&](const char* file, const Error& error) {
-    return fail(
-        error.code, tls_dir + file + ": " + error.message, 0,
-        "'holdfast node add' on the node with the authority and 'holdfast cluster join' here make new ones");
+    return fail(error.code, fmt::format("Cannot use {}{}: {}", tls_dir, file, error.message), 0,
+                "Restore the file from a backup, or join this node again as described in " HOLDFAST_DOC_DIR
+                "/runbooks/replace-a-node.md");
   };
   const std::string &own = credentials.own.certificate_pem, &authority = credentials.authority_pem;
   if (fingerprint(authority).empty())
-    return wrong("/authority.pem", {ErrorCode::invalid_argument, 0, "this is not a certificate", ""});
+    return wrong("/authority.pem",
+                 {ErrorCode::invalid_argument, 0, "the data is not a certificate in PEM format", ""});
   if (auto identity = read_identity(own); !identity) return wrong("/node.pem", identity.error());
   if (auto issued = check_signed_by(own, authority); !issued) return wrong("/node.pem", issued.error());
   if (auto fits = check_matches_key(own, credentials.own.private_key_pem); !fits)

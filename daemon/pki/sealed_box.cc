@@ -75,8 +75,9 @@ Result<BoxKeys> BoxKeys::parse(const std::string& text) {
     if (line.size() != key_digits ||
         !std::all_of(line.begin(), line.end(), [](unsigned char c) { return isxdigit(c); }))
       return fail(ErrorCode::invalid_argument,
-                  fmt::format("line {} is no key: a key has 64 hex digits", number), 0,
-                  "'openssl rand -hex 32' makes one");
+                  fmt::format("line {} is not a key of 64 hexadecimal digits", number), 0,
+                  "Copy the file from another node. If the cluster has no key yet, generate one with: "
+                  "openssl rand -hex 32");
     // Each use has a key of its own.
     const std::string secret = from_hex(line);
     out.keys_.push_back({shown(keyed_hash(secret, "holdfast sealed box: name").substr(0, name_bytes)),
@@ -84,13 +85,17 @@ Result<BoxKeys> BoxKeys::parse(const std::string& text) {
                          keyed_hash(secret, "holdfast sealed box: nonces")});
   }
   if (out.empty())
-    return fail(ErrorCode::invalid_argument, "there is no key in it", 0, "'openssl rand -hex 32' makes one");
+    return fail(ErrorCode::invalid_argument, "the file contains no key", 0,
+                "Copy the file from another node. If the cluster has no key yet, generate one with: openssl "
+                "rand -hex 32");
   return out;
 }
 
 Result<std::string> BoxKeys::seal(const std::string& bytes) const {
-  if (keys_.empty()) return fail(ErrorCode::not_found, "there is no key to seal it with");
-  if (bytes.size() > content_bytes_max) return fail(ErrorCode::full, "more than 1 GiB cannot be sealed");
+  if (keys_.empty())
+    return fail(ErrorCode::not_found, "this node has no checkpoint key to encrypt the data with");
+  if (bytes.size() > content_bytes_max)
+    return fail(ErrorCode::full, "the data exceeds the encryption limit of 1 GiB");
   const Key& key = keys_.front();
   std::string out(bytes.size() + box_overhead_bytes, '\0');
   out.replace(0, 8, magic, 8);
@@ -104,26 +109,30 @@ Result<std::string> BoxKeys::seal(const std::string& bytes) const {
   if (!cipher || !run(cipher.get(), true, key.encryption, as_u8(out), as_u8(bytes), bytes.size(), content) ||
       EVP_CipherFinal_ex(cipher.get(), tag, &rest) != 1 ||
       EVP_CIPHER_CTX_ctrl(cipher.get(), EVP_CTRL_GCM_GET_TAG, tag_bytes, tag) != 1)
-    return fail(ErrorCode::internal, "it cannot be sealed: " + openssl_error());
+    return fail(ErrorCode::internal, fmt::format("OpenSSL cannot encrypt the data: {}", openssl_error()));
   return out;
 }
 
 Result<std::string> BoxKeys::open(const std::string& box) const {
-  if (!is_box(box)) return fail(ErrorCode::corrupt, "it is no sealed box");
+  if (!is_box(box)) return fail(ErrorCode::corrupt, "the data is not in Holdfast's encrypted format");
   if (box.size() < box_overhead_bytes || box.size() > content_bytes_max + box_overhead_bytes)
-    return fail(ErrorCode::corrupt, "the sealed box is not whole");
+    return fail(ErrorCode::corrupt,
+                fmt::format("the encrypted data has an invalid size of {} bytes", box.size()));
   if (const uint64_t version = get_le(as_u8(box) + 8, 2); version != format_version)
     return fail(ErrorCode::version,
-                fmt::format("it is sealed in format {}, this release reads {}", version, format_version));
+                fmt::format("the data is encrypted in format {}, but this release reads only format {}",
+                            version, format_version));
   const std::string name = box_key_name(box);
   const auto key =
       std::find_if(keys_.begin(), keys_.end(), [&](const Key& candidate) { return candidate.name == name; });
   if (key == keys_.end()) {
     std::string known;
     for (const auto& one : keys_) append_item(known, ", ", one.name);
-    return fail(ErrorCode::not_found,
-                fmt::format("it is sealed with key {}, and {}", name,
-                            known.empty() ? "there is no key here" : "the keys here are others: " + known));
+    return fail(
+        ErrorCode::not_found,
+        fmt::format(
+            "the data is encrypted with key {}, which is not in checkpoint.key on this node; keys found: {}",
+            name, known.empty() ? "none" : known));
   }
   std::string out(box.size() - box_overhead_bytes, '\0');
   std::string tag = box.substr(box.size() - tag_bytes);
@@ -132,11 +141,11 @@ Result<std::string> BoxKeys::open(const std::string& box) const {
   int rest = 0;
   if (!cipher ||
       !run(cipher.get(), false, key->encryption, as_u8(box), as_u8(box) + content_at, out.size(), as_u8(out)))
-    return fail(ErrorCode::internal, "it cannot be opened: " + openssl_error());
+    return fail(ErrorCode::internal, fmt::format("OpenSSL cannot decrypt the data: {}", openssl_error()));
   if (EVP_CIPHER_CTX_ctrl(cipher.get(), EVP_CTRL_GCM_SET_TAG, tag_bytes, tag.data()) != 1 ||
       EVP_CipherFinal_ex(cipher.get(), none, &rest) != 1) {
     (void)openssl_error();  // there is none: the tag is simply another
-    return fail(ErrorCode::corrupt, "the sealed box is not as it was sealed: it is damaged or was changed");
+    return fail(ErrorCode::corrupt, "the encrypted data is damaged or was modified");
   }
   return out;
 }

@@ -94,37 +94,46 @@ struct TlsClient::Connection {
     pollfd entry{fd, events, 0};
     for (;;) {
       const int64_t left_ms = ((deadline - boottime_now()).ns + 999'999) / 1'000'000;
-      if (left_ms <= 0) return fail(ErrorCode::timeout, address + " does not answer");
+      if (left_ms <= 0)
+        return fail(ErrorCode::timeout, fmt::format("holdfastd at {} does not answer", address));
       const int got = poll(&entry, 1, static_cast<int>(std::min<int64_t>(left_ms, INT32_MAX)));
       if (got > 0) return {};
-      if (got < 0 && errno != EINTR) return fail(ErrorCode::io, "cannot wait for " + address, errno);
+      if (got < 0 && errno != EINTR)
+        return fail(ErrorCode::io, fmt::format("Cannot poll the connection to {}", address), errno);
     }
   }
 
   Status connect_one(const addrinfo& to, Instant deadline) {
     if (fd >= 0) ::close(fd);
     fd = socket(to.ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (fd < 0) return fail(ErrorCode::unreachable, "cannot open a socket for " + address, errno);
+    if (fd < 0)
+      return fail(ErrorCode::unreachable, fmt::format("Cannot create a socket to connect to {}", address),
+                  errno);
     if (::connect(fd, to.ai_addr, to.ai_addrlen) == 0) return {};
-    if (errno != EINPROGRESS) return fail(ErrorCode::unreachable, "cannot connect to " + address, errno);
-    if (!wait(POLLOUT, deadline)) return fail(ErrorCode::unreachable, address + " does not answer");
+    if (errno != EINPROGRESS)
+      return fail(ErrorCode::unreachable, fmt::format("Cannot connect to {}", address), errno);
+    if (!wait(POLLOUT, deadline))
+      return fail(ErrorCode::unreachable,
+                  fmt::format("Cannot connect to {}: the host does not answer", address));
     int error = 0;
     socklen_t size = sizeof error;
     getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size);
-    if (error != 0) return fail(ErrorCode::unreachable, "cannot connect to " + address, error);
+    if (error != 0) return fail(ErrorCode::unreachable, fmt::format("Cannot connect to {}", address), error);
     return {};
   }
 
   Status connect_tcp(Instant deadline) {
     std::string host, port;
     if (!split_address(address, host, port))
-      return fail(ErrorCode::invalid_argument, "\"" + address + "\" is not an address with a port");
+      return fail(ErrorCode::invalid_argument,
+                  fmt::format("Cannot connect to '{}': expected ADDRESS:PORT", address));
     addrinfo hints{};
     hints.ai_socktype = SOCK_STREAM;
     addrinfo* list = nullptr;
     if (int error = getaddrinfo(host.c_str(), port.c_str(), &hints, &list); error != 0)
-      return fail(ErrorCode::unreachable, fmt::format("cannot resolve {}: {}", host, gai_strerror(error)));
-    Status status = fail(ErrorCode::unreachable, "cannot resolve " + host);
+      return fail(ErrorCode::unreachable, fmt::format("Cannot resolve '{}': {}", host, gai_strerror(error)));
+    Status status =
+        fail(ErrorCode::unreachable, fmt::format("Cannot resolve '{}': the name has no address", host));
     for (addrinfo* entry = list; entry && !status; entry = entry->ai_next)
       status = connect_one(*entry, deadline);
     freeaddrinfo(list);
@@ -138,13 +147,18 @@ struct TlsClient::Connection {
     if (reason == SSL_ERROR_WANT_WRITE) return wait(POLLOUT, deadline);
     if (reason != SSL_ERROR_SSL)
       return fail(ErrorCode::connection_lost,
-                  fmt::format("{} {} failed: it closed the connection", std::string(what), address));
+                  fmt::format("TLS {} failed: holdfastd at {} closed the connection", what, address));
     if (ERR_GET_REASON(ERR_peek_error()) == SSL_R_TLSV1_ALERT_NO_APPLICATION_PROTOCOL) {
       ERR_clear_error();
-      return fail(ErrorCode::version, address + " runs an older release, which does not know this", 0,
-                  "upgrade that node");
+      return fail(
+          ErrorCode::version,
+          fmt::format(
+              "Cannot connect to {}: that node runs an older release, which does not support this request",
+              address),
+          0, "Upgrade Holdfast on that node");
     }
-    return fail(ErrorCode::permission, std::string(what) + " " + address + " failed: " + openssl_error());
+    return fail(ErrorCode::permission,
+                fmt::format("TLS {} failed on the connection to {}: {}", what, address, openssl_error()));
   }
 
   Status set_up(std::string_view protocol, const KeyPair* own) {
@@ -159,8 +173,9 @@ struct TlsClient::Connection {
       EvpKeyPtr key = parse_private_key(own->private_key_pem);
       if (!certificate || !key || SSL_CTX_use_certificate(context.get(), certificate.get()) != 1 ||
           SSL_CTX_use_PrivateKey(context.get(), key.get()) != 1)
-        return fail(ErrorCode::invalid_argument,
-                    "the certificate and the key of this node cannot be used: " + openssl_error());
+        return fail(
+            ErrorCode::invalid_argument,
+            fmt::format("Cannot use the certificate and private key of this node: {}", openssl_error()));
     }
     // The caller judges the server, see identity(). A node that dies says no goodbye: that is no forgery,
     // since every message has its length.
@@ -168,7 +183,8 @@ struct TlsClient::Connection {
     if (good) SSL_CTX_set_options(context.get(), SSL_OP_IGNORE_UNEXPECTED_EOF);
     if (good) ssl.reset(SSL_new(context.get()));
     BIO* bio = ssl ? BIO_new(quiet_socket()) : nullptr;
-    if (!bio) return fail(ErrorCode::internal, "cannot set TLS up: " + openssl_error());
+    if (!bio)
+      return fail(ErrorCode::internal, fmt::format("Cannot set up TLS for {}: {}", address, openssl_error()));
     BIO_set_data(bio, &fd);
     BIO_set_init(bio, 1);
     SSL_set_bio(ssl.get(), bio, bio);
@@ -191,7 +207,7 @@ Result<TlsClient> TlsClient::connect(const std::string& address, std::string_vie
     ERR_clear_error();
     const int result = SSL_connect(c->ssl.get());
     if (result == 1) return TlsClient(std::move(c));
-    RETURN_IF_ERROR(c->want(result, "the TLS handshake with", deadline));
+    RETURN_IF_ERROR(c->want(result, "handshake", deadline));
   }
 }
 
@@ -206,8 +222,9 @@ std::vector<std::string> TlsClient::chain() const {
 Result<NodeIdentity> TlsClient::identity(const std::string& authority_pem) const {
   X509Ptr leaf(SSL_get1_peer_certificate(connection_->ssl.get()));
   const std::string pem = leaf ? certificate_to_pem(leaf.get()) : std::string();
-  RETURN_IF_ERROR(check_signed_by(pem, authority_pem));
-  return read_identity(pem);
+  auto node = check_signed_by(pem, authority_pem).and_then([&] { return read_identity(pem); });
+  if (!node) return fail(fmt::format("Cannot authenticate the node at {}", address()), node.error());
+  return node;
 }
 
 Status TlsClient::write(std::string_view bytes, Instant deadline) {
@@ -215,7 +232,7 @@ Status TlsClient::write(std::string_view bytes, Instant deadline) {
     ERR_clear_error();
     const int result = SSL_write(connection_->ssl.get(), bytes.data(), static_cast<int>(bytes.size()));
     if (result > 0) return {};
-    RETURN_IF_ERROR(connection_->want(result, "sending to", deadline));
+    RETURN_IF_ERROR(connection_->want(result, "write", deadline));
   }
 }
 
@@ -224,7 +241,7 @@ Result<size_t> TlsClient::read(char* to, size_t size, Instant deadline) {
     ERR_clear_error();
     const int result = SSL_read(connection_->ssl.get(), to, static_cast<int>(size));
     if (result > 0) return static_cast<size_t>(result);
-    RETURN_IF_ERROR(connection_->want(result, "the answer of", deadline));
+    RETURN_IF_ERROR(connection_->want(result, "read", deadline));
   }
 }
 

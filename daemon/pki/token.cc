@@ -78,8 +78,8 @@ void fill_random(unsigned char* out, int size) {
 }
 
 tl::unexpected<Error> typo(const char* what) {
-  return fail(ErrorCode::invalid_argument, std::string("the join token is damaged: ") + what, 0,
-              "copy it again, as one word");
+  return fail(ErrorCode::invalid_argument, fmt::format("The join token is damaged: {}", what), 0,
+              "Copy the whole token again, without spaces or line breaks");
 }
 
 }  // namespace
@@ -124,15 +124,15 @@ Result<Token> decode_token(std::string_view text) {
   while (!text.empty() && isspace(static_cast<unsigned char>(text.back()))) text.remove_suffix(1);
   while (!text.empty() && isspace(static_cast<unsigned char>(text.front()))) text.remove_prefix(1);
   if (text.substr(0, token_prefix.size()) != token_prefix)
-    return fail(ErrorCode::invalid_argument, "this is not a join token: it does not begin with \"hf1.\"", 0,
-                "'holdfast node add' prints one");
+    return fail(ErrorCode::invalid_argument, "The argument is not a join token: a token starts with 'hf1.'",
+                0, "Use the token that 'holdfast node add' prints on a cluster node");
   std::string body;
   if (!from_base64url(text.substr(token_prefix.size()), body))
-    return typo("it has a character too many or wrong");
-  if (body.size() < 4) return typo("it is too short");
+    return typo("the token has an extra or invalid character");
+  if (body.size() < 4) return typo("the token is too short");
   uint64_t checksum = get_le(as_u8(body) + body.size() - 4, 4);
   body.resize(body.size() - 4);
-  if (crc32c(body.data(), body.size()) != checksum) return typo("its checksum does not match");
+  if (crc32c(body.data(), body.size()) != checksum) return typo("the checksum does not match");
   Reader reader{body};
   Token token;
   token.expires_unix = static_cast<int64_t>(reader.number(8));
@@ -141,7 +141,7 @@ Result<Token> decode_token(std::string_view text) {
     *field = reader.string();
   for (uint64_t left = reader.number(8); reader.ok && left > 0; --left)
     token.addresses.push_back(reader.string());
-  if (!reader.ok || reader.at != body.size()) return typo("its fields do not add up");
+  if (!reader.ok || reader.at != body.size()) return typo("the field lengths are inconsistent");
   return token;
 }
 

@@ -18,13 +18,28 @@ struct Sample {
 };
 
 const char* name_of_event(const core::Event& event) {
-  static constexpr const char* names[] = {
-      "the start",           "a timer",         "a heartbeat",       "a message of a node",
-      "a new session",       "a lost session",  "a network",         "the quorum LUN",
-      "paths to the quorum", "a new monitor",   "a lost monitor",    "a sweep",
-      "a monitor's report",  "a client",        "a client's end",    "the load",
-      "what it lacks",       "a change",        "the order to stop", "captured files",
-      "restored files",      "a planned change"};
+  static constexpr const char* names[] = {"startup",
+                                          "a timer",
+                                          "a received heartbeat",
+                                          "a message from a node",
+                                          "a new node connection",
+                                          "a lost node connection",
+                                          "a network change",
+                                          "a quorum disk result",
+                                          "a quorum path change",
+                                          "a monitor start",
+                                          "a monitor exit",
+                                          "a cleanup result",
+                                          "a monitor report",
+                                          "a client request",
+                                          "a client disconnect",
+                                          "a load sample",
+                                          "a readiness report",
+                                          "a database update",
+                                          "a stop request",
+                                          "a file checkpoint",
+                                          "a file restore",
+                                          "a planned change"};
   static_assert(std::size(names) == std::variant_size_v<core::Event>);
   return names[event.index()];
 }
@@ -47,13 +62,14 @@ core::Protection find_protection(const gates::Grant* grant, const std::string& w
 // The disks of adopted monitors are behind the gates of their grant, or behind no gates.
 std::shared_ptr<gates::Grant> open_grant(std::vector<Survivor>& adopted) {
   Result<std::unique_ptr<gates::Grant>> grant =
-      fail(ErrorCode::not_found, "the adopted monitors were started without them");
+      fail(ErrorCode::not_found, "the adopted resource monitors were started without write gates");
   if (adopted.empty())
     grant = gates::Grant::open();
   else if (adopted.front().gates.get() >= 0)
     grant = gates::Grant::adopt(adopted.front().gates.release());
   if (grant) return std::move(*grant);
-  log(Priority::notice, "no write gates on this node: " + grant.error().text());
+  log(Priority::notice,
+      fmt::format("Running without the kernel module's write gates: {}", grant.error().text()));
   return nullptr;
 }
 
@@ -67,7 +83,9 @@ NodeRuntime::Options runtime_options(const NodeConfig& config, const gates::Gran
   if (auto stored = Replica::load(config.replica_path())) {
     options.replica = std::make_shared<const disk::Checkpoint>(std::move(*stored));
   } else if (stored.error().code == ErrorCode::corrupt) {
-    log(Priority::warning, stored.error().text() + ": it is set aside and written again");
+    log(Priority::warning,
+        fmt::format("{}. Renaming it to {}.damaged; holdfastd rebuilds the replica after joining the cluster",
+                    stored.error().message, config.replica_path()));
     std::error_code retried_by_the_replica;
     std::filesystem::rename(config.replica_path(), config.replica_path() + ".damaged",
                             retried_by_the_replica);
@@ -174,8 +192,9 @@ void Node::compare_clocks(uint64_t owner_ms) {
   const uint64_t now = wall_ms();
   if (std::max(now, owner_ms) - std::min(now, owner_ms) <= 60'000) return preflight_.notice("clock", "");
   const std::string owner = runtime_.peers().name_of(runtime_.core().membership().view().owner);
-  preflight_.notice("clock", "its clock and that of '" + owner +
-                                 "' are more than a minute apart: see to the time synchronisation of both");
+  preflight_.notice("clock", fmt::format("the clocks of this node and node '{}' are more than a minute "
+                                         "apart. Check time synchronization on both nodes with: timedatectl",
+                                         owner));
 }
 
 uint64_t Node::wall_ms() {

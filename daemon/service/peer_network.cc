@@ -71,7 +71,7 @@ void PeerNetwork::save_peers(std::vector<NodeConfig::Peer> peers) {
   saver_.post([path = peers_path(runtime_.config()), text] {
     if (const Status written = write_config_file(text, path); !written)
       log(Priority::warning,
-          "Cannot save the addresses of the other nodes: " + written.error().text() + ", ignoring");
+          fmt::format("Cannot save the addresses of the other nodes: {}, ignoring", written.error().text()));
   });
 }
 
@@ -98,7 +98,7 @@ void PeerNetwork::on_peer_disconnected(NodeId peer, const std::string& why) {
   runtime_.deliver(core::PeerDisconnected{peer, why});
 }
 void PeerNetwork::on_peer_refused(const std::string& who, const std::string& why) {
-  log(Priority::warning, fmt::format("connection of {} refused: {}", who, why));
+  log(Priority::warning, fmt::format("Connection with {} refused: {}", who, why));
 }
 void PeerNetwork::on_network_state(int network, bool up) {
   runtime_.deliver(core::NetworkChanged{network, up});
@@ -114,10 +114,11 @@ void PeerNetwork::send_datagram(NodeId to, const std::string& payload) {
   if (panic_notification_) panic_notification_->on_heartbeat(to, payload, runtime_.last_step());
 }
 void PeerNetwork::send_message(NodeId to, uint64_t epoch, const std::string& payload) {
-  // A message that cannot be queued is one to a peer that is gone or far behind: the acknowledgement's
-  // deadline removes it.
+  // Queueing fails only if the peer is gone or far behind. The acknowledgement timeout then removes that
+  // peer.
   if (!transport_.send_message(to, epoch, payload))
-    log(Priority::debug, fmt::format("a message to node {} was not taken", to.value));
+    log(Priority::debug,
+        fmt::format("Cannot queue a message for the node with id {}, dropping it", to.value));
 }
 
 }  // namespace holdfast

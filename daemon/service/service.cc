@@ -23,7 +23,8 @@ class Service final : private Supervisor::Host {
       supervisor_.start();
     else
       supervisor_.start_after(
-          pause, fmt::format("the service crashed again and again: it joins in {} s", pause.ms() / 1000));
+          pause, fmt::format("holdfastd crashed repeatedly; waiting {} s before joining the cluster",
+                             pause.ms() / 1000));
     report_to_systemd();
     io_.run();
     forget_crashes(starts);
@@ -45,7 +46,8 @@ class Service final : private Supervisor::Host {
       *adopted = find_survivors(config.monitor_dir(), [&](const monitor::Hello& hello) {
         return hello.cluster_id() == config.cluster_id && hello.node_id() == config.node.value;
       });
-      for (const auto& why : adopted->lost) log(Priority::error, why + "; its resources are ended");
+      for (const auto& why : adopted->lost)
+        log(Priority::error, fmt::format("{}; stopping its resources", why));
       auto left =
           clear_all(config.monitor_program, config.monitor_dir(), config.state_dir, adopted->folders());
       // An online disk of an adopted monitor can look unused.
@@ -71,7 +73,8 @@ class Service final : private Supervisor::Host {
   void save_quorum(const NodeConfig::Quorum& quorum) override {
     WorkerThread("save quorum").post([quorum, path = config_path_] {
       if (const Status saved = holdfast::save_quorum(quorum, path); !saved)
-        log(Priority::warning, "the new quorum device is not in the configuration: " + saved.error().text());
+        log(Priority::warning, fmt::format("Cannot save the new quorum device in the configuration file: {}",
+                                           saved.error().text()));
     });
   }
 
@@ -90,7 +93,7 @@ class Service final : private Supervisor::Host {
       supervisor_.stop();
       if (node_)
         node_->runtime().deliver(core::StopRequested{
-            restart ? "the service is restarted" : "the service was asked to stop", restart});
+            restart ? "holdfastd is restarting" : "holdfastd was asked to stop", restart});
       wait_for_signal();
     });
   }

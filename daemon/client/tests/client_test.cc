@@ -171,7 +171,7 @@ TEST(Anywhere, WithoutAnyServiceEachReasonIsTold) {
   ASSERT_FALSE(c);
   EXPECT_EQ(c.error().code, ErrorCode::unreachable);
   EXPECT_NE(c.error().message.find(two.folder), std::string::npos) << c.error().text();
-  EXPECT_NE(c.error().message.find("node n2: "), std::string::npos) << c.error().text();
+  EXPECT_NE(c.error().message.find("node 'n2': "), std::string::npos) << c.error().text();
 }
 
 // Somebody who is not root cannot read the key, and most cannot even read the configuration.
@@ -186,7 +186,7 @@ TEST(Anywhere, OtherUsersKeepTheLocalServiceAndAreToldSo) {
   ASSERT_EQ(seteuid(0), 0);
   ASSERT_FALSE(c);
   EXPECT_EQ(c.error().code, ErrorCode::unreachable);
-  EXPECT_NE(c.error().hint.find("root can ask another node"), std::string::npos) << c.error().text();
+  EXPECT_NE(c.error().hint.find("as root to use another node"), std::string::npos) << c.error().text();
   ASSERT_FALSE(named);
   EXPECT_EQ(named.error().code, ErrorCode::permission);
   EXPECT_NE(named.error().text().find("as root"), std::string::npos) << named.error().text();

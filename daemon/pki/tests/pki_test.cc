@@ -139,7 +139,7 @@ TEST(Enroll, AnErrorThatThisReleaseDoesNotKnowIsAnError) {
   auto answer = check_enroll_answer(Token{}, "", reply.SerializeAsString());
   ASSERT_FALSE(answer);
   EXPECT_EQ(answer.error().code, ErrorCode::internal);
-  EXPECT_EQ(answer.error().message, "not today");
+  EXPECT_TRUE(answer.error().message.ends_with(": not today"));
 }
 
 TEST(Token, SurvivesTheRoundTripAndFindsTypos) {

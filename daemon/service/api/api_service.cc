@@ -91,7 +91,9 @@ void ApiService::seal_files(core::ApiRequested asked) {
   api::Request plain = std::exchange(asked.request, {});
   const uint64_t id = plain.id();
   seal_.seal(std::move(plain), [this, id, asked = std::move(asked)](Result<api::Request> sealed) mutable {
-    if (!sealed) return answer(asked.client, core::refusal(id, sealed.error()));
+    if (!sealed)
+      return answer(asked.client,
+                    core::refusal(id, fail("Cannot store the checkpointed files", sealed.error()).value()));
     asked.request = std::move(*sealed);
     runtime_.deliver(std::move(asked));
   });
@@ -112,6 +114,7 @@ void ApiService::answer(uint64_t client, api::Response response) {
   if (!response.has_files()) return socket_.send(client, response);
   const uint64_t id = response.id();
   seal_.open(std::move(response), [this, client, id](Result<api::Response> opened) {
+    if (!opened) opened = fail("Cannot read the checkpointed files", opened.error());
     socket_.send(client, opened ? std::move(*opened) : core::refusal(id, opened.error()));
   });
 }

@@ -105,8 +105,8 @@ class ApiSocket::Impl : public std::enable_shared_from_this<Impl> {
     if (!error) acceptor_.bind(endpoint, error);
     if (!error) acceptor_.listen(64, error);
     if (error)
-      return fail(ErrorCode::io, "the API socket " + path_ + " cannot be opened", error.value(),
-                  "does its folder exist, and is it writable?");
+      return fail(ErrorCode::io, fmt::format("Cannot open the API socket {}", path_), error.value(),
+                  "Check that its directory exists and is writable");
     chmod(path_.c_str(), 0666);  // reading is for everybody; credentials decide about changes
     accept();
     return {};
@@ -151,8 +151,9 @@ class ApiSocket::Impl : public std::enable_shared_from_this<Impl> {
     if (full) return close(id);
     if (is_event) c.dropped = 0;
     if (user_full)
-      response =
-          refusal(c.question, "user " + c.account.user + " has not read the answers to other questions");
+      response = refusal(c.question, fmt::format("Cannot answer the request: user '{}' has too many unread "
+                                                 "responses on other connections to holdfastd",
+                                                 c.account.user));
     c.queued += c.queue.emplace_back(make_frame(response)).size();
     if (!c.writing) write(id, it->second);
     if (!is_event) answered(id, it->second);
@@ -219,13 +220,19 @@ class ApiSocket::Impl : public std::enable_shared_from_this<Impl> {
       readers += client->uid != 0;
       own += client->uid == uid;
     }
-    if (all >= clients_max) return fmt::format("the service has {} connections, its limit", all);
+    if (all >= clients_max)
+      return fmt::format("Cannot accept the connection: holdfastd has reached its limit of {} connections",
+                         all);
     if (uid == 0) return {};
     if (own >= of_one_reader_max)
-      return fmt::format("this user has {} connections to the service, its limit", own);
-    return readers >= readers_max
-               ? fmt::format("users have {} connections to the service, its limit", readers)
-               : "";
+      return fmt::format(
+          "Cannot accept the connection: this user has reached the limit of {} connections to holdfastd",
+          own);
+    return readers >= readers_max ? fmt::format(
+                                        "Cannot accept the connection: non-root users have reached the limit "
+                                        "of {} connections to holdfastd",
+                                        readers)
+                                  : "";
   }
 
   size_t queued_for(uid_t uid) const {
@@ -268,21 +275,22 @@ class ApiSocket::Impl : public std::enable_shared_from_this<Impl> {
   // Who has not sent all of it does not read an answer yet.
   void refuse_size(uint64_t id, const std::shared_ptr<Client>& client, size_t left, size_t most) {
     client->body.resize(std::min(left, skipped_at_once_bytes));
-    client->stream->read(client->body.data(), client->body.size(),
-                         [self = shared_from_this(), id, client, left, most](bool good) {
-                           if (self->stopped_) return;
-                           if (!good) return self->close(id);
-                           if (client->refused.empty()) {
-                             api::Request begun;  // its number comes first
-                             (void)begun.ParsePartialFromString(client->body);
-                             client->question = begun.id();
-                             client->refused = fmt::format(
-                                 "a request of this user may have {} KiB, and this has more", most >> 10);
-                           }
-                           if (const size_t rest = left - client->body.size(); rest > 0)
-                             return self->refuse_size(id, client, rest, most);
-                           self->send(id, refusal(client->question, client->refused), false);
-                         });
+    client->stream->read(
+        client->body.data(), client->body.size(),
+        [self = shared_from_this(), id, client, left, most](bool good) {
+          if (self->stopped_) return;
+          if (!good) return self->close(id);
+          if (client->refused.empty()) {
+            api::Request begun;  // its number comes first
+            (void)begun.ParsePartialFromString(client->body);
+            client->question = begun.id();
+            client->refused = fmt::format(
+                "Cannot accept the request: its size exceeds the limit of {} KiB for this user", most >> 10);
+          }
+          if (const size_t rest = left - client->body.size(); rest > 0)
+            return self->refuse_size(id, client, rest, most);
+          self->send(id, refusal(client->question, client->refused), false);
+        });
   }
 
   void take(uint64_t id, const std::shared_ptr<Client>& client) {

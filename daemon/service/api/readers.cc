@@ -44,9 +44,11 @@ void Readers::set_aside(std::shared_ptr<const disk::Checkpoint> replica, disk::B
         const std::string path = directory + "/replica-" + std::to_string(backup.wall_time_ms()) + ".backup";
         if (const Status saved = replace_file(path, core::encode_backup(backup), 0600))
           log(Priority::warning,
-              "The cluster database replaces the replica of this node. Saved the replica as " + path);
+              fmt::format("The cluster database replaces the replica of this node. Saved the replica as {}",
+                          path));
         else
-          log(Priority::error, "Cannot save the previous replica of this node: " + saved.error().text());
+          log(Priority::error,
+              fmt::format("Cannot save the previous replica of this node: {}", saved.error().text()));
       });
 }
 

@@ -17,7 +17,7 @@ namespace {
 
 using Step = core::AuthorityStep;
 
-// The command has left the new key beside the old one, on the node where it was typed.
+// Installs the new CA key on the node where the command created it. Removes the old key on other nodes.
 Status change_key(const std::string& tls_dir, const std::string& authority_pem) {
   const auto fits = [&](const Result<std::string>& key) {
     return key && pki::check_matches_key(authority_pem, *key);
@@ -27,7 +27,7 @@ Status change_key(const std::string& tls_dir, const std::string& authority_pem) 
     RETURN_IF_ERROR(write_config_file(*key, path));
     unlink(next.c_str());
   } else if (!fits(read_file(path)) && unlink(path.c_str()) != 0 && errno != ENOENT) {
-    return fail(ErrorCode::io, path + " cannot be removed", errno);
+    return fail(ErrorCode::io, fmt::format("Cannot remove the old CA key {}", path), errno);
   }
   return {};
 }
@@ -47,10 +47,10 @@ void AuthorityChange::look(const core::Tree& tree, const std::string& certificat
   const std::string own = core::node_path(self_);
   if (!all || busy_ || !tree.exists(own)) return;
   const std::string next = tree.get("cluster", core::cluster::NextAuthority);
-  // Anything may stand in the database.
+  // The database can contain arbitrary values.
   if (pki::certificates_in(next) != std::vector{next})
-    return ended(fail(ErrorCode::corrupt, "NextAuthority is no certificate", 0,
-                      "'holdfast cluster authority --replace'"));
+    return ended(fail(ErrorCode::corrupt, "NextAuthority in the cluster database is not a certificate", 0,
+                      "Restart the replacement with: holdfast cluster authority --replace"));
   if (!authority_pem_.starts_with(next)) return believe(next + authority_pem_);
   const Step step = authority_pem_ == next                        ? Step::believes_new
                     : pki::check_signed_by(certificate_pem, next) ? Step::has_certificate
@@ -58,13 +58,14 @@ void AuthorityChange::look(const core::Tree& tree, const std::string& certificat
   core::Edit edit;
   if (tree.get(own, core::node::AuthorityStep) != static_cast<uint64_t>(step)) {
     edit.require_key(own).set(own, core::node::AuthorityStep, static_cast<uint64_t>(step));
-    propose(edit, next, "node '" + core::node_name(tree, self_) + "' goes on to the next authority");
+    propose(edit, next,
+            fmt::format("node '{}' completed a step of the CA replacement", core::node_name(tree, self_)));
   } else if (step == Step::has_certificate && *all >= Step::has_certificate) {
     believe(next);
   } else if (*all == Step::believes_new) {
     edit.unset("cluster", core::cluster::NextAuthority);
     for (const auto& node : core::all_nodes(tree)) edit.unset(node.key, core::node::AuthorityStep);
-    propose(edit, next, "the certificate authority has been replaced");
+    propose(edit, next, "the CA was replaced");
   }
 }
 
@@ -76,7 +77,7 @@ void AuthorityChange::believe(const std::string& authority_pem) {
     const std::string path = tls_dir + "/authority.pem";
     if (written) written = write_config_file(authority_pem, path);
     if (written && chmod(path.c_str(), 0644) != 0)
-      written = fail(ErrorCode::io, "cannot let all read " + path, errno);
+      written = fail(ErrorCode::io, fmt::format("Cannot make {} world-readable", path), errno);
     results.post([this, written, authority_pem] {
       const Status used = written ? ways_.believe(authority_pem) : written;
       if (used) authority_pem_ = authority_pem;
@@ -85,7 +86,8 @@ void AuthorityChange::believe(const std::string& authority_pem) {
   });
 }
 
-// The answer comes within a step of the core. Whatever it is, the next look sees what is left to do.
+// The callback runs inside a step of the core. Its result is ignored, because the next poll finds any
+// remaining work.
 void AuthorityChange::propose(core::Edit& edit, const std::string& next, std::string cause) {
   busy_ = true;
   ways_.propose(edit.require_equal("cluster", core::cluster::NextAuthority, next).done(), std::move(cause),
@@ -94,7 +96,7 @@ void AuthorityChange::propose(core::Edit& edit, const std::string& next, std::st
 
 void AuthorityChange::ended(const Status& step) {
   busy_ = false;
-  ways_.notice(step ? "" : "it cannot go on to the next authority: " + step.error().text());
+  ways_.notice(step ? "" : fmt::format("the node cannot switch to the new CA: {}", step.error().text()));
 }
 
 }  // namespace holdfast

@@ -1,7 +1,7 @@
-// AuthorityChange: this node's part when the certificate authority is replaced, while everything goes on. It
-// believes the new one beside the old, gets a certificate of it (own_certificate.h), and then believes the
-// new one alone. Each step follows from its files and the database, so whatever ends in between, the next
-// look goes on. docs/protocols/transport.md.
+// Performs this node's steps of a CA replacement while the cluster runs. The node trusts both CAs, obtains a
+// certificate from the new CA (own_certificate.h), and then trusts only the new CA. Each step is derived from
+// the local files and the database, so the next poll resumes after any interruption. See
+// docs/protocols/transport.md.
 #pragma once
 
 #include <asio/io_context.hpp>
@@ -18,8 +18,8 @@ class AuthorityChange {
  public:
   struct Ways {
     Propose propose;
-    std::function<Status(const std::string& authority_pem)> believe;  // these, the newest first
-    std::function<void(const std::string& trouble)> notice;           // for the status; empty: there is none
+    std::function<Status(const std::string& authority_pem)> believe;  // the CAs to trust, newest first
+    std::function<void(const std::string& trouble)> notice;           // for the status; empty clears it
   };
   AuthorityChange(asio::io_context& io, std::string tls_dir, std::string authority_pem, NodeId self,
                   Ways ways);
@@ -27,7 +27,7 @@ class AuthorityChange {
   AuthorityChange(const AuthorityChange&) = delete;
   AuthorityChange& operator=(const AuthorityChange&) = delete;
 
-  // From time to time, while this node is a member. `certificate_pem`: the one that it shows.
+  // Call regularly while this node is a member. `certificate_pem` is the certificate in use.
   void look(const core::Tree& tree, const std::string& certificate_pem);
 
  private:

@@ -15,16 +15,16 @@ namespace holdfast {
 namespace {
 
 constexpr int copies = 2;
-// People may bring the file, or take it away.
+// An administrator may add or remove the file.
 constexpr Duration read_again = Duration::seconds(60);
-// Until then a node that was given a copy has said that it has it.
+// Long enough for the recipient of a copy to record that it has the key.
 constexpr Duration give_again = Duration::seconds(60);
 
 std::string path_in(const std::string& tls_dir) {
   return tls_dir + "/authority.key";
 }
 
-// Open on the node that made the cluster, sealed where it is a copy.
+// The key is in plain text on the node that created the cluster. Copies are sealed.
 Result<std::string> open_key(const FileSeal& seal, const std::string& stored,
                              const std::string& authority_pem) {
   HOLDFAST_TRY(std::string key, seal.open(stored));
@@ -32,7 +32,7 @@ Result<std::string> open_key(const FileSeal& seal, const std::string& stored,
   return key;
 }
 
-// What is wrong with the cluster's key for files is told when that is needed.
+// A problem with the checkpoint key is reported when that key is used.
 FileSeal read_seal(const std::string& tls_dir) {
   FileSeal seal(tls_dir);
   (void)seal.refresh();
@@ -47,15 +47,14 @@ Result<std::string> read_key(const std::string& tls_dir, const std::string& auth
   const FileSeal seal = read_seal(tls_dir);
   auto key = open_key(seal, stored, authority_pem);
   if (!key && key.error().code == ErrorCode::not_found && !known.empty()) key = known;
-  if (!key) {
-    key.error().message = path + ": " + key.error().message;
-    return key;
-  }
-  // The key that sealed it will be taken away one day.
+  if (!key) return fail(fmt::format("Cannot use the CA key {}", path), key.error());
+  // Seal the copy with the current checkpoint key, because the older key will be removed eventually.
   if (pki::is_box(stored) && !seal.key_name().empty() && pki::box_key_name(stored) != seal.key_name()) {
     const auto anew = seal.seal(*key);
     if (const Status kept = anew ? write_config_file(*anew, path) : fail(anew.error()); !kept)
-      log(Priority::warning, kept.error().text() + ": it stays sealed with an older key, ignoring");
+      log(Priority::warning,
+          fmt::format("Cannot encrypt {} with the new checkpoint key, so the old key is still needed: {}",
+                      path, kept.error().text()));
   }
   return key;
 }
@@ -64,7 +63,7 @@ Status keep_copy(const std::string& tls_dir, const std::string& authority_pem, c
   if (read_key(tls_dir, authority_pem)) return {};
   RETURN_IF_ERROR(open_key(read_seal(tls_dir), sealed, authority_pem));
   RETURN_IF_ERROR(write_config_file(sealed, path_in(tls_dir)));
-  log(Priority::notice, "this node keeps a copy of the authority's key");
+  log(Priority::notice, "Stored a copy of the CA key on this node");
   return {};
 }
 
@@ -119,7 +118,7 @@ void AuthorityKey::found(Result<std::string> key) {
   known_ = true;
   const std::string trouble = key || key.error().code == ErrorCode::not_found ? "" : key.error().text();
   if (trouble != std::exchange(trouble_, trouble) && !trouble.empty())
-    log(Priority::warning, "this node cannot sign certificates: " + trouble);
+    log(Priority::warning, fmt::format("This node cannot sign certificates: {}", trouble));
   if (key.has_value() == authority_.has_value()) return;
   authority_.reset();
   if (key) authority_ = pki::KeyPair{authority_pem_, std::move(*key)};
@@ -129,7 +128,8 @@ void AuthorityKey::found(Result<std::string> key) {
 void AuthorityKey::take(const std::string& sealed_key) {
   lane_.post([tls_dir = tls_dir_, authority = authority_pem_, sealed_key] {
     if (auto kept = keep_copy(tls_dir, authority, sealed_key); !kept)
-      log(Priority::warning, "this node keeps no copy of the authority's key: " + kept.error().text());
+      log(Priority::warning,
+          fmt::format("Cannot store a copy of the CA key on this node: {}", kept.error().text()));
   });
   read();
 }
@@ -144,7 +144,7 @@ void AuthorityKey::look(const core::Tree& tree, NodeSet members, Instant now) {
   if (authority_nodes(tree).empty() && tree.find_value(own, core::node::HasAuthorityKey) == nullptr)
     return tell(tree);
   if ((authority_nodes(tree) & members).lowest() != self_) return;
-  // A node that does not believe the new one yet would be shut out.
+  // A node that does not trust the new CA yet would be locked out.
   if (authority_step(tree) == core::AuthorityStep::none) return;
   sign(tree);
   give_copy(tree, members);
@@ -158,7 +158,8 @@ void AuthorityKey::tell(const core::Tree& tree) {
   edit.set(own, core::node::HasAuthorityKey, has);
   telling_ = true;
   ways_.propose(edit.done(),
-                fmt::format("node '{}{} the CA key", core::node_name(tree, self_), has ? "' has" : "' lacks"),
+                has ? fmt::format("node '{}' has the CA key", core::node_name(tree, self_))
+                    : fmt::format("node '{}' lacks the CA key", core::node_name(tree, self_)),
                 [this, results = results_](const Status&) {  // the next check retries a failed update
                   results.post([this] { telling_ = false; });
                 });
@@ -181,23 +182,24 @@ void AuthorityKey::sign(const core::Tree& tree) {
 }
 
 void AuthorityKey::answer(const RenewalRequest& request, const Result<std::string>& certificate_pem) {
-  const std::string whose = "the certificate of node '" + request.node_name + "' ";
   if (!certificate_pem) {
     --signing_;
     refused_.insert(request.csr_pem);
-    return log(Priority::warning,
-               fmt::format("{}cannot be renewed: {}", whose, certificate_pem.error().text()));
+    return log(Priority::warning, fmt::format("Cannot renew the certificate of node '{}': {}",
+                                              request.node_name, certificate_pem.error().text()));
   }
-  ways_.propose(answer_renewal(request, *certificate_pem), whose + "is renewed",
-                [this, results = results_, whose](const Status& done) {
+  ways_.propose(answer_renewal(request, *certificate_pem),
+                fmt::format("the certificate of node '{}' was renewed", request.node_name),
+                [this, results = results_, name = request.node_name](const Status& done) {
                   if (!done)
                     log(Priority::warning,
-                        fmt::format("{}is not renewed yet: {}", whose, done.error().text()));
+                        fmt::format("Cannot store the renewed certificate of node '{}', retrying: {}", name,
+                                    done.error().text()));
                   results.post([this] { --signing_; });
                 });
 }
 
-// A node whose disk is full keeps none: the next time it is another one's turn.
+// Tries the nodes in turn, because a node with a full disk cannot store the copy.
 void AuthorityKey::give_copy(const core::Tree& tree, NodeSet members) {
   const NodeSet having = authority_nodes(tree), others = members - having;
   if (having.size() >= copies || others.empty() || now_ < give_at_) return;
@@ -209,13 +211,16 @@ void AuthorityKey::give_copy(const core::Tree& tree, NodeSet members) {
   lane_.post(
       [this, results = results_, tls_dir = tls_dir_, key = authority_->private_key_pem, to = given_to_] {
         results.post([this, to, sealed = read_seal(tls_dir).seal(key)] {
-          const std::string trouble = !sealed            ? sealed.error().text()
-                                      : !is_for(*sealed) ? "the cluster has no key for files to seal it with"
-                                                         : "";
+          const std::string trouble = !sealed ? sealed.error().text()
+                                      : !is_for(*sealed)
+                                          ? "the cluster has no checkpoint key to encrypt the copy with"
+                                          : "";
           if (trouble.empty()) return ways_.give(to, *sealed);
           if (trouble != std::exchange(not_given_, trouble))
-            log(Priority::warning, "no other node gets a copy of the authority's key: " + trouble +
-                                       " (" HOLDFAST_DOC_DIR "/runbooks/checkpoint-key.md)");
+            log(Priority::warning,
+                fmt::format("Cannot copy the CA key to a second node: {}. See " HOLDFAST_DOC_DIR
+                            "/runbooks/checkpoint-key.md",
+                            trouble));
         });
       });
 }

@@ -1,7 +1,7 @@
-// AuthorityKey: the key that signs certificates of nodes lies on two nodes, so that the end of one machine
-// does not end all renewals. A node that has it says so in the database; the lowest that is up answers
-// requests for certificates, and gives a second node a sealed copy. Keys and files have a thread of their
-// own.
+// Keeps the CA key on two nodes, so that certificates can still be renewed after the loss of one machine.
+// Each node records in the database whether it has the key. The member with the key and the lowest id signs
+// certificate requests, and sends a sealed copy to a second node. Key and file operations run on a worker
+// thread.
 #pragma once
 
 #include <asio/io_context.hpp>
@@ -24,7 +24,7 @@ class AuthorityKey {
   struct Ways {
     Propose propose;
     std::function<void(NodeId to, const std::string& sealed_key)> give;
-    // Which one this node has, when that has changed.
+    // Called when this node gains or loses the CA key.
     std::function<void(const std::optional<pki::KeyPair>& authority)> have;
   };
   AuthorityKey(asio::io_context& io, std::string tls_dir, std::string authority_pem, NodeId self, Ways ways);
@@ -32,13 +32,13 @@ class AuthorityKey {
   AuthorityKey(const AuthorityKey&) = delete;
   AuthorityKey& operator=(const AuthorityKey&) = delete;
 
-  // From time to time, while this node is a member.
+  // Call regularly while this node is a member.
   void look(const core::Tree& tree, NodeSet members, Instant now);
-  // The authority is another one from now on.
+  // Switches to another CA.
   void turn_to(std::string authority_pem);
-  // Is it a message between them? It is the sealed key, and no other message begins as a sealed box does.
+  // Whether a message from another node is a sealed CA key. No other message starts like a sealed box.
   static bool is_for(const std::string& payload) { return pki::is_box(payload); }
-  // A copy from another node. Garbage does no harm.
+  // Stores a copy from another node. Invalid data is logged and ignored.
   void take(const std::string& sealed_key);
 
  private:
@@ -56,16 +56,16 @@ class AuthorityKey {
   const NodeId self_;
   Ways ways_;
   std::optional<pki::KeyPair> authority_;
-  bool known_ = false;             // whether there is one
-  bool telling_ = false;           // the database
+  bool known_ = false;             // the key file has been checked
+  bool telling_ = false;           // an update of HasAuthorityKey is pending
   int signing_ = 0;                // requests under way
   std::set<std::string> refused_;  // requests that cannot be signed
-  std::string trouble_;            // with the file, that was logged
-  Instant now_;                    // of the last look
+  std::string trouble_;            // the last logged problem with the key file
+  Instant now_;                    // the time of the last poll
   Instant read_at_, give_at_;
   size_t checkpoint_key_hash_ = 0;
   NodeId given_to_;
-  std::string not_given_;  // why, that was logged
+  std::string not_given_;  // the last logged reason for not sending a copy
   asio::steady_timer key_timer_;
   LoopQueue results_;
   WorkerThread lane_{"authority"};

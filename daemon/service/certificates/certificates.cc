@@ -59,14 +59,16 @@ void Certificates::offer_enrollment(const std::optional<pki::KeyPair>& ca) {
 void Certificates::enroll(const pki::KeyPair& ca, const pki::EnrollAsk& request, const EnrollDone& reply) {
   if (!runtime_.core().takes_part())
     return reply(
-        fail(ErrorCode::not_member, "this node is not in the cluster at present", 0, "try again when it is"));
+        fail(ErrorCode::not_member,
+             fmt::format("node '{}' is not a cluster member at the moment", runtime_.config().node_name), 0,
+             "Try again after that node has rejoined"));
   const auto plan = plan_enrollment(request, runtime_.core().tree(), runtime_.config(), ca, time(nullptr));
   if (!plan) return reply(fail(plan.error()));
   const auto done = [answer = plan->answer, reply](const Status& committed) {
     reply(committed.map([&] { return answer; }));
   };
   runtime_.deliver(
-      core::TransactionAsked{plan->transaction, "node '" + request.node_name + "' enrolled", done});
+      core::TransactionAsked{plan->transaction, fmt::format("node '{}' enrolled", request.node_name), done});
 }
 
 }  // namespace holdfast

@@ -43,17 +43,24 @@ Result<EnrollmentPlan> plan_enrollment(const pki::EnrollAsk& ask, const core::Tr
   // One answer for all wrong tokens: whoever guesses learns nothing.
   if (!tree.exists(key) || tree.get(key, core::node::Name) != ask.node_name ||
       !(repeated || same_secret(hash, pki::hash_secret(ask.secret))))
-    return fail(ErrorCode::permission,
-                "the token is not valid: unknown, used already, or replaced by a newer one", 0,
-                "make a new one: 'holdfast node evict " + ask.node_name + "', then 'holdfast node add'");
+    return fail(
+        ErrorCode::permission,
+        "the join token is not valid: it is unknown, already used, or replaced by a newer token", 0,
+        fmt::format(
+            "Create a new token on a cluster node: run 'holdfast node evict {}', then 'holdfast node add'",
+            ask.node_name));
   if (!repeated && static_cast<int64_t>(tree.get(key, core::node::EnrollmentExpires)) < now_unix * 1000)
-    return fail(ErrorCode::permission, "the token for node '" + ask.node_name + "' has expired", 0,
-                "make a new one: 'holdfast node evict " + ask.node_name + "', then 'holdfast node add'");
+    return fail(
+        ErrorCode::permission, fmt::format("the join token for node '{}' has expired", ask.node_name), 0,
+        fmt::format(
+            "Create a new token on a cluster node: run 'holdfast node evict {}', then 'holdfast node add'",
+            ask.node_name));
 
   if (authority_step(tree))
-    return fail(
-        ErrorCode::busy, "the certificate authority of the cluster is being replaced", 0,
-        "make a new token after that: 'holdfast node evict " + ask.node_name + "', then 'holdfast node add'");
+    return fail(ErrorCode::busy, "the CA of the cluster is being replaced", 0,
+                fmt::format("Create a new token after the replacement: run 'holdfast node evict {}', then "
+                            "'holdfast node add'",
+                            ask.node_name));
 
   EnrollmentPlan plan;
   HOLDFAST_TRY(plan.answer.certificate_pem, pki::sign_csr(authority, ask.csr_pem, ask.node_name, ask.node,
@@ -82,8 +89,8 @@ Result<EnrollmentPlan> plan_enrollment(const pki::EnrollAsk& ask, const core::Tr
   if (config.quorum.kind == "lun" && config.quorum.device.rfind("iscsi://", 0) == 0)
     config.quorum.initiator_name = default_initiator_name(own.cluster_name, ask.node_name);
   if (config.quorum.kind == "local")
-    return fail(ErrorCode::unsupported, "this cluster has a local quorum: it serves one node only", 0,
-                "create the cluster on a shared LUN");
+    return fail(ErrorCode::unsupported, "the cluster uses a local quorum file, which supports only one node",
+                0, "Create the cluster with a shared quorum LUN");
   plan.answer.config_text = to_toml(config);
 
   core::Edit edit;

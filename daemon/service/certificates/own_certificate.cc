@@ -12,12 +12,12 @@ namespace holdfast {
 namespace {
 
 constexpr Duration pause_min = Duration::seconds(5), pause_max = Duration::seconds(600);
-// People get so long to see to it, or a sixth of a shorter life.
+// Warn this long before expiry, or a sixth of the lifetime before expiry if that is shorter.
 constexpr int64_t warning_s = 30 * 86400;
-// A node that was off for long renews first what it then has no reason to speak of.
+// After a long downtime, give the renewal time to finish before warning.
 constexpr Duration quiet_at_first = Duration::seconds(30);
 
-// What counts is in node.key; a crash may have come before its copy.
+// Updates node.pem. The certificate in use is in node.key, and a crash can leave this copy outdated.
 Status copy_for_people(const std::string& tls_dir, const std::string& certificate_pem) {
   const std::string path = tls_dir + "/node.pem";
   if (const auto there = read_file(path); there && *there == certificate_pem) return {};
@@ -43,7 +43,8 @@ OwnCertificate::OwnCertificate(asio::io_context& io, const NodeConfig& config, p
   if (const auto life = pki::life_of(credentials_.own.certificate_pem)) life_ = *life;
   lane_.post([tls_dir = config_.tls_dir, certificate = credentials_.own.certificate_pem] {
     if (auto copied = copy_for_people(tls_dir, certificate); !copied)
-      log(Priority::warning, copied.error().text() + ", ignoring");
+      log(Priority::warning,
+          fmt::format("Cannot update the copy of the node certificate, ignoring: {}", copied.error().text()));
   });
 }
 
@@ -64,11 +65,12 @@ void OwnCertificate::look(const core::Tree& tree, NodeSet members, Instant now, 
     if (next_.csr_pem.empty() || asked != next_.csr_pem) ask();
   } else if (!asked.empty() || !issued.empty()) {
     busy_ = true;
-    propose(end_renewal(config_.node), "has its next certificate");
+    propose(end_renewal(config_.node),
+            fmt::format("node '{}' finished renewing its certificate", config_.node_name));
   }
 }
 
-// Anything may stand in the database.
+// The database can contain arbitrary values.
 bool OwnCertificate::is_for_this_node(const std::string& certificate_pem) const {
   if (next_.key_pem.empty() || !pki::check_matches_key(certificate_pem, next_.key_pem)) return false;
   const auto identity = pki::read_identity(certificate_pem);
@@ -84,7 +86,8 @@ void OwnCertificate::ask() {
     results.post([this, made] {
       if (!made) return ended(fail(made.error()));
       next_ = *made;
-      propose(ask_for_renewal(config_.node, next_.csr_pem), "asks for its next certificate");
+      propose(ask_for_renewal(config_.node, next_.csr_pem),
+              fmt::format("node '{}' requested a new certificate", config_.node_name));
     });
   });
 }
@@ -102,17 +105,20 @@ void OwnCertificate::install(const std::string& certificate_pem, Duration life) 
       life_ = *pki::life_of(own.certificate_pem);
       next_ = {};
       renew_from_ = now_ + life / 3;
-      log(Priority::notice, "this node has its next certificate, until " + format_utc(life_.ends_unix, "%F"));
-      propose(end_renewal(config_.node), "has its next certificate");
+      log(Priority::notice,
+          fmt::format("Renewed the certificate of this node; the new certificate expires on {}",
+                      format_utc(life_.ends_unix, "%F")));
+      propose(end_renewal(config_.node),
+              fmt::format("node '{}' finished renewing its certificate", config_.node_name));
     });
   });
 }
 
-// The answer comes within a step of the core.
-void OwnCertificate::propose(core::Transaction change, const char* what) {
-  ways_.propose(
-      std::move(change), "node '" + config_.node_name + "' " + what,
-      [this, results = results_](const Status& done) { results.post([this, done] { ended(done); }); });
+// The callback runs inside a step of the core, so it defers its work.
+void OwnCertificate::propose(core::Transaction change, std::string cause) {
+  ways_.propose(std::move(change), std::move(cause), [this, results = results_](const Status& done) {
+    results.post([this, done] { ended(done); });
+  });
 }
 
 void OwnCertificate::ended(const Status& step) {
@@ -123,14 +129,14 @@ void OwnCertificate::ended(const Status& step) {
   else
     again_at_ = now_ + pause_.next();
   if (trouble != std::exchange(trouble_, trouble) && !trouble.empty())
-    log(Priority::warning, "the certificate of this node is not renewed yet: " + trouble + ", trying again");
+    log(Priority::warning, fmt::format("Cannot renew the certificate of this node, retrying: {}", trouble));
 }
 
 void OwnCertificate::warn(const core::Tree& tree, NodeSet members, int64_t now_unix) {
   const int64_t end = life_.ends_unix, sixth = (end - life_.issued_unix) / 6;
   std::string why;
   if (end - now_unix < std::min(warning_s, sixth) && now_ >= warn_from_)
-    why = fmt::format("the certificate of this node ends on {} and has not been renewed: {}",
+    why = fmt::format("The certificate of this node expires on {} and has not been renewed: {}",
                       format_utc(end, "%F"), trouble_.empty() ? why_not_renewed(tree, members) : trouble_);
   if (why != std::exchange(said_, why) && !why.empty()) log(Priority::warning, why);
   ways_.notice(why);

@@ -1,5 +1,5 @@
-// OwnCertificate: this node's certificate is renewed at two thirds of its life, while everything goes on: new
-// sessions show the new one, running ones live on. Keys and files have a thread of their own.
+// Renews the certificate of this node after two thirds of its lifetime. New sessions use the new certificate,
+// and existing sessions continue. Key and file operations run on a worker thread.
 #pragma once
 
 #include <asio/io_context.hpp>
@@ -22,9 +22,9 @@ class OwnCertificate {
   struct Ways {
     Propose propose;
     std::function<Status(const pki::KeyPair&)> use;          // for new sessions
-    std::function<void(const std::string& trouble)> notice;  // for the status; empty: there is none
+    std::function<void(const std::string& trouble)> notice;  // for the status; empty clears it
   };
-  // `credentials`: as they were loaded, and good.
+  // `credentials` must be the valid credentials from the TLS directory.
   OwnCertificate(asio::io_context& io, const NodeConfig& config, pki::Credentials credentials, Ways ways);
   ~OwnCertificate() { results_.close(); }
   OwnCertificate(const OwnCertificate&) = delete;
@@ -34,7 +34,7 @@ class OwnCertificate {
     std::string key_pem, csr_pem;
   };
 
-  // From time to time, while this node is a member.
+  // Call regularly while this node is a member.
   void look(const core::Tree& tree, NodeSet members, Instant now, int64_t now_unix);
   void believe(std::string authority_pem) { credentials_.authority_pem = std::move(authority_pem); }
   const std::string& in_use() const { return credentials_.own.certificate_pem; }
@@ -44,7 +44,7 @@ class OwnCertificate {
   bool is_for_this_node(const std::string& certificate_pem) const;
   void ask();
   void install(const std::string& certificate_pem, Duration life);
-  void propose(core::Transaction change, const char* what);
+  void propose(core::Transaction change, std::string cause);
   void ended(const Status& step);
   void warn(const core::Tree& tree, NodeSet members, int64_t now_unix);
 
@@ -52,14 +52,14 @@ class OwnCertificate {
   pki::Credentials credentials_;
   pki::CertificateLife life_;  // of the certificate in use
   Ways ways_;
-  Request next_;       // empty: none was made, or its certificate is in use
+  Request next_;       // empty unless a renewal is pending
   bool busy_ = false;  // a step is under way
-  Instant now_;        // of the last look
+  Instant now_;        // the time of the last poll
   Backoff pause_;
-  Instant again_at_;    // after a step that failed
-  Instant renew_from_;  // a clock that is years ahead must not renew it again and again
+  Instant again_at_;    // when to retry a failed step
+  Instant renew_from_;  // prevents endless renewals if the clock is years ahead
   Instant warn_from_;
-  std::string trouble_;  // of the last step
+  std::string trouble_;  // the error of the last step
   std::string said_;
   LoopQueue results_;
   WorkerThread lane_{"certificate"};

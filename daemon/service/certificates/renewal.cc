@@ -10,7 +10,7 @@ namespace holdfast {
 namespace {
 
 constexpr uint64_t level_of_renewal = 3;
-// Older ones are refused with their node's id, which no node ever gets again.
+// After an eviction, older certificates are refused by their node id, which is never reused.
 constexpr size_t former_max = 4;
 
 }  // namespace
@@ -69,7 +69,7 @@ std::optional<core::AuthorityStep> authority_step(const core::Tree& tree) {
   if (tree.get("cluster", core::cluster::NextAuthority).empty()) return std::nullopt;
   auto least = static_cast<uint64_t>(core::AuthorityStep::believes_new);
   for (const auto& node : core::all_nodes(tree))
-    if (!tree.get(node.key, core::node::Fingerprint).empty())  // else it has not joined yet
+    if (!tree.get(node.key, core::node::Fingerprint).empty())  // skips nodes that have not joined yet
       least = std::min(least, tree.get(node.key, core::node::AuthorityStep));
   return static_cast<core::AuthorityStep>(least);
 }
@@ -83,19 +83,23 @@ NodeSet authority_nodes(const core::Tree& tree) {
 
 std::string why_not_renewed(const core::Tree& tree, NodeSet members) {
   if (!renewal_is_known(tree))
-    return "it renews itself when every node runs this release: update them, then 'holdfast cluster upgrade'";
+    return "the cluster's functional level is too low for automatic renewal. Upgrade Holdfast on all nodes, "
+           "then run: holdfast cluster upgrade";
   if (authority_step(tree) == core::AuthorityStep::none)
-    return "the authority is being replaced, and a node does not know yet: 'holdfast cluster authority'";
+    return "the CA is being replaced, and a node does not trust the new CA yet. Show the progress with: "
+           "holdfast cluster authority";
   const NodeSet having = authority_nodes(tree);
   if (having.empty())
-    return "no node has the authority's key: put your copy of authority.key into /etc/holdfast/tls of a "
-           "node, or "
-           "'holdfast cluster authority --replace'";
+    return "no node has the CA key. Restore authority.key from a backup to /etc/holdfast/tls on any node, or "
+           "create a new CA with: holdfast cluster authority --replace";
   const std::string name = core::node_name(tree, (having & members).lowest());
   if ((having & members).empty())
-    return "no node that has the authority's key is up: start '" + core::node_name(tree, having.lowest()) +
-           "'";
-  return "'" + name + "' has the authority's key, its journal says more: journalctl -u holdfastd";
+    return fmt::format("all nodes that have the CA key are down. Start node '{}'",
+                       core::node_name(tree, having.lowest()));
+  return fmt::format(
+      "node '{}' has the CA key but has not signed the request. Read the journal on that node with: "
+      "journalctl -u holdfastd",
+      name);
 }
 
 }  // namespace holdfast

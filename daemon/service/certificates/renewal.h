@@ -1,7 +1,6 @@
-// Renewal: how a node gets its next certificate. It writes a request below its own key of the database, a
-// node with the authority's key answers it there, and the node takes the answer. Each step is one guarded
-// update, so whatever ends in between, the next look goes on from what the database says.
-// docs/protocols/transport.md.
+// The database updates that renew a certificate. A node writes a request into its own database key, a node
+// with the CA key writes the certificate there, and the first node installs it. Each step is one conditional
+// update, so the next poll resumes after any interruption. See docs/protocols/transport.md.
 #pragma once
 
 #include <functional>
@@ -17,35 +16,35 @@
 
 namespace holdfast {
 
-// Has the database changed (core::TransactionAsked). `done` is called once, later or at once.
+// Submits a transaction (core::TransactionAsked). `done` is called once, possibly before the call returns.
 using Propose =
     std::function<void(core::Transaction change, std::string cause, std::function<void(const Status&)> done)>;
 
-// False: there may be nodes of an earlier release, which do nothing of the kind.
+// Returns false while the cluster may contain nodes of a release that does not support renewal.
 bool renewal_is_known(const core::Tree& tree);
 Duration certificate_life(const core::Tree& tree);
 
 struct RenewalRequest {
   NodeId node;
   std::string node_name, csr_pem;
-  std::string fingerprint;                       // of the certificate that it has
+  std::string fingerprint;                       // of the current certificate
   std::vector<std::string> former_fingerprints;  // newest first
 };
 std::vector<RenewalRequest> renewal_requests(const core::Tree& tree);
 
 core::Transaction ask_for_renewal(NodeId node, const std::string& csr_pem);
-// The node goes by `certificate_pem` from now on. The one that it had counts until it is evicted, as sessions
-// may have begun with it.
+// Makes `certificate_pem` the node's certificate. The previous certificate stays valid until the node is
+// evicted, because open sessions may use it.
 core::Transaction answer_renewal(const RenewalRequest& request, const std::string& certificate_pem);
-// Nothing is asked or answered any more.
+// Removes the request and the issued certificate from the database.
 core::Transaction end_renewal(NodeId node);
 
-// While the authority is being replaced: the last step that all nodes have taken.
+// Returns the last step that all nodes have completed, or nullopt unless the CA is being replaced.
 std::optional<core::AuthorityStep> authority_step(const core::Tree& tree);
 
-// The nodes that have the authority's key.
+// Returns the nodes that have the CA key.
 NodeSet authority_nodes(const core::Tree& tree);
-// Why nobody answers a request, and what a person can do.
+// Explains why a request is not signed, and what the administrator can do.
 std::string why_not_renewed(const core::Tree& tree, NodeSet members);
 
 }  // namespace holdfast

@@ -1,5 +1,4 @@
-// A service that crashes again and again would flap between joining the cluster and leaving it: it waits
-// before it joins then.
+// Delays the start after repeated crashes, so that the node does not keep joining and leaving the cluster.
 #pragma once
 
 #include <string>
@@ -8,10 +7,10 @@
 
 namespace holdfast {
 
-// Notes a start in `file`, which a reboot forgets. Zero, unless the last starts came too soon one after the
-// other.
+// Records a start in `file`, which must not survive a reboot. Returns the delay, which is zero unless there
+// were too many recent starts.
 Duration pause_after_crashes(const std::string& file, Instant now);
-// An orderly end is no crash.
+// Call on a clean exit.
 void forget_crashes(const std::string& file);
 
 }  // namespace holdfast

@@ -21,9 +21,11 @@ void join_disk(const NodeConfig& config, const std::string& path, const std::str
                                guard_timeout);
   if (!joined)
     log(Priority::warning,
-        fmt::format("resource {}: path {} cannot be registered: {}", resource, path, joined.error().text()));
+        fmt::format("Cannot register the reservation key of resource '{}' on the new disk path {}: {}",
+                    resource, path, joined.error().text()));
   else if (*joined)
-    log(Priority::notice, fmt::format("resource {}: {} is one more path to its disk", resource, path));
+    log(Priority::notice,
+        fmt::format("Registered {} as an additional path to the disk of resource '{}'", path, resource));
 }
 
 void guard(const NodeConfig& config, const std::string& only) {
@@ -44,11 +46,14 @@ void guard(const NodeConfig& config, const std::string& only) {
     } else if (core::failover::is_served_whole(*tree, name)) {
       // The initramfs does not know the disks of the cluster, and may have activated volumes.
       if (const auto done = disk::deactivate_client_volumes(*device, guard_timeout); !done)
-        log(Priority::warning, "resource " + name + ": " + done.error().text());
+        log(Priority::warning,
+            fmt::format("Cannot deactivate the volumes on the exported disk of resource '{}': {}", name,
+                        done.error().text()));
     }
     if (disk::in_use(*device)) continue;
     if (auto done = disk::set_read_only(*device, true, guard_timeout); !done)
-      log(Priority::warning, "resource " + name + ": " + done.error().text());
+      log(Priority::warning, fmt::format("Cannot write-protect the offline disk of resource '{}': {}", name,
+                                         done.error().text()));
   }
 }
 

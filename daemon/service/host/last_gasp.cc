@@ -47,7 +47,9 @@ struct LastGasp::Kernel {
   void tell(int network, const Status& kept) {
     const std::string why = kept ? "" : kept.error().text();
     if (std::exchange(told[network], why) != why && !why.empty())
-      log(Priority::notice, fmt::format("no last gasp over network {}: {}", network, why));
+      log(Priority::notice, fmt::format("Cannot prepare the panic notification on network {}, so other nodes "
+                                        "may detect a kernel panic later: {}",
+                                        network, why));
   }
 };
 
@@ -56,8 +58,8 @@ LastGasp::LastGasp(std::shared_ptr<gates::Grant> grant, Transport& transport, in
   kernel_->grant = std::move(grant);
   if (!restarts_after_panic())
     log(Priority::warning,
-        "the kernel stays as it is after a panic, and would go on answering for this node's addresses: "
-        "sysctl kernel.panic=10");
+        "This node does not reboot after a kernel panic, and could keep answering for its virtual IPs. "
+        "Enable the reboot with: sysctl kernel.panic=10");
 }
 
 void LastGasp::on_heartbeat(NodeId to, const std::string& payload, Instant now) {

@@ -190,7 +190,7 @@ void NameKeeper::try_withdrawal(const std::string& id, const std::vector<std::st
 void NameKeeper::forget(const std::string& id) {
   retry_at_.erase(id);
   ++running_;
-  propose_(core::Edit().unset(withdrawals, id).done(), "an old DNS record is gone",
+  propose_(core::Edit().unset(withdrawals, id).done(), "the cleanup of an old DNS record finished",
            [this](const Status&) { --running_; });
 }
 
@@ -207,7 +207,8 @@ void NameKeeper::correct_hosts(const Names& now) {
       };
       if (auto done = names::correct_hosts(file, records); !done && done.error().code != ErrorCode::not_found)
         log(Priority::warning,
-            done.error().text() + ": it may have names of the cluster that are out of date");
+            fmt::format("Cannot update the cluster's host names in {}, so they may be out of date: {}", file,
+                        done.error().text()));
     }
   });
 }

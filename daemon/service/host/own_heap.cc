@@ -19,17 +19,17 @@ void holdfast::keep_to_own_heap() {}
 void holdfast::keep_large_blocks() {}
 #else
 
-extern "C" char end;  // of the program's data, see end(3)
+extern "C" char end;  // the end of the data segment; see end(3)
 
 namespace holdfast {
 namespace {
 
-constexpr int heaps_max = 64;  // more than there are threads; glibc would go by the number of processors
+constexpr int heaps_max = 64;  // above the thread count; glibc's default depends on the CPU count
 constexpr Duration collect_for = Duration::milliseconds(10);
-// Every beacon leaves something, and to wake a thread costs more than to keep it for a while.
+// Each disk heartbeat releases a little memory. Keeping it for a while is cheaper than waking a thread.
 constexpr size_t worth_freeing_bytes = 64 << 10;
 
-// In the place of the object, for which malloc() never gives less.
+// Overwrites the released object. Every block from malloc() is large enough.
 struct Freed {
   Freed* next;
 };

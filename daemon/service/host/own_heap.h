@@ -1,15 +1,15 @@
-// To free what another thread has allocated takes the lock of that thread's heap, which inherits no priority:
-// a reader that is put aside while it has it would keep the heartbeats waiting until it runs again.
+// Freeing another thread's memory locks that thread's heap, and the lock does not inherit priority. A reader
+// that is preempted while it holds the lock would delay the heartbeats.
 #pragma once
 
 namespace holdfast {
 
-// From now on the main thread, which calls this, shares its heap with no other thread. What crosses between
-// it and them is freed by a thread of real-time priority, which no ordinary one puts aside.
+// Call on the main thread, which then shares its heap with no other thread. Memory that passes to or from the
+// main thread is freed by a real-time thread, which ordinary threads cannot preempt.
 void keep_to_own_heap();
 
-// From now on large blocks come from the heaps too. mmap() and munmap() take a lock of the whole process,
-// which inherits no priority either: the heartbeats would wait for whoever makes a large answer.
+// Allocates large blocks from the heaps too. mmap() and munmap() take a process-wide lock without priority
+// inheritance, so a thread that builds a large response would delay the heartbeats.
 void keep_large_blocks();
 
 }  // namespace holdfast

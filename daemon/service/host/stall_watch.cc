@@ -74,8 +74,10 @@ void StallWatch::judge(const char* what, Duration took) const {
   const Duration computing = read_clock(CLOCK_THREAD_CPUTIME_ID) - computed_;
   const Duration away = sleeps() == sleeps_ ? computing : took - (waited_for_processor() - waited_);
   if (away <= too_long) return;
-  log(Priority::warning, fmt::format("heartbeats waited {} ms for: {} ({} ms of it computing)", away.ms(),
-                                     what, computing.ms()));
+  log(Priority::warning,
+      fmt::format(
+          "The main thread of holdfastd stalled; heartbeats waited {} ms for: {} ({} ms of it computing)",
+          away.ms(), what, computing.ms()));
 }
 
 }  // namespace holdfast
@@ -83,7 +85,7 @@ void StallWatch::judge(const char* what, Duration took) const {
 // NOLINTBEGIN(bugprone-reserved-identifier, readability-identifier-naming): the linker's names
 extern "C" int __real_epoll_wait(int fd, epoll_event* events, int count, int timeout_ms);
 extern "C" int __wrap_epoll_wait(int fd, epoll_event* events, int count, int timeout_ms) {
-  holdfast::StallWatch::done("sockets and timers of the service");
+  holdfast::StallWatch::done("handling sockets and timers");
   const int ready = __real_epoll_wait(fd, events, count, timeout_ms), error = errno;
   if (timeout_ms != 0) holdfast::StallWatch::woke();
   errno = error;

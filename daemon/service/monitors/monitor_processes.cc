@@ -26,7 +26,7 @@
 namespace holdfast {
 namespace {
 
-// One that lost the service ends its resources and exits within this, or is killed.
+// A monitor that lost its connection is killed unless it stops its resources and exits within this time.
 constexpr Duration ending_max = Duration::seconds(5);
 
 class Connection : public std::enable_shared_from_this<Connection> {
@@ -75,7 +75,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
     writing_ = true;
     asio::async_write(socket_, asio::buffer(queue_.front()),
                       [self = shared_from_this()](asio::error_code error, size_t) {
-                        if (self->closed_ || error) return;  // the reader notices the end
+                        if (self->closed_ || error) return;  // read() detects the disconnect
                         self->writing_ = false;
                         self->queue_.pop_front();
                         if (!self->queue_.empty()) self->write();
@@ -99,7 +99,8 @@ class Process : public MonitorProcess {
   ~Process() override { connection_->close(); }
   uint32_t pid() const override { return static_cast<uint32_t>(pid_); }
   void send(const monitor::ToMonitor& message) override { connection_->send(message); }
-  // For another thread: waits until it has ended or kills it, and tells how that was.
+  // Returns a blocking function for another thread. It waits for the process or kills it, and describes the
+  // exit.
   virtual std::function<std::string()> ending() const = 0;
 
  protected:
@@ -109,9 +110,9 @@ class Process : public MonitorProcess {
   const std::shared_ptr<Connection> connection_;
 };
 
-constexpr const char* stuck_in_kernel = "a thread of it hangs in the kernel";
+constexpr const char* stuck_in_kernel = "a thread of the monitor process hangs in the kernel";
 
-// Not waited for before bury(), so its number is nobody else's.
+// The child is not waited for before reap(), so its pid cannot be reused.
 class Child final : public Process {
  public:
   using Process::Process;
@@ -121,8 +122,9 @@ class Child final : public Process {
     return [pid = pid_]() -> std::string {
       int status = 0;
       if (!end_child(pid, ending_max, &status)) return stuck_in_kernel;
-      if (WIFSIGNALED(status)) return fmt::format("it was ended by signal {}", WTERMSIG(status));
-      return fmt::format("it exited with status {}", WEXITSTATUS(status));
+      if (WIFSIGNALED(status))
+        return fmt::format("the monitor process was killed by signal {}", WTERMSIG(status));
+      return fmt::format("the monitor process exited with status {}", WEXITSTATUS(status));
     };
   }
 };
@@ -135,9 +137,9 @@ class Adopted final : public Process {
   bool can_act() const override { return !ends_within(*pidfd_, {}) && holdfast::can_act(pid_); }
   std::function<std::string()> ending() const override {
     return [pidfd = pidfd_]() -> std::string {
-      if (ends_within(*pidfd, ending_max)) return "it has ended";
+      if (ends_within(*pidfd, ending_max)) return "the monitor process exited";
       kill(*pidfd);
-      return ends_within(*pidfd, Duration::seconds(1)) ? "it was killed" : stuck_in_kernel;
+      return ends_within(*pidfd, Duration::seconds(1)) ? "the monitor process was killed" : stuck_in_kernel;
     };
   }
 
@@ -152,7 +154,7 @@ class Adopted final : public Process {
   const std::shared_ptr<Descriptor> pidfd_;
 };
 
-// Does the work on a thread of its own, and brings what came of it back.
+// Runs `work` on a new thread, and passes its result to `done` on the event loop.
 template <typename Work, typename Done>
 Pending elsewhere(asio::io_context& io, Work work, Done done) {
   auto answer = std::make_shared<Done>(std::move(done));
@@ -165,7 +167,7 @@ Pending elsewhere(asio::io_context& io, Work work, Done done) {
   return answer;
 }
 
-// A sweep that ends with whoever wants it.
+// A running cleanup. The destructor kills its process.
 class Sweep {
  public:
   ~Sweep() {
@@ -272,7 +274,7 @@ Pending MonitorProcesses::sweep(const std::vector<std::string>& folders, Duratio
 }
 
 void MonitorProcesses::forget(const std::string& folder) {
-  (void)remove_tree(folder);  // the next start of the service tries again
+  (void)remove_tree(folder);  // the next start of holdfastd tries again
 }
 
 }  // namespace holdfast

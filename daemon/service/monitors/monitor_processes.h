@@ -1,5 +1,5 @@
-// MonitorProcesses: resource monitors as processes of this machine, each joined by a socketpair over which it
-// speaks in frames. What blocks (waiting for a process, sweeps) has threads of its own.
+// Runs resource monitors as local processes, and exchanges frames with each over a socket pair. Reaping and
+// cleanup block, so they run on separate threads.
 #pragma once
 
 #include "service/monitors/pool/monitor_host.h"
@@ -13,7 +13,7 @@ namespace holdfast {
 
 class MonitorProcesses final : public MonitorHost {
  public:
-  // `program`: of the monitors and of their sweep. `survivors`: those that may be adopted.
+  // `program` runs both the monitors and the cleanup. `adoptable` lists the monitors that adopt() accepts.
   MonitorProcesses(asio::io_context& io, std::string program, std::vector<Survivor> survivors = {})
       : io_(io), program_(std::move(program)), survivors_(std::move(survivors)) {}
 

@@ -19,19 +19,22 @@
 namespace holdfast {
 namespace {
 
-constexpr int status_damaged = 2;  // of the sweep
+constexpr int status_damaged = 2;  // an exit status of the cleanup process
 constexpr const char* left_prefix = "/left.";
 constexpr Duration command_patience_min = Duration::seconds(5);
-// Its resources wait for the first sweep. Whatever that has not come to by then is left.
+// Resources wait for the first cleanup, so it is short. A resource that it does not reach has failed to stop.
 constexpr Duration quick_sweep_max = Duration::seconds(20), slow_sweep_max = Duration::seconds(600);
 
 Error unknown_remains() {
-  return {
-      ErrorCode::corrupt, 0, "what an earlier monitor ran is not known: its sweep file is damaged",
-      "see the journal of holdfastd; restart this machine, or end by hand what is left and remove the file"};
+  return {ErrorCode::corrupt, 0,
+          "Cannot stop the resources of a previous resource monitor: its cleanup record resources.json is "
+          "damaged",
+          "Reboot this node, or stop its resources manually and remove the file. Find the path with: "
+          "journalctl -u holdfastd"};
 }
 
-// The ledger names it. What the sweep did not come to has no reason yet.
+// Returns the entries that remain in the cleanup record. An entry that the cleanup did not reach has no
+// reason.
 Result<std::vector<core::Left>> read_left(const std::string& folder) {
   std::vector<core::Left> out;
   const std::string path = folder + "/resources.json";
@@ -41,10 +44,11 @@ Result<std::vector<core::Left>> read_left(const std::string& folder) {
   if (!json.is_object() || !json.contains("entries")) return fail(unknown_remains());
   for (const auto& entry : json["entries"]) {
     const std::string kind = entry.value("kind", ""), why = entry.value("left", "");
-    if (kind == "device") continue;  // for people
+    if (kind == "device") continue;  // informational only
     out.push_back(
-        {entry.value("resource", ""),
-         why.empty() ? fmt::format("{} {} was not ended in time", kind, entry.value("key", "")) : why});
+        {entry.value("resource", ""), why.empty() ? fmt::format("the cleanup of {} {} did not finish in time",
+                                                                kind, entry.value("key", ""))
+                                                  : why});
   }
   return out;
 }
@@ -69,24 +73,24 @@ Result<LeftByFolder> run_sweep(const std::string& program, const std::vector<std
   return left;
 }
 
-// Out of the way of the next monitor, into a new folder.
+// Moves the cleanup record into a new directory, out of the way of the next monitor.
 Result<std::string> set_aside(const std::string& state_dir, const std::string& root) {
   mkdir(root.c_str(), 0700);
   std::string folder;
   for (int number = 1;; ++number) {
     folder = root + left_prefix + std::to_string(number);
     if (mkdir(folder.c_str(), 0700) == 0) break;
-    if (errno != EEXIST) return fail(ErrorCode::io, "the folder " + folder + " cannot be made", errno);
+    if (errno != EEXIST) return fail(ErrorCode::io, fmt::format("Cannot create directory {}", folder), errno);
   }
-  // The lock goes along: it may be held by what is left of the monitor in the kernel.
+  // Move the lock too, because a monitor thread that hangs in the kernel may still hold it.
   for (const char* name : {"/resources.json", "/monitor.lock"})
     if (rename((state_dir + name).c_str(), (folder + name).c_str()) != 0 && errno != ENOENT)
-      return fail(ErrorCode::io, fmt::format("{}{} cannot be moved to {}", state_dir, name, folder), errno);
+      return fail(ErrorCode::io, fmt::format("Cannot move {}{} to {}", state_dir, name, folder), errno);
   return folder;
 }
 
-// A lock that is still held after the sweep belongs to what hangs in the kernel: the next monitor makes
-// another.
+// A lock that is still held after the cleanup belongs to a thread that hangs in the kernel. The next monitor
+// creates a new lock file.
 void renew_lock(const std::string& state_dir) {
   const std::string path = state_dir + "/monitor.lock";
   if (is_locked(path)) unlink(path.c_str());
@@ -146,7 +150,7 @@ Result<LeftByFolder> clear_all(const std::string& program, const std::string& st
   const std::string lock = former + "/monitor.lock";
   if (access(lock.c_str(), F_OK) != 0) return left;
   HOLDFAST_TRY(auto older, clear_below(program, former, {}));
-  unlink(lock.c_str());  // what could not be ended was set aside
+  unlink(lock.c_str());  // the records of failed stops have moved elsewhere
   left.merge(older);
   return left;
 }

@@ -1,6 +1,6 @@
-// The state folders of monitors: each has the ledger of what its monitor has active, and is swept when that
-// is gone. What cannot be ended is set aside into folders `left.N` beside those of the monitors: a release
-// that does not know them sweeps them as what they are, the state folders of monitors.
+// The state directory of a monitor contains the cleanup record of its active resources, which are stopped
+// when the monitor dies. Records of resources that fail to stop move into directories named `left.N`. These
+// are valid state directories, so older releases clean them up too.
 #pragma once
 
 #include <sys/types.h>
@@ -14,16 +14,18 @@
 
 namespace holdfast {
 
-// That of the shared monitor, and all others.
+// Returns the state directory of the shared monitor, followed by all others.
 std::vector<std::string> all_folders(const std::string& state_dir);
-// Sweeps the folder of a monitor that is gone (MonitorHost::clear). Blocking, for 20 s at most.
+// Cleans up after a dead monitor (MonitorHost::clear). Blocks for at most 20 s.
 Result<LeftByFolder> clear_folder(const std::string& program, const std::string& state_dir,
                                   const std::string& root);
-// The same of all monitors of an earlier life, those that still end their resources included. `former`: where
-// the folders were up to release 0.1. `spared`: those of monitors that run on (survivors.h).
+// Cleans up after all monitors of an earlier incarnation, including monitors that are still stopping their
+// resources. `former` is the state directory of release 0.1. `spared` lists the directories of adoptable
+// monitors (adoption.h).
 Result<LeftByFolder> clear_all(const std::string& program, const std::string& state_dir,
                                const std::string& former, const std::set<std::string>& spared = {});
-// Sweeps what was set aside once more. Blocking, for 10 minutes at most; `begun` is told the sweep's process.
+// Retries the resources that failed to stop. Blocks for at most 10 minutes. `begun` receives the pid of the
+// cleanup process.
 Result<LeftByFolder> sweep_again(const std::string& program, const std::vector<std::string>& folders,
                                  Duration patience, const std::function<void(pid_t)>& begun);
 

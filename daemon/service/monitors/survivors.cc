@@ -19,15 +19,15 @@ Result<Survivor> hear(Descriptor socket, const std::string& folder, Instant unti
   HOLDFAST_TRY(const std::string body,
                receive_frame(out.socket.get(), until, monitor_frame_bytes_max, &out.gates));
   if (!out.handover.ParseFromString(body) || out.handover.hello().state_dir() != folder)
-    return fail(ErrorCode::corrupt, "its answer makes no sense");
+    return fail(ErrorCode::corrupt, "the monitor sent an invalid response");
   const monitor::Hello& hello = out.handover.hello();
   if (common_version(hello.version_min(), hello.version_max()) == 0)
-    return fail(ErrorCode::version,
-                fmt::format("it is {}, this service {}", out.handover.software(), version_text()));
+    return fail(ErrorCode::version, fmt::format("the monitor's version {} is incompatible with holdfastd {}",
+                                                out.handover.software(), version_text()));
   if (hello.gate_token() != 0 && out.gates.get() < 0)
-    return fail(ErrorCode::io, "the grant of its write gates has not come along");
+    return fail(ErrorCode::io, "the monitor did not pass the file descriptor of its write gates");
   out.process = open_pidfd(static_cast<pid_t>(out.handover.pid()));
-  if (out.process.get() < 0) return fail(ErrorCode::not_found, "its process is gone", errno);
+  if (out.process.get() < 0) return fail(ErrorCode::not_found, "the monitor process has exited", errno);
   return out;
 }
 
@@ -44,9 +44,9 @@ Survivors find_survivors(const std::string& state_dir,
   Survivors out;
   const auto lose = [&](const std::string& folder, const Error& why) {
     out.lost.push_back(
-        fmt::format("the resource monitor of {} cannot be taken over: {}", folder, why.text()));
+        fmt::format("Cannot adopt the running resource monitor of {}: {}", folder, why.text()));
   };
-  // All are called first, so that one that hangs costs the others no time.
+  // Connect to all monitors first, so that a hung monitor does not delay the others.
   std::vector<std::pair<std::string, Descriptor>> called;
   for (const auto& folder : all_folders(state_dir)) {
     if (auto socket = connect_in(folder, handover_socket))
@@ -58,7 +58,7 @@ Survivors find_survivors(const std::string& state_dir,
   for (auto& [folder, socket] : called) {
     auto found = hear(std::move(socket), folder, until);
     if (found && fits && !fits(found->handover.hello()))
-      found = fail(ErrorCode::conflict, "it belongs to another cluster or node");
+      found = fail(ErrorCode::conflict, "the monitor belongs to another cluster or node");
     if (found)
       out.monitors.push_back(std::move(*found));
     else

@@ -1,4 +1,4 @@
-// Resource monitors that have outlived the last life of the service, since the node is in maintenance
+// Finds the resource monitors that outlived the previous incarnation because the node is in maintenance
 // (docs/protocols/maintenance.md).
 #pragma once
 
@@ -12,23 +12,23 @@
 
 namespace holdfast {
 
-// When this is dropped it waits for the next one who asks.
+// If this object is destroyed, the monitor waits for the next connection.
 struct Survivor {
   monitor::Handover handover;
   Descriptor socket;
-  Descriptor process;  // a pidfd: it is no child of this process, so its number may become another's
-  Descriptor gates;    // their grant, if it has one
+  Descriptor process;  // a pidfd, because the monitor is not a child and its pid can be reused
+  Descriptor gates;    // the grant of the write gates, if any
 };
 
 struct Survivors {
   std::vector<Survivor> monitors;
-  std::vector<std::string> lost;  // for people: why one that was there is not among them
+  std::vector<std::string> lost;  // a message for each monitor that cannot be adopted
 
   std::set<std::string> folders() const;
 };
 
-// Of the shared monitor, whose folder this is, and all others. Blocking, for `handover_max` at most.
-// `fits`: whether the service that started it was of this node.
+// Contacts the shared monitor of `state_dir` and all separate monitors. Blocks for at most `handover_max`.
+// `fits` returns whether a monitor belongs to this node.
 Survivors find_survivors(const std::string& state_dir,
                          const std::function<bool(const monitor::Hello&)>& fits = {});
 

@@ -98,7 +98,7 @@ LunResult execute_op(scsi::Lun& lun, const LunOp& op) {
       read_reservation();
       // The target may have restarted between the two, with the reservations of long ago.
       if (r.ok() && lun.unit_attention_count() != attentions)
-        take(fail(ErrorCode::unit_attention, "the target had something to tell after the write"));
+        take(fail(ErrorCode::unit_attention, "the storage target reported a unit attention after the write"));
       break;
     }
   }
@@ -114,7 +114,8 @@ LunResult execute_op(scsi::Lun& lun, const LunOp& op) {
 LunResult LunExecutor::run(const LunOp& op) {
   Status status;
   if (op.kind == LunOp::Kind::open && !op.device.empty() && op.device != device_) {
-    auto other = find_ ? find_(op.device) : fail(ErrorCode::unsupported, "there is no other device");
+    auto other = find_ ? find_(op.device)
+                       : fail(ErrorCode::unsupported, "this node cannot switch to another quorum device");
     if (other) {
       if (lun_) lun_->close();
       lun_ = std::move(*other);
@@ -124,7 +125,8 @@ LunResult LunExecutor::run(const LunOp& op) {
       status = fail(other.error());
     }
   }
-  if (status && !lun_) status = fail(ErrorCode::connection_lost, "there is no session");
+  if (status && !lun_)
+    status = fail(ErrorCode::connection_lost, "this node has no session to the quorum LUN");
   if (status && (read_only_until_.is_never() || boottime_now() >= read_only_until_)) {
     LunResult done = execute_op(*lun_, op);
     if (!done.write_protected && !(op.kind == LunOp::Kind::write && done.code == ErrorCode::permission))

@@ -23,14 +23,17 @@ std::string wrong_with(scsi::Attachment path, uint32_t number) {
   if (path.kind == scsi::Attachment::Kind::block_device) {
     const std::string device = disk::block_folder(path.device) + "/device/";
     if (const auto state = disk::attribute(device + "state"); state != "running")
-      return "the kernel calls it " + (state.empty() ? "gone" : state);
+      return state.empty() ? "the SCSI device no longer exists"
+                           : fmt::format("the SCSI device is in state '{}'", state);
     const auto access = disk::attribute(device + "access_state");
-    return access == "standby" || access == "unavailable" ? "this path is " + access : "";
+    return access == "standby" || access == "unavailable"
+               ? fmt::format("the path is in ALUA state '{}'", access)
+               : "";
   }
   path.isid_qualifier = watch_isid | number;
   const auto lun = scsi::make_lun(path);
   if (auto opened = lun->open(look_limit); !opened) return opened.error().message;
-  return lun->stands_by() ? "this path stands by" : "";
+  return lun->stands_by() ? "the path is in standby" : "";
 }
 
 void look_at_the_idle(scsi::PathBoard& board) {

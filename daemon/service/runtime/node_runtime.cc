@@ -73,11 +73,14 @@ void NodeRuntime::start(Ports ports, LeftByFolder left, std::vector<monitor::Han
   if (mutant(Mutant::failed_stops_not_wired)) left.clear();
   monitors_.emplace(ports.monitors, std::move(link), std::move(left), std::move(handlers));
   for (const auto& [resource, what] : monitors_->left())
-    machine.log(Priority::error,
-                fmt::format("'{}' of an earlier life could not be ended: {}", resource, what));
+    machine.log(
+        Priority::error,
+        fmt::format(
+            "Resource '{}' failed to stop during the cleanup at startup, and may still be running: {}",
+            resource, what));
   for (const auto& monitor : adopted)
     machine.log(Priority::notice,
-                fmt::format("takes over the resource monitor with process id {} ({}) and its {} resources",
+                fmt::format("Adopted the running resource monitor with PID {} ({}) and its {} resources",
                             monitor.pid(), monitor.software(), monitor.resources_size()));
   watchdog_deferred_ = !monitors_->left().empty();
   monitors_->start(adopted);
@@ -125,7 +128,8 @@ void NodeRuntime::execute(core::Output& o) {
   if (o.quorum_device && alive()) supervisor_.on_quorum_replaced(*o.quorum_device);
   if (o.roster && alive())
     if (const Status loaded = peers_->learn_roster(*o.roster); !loaded)
-      machine.log(Priority::error, loaded.error().text());
+      machine.log(Priority::error,
+                  fmt::format("Cannot load the node list that another node sent: {}", loaded.error().text()));
   if (o.new_epoch && alive()) network.set_epoch(*o.new_epoch);
   each(o.datagrams, [&](auto& datagram) { network.send_datagram(datagram.to, datagram.payload); });
   each(o.messages, [&](auto& message) { network.send_message(message.to, message.epoch, message.payload); });
@@ -147,7 +151,8 @@ void NodeRuntime::execute(core::Output& o) {
 
 void NodeRuntime::leave(const core::LifeEnded& end) {
   over_ = true;
-  ports_->machine.log(end.stop ? Priority::notice : Priority::warning, "left the cluster: " + end.reason);
+  ports_->machine.log(end.stop ? Priority::notice : Priority::warning,
+                      fmt::format("This node left the cluster: {}", end.reason));
   if (end.hands_over) return supervisor_.on_ended(end);
   monitors_->shutdown([this, end] { supervisor_.on_ended(end); });
 }
@@ -155,7 +160,7 @@ void NodeRuntime::leave(const core::LifeEnded& end) {
 void NodeRuntime::on_unknown_peer(const NodeConfig::Peer& peer) {
   if (!ports_ || !peers_->add_unknown_peer(peer)) return;
   ports_->machine.log(Priority::notice,
-                      "Discovered node " + peer.name + "; requesting the node list from it");
+                      fmt::format("Discovered node {}; requesting the node list from it", peer.name));
   peers_->configure(ports_->network);
 }
 

@@ -21,20 +21,22 @@ void Supervisor::start() {
 
 void Supervisor::on_cleaned_up(Result<LeftByFolder> left) {
   if (stopping_) return host_.exit();
-  if (!left) return retry("the service cannot start: " + left.error().text());
+  if (!left) return retry(fmt::format("holdfastd cannot start, retrying: {}", left.error().text()));
   // No monitor runs, so nothing feeds the watchdog. If the reset does not come, the node is of more use as a
   // member that reports the problem.
   if (!reset_expected_by_.is_never() && !left->empty()) {
     if (host_.now() < reset_expected_by_)
       return retry(
-          "something could not be ended that runs on another node by now: waits for the watchdog to reset "
-          "this machine");
-    host_.report_problem("the watchdog " + config_.watchdog.device + " does not reset this machine");
+          "Waiting for the watchdog to reset this node: a resource failed to stop here, and may already run "
+          "on another node");
+    host_.report_problem(
+        fmt::format("The watchdog {} did not reset this node; rejoining the cluster without a watchdog",
+                    config_.watchdog.device));
     config_.watchdog.device.clear();
   }
   if (const Status started = host_.start_incarnation(std::move(*left)); !started) {
     host_.destroy_incarnation();
-    retry("the service cannot start: " + started.error().text());
+    retry(fmt::format("holdfastd cannot start, retrying: {}", started.error().text()));
   }
 }
 

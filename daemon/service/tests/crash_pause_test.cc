@@ -8,7 +8,7 @@
 namespace holdfast {
 namespace {
 
-TEST(CrashPause, OnlyOneThatGoesOnCrashingWaits) {
+TEST(CrashPause, DelaysOnlyAfterRepeatedCrashes) {
   const std::string file = std::filesystem::temp_directory_path() / "holdfast-crash-pause-test";
   forget_crashes(file);
   Instant now{1'000'000'000};
@@ -16,10 +16,10 @@ TEST(CrashPause, OnlyOneThatGoesOnCrashingWaits) {
     EXPECT_EQ(pause_after_crashes(file, now).ns, 0) << start;
   EXPECT_EQ(pause_after_crashes(file, now).ms(), 60'000);
   EXPECT_EQ(pause_after_crashes(file, now + Duration::seconds(63)).ms(), 60'000);
-  EXPECT_EQ(pause_after_crashes(file, now + Duration::seconds(900)).ns, 0) << "it has run for long";
+  EXPECT_EQ(pause_after_crashes(file, now + Duration::seconds(900)).ns, 0) << "after a long run";
   for (int start = 1; start < 9; ++start) pause_after_crashes(file, now + Duration::seconds(900));
   forget_crashes(file);
-  EXPECT_EQ(pause_after_crashes(file, now + Duration::seconds(901)).ns, 0) << "it was stopped in order";
+  EXPECT_EQ(pause_after_crashes(file, now + Duration::seconds(901)).ns, 0) << "after a clean exit";
   std::ofstream(file) << "no number";
   EXPECT_EQ(pause_after_crashes(file, now).ns, 0);
   forget_crashes(file);

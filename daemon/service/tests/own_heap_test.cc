@@ -12,7 +12,7 @@
 namespace holdfast {
 namespace {
 
-TEST(OwnHeap, WhatCrossesBetweenThreadsDoesNotPileUp) {
+TEST(OwnHeap, MemoryPassedBetweenThreadsIsFreed) {
   keep_to_own_heap();
   const size_t most = mallinfo2().uordblks + (256 << 10);
   for (const size_t bytes : {32, 4096, 32, 100'000}) {

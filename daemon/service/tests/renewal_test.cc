@@ -1,4 +1,4 @@
-// Two nodes, their folders and one database: certificates are renewed, whoever is away and whatever breaks.
+// Tests certificate renewal with two nodes and one database, including absent nodes and failures.
 #include <gtest/gtest.h>
 #include <openssl/crypto.h>
 #include <time.h>
@@ -24,7 +24,7 @@ namespace {
 constexpr char cluster_id[] = "3f0c1f6e-6a0e-4d8e-9b53-1f6a2f1f0a11";
 const NodeId n1{1}, n2{2};
 const NodeSet both(3);
-constexpr int over = -1;  // days that a certificate has left: it is due for renewal
+constexpr int over = -1;  // a validity in days that makes renewal due
 
 bool a_lane_lives() {
   for (const auto& thread : std::filesystem::directory_iterator("/proc/self/task")) {
@@ -109,13 +109,13 @@ struct Renewal : testing::Test {
                            [&machine](const auto& key) { machine.signs = key.has_value(); }});
   }
 
-  // A lane outlives its owner until it has done what was posted, and these write to the nodes' folders.
+  // A worker finishes its queue after its owner is destroyed, and may still write to the node's directory.
   void stop_both() {
     for (auto& machine : machines) machine = {};
     EXPECT_TRUE(run_until([] { return !a_lane_lives(); }));
   }
 
-  // Both look at the database until `done`.
+  // Polls the members until `done` returns true.
   bool run_until(const std::function<bool()>& done, NodeSet members = both) {
     const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(30);
     while (!done()) {
@@ -147,7 +147,7 @@ struct Renewal : testing::Test {
   Machine machines[2];
 };
 
-TEST(ExitDeathTest, ALaneThatIsLateStillHasOpenssl) {
+TEST(ExitDeathTest, OpensslStaysUsableDuringExit) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");  // a fresh process
   const auto use_and_exit = [] {
     // Registered first, so it runs after whatever OpenSSL registers.
@@ -173,7 +173,7 @@ TEST_F(Renewal, EachNodeGetsItsNextCertificateAndKeepsIt) {
   EXPECT_EQ(identity->node, n2);
   EXPECT_NEAR(static_cast<double>(identity->not_after_unix - time(nullptr)), 825 * 86400.0, 60.0);
   EXPECT_EQ(at(n2).certificate->ends_unix(), identity->not_after_unix);
-  // The database knows both: an eviction revokes them.
+  // The database records both fingerprints, so that an eviction revokes both.
   EXPECT_EQ(tree.get("nodes/2", core::node::Fingerprint), identity->fingerprint);
   EXPECT_EQ(tree.get("nodes/2", core::node::FormerFingerprints),
             std::vector{pki::fingerprint(before.own.certificate_pem)});
@@ -185,7 +185,7 @@ TEST_F(Renewal, EachNodeGetsItsNextCertificateAndKeepsIt) {
   EXPECT_EQ(sequence, quiet);
 }
 
-TEST_F(Renewal, TheLifeOfACertificateIsThatOfTheCluster) {
+TEST_F(Renewal, UsesTheConfiguredCertificateLifetime) {
   ASSERT_TRUE(commit(core::Edit().set("cluster", core::cluster::CertificateLife, uint64_t{1}).done()));
   start(n1);
   ASSERT_TRUE(run_until([&] { return is_renewed(n1); }));
@@ -211,7 +211,7 @@ TEST_F(Renewal, ASecondNodeKeepsTheKeySealedAndSignsWithIt) {
   EXPECT_TRUE(run_until([&] { return is_renewed(n2); }, NodeSet::of(n2))) << "the first node is gone";
 }
 
-TEST_F(Renewal, TheCopyIsSealedAnewWithAnotherKeyForFiles) {
+TEST_F(Renewal, ResealsTheCopyWhenTheCheckpointKeyChanges) {
   const std::string next = pki::make_box_key();
   write(n2, "authority.key", *pki::BoxKeys::parse(box_key)->seal(authority.private_key_pem));
   write(n2, "checkpoint.key", next + box_key);
@@ -220,12 +220,12 @@ TEST_F(Renewal, TheCopyIsSealedAnewWithAnotherKeyForFiles) {
   EXPECT_TRUE(pki::BoxKeys::parse(next)->open(*read_file(file(n2, "authority.key"))));
 }
 
-TEST_F(Renewal, GarbageIsNoKeyOfTheAuthority) {
+TEST_F(Renewal, RejectsInvalidCaKeys) {
   start(n2);
   const std::string others = pki::create_authority("demo", cluster_id, 1)->private_key_pem;
   for (const std::string& bad : {std::string("garbage"), others, *pki::BoxKeys::parse(box_key)->seal(others)})
     at(n2).authority->take(bad);
-  // What is posted later is done later.
+  // The worker runs tasks in order, so the invalid keys are handled first.
   at(n2).authority->take(*pki::BoxKeys::parse(box_key)->seal(authority.private_key_pem));
   ASSERT_TRUE(run_until([&] { return at(n2).signs; }));
   EXPECT_EQ(*pki::BoxKeys::parse(box_key)->open(*read_file(file(n2, "authority.key"))),
@@ -244,7 +244,7 @@ TEST_F(Renewal, AFileThatCannotBeWrittenLeavesTheOldOneInUse) {
   const std::string issued = tree.get("nodes/2", core::node::Certificate);
   std::filesystem::remove_all(file(n2, "node.key.holdfast-new"));
   ASSERT_TRUE(run_until([&] { return is_renewed(n2); }));
-  EXPECT_EQ(at(n2).in_use.certificate_pem, issued) << "it was not signed again";
+  EXPECT_EQ(at(n2).in_use.certificate_pem, issued) << "the request must not be signed twice";
 }
 
 TEST_F(Renewal, ANodeThatLostItsKeyMeanwhileAsksAgain) {
@@ -269,7 +269,7 @@ TEST_F(Renewal, NothingIsWrittenWhileAnEarlierReleaseMayBeThere) {
   EXPECT_NE(why_not_renewed(tree, both).find("holdfast cluster upgrade"), std::string::npos);
 }
 
-TEST_F(Renewal, WhatIsNotRenewedIsToldInTime) {
+TEST_F(Renewal, WarnsBeforeAnUnrenewedCertificateExpires) {
   install(n2);
   const auto own = *pki::issue_node(authority, "n2", n2, cluster_id, 20);
   write(n2, "node.pem", own.certificate_pem);
@@ -283,8 +283,7 @@ TEST_F(Renewal, WhatIsNotRenewedIsToldInTime) {
   };
   told_after(0);
   EXPECT_EQ(told_after(16), "");
-  EXPECT_NE(told_after(17).find("has not been renewed: no node has the authority's key"), std::string::npos)
-      << at(n2).notice;
+  EXPECT_NE(told_after(17).find("no node has the CA key"), std::string::npos) << at(n2).notice;
   start(n1);
   ASSERT_TRUE(run_until([&] { return tree.get("nodes/1", core::node::HasAuthorityKey); }));
   const auto later = [&] {
@@ -296,9 +295,9 @@ TEST_F(Renewal, WhatIsNotRenewedIsToldInTime) {
 }
 
 TEST_F(Renewal, TheReasonSaysWhatToDo) {
-  EXPECT_NE(why_not_renewed(tree, both).find("put your copy of authority.key"), std::string::npos);
+  EXPECT_NE(why_not_renewed(tree, both).find("Restore authority.key"), std::string::npos);
   ASSERT_TRUE(commit(core::Edit().set("nodes/1", core::node::HasAuthorityKey, true).done()));
-  EXPECT_NE(why_not_renewed(tree, NodeSet::of(n2)).find("start 'n1'"), std::string::npos);
+  EXPECT_NE(why_not_renewed(tree, NodeSet::of(n2)).find("Start node 'n1'"), std::string::npos);
   EXPECT_NE(why_not_renewed(tree, both).find("journalctl"), std::string::npos);
 }
 

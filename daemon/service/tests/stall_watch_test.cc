@@ -19,7 +19,7 @@ void log(Priority, const std::string& text) {
 
 namespace {
 
-// What is logged of a handler between two long waits.
+// Runs `handler` between two long idle waits, and returns the log output.
 std::string said_of(const std::function<void()>& handler) {
   asio::io_context io;
   asio::steady_timer timer(io, std::chrono::milliseconds(50));
@@ -28,17 +28,17 @@ std::string said_of(const std::function<void()>& handler) {
     watch.emplace();
     handler();
     timer.expires_after(std::chrono::milliseconds(50));
-    timer.async_wait([](asio::error_code) { StallWatch::done("what came after the wait"); });
+    timer.async_wait([](asio::error_code) { StallWatch::done("the handler after the wait"); });
   });
   io.run();
   return std::exchange(logged, {});
 }
 
-TEST(StallWatch, ToWaitForWorkIsNoStall) {
+TEST(StallWatch, IgnoresIdleTime) {
   EXPECT_EQ(said_of([] {}), "");
 }
 
-TEST(StallWatch, NamesWhatKeptTheThread) {
+TEST(StallWatch, NamesTheSlowHandler) {
   const std::string said = said_of([] {
     usleep(50'000);
     StallWatch::done("a client");
@@ -46,7 +46,7 @@ TEST(StallWatch, NamesWhatKeptTheThread) {
   EXPECT_NE(said.find("ms for: a client"), std::string::npos) << said;
 }
 
-TEST(StallWatch, SeesWhatIsNoStepOfTheCore) {
+TEST(StallWatch, DetectsStallsOutsideTheCore) {
   EXPECT_NE(said_of([] { usleep(50'000); }).find("sockets and timers"), std::string::npos);
 }
 

@@ -60,13 +60,16 @@ void tolerate_slow_readers(int fd) {
 
 Verdict judge_api_client(Context& context, const pki::NodeIdentity& identity) {
   if (Verdict verdict = judge_node(context, identity); !verdict.ok()) return verdict;
-  if (!context.api) return {"api", "node " + context.config.self_name + " does not serve the API now"};
+  if (!context.api)
+    return {"api",
+            fmt::format("node '{}' is not accepting API requests at the moment", context.config.self_name)};
   auto& clients = context.api_clients;
   std::erase_if(clients, [](const auto& client) { return client.stream.expired(); });
   const auto same = std::count_if(clients.begin(), clients.end(),
                                   [&](const auto& client) { return client.identity.node == identity.node; });
   if (clients.size() >= clients_max || static_cast<size_t>(same) >= clients_of_a_node_max)
-    return {"api-too-many", "too many programs of other nodes ask node " + context.config.self_name};
+    return {"api-too-many",
+            fmt::format("node '{}' has too many API connections from other nodes", context.config.self_name)};
   return {};
 }
 

@@ -37,7 +37,7 @@ void PeerLink::watch_session(Instant now, bool was_late) {
   if (stalled_for(now) > context_.config.tcp_user_timeout) {
     context_.count("session-timeout");
     auto session = active_;
-    return session->close(fmt::format("it confirmed nothing for {} ms", stalled_for(now).ms()));
+    return session->close(fmt::format("the peer acknowledged nothing for {} ms", stalled_for(now).ms()));
   }
   const Duration pause = quiet(now) ? context_.config.quiet_interval : context_.config.keepalive_interval;
   if (ping_open_ || now - ping_sent_ < pause) return;
@@ -85,9 +85,10 @@ void PeerLink::dial(int network, Instant now) {
   Dialing& dialing = dialing_[index];
   dialing.tried = now;
   if (error || local.is_v4() != remote.is_v4()) {
-    context_.refused("bad-address", "node " + config_.name,
-                     fmt::format("its address {} does not fit the network {}", remote.to_string(),
-                                 context_.config.networks[index].name));
+    context_.refused(
+        "bad-address", fmt::format("node '{}'", config_.name),
+        fmt::format("the peer's address {} and the local address on network '{}' use different IP versions",
+                    remote.to_string(), context_.config.networks[index].name));
     dialing.next = now + context_.config.dial_backoff_max;
     return;
   }

@@ -64,11 +64,14 @@ class Enrollment : public std::enable_shared_from_this<Enrollment> {
     };
     // Checked here, not at the connection, so that the asker is told.
     if (context_->stopped || !context_->enrollment)
-      return reply(fail(ErrorCode::unsupported, "this node enrolls nobody now"));
+      return reply(
+          fail(ErrorCode::unsupported, "the contacted node does not have the CA key, or is stopping"));
     if (context_->enrolling.count(*place_) > of_one_address_max)
       return reply(fail(ErrorCode::busy, "too many nodes are joining at once; try again"));
     if (request.node_name().size() > node_name_bytes_max)
-      return reply(fail(ErrorCode::invalid_argument, "the name of the node is too long"));
+      return reply(
+          fail(ErrorCode::invalid_argument,
+               fmt::format("the node name is too long; the limit is {} bytes", node_name_bytes_max)));
     pki::EnrollAsk ask{
         request.node_name(), NodeId{request.node()}, request.secret(), request.csr_pem(), {remote_}};
     context_->enrollment(ask, std::move(reply));
@@ -84,7 +87,7 @@ class Enrollment : public std::enable_shared_from_this<Enrollment> {
       reply.set_checkpoint_key(result->checkpoint_key);
     } else {
       if (!context_->stopped)
-        context_->refused("enrollment", "joining node at " + remote_, result.error().text());
+        context_->refused("enrollment", fmt::format("a joining node at {}", remote_), result.error().text());
       reply.set_error(static_cast<uint32_t>(result.error().code));
       reply.set_message(result.error().text());
     }

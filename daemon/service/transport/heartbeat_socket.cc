@@ -58,8 +58,10 @@ Status HeartbeatSocket::open(const asio::ip::address& local, uint16_t port) {
   if (!error) socket_.bind(endpoint, error);
   if (!error) socket_.non_blocking(true, error);
   if (error)
-    return fail(ErrorCode::io, fmt::format("cannot open UDP {} port {}", local.to_string(), port),
-                error.value(), "another program may use the port");
+    return fail(ErrorCode::io,
+                fmt::format("Cannot open UDP port {} on {} for heartbeats", port, local.to_string()),
+                error.value(),
+                fmt::format("Check whether another program uses the port with: ss -ulpn sport = :{}", port));
   wait();
   return {};
 }

@@ -37,8 +37,9 @@ Status Listener::open(const asio::ip::address& local, uint16_t port) {
   }
   if (!error) acceptor_.listen(asio::socket_base::max_listen_connections, error);
   if (error)
-    return fail(ErrorCode::io, fmt::format("cannot listen on TCP {} port {}", local.to_string(), port),
-                error.value(), "another program may use the port");
+    return fail(ErrorCode::io, fmt::format("Cannot listen on TCP port {} on {}", port, local.to_string()),
+                error.value(),
+                fmt::format("Check whether another program uses the port with: ss -tlpn sport = :{}", port));
   accept();
   return {};
 }
@@ -95,7 +96,7 @@ void Listener::make_room_for(NodeId node) {
     return std::pair(!a->is_silent(), a->since()) < std::pair(!b->is_silent(), b->since());
   });
   context_.count("accept-made-room");
-  (*goes)->close("newer connections from the same node took its place");
+  (*goes)->close("newer connections from the same node replaced this unauthenticated connection");
 }
 
 bool Listener::has_room_for(const std::string& stranger) const {

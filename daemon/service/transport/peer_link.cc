@@ -14,8 +14,8 @@ void PeerLink::configure(PeerConfig config) {
     asio::error_code error;
     auto address = asio::ip::make_address(config_.addresses[i], error);
     if (error) {
-      context_.refused("bad-address", "node " + config_.name,
-                       "\"" + config_.addresses[i] + "\" is no IP address");
+      context_.refused("bad-address", fmt::format("node '{}'", config_.name),
+                       fmt::format("the configured address '{}' is not an IP address", config_.addresses[i]));
     } else {
       addresses_[i] = address;
     }
@@ -39,7 +39,7 @@ void PeerLink::revoke_if(const std::set<std::string>& fingerprints) {
   keys_.clear();
   auto self = shared_from_this();
   if (auto session = active_)
-    session->refuse({"revoked", "the certificate of node " + config_.name + " was revoked"});
+    session->refuse({"revoked", fmt::format("the certificate of node '{}' was revoked", config_.name)});
 }
 
 Hello PeerLink::make_hello(Session& session) {
@@ -64,15 +64,17 @@ Hello PeerLink::make_hello(Session& session) {
 Verdict PeerLink::judge_hello(Session& session, const Hello& hello) const {
   const TransportConfig& config = context_.config;
   if (hello.cluster_id() != config.cluster_id)
-    return {"wrong-cluster",
-            fmt::format("it belongs to cluster {}, this is {}", hello.cluster_id(), config.cluster_id)};
+    return {"wrong-cluster", fmt::format("node '{}' belongs to cluster {}, not to cluster {}", config_.name,
+                                         hello.cluster_id(), config.cluster_id)};
   if (hello.node() != config_.id.value)
-    return {"wrong-node", fmt::format("node {} says that it is node id {}", config_.name, hello.node())};
-  if (hello.incarnation() == 0) return {"protocol", "its hello has no incarnation"};
+    return {"wrong-node", fmt::format("node '{}' reports node id {} instead of {}", config_.name,
+                                      hello.node(), config_.id.value)};
+  if (hello.incarnation() == 0)
+    return {"protocol", "protocol error: the hello message has no incarnation number"};
   session.version = std::min(hello.version_max(), config.version_max);
   if (session.version < hello.version_min() || session.version < config.version_min)
-    return {"version", fmt::format("node {} speaks protocol {}-{}, node {} speaks {}-{}", config_.name,
-                                   hello.version_min(), hello.version_max(), config.self_name,
+    return {"version", fmt::format("node '{}' supports protocol versions {}-{}, but node '{}' supports {}-{}",
+                                   config_.name, hello.version_min(), hello.version_max(), config.self_name,
                                    config.version_min, config.version_max)};
   return {};
 }
@@ -85,7 +87,7 @@ bool PeerLink::resume_or_start_life(Session& session) {
     return channel_->restart(known ? session.hello().received() : 0);
   if (channel_) {
     context_.count("channel-reset");
-    tell_disconnected(life == incarnation_ ? "it forgot this node" : "it started anew");
+    tell_disconnected(life == incarnation_ ? "the peer reset its connection state" : "the peer restarted");
   }
   channel_ = std::make_unique<Channel>(context_.epoch, context_.config.send_queue_bytes);
   channel_confirmed_ = !session.is_dialer();  // the dialer has begun to use it before it said `ready`
@@ -109,7 +111,7 @@ bool PeerLink::adopt(Session& session) {
   if (!resume_or_start_life(session)) {
     active_ = old;
     context_.count("session-bad-order");
-    session.refuse({"protocol", "it claims to have received what was never sent"});
+    session.refuse({"protocol", "protocol error: the hello message acknowledges data that was never sent"});
     return true;
   }
   if (ended_ || !session.is_open()) {  // an event handler removed the peer, or stopped everything
@@ -125,13 +127,13 @@ bool PeerLink::adopt(Session& session) {
   if (!session.is_dialer()) keys_.send_with(session.keys());  // K2: the dialer had it before it said `ready`
   if (old) {
     context_.count("session-moved");
-    old->close("another session took over");
+    old->close("a newer connection replaced this connection");
   }
   auto attempts = std::exchange(attempts_, {});
   for (auto& attempt : attempts) {
     auto& dialing = dialing_[static_cast<size_t>(attempt->network())];
     dialing.busy = false;
-    if (attempt != adopted) attempt->close("another session was faster");
+    if (attempt != adopted) attempt->close("another connection to the peer was established first");
   }
   context_.count("session-established");
   session.begin();
@@ -186,7 +188,7 @@ void PeerLink::handle(Session& session, const FrameHeader& header, std::string_v
   uint64_t acknowledged = channel_->acknowledged();
   if (!channel_->acknowledge(header.ack)) {
     context_.count("session-bad-order");
-    return session.refuse({"protocol", "it acknowledges what was never sent"});
+    return session.refuse({"protocol", "protocol error: a frame acknowledges data that was never sent"});
   }
   if (channel_->acknowledged() != acknowledged) confirmed_at_ = now();
   FrameHeader answer;
@@ -233,11 +235,11 @@ void PeerLink::handle_data(Session& session, const FrameHeader& header, std::str
       break;
     case Channel::Receipt::bad_order:
       context_.count("session-bad-order");
-      session.refuse({"protocol", "it sent frames that do not follow each other"});
+      session.refuse({"protocol", "protocol error: frames arrived out of sequence"});
       break;
     case Channel::Receipt::too_long:
       context_.count("session-malformed-frame");
-      session.refuse({"protocol", "it sent a message that is too long"});
+      session.refuse({"protocol", "protocol error: a message is too long"});
       break;
   }
 }

@@ -41,7 +41,7 @@ Session::Session(Context& context, std::shared_ptr<TlsStream> stream, int networ
 
 std::string Session::who() const {
   std::string name = link_ ? link_->config().name : identity_.node_name;
-  return name.empty() ? remote_ : fmt::format("node {} at {}", name, remote_);
+  return name.empty() ? remote_ : fmt::format("node '{}' at {}", name, remote_);
 }
 
 void Session::start_timer(Duration timeout, const char* why) {
@@ -68,10 +68,10 @@ void Session::dial(std::shared_ptr<PeerLink> link, const asio::ip::tcp::endpoint
   socket.open(remote.protocol(), error);
   if (!error) set_tcp_options(socket, context_.config.tcp_user_timeout);
   if (!error) socket.bind(local, error);
-  start_timer(context_.config.connect_timeout, "it does not answer");
+  start_timer(context_.config.connect_timeout, "the connection attempt timed out");
   auto connected = [self = shared_from_this()](const asio::error_code& result) {
     if (!self->is_open()) return;
-    if (result) return self->finish("cannot connect: " + result.message());
+    if (result) return self->finish(fmt::format("the connection attempt failed: {}", result.message()));
     offer_peer_alpn(self->stream_->native_handle());
     self->handshake();
   };
@@ -86,7 +86,7 @@ void Session::accept(NodeId seems) {
   auto& socket = stream_->next_layer();
   asio::error_code error;
   auto remote = socket.remote_endpoint(error);
-  remote_ = error ? "somebody" : to_text(remote);
+  remote_ = error ? "an unknown address" : to_text(remote);
   if (!error) host_ = remote.address().to_string();
   set_tcp_options(socket, context_.config.tcp_user_timeout);
   handshake();
@@ -100,7 +100,7 @@ bool Session::is_silent() const {
 
 void Session::handshake() {
   stage_ = Stage::handshaking;
-  start_timer(context_.config.handshake_timeout, "its handshake takes too long");
+  start_timer(context_.config.handshake_timeout, "the handshake timed out");
   auto role = dialer_ ? asio::ssl::stream_base::client : asio::ssl::stream_base::server;
   stream_->async_handshake(role, [self = shared_from_this()](const asio::error_code& error) {
     if (self->is_open()) self->handshaken(error);
@@ -110,7 +110,7 @@ void Session::handshake() {
 void Session::handshaken(const asio::error_code& error) {
   if (error) {
     std::string why = handshake_failure(stream_->native_handle(), error);
-    if (why.empty()) return finish("the handshake broke off: " + error.message());
+    if (why.empty()) return finish(fmt::format("the TLS handshake was interrupted: {}", error.message()));
     context_.refused("tls", who(), why);
     why_closing_ = why;
     return close_after_writing();  // so that the other side can read the alert
@@ -151,20 +151,22 @@ void Session::tell_stranger() {
 
 Verdict judge_node(const Context& context, const pki::NodeIdentity& identity) {
   if (identity.cluster_id != context.config.cluster_id)
-    return {"wrong-cluster", fmt::format("its certificate is of cluster {}, this is cluster {}",
-                                         identity.cluster_id, context.config.cluster_id)};
+    return {"wrong-cluster",
+            fmt::format("the certificate of node '{}' belongs to cluster {}, not to cluster {}",
+                        identity.node_name, identity.cluster_id, context.config.cluster_id)};
   if (context.revoked.count(identity.fingerprint))
-    return {"revoked", "the certificate of node " + identity.node_name + " was revoked"};
+    return {"revoked", fmt::format("the certificate of node '{}' was revoked", identity.node_name)};
   auto peer = context.peers.find(identity.node);
   if (peer == context.peers.end() || peer->second->config().name != identity.node_name)
-    return {"unknown-node", fmt::format("node {} (id {}) is not in the configuration of node {}",
+    return {"unknown-node", fmt::format("node '{}' (id {}) is not in the configuration of node '{}'",
                                         identity.node_name, identity.node.value, context.config.self_name)};
   return {};
 }
 
 // The other side proved who it is; does it belong here?
 Verdict Session::judge_identity() {
-  if (!is_peer_session(stream_->native_handle())) return {"tls", "it does not speak holdfast/1"};
+  if (!is_peer_session(stream_->native_handle()))
+    return {"tls", "the TLS connection did not negotiate the protocol holdfast/1"};
   auto identity = peer_identity(stream_->native_handle());
   if (!identity) return {"unknown-node", identity.error().text()};
   identity_ = *identity;
@@ -174,10 +176,10 @@ Verdict Session::judge_identity() {
   }
   auto peer = context_.peers.find(identity_.node);
   if (dialer_ && peer->second != link_)
-    return {"wrong-node", fmt::format("node {} answers at the address of node {}", identity_.node_name,
+    return {"wrong-node", fmt::format("node '{}' answers at the address of node '{}'", identity_.node_name,
                                       link_->config().name)};
   if (!dialer_ && identity_.node >= context_.config.self)
-    return {"wrong-direction", "the node with the lower id dials"};
+    return {"wrong-direction", "the node with the lower id must open the connection"};
   link_ = peer->second;
   return {};
 }
@@ -199,12 +201,12 @@ void Session::send_hello() {
 
 void Session::handle_hello(std::string_view body) {
   if (!hello_.ParseFromArray(body.data(), static_cast<int>(body.size())))
-    return refuse({"protocol", "the hello cannot be read"});
+    return refuse({"protocol", "protocol error: the hello message is malformed"});
   Verdict verdict = link_->judge_hello(*this, hello_);
   if (!verdict.ok()) return refuse(verdict);
   unsigned char material[SessionKeys::material_size];
   if (!export_key_material(stream_->native_handle(), material, sizeof material))
-    return refuse({"internal", "no keys can be derived from the session"});
+    return refuse({"internal", "OpenSSL cannot derive the heartbeat keys from the TLS session"});
   if (!dialer_) number_ = hello_.session();
   keys_ = std::make_shared<SessionKeys>(material, dialer_, Incarnation{hello_.incarnation()});
   OPENSSL_cleanse(material, sizeof material);
@@ -215,7 +217,7 @@ void Session::handle_hello(std::string_view body) {
 }
 
 void Session::activate() {
-  if (!link_->adopt(*this)) close("overtaken by another session");
+  if (!link_->adopt(*this)) close("another connection to the peer was established first");
 }
 
 void Session::begin() {
@@ -228,19 +230,18 @@ void Session::begin() {
 }
 
 void Session::read() {
-  stream_->async_read_some(
-      asio::buffer(scratch_), [self = shared_from_this()](const asio::error_code& error, size_t size) {
-        if (!self->is_open()) return;
-        if (error) {
-          // In TLS 1.3 the dialer hears only now that the acceptor did not like its certificate.
-          std::string why = handshake_failure(self->stream_->native_handle(), error);
-          if (self->stage_ == Stage::greeting && !why.empty())
-            self->context_.refused("tls", self->who(), why);
-          return self->finish(why.empty() ? "the connection ended: " + error.message() : why);
-        }
-        self->in_.append(self->scratch_.data(), size);
-        if (self->take_frames()) self->read();
-      });
+  stream_->async_read_some(asio::buffer(scratch_), [self = shared_from_this()](const asio::error_code& error,
+                                                                               size_t size) {
+    if (!self->is_open()) return;
+    if (error) {
+      // In TLS 1.3 the dialer hears only now that the acceptor did not like its certificate.
+      std::string why = handshake_failure(self->stream_->native_handle(), error);
+      if (self->stage_ == Stage::greeting && !why.empty()) self->context_.refused("tls", self->who(), why);
+      return self->finish(why.empty() ? fmt::format("the connection was closed: {}", error.message()) : why);
+    }
+    self->in_.append(self->scratch_.data(), size);
+    if (self->take_frames()) self->read();
+  });
 }
 
 // False: the session ended meanwhile.
@@ -252,7 +253,7 @@ bool Session::take_frames() {
     FrameCheck check = decode_frame(rest, header);
     if (check == FrameCheck::malformed) {
       context_.count("session-malformed-frame");
-      refuse({"protocol", "it sent a frame that makes no sense"});
+      refuse({"protocol", "protocol error: a frame is malformed"});
       return false;
     }
     if (check == FrameCheck::incomplete || rest.size() < frame_header_size + header.length) break;
@@ -272,7 +273,7 @@ void Session::handle(const FrameHeader& header, std::string_view body) {
   if (stage_ == Stage::waiting_ready && header.type == FrameType::ready) return activate();
   if (stage_ == Stage::active && header.type != FrameType::hello) return link_->handle(*this, header, body);
   context_.count("session-bad-order");
-  refuse({"protocol", "it sent a frame out of turn"});
+  refuse({"protocol", "protocol error: a frame has an unexpected type"});
 }
 
 void Session::handle_refusal(std::string_view body) {
@@ -280,8 +281,9 @@ void Session::handle_refusal(std::string_view body) {
   std::string text = "no reason given";
   if (refusal.ParseFromArray(body.data(), static_cast<int>(body.size())) && !refusal.text().empty())
     text = refusal.text();
-  context_.refused("by-peer", who(), "it refuses this node: " + text);
-  finish("it refuses this node: " + text);
+  const std::string why = fmt::format("the peer refuses this node: {}", text);
+  context_.refused("by-peer", who(), why);
+  finish(why);
 }
 
 void Session::send(FrameHeader header, std::string_view body) {
@@ -315,7 +317,8 @@ void Session::write() {
                       self->write_busy_ = false;
                       self->writing_.clear();
                       if (self->stage_ == Stage::closed) return;
-                      if (error) return self->finish("the connection ended: " + error.message());
+                      if (error)
+                        return self->finish(fmt::format("the connection was closed: {}", error.message()));
                       self->pump();
                       self->write();
                       if (self->stage_ == Stage::closing && !self->write_busy_) self->drain();

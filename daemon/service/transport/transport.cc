@@ -73,16 +73,20 @@ class Transport::Impl : public std::enable_shared_from_this<Transport::Impl> {
 Status Transport::Impl::start() {
   const TransportConfig& config = context_->config;
   if (running_ || context_->stopped)
-    return fail(ErrorCode::invalid_argument, "the transport was started before");
+    return fail(ErrorCode::invalid_argument, "the network transport was already started");
   if (config.self.value < 1 || config.self.value > nodes_max || config.incarnation.is_none())
-    return fail(ErrorCode::invalid_argument, "a node needs an id in 1..64 and an incarnation");
+    return fail(ErrorCode::invalid_argument, "the node needs an id from 1 to 64 and an incarnation number");
   if (config.networks.empty() || config.networks.size() > networks_max)
-    return fail(ErrorCode::invalid_argument, "a node needs 1 to 8 networks");
-  HOLDFAST_TRY(pki::NodeIdentity identity, pki::read_identity(config.certificate_pem));
+    return fail(ErrorCode::invalid_argument,
+                fmt::format("the node has {} networks, but needs 1 to 8", config.networks.size()));
+  const auto parsed = pki::read_identity(config.certificate_pem);
+  if (!parsed) return fail("Cannot use the certificate of this node", parsed.error());
+  const pki::NodeIdentity& identity = *parsed;
   if (identity.cluster_id != config.cluster_id || identity.node != config.self ||
       identity.node_name != config.self_name)
     return fail(ErrorCode::invalid_argument,
-                fmt::format("this node's certificate is for node {} (id {}) of cluster {}",
+                fmt::format("this node's certificate is for node '{}' (id {}) of cluster {}, which does not "
+                            "match holdfast.toml",
                             identity.node_name, identity.node.value, identity.cluster_id));
   HOLDFAST_TRY(context_->tls,
                make_tls_context(config.authority_pem, config.certificate_pem, config.private_key_pem));
@@ -110,7 +114,8 @@ Status Transport::Impl::open_network(int number, std::vector<asio::ip::address>&
   auto local = asio::ip::make_address(network.local_address, error);
   if (error)
     return fail(ErrorCode::invalid_argument,
-                fmt::format("\"{}\" of network {} is no IP address", network.local_address, network.name));
+                fmt::format("the address '{}' of network '{}' is not an IP address", network.local_address,
+                            network.name));
   addresses.push_back(local);
   sockets_.push_back(std::make_shared<HeartbeatSocket>(
       *context_, [this, number](const uint8_t* bytes, size_t size) { receive(number, bytes, size); }));
@@ -128,7 +133,7 @@ void Transport::Impl::stop() {
   for (auto& listener : listeners_) listener->close();
   for_each_peer([](PeerLink& link) { link.stop(); });
   auto sessions = context_->sessions;
-  for (auto& session : sessions) session->close("this node stops");
+  for (auto& session : sessions) session->close("this node is stopping");
   context_->peers.clear();
   end_unwelcome_api_clients(*context_);
 }
@@ -239,7 +244,7 @@ void Transport::Impl::set_peers(std::vector<PeerConfig> peers) {
     auto it = wanted.find(id);
     if (it != wanted.end() && it->second.name == link->config().name) continue;
     context_->peers.erase(id);
-    link->end({"unknown-node", fmt::format("node {} was removed from the configuration of node {}",
+    link->end({"unknown-node", fmt::format("node '{}' was removed from the configuration of node '{}'",
                                            link->config().name, context_->config.self_name)});
   }
   for (auto& [id, config] : wanted) {

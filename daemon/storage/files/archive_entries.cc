@@ -38,7 +38,7 @@ ArchivedFile describe_entry(archive_entry* entry) {
   out.group = name_or_number(archive_entry_gname(entry), archive_entry_gid(entry));
   out.modified_unix = static_cast<uint64_t>(std::max<time_t>(0, archive_entry_mtime(entry)));
   if (const char* target = archive_entry_symlink(entry)) out.content = target;
-  if (archive_entry_acl_types(entry) != 0)  // else it would say the mode again
+  if (archive_entry_acl_types(entry) != 0)  // without an ACL, the text only repeats the mode
     if (char* text = archive_entry_acl_to_text(entry, nullptr, ARCHIVE_ENTRY_ACL_STYLE_MARK_DEFAULT)) {
       out.access = text;
       free(text);
@@ -93,7 +93,7 @@ Result<ArchiveEntry> DiskEntries::read(const std::string& path) {
   archive_entry_copy_pathname(entry.get(), path.c_str());
   archive_entry_copy_sourcepath(entry.get(), at.path().c_str());
   if (archive_read_disk_entry_from_file(disk_.get(), entry.get(), -1, nullptr) != ARCHIVE_OK)
-    return fail(ErrorCode::io, "Cannot read the metadata of " + path,
+    return fail(ErrorCode::io, fmt::format("Cannot read the metadata of {}", path),
                 std::max(0, archive_errno(disk_.get())));
   // These values change without a change of the content, and would make each capture a new version.
   archive_entry_unset_atime(entry.get());

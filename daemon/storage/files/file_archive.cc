@@ -13,8 +13,8 @@ namespace {
 constexpr int attempts_max = 10;
 
 tl::unexpected<Error> too_large() {
-  return fail(ErrorCode::full, "the files are larger than 256 MiB, or 16 MiB compressed", 0,
-              "name fewer in CheckpointFiles, or keep them on a disk of the group");
+  return fail(ErrorCode::full, "the checkpointed files are larger than 256 MiB, or 16 MiB compressed", 0,
+              "List fewer files in CheckpointFiles, or keep the files on a shared disk of the group");
 }
 
 class Packer {
@@ -49,7 +49,7 @@ class Packer {
     if (!entry_path(entry).ends_with(parent_suffix)) ++out_.files;
     // A warning means a name outside the locale's character set, which is stored as bytes.
     if (archive_write_header(to_.get(), entry) < ARCHIVE_WARN)
-      return archive_error("Cannot pack " + entry_path(entry), to_.get());
+      return archive_error(fmt::format("Cannot add {} to the archive", entry_path(entry)), to_.get());
     return {};
   }
 
@@ -66,7 +66,7 @@ class Packer {
     if (archive_entry_filetype(entry.get()) != AE_IFREG) return {};
     int64_t unread = archive_entry_size(entry.get());
     const auto wrong_size = [&] {
-      return fail(ErrorCode::io, "Cannot read " + path + ": its content does not match its size");
+      return fail(ErrorCode::io, fmt::format("Cannot read {}: its content does not match its size", path));
     };
     RETURN_IF_ERROR(read_pieces(path, [&](std::string_view piece) -> Status {
       unread -= std::ssize(piece);

@@ -147,7 +147,7 @@ class Restorer {
     if (!is_within_any(path, paths_) || std::filesystem::path(path).lexically_normal().string() != path)
       return {};
     if (type != S_IFREG && type != S_IFDIR && type != S_IFLNK)
-      return fail(ErrorCode::corrupt, "Cannot restore " + path + ": unsupported file type");
+      return fail(ErrorCode::corrupt, fmt::format("Cannot restore {}: unsupported file type", path));
     wanted_[path] = type;
     if (is_kept(path)) return {};
     HOLDFAST_TRY(bool same, compare_content(path, type == S_IFDIR ? "" : digest_of_entry(entry, content)));
@@ -189,7 +189,7 @@ class Restorer {
       const auto content = [](const FileStamp& s) { return std::tuple(s.inode, s.size, s.modified_ns); };
       if (!now.files.empty() &&
           (type_found(path) == 0 || content(now.files[path]) != content(found_.files.at(path))))
-        return fail(ErrorCode::busy, "Cannot restore " + path + ": another process is changing it");
+        return fail(ErrorCode::busy, fmt::format("Cannot restore {}: another process is changing it", path));
     }
     unlock_file(at.path());
     directory_changed(path);

@@ -15,7 +15,7 @@ namespace {
 
 Status scan_at(int parent, const std::string& name, const std::string& path, FileScan* scan) {
   if (path.size() >= PATH_MAX)
-    return fail(ErrorCode::io, "Cannot read " + path.substr(0, 200) + "...", ENAMETOOLONG);
+    return fail(ErrorCode::io, fmt::format("Cannot read {}...", path.substr(0, 200)), ENAMETOOLONG);
   const Descriptor file(openat(parent, name.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
   struct statx s {};
   if (file.get() < 0 || statx(file.get(), "", AT_EMPTY_PATH, STATX_BASIC_STATS, &s) != 0)
@@ -32,7 +32,7 @@ Status scan_at(int parent, const std::string& name, const std::string& path, Fil
   if ((s.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0) scan->mount_points.insert(path);
   if (type != S_IFDIR) return {};
   const auto children = list_directory(file.path());
-  if (!children) return fail(ErrorCode::io, "Cannot list " + path, children.error().os_errno);
+  if (!children) return fail(ErrorCode::io, fmt::format("Cannot list {}", path), children.error().os_errno);
   for (const auto& child : *children) {
     if (is_left_behind(child)) {
       (child.starts_with(staged_prefix) ? scan->staged : scan->old_copies).insert(path + "/" + child);

@@ -23,8 +23,8 @@ Status FileSeal::refresh() {
     return usable_;
   }
   Error error = keys.error();
-  if (text) error.message = path_ + ": " + error.message;
-  if (!keys_.empty()) error.message += "; the key that was there goes on counting until the service ends";
+  if (text) error.message = fmt::format("Cannot load {}: {}", path_, error.message);
+  if (!keys_.empty()) error.message += "; holdfastd keeps using the previous key until it restarts";
   usable_ = fail(std::move(error));
   return usable_;
 }
@@ -41,9 +41,10 @@ Result<std::string> FileSeal::open(const std::string& stored) const {
   if (archive || archive.error().code != ErrorCode::not_found) return archive;
   Error error = archive.error();
   if (!usable_) error.message += "; " + usable_.error().message;
-  error.hint = fmt::format("from a node that can open them: scp -p NODE:{} {}; see " HOLDFAST_DOC_DIR
-                           "/runbooks/checkpoint-key.md",
-                           shell_word(path_), shell_word(path_));
+  error.hint = fmt::format(
+      "See " HOLDFAST_DOC_DIR
+      "/runbooks/checkpoint-key.md. Copy the key file from a node that has the key with: scp -p NODE:{} {}",
+      shell_word(path_), shell_word(path_));
   return fail(std::move(error));
 }
 

@@ -33,7 +33,7 @@ class FileSeal {
   const std::string path_;
   pki::BoxKeys keys_;
   std::string text_;
-  Status usable_ = fail(ErrorCode::internal, "the key file was not read");
+  Status usable_ = fail(ErrorCode::internal, "checkpoint.key has not been read yet");
 };
 
 }  // namespace holdfast

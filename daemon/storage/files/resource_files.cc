@@ -68,8 +68,8 @@ std::string layout_problem(const std::string& root, const Paths& roots, const Fi
     if (const auto it = scan.files.find(other);
         it != scan.files.end() && it->second.type != S_IFLNK && is_within(target, resolved(other)))
       return {};
-  return "the path is a symbolic link to " + read_link(root).value_or(target) +
-         "; checkpoint that target as well";
+  return fmt::format("the path is a symbolic link to {}; checkpoint that target as well",
+                     read_link(root).value_or(target));
 }
 
 }  // namespace
@@ -174,7 +174,7 @@ Result<Capture> ResourceFiles::capture(const Paths& paths) {
   const Paths roots = allowed(paths), lost = unmounted(roots), readable = without(roots, lost);
   for (const auto& path : without(paths, roots))
     add_problem(path, "the path overlaps Holdfast's own keys or state");
-  for (const auto& root : lost) add_problem(root, "its file system is no longer mounted");
+  for (const auto& root : lost) add_problem(root, "the file system is no longer mounted");
   if (!lost.empty() && previous_.empty()) return fail(ErrorCode::not_found, out.problem);
   for (const auto& root : readable)
     if (const auto at = locate(root); !at && at.error().code != ErrorCode::not_found)

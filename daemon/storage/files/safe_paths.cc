@@ -34,14 +34,15 @@ Result<Descriptor> enter(Location at, const std::string& path, const CreateParen
   struct stat s {};
   if (found.get() < 0 || fstat(found.get(), &s) != 0) return file_error("open", path);
   if (S_ISDIR(s.st_mode)) return found;
-  if (!S_ISLNK(s.st_mode)) return fail(ErrorCode::io, "Cannot open " + path, ENOTDIR);
-  if (++*links > links_max) return fail(ErrorCode::io, "Cannot open " + path, ELOOP);
+  if (!S_ISLNK(s.st_mode)) return fail(ErrorCode::io, fmt::format("Cannot open {}", path), ENOTDIR);
+  if (++*links > links_max) return fail(ErrorCode::io, fmt::format("Cannot open {}", path), ELOOP);
   struct stat parent {};
   char target[PATH_MAX] = "";
   if (fstat(at.directory.get(), &parent) != 0 || readlinkat(found.get(), "", target, sizeof target - 1) < 0)
     return file_error("read the link", path);
   if (!is_ours(parent) || (s.st_uid != 0 && s.st_uid != geteuid()))
-    return fail(ErrorCode::permission, path + " is a link that a user other than root can change", 0,
+    return fail(ErrorCode::permission,
+                fmt::format("{} is a link that a user other than root can change", path), 0,
                 "Use the path that the link leads to");
   for (const auto& part : std::filesystem::path(target)) {
     if (part.empty()) continue;
@@ -53,7 +54,8 @@ Result<Descriptor> enter(Location at, const std::string& path, const CreateParen
 }  // namespace
 
 Result<Location> locate(const std::string& path, const CreateParent& create) {
-  if (!path.starts_with('/')) return fail(ErrorCode::invalid_argument, path + " is not an absolute path");
+  if (!path.starts_with('/'))
+    return fail(ErrorCode::invalid_argument, fmt::format("{} is not an absolute path", path));
   const std::filesystem::path whole(path);
   std::filesystem::path walked;
   Descriptor directory;

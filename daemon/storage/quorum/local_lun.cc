@@ -25,17 +25,19 @@ class LocalLun : public scsi::Lun {
     close();
     fd_ = ::open(path_.c_str(), O_RDWR | O_CLOEXEC);
     if (fd_ < 0)
-      return fail(ErrorCode::unreachable, "the local quorum file " + path_ + " cannot be opened", errno,
-                  "'holdfast cluster create --local-quorum' makes one");
+      return fail(ErrorCode::unreachable, fmt::format("Cannot open the local quorum file {}", path_), errno,
+                  "Check the option 'device' in the [quorum] section of holdfast.toml");
     if (flock(fd_, LOCK_EX | LOCK_NB) != 0) {
       int error = errno;
       close();
-      return fail(ErrorCode::unreachable, "another process uses the local quorum file " + path_, error,
-                  "a local quorum serves one node only");
+      return fail(ErrorCode::unreachable,
+                  fmt::format("Cannot lock the local quorum file {}: another process uses it", path_), error,
+                  "Stop the other process. A local quorum file supports only one node");
     }
     struct stat s;
     if (fstat(fd_, &s) != 0)
-      return fail(ErrorCode::unreachable, "the size of " + path_ + " cannot be read", errno);
+      return fail(ErrorCode::unreachable,
+                  fmt::format("Cannot read the size of the local quorum file {}", path_), errno);
     size_ = static_cast<uint64_t>(s.st_size);
     return {};
   }
@@ -88,7 +90,8 @@ class LocalLun : public scsi::Lun {
     return held_ ? Reservation{key_, ReservationType::write_exclusive, 1} : Reservation{};
   }
   Result<std::vector<FullStatusEntry>> read_full_status(Duration) override {
-    return fail(ErrorCode::unsupported, "a local quorum has no full status");
+    return fail(ErrorCode::unsupported,
+                "a local quorum file does not support the SCSI command READ FULL STATUS");
   }
   Status lun_reset(Duration) override { return {}; }
   Status read(uint64_t offset, void* buffer, size_t size, Duration) override {
@@ -96,7 +99,9 @@ class LocalLun : public scsi::Lun {
     while (size > 0) {
       ssize_t n = pread(fd_, p, size, static_cast<off_t>(offset));
       if (n < 0 && errno == EINTR) continue;
-      if (n <= 0) return fail(ErrorCode::io, "reading " + path_ + " failed", n < 0 ? errno : 0);
+      if (n <= 0)
+        return fail(ErrorCode::io, fmt::format("Cannot read the local quorum file {}", path_),
+                    n < 0 ? errno : 0);
       p += n;
       offset += static_cast<uint64_t>(n);
       size -= static_cast<size_t>(n);
@@ -105,22 +110,29 @@ class LocalLun : public scsi::Lun {
   }
   Status write(uint64_t offset, const void* buffer, size_t size, Duration) override {
     auto p = static_cast<const char*>(buffer);
-    if (offset + size > size_) return fail(ErrorCode::invalid_argument, "a write beyond the end of " + path_);
+    if (offset + size > size_)
+      return fail(ErrorCode::invalid_argument,
+                  fmt::format("Cannot write beyond the end of the local quorum file {}", path_));
     while (size > 0) {
       ssize_t n = pwrite(fd_, p, size, static_cast<off_t>(offset));
       if (n < 0 && errno == EINTR) continue;
-      if (n <= 0) return fail(ErrorCode::io, "writing " + path_ + " failed", n < 0 ? errno : 0);
+      if (n <= 0)
+        return fail(ErrorCode::io, fmt::format("Cannot write the local quorum file {}", path_),
+                    n < 0 ? errno : 0);
       p += n;
       offset += static_cast<uint64_t>(n);
       size -= static_cast<size_t>(n);
     }
-    if (fdatasync(fd_) != 0) return fail(ErrorCode::io, "flushing " + path_ + " failed", errno);
+    if (fdatasync(fd_) != 0)
+      return fail(ErrorCode::io, fmt::format("Cannot sync the local quorum file {}", path_), errno);
     return {};
   }
   uint64_t size_bytes() const override { return size_; }
 
  private:
-  Status conflict() const { return fail(ErrorCode::conflict, "reservation conflict on " + path_); }
+  Status conflict() const {
+    return fail(ErrorCode::conflict, fmt::format("reservation conflict on the local quorum file {}", path_));
+  }
   Status set_key(ReservationKey key) {
     key_ = key;
     if (key.is_none()) held_ = false;

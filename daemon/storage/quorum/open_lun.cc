@@ -11,11 +11,11 @@ namespace {
 
 Result<std::vector<scsi::Attachment>> find_paths(const std::string& device, std::string* identity) {
   if (is_lun_url(device)) return scsi::Attachment::parse_all(device);
-  // What it was called at first may lead elsewhere by now.
+  // Resolve the name only once, because it may later refer to another disk.
   if (identity->empty())
     if (auto found = disk::identify(device)) *identity = *found;
   const auto found = disk::find_device(*identity);
-  // A disk without an identity has one path, and what is wrong with any other is told when it is opened.
+  // A disk without an identity has one path. Any other failure is reported when the disk is opened.
   const std::vector<std::string> paths = found ? found->paths : std::vector<std::string>{device};
   std::vector<scsi::Attachment> out;
   for (const auto& path : paths) {
@@ -47,7 +47,8 @@ Result<std::unique_ptr<scsi::Lun>> make_unit_lun(const std::string& device, cons
     return paths;
   };
   const auto make = [](const scsi::Attachment& path) {
-    // A command to a disk of the kernel may never return, and then nothing can end who sent it.
+    // A command to a kernel disk may never return, which makes its sender unkillable, so a helper process
+    // sends it.
     return path.kind == scsi::Attachment::Kind::block_device ? scsi::make_helper_lun(path)
                                                              : scsi::make_lun(path);
   };

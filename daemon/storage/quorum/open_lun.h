@@ -9,12 +9,12 @@
 
 namespace holdfast {
 
-// A closed LUN, by what people call it. An iSCSI LUN has a path for each of its portals, a disk of the kernel
-// all that lead to its identity. `session`: differs between those that one node has at the same time.
+// Returns a LUN that is not open yet. An iSCSI LUN has one path for each portal, and a kernel disk has all
+// paths with its identity. `session` must be unique among the concurrent sessions of a node.
 Result<std::unique_ptr<scsi::Lun>> make_unit_lun(
     const std::string& device, const std::string& initiator_name, uint32_t session,
     std::shared_ptr<scsi::PathBoard> board = std::make_shared<scsi::PathBoard>());
-// The one of the configuration: such a LUN, or a local file (one node only).
+// Like make_unit_lun(), for the configured quorum device, which may be a local file in a one-node cluster.
 Result<std::unique_ptr<scsi::Lun>> make_quorum_lun(
     const NodeConfig::Quorum& quorum, uint32_t session = 1,
     std::shared_ptr<scsi::PathBoard> board = std::make_shared<scsi::PathBoard>());

@@ -55,11 +55,11 @@ class Device {
     }
     int fd = ::open(path_.c_str(), O_RDONLY | O_CLOEXEC);
     if (fd < 0 && errno == ENOENT) return std::string();
-    if (fd < 0) return fail(ErrorCode::io, "cannot read " + path_, errno);
+    if (fd < 0) return fail(ErrorCode::io, fmt::format("Cannot open the local quorum file {}", path_), errno);
     ssize_t n = pread(fd, bytes.data(), size, static_cast<off_t>(offset));
     int why = errno;
     ::close(fd);
-    if (n < 0) return fail(ErrorCode::io, "cannot read " + path_, why);
+    if (n < 0) return fail(ErrorCode::io, fmt::format("Cannot read the local quorum file {}", path_), why);
     bytes.resize(static_cast<size_t>(n));
     return bytes;
   }
@@ -85,8 +85,10 @@ Status look_at_reservations(scsi::Lun& lun, QuorumContent* content) {
   HOLDFAST_TRY(auto what, lun.capabilities(command_deadline));
   content->device = what.vendor + " " + what.product + ", " + std::to_string(lun.size_bytes() >> 20) + " MiB";
   if (!what.persistent_reservations)
-    return fail(ErrorCode::unsupported, "the target has no SCSI-3 persistent reservations", 0,
-                "another target or LUN; 'holdfast disk probe' shows what each can");
+    return fail(ErrorCode::unsupported,
+                "Cannot use the LUN as a quorum disk: the storage target does not support SCSI-3 persistent "
+                "reservations",
+                0, "Choose another target or LUN, and test it with: holdfast disk probe DEVICE");
   HOLDFAST_TRY(auto reservation, lun.read_reservation(command_deadline));
   if (reservation.held())
     content->reservation = to_string(reservation.key) + " " + std::string(scsi::to_string(reservation.type));
@@ -109,7 +111,7 @@ Result<QuorumContent> inspect(Device& device) {
     if (device.lun())
       content.foreign = scsi::foreign_content(*device.lun()).value_or("");
     else if (!view.blank)
-      content.foreign = "a file that is no quorum";
+      content.foreign = "data that is not in Holdfast's quorum format";
     content.blank = content.foreign.empty();
     return content;
   }
@@ -166,12 +168,13 @@ Status verify_files(Device& device, const disk::Checkpoint& checkpoint, QuorumFi
         if (const auto bytes = device.read(core::round_up_block(part), offset + at))
           crc = crc32c(bytes->data(), std::min<uint64_t>(part, bytes->size()), crc);
         else
-          problem = "cannot be read: " + bytes.error().message;
+          problem = with_reason("the read failed", bytes.error().message);
       }
       if (problem.empty() && crc == version.crc) continue;
       out->files_damaged = true;
-      out->problems.push_back(fmt::format("version {} of the files of resource '{}' {}", version.number,
-                                          resource, problem.empty() ? "fails its checksum" : problem));
+      out->problems.push_back(fmt::format("version {} of the files of resource '{}' is unusable: {}",
+                                          version.number, resource,
+                                          problem.empty() ? "the checksum does not match" : problem));
     }
   }
   return {};
@@ -193,8 +196,12 @@ Result<QuorumFindings> verify_quorum(const NodeConfig& config) {
     HOLDFAST_TRY(std::string head, device->read(core::head_bytes));
     out.head = core::decode_superblocks(head);
     if (head.size() < core::head_bytes || !out.head.valid)
-      return fail(ErrorCode::corrupt, device->name() + " holds no superblock of a cluster", 0,
-                  "'holdfast quorum rebuild' makes it anew from this node's replica");
+      return fail(ErrorCode::corrupt,
+                  fmt::format("Cannot verify quorum disk {}: the disk has no valid Holdfast superblock",
+                              device->name()),
+                  0,
+                  "Check that this is the right disk. If so, recreate it from the replica of this node with: "
+                  "holdfast quorum rebuild");
     auto seen = core::decode_beacon(head.data() + core::beacon_offset_bytes);
     out.alive = look > 0 && seen && beacon && !(*seen == *beacon);
     if (seen) beacon = *seen;
@@ -222,7 +229,10 @@ Result<QuorumFindings> verify_quorum(const NodeConfig& config) {
     }
     lane.on_result(result, Instant{1});
   }
-  if (!found) return fail(ErrorCode::internal, "the log of " + device->name() + " was not read to its end");
+  if (!found)
+    return fail(ErrorCode::internal,
+                fmt::format("Cannot verify quorum disk {}: reading stopped before the end of the log",
+                            device->name()));
   if (!found->status && found->status.error().code != ErrorCode::corrupt) return fail(found->status.error());
   out.usable = found->status.has_value();
   if (!out.usable) out.problems.push_back(found->status.error().text());
@@ -241,15 +251,22 @@ Status wipe_quorum(const NodeConfig& config) {
   if (content.cluster_id.empty()) return {};  // nothing of ours is there
   if (content.cluster_id != config.cluster_id)
     return fail(ErrorCode::foreign,
-                fmt::format("{} belongs to another cluster, '{}'", device->name(), content.cluster_name), 0,
-                "it was left alone");
+                fmt::format("Cannot wipe quorum disk {}: the disk belongs to another cluster, '{}'",
+                            device->name(), content.cluster_name),
+                0, "Check the option 'device' in the [quorum] section of holdfast.toml");
   if (content.alive)
-    return fail(ErrorCode::busy, device->name() + " is in use: its beacon moves", 0,
-                "stop the other nodes: 'holdfast cluster shutdown'");
+    return fail(
+        ErrorCode::busy,
+        fmt::format(
+            "Cannot wipe quorum disk {}: the disk is in use by a node that still writes disk heartbeats",
+            device->name()),
+        0, "Stop all nodes first with: holdfast cluster shutdown");
   if (device->lun()) return wipe_lun(*device->lun(), config, content.epoch);
   std::error_code error;
   std::filesystem::remove(config.quorum.device, error);
-  if (error) return fail(ErrorCode::io, "cannot remove " + config.quorum.device, error.value());
+  if (error)
+    return fail(ErrorCode::io, fmt::format("Cannot remove the local quorum file {}", config.quorum.device),
+                error.value());
   return {};
 }
 

@@ -11,6 +11,7 @@
 #include <random>
 
 #include "base/crc32c.h"
+#include "base/text/shell_word.h"
 #include "base/version.h"
 #include "iscsi/probe/probe.h"
 #include "iscsi/scsi/clear_all.h"
@@ -40,12 +41,13 @@ Result<std::string> read_head(scsi::Lun& lun) {
 
 Status create_local_file(const std::string& path) {
   int fd = open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-  if (fd < 0) return fail(ErrorCode::io, "the local quorum file " + path + " cannot be created", errno);
+  if (fd < 0) return fail(ErrorCode::io, fmt::format("Cannot create the local quorum file {}", path), errno);
   struct stat s;
   Status status;
   if (fstat(fd, &s) != 0 ||
       (static_cast<uint64_t>(s.st_size) < local_bytes && ftruncate(fd, local_bytes) != 0))
-    status = fail(ErrorCode::io, "the local quorum file " + path + " cannot be made 32 MiB long", errno);
+    status =
+        fail(ErrorCode::io, fmt::format("Cannot extend the local quorum file {} to 32 MiB", path), errno);
   close(fd);
   return status;
 }
@@ -55,14 +57,17 @@ Status refuse_foreign(scsi::Lun& lun, const NodeConfig& config, const std::strin
   if (view.valid)
     return fail(
         ErrorCode::foreign,
-        fmt::format("the quorum device {} holds cluster '{}' ({}), epoch {}", config.quorum.device,
-                    view.superblock.cluster_name(), view.superblock.cluster_id(), view.superblock.epoch()),
-        0, "'holdfast cluster destroy --wipe-quorum' on one of its nodes clears it; --force overwrites it");
+        fmt::format("Cannot format quorum disk {}: the disk belongs to cluster '{}' ({})",
+                    config.quorum.device, view.superblock.cluster_name(), view.superblock.cluster_id()),
+        0,
+        "Choose another LUN. If that cluster is no longer needed, run 'holdfast cluster destroy "
+        "--wipe-quorum' on one of its nodes, or overwrite the disk with --force");
   if (config.quorum.kind == "local") return {};
   if (auto found = scsi::foreign_content(lun))
-    return fail(ErrorCode::foreign,
-                fmt::format("the quorum device {} holds {}", config.quorum.device, *found), 0,
-                "choose another LUN; --force overwrites it");
+    return fail(
+        ErrorCode::foreign,
+        fmt::format("Cannot format quorum disk {}: the disk contains {}", config.quorum.device, *found), 0,
+        "Choose another LUN. If the data is no longer needed, overwrite it with --force");
   return {};
 }
 
@@ -75,22 +80,27 @@ Result<std::unique_ptr<scsi::Lun>> take_device(const NodeConfig& config,
   RETURN_IF_ERROR(lun->open(deadline));
   if (lun->size_bytes() < core::quorum_lun_bytes_min)
     return fail(ErrorCode::full,
-                fmt::format("the quorum device {} has {} MiB", config.quorum.device, lun->size_bytes() >> 20),
-                0, "a quorum LUN needs at least 32 MiB");
+                fmt::format("Cannot format quorum disk {}: the disk has only {} MiB", config.quorum.device,
+                            lun->size_bytes() >> 20),
+                0, "Use a LUN of at least 32 MiB");
   RETURN_IF_ERROR(ours(*lun));
   HOLDFAST_TRY(auto held, lun->read_reservation(deadline));
   // An ended cluster leaves its LUN reserved.
   if (held.held() && take_reservation) RETURN_IF_ERROR(scsi::clear_all(*lun, deadline));
   if (held.held() && !take_reservation)
     return fail(ErrorCode::busy,
-                fmt::format("key {} holds a reservation on {}", to_string(held.key), config.quorum.device), 0,
-                "if nobody uses this LUN any more: --force");
+                fmt::format("Cannot format quorum disk {}: key {} holds a reservation on the LUN",
+                            config.quorum.device, to_string(held.key)),
+                0, "Make sure that no host uses this LUN, then repeat the command with --force");
   HOLDFAST_TRY(auto capabilities, lun->capabilities(deadline));
   if (!capabilities.persistent_reservations || !capabilities.supports(scsi::ReservationType::write_exclusive))
     return fail(ErrorCode::unsupported,
-                "the quorum device " + config.quorum.device +
-                    " has no persistent reservations of type Write Exclusive",
-                0, "see 'holdfast disk probe " + config.quorum.device + "'");
+                fmt::format("Cannot format quorum disk {}: the LUN does not support persistent reservations "
+                            "of type Write Exclusive",
+                            config.quorum.device),
+                0,
+                fmt::format("Show the capabilities of the LUN with: holdfast disk probe {}",
+                            shell_word(config.quorum.device)));
   return lun;
 }
 
@@ -181,7 +191,9 @@ Status write_quorum(scsi::Lun& lun, disk::Superblock superblock, disk::Checkpoin
   }
   HOLDFAST_TRY(auto back, read_head(lun));
   if (!core::decode_superblocks(back).valid)
-    return fail(ErrorCode::io, "the quorum device " + device + " did not keep what was written");
+    return fail(ErrorCode::io,
+                fmt::format("Cannot format quorum disk {}: the superblock is invalid when read back", device),
+                0, "Check the storage, and make sure that no other host writes to this LUN");
   return {};
 }
 
@@ -228,8 +240,10 @@ Result<std::vector<std::string>> rebuild_quorum(const NodeConfig& config, const 
     if (force || (view.valid && view.superblock.cluster_id() == config.cluster_id)) return {};
     HOLDFAST_TRY(const auto held, lun.read_reservation(deadline));
     if (held.held() && held.type != scsi::ReservationType::write_exclusive)
-      return fail(ErrorCode::busy, "the LUN is reserved as a data disk by key " + to_string(held.key), 0,
-                  "Choose an unused LUN, or overwrite this LUN with --force");
+      return fail(ErrorCode::busy,
+                  fmt::format("Cannot rebuild the quorum disk: the LUN is reserved as a data disk by key {}",
+                              to_string(held.key)),
+                  0, "Choose an unused LUN, or overwrite this LUN with --force");
     return refuse_foreign(lun, config, head);
   };
   HOLDFAST_TRY(auto lun, take_device(config, ours, true));

@@ -47,10 +47,12 @@ class Copy {
     }
     const std::string aside = path_ + ".damaged";
     if (rename(path_.c_str(), aside.c_str()) != 0)
-      return fail(ErrorCode::corrupt, done.error().text() + ", and it cannot be renamed", errno);
+      return fail(ErrorCode::corrupt,
+                  fmt::format("{}. Cannot rename the damaged file to {}", done.error().text(), aside), errno);
     rename((path_ + "-wal").c_str(), (aside + "-wal").c_str());  // there is none after an orderly end
     return fail(ErrorCode::corrupt,
-                fmt::format("{}: it is set aside as {} and written anew", done.error().text(), aside));
+                fmt::format("{}. Renamed the damaged file to {}; holdfastd rebuilds the replica",
+                            done.error().text(), aside));
   }
 
  private:
@@ -246,15 +248,20 @@ void Replica::read_history(api::HistoryRequest request, std::function<void(Resul
 }
 
 Result<disk::Checkpoint> Replica::load(const std::string& path, const std::string& root) {
-  if (access(path.c_str(), F_OK) != 0) return fail(ErrorCode::not_found, "there is no local replica yet");
+  if (access(path.c_str(), F_OK) != 0)
+    return fail(
+        ErrorCode::not_found,
+        fmt::format("Cannot read the local replica of the cluster database: {} does not exist", path));
   ReplicaFile file;
   auto read = [&]() -> Result<disk::Checkpoint> {
     RETURN_IF_ERROR(file.open(path));
     return file.read(root);
   }();
   if (!read && read.error().code == ErrorCode::corrupt)
-    return fail(ErrorCode::corrupt, "the local replica " + path + " is damaged", 0,
-                "it is written anew once the node has joined");
+    return fail(
+        ErrorCode::corrupt,
+        fmt::format("Cannot read the local replica of the cluster database: {} is damaged", path), 0,
+        "Use another node or a backup. holdfastd rebuilds the replica when this node joins the cluster");
   return read;
 }
 

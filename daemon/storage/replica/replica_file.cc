@@ -57,8 +57,9 @@ ReplicaFile::~ReplicaFile() {
 }
 
 tl::unexpected<Error> ReplicaFile::failed() const {
-  return fail(is_the_file(sqlite3_extended_errcode(handle_)) ? ErrorCode::corrupt : ErrorCode::io,
-              std::string("the local replica failed: ") + sqlite3_errmsg(handle_));
+  return fail(
+      is_the_file(sqlite3_extended_errcode(handle_)) ? ErrorCode::corrupt : ErrorCode::io,
+      fmt::format("Cannot access the local replica of the cluster database: {}", sqlite3_errmsg(handle_)));
 }
 
 Status ReplicaFile::run(const char* sql) {
@@ -79,8 +80,8 @@ Status ReplicaFile::step_once(sqlite3_stmt* statement) {
 
 Status ReplicaFile::open(const std::string& path) {
   if (sqlite3_open(path.c_str(), &handle_) != SQLITE_OK)
-    return fail(ErrorCode::io,
-                fmt::format("the local replica {} cannot be opened: {}", path, sqlite3_errmsg(handle_)));
+    return fail(ErrorCode::io, fmt::format("Cannot open the local replica of the cluster database, {}: {}",
+                                           path, sqlite3_errmsg(handle_)));
   sqlite3_busy_timeout(handle_, 2000);
   RETURN_IF_ERROR(run("PRAGMA journal_mode=WAL; PRAGMA synchronous=FULL;"));
   return run(
@@ -186,7 +187,8 @@ Status ReplicaFile::replace(const std::vector<std::pair<std::string, std::string
     tree::Tree proto;
     for (const auto& [path, data] : keys)
       if (!proto.add_keys()->ParseFromString(data))
-        return fail(ErrorCode::internal, "a key cannot be decoded");
+        return fail(ErrorCode::internal,
+                    "Cannot write the local replica of the cluster database: a database key is malformed");
     core::Tree now;
     RETURN_IF_ERROR(now.load(proto));
     HOLDFAST_TRY(const auto stored, read());
@@ -195,7 +197,8 @@ Status ReplicaFile::replace(const std::vector<std::pair<std::string, std::string
     wire::Update update;
     update.set_sequence(sequence.value);
     update.set_wall_time_ms(wall_time_ms);
-    update.set_cause(fmt::format("while this node was away: updates {} to {}", *known + 1, sequence.value));
+    update.set_cause(fmt::format("updates {} to {}, made while this node was out of the cluster", *known + 1,
+                                 sequence.value));
     auto past = core::past_of(update, core::changes_between(before, now));
     for (auto* entry : {&past.configuration, &past.applications})
       if (*entry) (*entry)->set_several(true);
@@ -211,7 +214,9 @@ Status ReplicaFile::replace(const std::vector<std::pair<std::string, std::string
 
 Result<disk::Checkpoint> ReplicaFile::read(const std::string& root) {
   HOLDFAST_TRY(const auto sequence, meta("sequence"));
-  if (!sequence) return fail(ErrorCode::not_found, "the local replica is empty");
+  if (!sequence)
+    return fail(ErrorCode::not_found,
+                "Cannot read the local replica of the cluster database: the replica is empty");
   HOLDFAST_TRY(const auto epoch, meta("epoch"));
   disk::Checkpoint out;
   out.set_sequence(*sequence);
@@ -226,7 +231,8 @@ Result<disk::Checkpoint> ReplicaFile::read(const std::string& root) {
   while ((code = sqlite3_step(raw)) == SQLITE_ROW)
     if (!out.mutable_tree()->add_keys()->ParseFromArray(sqlite3_column_blob(raw, 0),
                                                         sqlite3_column_bytes(raw, 0)))
-      return fail(ErrorCode::corrupt, "a key of the local replica cannot be decoded");
+      return fail(ErrorCode::corrupt,
+                  "Cannot read the local replica of the cluster database: a database key is malformed");
   if (code != SQLITE_DONE) return failed();
   return out;
 }
@@ -246,7 +252,8 @@ Result<api::History> ReplicaFile::read_history(const api::HistoryRequest& reques
   while ((code = sqlite3_step(raw)) == SQLITE_ROW) {
     tree::PastUpdate update;
     if (!update.ParseFromArray(sqlite3_column_blob(raw, 0), sqlite3_column_bytes(raw, 0)))
-      return fail(ErrorCode::corrupt, "the history of the local replica is damaged");
+      return fail(ErrorCode::corrupt,
+                  "Cannot read the change history: an entry in the local replica is damaged");
     if (!concerns(update, request.prefix())) continue;
     bytes += static_cast<size_t>(sqlite3_column_bytes(raw, 0));
     if (out.updates_size() == limit || (bytes > answer_bytes_max && out.updates_size() > 0)) {

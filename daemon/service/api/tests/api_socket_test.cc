@@ -300,7 +300,7 @@ TEST_F(ApiSocketTest, OtherUsersCannotLockAnAdministratorOut) {
     api::Response refused;
     many[60]->write(framed(status_request(5).SerializeAsString()));
     for (int i = 0; i < 10'000 && !many[60]->next(refused); ++i) usleep(1000);
-    if (refused.id() != 5 || refused.message().find("its limit") == std::string::npos) _exit(4);
+    if (refused.id() != 5 || refused.message().find("limit of") == std::string::npos) _exit(4);
     char byte = 'x';
     if (::write(told[1], &byte, 1) != 1) _exit(3);
     (void)!::read(hold[0], &byte, 1);  // until the test ends

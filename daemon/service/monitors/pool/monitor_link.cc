@@ -39,14 +39,14 @@ void MonitorLink::start() {
     state_ = Running{std::move(*process), {}, {}, -1, {}, {}};
     std::get<Running>(state_).patience = host_.after(greeting_patience, [this] {
       auto& running = std::get<Running>(state_);
-      running.story.hung = "it did not answer Hello and was killed";
+      running.story.hung = "the monitor process did not answer at startup and was killed";
       kill(running);
     });
     monitor::ToMonitor hello;
     *hello.mutable_hello() = config_.hello;
     return send(hello);
   }
-  handlers_.trace(process.error().text());
+  handlers_.trace(fmt::format("Cannot start the resource monitor: {}", process.error().text()));
   // Out of the caller's stack: it may be in the middle of a step.
   state_ = Resting{host_.after({}, [this, why = process.error().text()] {
     const core::MonitorDied death{why, config_.name, "", false, {}, false};
@@ -79,7 +79,9 @@ void MonitorLink::heard(const monitor::FromMonitor& m) {
   auto& running = std::get<Running>(state_);
   if (m.has_hello()) {
     if (m.hello().version() == 0) {
-      handlers_.trace("the resource monitor speaks another version: " + m.hello().text());
+      handlers_.trace(fmt::format(
+          "Cannot use the resource monitor, because its protocol version is incompatible with holdfastd: {}",
+          m.hello().text()));
       return kill(running);
     }
     running.story.greeted_at = host_.now();
@@ -107,10 +109,10 @@ void MonitorLink::ask_whether_it_runs(Running& running) {
   if (running.unanswered >= 0) {
     if (++running.unanswered == grants_unanswered_suspicious) look_for_its_end(running);
     if (running.unanswered < grants_unanswered_max || now - running.asked_at < monitor_answer_max) return;
-    running.story.hung =
-        fmt::format("it did not answer for {} ms and was killed", (now - running.asked_at).ms());
+    running.story.hung = fmt::format("the monitor process did not answer for {} ms and was killed",
+                                     (now - running.asked_at).ms());
     handlers_.trace(
-        fmt::format("resource monitor, process {}: {}", running.process->pid(), running.story.hung));
+        fmt::format("The resource monitor with PID {} hung: {}", running.process->pid(), running.story.hung));
     running.unanswered = -1;
     running.asked_at = now;
     return kill(running);
@@ -133,9 +135,9 @@ void MonitorLink::look_for_its_end(Running& running) {
   running.look = host_.after(look_every, [this] {
     auto& running = std::get<Running>(state_);
     if (running.process->can_act()) return look_for_its_end(running);
-    handlers_.trace(
-        fmt::format("resource monitor, process {}: it has ended but for a thread that hangs in the kernel",
-                    running.process->pid()));
+    handlers_.trace(fmt::format(
+        "The resource monitor with PID {} has exited, except for a thread that hangs in the kernel",
+        running.process->pid()));
     died();
   });
 }
@@ -208,7 +210,8 @@ void MonitorLink::shutdown(std::function<void(const std::vector<core::Left>&)> d
     m.set_shutdown(true);
     running->process->send(m);
     running->patience = host_.after(shutdown_patience, [this] {
-      handlers_.trace("the resource monitor did not end in time: it is killed and what it left is swept");
+      handlers_.trace(
+          "The resource monitor did not exit in time; killing it and force-stopping its resources");
       kill(std::get<Running>(state_));
     });
     return;

@@ -42,7 +42,7 @@ MonitorLink::Handlers MonitorPool::handlers_for(const std::string& name) {
             handlers_.tell(core::LeftSwept{leftovers_.all(), name});
           },
           [name, trace = handlers_.trace](const std::string& text) {
-            trace(name.empty() ? text : "monitor " + name + ": " + text);
+            trace(name.empty() ? text : fmt::format("Resource monitor '{}': {}", name, text));
           },
           handlers_.unwatched};
 }

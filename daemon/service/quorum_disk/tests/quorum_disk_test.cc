@@ -143,7 +143,7 @@ TEST_F(QuorumDiskTest, AFileThatAnotherProcessUsesIsUnreachable) {
   QuorumDisk second(make_local_lun(path_), results_.sink());
   LunResult r = run(second, op(Kind::open));
   EXPECT_EQ(r.code, ErrorCode::unreachable);
-  EXPECT_NE(r.message.find("another process uses the local quorum file"), std::string::npos) << r.message;
+  EXPECT_NE(r.message.find("another process uses"), std::string::npos) << r.message;
 }
 
 // All is well with it, and nobody holds it.

@@ -177,7 +177,7 @@ TEST(Api, AnEvictedNodeIsRefusedEverywhere) {
   ASSERT_FALSE(again);
   EXPECT_EQ(again.error().code, ErrorCode::unreachable);
   for (const char* name : {"n2", "n3"})
-    EXPECT_NE(again.error().message.find("is not in the configuration of node " + std::string(name)),
+    EXPECT_NE(again.error().message.find("is not in the configuration of node '" + std::string(name)),
               std::string::npos)
         << again.error().text();
 }
@@ -202,8 +202,9 @@ TEST(Api, OneThatHangsOrIsNoMemberIsPassedOver) {
   net.servers[1].phase = "waiting";
   auto none = net.ask_any();
   ASSERT_FALSE(none);
-  EXPECT_NE(none.error().message.find("n4: 127.0.0.1"), std::string::npos) << none.error().text();
-  EXPECT_NE(none.error().message.find("n3: it is not in the cluster (waiting"), std::string::npos)
+  EXPECT_NE(none.error().message.find("'n4': holdfastd at 127.0.0.1"), std::string::npos)
+      << none.error().text();
+  EXPECT_NE(none.error().message.find("'n3': the node is not in the cluster (waiting"), std::string::npos)
       << none.error().text();
   close(hangs);
 }
@@ -214,7 +215,7 @@ TEST(Api, ANodeAtTheAddressOfAnotherIsNotTakenForIt) {
   auto client = net.ask("n2");
   ASSERT_FALSE(client);
   EXPECT_EQ(client.error().code, ErrorCode::permission);
-  EXPECT_NE(client.error().message.find("node n3 answers at"), std::string::npos) << client.error().text();
+  EXPECT_NE(client.error().message.find("node 'n3' answers at"), std::string::npos) << client.error().text();
 }
 
 TEST(Api, GarbageEndsItsOwnConnectionOnly) {
@@ -298,7 +299,7 @@ TEST(Api, WithoutAHandlerNobodyIsServed) {
   net.servers[0].node->transport->set_api(nullptr);
   auto client = net.ask("n2");
   ASSERT_FALSE(client);
-  EXPECT_NE(client.error().message.find("does not serve the API now"), std::string::npos)
+  EXPECT_NE(client.error().message.find("not accepting API requests"), std::string::npos)
       << client.error().text();
 }
 

@@ -126,7 +126,7 @@ TEST(Failover, AllNetworksDeadIsADisconnect) {
   ASSERT_SOON(net, net.both_connected());
   for (auto& relay : net.relays) relay->set_hole(true);
   ASSERT_SOON(net, net.a.events.disconnects == 1 && net.b.events.disconnects == 1);
-  EXPECT_NE(net.a.events.last_disconnect.find("confirmed nothing"), std::string::npos)
+  EXPECT_NE(net.a.events.last_disconnect.find("acknowledged nothing"), std::string::npos)
       << net.a.events.last_disconnect;
   net.feed(50);
   for (auto& relay : net.relays) relay->set_hole(false);

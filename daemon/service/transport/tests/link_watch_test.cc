@@ -13,8 +13,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// In a network namespace of its own, on a thread that never comes back to the first one.
-TEST(LinkWatch, HearsOfItsOwnAddressAndIsNotWokenByOthers) {
+// Moves the thread into a new network namespace, and does not move it back.
+TEST(LinkWatch, WakesOnlyForTheWatchedAddress) {
   if (geteuid() != 0) GTEST_SKIP() << "needs root for a network namespace";
   const auto ip = [](const std::string& words) { ASSERT_EQ(system(("ip " + words).c_str()), 0); };
   ASSERT_EQ(unshare(CLONE_NEWNET), 0);

@@ -30,7 +30,7 @@ TEST(Refusal, AnotherAuthority) {
   two.b.config.authority_pem = other.certificate_pem;
   two.certify(two.b, other, "n2", NodeId{2}, two.id);
   two.go();
-  ASSERT_SOON(two, two.a.events.refused_with("certificate does not count here"));
+  ASSERT_SOON(two, two.a.events.refused_with("certificate is not trusted"));
   EXPECT_TRUE(two.nobody_connected());
   EXPECT_GT(two.a.count("refused-tls"), 0u);
 }
@@ -40,7 +40,7 @@ TEST(Refusal, AnotherClusterOfTheSameAuthority) {
   two.b.config.cluster_id = pki::random_uuid();
   two.certify(two.b, two.authority, "n2", NodeId{2}, two.b.config.cluster_id);
   two.go();
-  ASSERT_SOON(two, two.a.events.refused_with("its certificate is of cluster"));
+  ASSERT_SOON(two, two.a.events.refused_with("certificate of node 'n2' belongs to cluster"));
   ASSERT_SOON(two, !two.b.events.refusals.empty());
   EXPECT_TRUE(two.nobody_connected());
 }
@@ -50,9 +50,9 @@ TEST(Refusal, UnknownNode) {
   two.start(two.a);
   two.start(two.b);
   two.a.transport->set_peers(two.peer_list());
-  ASSERT_SOON(two, two.b.events.refused_with("node n1 (id 1) is not in the configuration of node n2"));
+  ASSERT_SOON(two, two.b.events.refused_with("node 'n1' (id 1) is not in the configuration of node 'n2'"));
   ASSERT_SOON(two,
-              two.a.events.refused_with("it refuses this node: node n1 (id 1) is not in the configuration"));
+              two.a.events.refused_with("refuses this node: node 'n1' (id 1) is not in the configuration"));
   EXPECT_TRUE(two.nobody_connected());
   EXPECT_GT(two.b.count("refused-unknown-node"), 0u);
   two.b.transport->set_peers(two.peer_list());
@@ -103,7 +103,7 @@ TEST(Refusal, AnotherNodeAtTheAddress) {
   two.start(c);
   two.a.transport->set_peers(two.peer_list(2, c.config.networks[0].port));
   c.transport->set_peers(two.peer_list());
-  ASSERT_SOON(two, two.a.events.refused_with("node n3 answers at the address of node n2"));
+  ASSERT_SOON(two, two.a.events.refused_with("node 'n3' answers at the address of node 'n2'"));
   EXPECT_FALSE(two.a.transport->connected(NodeId{2}));
 }
 
@@ -114,7 +114,7 @@ TEST(Refusal, RevokedBeforeAndLive) {
   std::string print = pki::fingerprint(two.b.config.certificate_pem);
   two.a.transport->set_revoked({print});
   EXPECT_FALSE(two.a.transport->connected(NodeId{2}));
-  ASSERT_SOON(two, two.b.events.refused_with("the certificate of node n2 was revoked"));
+  ASSERT_SOON(two, two.b.events.refused_with("the certificate of node 'n2' was revoked"));
   two.a.transport->send_datagram(NodeId{2}, 0, "x");
   EXPECT_EQ(two.a.count("datagram-not-sent-no-key"), 1u) << "heartbeats end with the certificate";
   ASSERT_SOON(two, two.a.count("refused-revoked") >= 3);  // it tries again, in vain
@@ -157,8 +157,9 @@ TEST(Refusal, NoCommonVersionIsSaidOnBothSides) {
   two.b.config.version_min = 3;
   two.b.config.version_max = 4;
   two.go();
-  ASSERT_SOON(two, two.b.events.refused_with("node n1 speaks protocol 1-2, node n2 speaks 3-4"));
-  ASSERT_SOON(two, two.a.events.refused_with("speaks 3-4"));
+  ASSERT_SOON(two,
+              two.b.events.refused_with("'n1' supports protocol versions 1-2, but node 'n2' supports 3-4"));
+  ASSERT_SOON(two, two.a.events.refused_with("supports 3-4"));
   EXPECT_TRUE(two.nobody_connected());
   EXPECT_GT(two.b.count("refused-version"), 0u);
 }

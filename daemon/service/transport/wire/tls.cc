@@ -53,9 +53,7 @@ int tolerate_dates(int ok, X509_STORE_CTX* store) {
 }
 
 tl::unexpected<Error> unusable(const std::string& what) {
-  return fail(ErrorCode::invalid_argument, what, 0,
-              "'openssl x509 -noout -text -in' shows a certificate of /etc/holdfast/tls; a node that is "
-              "evicted and joins again gets a new one");
+  return fail(ErrorCode::invalid_argument, what, 0, "Check the certificate files with: holdfastd --check");
 }
 
 }  // namespace
@@ -65,8 +63,8 @@ Result<TlsContext> make_tls_context(const std::string& authority_pem, const std:
   const auto authorities = parse_certificates(authority_pem);
   X509Ptr certificate = parse_certificate(certificate_pem);
   EvpKeyPtr key = parse_private_key(private_key_pem);
-  if (authorities.empty()) return unusable("the authority's certificate cannot be read");
-  if (!certificate || !key) return unusable("this node's certificate or private key cannot be read");
+  if (authorities.empty()) return unusable("the CA certificate is malformed");
+  if (!certificate || !key) return unusable("the certificate or the private key of this node is malformed");
   RETURN_IF_ERROR(check_signed_by(certificate_pem, authority_pem));
   RETURN_IF_ERROR(check_matches_key(certificate_pem, private_key_pem));
   SslCtxPtr context(SSL_CTX_new(TLS_method()));
@@ -80,7 +78,7 @@ Result<TlsContext> make_tls_context(const std::string& authority_pem, const std:
     if (X509_check_issued(authority.get(), certificate.get()) == X509_V_OK)
       ok = ok && SSL_CTX_add1_chain_cert(raw, authority.get()) == 1;
   }
-  if (!ok) return unusable("TLS refuses this node's certificate: " + openssl_error());
+  if (!ok) return unusable(fmt::format("OpenSSL rejects the certificate of this node: {}", openssl_error()));
   // No resumption: every session shows its certificate, so that a revocation counts at once.
   SSL_CTX_set_session_cache_mode(raw, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_options(raw, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION);
@@ -134,10 +132,10 @@ bool export_key_material(SSL* ssl, unsigned char* out, size_t size) {
 std::string handshake_failure(SSL* ssl, const asio::error_code& error) {
   long verdict = SSL_get_verify_result(ssl);
   if (verdict != X509_V_OK)
-    return std::string("its certificate does not count here: ") + X509_verify_cert_error_string(verdict);
+    return fmt::format("the peer's certificate is not trusted: {}", X509_verify_cert_error_string(verdict));
   if (error.category() != asio::error::get_ssl_category()) return {};
   const char* reason = ERR_reason_error_string(static_cast<unsigned long>(error.value()));
-  return std::string("the TLS handshake failed: ") + (reason ? reason : error.message().c_str());
+  return fmt::format("the TLS handshake failed: {}", reason ? reason : error.message().c_str());
 }
 
 }  // namespace holdfast::transport

@@ -337,7 +337,7 @@ TEST_F(Files, AreSealedWithTheKeyThatTheClusterHas) {
   write(key_file, new_key.substr(0, 20));
   write(root / "single", "changed");
   auto change = captured();
-  EXPECT_NE(change.error.find("line 1 is no key"), std::string::npos) << change.error;
+  EXPECT_NE(change.error.find("line 1 is not a key"), std::string::npos) << change.error;
   EXPECT_EQ(pki::box_key_name(change.data), pki::box_key_name(sealed));
   write(root / "single", "changed again");
   change = captured();
@@ -348,7 +348,7 @@ TEST_F(Files, AreSealedWithTheKeyThatTheClusterHas) {
   write(key_file, new_key);
   EXPECT_EQ(pki::box_key_name(captured().data), pki::BoxKeys::parse(new_key)->name());
   const auto refused = restored(sealed);
-  EXPECT_NE(refused.error.find("sealed with key " + pki::box_key_name(sealed)), std::string::npos)
+  EXPECT_NE(refused.error.find("encrypted with key " + pki::box_key_name(sealed)), std::string::npos)
       << refused.error;
   EXPECT_NE(refused.error.find("scp -p NODE:" + key_file.string()), std::string::npos) << refused.error;
   EXPECT_EQ(read(root / "single"), "changed again");

@@ -134,7 +134,7 @@ TEST_F(OneResource, AclsHolesAndLongNamesSurviveAndEqualFilesAreNotRewritten) {
   EXPECT_EQ(sh("stat -c '%i %z' app app/*"), inodes);
 }
 
-TEST_F(OneResource, PathsThatCannotFollowAreReported) {
+TEST_F(OneResource, PathsThatCannotBeCheckpointedAreReported) {
   sh("ln -s app link; mkfifo pipe");
   for (const char* name : {"/link", "/pipe", "/state"}) {
     paths_ = {root_ + name};
