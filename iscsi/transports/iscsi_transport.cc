@@ -1,8 +1,9 @@
 // iSCSI by libiscsi, with its convenience switched off: no reconnect, no replay, no name look-up, own
 // millisecond timers. Whatever breaks the session destroys the context, because a broken one still accepts
-// commands. docs/protocols/reservations.md, "Session rules".
+// commands. docs/internals/protocols/reservations.md, "Session rules".
 #include <iscsi/iscsi.h>
 #include <iscsi/scsi-lowlevel.h>
+#undef static_assert  // libiscsi 1.20 defines a macro that breaks the C++ headers.
 #include <poll.h>
 #include <signal.h>
 
@@ -161,7 +162,7 @@ tl::unexpected<Error> IscsiTransport::lost(Wait outcome, const std::string& what
 Status IscsiTransport::configure() {
   context_ = iscsi_create_context(attachment_.initiator_name.c_str());
   if (context_ == nullptr)
-    return fail(ErrorCode::internal, "libiscsi cannot create a context for LUN " + name_);
+    return fail(ErrorCode::internal, fmt::format("libiscsi cannot create a context for LUN {}", name_));
   iscsi_set_noautoreconnect(context_, 1);
   iscsi_set_reconnect_max_retries(context_, 0);
   iscsi_set_tcp_user_timeout(
@@ -183,14 +184,13 @@ tl::unexpected<Error> IscsiTransport::login_refused() {
   while (!why.empty() && (why.back() == '\n' || why.back() == '.')) why.pop_back();
   close();
   std::string message = fmt::format("The iSCSI target of LUN {} refused the login: {}", name_,
-                                    why.empty() ? "it gave no reason" : why);
+                                    why.empty() ? "no reason was given" : why);
   // libiscsi prints the status class and detail of the login response in parentheses (RFC 7143, 11.13.5).
   if (why.find("(513)") != std::string::npos || why.find("(514)") != std::string::npos)
     return fail(ErrorCode::permission, message, 0,
-                "check CHAP user and password, and that the target lets in the initiator " +
-                    attachment_.initiator_name);
+                fmt::format("Check the CHAP user and password, and that the target allows the initiator {}", attachment_.initiator_name));
   if (why.find("(515)") != std::string::npos)
-    return fail(ErrorCode::not_found, message, 0, "check the target name");
+    return fail(ErrorCode::not_found, message, 0, "Check the target name");
   return fail(ErrorCode::unreachable, message);
 }
 
@@ -213,9 +213,8 @@ Result<std::string> IscsiTransport::redirected() {
   if (there) return portal;
   return fail(
       ErrorCode::unreachable,
-      fmt::format("The iSCSI target of LUN {} sends its initiators to '{}', which is no numeric address",
-                  name_, portal),
-      0, "have the array announce its portals by their addresses");
+      fmt::format("The iSCSI target of LUN {} redirects to '{}', which is not a numeric address", name_, portal),
+      0, "Configure the array to announce numeric portal addresses");
 }
 
 Result<std::string> IscsiTransport::log_in(const std::string& portal, const Deadline& deadline) {
@@ -232,7 +231,7 @@ Result<std::string> IscsiTransport::log_in(const std::string& portal, const Dead
   if (outcome == Wait::timeout) {
     close();
     return fail(ErrorCode::unreachable,
-                "The iSCSI target of LUN " + name_ + " does not answer the login in time");
+                fmt::format("The iSCSI target of LUN {} does not answer the login in time", name_));
   }
   return login_refused();
 }
@@ -268,20 +267,20 @@ Status IscsiTransport::open(const Deadline& deadline) {
   close();
   // A default name would make two nodes one initiator, and their registrations one registration.
   if (attachment_.initiator_name.empty())
-    return fail(ErrorCode::invalid_argument, "No iSCSI initiator name is set for LUN " + name_);
+    return fail(ErrorCode::invalid_argument, fmt::format("No iSCSI initiator name is set for LUN {}", name_));
   SigpipeGuard guard;
   std::string portal = attachment_.portal();
   for (int redirects = 0; !portal.empty(); ++redirects) {
     if (redirects > redirects_max)
       return fail(ErrorCode::unreachable,
-                  "The iSCSI target of LUN " + name_ + " sends its initiators in circles");
+                  fmt::format("The iSCSI target of LUN {} redirects the login in a loop", name_));
     HOLDFAST_TRY(portal, log_in(portal, deadline));
   }
   return learn_address(deadline);
 }
 
 Result<Completion> IscsiTransport::execute(const Command& command, const Deadline& deadline) {
-  if (!is_open()) return fail(ErrorCode::unreachable, "No session to LUN " + name_ + " is open");
+  if (!is_open()) return fail(ErrorCode::unreachable, fmt::format("No session to LUN {} is open", name_));
   int direction = command.direction == Direction::in    ? SCSI_XFER_READ
                   : command.direction == Direction::out ? SCSI_XFER_WRITE
                                                         : SCSI_XFER_NONE;
@@ -290,7 +289,7 @@ Result<Completion> IscsiTransport::execute(const Command& command, const Deadlin
   Pending pending;
   std::unique_ptr<scsi_task, TaskDeleter> task(scsi_create_task(
       static_cast<int>(command.cdb_size), cdb.data(), direction, static_cast<int>(command.size)));
-  if (!task) return fail(ErrorCode::internal, "libiscsi cannot create a task for LUN " + name_);
+  if (!task) return fail(ErrorCode::internal, fmt::format("libiscsi cannot create a task for LUN {}", name_));
   // The task reads and writes the caller's memory, no copy. lost() destroys the context before that memory
   // goes.
   auto* bytes = static_cast<uint8_t*>(command.data);
@@ -315,7 +314,7 @@ Result<Completion> IscsiTransport::execute(const Command& command, const Deadlin
 }
 
 Status IscsiTransport::lun_reset(const Deadline& deadline) {
-  if (!is_open()) return fail(ErrorCode::unreachable, "No session to LUN " + name_ + " is open");
+  if (!is_open()) return fail(ErrorCode::unreachable, fmt::format("No session to LUN {} is open", name_));
   constexpr const char* what = "LOGICAL UNIT RESET";
   SigpipeGuard guard;
   Pending pending;

@@ -18,6 +18,7 @@
 #include <thread>
 
 #include <iscsi/scsi-lowlevel.h>
+#undef static_assert  // libiscsi 1.20 defines a macro that breaks the C++ headers.
 
 #include "iscsi/scsi/sense.h"
 #include "iscsi/scsi/transport.h"
@@ -68,14 +69,14 @@ Status SgTransport::refuse_indirect(dev_t device) const {
   fs::path sys = "/sys/dev/block/" + std::to_string(major(device)) + ":" + std::to_string(minor(device));
   std::error_code ignored;
   if (fs::exists(sys / "partition", ignored))
-    return fail(ErrorCode::invalid_argument, "Device " + name_ + " is a partition", 0, "use the whole disk");
+    return fail(ErrorCode::invalid_argument, fmt::format("Device {} is a partition", name_), 0, "Use the whole disk");
   if (!fs::exists(sys / "dm", ignored) && !fs::exists(sys / "md", ignored)) return {};
   std::string below;
   for (const auto& slave : fs::directory_iterator(sys / "slaves", ignored))
     below += (below.empty() ? "/dev/" : ", /dev/") + slave.path().filename().string();
   return fail(ErrorCode::invalid_argument,
-              "Device " + name_ + " is a mapped device, on which reservations cannot be placed", 0,
-              below.empty() ? "use an underlying disk" : "use the underlying paths: " + below);
+              fmt::format("Device {} is a mapped device, on which reservations cannot be placed", name_), 0,
+              below.empty() ? "Use an underlying disk" : fmt::format("Use the underlying paths: {}", below));
 }
 
 Status SgTransport::open(const Deadline&) {
@@ -84,16 +85,16 @@ Status SgTransport::open(const Deadline&) {
   if (stat(name_.c_str(), &about) != 0) {
     int why = errno;
     return fail(why == ENOENT ? ErrorCode::not_found : ErrorCode::unreachable,
-                "Device " + name_ + " cannot be found", why);
+                fmt::format("Device {} cannot be found", name_), why);
   }
-  if (!S_ISBLK(about.st_mode)) return fail(ErrorCode::invalid_argument, name_ + " is not a block device");
+  if (!S_ISBLK(about.st_mode)) return fail(ErrorCode::invalid_argument, fmt::format("{} is not a block device", name_));
   RETURN_IF_ERROR(refuse_indirect(about.st_rdev));
   fd_ = ::open(name_.c_str(), O_RDWR | O_DIRECT | O_CLOEXEC | O_NONBLOCK);
   if (fd_ < 0) {
     int why = errno;
     bool refused = why == EACCES || why == EPERM || why == EROFS;
     return fail(refused ? ErrorCode::permission : ErrorCode::unreachable,
-                "Device " + name_ + " cannot be opened", why);
+                fmt::format("Device {} cannot be opened", name_), why);
   }
   queue_ = std::make_unique<BlockQueue>(fd_, name_);
   // What the host adapter takes in one command; one that does not say takes this much.
@@ -117,9 +118,9 @@ tl::unexpected<Error> SgTransport::lost(ErrorCode code, const std::string& comma
 }
 
 Result<Completion> SgTransport::execute(const Command& command, const Deadline& deadline) {
-  if (!is_open()) return fail(ErrorCode::unreachable, "Device " + name_ + " is not open");
+  if (!is_open()) return fail(ErrorCode::unreachable, fmt::format("Device {} is not open", name_));
   if (deadline.passed())
-    return lost(ErrorCode::unreachable, command.name, "no time is left, it was not sent");
+    return lost(ErrorCode::unreachable, command.name, "the deadline passed before the command was sent");
   auto cdb = command.cdb;
   uint8_t sense[64] = {};
   sg_io_hdr_t io{};
@@ -140,7 +141,7 @@ Result<Completion> SgTransport::execute(const Command& command, const Deadline& 
       return lost(ErrorCode::unsupported, command.name, "this is not a SCSI disk", why);
     // The kernel refuses without sending: filtered command, or the disk is gone.
     return lost(why == EPERM || why == EACCES ? ErrorCode::permission : ErrorCode::connection_lost,
-                command.name, "the kernel refused it", why);
+                command.name, "the kernel refused the command", why);
   }
   Completion out;
   out.status = io.status & 0x7e;  // the rest of the byte is vendor's
@@ -161,7 +162,7 @@ Result<Completion> SgTransport::execute(const Command& command, const Deadline& 
     return lost(ErrorCode::timeout, command.name, "no answer in time; it may have been executed");
   if (io.host_status != 0 || (io.driver_status & 0x0f & ~driver_sense) != 0)
     return lost(ErrorCode::connection_lost, command.name,
-                fmt::format("the host adapter failed it (host status {})", io.host_status));
+                fmt::format("the host adapter reported host status {}", io.host_status));
   return out;
 }
 
@@ -182,14 +183,14 @@ int reset_uninterrupted(int fd) {
 }
 
 Status SgTransport::lun_reset(const Deadline&) {
-  if (!is_open()) return fail(ErrorCode::unreachable, "Device " + name_ + " is not open");
+  if (!is_open()) return fail(ErrorCode::unreachable, fmt::format("Device {} is not open", name_));
   const int why = reset_uninterrupted(fd_);
   if (why == 0) return {};
   if (why == EAGAIN || why == EBUSY)
-    return fail(ErrorCode::busy, "Device " + name_ + " is being reset already", why);
+    return fail(ErrorCode::busy, fmt::format("Device {} is being reset already", name_), why);
   if (why == EACCES || why == EPERM)
-    return fail(ErrorCode::permission, "Device " + name_ + " may not be reset by this process", why);
-  return fail(ErrorCode::unsupported, "Device " + name_ + " cannot be reset", why);
+    return fail(ErrorCode::permission, fmt::format("Device {} may not be reset by this process", name_), why);
+  return fail(ErrorCode::unsupported, fmt::format("Device {} cannot be reset", name_), why);
 }
 
 }  // namespace
