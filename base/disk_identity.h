@@ -1,6 +1,6 @@
-// What names a disk on every machine: its identity (VPD page 0x83, as /sys/block/*/device/wwid shows it), or
-// the iscsi:// URL of a LUN that the kernel does not have. Whatever else people call a disk, such as
-// /dev/sdb, may be another one on the next machine, or here after the next boot.
+// A disk has two names that are valid on every node: its identity (VPD page 0x83, as /sys/block/*/device/wwid
+// shows it), and the iscsi:// URL of a LUN that the kernel has not attached. A name such as /dev/sdb can mean
+// a different disk on another node or after a reboot.
 #pragma once
 
 #include <algorithm>

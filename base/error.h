@@ -1,5 +1,4 @@
-// Error and Result: how every part of Holdfast says that something did not work.
-//
+// Error and Result: how Holdfast reports failures.
 // An Error carries a code (its class tells whether to retry and whether the action may have happened), the
 // errno of the system call if there was one, and a sentence for people: what failed, on which object, why. No
 // exceptions. Library code returns errors and never logs; the caller that drops one logs it once, with ",
@@ -17,7 +16,7 @@ namespace holdfast {
 
 enum class ErrorCode : uint16_t {
   ok = 0,
-  invalid_argument = 1,  // the caller asked for something that cannot be
+  invalid_argument = 1,  // the request is invalid
   not_found = 2,
   already_exists = 3,
   conflict = 4,         // reservation conflict, or a precondition of a transaction does not hold
@@ -44,8 +43,8 @@ enum class ErrorClass : uint8_t { retryable, uncertain, permanent, corrupt, fata
 // The class of each code; `uncertain` means that the action may have happened: read back before acting on it.
 ErrorClass error_class(ErrorCode code);
 std::string_view to_string(ErrorCode code);
-// The code of a number in a message that tells of an error. One that this release does not know (0 among
-// them, which is no error) is internal.
+// Converts the error number of a message. Returns `internal` for 0 and for numbers that this release does not
+// know.
 ErrorCode error_code_from(uint64_t number);
 
 struct Error {
@@ -63,7 +62,7 @@ template <typename T>
 using Result = tl::expected<T, Error>;
 using Status = Result<void>;
 
-// Cold, so that all that leads here is compiled small and lies apart: the programs are locked in memory.
+// Marked cold to keep error paths small, because the programs are locked in memory.
 [[gnu::cold, gnu::noinline]] inline tl::unexpected<Error> fail(ErrorCode code, std::string message,
                                                                int os_errno = 0, std::string hint = {}) {
   return tl::unexpected<Error>(Error{code, os_errno, std::move(message), std::move(hint)});

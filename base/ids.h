@@ -19,7 +19,7 @@ struct StrongId {
 
 using NodeId = StrongId<struct NodeIdTag>;            // 1..64; 0 = none. Never reused while a cluster lives.
 using Epoch = StrongId<struct EpochTag>;              // names a view; 40 bits are used
-using Incarnation = StrongId<struct IncarnationTag>;  // one life of the service process, random, never 0
+using Incarnation = StrongId<struct IncarnationTag>;  // one membership of a node; random, never 0
 using Sequence = StrongId<struct SequenceTag>;        // position in the order of all updates, from 1
 
 constexpr uint64_t nodes_max = 64;

@@ -1,6 +1,6 @@
-// Mutants: deliberate protocol errors, each behind a switch that exists only in the build that tests the
-// teeth of the simulation (-DHOLDFAST_MUTANTS=ON). Anywhere else mutant() is the constant false and costs
-// nothing. tests/simulation/teeth.py shows that each of them is caught.
+// Mutants are deliberate protocol errors. Their switches exist only with -DHOLDFAST_MUTANTS=ON; in other
+// builds mutant() is the constant false. tests/simulation/mutants.py checks that the simulation catches each
+// mutant.
 #pragma once
 
 #include <cstdint>

@@ -2,7 +2,7 @@
 /*
  * The device-mapper target "holdfast-gate": a shared disk as its owner sees it. Writes pass while
  * the grant is open, wait while it is held, and fail once it is closed. A write that has
- * passed cannot be recalled: see invariant W1 in docs/protocols/reservations.md.
+ * passed cannot be recalled: see invariant W1 in docs/internals/protocols/reservations.md.
  *
  * Table: START LENGTH holdfast-gate DEVICE OFFSET TOKEN GENERATION
  * Messages: "close" ends this gate alone, for good; "drain MS" waits until nothing that passed is
@@ -295,7 +295,7 @@ static int gate_create(struct dm_target *target, unsigned int argc, char **argv)
 	list_add(&gate->sibling, &gate->grant->gate_list);
 	result = grant_arm(gate->grant) == HOLDFAST_CLOSED ? -ESTALE : 0;
 	spin_unlock_irq(&gate->grant->lock);
-	target->error = "the grant has ended";
+	target->error = "the grant has expired";
 	if (result)
 		goto failed;
 

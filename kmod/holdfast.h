@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 WITH Linux-syscall-note */
 /*
- * What user space says to holdfast.ko and hears from it: docs/formats/kernel-module.md.
+ * What user space says to holdfast.ko and hears from it: docs/internals/formats/kernel-module.md.
  * Times are nanoseconds of CLOCK_BOOTTIME. Structures have no holes and do not change; what is new
  * gets a new number.
  */

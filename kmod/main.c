@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* holdfast.ko: what only the kernel can do for a failover cluster. docs/formats/kernel-module.md */
+/* holdfast.ko: what only the kernel can do for a failover cluster. docs/internals/formats/kernel-module.md */
 #include <linux/module.h>
 
 #include "gate.h"
@@ -33,5 +33,5 @@ static void __exit holdfast_exit(void)
 
 module_init(holdfast_init);
 module_exit(holdfast_exit);
-MODULE_DESCRIPTION("Write gate, forced close and last gasp for the Holdfast failover cluster");
+MODULE_DESCRIPTION("Write gate, forced close and panic notification for the Holdfast failover cluster");
 MODULE_LICENSE("GPL");

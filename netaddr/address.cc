@@ -11,7 +11,7 @@ Result<Address> Address::parse(const std::string& text) {
   a.family = text.find(':') == std::string::npos ? AF_INET : AF_INET6;
   // The C library would stop reading at a NUL.
   if (text.find('\0') != std::string::npos || inet_pton(a.family, text.c_str(), a.bytes.data()) != 1)
-    return fail(ErrorCode::invalid_argument, "'" + text + "' is not an IPv4 or IPv6 address");
+    return fail(ErrorCode::invalid_argument, fmt::format("'{}' is not an IPv4 or IPv6 address", text));
   return a;
 }
 
@@ -38,11 +38,11 @@ bool Address::same_subnet(const Address& other, unsigned prefix) const {
 Result<unsigned> prefix_of_mask(const std::string& mask) {
   in_addr a{};
   if (mask.find('\0') != std::string::npos || inet_pton(AF_INET, mask.c_str(), &a) != 1)
-    return fail(ErrorCode::invalid_argument, "'" + mask + "' is not a subnet mask");
+    return fail(ErrorCode::invalid_argument, fmt::format("'{}' is not a subnet mask", mask));
   uint32_t bits = ntohl(a.s_addr);
   auto prefix = static_cast<unsigned>(std::countl_one(bits));
   if (prefix + static_cast<unsigned>(std::countr_zero(bits)) < 32)
-    return fail(ErrorCode::invalid_argument, "the subnet mask " + mask + " has holes");
+    return fail(ErrorCode::invalid_argument, fmt::format("the subnet mask {} is not contiguous", mask));
   return prefix;
 }
 

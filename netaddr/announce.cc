@@ -17,7 +17,7 @@ Status advertise(const Interface& interface, const Address& address) {
     nd_opt_hdr option;
     uint8_t mac[6];
   } packet{};
-  static_assert(sizeof packet == 32, "as it goes over the network: without padding");
+  static_assert(sizeof packet == 32, "the packet must have no padding");
   packet.advert.nd_na_type = ND_NEIGHBOR_ADVERT;
   packet.advert.nd_na_flags_reserved = ND_NA_FLAG_OVERRIDE;
   memcpy(&packet.advert.nd_na_target, address.bytes.data(), 16);
@@ -25,7 +25,7 @@ Status advertise(const Interface& interface, const Address& address) {
   packet.option.nd_opt_len = 1;
   memcpy(packet.mac, interface.mac.data(), 6);
   int fd = socket(AF_INET6, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_ICMPV6);  // the kernel fills the checksum
-  if (fd < 0) return fail(ErrorCode::permission, "cannot open a raw ICMPv6 socket", errno);
+  if (fd < 0) return fail(ErrorCode::permission, "Cannot open a raw ICMPv6 socket", errno);
   int hops = 255;  // receivers refuse anything else
   setsockopt(fd, IPPROTO_IPV6, IPV6_MULTICAST_HOPS, &hops, sizeof hops);
   setsockopt(fd, IPPROTO_IPV6, IPV6_MULTICAST_IF, &interface.index, sizeof interface.index);
@@ -40,7 +40,7 @@ Status advertise(const Interface& interface, const Address& address) {
   int error = errno;
   close(fd);
   if (!sent)
-    return fail(ErrorCode::io, fmt::format("cannot advertise {} on {}", address.to_string(), interface.name),
+    return fail(ErrorCode::io, fmt::format("Cannot advertise {} on {}", address.to_string(), interface.name),
                 error);
   return {};
 }

@@ -47,13 +47,13 @@ Result<ArpSocket> ArpSocket::open(const Interface& interface) {
   ArpSocket out;
   // Without a protocol: one that hears already makes bind() wait for all processors, and is deaf meanwhile.
   out.fd_ = socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-  if (out.fd_ < 0) return fail(ErrorCode::permission, "cannot open a packet socket for ARP", errno);
+  if (out.fd_ < 0) return fail(ErrorCode::permission, "Cannot open a packet socket for ARP", errno);
   sockaddr_ll to{};
   to.sll_family = AF_PACKET;
   to.sll_protocol = htons(ETH_P_ARP);
   to.sll_ifindex = interface.index;
   if (bind(out.fd_, reinterpret_cast<sockaddr*>(&to), sizeof to) != 0)
-    return fail(ErrorCode::io, "cannot listen for ARP on " + interface.name, errno);
+    return fail(ErrorCode::io, fmt::format("Cannot listen for ARP on {}", interface.name), errno);
   // What this machine sends would wake every socket of it.
   const int yes = 1;
   (void)setsockopt(out.fd_, SOL_PACKET, PACKET_IGNORE_OUTGOING, &yes, sizeof yes);
@@ -74,7 +74,7 @@ Status ArpSocket::hear_only(const Address& address, bool or_asks) {
 Status ArpSocket::filter(std::span<sock_filter> code) {
   const sock_fprog program{static_cast<uint16_t>(code.size()), code.data()};
   if (setsockopt(fd_, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof program) != 0)
-    return fail(ErrorCode::io, "cannot filter ARP packets", errno);
+    return fail(ErrorCode::io, "Cannot filter ARP packets", errno);
   return {};
 }
 
@@ -100,7 +100,7 @@ Status ArpSocket::request(const Interface& interface, const Address* sender, con
   to.sll_halen = 6;
   memset(to.sll_addr, 0xff, 6);
   if (sendto(fd_, &packet, sizeof packet, 0, reinterpret_cast<sockaddr*>(&to), sizeof to) < 0)
-    return fail(ErrorCode::io, "cannot send ARP on " + interface.name, errno);
+    return fail(ErrorCode::io, fmt::format("Cannot send ARP on {}", interface.name), errno);
   return {};
 }
 

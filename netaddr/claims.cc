@@ -28,7 +28,7 @@ constexpr size_t sharers_max = 64;
 
 Result<int> advertisements_on(const Interface& interface) {
   const int fd = socket(AF_INET6, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, IPPROTO_ICMPV6);
-  if (fd < 0) return fail(ErrorCode::permission, "cannot open a raw ICMPv6 socket", errno);
+  if (fd < 0) return fail(ErrorCode::permission, "Cannot open a raw ICMPv6 socket", errno);
   icmp6_filter only{};
   ICMP6_FILTER_SETBLOCKALL(&only);
   ICMP6_FILTER_SETPASS(ND_NEIGHBOR_ADVERT, &only);
@@ -38,7 +38,8 @@ Result<int> advertisements_on(const Interface& interface) {
     return fd;
   const int error = errno;
   close(fd);
-  return fail(ErrorCode::io, "cannot listen for neighbour advertisements on " + interface.name, error);
+  return fail(ErrorCode::io, fmt::format("Cannot listen for neighbour advertisements on {}", interface.name),
+              error);
 }
 
 // The MAC that an advertisement gives for the address.

@@ -85,8 +85,8 @@ Result<std::string> udp_frame(const NextHop& hop, const Endpoint& from, const En
                               std::string_view payload) {
   const bool v4 = to.address.family == AF_INET;
   if (from.address.family != to.address.family)
-    return fail(ErrorCode::invalid_argument,
-                fmt::format("{} cannot send to {}", from.address.to_string(), to.address.to_string()));
+    return fail(ErrorCode::invalid_argument, fmt::format("Cannot send from {} to {}: the IP versions differ",
+                                                         from.address.to_string(), to.address.to_string()));
   const std::string datagram = udp(from, to, payload);
   std::string frame(reinterpret_cast<const char*>(hop.mac.data()), hop.mac.size());
   frame.append(reinterpret_cast<const char*>(hop.interface.mac.data()), hop.interface.mac.size());
@@ -95,7 +95,8 @@ Result<std::string> udp_frame(const NextHop& hop, const Endpoint& from, const En
               : ipv6_header(from.address, to.address, datagram.size());
   frame += datagram;
   if (frame.size() > ETH_FRAME_LEN)
-    return fail(ErrorCode::invalid_argument, fmt::format("a frame of {} bytes is too long", frame.size()));
+    return fail(ErrorCode::invalid_argument,
+                fmt::format("Cannot build a frame of {} bytes: it exceeds the Ethernet limit", frame.size()));
   return frame;
 }
 

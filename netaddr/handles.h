@@ -36,9 +36,9 @@ inline tl::unexpected<Error> failed(const std::string& what, int nl_error) {
 
 inline Result<Owned<nl_sock>> connect() {
   Owned<nl_sock> socket(nl_socket_alloc());
-  if (!socket) return fail(ErrorCode::internal, "no memory for a netlink socket");
+  if (!socket) return fail(ErrorCode::internal, "Cannot allocate a netlink socket");
   if (int e = nl_connect(socket.get(), NETLINK_ROUTE); e < 0)
-    return failed("cannot open a netlink socket", e);
+    return failed("Cannot open a netlink socket", e);
   return socket;
 }
 

@@ -11,7 +11,7 @@ Status set_at_least(const std::string& setting, int wanted) {
   if (now >= wanted) return {};
   std::ofstream file(path);
   file << wanted << std::flush;
-  if (!file) return fail(ErrorCode::io, fmt::format("cannot set {} to {}", path, wanted));
+  if (!file) return fail(ErrorCode::io, fmt::format("Cannot set {} to {}", path, wanted));
   return {};
 }
 

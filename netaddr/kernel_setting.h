@@ -7,7 +7,7 @@
 
 namespace holdfast::netaddr {
 
-// `setting`: such as "ipv4/conf/eth0/rp_filter". Only ever raised: an administrator may want more.
+// `setting` is a path such as "ipv4/conf/eth0/rp_filter". A higher value from an administrator is kept.
 Status set_at_least(const std::string& setting, int wanted);
 
 }  // namespace holdfast::netaddr

@@ -17,11 +17,11 @@ namespace {
 
 Status take_up(nl_sock* socket, const Interface& interface) {
   Owned<rtnl_link> now(rtnl_link_alloc()), wanted(rtnl_link_alloc());
-  if (!now || !wanted) return fail(ErrorCode::internal, "no memory for a netlink message");
+  if (!now || !wanted) return fail(ErrorCode::internal, "Cannot allocate a netlink message");
   rtnl_link_set_ifindex(now.get(), interface.index);
   rtnl_link_set_flags(wanted.get(), IFF_UP);
   if (int e = rtnl_link_change(socket, now.get(), wanted.get(), 0); e < 0)
-    return failed("cannot take up interface " + interface.name, e);
+    return failed(fmt::format("Cannot bring up interface {}", interface.name), e);
   return {};
 }
 
@@ -48,13 +48,13 @@ Status admit_packets(const std::string& macvlan) {
 }
 
 Result<Interface> make_macvlan(const Interface& parent, const std::string& name, const Mac& mac) {
-  const std::string what = fmt::format("cannot make interface {} on {}", name, parent.name);
+  const std::string what = fmt::format("Cannot create interface {} on {}", name, parent.name);
   RETURN_IF_ERROR(set_at_least("ipv4/conf/" + parent.name + "/arp_ignore", 1));
   RETURN_IF_ERROR(set_at_least("ipv4/conf/" + parent.name + "/arp_announce", 2));
   HOLDFAST_TRY(auto socket, connect());
   Owned<rtnl_link> link(rtnl_link_macvlan_alloc());
   Owned<nl_addr> address(nl_addr_build(AF_LLC, mac.data(), mac.size()));
-  if (!link || !address) return fail(ErrorCode::internal, "no memory for a netlink message");
+  if (!link || !address) return fail(ErrorCode::internal, "Cannot allocate a netlink message");
   rtnl_link_set_link(link.get(), parent.index);
   rtnl_link_set_name(link.get(), name.c_str());
   rtnl_link_set_addr(link.get(), address.get());
@@ -75,14 +75,15 @@ Status delete_macvlan(const std::string& name, const std::string& mac) {
   if (!there) return fail(there.error());
   if (to_text(there->mac) != mac)
     return fail(ErrorCode::already_exists,
-                fmt::format("there is an interface {} already, with the MAC {}", name, to_text(there->mac)),
-                0, "choose another name for OwnInterface");
+                fmt::format("another interface {} already exists, with the MAC address {}", name,
+                            to_text(there->mac)),
+                0, "Choose another name for OwnInterface");
   HOLDFAST_TRY(auto socket, connect());
   Owned<rtnl_link> link(rtnl_link_alloc());
-  if (!link) return fail(ErrorCode::internal, "no memory for a netlink message");
+  if (!link) return fail(ErrorCode::internal, "Cannot allocate a netlink message");
   rtnl_link_set_ifindex(link.get(), there->index);
   if (int e = rtnl_link_delete(socket.get(), link.get()); e < 0 && -e != NLE_OBJ_NOTFOUND && -e != NLE_NODEV)
-    return failed("cannot delete interface " + name, e);
+    return failed(fmt::format("Cannot delete interface {}", name), e);
   return {};
 }
 

@@ -40,8 +40,8 @@ Result<Interface> get_link(int index, const char* name) {
   if (int e = rtnl_link_get_kernel(socket.get(), index, name, &raw); e < 0) {
     std::string which = name != nullptr ? std::string("'") + name + "'" : "number " + std::to_string(index);
     if (-e == NLE_OBJ_NOTFOUND || -e == NLE_NODEV || -e == NLE_RANGE || -e == NLE_INVAL)
-      return fail(ErrorCode::not_found, "there is no network interface " + which);
-    return failed("cannot read network interface " + which, e);
+      return fail(ErrorCode::not_found, fmt::format("there is no network interface {}", which));
+    return failed(fmt::format("Cannot read network interface {}", which), e);
   }
   Owned<rtnl_link> link(raw);
   return from_link(link.get());
@@ -50,12 +50,12 @@ Result<Interface> get_link(int index, const char* name) {
 Result<Owned<rtnl_addr>> make(int index, const Address& address, unsigned prefix) {
   Owned<rtnl_addr> out(rtnl_addr_alloc());
   Owned<nl_addr> local(nl_addr_build(address.family, address.bytes.data(), address.size()));
-  if (!out || !local) return fail(ErrorCode::internal, "no memory for a netlink message");
+  if (!out || !local) return fail(ErrorCode::internal, "Cannot allocate a netlink message");
   nl_addr_set_prefixlen(local.get(), static_cast<int>(prefix));
   rtnl_addr_set_ifindex(out.get(), index);
   rtnl_addr_set_family(out.get(), address.family);
   rtnl_addr_set_prefixlen(out.get(), static_cast<int>(prefix));
-  if (int e = rtnl_addr_set_local(out.get(), local.get()); e < 0) return failed("cannot build an address", e);
+  if (int e = rtnl_addr_set_local(out.get(), local.get()); e < 0) return failed("Cannot build an address", e);
   return out;
 }
 
@@ -89,13 +89,13 @@ Result<Owned<rtnl_route>> route_to(nl_sock* socket, nl_addr* to) {
   head.rtm_dst_len = static_cast<uint8_t>(nl_addr_get_prefixlen(to));
   if (!question || nlmsg_append(question.get(), &head, sizeof head, NLMSG_ALIGNTO) < 0 ||
       nla_put_addr(question.get(), RTA_DST, to) < 0)
-    return fail(ErrorCode::internal, "no memory for a netlink message");
+    return fail(ErrorCode::internal, "Cannot allocate a netlink message");
   rtnl_route* raw = nullptr;
   nl_socket_modify_cb(socket, NL_CB_VALID, NL_CB_CUSTOM, keep_route, &raw);
   int e = nl_send_auto(socket, question.get());
   if (e >= 0) e = nl_recvmsgs_default(socket);
   Owned<rtnl_route> route(raw);
-  if (e < 0) return failed("cannot read a route", e);
+  if (e < 0) return failed("Cannot read a route", e);
   if (!route || rtnl_route_get_nnexthops(route.get()) < 1)
     return fail(ErrorCode::not_found, "there is no route");
   return route;
@@ -106,7 +106,7 @@ Result<Owned<rtnl_route>> route_to(nl_sock* socket, nl_addr* to) {
 Result<NextHop> next_hop(const Address& to) {
   HOLDFAST_TRY(auto socket, connect());
   Owned<nl_addr> target(nl_addr_build(to.family, to.bytes.data(), to.size()));
-  if (!target) return fail(ErrorCode::internal, "no memory for an address");
+  if (!target) return fail(ErrorCode::internal, "Cannot allocate a netlink address");
   HOLDFAST_TRY(auto route, route_to(socket.get(), target.get()));
   rtnl_nexthop* hop = rtnl_route_nexthop_n(route.get(), 0);
   nl_addr* gateway = rtnl_route_nh_get_gateway(hop);
@@ -115,7 +115,7 @@ Result<NextHop> next_hop(const Address& to) {
 
   HOLDFAST_TRY(auto second, connect());  // the first one has a callback of its own now
   nl_cache* raw = nullptr;
-  if (int e = rtnl_neigh_alloc_cache(second.get(), &raw); e < 0) return failed("cannot list neighbours", e);
+  if (int e = rtnl_neigh_alloc_cache(second.get(), &raw); e < 0) return failed("Cannot list neighbours", e);
   Owned<nl_cache> cache(raw);
   Owned<rtnl_neigh> neighbour(
       rtnl_neigh_get(cache.get(), out.interface.index, gateway != nullptr ? gateway : target.get()));
@@ -146,7 +146,7 @@ Result<std::vector<InterfaceAddress>> list_addresses() {
     e = nl_rtgen_request(socket.get(), RTM_GETADDR, AF_UNSPEC, NLM_F_DUMP);
     if (e >= 0) e = nl_recvmsgs_default(socket.get());
   }
-  if (e < 0) return failed("cannot list addresses", e);
+  if (e < 0) return failed("Cannot list addresses", e);
   return out;
 }
 
@@ -169,10 +169,9 @@ Result<Interface> find_interface_of_subnet(const Address& address, unsigned pref
   for (const auto& item : all)
     if (item.address != address && item.prefix == prefix && item.address.same_subnet(address, prefix))
       return get_link(item.interface, nullptr);
-  return fail(
-      ErrorCode::not_found,
-      fmt::format("no interface has an address in the subnet of {}/{} (name one in the property Network)",
-                  address.to_string(), prefix));
+  return fail(ErrorCode::not_found, fmt::format("no interface has an address in the subnet of {}/{} (Set the "
+                                                "property Network to an interface name)",
+                                                address.to_string(), prefix));
 }
 
 Result<Renewal> Renewal::make(const Interface& interface, const Address& address, unsigned prefix,
@@ -182,7 +181,7 @@ Result<Renewal> Renewal::make(const Interface& interface, const Address& address
   rtnl_addr_set_preferred_lifetime(entry.get(), as_source ? valid_s : 0);
   if (address.family == AF_INET6) rtnl_addr_set_flags(entry.get(), no_dad);
   Renewal out;
-  out.failure_ = fmt::format("cannot put address {} on {}", address.to_string(), interface.name);
+  out.failure_ = fmt::format("Cannot add address {} to {}", address.to_string(), interface.name);
   nl_msg* raw = nullptr;
   if (int e = rtnl_addr_build_add_request(entry.get(), NLM_F_REQUEST | NLM_F_REPLACE, &raw); e < 0)
     return failed(out.failure_, e);
@@ -213,7 +212,7 @@ Status delete_address(const std::string& name, const Address& address, unsigned 
   HOLDFAST_TRY(auto entry, make(interface->index, address, prefix));
   int e = rtnl_addr_delete(socket.get(), entry.get(), 0);
   if (e < 0 && -e != NLE_NOADDR && -e != NLE_OBJ_NOTFOUND)
-    return failed(fmt::format("cannot delete address {} from {}", address.to_string(), name), e);
+    return failed(fmt::format("Cannot delete address {} from {}", address.to_string(), name), e);
   return {};
 }
 
@@ -223,13 +222,13 @@ Status keep_others_of_subnet(const Interface& interface) {
 
 Result<std::unique_ptr<Watcher>> Watcher::open(Of what) {
   int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_ROUTE);
-  if (fd < 0) return fail(ErrorCode::io, "cannot open a netlink socket", errno);
+  if (fd < 0) return fail(ErrorCode::io, "Cannot open a netlink socket", errno);
   sockaddr_nl to{};
   to.nl_family = AF_NETLINK;
   to.nl_groups = what == Of::links ? RTMGRP_LINK : RTMGRP_IPV4_ROUTE;
   std::unique_ptr<Watcher> watcher(new Watcher(fd));
   if (bind(fd, reinterpret_cast<sockaddr*>(&to), sizeof to) != 0)
-    return fail(ErrorCode::io, "cannot subscribe to events of the network", errno);
+    return fail(ErrorCode::io, "Cannot subscribe to events of the network", errno);
   return watcher;
 }
 

@@ -21,10 +21,10 @@
 namespace holdfast::netaddr {
 namespace {
 
-constexpr unsigned small_pings = 20, small_bytes = 84;  // as those of the program `ping`
-// A packet of the interface's own size is lost now and then like any other.
+constexpr unsigned small_pings = 20, small_bytes = 84;  // The size that `ping` uses.
+// A full-size packet can be lost by chance, so several are sent.
 constexpr unsigned largest_pings = 3;
-// What networks pass that do not pass that: tunnels and virtual networks take some bytes of 1500.
+// Common smaller MTUs, such as those of tunnels and virtual networks.
 constexpr unsigned usual_sizes[] = {8900, 4000, 1500, 1492, 1450, 1400, 1280};
 constexpr Duration pace = Duration::milliseconds(20), patience = Duration::milliseconds(400);
 constexpr size_t icmp_bytes = 8, packet_bytes_max = 65535;
@@ -63,9 +63,9 @@ class Pinger {
   Status open(const Address& source) {
     fd_ = socket(is_v4_ ? AF_INET : AF_INET6, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK,
                  is_v4_ ? int{IPPROTO_ICMP} : int{IPPROTO_ICMPV6});
-    if (fd_ < 0) return fail(ErrorCode::permission, "cannot send pings", errno);
+    if (fd_ < 0) return fail(ErrorCode::permission, "Cannot send pings", errno);
     const int on = 1, room = 4 << 20;
-    // Not cut into pieces on the way, whatever the kernel has heard of the path.
+    // Forbid fragmentation, and ignore the cached path MTU.
     const int whole = is_v4_ ? int{IP_PMTUDISC_PROBE} : int{IPV6_PMTUDISC_PROBE};
     setsockopt(fd_, is_v4_ ? IPPROTO_IP : IPPROTO_IPV6, is_v4_ ? IP_MTU_DISCOVER : IPV6_MTU_DISCOVER, &whole,
                sizeof whole);
@@ -73,13 +73,13 @@ class Pinger {
     setsockopt(fd_, SOL_SOCKET, SO_RCVBUF, &room, sizeof room);
     const SocketAddress local(source, 0);
     if (bind(fd_, local.get(), local.size()) != 0)
-      return fail(ErrorCode::io, "cannot send from " + source.to_string(), errno);
+      return fail(ErrorCode::io, fmt::format("Cannot send from {}", source.to_string()), errno);
     if (getrandom(&id_, sizeof id_, 0) != sizeof id_)
-      return fail(ErrorCode::internal, "no randomness", errno);
+      return fail(ErrorCode::internal, "Cannot get random numbers for pings", errno);
     return {};
   }
 
-  // One to each, then hears for a while.
+  // Sends one ping to each target, then listens.
   void round(unsigned size, Duration listen) {
     const auto number = static_cast<uint16_t>(sizes_.size());
     sizes_.push_back(size);
@@ -87,7 +87,7 @@ class Pinger {
     const std::vector<uint8_t> packet = request(number, size - ip_bytes_);
     for (const auto& target : targets_) {
       const SocketAddress to(target, 0);
-      // What does not leave is not answered.
+      // A failed send counts as a lost ping.
       (void)sendto(fd_, packet.data(), packet.size(), 0, to.get(), to.size());
     }
     const Instant until = boottime_now() + listen;
@@ -113,11 +113,11 @@ class Pinger {
   std::vector<uint8_t> request(uint16_t number, size_t bytes) const {
     std::vector<uint8_t> out(bytes);
     out[0] = is_v4_ ? uint8_t{ICMP_ECHO} : uint8_t{ICMP6_ECHO_REQUEST};
-    memcpy(&out[4], &id_, 2);  // the identifier; all of it follows the header
+    memcpy(&out[4], &id_, 2);  // The full id also follows the header.
     out[6] = static_cast<uint8_t>(number >> 8);
     out[7] = static_cast<uint8_t>(number);
     memcpy(&out[icmp_bytes], &id_, sizeof id_);
-    if (is_v4_) {  // of the other family the kernel does it
+    if (is_v4_) {  // The kernel computes the ICMPv6 checksum.
       const uint16_t sum = checksum(out);
       out[2] = static_cast<uint8_t>(sum >> 8);
       out[3] = static_cast<uint8_t>(sum);
@@ -156,9 +156,9 @@ class Pinger {
   const unsigned ip_bytes_;
   const bool is_v4_;
   const std::vector<Address>& targets_;
-  uint64_t id_ = 0;  // tells our answers from those of other programs
+  uint64_t id_ = 0;  // Distinguishes our answers from those of other programs.
   std::vector<uint8_t> bytes_ = std::vector<uint8_t>(packet_bytes_max);
-  std::vector<unsigned> sizes_;  // of each round
+  std::vector<unsigned> sizes_;  // The packet size of each round.
   std::vector<int64_t> sent_at_;
   std::set<std::pair<ptrdiff_t, size_t>> heard_;  // target and round
   std::vector<std::vector<int64_t>> times_;

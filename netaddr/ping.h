@@ -1,4 +1,4 @@
-// Pings: how long the way to other machines takes, what gets lost on it, and how large a packet may be.
+// Measures the round-trip time, the loss and the path MTU to other machines.
 #pragma once
 
 #include <vector>
@@ -10,12 +10,12 @@ namespace holdfast::netaddr {
 
 struct Ping {
   unsigned sent = 0, answered = 0;
-  Duration round_trip;      // the median; 0: nothing was answered
-  unsigned packet_max = 0;  // bytes of the largest IP packet that came back whole; 0: none did
+  Duration round_trip;      // The median, or 0 without an answer.
+  unsigned packet_max = 0;  // The size of the largest IP packet that returned, or 0.
 };
 
-// From `source` to all of them side by side, which takes 1 s. `mtu`: of the interface that has `source`. Who
-// answers nothing may drop pings and be well all the same. Needs root.
+// Pings all targets in parallel for 1 s, as root. `mtu` is that of the source interface. A silent target may
+// only be filtering pings.
 Result<std::vector<Ping>> ping(const Address& source, unsigned mtu, const std::vector<Address>& targets);
 
 }  // namespace holdfast::netaddr

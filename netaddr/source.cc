@@ -32,7 +32,7 @@ Result<std::vector<Owned<rtnl_route>>> list_routes() {
   all.rtm_family = AF_INET;
   int e = nl_send_simple(socket.get(), RTM_GETROUTE, NLM_F_DUMP, &all, sizeof all);
   if (e >= 0) e = nl_recvmsgs_default(socket.get());
-  if (e < 0) return failed("cannot list routes", e);
+  if (e < 0) return failed("Cannot list routes", e);
   return out;
 }
 
@@ -88,13 +88,13 @@ Found sort_routes(const std::vector<Owned<rtnl_route>>& all, const Interface& in
 
 Status add_twin(nl_sock* socket, rtnl_route* route, uint32_t priority, nl_addr* source) {
   Owned<rtnl_route> twin(reinterpret_cast<rtnl_route*>(nl_object_clone(reinterpret_cast<nl_object*>(route))));
-  if (!twin) return fail(ErrorCode::internal, "no memory for a route");
+  if (!twin) return fail(ErrorCode::internal, "Cannot allocate a route");
   rtnl_route_set_pref_src(twin.get(), source);
   rtnl_route_set_priority(twin.get(), priority);
   rtnl_route_set_protocol(twin.get(), made_by_us);
   // Neither EXCL nor REPLACE nor APPEND: it is put before what is there.
   if (int e = rtnl_route_add(socket, twin.get(), NLM_F_CREATE); e < 0 && -e != NLE_EXIST)
-    return failed("cannot make an address the source of a route", e);
+    return failed("Cannot set the source address of a route", e);
   return {};
 }
 
@@ -103,7 +103,7 @@ Status add_twin(nl_sock* socket, rtnl_route* route, uint32_t priority, nl_addr* 
 Status prefer_as_source(const Interface& interface, const Address& address) {
   HOLDFAST_TRY(auto socket, connect());
   Owned<nl_addr> source(nl_addr_build(address.family, address.bytes.data(), address.size()));
-  if (!source) return fail(ErrorCode::internal, "no memory for an address");
+  if (!source) return fail(ErrorCode::internal, "Cannot allocate a netlink address");
   HOLDFAST_TRY(const auto all, list_routes());
   Found found = sort_routes(all, interface, source.get());
   for (rtnl_route* route : found.ways) {
@@ -119,7 +119,7 @@ Status prefer_as_source(const Interface& interface, const Address& address) {
   // Their routes are gone, or lead elsewhere.
   for (rtnl_route* twin : found.twins)
     if (int e = rtnl_route_delete(socket.get(), twin, 0); e < 0 && -e != NLE_OBJ_NOTFOUND)
-      return failed("cannot delete a route of " + address.to_string(), e);
+      return failed(fmt::format("Cannot delete a route of {}", address.to_string()), e);
   return {};
 }
 

@@ -15,10 +15,10 @@ namespace {
 
 Status outcome(int error) {
   if (error == 0) return {};
-  return fail(error == ECONNREFUSED ? ErrorCode::not_found : ErrorCode::unreachable, "no connection", error);
+  return fail(error == ECONNREFUSED ? ErrorCode::not_found : ErrorCode::unreachable, "Cannot connect", error);
 }
 
-// The socket that connects, or -1 and why not.
+// Returns the connecting socket, or -1 with the cause in `error`.
 int begin(const Address& source, const Port& port, int* error) {
   const int fd = socket(port.address.family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   const SocketAddress from(source, 0), to(port.address, port.number);

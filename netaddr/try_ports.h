@@ -1,4 +1,4 @@
-// Whether programs on other machines take connections.
+// Tests whether other machines accept TCP connections.
 #pragma once
 
 #include <vector>
@@ -13,8 +13,7 @@ struct Port {
   uint16_t number = 0;
 };
 
-// Connects from `source` to all of them side by side and closes again at once, with nothing sent. Errors say
-// what a person can do something about: refused, no answer.
+// Connects to all ports in parallel, and closes without sending. Errors distinguish a refusal from a timeout.
 std::vector<Status> try_ports(const Address& source, const std::vector<Port>& ports, Duration limit);
 
 }  // namespace holdfast::netaddr

@@ -42,9 +42,9 @@ Status send_frame(int socket, std::string_view message, Instant deadline) {
     if (sent >= 0)
       rest.remove_prefix(static_cast<size_t>(sent));
     else if (errno != EAGAIN && errno != EINTR)
-      return fail(ErrorCode::connection_lost, "the other side closed the connection", errno);
+      return fail(ErrorCode::connection_lost, "Cannot send a message: the peer closed the connection", errno);
     else if (!wait_ready(socket, POLLOUT, deadline))
-      return fail(ErrorCode::timeout, "the other side does not read");
+      return fail(ErrorCode::timeout, "Cannot send a message: the peer stopped reading");
   }
   return {};
 }

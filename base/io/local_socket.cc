@@ -29,7 +29,7 @@ Result<Descriptor> socket_in(const std::string& folder, const std::string& name,
   }
   const int error = errno;
   return fail(error == ENOENT || error == ECONNREFUSED ? ErrorCode::not_found : ErrorCode::io,
-              std::string("cannot ") + what + " " + folder + "/" + name, error);
+              fmt::format("Cannot {} {}/{}", what, folder, name), error);
 }
 
 struct Message {
@@ -67,17 +67,20 @@ Status send_descriptor(int socket, char byte, int descriptor) {
   rights->cmsg_len = CMSG_LEN(sizeof descriptor);
   memcpy(CMSG_DATA(rights), &descriptor, sizeof descriptor);
   if (sendmsg(socket, &message.header, MSG_NOSIGNAL) == 1) return {};
-  return fail(ErrorCode::connection_lost, "cannot send a descriptor", errno);
+  return fail(ErrorCode::connection_lost, "Cannot send a descriptor", errno);
 }
 
 Result<std::string> receive_exactly(int socket, size_t bytes, Instant until, Descriptor* descriptor) {
   std::string out(bytes, '\0');
   for (size_t have = 0; have < bytes;) {
-    if (!wait_ready(socket, POLLIN, until)) return fail(ErrorCode::timeout, "it does not answer");
+    if (!wait_ready(socket, POLLIN, until))
+      return fail(ErrorCode::timeout, "Cannot receive a message: the peer did not respond in time");
     Message message(out.data() + have, bytes - have);
     const ssize_t got = recvmsg(socket, &message.header, MSG_CMSG_CLOEXEC | MSG_DONTWAIT);
     if (got < 0 && (errno == EINTR || errno == EAGAIN)) continue;
-    if (got <= 0) return fail(ErrorCode::connection_lost, "it has hung up", got == 0 ? 0 : errno);
+    if (got <= 0)
+      return fail(ErrorCode::connection_lost, "Cannot receive a message: the peer closed the connection",
+                  got == 0 ? 0 : errno);
     have += static_cast<size_t>(got);
     if (const cmsghdr* rights = CMSG_FIRSTHDR(&message.header); rights && rights->cmsg_type == SCM_RIGHTS) {
       int fd = -1;

@@ -1,4 +1,4 @@
-// Unix sockets in folders whose paths may be of any length, and descriptors that are sent over them.
+// Unix sockets in directories with paths of any length, and descriptor passing.
 #pragma once
 
 #include <unistd.h>
@@ -11,7 +11,7 @@
 
 namespace holdfast {
 
-// Closes it at the end. -1: none.
+// Owns a file descriptor. -1 means no descriptor.
 class Descriptor {
  public:
   explicit Descriptor(int fd = -1) : fd_(fd) {}
@@ -35,13 +35,14 @@ class Descriptor {
 // In the state folder of a resource monitor, during a maintenance.
 inline constexpr const char* handover_socket = "monitor.sock";
 
-// Neither blocks. What has that name already is replaced.
+// Neither function blocks. listen_in() replaces an existing socket.
 Result<Descriptor> listen_in(const std::string& folder, const std::string& name);
 Result<Descriptor> connect_in(const std::string& folder, const std::string& name);
 
 // It needs a byte to travel with.
 Status send_descriptor(int socket, char byte, int descriptor);
-// Exactly so many bytes; `descriptor` gets one that came with them. Errors: timeout, connection_lost.
+// Reads exactly `bytes` bytes, and stores a passed descriptor in `descriptor`. Errors: timeout,
+// connection_lost.
 Result<std::string> receive_exactly(int socket, size_t bytes, Instant until, Descriptor* descriptor);
 
 // Returns two connected stream sockets.

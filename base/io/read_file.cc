@@ -12,7 +12,8 @@ tl::unexpected<Error> failed(const std::string& path, int why) {
   const ErrorCode code = why == ENOENT || why == ENOTDIR ? ErrorCode::not_found
                          : why == EACCES || why == EPERM ? ErrorCode::permission
                                                          : ErrorCode::io;
-  return fail(code, "cannot read " + path, why, code == ErrorCode::permission ? "run it as root" : "");
+  return fail(code, fmt::format("Cannot read {}", path), why,
+              code == ErrorCode::permission ? "Run the command as root" : "");
 }
 
 }  // namespace

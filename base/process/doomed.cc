@@ -21,7 +21,7 @@ namespace holdfast {
 namespace {
 
 constexpr Duration look_every = Duration::milliseconds(5);
-// What is killed and does not wait in the kernel is gone within this, on a busy machine too.
+// A killed process that is not blocked in the kernel exits within this time, even on a busy machine.
 constexpr Duration doomed_after = Duration::seconds(1);
 
 // One thread, by /proc/PID/task/TID/status.
@@ -46,7 +46,7 @@ bool has_locked(pid_t pid, const struct stat& file) {
     const auto files = entries_of(task / "fd");
     for (const auto& descriptor : files) {
       std::error_code gone;
-      // Only what may be it is touched: stat() of a file on a dead server hangs.
+      // Compare the name first, because stat() hangs on a file of a dead server.
       if (!std::filesystem::read_symlink(descriptor, gone).string().ends_with(".lock")) continue;
       struct stat seen {};
       if (stat(descriptor.c_str(), &seen) != 0 || seen.st_dev != file.st_dev || seen.st_ino != file.st_ino)
@@ -83,7 +83,7 @@ bool lock_is_abandoned(const std::string& path) {
 bool end_lock_holders(const std::string& path, Duration limit) {
   const Instant until = boottime_now() + limit;
   const auto holders = lock_holders(path);
-  if (holders.empty()) return false;  // it is locked by somebody who is not seen from here
+  if (holders.empty()) return false;  // the lock holder is not visible in this namespace
   for (pid_t pid : holders) kill(pid, SIGKILL);
   while (std::any_of(holders.begin(), holders.end(), can_act)) {
     if (boottime_now() >= until) return false;
@@ -95,7 +95,8 @@ bool end_lock_holders(const std::string& path, Duration limit) {
 bool end_child(pid_t pid, Duration limit, int* status) {
   const Instant until = boottime_now() + limit;
   bool killed = false;
-  // One that ends by itself may leave a thread in the kernel too. What is dying looks like that for a moment.
+  // A child that exits by itself can also leave a thread in the kernel. Any exiting process looks like that
+  // briefly.
   Instant look_at = boottime_now() + doomed_after, acted_at = boottime_now();
   while (waitpid(pid, status, WNOHANG) == 0) {
     const Instant now = boottime_now();

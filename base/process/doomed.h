@@ -1,5 +1,5 @@
-// Processes that were killed and do not go away: a thread of theirs waits in the kernel, for a device mostly.
-// Such a process never runs code of its own again, but keeps its files open, and with them its locks.
+// Handles killed processes that do not exit because a thread is blocked in the kernel, usually on a device.
+// Such a process never runs its own code again, but keeps its files and locks.
 #pragma once
 
 #include <sys/types.h>
@@ -11,17 +11,17 @@
 
 namespace holdfast {
 
-// False when nothing of it can run any more: it has ended, or SIGKILL waits for each thread that is left.
+// Returns false if the process has exited, or if SIGKILL is pending for all its threads.
 bool can_act(pid_t pid);
 // Processes that have locked this file (flock), killed ones included.
 std::vector<pid_t> lock_holders(const std::string& path);
-// It is locked, and nobody who has it can act any more.
+// Returns true if the file is locked only by processes that can no longer run.
 bool lock_is_abandoned(const std::string& path);
-// Kills whoever has it, and waits until none can act any more. False: some still can after `limit`.
+// Kills the processes that hold the lock. Returns false if any of them can still run after `limit`.
 bool end_lock_holders(const std::string& path, Duration limit);
 
-// Waits until a child has ended, at most for `limit`, then kills it and waits a moment more. False: it is
-// doomed; it is waited for in the background then. `status` as of waitpid(), 0 for one that is doomed.
+// Waits up to `limit` for a child to exit, then kills it. Returns false if the child is unkillable; it is
+// then reaped in the background and `status` is 0. Otherwise `status` is that of waitpid().
 bool end_child(pid_t pid, Duration limit, int* status);
 
 // True if a process holds an exclusive flock on the file.

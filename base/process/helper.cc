@@ -1,5 +1,5 @@
-// Helper processes (process.h). They share the memory of their parent: to copy that of a monitor takes the
-// longer the more resources it has, and leaves its main loop a fault for each page that it writes next.
+// Helper processes (process.h) share the memory of their parent. Copying the memory of a monitor takes longer
+// with every resource, and causes page faults in its main loop.
 #include <fcntl.h>
 #include <poll.h>
 #include <sched.h>
@@ -26,7 +26,7 @@
 namespace holdfast {
 namespace {
 
-// The thread sanitizer takes every clone() for a fork(), and starts anew in the child.
+// The thread sanitizer treats every clone() as a fork(), and reinitializes itself in the child.
 #ifdef __SANITIZE_THREAD__
 constexpr int sharing = 0;
 #else
@@ -112,10 +112,10 @@ bool kill_helper(pid_t pid) {
 tl::unexpected<Error> not_ended(Waited how, pid_t pid, Duration limit, const std::string& what) {
   bool cancelled = how == Waited::cancelled;
   std::string text =
-      what + (cancelled ? " was cancelled" : fmt::format(" did not end within {} ms", limit.ms()));
+      what + (cancelled ? " was cancelled" : fmt::format(" timed out after {} ms", limit.ms()));
   if (!kill_helper(pid)) {
     ++left_behind;
-    text += fmt::format("; its helper, pid {}, hangs in the kernel and is left behind", pid);
+    text += fmt::format("; the helper process (pid {}) is blocked in the kernel and cannot be killed", pid);
   }
   return fail(cancelled ? ErrorCode::cancelled : ErrorCode::timeout, text);
 }
@@ -177,7 +177,8 @@ Result<int> run_in_helper(const std::function<int()>& work, Duration limit, cons
     return work();
   });
   if (helper.pid() < 0)
-    return fail(ErrorCode::internal, "cannot start a helper process for " + what, helper.error());
+    return fail(ErrorCode::internal, fmt::format("Cannot start a helper process for {}", what),
+                helper.error());
   return await_helper(helper.pid(), limit, what, go_on);
 }
 
@@ -187,7 +188,8 @@ Result<int> run_in_copy(const std::function<int()>& work, Duration limit, const 
     reset_signals();
     return work();
   });
-  if (pid < 0) return fail(ErrorCode::internal, "cannot start a helper process for " + what, errno);
+  if (pid < 0)
+    return fail(ErrorCode::internal, fmt::format("Cannot start a helper process for {}", what), errno);
   return await_helper(pid, limit, what, {});
 }
 
@@ -196,7 +198,7 @@ Result<ProgramOutcome> run_program(const std::vector<std::string>& argv, Duratio
   HOLDFAST_TRY(const Descriptor input, open_input(options.input));
   std::array<int, 2> ends{};
   if (argv.empty() || pipe2(ends.data(), O_CLOEXEC) != 0)
-    return fail(ErrorCode::internal, "cannot make a pipe for a program", errno);
+    return fail(ErrorCode::internal, "Cannot create a pipe to run a program", errno);
   const Descriptor output(ends[0]);
   const auto arguments = c_strings(argv), environment = c_strings(options.environment);
   const Helper helper([&] {
@@ -212,7 +214,8 @@ Result<ProgramOutcome> run_program(const std::vector<std::string>& argv, Duratio
     return 126;
   });
   close(ends[1]);  // the child has descriptors of its own
-  if (helper.pid() < 0) return fail(ErrorCode::internal, "cannot start " + argv[0], helper.error());
+  if (helper.pid() < 0)
+    return fail(ErrorCode::internal, fmt::format("Cannot start {}", argv[0]), helper.error());
 
   ProgramOutcome outcome;
   const OutputSink collect = [&](std::string_view part) {
@@ -231,7 +234,7 @@ Result<ProgramOutcome> run_program(const std::vector<std::string>& argv, Duratio
   outcome.output.resize(std::min<size_t>(outcome.output.size(), 16384));
   outcome.exit_code = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
   if (outcome.exit_code == 127 && outcome.output.empty())
-    return fail(ErrorCode::not_found, "the program " + argv[0] + " is not installed");
+    return fail(ErrorCode::not_found, fmt::format("Cannot run {}: the program is not installed", argv[0]));
   return outcome;
 }
 

@@ -61,7 +61,7 @@ Status lock_memory() {
   dl_iterate_phdr(drop_loaders_pages, nullptr);
   int error = mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT) == 0 ? 0 : errno;
   if (error == 0) dl_iterate_phdr(read_in, &error);
-  if (error != 0) return fail(ErrorCode::permission, "memory cannot be locked", error);
+  if (error != 0) return fail(ErrorCode::permission, "Cannot lock memory", error);
   return {};
 }
 

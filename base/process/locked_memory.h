@@ -1,4 +1,4 @@
-// A service or monitor that waits for the disk to give back its pages accuses the healthy, or is accused.
+// Memory is locked because a process that waits for paging misses heartbeats and causes false failovers.
 #pragma once
 
 #include "base/error.h"

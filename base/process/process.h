@@ -1,5 +1,4 @@
-// Processes: who is who (a pid alone is not an identity), and helpers with a deadline for calls that may
-// hang.
+// Process identity (a pid alone is not unique), and helper processes with a deadline for calls that may hang.
 #pragma once
 
 #include <sys/mman.h>
@@ -40,12 +39,12 @@ bool has_environment(pid_t pid, const std::string& entry);
 // "pid 812 (postgres)".
 std::string describe(const ProcessInfo& process);
 
-// Calls `work` in a child process, so that a call that hangs in the kernel harms nobody. The child has this
-// process's memory and may be killed at any moment: `work` makes system calls only (no allocation, no locks),
-// and has the kernel write only to its own variables and to a SharedWithHelper. Its result (0..255) is
-// returned; after `limit` the child is killed and the error is `timeout`; a child that cannot die is left
-// behind and its pid named. `what` completes "... did not end". `go_on` is asked about every 20 ms; when it
-// says no the child is killed and the error is `cancelled`.
+// Calls `work` in a child process, so that a call that hangs in the kernel does not block the caller. The
+// child has this process's memory and may be killed at any moment: `work` makes system calls only (no
+// allocation, no locks), and has the kernel write only to its own variables and to a SharedWithHelper. Its
+// result (0..255) is returned; after `limit` the child is killed and the error is `timeout`; a child that
+// cannot die is left behind and its pid named. `what` completes "... timed out". `go_on` is asked about every
+// 20 ms; when it says no the child is killed and the error is `cancelled`.
 using GoOn = std::function<bool()>;
 Result<int> run_in_helper(const std::function<int()>& work, Duration limit, const std::string& what,
                           const GoOn& go_on = {});

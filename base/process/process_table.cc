@@ -65,7 +65,7 @@ class Looks {
     std::unique_lock lock(mutex_);
     if (age.ns > 0 && done_ > 0 && boottime_now() - newest_at_ <= age) return newest_;
     const Instant asked = boottime_now();
-    // The present one may have passed by what the caller wants to see.
+    // A scan in progress may already have passed the process that the caller needs.
     const uint64_t wanted = age.ns > 0 && looking_ ? begun_ : begun_ + 1;
     while (done_ < wanted) {
       if (looking_ && !meanwhile) {

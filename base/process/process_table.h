@@ -1,5 +1,5 @@
-// All processes at one moment. To look at them takes some milliseconds; hundreds of resources that start or
-// end side by side share their looks.
+// A snapshot of all processes. A scan takes milliseconds, so resources that start or stop together share
+// scans.
 #pragma once
 
 #include <ctime>
@@ -17,12 +17,12 @@ namespace holdfast {
 struct SeenProcess : ProcessInfo {
   using Marks = std::vector<std::string>;  // "HOLDFAST_...=..." and "INVOCATION_ID=..." of its environment
   std::shared_ptr<const Marks> marks;      // one table hands them on to the next; null: it has ended
-  std::optional<clockid_t> cpu_clock;      // of whoever has its number
+  std::optional<clockid_t> cpu_clock;      // of the process that now has this pid
   Duration cpu_time;                       // just before it was read; 0: not known
   bool has(const std::string& mark) const;
   bool ended() const { return state == 'Z' || state == 'X'; }
 };
-// Keeps what it shows, however many looks follow.
+// Immutable: later scans do not change a table.
 class ProcessTable {
  public:
   using Processes = std::vector<SeenProcess>;  // by pid
@@ -45,8 +45,8 @@ class ProcessTable {
   std::shared_ptr<const Shared> shared_;
 };
 
-// As they are after the call has begun, or were at most `age` before. `meanwhile` is called again and again
-// until it is known. One that has woken since the scheduler's last tick may be shown as it slept.
+// Returns a snapshot that was taken after the call began, or at most `age` before. Calls `meanwhile`
+// repeatedly while it waits. A process that woke after the last scheduler tick may be shown as sleeping.
 ProcessTable look_at_processes(const std::function<void()>& meanwhile = {}, Duration age = {});
 
 }  // namespace holdfast

@@ -15,7 +15,7 @@ Result<User> find_user(const std::string& name) {
   std::vector<char> buffer(entry_bytes_max);
   const int error = getpwnam_r(name.c_str(), &entry, buffer.data(), buffer.size(), &found);
   if (found == nullptr)
-    return fail(ErrorCode::not_found, "there is no user '" + name + "' on this node", error);
+    return fail(ErrorCode::not_found, fmt::format("user '{}' does not exist on this node", name), error);
   std::vector<gid_t> groups(1024);
   int count = static_cast<int>(groups.size());
   if (getgrouplist(name.c_str(), entry.pw_gid, groups.data(), &count) >= 0)

@@ -187,7 +187,7 @@ TEST(ShellWord, ReachesTheProgramAsItIs) {
   }
 }
 
-// Its environment is known whatever program it becomes, and whoever else looks.
+// The marks are found after an exec, and with concurrent scans.
 TEST(ProcessTable, KnowsTheMarksOfWhoRuns) {
   const pid_t child = fork();
   if (child == 0) {

@@ -1,5 +1,4 @@
-// A process that has slept since the last look is not read again: whatever may happen to one shows all the
-// same.
+// A process that has slept since the last scan is not read again, but every change to it must still show.
 #include "base/process/process_table.h"
 
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-// What somebody probably meant who misspelt a name: for error messages.
+// Suggests corrections for misspelled names in error messages.
 #pragma once
 
 #include <string>
@@ -7,7 +7,7 @@
 
 namespace holdfast {
 
-// How many letters have to be changed, added or left out to come from one to the other, but for capitals.
+// Returns the edit distance, ignoring case.
 size_t letters_between(std::string_view a, std::string_view b);
 // The known word most like `word`, empty when none is similar.
 std::string nearest_word(std::string_view word, const std::vector<std::string>& known);

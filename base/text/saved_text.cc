@@ -63,12 +63,12 @@ Result<std::string> text_of(std::string bytes, const std::string& file) {
   if (readable == bytes) return bytes;
   const auto wrong = std::mismatch(bytes.begin(), bytes.end(), readable.begin()).first;
   return fail(ErrorCode::invalid_argument,
-              fmt::format("{}:{}: this is no UTF-8", file, 1 + std::count(bytes.begin(), wrong, '\n')), 0,
-              "save the file as UTF-8");
+              fmt::format("{}:{}: invalid UTF-8", file, 1 + std::count(bytes.begin(), wrong, '\n')), 0,
+              "Save the file as UTF-8");
 }
 
 Error json_trouble(const std::string& text, const std::string& file) {
-  std::string what = "this is no JSON";
+  std::string what = "invalid JSON";
   size_t at = 0;
   try {
     [[maybe_unused]] const auto parsed = nlohmann::json::parse(text);
@@ -90,8 +90,9 @@ Error toml_trouble(const std::string& text, const std::string& file, size_t line
   const bool plain =
       std::all_of(wrong.begin(), wrong.end(), [](char c) { return static_cast<unsigned char>(c) < 0x80; });
   return {ErrorCode::invalid_argument, 0, file + ":" + std::to_string(line) + ": " + said,
-          plain ? "the file is TOML: [section], name = \"text\", lists in [ ]"
-                : "names and numbers are plain ASCII; text stands in \" or ', not in typographic quotes"};
+          plain
+              ? "Use TOML syntax: [section], name = \"text\", lists in [ ]"
+              : "Use ASCII for names and numbers, and plain quotes (\" or ') instead of typographic quotes"};
 }
 
 }  // namespace holdfast

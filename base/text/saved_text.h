@@ -11,9 +11,9 @@ namespace holdfast {
 // line.
 Result<std::string> text_of(std::string bytes, const std::string& file);
 
-// Why it is no JSON, with the line.
+// Returns the JSON syntax error, with its line.
 Error json_trouble(const std::string& text, const std::string& file);
-// What the parser of TOML `said` of that line, with what people do wrong there.
+// Returns the error of the TOML parser with a hint about common mistakes.
 Error toml_trouble(const std::string& text, const std::string& file, size_t line, const std::string& said);
 
 }  // namespace holdfast

@@ -1,4 +1,4 @@
-// Text from outside in a command that a shell reads, or that people are told to type.
+// Quotes untrusted text for commands that a shell runs or that a hint shows.
 #pragma once
 
 #include <string>
@@ -6,7 +6,7 @@
 
 namespace holdfast {
 
-// One word of a shell, whatever it holds; in quotes unless it needs none.
+// Returns `text` as one shell word, quoted if necessary.
 std::string shell_word(std::string_view text);
 
 }  // namespace holdfast

@@ -1,5 +1,5 @@
-// Text from outside (plug-ins, programs, names of users) on its way into a message: Protobuf writes a string
-// that is no UTF-8, but its reader refuses the whole message, with everything else in it.
+// Sanitizes text from plug-ins, programs and users. Protobuf rejects a whole message that contains invalid
+// UTF-8.
 #pragma once
 
 #include <cstddef>
@@ -13,8 +13,7 @@ constexpr bool is_utf8_continuation(char c) {
   return (static_cast<unsigned char>(c) & 0xc0) == 0x80;
 }
 
-// `text` as UTF-8 of at most `bytes_max` bytes, cut between characters. What is no UTF-8 becomes '?', byte by
-// byte.
+// Returns at most `bytes_max` bytes of valid UTF-8, cut between characters. Each invalid byte becomes '?'.
 std::string to_utf8(std::string_view text, size_t bytes_max = std::string_view::npos);
 
 // The same for people, in one line that is what it seems: control characters, ends of lines and marks that

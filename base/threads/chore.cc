@@ -34,7 +34,7 @@ class Chore::Schedule {
 
  private:
   static constexpr size_t spare_threads = 4;
-  // Of a step before the next that is due: hundreds at once would each get a thread.
+  // Delay between starting due steps. Without it, hundreds of steps would each get a thread.
   static constexpr Duration head_start = Duration::milliseconds(1);
 
   Schedule() {
@@ -67,7 +67,7 @@ class Chore::Schedule {
     return take(waiting_.extract(waiting_.begin()).value().second);
   }
 
-  // A thread goes on with the next that is due: to wake another one costs more than most steps.
+  // A thread continues with the next due task, because waking another thread costs more than most steps.
   void begin(Chore* first) {
     pool_.post([this, first] {
       for (Chore* chore = first; chore != nullptr;) {
@@ -93,7 +93,7 @@ class Chore::Schedule {
     }
   }
 
-  ThreadPool pool_{"chores", {.threads = spare_threads, .grows = true}};
+  ThreadPool pool_{"periodic", {.threads = spare_threads, .grows = true}};
   std::mutex mutex_;
   std::condition_variable earlier_, stepped_;
   std::set<std::pair<Instant, Chore*>> waiting_;

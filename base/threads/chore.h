@@ -1,5 +1,4 @@
-// Chore: something that is done again and again, and has a thread only meanwhile. One may block: it delays no
-// other.
+// A periodic task occupies a thread only while a step runs. A step may block without delaying other tasks.
 #pragma once
 
 #include <functional>
@@ -19,7 +18,7 @@ class Chore {
 
   // A step begins by then at the latest, or when the present one has ended. From any thread.
   void wake(Instant at = {});
-  // Waits for the step under way; there is no other.
+  // Waits for the current step to finish. No step runs afterwards.
   void stop();
 
  private:

@@ -1,5 +1,5 @@
-// A real-time thread that waits for a mutex waits as long as the holder waits for a processor: on a busy
-// machine a tenth of a second. With these the holder runs at the priority of whoever waits.
+// Priority inheritance. Without it, a real-time thread can wait 100 ms for a mutex whose holder has no
+// processor.
 #pragma once
 
 #include <pthread.h>
@@ -25,9 +25,9 @@ inline void inherit_priority(std::mutex& mutex) {
   pthread_mutex_init(mutex.native_handle(), priority_inheritance());
 }
 
-// A condition variable for several threads that wait for the same thing. Whoever notifies one of glibc may
-// wait until a thread that was notified before has had a processor. All calls are made with the lock held.
-// Who came last is called first: light work stays with one thread, and the heaps of the others stay small.
+// A condition variable whose notifier never blocks. With glibc's, the notifier may wait until a previously
+// notified thread has run. Make all calls with the lock held. Waiters wake last-in, first-out, so light work
+// stays on one thread and the other heaps stay small.
 class WaitingRoom {
  public:
   void wait(std::unique_lock<std::mutex>& lock) {

@@ -6,9 +6,8 @@
 
 namespace holdfast {
 
-// Time since the machine booted, asleep or not, by an oscillator that nobody steers; it never jumps. Leases
-// of several nodes are compared by it. CLOCK_BOOTTIME is no such clock: an NTP client that makes up for an
-// error lets it run up to a tenth too slow or too fast (chrony's maxslewrate).
+// Returns the time since boot, including suspend, from a clock that NTP does not adjust. Leases use this
+// clock. CLOCK_BOOTTIME is unsuitable: an NTP client can slew it by up to 10% (chrony's maxslewrate).
 Instant boottime_now();
 void sleep_for(Duration time);
 

@@ -1,16 +1,15 @@
-// Lifetimes that parts on both sides of a process boundary take for granted when nobody set another: the
-// service, the resource monitor, its plug-ins. docs/TIMING.md sets them beside the bounds of the core, and
-// model/properties/timing_catalog.cc says how they relate.
+// Default times that holdfastd, the resource monitor and the plug-ins share. docs/reference/TIMING.md lists
+// them, and model/properties/timing_catalog.cc checks their relations.
 #pragma once
 
 #include "base/time/time.h"
 
 namespace holdfast {
 
-// A monitor that hears nothing of the service for so long ends everything (MonitorSilenceMs).
+// A monitor stops all resources when holdfastd is silent for this time (MonitorSilenceMs).
 inline constexpr Duration monitor_silence_default = Duration::milliseconds(2000);
 
-// ip-address: the kernel removes an address that was not refreshed for so long (ValidLifetime) ...
+// ip-address: the kernel removes an address that was not refreshed for this time (ValidLifetime) ...
 inline constexpr Duration address_lifetime_default = Duration::seconds(2);
 // ... and is that late at most: it looks once a second, by a clock that may be steered to run a tenth slower
 // (base/time/clock.h).
@@ -26,25 +25,24 @@ constexpr Duration address_refresh(Duration lifetime) {
 // On a cluster's network, whose ports forward already, an owner answers within a millisecond.
 inline constexpr int address_probe_count = 3;
 inline constexpr Duration address_probe_interval = Duration::milliseconds(15);
-// An address that is still answered for is awaited so long, then taken (AwaitConflict).
+// Maximum wait for another host to release an address (AwaitConflict).
 inline constexpr Duration address_conflict_wait = Duration::milliseconds(3500);
 
-// Between two attempts to reach a node that did not answer. One that starts may have to wait so long for the
-// others, since only the lower id of a pair dials.
+// Maximum delay between connection attempts. A starting node may wait this long, because only the lower id of
+// a pair connects.
 inline constexpr Duration redial_max = Duration::seconds(1);
 
 // Terminate of a resource should take a second; after this the monitor says that it does not end.
 inline constexpr Duration terminate_max = Duration::seconds(10);
-// A monitor without a service that says Hello ends: a service that starts one says so at once.
+// A monitor exits if it receives no Hello within this time.
 inline constexpr Duration hello_max = Duration::seconds(10);
-// A monitor whose main loop does not answer for so long is killed by the service: there is nobody else in it
-// who judges leases and calls that hang.
+// holdfastd kills a monitor whose main loop is unresponsive for this time, because that loop enforces leases
+// and timeouts.
 inline constexpr Duration monitor_answer_max = Duration::seconds(10);
 
-// The monitor ends its resources in the reverse order of coming up. A resource is given a stage before the
-// next one is begun beside it; after the ladder all are begun, so that without a service everything has
-// ended, or at least begun to, within two seconds; and in the end the monitor exits with a status that says
-// what is left.
+// The monitor stops resources in reverse start order. Each resource gets `stage` before the next stop begins.
+// After `ladder`, all remaining stops begin. After `end`, the monitor exits with a status that reports failed
+// stops.
 struct EndingLimits {
   Duration stage, ladder, end;
 };
@@ -52,9 +50,9 @@ inline constexpr EndingLimits ending_lost{Duration::milliseconds(400), Duration:
                                           Duration::seconds(4)};
 inline constexpr EndingLimits ending_orderly{Duration::seconds(5), Duration::seconds(20),
                                              Duration::seconds(30)};
-// The sweep before the next life waits so long for a monitor that is still ending.
+// The cleanup before a new incarnation waits this long for a monitor that is still exiting.
 inline constexpr Duration sweep_wait_max = Duration::seconds(5);
-// In a maintenance a monitor that has not told a new life of its resources after so long is swept.
+// During maintenance, a monitor that does not hand over its resources within this time is cleaned up.
 inline constexpr Duration handover_max = Duration::seconds(5);
 
 }  // namespace holdfast

@@ -1,4 +1,4 @@
-// What resources have that say nothing else; the service and the resource monitor take it for granted alike.
+// Default times of resources, shared by holdfastd and the resource monitor.
 #pragma once
 
 #include "base/time/time.h"

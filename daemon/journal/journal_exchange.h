@@ -3,8 +3,9 @@
 //
 // Each node asks every other one for what follows the newest entry that it has from there. So the journals
 // themselves say where to go on, after a restart, a partition or a power cut: nothing is stored twice,
-// nothing arrives twice, and the journal of the origin is the only spool. docs/protocols/journal.md. Reading
-// and writing happens on a thread of its own; a journal that hangs harms nobody.
+// nothing arrives twice, and the journal of the origin is the only spool.
+// docs/internals/protocols/journal.md. Reading and writing happens on a thread of its own; a journal that
+// hangs does not block the caller.
 #pragma once
 
 #include <functional>

@@ -1,5 +1,5 @@
 // JournalFile: this node's journal, for the exchange: own entries after a cursor, and how far those of
-// another node have come. Blocking; of one thread. The fields are in docs/protocols/journal.md.
+// another node have come. Blocking; of one thread. The fields are in docs/internals/protocols/journal.md.
 #pragma once
 
 #include <cstdint>

@@ -29,7 +29,7 @@ Status EventWatch::set(const std::string& resource, uint64_t online_number, int 
   if (watched.copy.get() >= 0 && epoll_ctl(events_.get(), EPOLL_CTL_ADD, watched.copy.get(), &event) == 0)
     return {};
   return fail(errno == EBADF || errno == EPERM ? ErrorCode::invalid_argument : ErrorCode::io,
-              "cannot wait for its event descriptor", errno);
+              "Cannot watch the event descriptor of the resource", errno);
 }
 
 std::vector<std::string> EventWatch::fired() const {

@@ -1,4 +1,4 @@
-// The descriptors by which online resources tell of their failure, all behind one.
+// Combines the descriptors by which online resources signal a failure.
 #pragma once
 
 #include <map>
@@ -13,10 +13,10 @@ namespace holdfast::monitor {
 class EventWatch {
  public:
   EventWatch();
-  // Readable while one of them is.
+  // Readable while any watched descriptor is.
   int fd() const { return events_.get(); }
-  // `fd` of the resource since it came online with that number; -1: none. Error invalid_argument: it is
-  // nothing that one could wait for.
+  // Watches `fd` for this start of the resource, or nothing if it is -1. Returns invalid_argument if it
+  // cannot be polled.
   Status set(const std::string& resource, uint64_t online_number, int fd);
   // Some of the resources whose descriptors are readable.
   std::vector<std::string> fired() const;
@@ -24,7 +24,7 @@ class EventWatch {
  private:
   struct Watched {
     uint64_t online_number;
-    Descriptor copy;  // the plug-in closes its own when it likes, and the number becomes another's
+    Descriptor copy;  // The plug-in may close its own descriptor at any time.
   };
   const Descriptor events_;
   std::map<std::string, Watched> watched_;

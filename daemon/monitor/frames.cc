@@ -29,8 +29,11 @@ Status FrameSocket::receive() {
     }
     if (n < 0 && errno == EINTR) continue;
     if (n < 0 && errno == EAGAIN) return {};
-    if (n == 0) return fail(ErrorCode::connection_lost, "the other side closed the socket");
-    return fail(ErrorCode::connection_lost, "the socket to the other side broke", errno);
+    if (n == 0)
+      return fail(ErrorCode::connection_lost,
+                  "the connection between holdfastd and the resource monitor was closed");
+    return fail(ErrorCode::connection_lost, "the connection between holdfastd and the resource monitor broke",
+                errno);
   }
 }
 
@@ -61,7 +64,9 @@ Status FrameSocket::flush() {
     ssize_t n = ::send(fd_, out_.data() + sent_, out_.size() - sent_, MSG_NOSIGNAL);
     if (n < 0 && errno == EINTR) continue;
     if (n < 0 && errno == EAGAIN) return {};
-    if (n < 0) return fail(ErrorCode::connection_lost, "cannot send on the socket", errno);
+    if (n < 0)
+      return fail(ErrorCode::connection_lost, "Cannot send between holdfastd and the resource monitor",
+                  errno);
     sent_ += static_cast<size_t>(n);
   }
   out_.clear();

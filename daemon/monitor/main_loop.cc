@@ -54,7 +54,7 @@ void MainLoop::arm_watchdog() {
   if (watch_.device.empty() || watchdog_) return;
   auto armed = Watchdog::arm(watch_.device, watch_.timeout);
   if (!armed) {
-    unwatched_ = to_utf8(armed.error().text()) + ": nothing resets this node if it hangs";
+    unwatched_ = fmt::format("{}. No watchdog resets this node if it hangs", to_utf8(armed.error().text()));
     return;
   }
   watchdog_ = std::move(*armed);
@@ -89,7 +89,7 @@ void MainLoop::look(Instant now) {
     result_ = monitor_->result();
     await_next_service(now);
   } else if (now >= begun_ + hello_max) {
-    end(exit_silence, "The service did not say Hello.", now);
+    end(exit_silence, "holdfastd did not complete the handshake.", now);
   }
 }
 
@@ -112,7 +112,7 @@ void MainLoop::wait_for_events() {
   if (fds[3].revents != 0) {
     signalfd_siginfo info;
     if (read(signal_fd_, &info, sizeof info) == sizeof info)
-      end(exit_signal, fmt::format("The monitor was told to end by signal {}.", info.ssi_signo), now);
+      end(exit_signal, fmt::format("The resource monitor received signal {}.", info.ssi_signo), now);
   }
   if (fds[5].revents != 0)
     for (const auto& resource : events_.fired()) monitor_->event_fired(resource, now);
@@ -130,13 +130,13 @@ void MainLoop::receive(Instant now) {
     if (!*frame) break;
     ToMonitor message;
     if (!message.ParseFromString(**frame))
-      return end(exit_protocol, "The service sent a frame that is no message.", now);
+      return end(exit_protocol, "holdfastd sent an invalid message.", now);
     if (message.body_case() == ToMonitor::kWatch) {
       arm_watchdog();
     } else if (monitor_) {
       monitor_->receive(std::move(message), now);
     } else if (!message.has_hello()) {
-      return end(exit_protocol, "The service did not begin with Hello.", now);
+      return end(exit_protocol, "holdfastd did not start with the handshake.", now);
     } else if (auto taken = hello(message.hello(), now); !taken) {
       return end(exit_protocol, taken.error().message, now);
     }
@@ -144,7 +144,7 @@ void MainLoop::receive(Instant now) {
   }
   if (received) return;
   connected_ = false;
-  const std::string why = "The service is gone (" + received.error().text() + ").";
+  const std::string why = fmt::format("holdfastd has disconnected ({}).", received.error().text());
   if (monitor_)
     monitor_->service_gone(why, now);
   else
@@ -158,7 +158,7 @@ void MainLoop::await_next_service(Instant now) {
   auto listening = listen_in(state_dir_, handover_socket);
   listener_ = listening ? std::move(*listening) : Descriptor();
   if (!listening)
-    dprintf(2, "holdfast-monitor: %s: a restart of the service ends its resources\n",
+    dprintf(2, "holdfast-monitor: %s. A restart of holdfastd will stop the resources\n",
             listening.error().text().c_str());
 }
 
@@ -191,8 +191,9 @@ Status MainLoop::hello(const Hello& hello, Instant now) {
   reply->set_version(common_version(hello.version_min(), hello.version_max()));
   Status taken;
   if (reply->version() == 0)
-    taken = fail(ErrorCode::version, "This monitor is " + version_text() +
-                                         " and has no protocol version in common with the service.");
+    taken = fail(ErrorCode::version,
+                 fmt::format("The resource monitor {} has no protocol version in common with holdfastd.",
+                             version_text()));
   else
     taken = take_state_dir(hello.state_dir().empty() ? "/run/holdfast" : hello.state_dir());
   if (!taken) {
@@ -220,8 +221,10 @@ Status MainLoop::take_state_dir(const std::string& directory) {
   lock_fd_ = open(lock.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   if (lock_fd_ < 0) return fail(ErrorCode::io, fmt::format("Cannot open {}: {}.", lock, strerror(errno)));
   if (flock(lock_fd_, LOCK_EX | LOCK_NB) != 0)
-    return fail(ErrorCode::busy,
-                "Another monitor still holds " + lock + ": wait until it has ended its resources.");
+    return fail(
+        ErrorCode::busy,
+        fmt::format("Another resource monitor still locks {}. Wait until it has stopped its resources.",
+                    lock));
   return {};
 }
 

@@ -29,7 +29,7 @@ constexpr Duration lock_patience = Duration::seconds(1);
 bool lock(const std::string& path, Instant until) {
   const int fd = open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   if (fd < 0) {
-    fprintf(stderr, "holdfast-monitor: cannot open %s: %s\n", path.c_str(), strerror(errno));
+    fprintf(stderr, "holdfast-monitor: Cannot open %s: %s\n", path.c_str(), strerror(errno));
     return false;
   }
   for (Instant look_at = boottime_now() + lock_patience; flock(fd, LOCK_EX | LOCK_NB) != 0;) {
@@ -39,7 +39,7 @@ bool lock(const std::string& path, Instant until) {
       if (lock_is_abandoned(path)) return true;
     }
     if (now >= until) {
-      fprintf(stderr, "holdfast-monitor: whoever holds %s does not come to an end: it is killed\n",
+      fprintf(stderr, "holdfast-monitor: Killing the process that locks %s, because it has not exited\n",
               path.c_str());
       return end_lock_holders(path, lock_patience);
     }
@@ -52,7 +52,7 @@ bool lock(const std::string& path, Instant until) {
 int take(const std::string& state_dir, Instant until, LedgerToSweep* out) {
   if (access(state_dir.c_str(), F_OK) != 0) return exit_orderly;
   if (!lock(state_dir + "/monitor.lock", until)) {
-    fprintf(stderr, "holdfast-monitor: %s cannot be locked; sweeping beside another monitor is not safe\n",
+    fprintf(stderr, "holdfast-monitor: Cannot clean up %s: another resource monitor still has the lock\n",
             state_dir.c_str());
     return exit_incomplete;
   }

@@ -13,11 +13,11 @@ namespace holdfast::monitor {
 Result<std::unique_ptr<Watchdog>> Watchdog::arm(const std::string& device, Duration timeout) {
   const int fd = open(device.c_str(), O_WRONLY | O_CLOEXEC);
   if (fd < 0 && errno == EBUSY)
-    return fail(ErrorCode::busy, "somebody else has the watchdog " + device, 0,
-                "systemd does with RuntimeWatchdogSec=; name another device in [watchdog], or none");
+    return fail(ErrorCode::busy, fmt::format("Cannot arm the watchdog {}: another program uses it", device),
+                0, "Turn off RuntimeWatchdogSec= of systemd, or set another device in [watchdog]");
   if (fd < 0)
     return fail(errno == ENOENT ? ErrorCode::not_found : ErrorCode::io,
-                "the watchdog " + device + " cannot be armed", errno, "is its driver loaded?");
+                fmt::format("Cannot arm the watchdog {}", device), errno, "Load the driver of the watchdog");
   std::unique_ptr<Watchdog> made(new Watchdog(fd));
   const int wanted = static_cast<int>(timeout.ms() / 1000);
   int seconds = wanted;
@@ -25,13 +25,14 @@ Result<std::unique_ptr<Watchdog>> Watchdog::arm(const std::string& device, Durat
   if (ioctl(fd, WDIOC_SETTIMEOUT, &seconds) != 0 && ioctl(fd, WDIOC_GETTIMEOUT, &seconds) != 0) {
     const int why = errno;
     made->disarm();
-    return fail(ErrorCode::unsupported, device + " is no watchdog", why);
+    return fail(ErrorCode::unsupported, fmt::format("Cannot arm {}: the device is not a watchdog", device),
+                why);
   }
   made->interval_ = Duration::seconds(std::clamp(seconds, 1, wanted)) / 5;
   if (seconds > wanted)
-    made->remark_ = fmt::format(
-        "the watchdog {} resets this machine after {} s, not after {}: say so in [watchdog], timeout = {}",
-        device, seconds, wanted, seconds);
+    made->remark_ =
+        fmt::format("The watchdog {} has a timeout of {} s instead of {} s. Set timeout = {} in [watchdog]",
+                    device, seconds, wanted, seconds);
   return made;
 }
 

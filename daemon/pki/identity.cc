@@ -136,7 +136,7 @@ Status check_credentials(const Credentials& credentials, const std::string& tls_
   const auto wrong = [&](const char* file, const Error& error) {
     return fail(error.code, fmt::format("Cannot use {}{}: {}", tls_dir, file, error.message), 0,
                 "Restore the file from a backup, or join this node again as described in " HOLDFAST_DOC_DIR
-                "/runbooks/replace-a-node.md");
+                "/guides/replace-a-node.md");
   };
   const std::string &own = credentials.own.certificate_pem, &authority = credentials.authority_pem;
   if (fingerprint(authority).empty())

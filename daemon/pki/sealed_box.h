@@ -1,5 +1,5 @@
 // Sealed boxes: bytes that lie where others can read them, and that only the nodes of a cluster can open.
-// AES-256-GCM; docs/formats/sealed-box.md.
+// AES-256-GCM; docs/internals/formats/sealed-box.md.
 //
 // The same bytes under the same key give the same box: its nonce is a keyed hash of them. So no nodes have to
 // agree on who used which nonce, and a box can be recognised without opening it. What it tells a stranger is

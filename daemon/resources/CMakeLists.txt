@@ -29,7 +29,7 @@ function(holdfast_cleanup)
   target_link_libraries(holdfast_cleaners PUBLIC ${ARGN})
 endfunction()
 
-# One line for each resource type, in the order of docs/properties.md.
+# One line for each resource type, in the order of docs/reference/properties.md.
 set(types
   physical-disk
   volume-group

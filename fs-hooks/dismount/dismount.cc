@@ -56,7 +56,8 @@ std::string device_node(dev_t device) {
 Status take_off(dev_t device, const DismountSettings& settings) {
   RETURN_IF_ERROR(unmount_all(device, 0, settings.flush, settings.go_on));
   if (wait_until_gone(device, last_moments)) return {};
-  return fail(ErrorCode::busy, "device " + device_number_text(device) + " is unmounted, but still in use");
+  return fail(ErrorCode::busy,
+              fmt::format("device {} is unmounted, but still in use", device_number_text(device)));
 }
 
 std::vector<Holder> who_holds(dev_t device) {
@@ -140,9 +141,9 @@ struct Affected {
       else if (i < revoked_end)
         running.push_back(all[i]);
     }
-    if (!stopped.empty()) add_sentence(text, "Stopped or killed: " + describe(stopped) + ".");
+    if (!stopped.empty()) add_sentence(text, fmt::format("Stopped or killed: {}.", describe(stopped)));
     if (!running.empty())
-      add_sentence(text, "Still running, with access revoked: " + describe(running) + ".");
+      add_sentence(text, fmt::format("Still running, with access revoked: {}.", describe(running)));
   }
 };
 
@@ -152,7 +153,7 @@ std::string end_above(dev_t device, const std::vector<Above>& all, DismountSetti
   settings.detach = false;
   std::string said;
   for (const auto& above : all) {
-    settings.progress("Ending the " + above.text());
+    settings.progress(fmt::format("Removing the {}", above.text()));
     if (above.kind == Above::Kind::exported) {
       if (auto ended = end_export({above.name, above.client}, device, settings.flush, settings.go_on); !ended)
         settings.progress(ended.error().text());
@@ -161,7 +162,7 @@ std::string end_above(dev_t device, const std::vector<Above>& all, DismountSetti
     const bool swap = above.kind == Above::Kind::swap;
     if (!swap)  // whether it worked shows when the rest is unmounted
       if (auto ended = dismount(above.device, settings); ended && !ended->text.empty())
-        add_sentence(said, fmt::format("Of the {}: {}", above.text(), ended->text));
+        add_sentence(said, fmt::format("Result for the {}: {}", above.text(), ended->text));
     if (above.kind == Above::Kind::overlay) continue;
     const Place place(device);
     const auto error =
@@ -230,7 +231,7 @@ Result<DismountOutcome> dismount(dev_t device, const DismountSettings& settings)
   };
   if (busy() && settings.ask.ns > 0) {
     outcome.forced = true;
-    done = insist(device, "Asking to end: ", ask, settings.ask, settings, &names);
+    done = insist(device, "Sending SIGTERM to: ", ask, settings.ask, settings, &names);
   }
   if (busy() && settings.take.ns > 0) {
     outcome.forced = true;
@@ -257,16 +258,16 @@ Result<DismountOutcome> dismount(dev_t device, const DismountSettings& settings)
     // A hidden mount cannot be detached, but it is harmless after the shutdown.
     if (!detached && !(stopped && detached.error().code == ErrorCode::busy)) return fail(detached.error());
     outcome.detached = true;
-    add_sentence(
-        said,
-        fmt::format("It was detached while still in use ({}){}", names.empty() ? done.error().text() : names,
-                    outcome.shut_down ? ", and is shut down: nothing is written to it any more." : "."));
+    add_sentence(said,
+                 fmt::format("The file system was detached while still in use ({}){}",
+                             names.empty() ? done.error().text() : names,
+                             outcome.shut_down ? ", and is shut down, so it cannot write any more." : "."));
     outcome.text = said;
     return outcome;
   }
   if (!done) {
     Error error = done.error();
-    if (!names.empty()) error.message += "; held by " + names;
+    if (!names.empty()) error.message += fmt::format("; used by {}", names);
     if (!said.empty()) error.message += ". " + said;
     return fail(error);
   }

@@ -58,7 +58,7 @@ Result<int> from_user_space(pid_t pid, dev_t device, Duration limit, const std::
 }  // namespace
 
 Result<Taken> take_files(pid_t pid, dev_t device, Duration limit) {
-  const std::string what = fmt::format("taking the files of pid {}", pid);
+  const std::string what = fmt::format("closing the files of pid {}", pid);
   Taken taken;
   auto error = by_the_module(pid, device, limit, what, &taken);
   if (error && (*error == ENOSYS || *error == ENOTTY))
@@ -71,11 +71,13 @@ Result<Taken> take_files(pid_t pid, dev_t device, Duration limit) {
     case ENOSYS:
     case EPERM:
       return fail(ErrorCode::unsupported,
-                  fmt::format("the files of pid {} cannot be taken: there is no kernel module", pid), *error);
+                  fmt::format("Cannot close the files of pid {}: the kernel module is not loaded", pid),
+                  *error);
     case EBUSY:
-      return fail(ErrorCode::busy, fmt::format("pid {} cannot be stopped: it hangs in the kernel", pid));
+      return fail(ErrorCode::busy, fmt::format("Cannot stop pid {}: the process hangs in the kernel", pid));
     case ETIMEDOUT:
-      return fail(ErrorCode::timeout, fmt::format("pid {} does not come to rest", pid));
+      return fail(ErrorCode::timeout,
+                  fmt::format("Cannot close the files of pid {}: the process did not stop in time", pid));
     default:
       return fail(ErrorCode::io, what, *error);
   }

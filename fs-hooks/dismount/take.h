@@ -1,5 +1,6 @@
 // Forced close: a process loses the files that it has open on one file system and goes on without them. By
-// the kernel module (docs/formats/kernel-module.md), or where there is none from user space (inject.h).
+// the kernel module (docs/internals/formats/kernel-module.md), or where there is none from user space
+// (inject.h).
 #pragma once
 
 #include <sys/types.h>

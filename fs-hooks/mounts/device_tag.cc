@@ -42,7 +42,7 @@ Result<std::string> find_tagged_device(const std::string& text, const std::strin
     }
     return fail(ErrorCode::not_found,
                 fmt::format("no device of this node has {}={}", std::string(tag.name), value), 0,
-                "'lsblk -o NAME,UUID,LABEL' lists them");
+                "List the devices with: lsblk -o NAME,UUID,LABEL");
   }
   return text;
 }

@@ -56,7 +56,7 @@ int fstab_line_of_device(const std::string& device, const std::string& path) {
 }
 
 std::string how_to_take_out(int line) {
-  return fmt::format("sed -i '{}s/^/#/' /etc/fstab && systemctl daemon-reload", line);
+  return fmt::format("Run: sed -i '{}s/^/#/' /etc/fstab && systemctl daemon-reload", line);
 }
 
 }  // namespace holdfast::fs

@@ -108,14 +108,16 @@ Result<dev_t> parse_device_number(const std::string& text) {
   unsigned major_number = 0, minor_number = 0;
   char rest = 0;
   if (sscanf(text.c_str(), "%u:%u%c", &major_number, &minor_number, &rest) != 2)
-    return fail(ErrorCode::invalid_argument, "'" + text + "' is not a device number");
+    return fail(ErrorCode::invalid_argument, fmt::format("'{}' is not a device number", text));
   return makedev(major_number, minor_number);
 }
 
 Result<dev_t> block_device_number(const std::string& path) {
   struct stat s {};
-  if (stat(path.c_str(), &s) != 0) return fail(ErrorCode::not_found, "cannot find device " + path, errno);
-  if (!S_ISBLK(s.st_mode)) return fail(ErrorCode::invalid_argument, path + " is not a block device");
+  if (stat(path.c_str(), &s) != 0)
+    return fail(ErrorCode::not_found, fmt::format("Cannot find device {}", path), errno);
+  if (!S_ISBLK(s.st_mode))
+    return fail(ErrorCode::invalid_argument, fmt::format("{} is not a block device", path));
   return s.st_rdev;
 }
 

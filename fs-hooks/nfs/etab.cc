@@ -37,7 +37,7 @@ Status replace(const std::string& path, const std::string& text) {
   if (file && rename(fresh.c_str(), path.c_str()) == 0) return {};
   const int error = errno;
   unlink(fresh.c_str());
-  return fail(ErrorCode::io, "cannot write " + path, error);
+  return fail(ErrorCode::io, fmt::format("Cannot write {}", path), error);
 }
 
 Status replace_link(const std::string& path, const std::string& target) {
@@ -46,7 +46,7 @@ Status replace_link(const std::string& path, const std::string& target) {
   if (symlink(target.c_str(), fresh.c_str()) == 0 && rename(fresh.c_str(), path.c_str()) == 0) return {};
   const int error = errno;
   unlink(fresh.c_str());
-  return fail(ErrorCode::io, "cannot make the link " + path, error);
+  return fail(ErrorCode::io, fmt::format("Cannot create the link {}", path), error);
 }
 
 // Of everybody who changes the table, for as long as it lives: other programs, and other threads of this one.
@@ -176,8 +176,8 @@ Status withdraw(const Export& exported, Duration limit) {
   for (const auto& file : {link_of(exported), target_of(exported)}) unlink(file.c_str());
   const Lock lock(limit);
   if (!lock.held())
-    return fail(ErrorCode::busy, "the table of NFS exports is locked", 0,
-                "see who has " + std::string(table_lock) + " open");
+    return fail(ErrorCode::busy, "Cannot remove the export: the table of NFS exports is locked", 0,
+                fmt::format("Find the process with: fuser {}", std::string(table_lock)));
   const auto text = read_file(table);
   if (!text && text.error().code != ErrorCode::not_found) return fail(text.error());
   std::string left;

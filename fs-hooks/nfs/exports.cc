@@ -56,7 +56,9 @@ std::optional<std::string> exported_path_on(dev_t device) {
 
 Status flush(Duration limit, const GoOn& go_on) {
   HOLDFAST_TRY(const auto flushed, run_program({"exportfs", "-f"}, limit, go_on));
-  return flushed.exit_code == 0 ? Status{} : fail(ErrorCode::io, "'exportfs -f' said: " + flushed.output);
+  return flushed.exit_code == 0
+             ? Status{}
+             : fail(ErrorCode::io, fmt::format("'exportfs -f' failed: {}", flushed.output));
 }
 
 }  // namespace

@@ -58,13 +58,12 @@ Status check_holders(const std::string& sys, const std::string& name, const std:
     // A write gate of an earlier ownership: see drain.h.
     if (gates::is_gate_name(mapped)) continue;
     if (uuid.starts_with("LVM-"))
-      return fail(ErrorCode::foreign,
-                  fmt::format("LVM volume {} on disk /dev/{} is active on this node", mapped, name), 0,
-                  "'vgchange --activate n GROUP' ends that, 'vgchange --setautoactivation n GROUP' keeps it "
-                  "from coming back "
-                  "at boot");
+      return fail(
+          ErrorCode::foreign,
+          fmt::format("LVM volume {} on disk /dev/{} is active on this node", mapped, name), 0,
+          "Deactivate it now and at boot: vgchange --activate n GROUP; vgchange --setautoactivation n GROUP");
     return fail(ErrorCode::foreign, fmt::format("disk /dev/{} is used by {} on this node", name, device), 0,
-                "exclude it from LVM and MD");
+                "Exclude the disk from LVM and MD");
   }
   return {};
 }
@@ -103,8 +102,9 @@ Result<Device> find_paths(const std::string& identity, const std::string& sys) {
                                             [&](const auto& path) { return works(sys, path.substr(5)); });
   out.working = static_cast<size_t>(broken - out.paths.begin());
   if (out.paths.empty())
-    return fail(ErrorCode::not_found, "no disk with identity " + identity + " is attached to this node", 0,
-                "compare with the wwid files in /sys/block/*/device");
+    return fail(ErrorCode::not_found,
+                fmt::format("no disk with identity {} is attached to this node", identity), 0,
+                "List the attached disks with: grep . /sys/block/*/device/wwid");
   return out;
 }
 

@@ -60,7 +60,7 @@ std::string kernel_name(const std::string& text, const std::string& sys, const s
 }
 
 tl::unexpected<Error> no_disk(std::string why) {
-  return fail(ErrorCode::unsupported, std::move(why), 0, "only whole SCSI disks can be clustered");
+  return fail(ErrorCode::unsupported, std::move(why), 0, "Specify a whole SCSI disk");
 }
 
 Result<std::string> identity_behind(const std::string& name, const std::string& text,
@@ -70,11 +70,11 @@ Result<std::string> identity_behind(const std::string& name, const std::string& 
   if (!files::exists(block, ignored))
     return no_disk(
         "'" + text + "' is " +
-        (files::exists(sys + "/class/block/" + name, ignored) ? "a partition, not a disk" : "no disk"));
+        (files::exists(sys + "/class/block/" + name, ignored) ? "a partition, not a disk" : "not a disk"));
   const std::string mapped = attribute(block + "/dm/name"), uuid = attribute(block + "/dm/uuid");
   if (!mapped.empty()) {
     if (gates::is_part_name(mapped) || uuid.starts_with("part"))
-      return no_disk("'" + text + "' is a partition, not a disk");
+      return no_disk(fmt::format("'{}' is a partition, not a disk", text));
     if (!uuid.starts_with("mpath-") && !gates::is_gate_name(mapped))
       return no_disk(fmt::format("'{}' is the volume {}, not a disk", text, mapped));
     // Any of the paths will do.
@@ -83,14 +83,15 @@ Result<std::string> identity_behind(const std::string& name, const std::string& 
     if (auto identity = spelled_otherwise(uuid); !identity.empty()) return identity;
   }
   if (name.starts_with("nvme"))
-    return fail(ErrorCode::unsupported, "'" + text + "' is an NVMe disk, and its reservations are not used",
-                0, "a cluster needs disks that the array gives out over SCSI: iSCSI, SAS or Fibre Channel");
+    return fail(ErrorCode::unsupported,
+                fmt::format("'{}' is an NVMe disk, which Holdfast does not support", text), 0,
+                "Use a SCSI disk over iSCSI, SAS or Fibre Channel");
   if (name.starts_with("vd"))
-    return fail(ErrorCode::unsupported, "'" + text + "' is a virtio disk, which knows no reservations", 0,
-                "give it to the virtual machine as a SCSI device (virtio-scsi, device 'lun')");
-  if (!name.starts_with("sd")) return no_disk("'" + text + "' is no SCSI disk");
+    return fail(ErrorCode::unsupported, fmt::format("'{}' is a virtio disk, which has no reservations", text),
+                0, "Attach the disk to the virtual machine with virtio-scsi, as device 'lun'");
+  if (!name.starts_with("sd")) return no_disk(fmt::format("'{}' is not a SCSI disk", text));
   if (auto identity = identity_of(sys, name); !identity.empty()) return identity;
-  return no_disk("'" + text + "' tells no identity (VPD page 0x83)");
+  return no_disk(fmt::format("'{}' reports no identity in VPD page 0x83", text));
 }
 
 }  // namespace
@@ -123,7 +124,7 @@ Result<std::string> identify(const std::string& text, const std::string& sys, co
   if (const std::string name = kernel_name(text, sys, dev); !name.empty())
     return identity_behind(name, text, sys);
   if (auto identity = spelled_otherwise(files::path(text).filename()); !identity.empty()) return identity;
-  return fail(ErrorCode::not_found, "this machine has no disk '" + text + "'");
+  return fail(ErrorCode::not_found, fmt::format("this machine has no disk '{}'", text));
 }
 
 std::string name_for_every_boot(const std::string& text) {

@@ -21,7 +21,8 @@ uint64_t bytes_of(const std::string& node) {
 }
 
 Status rescan_size(const std::string& path, Duration limit) {
-  const std::string file = block_folder(path) + "/device/rescan", what = "looking at the size of " + path;
+  const std::string file = block_folder(path) + "/device/rescan",
+                    what = fmt::format("reading the size of {}", path);
   HOLDFAST_TRY(const int error, run_in_helper(
                                     [&] {
                                       const int fd = open(file.c_str(), O_WRONLY | O_CLOEXEC);

@@ -1,4 +1,5 @@
-// Proves that this node has no pending write for a disk: invariant W1 of docs/protocols/reservations.md.
+// Proves that this node has no pending write for a disk: invariant W1 of
+// docs/internals/protocols/reservations.md.
 #pragma once
 
 #include "iscsi/block/disk.h"

@@ -75,9 +75,8 @@ Result<Extent> grow_in_table(const std::string& device, uint64_t bytes, int numb
     return fail(ErrorCode::not_found, fmt::format("{} has no {}", device, partition_text(number)));
   for (const auto& [other, extent] : table)
     if (extent.start > own->second.start)
-      return fail(ErrorCode::conflict,
-                  fmt::format("{} stays as large as it is, since {} follows it on the disk",
-                              partition_text(number), partition_text(other)));
+      return fail(ErrorCode::conflict, fmt::format("{} cannot grow, because {} follows it on the disk",
+                                                   partition_text(number), partition_text(other)));
   // sfdisk lets partitions end where the disk likes it best. Without new room that could be before their end.
   constexpr uint64_t alignment = 4 << 20;
   const uint64_t end = (own->second.start + own->second.sectors) * sector_bytes;
@@ -91,7 +90,7 @@ Result<Extent> grow_in_table(const std::string& device, uint64_t bytes, int numb
   constexpr int no_program = 127;
   if (written.exit_code == no_program)
     return fail(ErrorCode::not_found, "sfdisk, which enlarges partitions, is not installed on this node", 0,
-                "apt install fdisk");
+                "Run: apt install fdisk");
   if (written.exit_code != 0)
     return fail(ErrorCode::io, fmt::format("sfdisk cannot enlarge {} of {}: {}", partition_text(number),
                                            device, written.output.substr(0, 300)));
@@ -101,9 +100,10 @@ Result<Extent> grow_in_table(const std::string& device, uint64_t bytes, int numb
     return fail(ErrorCode::internal,
                 fmt::format("sfdisk has moved {} of {}", partition_text(number), device));
   if (grown->second.sectors == own->second.sectors)
-    return fail(ErrorCode::conflict, partition_text(number) +
-                                         " stays as large as it is: the partition table gives it no more, "
-                                         "and one of the kind MBR reaches to 2 TiB only");
+    return fail(
+        ErrorCode::conflict,
+        fmt::format("{} cannot grow: the partition table has no more space. An MBR table ends at 2 TiB",
+                    partition_text(number)));
   return grown->second;
 }
 
@@ -116,7 +116,7 @@ Status grow_partition(const std::string& device, int number, const std::string& 
                run_program({"partx", "--update", "--nr", std::to_string(number), device}, limit));
   if (told.exit_code == 0) return {};
   return fail(ErrorCode::io,
-              fmt::format("the kernel does not enlarge {}: {}", part, told.output.substr(0, 300)));
+              fmt::format("Cannot enlarge {} in the kernel: {}", part, told.output.substr(0, 300)));
 }
 
 Result<Partitions> open_partitions(const std::string& device, const std::string& name, Duration limit) {
@@ -183,7 +183,7 @@ std::string describe_content(const std::string& device, Duration limit) {
   std::string out;
   for (auto& line : split(told->output, '\n')) {
     if (line.starts_with("TYPE=")) out = line.substr(5);
-    if (line.starts_with("PTTYPE=")) out = "a partition table (" + line.substr(7) + ")";
+    if (line.starts_with("PTTYPE=")) out = fmt::format("a partition table ({})", line.substr(7));
   }
   return out;
 }

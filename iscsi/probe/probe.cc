@@ -16,14 +16,14 @@ void judge_common(const ProbeReport& report, ReservationType type, Verdict& out)
   const Capabilities& c = report.capabilities;
   if (!c.persistent_reservations) out.reasons.push_back("the target has no persistent reservations");
   if (c.persistent_reservations && c.types_mask != 0 && !c.supports(type))
-    out.reasons.push_back("the target has no reservations of type \"" + std::string(to_string(type)) + "\"");
+    out.reasons.push_back(
+        fmt::format("the target has no reservations of type \"{}\"", std::string(to_string(type))));
   if (c.persistent_reservations && c.types_mask == 0)
-    out.warnings.push_back("the target does not report its reservation types; an exercise will tell");
+    out.warnings.push_back("the target does not report its reservation types. Test them with --exercise");
   if (c.identities.empty()) out.warnings.push_back("the target gives the LUN no identity (VPD page 0x83)");
   if (!report.registered.keys.empty())
-    out.warnings.push_back(
-        fmt::format("{} registrations exist: somebody uses this LUN, or left it without a goodbye",
-                    report.registered.keys.size()));
+    out.warnings.push_back(fmt::format("{} registrations exist: a host uses this LUN, or did not unregister",
+                                       report.registered.keys.size()));
   for (const ExerciseStep& step : report.exercise)
     if (!step.passed)
       out.reasons.push_back(fmt::format("the exercise failed at \"{}\": {}", step.name, step.detail));
@@ -35,9 +35,9 @@ Verdict judge_quorum(const ProbeReport& report) {
   if (report.size_bytes < quorum_bytes_min) out.reasons.push_back("the LUN is smaller than 32 MiB");
   for (const Content& content : report.contents) {
     if (content.is_holdfast())
-      out.warnings.push_back("it already carries a " + content.kind);
+      out.warnings.push_back(fmt::format("the LUN already contains a {}", content.kind));
     else
-      out.reasons.push_back("it holds something else: " + content.text());
+      out.reasons.push_back(fmt::format("the LUN contains other data: {}", content.text()));
   }
   if (!report.capabilities.preempt_and_abort)
     out.warnings.push_back("without PREEMPT AND ABORT every takeover resets the LUN for all its users");
@@ -50,11 +50,13 @@ Verdict judge_data_disk(const ProbeReport& report) {
   judge_common(report, ReservationType::write_exclusive_registrants_only, out);
   if (!report.capabilities.preempt_and_abort)
     out.reasons.push_back(
-        "the target has no PREEMPT AND ABORT, so writes in flight of a removed owner could still land");
+        "the target has no PREEMPT AND ABORT, so writes in flight from a fenced node could still reach the "
+        "disk");
   for (const Content& content : report.contents) {
-    if (content.is_holdfast()) out.reasons.push_back("it carries a " + content.kind);
+    if (content.is_holdfast()) out.reasons.push_back(fmt::format("the LUN contains a {}", content.kind));
     if (content.type == "LVM2_member" || content.type == "linux_raid_member" || content.type == "zfs_member")
-      out.warnings.push_back("it is a " + content.kind + ", which the system may activate on its own");
+      out.warnings.push_back(fmt::format(
+          "the LUN contains the signature '{}', so the system may activate it automatically", content.kind));
   }
   out.suitable = out.reasons.empty();
   return out;
@@ -94,7 +96,7 @@ struct Exercise {
   }
   bool refused(const char* name, const Status& result) {
     if (!result && result.error().code == ErrorCode::conflict) return step(name, {});
-    return step(name, result ? fail(ErrorCode::conflict, "the target accepted it") : result);
+    return step(name, result ? fail(ErrorCode::conflict, "the target accepted the command") : result);
   }
 };
 
@@ -102,7 +104,7 @@ void run_exercise(Lun& lun, const Deadline& deadline, ProbeReport& report) {
   Exercise exercise{lun, deadline, report.exercise};
   if (!report.registered.keys.empty() || report.reservation.held()) {
     exercise.step("nobody is registered",
-                  fail(ErrorCode::busy, "an exercise would disturb whoever uses the LUN"));
+                  fail(ErrorCode::busy, "the test would disturb the current user of the LUN"));
     return;
   }
   bool passed = exercise.run_type(ReservationType::write_exclusive) &&
@@ -110,7 +112,7 @@ void run_exercise(Lun& lun, const Deadline& deadline, ProbeReport& report) {
   // Leave nothing behind; what fails here is visible in the next probe.
   if (!passed && lun.is_open() && lun.register_ignore(scratch_key, deadline.left())) {
     if (lun.clear(scratch_key, deadline.left())) return;
-    exercise.step("clean up", fail(ErrorCode::io, "scratch keys may have stayed registered"));
+    exercise.step("clean up", fail(ErrorCode::io, "temporary keys may still be registered"));
   }
 }
 

@@ -39,8 +39,8 @@ bool read_portal(std::string_view text, Attachment& out) {
 
 tl::unexpected<Error> malformed(const char* why) {
   return fail(
-      ErrorCode::invalid_argument, std::string("The LUN address is not usable: ") + why, 0,
-      "write iscsi://[user%password@]ADDRESS:PORT/IQN/LUN with a numeric address, or /dev/disk/by-id/NAME");
+      ErrorCode::invalid_argument, fmt::format("Cannot parse the LUN address: {}", why), 0,
+      "Write iscsi://[user%password@]ADDRESS:PORT/IQN/LUN with a numeric address, or /dev/disk/by-id/NAME");
 }
 
 Result<Attachment> parse_iscsi(std::string_view rest) {
@@ -82,7 +82,7 @@ Result<Attachment> Attachment::parse(std::string_view text) {
     out.device = std::string(text);
     return out;
   }
-  return malformed("it is neither an iscsi:// address nor a /dev/ path");
+  return malformed("expected an iscsi:// address or a /dev/ path");
 }
 
 Result<std::vector<Attachment>> Attachment::parse_all(std::string_view text) {

@@ -34,7 +34,7 @@ std::string decode_transport_id(const uint8_t* id, size_t size) {
 }
 
 tl::unexpected<Error> cut_short(const char* what) {
-  return fail(ErrorCode::corrupt, std::string("The target cut the answer to ") + what + " short");
+  return fail(ErrorCode::corrupt, fmt::format("The target returned a truncated answer to {}", what));
 }
 
 }  // namespace

@@ -3,7 +3,7 @@
 //
 // It reports what happened and decides nothing: it never reconnects, never replays, and repeats a command
 // only when the target said that it was not executed (unit attention). Rules and outcomes:
-// docs/protocols/reservations.md.
+// docs/internals/protocols/reservations.md.
 #pragma once
 
 #include <cstddef>

@@ -90,7 +90,8 @@ Status PathsLun::open_one(const Attachment& attachment, Duration limit) {
   const std::string path = attachment.text();
   auto lun = make_(attachment);
   Status opened = lun->open(limit);
-  if (opened && lun->stands_by()) opened = fail(ErrorCode::busy, "LUN " + path + ": this path stands by");
+  if (opened && lun->stands_by())
+    opened = fail(ErrorCode::busy, fmt::format("Cannot use LUN {}: this path is in standby", path));
   if (!opened) {
     broke_at_[path] = ++breaks_;
     board_->report(path, opened.error().message);
@@ -106,7 +107,7 @@ Status PathsLun::open(Duration limit) {
   const Deadline deadline(limit);
   close();
   HOLDFAST_TRY(auto paths, find_());
-  if (paths.empty()) return fail(ErrorCode::not_found, "no path leads to the LUN");
+  if (paths.empty()) return fail(ErrorCode::not_found, "the node has no path to the LUN");
   board_->set(paths, find_);
   std::stable_sort(paths.begin(), paths.end(),
                    [&](const auto& a, const auto& b) { return broke_at_[a.text()] < broke_at_[b.text()]; });

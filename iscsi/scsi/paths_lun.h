@@ -1,6 +1,6 @@
 // PathsLun: one unit over several paths, of which one is used at a time. A path that fails is reported like a
 // session that broke; the next open() takes another one. For the caller that is a new nexus like any other:
-// it proves its reservation anew before it writes (docs/protocols/quorum.md).
+// it proves its reservation anew before it writes (docs/internals/protocols/quorum.md).
 #pragma once
 
 #include <functional>

@@ -81,7 +81,7 @@ Status ScsiLun::open(Duration limit) {
     ready_ = transport_->is_open();
     shaken_ = false;
     if (ready_) return {};
-    done = fail(ErrorCode::unreachable, "LUN " + name_ + " stopped answering while it was opened");
+    done = fail(ErrorCode::unreachable, fmt::format("LUN {} stopped answering while it was opened", name_));
   }
   transport_->close();
   Error error = std::move(done.error());
@@ -103,7 +103,7 @@ Status ScsiLun::learn_basics(const Deadline& deadline) {
   std::vector<uint8_t> answer;
   RETURN_IF_ERROR(fetch(inquiry_command(answer), answer, deadline));
   if (answer.empty() || (answer[0] & 0xe0) != 0)
-    return fail(ErrorCode::not_found, "There is no LUN " + name_);
+    return fail(ErrorCode::not_found, fmt::format("There is no LUN {}", name_));
   if ((answer[0] & 0x1f) != 0)
     return fail(ErrorCode::unsupported,
                 fmt::format("LUN {} is not a disk (SCSI device type {})", name_, answer[0] & 0x1f));
@@ -113,7 +113,7 @@ Status ScsiLun::learn_basics(const Deadline& deadline) {
 }
 
 Result<uint64_t> ScsiLun::measure(Duration limit) {
-  if (!is_open()) return fail(ErrorCode::unreachable, "No session to LUN " + name_ + " is open");
+  if (!is_open()) return fail(ErrorCode::unreachable, fmt::format("No session to LUN {} is open", name_));
   RETURN_IF_ERROR(learn_size(Deadline(limit)));
   return size_bytes();
 }
@@ -121,7 +121,8 @@ Result<uint64_t> ScsiLun::measure(Duration limit) {
 Status ScsiLun::learn_size(const Deadline& deadline) {
   std::vector<uint8_t> answer;
   RETURN_IF_ERROR(fetch(read_capacity_command(answer), answer, deadline));
-  if (answer.size() < 12) return fail(ErrorCode::corrupt, "LUN " + name_ + " does not tell its size");
+  if (answer.size() < 12)
+    return fail(ErrorCode::corrupt, fmt::format("LUN {} does not report its size", name_));
   const uint64_t last_block = get_be(&answer[0], 8);
   basics_.block_count = last_block + 1;
   basics_.block_size = static_cast<uint32_t>(get_be(&answer[8], 4));
@@ -130,7 +131,7 @@ Status ScsiLun::learn_size(const Deadline& deadline) {
         ErrorCode::unsupported,
         fmt::format("LUN {} has blocks of {} bytes; 512 to 4096 are supported", name_, basics_.block_size));
   if (last_block >= static_cast<uint64_t>(INT64_MAX) / basics_.block_size)
-    return fail(ErrorCode::corrupt, "LUN " + name_ + " claims more bytes than can be counted");
+    return fail(ErrorCode::corrupt, fmt::format("LUN {} reports an impossible size", name_));
   return {};
 }
 
@@ -252,7 +253,7 @@ Status ScsiLun::lun_reset(Duration limit) {
 }
 
 Status ScsiLun::check_range(uint64_t offset_bytes, size_t size) const {
-  if (!is_open()) return fail(ErrorCode::unreachable, "No session to LUN " + name_ + " is open");
+  if (!is_open()) return fail(ErrorCode::unreachable, fmt::format("No session to LUN {} is open", name_));
   if (offset_bytes % alignment_bytes != 0 || size % alignment_bytes != 0)
     return fail(ErrorCode::invalid_argument,
                 fmt::format("Offset {} and size {} on LUN {} are not multiples of 4096 bytes", offset_bytes,
@@ -286,7 +287,7 @@ Status ScsiLun::read(uint64_t offset_bytes, void* buffer, size_t size, Duration 
       HOLDFAST_TRY(size_t got,
                    run(read_command(at / basics_.block_size, blocks, bytes + done, chunk), deadline));
       if (got != chunk)
-        return drop_if_uncertain({ErrorCode::io, 0, "LUN " + name_ + " returned a short read", ""});
+        return drop_if_uncertain({ErrorCode::io, 0, fmt::format("LUN {} returned a short read", name_), ""});
     }
     done += chunk;
   }
@@ -300,9 +301,10 @@ Status ScsiLun::write(uint64_t offset_bytes, const void* buffer, size_t size, Du
   for (size_t done = 0; done < size;) {
     // Repeating the write would write without the reservation that protected it.
     if (shaken_)
-      return fail(ErrorCode::unit_attention,
-                  "LUN " + name_ + " was reset or its reservations were taken: nothing was written", 0,
-                  "look at the reservation first");
+      return fail(
+          ErrorCode::unit_attention,
+          fmt::format("Cannot write to LUN {}: it was reset, or its reservation was preempted", name_), 0,
+          "Read the reservation before writing again");
     size_t chunk = std::min(size - done, transfer_bytes_max());
     uint64_t at = offset_bytes + done;
     auto blocks = static_cast<uint32_t>(chunk / basics_.block_size);
@@ -310,7 +312,7 @@ Status ScsiLun::write(uint64_t offset_bytes, const void* buffer, size_t size, Du
                                                      basics_.dpofua),
                                        deadline));
     if (put != chunk)
-      return drop_if_uncertain({ErrorCode::io, 0, "LUN " + name_ + " accepted a short write", ""});
+      return drop_if_uncertain({ErrorCode::io, 0, fmt::format("LUN {} accepted a short write", name_), ""});
     done += chunk;
   }
   if (basics_.dpofua || !basics_.write_cache) return {};

@@ -1,5 +1,5 @@
 // ScsiLun: the Lun over any Transport. Knows the commands and the outcome rules; see
-// docs/protocols/reservations.md.
+// docs/internals/protocols/reservations.md.
 #pragma once
 
 #include "iscsi/scsi/commands.h"

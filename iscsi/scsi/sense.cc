@@ -23,7 +23,7 @@ Meaning illegal_request_meaning(uint16_t sense_code) {
   switch (sense_code) {
     case 0x2000:
     case 0x2400:
-      return {ErrorCode::unsupported, "the target does not support it"};
+      return {ErrorCode::unsupported, "the target does not support the command"};
     case 0x2100:
       return {ErrorCode::invalid_argument, "the address is beyond the end of the LUN"};
     case 0x2500:
@@ -33,7 +33,7 @@ Meaning illegal_request_meaning(uint16_t sense_code) {
     case 0x5504:
       return {ErrorCode::full, "the target has no room for another registration"};
     default:
-      return {ErrorCode::invalid_argument, "the target calls it an illegal request"};
+      return {ErrorCode::invalid_argument, "the target reports an illegal request"};
   }
 }
 
@@ -48,7 +48,7 @@ Meaning check_condition_meaning(uint8_t key, uint16_t sense_code) {
     case data_protect:
       return {ErrorCode::permission, "the LUN is write protected"};
     case miscompare:
-      return {ErrorCode::conflict, "the data on the LUN is not what was expected"};
+      return {ErrorCode::conflict, "the data on the LUN differs from the expected data"};
     default:
       // Medium, hardware and aborted-command errors may strike in the middle of the work.
       return {ErrorCode::io, "the target reports an error"};
@@ -92,7 +92,7 @@ Status judge(const Completion& completion, const std::string& command, const std
       meaning = {ErrorCode::busy, "the target is busy"};
       break;
     case status_task_aborted:
-      meaning = {ErrorCode::cancelled, "another initiator aborted it"};
+      meaning = {ErrorCode::cancelled, "another initiator aborted the command"};
       break;
     default:
       meaning = {ErrorCode::io, "the target answers with an unknown status"};

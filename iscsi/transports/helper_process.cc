@@ -101,7 +101,7 @@ class HelperLun : public Lun {
 Result<Deadline> HelperLun::start(Duration limit) {
   const auto not_started = [this](const Error& why) {
     return fail(ErrorCode::unreachable,
-                fmt::format("The helper process for LUN {} does not start: {}", name_, why.text()));
+                fmt::format("Cannot start the helper process for LUN {}: {}", name_, why.text()));
   };
   HOLDFAST_TRY(auto ends, socket_pair());
   fd_ = ends.first.release();
@@ -115,7 +115,7 @@ Result<Deadline> HelperLun::start(Duration limit) {
   FrameWriter which;
   put(which, attachment_);
   if (!exchange(which.take(), now() + deadline.left()))
-    return not_started({ErrorCode::timeout, 0, "it does not answer", ""});
+    return not_started({ErrorCode::timeout, 0, "the process does not answer", ""});
   return deadline;
 }
 
@@ -128,7 +128,7 @@ void HelperLun::close() {
 
 Result<std::string> HelperLun::call(HelperCall what, const Arguments& arguments, Duration limit) {
   if (fd_ < 0 || (!open_ && what != HelperCall::open))
-    return fail(ErrorCode::unreachable, "No session to LUN " + name_ + " is open");
+    return fail(ErrorCode::unreachable, fmt::format("No session to LUN {} is open", name_));
   FrameWriter request;
   request.number(static_cast<uint64_t>(what)).number(static_cast<uint64_t>(limit.ns));
   for (uint64_t value : arguments.n) request.number(value);
@@ -137,8 +137,10 @@ Result<std::string> HelperLun::call(HelperCall what, const Arguments& arguments,
   if (!reply) {
     close();
     if (reply.error().code == ErrorCode::timeout)
-      return fail(ErrorCode::timeout, "LUN " + name_ + " keeps its helper process hanging; it was abandoned");
-    return fail(ErrorCode::connection_lost, "The helper process of LUN " + name_ + " ended");
+      return fail(
+          ErrorCode::timeout,
+          fmt::format("A command to LUN {} hangs in the kernel, so its helper process was abandoned", name_));
+    return fail(ErrorCode::connection_lost, fmt::format("The helper process of LUN {} exited", name_));
   }
   FrameReader in(*reply);
   bool ok = in.number() != 0;
@@ -200,7 +202,7 @@ Status HelperLun::read(uint64_t offset_bytes, void* buffer, size_t size, Duratio
   FrameReader in(got);
   std::string_view data = in.text();
   if (data.size() != size)
-    return fail(ErrorCode::internal, "The helper process of LUN " + name_ + " lost data");
+    return fail(ErrorCode::internal, fmt::format("The helper process of LUN {} lost data", name_));
   memcpy(buffer, data.data(), size);
   return {};
 }

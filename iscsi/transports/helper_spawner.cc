@@ -30,7 +30,7 @@ struct Child {
   int socket;
 
   void begin(const char* name) const {
-    // The parent may have died before this took effect, hence the second look.
+    // The parent may die before this takes effect, so it is checked afterwards.
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != parent || dup2(socket, own_socket) < 0) _exit(1);
     prctl(PR_SET_NAME, name);
@@ -45,7 +45,7 @@ int run_helper(const Child& child) {
   _exit(0);
 }
 
-// Who gets no helper finds its socket closed.
+// If a helper cannot start, the requester finds its socket closed.
 [[noreturn]] void run_spawner(const Child& self) {
   self.begin("holdfast-spawn");
   reset_signals();
@@ -55,7 +55,7 @@ int run_helper(const Child& child) {
     Descriptor socket;
     if (!receive_exactly(own_socket, 1, boottime_now(), &socket)) _exit(0);
     Child helper{self.parent, socket.get()};
-    // Not its own child: helpers at work outlive a spawner that ends.
+    // CLONE_PARENT lets running helpers outlive the spawner.
     clone_child([&helper] { return run_helper(helper); }, CLONE_PARENT);
   }
 }
@@ -63,7 +63,7 @@ int run_helper(const Child& child) {
 class Spawner {
  public:
   static Spawner& shared() {
-    static auto* one = new Spawner;  // its thread ends with the process
+    static auto* one = new Spawner;  // Its thread runs until the process exits.
     return *one;
   }
 
@@ -74,14 +74,14 @@ class Spawner {
     return send_descriptor(orders_.get(), 'o', socket);
   }
 
-  // It still serves what was ordered.
+  // The spawner still serves the pending requests.
   void dismiss() {
     const std::lock_guard lock(mutex_);
     orders_ = Descriptor();
     reap();
   }
 
-  // Children of other threads are somebody else's.
+  // Reaps only the children of this thread.
   void reap() {
     parent_.post([] {
       while (waitpid(-1, nullptr, WNOHANG | __WNOTHREAD) > 0) continue;
@@ -92,7 +92,7 @@ class Spawner {
   Status start() {
     std::array<int, 2> ends{};
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends.data()) != 0)
-      return fail(ErrorCode::internal, "there is no socket", errno);
+      return fail(ErrorCode::internal, "Cannot create a socket", errno);
     orders_ = Descriptor(ends[0]);
     const Descriptor its(ends[1]);
     const auto forked = std::make_shared<std::promise<int>>();
@@ -101,13 +101,14 @@ class Spawner {
       forked->set_value(pid < 0 ? errno : 0);
     });
     if (const int error = forked->get_future().get(); error != 0)
-      return fail(ErrorCode::internal, "there is no process", error);
+      return fail(ErrorCode::internal, "Cannot create a process", error);
     return {};
   }
 
   std::mutex mutex_;  // guards orders_
   Descriptor orders_;
-  WorkerThread parent_{"scsi-helpers"};  // of the spawner and all helpers, which die with their thread
+  WorkerThread parent_{
+      "scsi-helpers"};  // The parent of the spawner and all helpers, which die with this thread.
 };
 
 }  // namespace

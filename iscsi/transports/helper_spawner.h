@@ -1,6 +1,5 @@
-// Where the helper processes of LUNs come from. One process is forked, when the first helper is needed, and
-// all helpers are copies of that one: a fork of a monitor takes the longer the more resources it has, and
-// the child keeps a copy of each page that the monitor writes afterwards.
+// Starts the helper processes of LUNs. One spawner is forked on first use, and all helpers are copies of it.
+// Forking a large monitor would be slow, and each child would retain its old pages.
 #pragma once
 
 #include "base/error.h"
@@ -8,12 +7,12 @@
 
 namespace holdfast::scsi {
 
-// Asks for a helper that runs `serve_helper` on this socket, and waits for nothing. Its first byte there
-// comes with its pidfd. It is a child of this process, dies with it, and has no other descriptor of it.
+// Requests a helper that runs `serve_helper` on this socket, without waiting. Its first byte carries its
+// pidfd. The helper is a child of this process, dies with it, and inherits no other descriptor.
 Status order_helper(int socket);
-// A helper has not come in time: the next one is ordered from a new process.
+// Call this if a helper did not start in time. The next request uses a new spawner.
 void replace_helper_spawner();
-// One in D state ends when the kernel lets it, and is reaped with a later one.
+// A helper in uninterruptible sleep exits later, and a later call reaps it.
 void kill_helper(const Descriptor& pidfd);
 
 }  // namespace holdfast::scsi

@@ -20,14 +20,14 @@ Status outcome(const Result<int>& error, const std::string& what) {
     case 0:
       return {};
     case EEXIST:
-      return fail(ErrorCode::already_exists, what + ": there is a device of this name");
+      return fail(ErrorCode::already_exists, fmt::format("{} failed: a device with this name exists", what));
     case ENOKEY:
     case ESTALE:
-      return fail(ErrorCode::conflict, what + ": the grant has ended");
+      return fail(ErrorCode::conflict, fmt::format("{} failed: the lease has expired", what));
     case ETIMEDOUT:
-      return fail(ErrorCode::timeout, what + ": the disk does not answer");
+      return fail(ErrorCode::timeout, fmt::format("{} failed: the disk does not answer", what));
     case EBUSY:
-      return fail(ErrorCode::busy, what + ": it is in use");
+      return fail(ErrorCode::busy, fmt::format("{} failed: the device is in use", what));
     default:
       return fail(ErrorCode::io, what, *error);
   }

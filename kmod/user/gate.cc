@@ -22,7 +22,7 @@ std::string gate_table(const std::string& disk, uint64_t token, uint64_t generat
 
 Result<Gate> make_gate(const std::string& name, const std::string& disk, uint64_t token, uint64_t generation,
                        Duration limit) {
-  const std::string what = "making the write gate of " + disk;
+  const std::string what = fmt::format("creating the write gate of {}", disk);
   const std::string parameters = gate_table(disk, token, generation);
   const SharedWithHelper<uint64_t> shared;
   if (!shared) return fail(ErrorCode::internal, what, errno);
@@ -43,7 +43,7 @@ Result<Gate> make_gate(const std::string& name, const std::string& disk, uint64_
 Status grow_gate(const std::string& name, const std::string& disk, uint64_t token, uint64_t generation,
                  Duration limit) {
   const std::string parameters = gate_table(disk, token, generation);
-  return ask_device_mapper("enlarging the write gate " + name, limit, [&](int control) {
+  return ask_device_mapper(fmt::format("enlarging the write gate {}", name), limit, [&](int control) {
     const uint64_t sectors = sectors_of(disk.c_str());
     if (sectors == 0) return errno;
     return reload_map(control, name.c_str(), HOLDFAST_GATE_TARGET, sectors, parameters.c_str());
@@ -52,8 +52,8 @@ Status grow_gate(const std::string& name, const std::string& disk, uint64_t toke
 
 Status drain_gate(const std::string& name, Duration limit) {
   const std::string text = "drain " + std::to_string(limit.ms());
-  return ask_device_mapper("waiting for the writes of " + name, limit + Duration::milliseconds(500),
-                           [&](int control) {
+  return ask_device_mapper(fmt::format("waiting for the writes of {}", name),
+                           limit + Duration::milliseconds(500), [&](int control) {
                              Command drain(name.c_str());
                              drain.message(text.c_str());
                              return drain.send(control, DM_TARGET_MSG);
@@ -62,7 +62,7 @@ Status drain_gate(const std::string& name, Duration limit) {
 
 Status close_gate(const std::string& name, Duration limit) {
   remove_parts_later(name, limit);
-  return ask_device_mapper("closing the write gate " + name, limit, [&](int control) {
+  return ask_device_mapper(fmt::format("closing the write gate {}", name), limit, [&](int control) {
     Command close(name.c_str()), remove(name.c_str());
     close.message("close");
     if (const int error = close.send(control, DM_TARGET_MSG); error != 0) return error;
@@ -77,11 +77,12 @@ Status disconnect_gate(const std::string& name, Duration limit) {
   RETURN_IF_ERROR(drain_gate(name, limit));
   remove_parts_later(name, limit);
   // The gate does not count SG_IO commands, but device mapper waits for them before it changes the table.
-  RETURN_IF_ERROR(ask_device_mapper("disconnecting the write gate " + name, limit, [&](int control) {
-    Command status(name.c_str());
-    if (const int error = status.send(control, DM_TABLE_STATUS); error != 0) return error;
-    return reload_map(control, name.c_str(), "error", status.target()->length, "");
-  }));
+  RETURN_IF_ERROR(
+      ask_device_mapper(fmt::format("disconnecting the write gate {}", name), limit, [&](int control) {
+        Command status(name.c_str());
+        if (const int error = status.send(control, DM_TABLE_STATUS); error != 0) return error;
+        return reload_map(control, name.c_str(), "error", status.target()->length, "");
+      }));
   return remove_map_later(name, limit);
 }
 

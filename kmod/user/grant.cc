@@ -15,8 +15,9 @@ namespace holdfast::gates {
 Result<std::unique_ptr<Grant>> Grant::open(const std::string& device) {
   const int fd = ::open(device.c_str(), O_RDWR | O_CLOEXEC);
   if (fd < 0 && (errno == ENOENT || errno == ENXIO || errno == ENODEV))
-    return fail(ErrorCode::not_found, "the kernel module holdfast is not loaded", 0, "modprobe holdfast");
-  if (fd < 0) return fail(ErrorCode::io, device + " cannot be opened", errno);
+    return fail(ErrorCode::not_found, "the kernel module holdfast is not loaded", 0,
+                "Run: modprobe holdfast");
+  if (fd < 0) return fail(ErrorCode::io, fmt::format("Cannot open {}", device), errno);
   return adopt(fd);
 }
 
@@ -26,10 +27,12 @@ Result<std::unique_ptr<Grant>> Grant::adopt(int fd) {
   if (answered && hello.abi == HOLDFAST_ABI && (hello.features & HOLDFAST_CAN_GATE) != 0)
     return std::unique_ptr<Grant>(new Grant(fd, hello.token, (hello.features & HOLDFAST_CAN_REVOKE) == 0));
   close(fd);
-  return fail(ErrorCode::unsupported,
-              fmt::format("the kernel module holdfast speaks version {} of its interface, this program {}",
-                          answered ? std::to_string(hello.abi) : "?", HOLDFAST_ABI),
-              0, "install the module of this release and load it anew");
+  return fail(
+      ErrorCode::unsupported,
+      fmt::format(
+          "Cannot use the kernel module holdfast: it has interface version {}, but version {} is needed",
+          answered ? std::to_string(hello.abi) : "?", HOLDFAST_ABI),
+      0, "Install the module of this release, and reload it");
 }
 
 Grant::~Grant() {
@@ -45,8 +48,10 @@ Status Grant::renew(Instant open_until, Instant close_at) {
   lease.open_until = static_cast<__u64>(std::max<int64_t>(open_ns, 0));
   lease.close_at = static_cast<__u64>(std::max({open_ns, close_ns, int64_t{0}}));
   if (ioctl(fd_, HOLDFAST_RENEW, &lease) == 0) return {};
-  if (errno == ESTALE) return fail(ErrorCode::conflict, "the write gates of this life have closed");
-  return fail(ErrorCode::internal, "the write gates do not take a lease", errno);
+  if (errno == ESTALE)
+    return fail(ErrorCode::conflict,
+                "the write gates have closed, because the lease was not renewed in time");
+  return fail(ErrorCode::internal, "Cannot renew the lease of the write gates", errno);
 }
 
 static_assert(static_cast<int>(Grant::End::panic) == HOLDFAST_AT_PANIC &&
@@ -62,13 +67,14 @@ Status Grant::set_last_gasp(uint32_t slot, End when, int interface, const std::s
   gasp.frame = reinterpret_cast<uintptr_t>(frame.data());
   if (ioctl(fd_, HOLDFAST_LAST_GASP, &gasp) == 0) return {};
   return fail(errno == ENOTTY || errno == EOPNOTSUPP ? ErrorCode::unsupported : ErrorCode::io,
-              fmt::format("the kernel does not take last words for network interface {}", interface), errno);
+              fmt::format("Cannot register the panic notification on network interface {}", interface),
+              errno);
 }
 
 Status Grant::begin_nfs_grace() {
   if (ioctl(fd_, HOLDFAST_NFS_GRACE) == 0) return {};
   return fail(errno == ENOTTY || errno == EOPNOTSUPP ? ErrorCode::unsupported : ErrorCode::io,
-              "the kernel module holdfast gives NFS clients no time to take up their locks", errno);
+              "Cannot start an NFS grace period through the kernel module", errno);
 }
 
 }  // namespace holdfast::gates

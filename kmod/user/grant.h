@@ -1,6 +1,6 @@
-// Grant: the service's hold on the kernel's write gates (docs/formats/kernel-module.md). Every gate that is
-// made with its token lets writes through as long as it says; when the last copy of its descriptor is closed,
-// writes wait.
+// Grant: the service's hold on the kernel's write gates (docs/internals/formats/kernel-module.md). Every gate
+// that is made with its token lets writes through as long as it says; when the last copy of its descriptor is
+// closed, writes wait.
 #pragma once
 
 #include <cstdint>

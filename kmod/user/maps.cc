@@ -13,7 +13,7 @@ namespace holdfast::gates {
 
 Result<std::string> make_part(const std::string& name, const std::string& disk, uint64_t start,
                               uint64_t sectors, Duration limit) {
-  const std::string what = "making a device of a partition of " + disk;
+  const std::string what = fmt::format("mapping a partition of {}", disk);
   const std::string table = disk + " " + std::to_string(start);
   const SharedWithHelper<uint64_t> shared;
   if (!shared) return fail(ErrorCode::internal, what, errno);
@@ -34,7 +34,7 @@ Status grow_part(const std::string& name, const std::string& disk, uint64_t star
 }
 
 Status remove_map(const std::string& name, Duration limit) {
-  const std::string what = "removing the map " + name;
+  const std::string what = fmt::format("removing the map {}", name);
   const Instant until = boottime_now() + limit;
   while (true) {
     auto error = run_in_helper(
@@ -54,7 +54,7 @@ Status remove_map(const std::string& name, Duration limit) {
 }
 
 Status remove_map_later(const std::string& name, Duration limit) {
-  return ask_device_mapper("removing the map " + name, limit, [&](int control) {
+  return ask_device_mapper(fmt::format("removing the map {}", name), limit, [&](int control) {
     Command remove(name.c_str());
     remove.udev();
     remove.when_unused();
@@ -73,7 +73,7 @@ std::vector<std::string> maps_below(const std::string& start, const std::string&
 }
 
 Result<bool> table_contains(const std::string& map, const char* text, Duration limit) {
-  const std::string what = "reading the table of " + map;
+  const std::string what = fmt::format("reading the table of {}", map);
   const SharedWithHelper<bool> found;
   if (!found) return fail(ErrorCode::internal, what, errno);
   RETURN_IF_ERROR(ask_device_mapper(what, limit, [&](int control) {
@@ -87,7 +87,7 @@ Result<bool> table_contains(const std::string& map, const char* text, Duration l
 }
 
 Status send_message(const std::string& map, const std::string& text, Duration limit) {
-  return ask_device_mapper("telling " + map + " '" + text + "'", limit, [&](int control) {
+  return ask_device_mapper(fmt::format("sending '{}' to {}", text, map), limit, [&](int control) {
     Command message(map.c_str());
     message.message(text.c_str());
     return message.send(control, DM_TARGET_MSG);

@@ -33,10 +33,11 @@ class Lock {
 
 Status replace(const std::string& path, const std::string& text) {
   struct stat now {};
-  if (stat(path.c_str(), &now) != 0) return fail(ErrorCode::io, "cannot look at " + path, errno);
+  if (stat(path.c_str(), &now) != 0) return fail(ErrorCode::io, fmt::format("Cannot access {}", path), errno);
   std::string fresh = path + ".XXXXXX";
   const int fd = mkostemp(fresh.data(), O_CLOEXEC);
-  if (fd < 0) return fail(ErrorCode::io, "cannot make a file beside " + path, errno);
+  if (fd < 0)
+    return fail(ErrorCode::io, fmt::format("Cannot create a temporary file beside {}", path), errno);
   const bool written = write_all(fd, text, path) && fchmod(fd, now.st_mode & 07777) == 0 &&
                        fchown(fd, now.st_uid, now.st_gid) == 0 && fsync(fd) == 0;
   const bool done = written && rename(fresh.c_str(), path.c_str()) == 0;
@@ -44,7 +45,7 @@ Status replace(const std::string& path, const std::string& text) {
   close(fd);
   if (done) return sync_parent(path);
   unlink(fresh.c_str());
-  return fail(ErrorCode::io, "cannot write " + path, why);
+  return fail(ErrorCode::io, fmt::format("Cannot write {}", path), why);
 }
 
 constexpr char mark_of[] = "  # holdfast: ";
@@ -60,7 +61,7 @@ std::set<std::string> owners_in(const std::string& hosts) {
 Status change(const std::string& path, const std::function<std::string(const std::string&)>& edited) {
   // The folder, since the file is replaced.
   const Lock lock(path.substr(0, path.rfind('/') + 1));
-  if (!lock.held()) return fail(ErrorCode::io, "cannot open the folder of " + path, errno);
+  if (!lock.held()) return fail(ErrorCode::io, fmt::format("Cannot open the directory of {}", path), errno);
   HOLDFAST_TRY(const auto text, read_file(path));
   const std::string wanted = edited(text);
   return wanted == text ? Status{} : replace(path, wanted);

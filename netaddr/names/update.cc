@@ -45,26 +45,26 @@ Status tell_server(const std::string& script, const std::string& key_file, Durat
                    const std::string& about, const GoOn& go_on) {
   char path[] = "/tmp/holdfast-nsupdate-XXXXXX";
   const int fd = mkostemp(path, O_CLOEXEC);
-  if (fd < 0) return fail(ErrorCode::io, "cannot make a file in /tmp", errno);
+  if (fd < 0) return fail(ErrorCode::io, "Cannot create a file in /tmp", errno);
   const bool written = write(fd, script.data(), script.size()) == static_cast<ssize_t>(script.size());
   close(fd);
   std::vector<std::string> argv = command_of(script, key_file, limit);
   argv.emplace_back(path);
   auto outcome = written ? run_program(argv, limit, go_on)
-                         : Result<ProgramOutcome>(fail(ErrorCode::io, "cannot write to /tmp"));
+                         : Result<ProgramOutcome>(fail(ErrorCode::io, "Cannot write to /tmp"));
   unlink(path);
   constexpr int command_not_found = 127;  // exit status of env(1)
   if (outcome && outcome->exit_code == command_not_found)
     return fail(ErrorCode::not_found, "nsupdate is not installed on this node", 0,
-                "apt install bind9-dnsutils");
+                "Run: apt install bind9-dnsutils");
   if (!outcome) return fail(outcome.error());
   if (outcome->exit_code == 0) return {};
   std::string said = outcome->output.substr(0, 300);
   for (char& c : said)
     if (c == '\n') c = ' ';
   const bool is_alias = said.find("YXRRSET") != std::string::npos;
-  return fail(ErrorCode::unreachable, fmt::format("the name server did not take {}: {}", about, said), 0,
-              is_alias ? "it has an alias (CNAME) of that name, which has to go" : "");
+  return fail(ErrorCode::unreachable, fmt::format("the DNS server did not accept {}: {}", about, said), 0,
+              is_alias ? "Remove the CNAME record of that name" : "");
 }
 
 }  // namespace holdfast::names

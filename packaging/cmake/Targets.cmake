@@ -1,4 +1,4 @@
-# Functions that declare libraries, programs and tests. See docs/building.md.
+# Functions that declare libraries, programs and tests. See docs/internals/building.md.
 
 # One unity source per target, so that a new file never changes which other files are compiled together.
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)

@@ -55,7 +55,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate of {{ $labels.instance }} ends in less than three weeks"
-          description: "See /usr/share/doc/holdfast/runbooks/replace-a-node.md"
+          description: "See /usr/share/doc/holdfast/guides/replace-a-node.md"
       - alert: HoldfastUnsavedFiles
         expr: max by (job, group) (holdfast_group_unsaved_files) > 0
         for: 2m

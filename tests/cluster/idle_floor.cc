@@ -1,8 +1,9 @@
-// What this machine charges for the traffic of an idle node at stock settings, without any of Holdfast's own
-// work: one thread, one wake-up a heartbeat, nothing sealed, decoded, decided or checked.
-//   idle_floor NODE SECONDS [LUN_URL ADDRESSES [apart]]   one of three nodes; prints % of a core
-// `apart`: what must not keep the heartbeats or one another waiting has a thread of its own, as in a node:
-// the LUN, the addresses, the monitor's loop, each resource. The last two kinds only wake.
+// Measures the bare CPU cost of an idle node's traffic, without encryption, decoding or decisions.
+//
+// Usage: idle_floor NODE SECONDS [LUN_URL ADDRESSES [apart]]
+//
+// It runs one of three nodes, and prints the percentage of a core. With `apart`, the LUN, the addresses, the
+// monitor loop and each resource have their own threads, as in a real node.
 #include <arpa/inet.h>
 #include <sys/socket.h>
 
@@ -59,7 +60,7 @@ struct Network {
   }
 };
 
-// What the node does that has the quorum and the groups.
+// The work of the node that owns the quorum and the groups.
 struct Owner {
   std::unique_ptr<scsi::Lun> lun;
   std::vector<netaddr::Renewal> addresses;
@@ -95,9 +96,9 @@ struct Duty {
   Duration period;
   std::function<Status()> work;
 };
-using Duties = std::vector<Duty>;  // of one thread; the period of the first divides those of the others
+using Duties = std::vector<Duty>;  // The duties of one thread. The first period divides the others.
 
-// All threads of all nodes in step, which is the cheapest.
+// All threads of all nodes wake together, which is cheapest.
 Status serve(const Duties& duties, Instant until) {
   const Duration step = duties.front().period;
   for (Duration passed; boottime_now() < until; passed = passed + step) {
@@ -115,7 +116,7 @@ void add_duties(Owner& owner, bool apart, std::vector<Duties>& threads) {
   if (!apart) return;
   const auto nothing = [] { return Status(); };
   const auto check = Duration::milliseconds(core::resource::LooksAlivePollInterval.fallback);
-  threads.push_back({{core::beacon_interval, nothing}});  // a grant follows each beacon
+  threads.push_back({{core::beacon_interval, nothing}});  // A grant follows each disk heartbeat.
   threads.insert(threads.end(), owner.addresses.size() * 2, {{check, nothing}});
 }
 
@@ -131,7 +132,7 @@ Status measure(const std::vector<std::string>& words) {
     RETURN_IF_ERROR(owner.open(words[2], std::stoi(words[3])));
     add_duties(owner, words.back() == "apart", threads);
   }
-  // To begin and end threads, and to add addresses, is not counted.
+  // The margin excludes set-up and teardown.
   const int seconds = std::stoi(words[1]), margin = 1;
   const Instant until = boottime_now() + Duration::seconds(margin + seconds + margin);
   std::vector<std::future<Status>> served;

@@ -204,13 +204,13 @@ def test_a_user_who_does_not_read(large):
         wait_for("all are answered", lambda: len(select.select(connections, [], [], 0)[0]) == 48, 60)
         answers = [one.answer() for one in connections]
     assert sum(map(len, answers)) < 17 << 20
-    assert any(b"has not read the answers" in answer for answer in answers)
+    assert any(b"unread responses" in answer for answer in answers)
 
 
 def test_all_users_together_leave_room_for_root(large):
     n3 = large.nodes[2]
     with connected(n3, {USER + number: 48 for number in range(1, 5)}):
-        assert "users have 192 connections" in as_user(n3, "cluster", "status").communicate(timeout=60)[1]
+        assert "limit of 192 connections" in as_user(n3, "cluster", "status").communicate(timeout=60)[1]
         assert n3.is_member()
 
 

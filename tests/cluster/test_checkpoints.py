@@ -269,7 +269,7 @@ def test_only_nodes_of_the_cluster_read_the_files(tmp_path):
         late.start()
         c.wait_members(c.nodes, 60)
         n1.cli("--wait", "0", "group", "move", "secret", "n3")
-        wait_for("it says why", lambda: "sealed with key" in late.cli("why", "resource", "secret").stdout)
+        wait_for("it says why", lambda: "encrypted with key" in late.cli("why", "resource", "secret").stdout)
         assert late.exec("cat", "/srv/secret").stdout == "mine\n"
         late.exec("cp", str(tmp_path / "other"), "/srv/other")
         make("other", "PossibleOwners=n3")  # elsewhere it would be sealed

@@ -153,8 +153,8 @@ def test_the_service_goes_and_comes(two, bus):
     try:
         n1.stop()
         wait_for("it says so", lambda: bus.get(PATH, "", "State") == "unreachable", 10)
-        assert "cannot reach the cluster service" in bus.refused("root", GROUP, f"{NAME}.Group", "Offline")
-        assert "cannot reach the cluster service" in bus.refused("nobody", PATH, NAME, "Status")
+        assert "Cannot reach holdfastd" in bus.refused("root", GROUP, f"{NAME}.Group", "Offline")
+        assert "Cannot reach holdfastd" in bus.refused("nobody", PATH, NAME, "Status")
         n1.start()
         wait_for("it is back", lambda: bus.get(PATH, "", "State") == "member", 30)
         wait_for("with its groups", lambda: bus.get(GROUP, ".Group", "State") == "Online", 30)

@@ -33,7 +33,7 @@ def test_another_node_answers(three):
 
     assert json.loads(ask(first, "--node", "n3", "cluster", "status", "--json").stdout)["node_name"] == "n3"
     unknown = ask(first, "--node", "n9", "cluster", "status", check=False)
-    assert unknown.returncode == 1 and "there is no node 'n9'" in unknown.stderr and "n1, n2, n3" in unknown.stderr
+    assert unknown.returncode == 1 and "'n9': no such node" in unknown.stderr and "n1, n2, n3" in unknown.stderr
     # What only this machine's service can do says so.
     local = ask(first, "node", "add", "n4", "--address", "a=10.99.1.4", "--address", "b=10.99.2.4", check=False)
     assert local.returncode == 3 and str(first.socket) in local.stderr
@@ -48,7 +48,7 @@ def test_another_node_answers(three):
 
     second.cli("node", "evict", "n1", "--yes")
     refused = ask(first, "cluster", "status", check=False)
-    assert refused.returncode == 3 and refused.stderr.count("the certificate of node n1 was revoked") == 2, refused.stderr
+    assert refused.returncode == 3 and refused.stderr.count("the certificate of node 'n1' was revoked") == 2, refused.stderr
 
 
 def test_a_service_that_hangs_is_passed_over(three):

@@ -91,7 +91,7 @@ def test_a_damaged_journal_file_ends_nobody():
         assert writer(n1, 5, 0).wait(10) == 0
         wait_for("n2 has what came later", lambda: len(entries(n2, n1)) == 2010, 60)
         assert n1.process.poll() is None and n1.process.pid == pid
-        wait_for("the file is named", lambda: re.search(r"/system@\S+ cannot be read to its end", n1.log.read_text()), 30)
+        wait_for("the file is named", lambda: re.search(r"Cannot read all of the journal file \S*/system@", n1.log.read_text()), 30)
 
 
 def test_it_can_be_switched_off():

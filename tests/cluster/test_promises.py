@@ -1,4 +1,4 @@
-"""Each promise of docs/protocols/failover.md, after each way in which node n2 can leave."""
+"""Each promise of docs/internals/protocols/failover.md, after each way in which node n2 can leave."""
 import signal
 
 import pytest

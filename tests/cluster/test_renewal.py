@@ -113,4 +113,4 @@ def test_a_lost_authority_is_replaced_while_all_goes_on(three):
     three.nodes.append(Node(three, 4))
     three.join(three.nodes[-1], through=third)
     three.wait_members(three.nodes, 40)
-    assert not [w for w in first.status()["warnings"] if "authority" in w]
+    assert not [w for w in first.status()["warnings"] if "authority" in w or "new CA" in w]

@@ -37,5 +37,5 @@ def test_a_folder_a_node_and_the_reason_for_what_is_missing():
         assert "10.99.1.2/24" in found["n2/ip-address.txt"], "n2 has looked at itself"
         assert json.loads(found["n3/status.json"])["node_name"] == "n3"
         assert "Connection refused" in missing["n3/"] and "n3/ip-address.txt" not in found
-        assert "cannot ask node 'n4'" in missing["n4/status.json"] and missing["n4/status.json"] in found["CONTENTS.txt"]
+        assert "Cannot query node 'n4'" in missing["n4/status.json"] and missing["n4/status.json"] in found["CONTENTS.txt"]
         assert SECRET not in "".join(found.values()), [name for name, text in found.items() if SECRET in text]

@@ -188,5 +188,5 @@ def test_a_monitor_that_hangs_while_it_starts_is_replaced():
         hangs_once.chmod(0o755)
         n1.config.write_text(n1.config.read_text().replace(str(monitor), str(hangs_once)))
         n1.start()
-        wait_for("it is given up", lambda: "did not answer Hello" in n1.log.read_text(), 40)
+        wait_for("it is given up", lambda: "did not answer at startup" in n1.log.read_text(), 40)
         wait_for("its group runs", lambda: c.group_online("app", n1))

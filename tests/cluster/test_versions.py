@@ -45,7 +45,7 @@ def test_release_after_the_next_is_refused_with_the_reason():
         late.build = NEXT_NEXT
         late.localise()
         late.start()
-        speaks = lambda node: "speaks protocol" in node.log.read_text()  # noqa: E731
+        speaks = lambda node: "supports protocol" in node.log.read_text()  # noqa: E731
         wait_for("both say that they have no version in common", lambda: speaks(late) and speaks(c.nodes[0]), 30)
         assert not late.is_member()
         c.wait_members([c.nodes[0]], 5)

@@ -82,7 +82,7 @@ def test_whole_page(two, desk, pictures):
     page.wait_text(here, OWNER)
     assert desk.bus.pid() != old
     n1.stop()
-    page.wait_text("cannot reach the cluster service", "#trouble")
+    page.wait_text("Cannot reach holdfastd", "#trouble")
     page.picture(pictures / "away.png")
     n1.start()
     wait_for("nothing is wrong any more", lambda: page.text("#trouble") == "", 30, 0.1)

@@ -13,7 +13,8 @@ namespace {
 using namespace holdfast::core;
 
 constexpr uint64_t lun_bytes = quorum_lun_bytes_min;
-constexpr size_t datagram_bytes_max = 8192;  // what the transport takes (docs/protocols/transport.md)
+constexpr size_t datagram_bytes_max =
+    8192;  // what the transport takes (docs/internals/protocols/transport.md)
 constexpr size_t output_bytes_max = 64 * 1024 * 1024;  // of one step: a snapshot for every peer is below it
 constexpr size_t waiting_max = 4096;                   // messages and orders that nobody has answered
 const std::string cluster_id = "c0ffee";

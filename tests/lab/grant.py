@@ -6,7 +6,7 @@
     token                    what a gate's table line names
     take PID DIRECTORY       takes the files of that file system from a process; prints what it took
 
-docs/formats/kernel-module.md describes the interface.
+docs/internals/formats/kernel-module.md describes the interface.
 """
 
 from __future__ import annotations

@@ -110,7 +110,7 @@ def test_reboot_of_the_owner_is_orderly(cluster, tmp_path, figures):
         cluster.wait_member(owner)
         # The journal of the life that ended is on the owner's own disk. Only its end counts: a pause earlier in the same
         # life left something dirty, as it should.
-        _, asked, end = owner.journal("-b -1 -u holdfastd").rpartition("stopping: the service was asked to stop")
+        _, asked, end = owner.journal("-b -1 -u holdfastd").rpartition("stopping: holdfastd was asked to stop")
         assert asked, "the service was not stopped in an orderly way"
         for resource in ("service", "address", "files", "disk"):
             assert f"RESOURCE_STATE {resource}: Offline\n" in end, end

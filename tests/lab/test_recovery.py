@@ -1,4 +1,4 @@
-"""Patching with reboots, and then docs/runbooks/total-loss.md, on one cluster of two virtual machines."""
+"""Patching with reboots, and then docs/troubleshooting/total-loss.md, on one cluster of two virtual machines."""
 import pytest
 from holdfast_lab.cluster import Client, LabCluster
 

@@ -105,7 +105,7 @@ def test_each_has_moved_before_what_it_needs_ends(cluster, figures):
         cluster.wait("the other node has them all", moved, 300)
         took = time.monotonic() - begun
         owner.wait_reboot(boot)
-        _, asked, end = owner.journal("-b -1").rpartition("stopping: the service was asked to stop")
+        _, asked, end = owner.journal("-b -1").rpartition("stopping: holdfastd was asked to stop")
         assert "by force" not in end, end
         assert asked, "the service was not stopped in an orderly way"
         for kind in KINDS:

@@ -37,7 +37,7 @@ def test_volumes_and_disks_are_added_and_removed(pair):
     first.check(f"vgreduce -q shop {disk(first, 2)}", timeout=60)
     pair.wait_warning("1 more disks", present=False)
 
-    # The steps of docs/runbooks/change-a-volume-group.md.
+    # The steps of docs/guides/change-a-volume-group.md.
     pair.add("shop", "disk2", "physical-disk", f"Device={disk(first, 2)}")
     pair.holdfast("resource online disk2")
     pair.holdfast("resource set volumes Dependencies=disk1,disk2")

@@ -119,7 +119,7 @@ def test_a_reboot_of_the_owner_moves_it_first(cluster):
     cluster.wait_owner(other, "web", other_than=owner)
     owner.wait_reboot(boot)
     journal = owner.journal("-b -1")
-    _, asked, end = journal.rpartition("stopping: the service was asked to stop")
+    _, asked, end = journal.rpartition("stopping: holdfastd was asked to stop")
     assert asked and "RESOURCE_STATE demo: Offline\n" in end and "RESOURCE_DIRTY" not in end, end
     # Nobody else stopped it: neither before the cluster did, nor as a failure.
     assert "Failed" not in re.findall(r"RESOURCE_STATE demo: (\w+)", end), end

@@ -1,6 +1,5 @@
-// AgentWatch: I3 for what only its own `stop` can end (resource types `ocf-agent` and `script`). Nobody else
-// can hold or kill it, so it may go on beside the next owner on a node that was removed from the cluster; on
-// a member it has ended before another node starts it.
+// Checks I3 for `ocf-agent` and `script` resources, which only their own `stop` can stop. They may overlap
+// with the next owner on a removed node, but never on a member.
 #pragma once
 
 #include <cstdint>
@@ -14,19 +13,19 @@
 
 namespace holdfast::sim {
 
-inline constexpr std::string_view agent_suffix = "/agent";  // of the name of such a program
+inline constexpr std::string_view agent_suffix = "/agent";  // The name suffix of such a program.
 
 class AgentWatch {
  public:
-  // `boots`: how often a machine has lost its power, and with it what it ran.
+  // `boots` returns how often a machine has lost its power.
   explicit AgentWatch(std::function<uint64_t(int node)> boots) : boots_(std::move(boots)) {}
 
-  // Returns the other node that still runs it and has been a member all the time; 0: none.
+  // Returns a continuous member that still runs the program, or 0.
   int begins(const std::string& what, int node) {
     auto& acting = acting_[what];
     std::erase_if(acting, [this](const auto& one) { return one.second.boots != boots_(one.first); });
-    if (acting.count(node) != 0) return 0;  // its machine woke up
-    // One that slept finds out in a moment that it was removed.
+    if (acting.count(node) != 0) return 0;  // The machine has resumed.
+    // A paused node learns of its removal shortly.
     const bool outside = !is_member(node);
     int other = 0;
     for (const auto& [at, one] : acting)
@@ -48,7 +47,7 @@ class AgentWatch {
 
  private:
   struct Acting {
-    bool removed = false;  // since it began
+    bool removed = false;  // Removed since the program started.
     uint64_t boots = 0;
   };
   bool is_member(int node) const { return members_.contains(NodeId{static_cast<uint64_t>(node)}); }

@@ -1,8 +1,8 @@
 // LogicalUnit: a disk as its target shows it: SCSI commands in, status, sense and data out, with persistent
 // reservations as SPC-4 5.13 describes them and the differences of real targets
-// (docs/protocols/reservations.md). It knows no time: whoever uses it decides when a command arrives, and
-// when a write that was accepted lands. Between the two the write is in flight, where only PREEMPT AND ABORT,
-// a reset or a restart of the target can stop it.
+// (docs/internals/protocols/reservations.md). It knows no time: whoever uses it decides when a command
+// arrives, and when a write that was accepted lands. Between the two the write is in flight, where only
+// PREEMPT AND ABORT, a reset or a restart of the target can stop it.
 #pragma once
 
 #include <cstdint>

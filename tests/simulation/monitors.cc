@@ -10,7 +10,7 @@ namespace holdfast::sim {
 namespace {
 
 constexpr Duration through_a_socket = Duration::microseconds(50);
-constexpr Duration ending_max = Duration::seconds(5);  // of one that has lost the service
+constexpr Duration ending_max = Duration::seconds(5);  // The exit time of a disconnected monitor.
 constexpr Duration look_every = Duration::milliseconds(50);
 constexpr const char* left_prefix = "/left.";
 
@@ -22,8 +22,8 @@ class Monitors::Child final : public MonitorProcess {
       : all_(all), folder_(std::move(folder)), pid_(pid), socket_(std::move(socket)) {}
   ~Child() override {
     socket_.reset();
-    // After what is on its way. What a service that dies has not written yet is lost:
-    // NodeHost::may_continue().
+    // The close follows pending messages. NodeHost::may_continue() drops those that a dying holdfastd has not
+    // written.
     all_.time_.after(through_a_socket, [&all = all_, pid = pid_] {
       if (Monitor* process = all.running(pid)) process->service_gone();
     });
@@ -85,7 +85,9 @@ std::vector<monitor::Handover> Monitors::find_survivors() {
   std::vector<monitor::Handover> out;
   for (auto& [path, folder] : folders_) {
     if (!folder.process) continue;
-    out.push_back(folder.process->hand_over());
+    auto handover = folder.process->hand_over();
+    if (handover.hello().state_dir() != path) continue;  // The monitor did not respond.
+    out.push_back(std::move(handover));
     out.back().set_pid(static_cast<uint32_t>(folder.pid));
   }
   return out;
@@ -126,7 +128,7 @@ void Monitors::kill_all() {
   for (const auto& folder : all_running()) kill(folder, true);
 }
 
-// What it ran is still there: addresses until they expire, the rest until the sweep.
+// Its addresses remain until they expire, and its other resources until the cleanup.
 void Monitors::kill(const std::string& path, bool with_service) {
   Folder& folder = folders_.at(path);
   // A thread that hangs in the kernel keeps its socket open.
@@ -178,8 +180,6 @@ bool Monitors::break_one(uint64_t which) {
   return !all.empty() && folders_.at(all[which % all.size()]).process->break_one(which / all.size());
 }
 
-// --- what the service asks for ---
-
 Instant Monitors::now() const {
   return program_->now();
 }
@@ -195,7 +195,7 @@ Pending Monitors::after(Duration d, std::function<void()> what) {
 void Monitors::tell(const std::weak_ptr<Socket>& socket, Duration later,
                     std::function<void(const Socket&)> what) {
   time_.after(later, [this, socket, what = std::move(what)] {
-    if (socket.expired()) return;  // and with it, perhaps, the program
+    if (socket.expired()) return;  // The program may be gone too.
     program_->run([socket, what] {
       if (const auto open = socket.lock()) what(*open);
     });
@@ -236,7 +236,7 @@ std::unique_ptr<MonitorProcess> Monitors::adopt(const monitor::Handover& handove
   return std::make_unique<Child>(*this, handover.hello().state_dir(), handover.pid(), std::move(socket));
 }
 
-// In a thread of the service, on a fibre: it begins a process that needs a while.
+// Runs slow work on a fibre, as a worker thread of holdfastd would.
 template <typename Work, typename Done>
 Pending Monitors::elsewhere(Work work, Done done) {
   auto answer = std::make_shared<Done>(std::move(done));
@@ -307,7 +307,7 @@ std::string Monitors::set_aside(const std::string& folder, const std::string& ro
   return path;
 }
 
-// By the product's own code; what ends each kind of thing is the simulated kernel's.
+// Runs the real cleanup code against the simulated kernel.
 LeftByFolder Monitors::sweep_folders(const std::vector<std::string>& folders) {
   const auto stubborn = [this](const LedgerEntry& entry) -> Status {
     if (machine_.random.below(1000) >= static_cast<uint64_t>(faults_.fail_permille)) return {};
@@ -340,7 +340,7 @@ LeftByFolder Monitors::sweep_folders(const std::vector<std::string>& folders) {
     const auto file = folders_[path].ledger;
     ledgers.push_back({*file, [file](const LedgerFile& entries, monitor::LedgerChange) { *file = entries; }});
   }
-  (void)monitor::sweep(ledgers, ends);  // what is left is in the ledgers
+  (void)monitor::sweep(ledgers, ends);  // The cleanup records list any failures.
   LeftByFolder out;
   for (size_t i = 0; i < folders.size(); ++i)
     for (const auto& entry : ledgers[i].entries) out[folders[i]].push_back({entry.resource, entry.left});

@@ -1,5 +1,5 @@
-// Monitors: the resource monitors of one machine and their state folders, as the product's MonitorPool finds
-// them. They outlive the service that started them.
+// The simulated resource monitors and state directories of one machine, for the real MonitorPool. They
+// outlive holdfastd.
 #pragma once
 
 #include <functional>
@@ -17,27 +17,28 @@ namespace holdfast::sim {
 class Monitors final : public MonitorHost {
  public:
   static constexpr const char* shared_folder = "/run/monitor";
-  // `unattended`: nobody looks after what they ran. True: they are dead, and it is swept in a moment.
+  // `unattended` is called when resources lose their supervision. Its argument is true if the monitors are
+  // dead and a cleanup follows.
   Monitors(Scheduler& time, Machine& machine, Surroundings& around, const ResourceFaults& faults,
            std::function<void(bool swept)> unattended);
 
-  // The life of the service that asks from here on; null: there is none.
+  // Connects a new incarnation, or none if null.
   void serve(Process* program, std::shared_ptr<GrantDescriptor> grant);
 
-  // As a service does that starts, and systemd when one has ended: it takes over those that wait for that,
-  // waits for the others to end, and sweeps their folders.
+  // These imitate the start and exit of holdfastd: adopt waiting monitors, wait for the others, and clean up
+  // their directories.
   bool any_ends() const;
   std::vector<monitor::Handover> find_survivors();
   Result<LeftByFolder> clear_all();
   bool any_runs() const;
-  Instant prolonged_until() const;  // the latest of those that run
+  Instant prolonged_until() const;  // The maximum over the running monitors.
   std::shared_ptr<GrantDescriptor> grant_of_survivors() const;
-  bool has_left() const;  // something of one that is gone
+  bool has_left() const;  // True if a dead monitor has left resources.
   bool left_mounted(const Target& target) const;
 
   void kill_one();
   void kill_all();
-  // SIGSTOP. Returns those that it met.
+  // The monitors that received SIGSTOP.
   using Stopped = std::map<std::string, uint64_t>;
   Stopped stop();
   bool any_runs(const Stopped& stopped) const;
@@ -66,7 +67,7 @@ class Monitors final : public MonitorHost {
 
  private:
   class Child;
-  struct Socket {  // for as long as the service keeps its end
+  struct Socket {  // Lives while holdfastd keeps its end open.
     std::function<void(const monitor::FromMonitor&)> heard;
     std::function<void()> hung_up;
   };

@@ -1,7 +1,7 @@
 // Network: datagrams and sessions between the services of all nodes, over several networks whose every
-// direction can be cut, clogged, lossy and slow by itself. Sessions behave as docs/protocols/transport.md
-// says: one a pair, messages arrive at most once and in order between two lives, what an older epoch sent is
-// dropped, and whoever is cut off learns of it after a second.
+// direction can be cut, clogged, lossy and slow by itself. Sessions behave as
+// docs/internals/protocols/transport.md says: one a pair, messages arrive at most once and in order between
+// two lives, what an older epoch sent is dropped, and whoever is cut off learns of it after a second.
 #pragma once
 
 #include <bitset>

@@ -1,4 +1,4 @@
-// The promises of docs/protocols/failover.md, as a model that shares no code with the scheduler.
+// The promises of docs/internals/protocols/failover.md, as a model that shares no code with the scheduler.
 //
 // The caller reports what it does to the cluster, and which owners and running programs it sees. The model
 // answers with a violation, or an empty string. Times are in seconds. Each group has a main

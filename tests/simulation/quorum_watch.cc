@@ -13,7 +13,7 @@ std::string QuorumWatch::landed(const LogicalUnit::Write& write) {
   if (write.offset_bytes >= core::beacon_offset_bytes) {
     if (write.by == owner_) return "";
     return "I2: " + who + " wrote at " + std::to_string(write.offset_bytes) + " of the quorum LUN, which " +
-           (owner_.empty() ? "nobody" : "node " + owner_.substr(0, owner_.find(' '))) + " owns";
+           (owner_.empty() ? "none" : "node " + owner_.substr(0, owner_.find(' '))) + " owns";
   }
   if (write.size < core::block_bytes) return "";  // torn
   auto superblock = core::decode_superblock(write.data->data());

@@ -12,7 +12,7 @@ READ = re.compile(r'context\.(?:number|milliseconds)\(\s*"(\w+)",([^,]+),([^,]+)
 
 def main() -> int:
     wrong, compared = [], 0
-    for section in (ROOT / "docs/properties.md").read_text().split("## Resources of type ")[1:]:
+    for section in (ROOT / "docs/reference/properties.md").read_text().split("## Resources of type ")[1:]:
         table = {name: values for name, *values in ROW.findall(section)}
         for source in sorted((ROOT / "daemon/resources" / section.split()[0]).glob("*.cc")):
             for name, *values in READ.findall(source.read_text()):

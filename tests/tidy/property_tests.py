@@ -1,12 +1,12 @@
 #!/usr/bin/python3
-"""Every property that can be set has a test that sets it and looks at what comes of it. --list: which. docs/properties.md says what is left out,
+"""Every property that can be set has a test that sets it and looks at what comes of it. --list: which. docs/reference/properties.md says what is left out,
 and why."""
 import pathlib
 import re
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-TABLE = ROOT / "docs/properties.md"
+TABLE = ROOT / "docs/reference/properties.md"
 #: These prove that values are taken or refused, not that anything obeys them.
 OF_VALUES = ("properties_test.cc", "refusals_test.cc", "random_test.cc", "status_test.cc", "node_config_test.cc", "commands_test.cc",
              "verbs_test.cc", "output_test.cc")

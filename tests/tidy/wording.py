@@ -15,7 +15,7 @@ RETIRED = re.compile(r"\b(" + "|".join((
 VAGUE_START = re.compile(r"(it|its|what|who) \S", re.IGNORECASE)
 
 #: Released names, which cannot change.
-ALLOWED = re.compile(r"NOTHING_YET")
+ALLOWED = re.compile(r"--patience|\"[Oo]bstacles\"|holdfast_node_obstacles|teeth\)|and last gasp by|its node was evicted")
 
 CODE = ("*.c", "*.cc", "*.cpp", "*.h", "*.hpp", "*.inc", "*.js")
 TEXT = ("packaging/*", "run", "tests/runner/*", "tests/lab/demo.py", "daemon/frontends/cockpit/*")

@@ -13,8 +13,8 @@ CheckedNode ask_node(const Context& c, const std::string& name) {
   const auto give_up = [&](const Error& error) {
     out.trouble = error.message;
     out.refused = error.code == ErrorCode::permission;
-    out.remedy =
-        error.hint.empty() ? "on that node: systemctl start holdfastd; journalctl -u holdfastd" : error.hint;
+    out.remedy = error.hint.empty() ? "Run on that node: systemctl start holdfastd; journalctl -u holdfastd"
+                                    : error.hint;
     return out;
   };
   auto client = connect_to(c, name);
@@ -26,7 +26,7 @@ CheckedNode ask_node(const Context& c, const std::string& name) {
   if (!foresight) return give_up(foresight.error());
   out.foresight = std::move(*foresight);
   out.clock_ahead_ms = static_cast<int64_t>(out.foresight.wall_time_ms()) - c.environment.unix_time() * 1000;
-  // Without the quorum it reads none, and that is told already.
+  // Without the quorum disk the node cannot read files, which is already reported.
   const std::string& quorum = out.status.quorum().state();
   if (!out.takes_part() || quorum == "unreachable" || quorum == "degraded") return out;
   const auto with_files = resources_with_files(*client);
@@ -43,7 +43,7 @@ Result<CheckedCluster> check_cluster(const Context& c, client::Client& client) {
   std::vector<CheckedNode> nodes;
   nodes.reserve(asked.size());
   for (auto& answer : asked) nodes.push_back(answer.get());
-  // That says nothing of the node. To root it does: it was turned away.
+  // A refusal is a finding about the node only if root was refused.
   for (const CheckedNode& node : nodes)
     if (node.refused && !c.environment.is_root())
       return fail(Error{ErrorCode::permission, 0, node.trouble, node.remedy});

@@ -1,4 +1,4 @@
-// What each node of a cluster says of itself, and what is wrong with it.
+// Collects and validates the state of each cluster node.
 #pragma once
 
 #include <string>
@@ -13,14 +13,14 @@ namespace holdfast::ops {
 
 struct CheckedNode {
   std::string name;
-  std::string trouble, remedy;  // it says nothing
-  bool refused = false;         // since this user may not ask it
+  std::string trouble, remedy;  // Set if the machine gave no answer.
+  bool refused = false;         // The user lacks permission to ask.
   api::Status status;
   api::Foresight foresight;
-  int64_t clock_ahead_ms = 0;  // of this machine's
+  int64_t clock_ahead_ms = 0;  // Relative to the local clock.
 
   bool takes_part() const { return trouble.empty() && status.phase() == "member"; }
-  // An earlier release does not look at disks, space and the way to the others.
+  // An earlier release does not inspect disks, space and links.
   bool looked_closely() const {
     return foresight.free_bytes() > 0 || foresight.disks_size() > 0 || foresight.links_size() > 0;
   }
@@ -28,9 +28,9 @@ struct CheckedNode {
 
 CheckedNode ask_node(const Context& context, const std::string& name);
 
-// Asks nobody, and knows no clock.
+// Uses only its arguments.
 CheckReport judge_nodes(const std::vector<CheckedNode>& nodes);
-// Its parts: the disks that the cluster shares, and the way from each node to each other.
+// These validate the shared disks and the links between nodes.
 void judge_disks(const std::vector<CheckedNode>& nodes, CheckReport* report);
 void judge_networks(const std::vector<CheckedNode>& nodes, CheckReport* report);
 

@@ -1,4 +1,4 @@
-// The fire drill: each node looks, now, whether it could take a group, and nothing moves.
+// The drill asks each node whether it could take a group now. It moves nothing.
 #pragma once
 
 #include <string>
@@ -12,8 +12,8 @@ namespace holdfast::ops {
 struct Verdict {
   std::string node;
   bool owner = false, ready = false;
-  bool barred = false;           // the cluster would not give it the group, whatever it finds itself
-  std::vector<std::string> why;  // it is not ready
+  bool barred = false;           // Placement excludes the node, whatever its own checks find.
+  std::vector<std::string> why;  // The reasons why it is not ready.
 };
 
 Result<std::vector<Verdict>> drill(const Context& context, client::Client& client,

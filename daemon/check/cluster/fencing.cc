@@ -25,8 +25,8 @@ DiskPart ask(const Context& context, const std::string& node, const api::Exercis
   auto response = client->call(std::move(request), part_timeout);
   if (!response) return {node, fail(response.error())};
   if (!response->has_exercise())
-    return {node, fail(ErrorCode::version, "it is of a release that cannot try reservations", 0,
-                       "upgrade it first")};
+    return {node, fail(ErrorCode::version, "the release of the node does not support the fencing test", 0,
+                       "Upgrade the node first")};
   return {node, std::move(*response->mutable_exercise())};
 }
 
@@ -54,7 +54,7 @@ std::string remark_of(const DiskPart& part) {
   return "some";
 }
 
-// Empty: it did all of its part.
+// Returns the code ok if the node completed its role.
 Error trouble_of(const DiskPart& part) {
   if (!part.answer) return part.answer.error();
   if (!part.answer->in_use().empty()) return {ErrorCode::busy, 0, part.answer->in_use(), ""};
@@ -69,19 +69,22 @@ Error trouble_of(const DiskPart& part) {
 
 bool judge_spare_disk(const std::string& disk, const std::vector<DiskPart>& looks, CheckReport* report) {
   const size_t before = report->findings.size();
-  std::set<std::string> told;  // what all say alike is about the disk
+  std::set<std::string> told;  // A finding that all nodes share is reported once.
   for (const DiskPart& look : looks) {
     const Error trouble = trouble_of(look);
     if (trouble.code == ErrorCode::busy && told.insert(trouble.message).second)
-      report->add(look.node, item, fmt::format("{} was only read: {}", disk, trouble.message),
-                  "name an empty disk that nobody uses, such as a spare LUN of the same storage");
+      report->add(look.node, item,
+                  fmt::format("{} was only read, and fencing was not tested: {}", disk, trouble.message),
+                  "Specify an empty, unused disk, such as a spare LUN of the same array");
     else if (trouble.code != ErrorCode::ok && trouble.code != ErrorCode::busy)
-      report->add(
-          look.node, item, fmt::format("it does not get at {}: {}", disk, trouble.message),
-          trouble.hint.empty() ? "on that node: holdfast disk probe " + shell_word(disk) : trouble.hint);
+      report->add(look.node, item, fmt::format("Cannot access {}: {}", disk, trouble.message),
+                  trouble.hint.empty()
+                      ? fmt::format("Run on that node: holdfast disk probe {}", shell_word(disk))
+                      : trouble.hint);
   }
   if (report->findings.size() == before && looks.size() == 1)
-    report->add(looks.front().node, item, "only this node is up, and it takes two", "holdfast node list");
+    report->add(looks.front().node, item, "Cannot test fencing: the test needs two running nodes",
+                "Start another node. Show their states with: holdfast node list");
   return report->findings.size() == before && looks.size() > 1;
 }
 
@@ -91,14 +94,16 @@ void judge_exercise(const std::string& disk, const DiskPart& held, const DiskPar
   for (const auto& [part, own, other] :
        {std::tuple(&held, &first, &second), std::tuple(&taken, &second, &first)}) {
     report->looked(part->node, item);
-    // Who waits for a node that has failed has no failure of its own.
+    // A timeout that only follows the other node's failure is not reported.
     const bool only_waited =
         own->code == ErrorCode::timeout && other->code != ErrorCode::ok && other->code != ErrorCode::timeout;
     if (own->code == ErrorCode::ok || only_waited) continue;
-    report->add(
-        part->node, item,
-        fmt::format("exercise of {} with {}: {}", disk, (part == &held ? taken : held).node, own->message),
-        own->hint.empty() ? "on that node: holdfast disk probe --exercise " + shell_word(disk) : own->hint);
+    report->add(part->node, item,
+                fmt::format("The fencing test of {} with {} failed: {}", disk,
+                            (part == &held ? taken : held).node, own->message),
+                own->hint.empty()
+                    ? fmt::format("Run on that node: holdfast disk probe --exercise {}", shell_word(disk))
+                    : own->hint);
   }
   if (first.code == ErrorCode::ok && second.code == ErrorCode::ok)
     report->remarks.push_back(
@@ -120,7 +125,7 @@ Status exercise_disk(const Context& context, const std::vector<CheckedNode>& nod
   std::vector<DiskPart> looks;
   for (auto& answer : asked) looks.push_back(answer.get());
   if (!judge_spare_disk(shown, looks, report)) return {};
-  // After a failure the disk may stay reserved on purpose, and the next part would clear that.
+  // After a failure the disk may stay reserved on purpose, and another round would clear that.
   const size_t sound = report->findings.size();
   for (size_t i = 0; i < members.size() && report->findings.size() == sound; ++i) {
     const CheckedNode &holder = members[i], &taker = members[(i + 1) % members.size()];

@@ -18,12 +18,13 @@ std::string size_text(uint64_t bytes) {
   return std::to_string(bytes >> 20) + " MiB";
 }
 
-// "naa.", "eui.": names of one kind can be compared. Of a URL there may be another one on each node.
+// Returns a prefix such as "naa.". Only identities of one kind are comparable, and a URL may yield another
+// kind on each node.
 std::string kind_of(const std::string& identity) {
   return is_lun_url(identity) ? "" : identity.substr(0, identity.find('.'));
 }
 
-// What the others see, of those who see it at all.
+// Returns the most common value among the nodes that see the disk.
 template <typename Of>
 auto usual(const std::vector<Seen>& all, Of of) {
   std::vector<decltype(of(*all.front().disk))> values;
@@ -32,7 +33,7 @@ auto usual(const std::vector<Seen>& all, Of of) {
   return most_frequent(values);
 }
 
-// `what`: "the disk of 'db'", "the quorum LUN".
+// `what` is a phrase such as "the disk of 'db'".
 void compare(const std::string& what, const std::vector<Seen>& all, CheckReport* report) {
   const auto identity = usual(all, [](const auto& disk) { return to_lower_ascii(disk.identity()); });
   const auto size = usual(all, [](const auto& disk) { return disk.size_bytes(); });
@@ -42,35 +43,38 @@ void compare(const std::string& what, const std::vector<Seen>& all, CheckReport*
     const auto add = [&, &node = node](std::string text, std::string remedy) {
       report->add(node, "disks", std::move(text), std::move(remedy));
     };
-    const bool is_quorum = disk->resource().empty();  // the quorum has an item that tells of its paths
+    const bool is_quorum = disk->resource().empty();  // The quorum item reports those paths.
     if (!disk->error().empty()) {
       if (!is_quorum)
-        add(fmt::format("it does not get at {}: {}", what, disk->error()),
-            "let the storage show the LUN to that node, then there: iscsiadm -m node --login; iscsiadm -m "
+        add(fmt::format("Cannot access {}: {}", what, disk->error()),
+            "Map the LUN to that node on the array, then run there: iscsiadm -m node --login; iscsiadm -m "
             "session --rescan");
       continue;
     }
     const std::string own = to_lower_ascii(disk->identity());
     if (own != identity && !kind_of(own).empty() && kind_of(own) == kind_of(identity))
-      add(fmt::format("{} is {} there, and {} on the others", what, disk->identity(), identity),
-          "let the storage show all nodes the same LUN" +
+      add(fmt::format("{} is {} on this node, but {} on the others", what, disk->identity(), identity),
+          fmt::format(
+              "Map the same LUN to all nodes{}",
               (is_quorum ? ""
                          : fmt::format(", or name it by its identity: holdfast resource set {} Device={}",
-                                       shell_word(disk->resource()), shell_word(identity))));
+                                       shell_word(disk->resource()), shell_word(identity)))));
     else if (disk->size_bytes() != size)
-      add(fmt::format("{} has {} there, and {} on the others", what, size_text(disk->size_bytes()),
+      add(fmt::format("{} has {} on this node, but {} on the others", what, size_text(disk->size_bytes()),
                       size_text(size)),
-          is_quorum ? "on that node: iscsiadm -m session --rescan; lsblk -o NAME,SIZE,WWN"
-                    : "if it was enlarged: holdfast disk grow " + shell_word(disk->resource()) +
-                          "; else the storage shows that node another LUN");
+          is_quorum ? "Run on that node: iscsiadm -m session --rescan; lsblk -o NAME,SIZE,WWN"
+                    : fmt::format("Check that the node sees the right LUN. If the LUN was enlarged, run: "
+                                  "holdfast disk grow {}",
+                                  shell_word(disk->resource())));
     if (is_quorum) continue;
     if (disk->working_paths() < disk->paths())
-      add(fmt::format("{} of {} paths to {} work", disk->working_paths(), disk->paths(), what),
-          "cable, switch or port of the storage: multipath -ll; iscsiadm -m session -P 3");
+      add(fmt::format("Only {} of {} paths to {} work", disk->working_paths(), disk->paths(), what),
+          "Check the cables, switches and array ports: multipath -ll; iscsiadm -m session -P 3");
     else if (disk->paths() < paths)
-      add(fmt::format("it has {} of the {} paths to {} that others have", disk->paths(), paths, what),
-          "log in to the other portals too: iscsiadm -m discovery -t sendtargets -p PORTAL; iscsiadm -m "
-          "node --login");
+      add(fmt::format("The node has {} of the {} paths to {} that the others have", disk->paths(), paths,
+                      what),
+          "Log in to the other portals too: iscsiadm -m discovery -t sendtargets -p PORTAL; iscsiadm -m node "
+          "--login");
   }
 }
 
@@ -85,7 +89,7 @@ void judge_disks(const std::vector<CheckedNode>& nodes, CheckReport* report) {
       by_resource[disk.resource()].push_back({node.name, &disk});
   }
   for (const auto& [resource, all] : by_resource)
-    compare(resource.empty() ? "the quorum LUN" : "the disk of '" + resource + "'", all, report);
+    compare(resource.empty() ? "the quorum LUN" : fmt::format("the disk of '{}'", resource), all, report);
 }
 
 }  // namespace holdfast::ops

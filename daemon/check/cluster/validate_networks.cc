@@ -8,18 +8,18 @@
 namespace holdfast::ops {
 namespace {
 
-// Heartbeats come every 100 ms, and 10 in a row may be missing; a network among nodes answers in less than 1.
+// Heartbeats are sent every 100 ms, and a healthy network answers in less than 1 ms.
 constexpr uint32_t round_trip_max_us = 50'000;
-// One of them may meet a switch that is busy.
+// A busy switch may drop one ping.
 constexpr uint32_t lost_max = 1;
 
-using Pair = std::tuple<std::string, std::string, std::string>;  // two nodes in order, and a network
+using Pair = std::tuple<std::string, std::string, std::string>;  // Two sorted node names and a network.
 
 Pair pair_of(const std::string& a, const std::string& b, const std::string& network) {
   return {std::min(a, b), std::max(a, b), network};
 }
 
-// Pairs of which one does not hear the other: whatever else is wrong between them has the same reason.
+// Returns the pairs without heartbeats. Their other link faults have the same cause.
 std::set<Pair> judge_heartbeats(const std::vector<CheckedNode>& members, CheckReport* report) {
   std::set<Pair> deaf;
   for (const CheckedNode& node : members)
@@ -28,11 +28,12 @@ std::set<Pair> judge_heartbeats(const std::vector<CheckedNode>& members, CheckRe
         const auto& heard = network.reachable_nodes();
         if (other.name == node.name || is_in(other.status.node_id(), heard)) continue;
         deaf.insert(pair_of(node.name, other.name, network.name()));
-        report->add(
-            node.name, "networks",
-            fmt::format("it hears nothing of {} on network '{}'", other.name, network.name()),
-            "UDP port 7420 between " + network.local_address() +
-                " and that node: cable, switch or packet filter; on both: ip -br address; nft list ruleset");
+        report->add(node.name, "networks",
+                    fmt::format("The node receives no heartbeats from {} on network '{}'", other.name,
+                                network.name()),
+                    fmt::format("Check the cable, the switch, and the firewall for UDP port 7420 at {}. Run "
+                                "on both nodes: ip -br address; nft list ruleset",
+                                network.local_address()));
       }
   return deaf;
 }
@@ -44,21 +45,22 @@ void judge_link(const CheckedNode& node, const api::LinkSight& link, CheckReport
     report->add(node.name, "networks", std::move(text), std::move(remedy));
   };
   if (!link.tcp_error().empty())
-    add(fmt::format("it gets no TCP connection to {}: {}", there, link.tcp_error()),
-        "let TCP port 7420 pass as well as UDP, in both directions: nft list ruleset on " + link.node());
-  // Where pings are filtered, nothing is known of the rest.
+    add(fmt::format("Cannot open a TCP connection to {}: {}", there, link.tcp_error()),
+        fmt::format("Allow TCP port 7420 in both directions. Run on {}: nft list ruleset", link.node()));
+  // If pings are filtered, the remaining checks are impossible.
   if (link.answers() == 0) return;
   if (link.pings() - link.answers() > lost_max)
     add(fmt::format("{} of {} pings to {} were lost", link.pings() - link.answers(), link.pings(), there),
-        fmt::format("cable, switch or network card: ip -s link show {}; ethtool -S {}", interface,
+        fmt::format("Check the cable, switch and network card: ip -s link show {}; ethtool -S {}", interface,
                     interface));
   if (link.round_trip_us() > round_trip_max_us)
-    add(fmt::format("an answer of {} takes {} ms", there, link.round_trip_us() / 1000),
-        "heartbeats want a network that answers in a few: tracepath " + link.node());
+    add(fmt::format("A round trip to {} takes {} ms", there, link.round_trip_us() / 1000),
+        fmt::format("Use a network with a latency of a few milliseconds. Find the delay with: tracepath {}",
+                    link.node()));
   if (link.path_mtu() != 0 && link.path_mtu() < link.mtu())
-    add(fmt::format("packets of more than {} bytes do not get to {} and back, though {} sends {}",
+    add(fmt::format("Packets of more than {} bytes do not reach {}, although the MTU of {} is {}",
                     link.path_mtu(), there, link.interface(), link.mtu()),
-        fmt::format("give all of them one size, switches too; until then: ip link set dev {} mtu {}",
+        fmt::format("Use one MTU on all nodes and switches. Until then, run: ip link set dev {} mtu {}",
                     interface, link.path_mtu()));
 }
 

@@ -21,7 +21,7 @@ bool has_gate(const CheckedNode& node) {
   return protection_of(node).contains(core::protection::write_gate);
 }
 
-// What the others have, for one that differs from them.
+// The values of the majority.
 struct Others {
   std::string software;
   int64_t clock_ahead_ms = 0;  // the median
@@ -46,13 +46,13 @@ Others look_at_all(const std::vector<CheckedNode>& nodes) {
 void judge_quorum(const CheckedNode& node, CheckReport* report) {
   const auto& quorum = node.status.quorum();
   if (quorum.state() == "unreachable" || quorum.state() == "degraded")
-    report->add(node.name, "quorum", "it does not reach the quorum LUN: " + quorum.reason(),
-                "holdfast --node " + node.name + " quorum status");
+    report->add(node.name, "quorum", fmt::format("Cannot reach the quorum LUN: {}", quorum.reason()),
+                fmt::format("Show the paths with: holdfast --node {} quorum status", node.name));
   for (const auto& path : quorum.paths())
     if (!path.error().empty())
-      report->add(node.name, "quorum",
-                  fmt::format("the path {} does not work: {}", path.name(), path.error()),
-                  "cable, switch, packet filter or target; there: ip -br link; nft list ruleset");
+      report->add(
+          node.name, "quorum", fmt::format("The quorum path {} does not work: {}", path.name(), path.error()),
+          "Check the cable, switch, firewall and array. Run on that node: ip -br link; nft list ruleset");
 }
 
 void judge_protection(const CheckedNode& node, const Others& others, CheckReport* report) {
@@ -63,9 +63,9 @@ void judge_protection(const CheckedNode& node, const Others& others, CheckReport
                 "Drain the node, then run there: systemctl stop holdfastd && rmmod holdfast && systemctl "
                 "start holdfastd");
   if (protection_of(node).contains(core::protection::watchdog_missing))
-    report->add(node.name, "protection", "there is no such watchdog as its configuration names",
-                "load its driver, such as: modprobe ipmi_watchdog; or correct [watchdog] in "
-                "/etc/holdfast/holdfast.toml");
+    report->add(node.name, "protection", "The watchdog device set in holdfast.toml does not exist",
+                "Correct [watchdog] in /etc/holdfast/holdfast.toml, or load the driver, for example: "
+                "modprobe ipmi_watchdog");
   else if (!protection_of(node).contains(core::protection::watchdog))
     report->warn(node.name, "protection",
                  "No watchdog resets the node if it hangs. Set [watchdog] in /etc/holdfast/holdfast.toml");
@@ -74,18 +74,18 @@ void judge_protection(const CheckedNode& node, const Others& others, CheckReport
 void judge_obstacle(const CheckedNode& node, api::Obstacle obstacle, CheckReport* report) {
   const auto [why, hint] = core::split_hint(obstacle.why());
   obstacle.set_why(why);
-  std::string remedy = obstacle.resource().empty()
-                           ? "mend it on that node: journalctl -u holdfastd"
-                           : "mend it on that node, then look again: holdfast group drill";
-  if (!hint.empty()) remedy = "on that node: " + hint;
+  std::string remedy = obstacle.resource().empty() ? "Read the log on that node: journalctl -u holdfastd"
+                                                   : "Fix this on that node, then run: holdfast group drill";
+  if (!hint.empty()) remedy = fmt::format("Run on that node: {}", hint);
   report->add(node.name, "takeover", text_of(obstacle), remedy);
 }
 
 void judge_one(const CheckedNode& node, const Others& others, CheckReport* report) {
   if (node.status.software() != others.software)
-    report->add(node.name, "release",
-                fmt::format("it runs {}, most nodes {}", node.status.software(), others.software),
-                std::string(mend_release) + "; see " HOLDFAST_DOC_DIR "/runbooks/upgrade.md");
+    report->add(
+        node.name, "release",
+        fmt::format("The node runs {}, but most nodes run {}", node.status.software(), others.software),
+        fmt::format("{}; see " HOLDFAST_DOC_DIR "/guides/upgrade.md", std::string(mend_release)));
   validate_clock(node.name, node.clock_ahead_ms - others.clock_ahead_ms,
                  !node.foresight.clock_unsynchronized(), report);
   judge_quorum(node, report);
@@ -100,9 +100,9 @@ void judge_one(const CheckedNode& node, const Others& others, CheckReport* repor
   report->looked(node.name, "space");
   if (node.foresight.free_bytes() < free_bytes_min)
     report->add(node.name, "space",
-                fmt::format("{} MiB are free where it keeps its copy of the database",
+                fmt::format("Only {} MiB are free for the replica of the database",
                             node.foresight.free_bytes() >> 20),
-                "make room there: df -h /var/lib/holdfast; journalctl --vacuum-size=200M");
+                "Free some space on that node: df -h /var/lib/holdfast; journalctl --vacuum-size=200M");
 }
 
 }  // namespace
@@ -117,8 +117,9 @@ CheckReport judge_nodes(const std::vector<CheckedNode>& nodes) {
     if (!node.trouble.empty())
       out.add(node.name, "service", node.trouble, node.remedy);
     else if (!node.takes_part())
-      out.add(node.name, "service", "it is not in the cluster: " + node.status.phase_reason(),
-              "see there: journalctl -u holdfastd");
+      out.add(node.name, "service",
+              fmt::format("The node is not in the cluster: {}", node.status.phase_reason()),
+              "Read the log on that node: journalctl -u holdfastd");
     else
       judge_one(node, others, &out);
   }

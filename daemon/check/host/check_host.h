@@ -1,4 +1,4 @@
-// Machines that are to become nodes, compared with each other.
+// Compares machines that are not yet nodes.
 #pragma once
 
 #include <string>
@@ -10,31 +10,30 @@
 namespace holdfast::ops {
 
 struct CheckedHost {
-  std::string name;             // as it was given
-  std::string trouble, remedy;  // it says nothing
+  std::string name;
+  std::string trouble, remedy;  // Set if the machine gave no answer.
   HostFacts facts;
-  int64_t clock_ahead_ms = 0;  // of this machine's
+  int64_t clock_ahead_ms = 0;  // Relative to the local clock.
 };
 
-// Asks nobody. One machine alone is judged as far as that goes.
+// Uses only its arguments. A single machine gets the checks that need no comparison.
 CheckReport judge_hosts(const std::vector<CheckedHost>& hosts);
-// Its parts.
 void judge_host_networks(const std::vector<CheckedHost>& hosts, CheckReport* report);
 void judge_host_disks(const std::vector<CheckedHost>& hosts, CheckReport* report);
 
-// A network that all machines have. Those by which each has the same address, as containers have them, are
-// not among them.
+// A subnet that the machines share. Subnets where all have the same address, such as container bridges, are
+// excluded.
 struct CommonNetwork {
-  std::string subnet;                   // "10.0.1.0/24"
-  std::vector<const HostNetwork*> own;  // of each host, in their order; null: it has none there
-  size_t hosts = 0;                     // that have one
+  std::string subnet;
+  std::vector<const HostNetwork*> own;  // One entry per host, null if it has no address there.
+  size_t hosts = 0;                     // The number of hosts with an address.
 };
 std::vector<CommonNetwork> shared_networks(const std::vector<CheckedHost>& hosts);
 
 struct CheckOptions {
-  std::string html;              // a file for it
-  std::string disk;              // on which the nodes try reservations
-  std::vector<std::string> ssh;  // machines that are no cluster yet
+  std::string html;              // The file for the HTML report.
+  std::string disk;              // The disk for the fencing test.
+  std::vector<std::string> ssh;  // Machines that are not a cluster yet.
 };
 int check_by_ssh(Context&, const CheckOptions&);
 struct HostCheckOptions {

@@ -1,5 +1,5 @@
-// `holdfast cluster check --ssh`: before there is a cluster, each machine looks at itself, by the
-// administrator's own ssh, and they try the port of the service with each other.
+// Implements `holdfast cluster check --ssh`. Each machine inspects itself through the administrator's ssh,
+// and they test the cluster port with each other.
 #include <algorithm>
 #include <future>
 
@@ -12,12 +12,12 @@ namespace {
 
 constexpr Duration look_limit = Duration::seconds(90);
 
-// What ssh takes for a machine, and not for an option.
+// Rejects a name that ssh would read as an option.
 bool is_machine(const std::string& name) {
   return !name.empty() && name.front() != '-' && is_alphanumeric(name, ".-_@:");
 }
 
-// "n1,n2", as often as it was given.
+// Splits the comma-separated lists.
 std::vector<std::string> each_machine(const std::vector<std::string>& given) {
   std::vector<std::string> out;
   for (const auto& text : given) {
@@ -26,35 +26,36 @@ std::vector<std::string> each_machine(const std::vector<std::string>& given) {
   return out;
 }
 
-// Why it gave no answer, with what mends it.
+// Fills in why the host gave no answer, and the remedy.
 void explain(const ProgramResult& result, CheckedHost* host) {
   std::string said = result.output.substr(0, result.output.find_last_not_of("\r\n") + 1);
   said = said.substr(said.rfind('\n') + 1);
   if (result.exit_code == 127 && said.empty()) {
-    host->trouble = "there is no ssh on this machine";
-    host->remedy = "apt install openssh-client";
+    host->trouble = "ssh is not installed on the local machine";
+    host->remedy = "Run: apt install openssh-client";
   } else if (result.exit_code == 127) {
-    host->trouble = "Holdfast is not installed there";
-    host->remedy = "copy the package there, then: apt install ./holdfast_*.deb";
+    host->trouble = "Holdfast is not installed on the machine";
+    host->remedy = "Copy the package to the machine, then run: apt install ./holdfast_*.deb";
   } else if (result.exit_code == 2) {
-    host->trouble = "its release has no 'holdfast host check'";
+    host->trouble = "The installed release does not support 'holdfast host check'";
     host->remedy = mend_release;
   } else if (result.exit_code == 255) {
-    host->trouble = "ssh does not get there: " + said;
+    host->trouble = fmt::format("Cannot reach the machine by ssh: {}", said);
     host->remedy =
-        fmt::format("it has to work without a question: ssh-copy-id {}; ssh {} true", host->name, host->name);
+        fmt::format("Set up ssh without a prompt: ssh-copy-id {}; ssh {} true", host->name, host->name);
   } else {
-    host->trouble = "'holdfast host check' gives no answer there: " + said;
-    host->remedy = "try it there as root: ssh " + host->name + " holdfast host check";
+    host->trouble = fmt::format("'holdfast host check' gave no result on the machine: {}", said);
+    host->remedy = fmt::format("Try it as root: ssh {} holdfast host check", host->name);
   }
 }
 
 CheckedHost ask(const Context& c, const std::string& name, const std::string& more, Duration limit) {
   CheckedHost out;
   out.name = name;
-  const ProgramResult result = c.environment.run({"ssh", "-o", "BatchMode=yes", "-o", "ConnectTimeout=10",
-                                                  "--", name, "holdfast host check --json" + more},
-                                                 limit);
+  const ProgramResult result =
+      c.environment.run({"ssh", "-o", "BatchMode=yes", "-o", "ConnectTimeout=10", "--", name,
+                         fmt::format("holdfast host check --json{}", more)},
+                        limit);
   auto facts = read_host_facts(result.output);
   if (!facts) {
     explain(result, &out);
@@ -65,8 +66,8 @@ CheckedHost ask(const Context& c, const std::string& name, const std::string& mo
   return out;
 }
 
-// What one machine is told of the others. They said it themselves, and a shell reads it: only plain names and
-// addresses get there.
+// Builds the --peer arguments. The values come from other machines and reach a shell, so only plain names and
+// addresses are passed.
 std::string peers_of(size_t i, const std::vector<CheckedHost>& hosts) {
   std::string out;
   for (const CommonNetwork& network : shared_networks(hosts))
@@ -81,8 +82,7 @@ std::string peers_of(size_t i, const std::vector<CheckedHost>& hosts) {
   return out;
 }
 
-// All at the same time. `slowest`: how long the first answers took, since each waits for those that log in
-// later.
+// Runs on all machines at once. `slowest` is the longest login so far, for which the others must wait.
 void let_them_meet(const Context& c, Duration slowest, std::vector<CheckedHost>* hosts) {
   const int64_t seconds = std::clamp<int64_t>(3 + 2 * slowest.ms() / 1000, 5, 60);
   std::vector<std::future<CheckedHost>> asked(hosts->size());
@@ -110,10 +110,11 @@ int check_by_ssh(Context& c, const CheckOptions& o) {
   const std::vector<std::string> names = each_machine(o.ssh);
   for (const auto& name : names)
     if (!is_machine(name))
-      return report(c,
-                    {ErrorCode::invalid_argument, 0, "'" + name + "' is no machine for ssh",
-                     "names with commas between them: --ssh n1,root@n2,10.0.1.3"},
-                    exit_usage);
+      return report(
+          c,
+          {ErrorCode::invalid_argument, 0, fmt::format("Cannot use '{}' as a host name for ssh", name),
+           "Separate the names with commas: --ssh n1,root@n2,10.0.1.3"},
+          exit_usage);
   const Instant begun = boottime_now();
   std::vector<std::future<CheckedHost>> asked;
   for (const auto& name : names)

@@ -1,4 +1,4 @@
-// `holdfast host check`: would this machine do as a node? Also what `cluster check --ssh` runs on each.
+// Implements `holdfast host check`, which `cluster check --ssh` also runs on each machine.
 #include <netdb.h>
 
 #include <future>
@@ -29,7 +29,7 @@ Result<std::vector<HostPeer>> parse_peers(const std::vector<std::string>& given)
   return out;
 }
 
-// A name server that is silent costs its time once, and after the others have been met.
+// Runs after the port test, so a silent DNS server delays the check only once.
 void look_up(std::vector<HostPeer>* peers) {
   std::vector<std::future<bool>> known;
   for (const HostPeer& peer : *peers)
@@ -38,8 +38,8 @@ void look_up(std::vector<HostPeer>* peers) {
 }
 
 void print_facts(std::ostream& out, const HostFacts& facts) {
-  out << in_one_line(facts.name) << ": Holdfast " << facts.release << ", Linux " << in_one_line(facts.kernel)
-      << (facts.module ? " with" : " without") << " the kernel module\n\n";
+  out << fmt::format("{}: Holdfast {}, Linux {}{} the kernel module\n\n", in_one_line(facts.name),
+                     facts.release, in_one_line(facts.kernel), (facts.module ? " with" : " without"));
   Table networks({"INTERFACE", "ADDRESS", "MTU"});
   for (const auto& n : facts.networks)
     networks.row({n.interface, n.address + "/" + std::to_string(n.prefix), std::to_string(n.mtu)});
@@ -53,7 +53,7 @@ void print_facts(std::ostream& out, const HostFacts& facts) {
                : d.reservations  ? "yes"
                                  : "no",
                d.identity});
-  if (disks.empty()) out << "It has no SCSI disk.\n";
+  if (disks.empty()) out << "The machine has no SCSI disk.\n";
   if (!disks.empty()) disks.print(out);
   out << "\n";
 }
@@ -62,13 +62,14 @@ void print_facts(std::ostream& out, const HostFacts& facts) {
 
 int host_check(Context& c, const HostCheckOptions& o) {
   if (!c.environment.is_root())
-    return report(c, {ErrorCode::permission, 0, "only root can look at disks", "run it as root"});
+    return report(c, {ErrorCode::permission, 0, "Cannot check the host: only root can inspect disks",
+                      "Run the command as root"});
   auto peers = parse_peers(o.peers);
   if (!peers) return report(c, peers.error(), exit_usage);
   CheckedHost host;
   host.facts = look_at_host(c);
   host.name = host.facts.name;
-  if (host.facts.cluster.empty()) {  // else its service has the port
+  if (host.facts.cluster.empty()) {  // Otherwise holdfastd uses the port.
     if (const Status met = meet(&*peers, o.port, Duration::seconds(peers->empty() ? 0 : o.seconds)); !met)
       host.facts.port_error = met.error().text();
     else

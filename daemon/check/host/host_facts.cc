@@ -21,7 +21,7 @@ void read(const Json& json, const char* name, T* out) {
   }
 }
 
-// Each member that is an object, by `one`.
+// Converts each member that is an object.
 template <typename T, typename One>
 void read_all(const Json& json, const char* name, std::vector<T>* out, const One& one) {
   const auto found = json.find(name);
@@ -108,14 +108,14 @@ Result<HostFacts> read_host_facts(const std::string& output) {
     if (at > 0 && output[at - 1] != '\n') continue;
     std::istringstream rest(output.substr(at));
     Json json;
-    try {  // the only way to read one value of a text that goes on
+    try {  // Only stream input accepts text after the value.
       rest >> json;
     } catch (const Json::exception&) {
       continue;
     }
     if (json.is_object() && json.contains("release") && json.contains("disks")) return facts_in(json);
   }
-  return fail(ErrorCode::not_found, "there is no answer of 'holdfast host check'");
+  return fail(ErrorCode::not_found, "the output has no result of 'holdfast host check'");
 }
 
 }  // namespace holdfast::ops

@@ -1,5 +1,4 @@
-// What a machine says of itself before it belongs to a cluster: `holdfast host check`. It travels as JSON
-// (docs/cli.md), also from machines of another release.
+// The facts of `holdfast host check`. They are exchanged as JSON, also between releases.
 #pragma once
 
 #include <cstdint>
@@ -19,13 +18,13 @@ struct HostDisk {
   std::string device, identity;
   uint64_t size_bytes = 0;
   uint32_t paths = 0, working_paths = 0;
-  bool reservations = false;  // persistent ones, as data disks need them
-  std::string in_use;         // by what; it was not asked then
+  bool reservations = false;  // Supports the reservations that data disks need.
+  std::string in_use;         // Describes its user. A disk in use is not queried.
 };
-// Another machine, tried on the port of the service.
+// The result of the port test with another machine.
 struct HostPeer {
   std::string name, address, tcp_error, udp_error;
-  bool resolves = true;  // its name
+  bool resolves = true;  // Whether its name resolves.
 };
 
 struct HostFacts {
@@ -33,18 +32,18 @@ struct HostFacts {
   int64_t time_ms = 0;
   bool clock_synchronized = true, module = false;
   uint64_t free_bytes = 0;
-  std::string port_error;  // why the port of the service cannot be had
+  std::string port_error;  // Why the cluster port cannot be bound.
   std::vector<HostNetwork> networks;
   std::vector<HostDisk> disks;
   std::vector<HostPeer> peers;
 };
 
 Json to_json(const HostFacts& facts);
-// The first JSON object in `output` that is one, whatever a login or ssh says around it. What is missing or
-// of another kind has its default. not_found: there is none.
+// Parses the first valid JSON object in `output`, ignoring login messages. Missing or mistyped fields get
+// their defaults. Returns not_found without an object.
 Result<HostFacts> read_host_facts(const std::string& output);
 
-// Of this machine, without the peers. Asks disks only what changes nothing, and only those that nobody uses.
+// Inspects this machine without its peers. It sends only read-only commands, and only to unused disks.
 HostFacts look_at_host(const Context& context);
 
 }  // namespace holdfast::ops

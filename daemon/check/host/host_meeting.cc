@@ -15,7 +15,7 @@
 namespace holdfast::ops {
 namespace {
 
-// A question, and its answer, which is no longer.
+// The answer is no longer than the request.
 constexpr std::string_view question = "holdfast?", answer = "holdfast!";
 constexpr size_t nonce_bytes = 8;
 constexpr Duration between = Duration::milliseconds(200);
@@ -30,7 +30,7 @@ class Socket {
  public:
   Socket(int family, int type) : fd_(socket(family, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0)) {
     const int on = 1;
-    // Connections of just now do not keep the port.
+    // Recent connections must not block the port.
     if (type == SOCK_STREAM) setsockopt(fd_, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
     if (family == AF_INET6) setsockopt(fd_, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof on);
   }
@@ -51,16 +51,16 @@ class Meeting {
 
   Status open() {
     if (getrandom(nonce_.data(), nonce_.size(), 0) != static_cast<ssize_t>(nonce_.size()))
-      return fail(ErrorCode::internal, "no randomness", errno);
+      return fail(ErrorCode::internal, "Cannot get random numbers for the port test", errno);
     for (const int family : {AF_INET, AF_INET6})
       for (const int type : {SOCK_STREAM, SOCK_DGRAM}) {
         Socket socket(family, type);
-        if (socket.fd() < 0 && family == AF_INET6) continue;  // a kernel without it
+        if (socket.fd() < 0 && family == AF_INET6) continue;  // The kernel has no IPv6.
         const netaddr::SocketAddress here(any(family), port_);
         if (bind(socket.fd(), here.get(), here.size()) != 0 ||
             (type == SOCK_STREAM && listen(socket.fd(), 64) != 0))
           return fail(ErrorCode::busy,
-                      fmt::format("{} port {} cannot be had",
+                      fmt::format("Cannot listen on {} port {}",
                                   std::string(type == SOCK_STREAM ? "TCP" : "UDP"), port_),
                       errno);
         sockets_.push_back(std::move(socket));

@@ -1,5 +1,5 @@
-// Machines that shall become nodes try the port of the service with each other while it is still free: each
-// answers on it for a while and asks the others meanwhile.
+// Tests the cluster port between machines before holdfastd uses it. Each machine answers on the port while it
+// probes the others.
 #pragma once
 
 #include <string>
@@ -10,8 +10,8 @@
 
 namespace holdfast::ops {
 
-// Fills in what is wrong with the way to each peer. Blocks for `time`, also when all have been met: the
-// others may have begun later. Errors: the port is taken.
+// Fills in the errors of each peer. It always blocks for `time`, because the others may start later. Fails if
+// the port is in use.
 Status meet(std::vector<HostPeer>* peers, uint16_t port, Duration time);
 
 }  // namespace holdfast::ops

@@ -32,7 +32,7 @@ std::vector<HostNetwork> networks() {
   for (const auto& item : *all) {
     const std::string text = item.address.to_string();
     const auto interface = netaddr::find_interface(item.interface);
-    // Those of one machine alone, and of a container's bridge that nobody is plugged into.
+    // Skip host-local addresses and unused container bridges.
     const bool own = text.starts_with("127.") || text == "::1" || text.starts_with("fe80:");
     if (own || item.prefix == item.address.prefix_max() || !interface || !interface->up ||
         !interface->carrier)
@@ -66,8 +66,9 @@ std::vector<HostDisk> disks(bool in_cluster) {
     disk.size_bytes = disk::bytes_of(device->node());
     disk.paths = static_cast<uint32_t>(device->paths.size());
     disk.working_paths = static_cast<uint32_t>(device->working);
-    if (disk::in_use(*device)) disk.in_use = device->node() + " is mounted, or a part of something";
-    // Of a disk that a cluster writes to nothing is asked: the answer could be news for it.
+    if (disk::in_use(*device))
+      disk.in_use = fmt::format("{} is mounted, or belongs to a volume or array", device->node());
+    // A cluster's disk is not queried, because that could consume a unit attention.
     if (disk.in_use.empty() && !in_cluster) disk.reservations = has_reservations(*device);
   }
   return out;

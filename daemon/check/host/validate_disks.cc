@@ -18,7 +18,8 @@ std::string size_text(const HostDisk& disk) {
   return std::to_string(disk.size_bytes >> 20) + " MiB";
 }
 
-// Disks inside of virtual machines may have the same name in each: those that all of them use are their own.
+// Local disks of virtual machines can have equal identities. A disk that all machines use is taken to be
+// local.
 bool is_shared(const std::vector<SeenHostDisk>& all) {
   return all.size() > 1 && std::any_of(all.begin(), all.end(),
                                        [](const SeenHostDisk& seen) { return seen.disk->in_use.empty(); });
@@ -33,7 +34,7 @@ void judge_disk(const std::string& identity, const std::vector<SeenHostDisk>& al
   }
   const uint64_t usual = most_frequent(sizes);
   for (const auto& [host, disk] : all) {
-    const std::string what = fmt::format("disk {} ({} there) ", identity, disk->device);
+    const std::string what = fmt::format("Disk {} ({} on this machine) ", identity, disk->device);
     const auto add = [&, &host = host](const std::string& text, std::string remedy) {
       report->add(host, "disks", what + text, std::move(remedy));
     };
@@ -41,16 +42,19 @@ void judge_disk(const std::string& identity, const std::vector<SeenHostDisk>& al
                                  ? "/dev/disk/by-id/wwn-0x" + to_lower_ascii(disk->identity.substr(4))
                                  : disk->device;
     if (!disk->in_use.empty())
-      add("is in use: " + disk->in_use,
-          "there: findmnt " + name + "; unmount it, and take it out of /etc/fstab, LVM and MD");
+      add(fmt::format("is in use: {}", disk->in_use),
+          fmt::format(
+              "Unmount the disk, and remove it from /etc/fstab, LVM and MD. Find its mounts with: findmnt {}",
+              name));
     else if (!disk->reservations)
-      add("offers no persistent reservations", "there: holdfast disk probe " + name);
+      add("does not support persistent reservations",
+          fmt::format("Run on that machine: holdfast disk probe {}", name));
     if (disk->size_bytes != usual)
-      add(fmt::format("has {}, on others {} MiB", size_text(*disk), usual >> 20),
-          "there: iscsiadm -m session --rescan");
+      add(fmt::format("has {}, but {} MiB on the other machines", size_text(*disk), usual >> 20),
+          "Run on that node: iscsiadm -m session --rescan");
     if (disk->working_paths < paths)
-      add(fmt::format("has {} paths that work, on others {}", disk->working_paths, paths),
-          "there: iscsiadm -m node --login; multipath -ll");
+      add(fmt::format("has {} working paths, but {} on the other machines", disk->working_paths, paths),
+          "Run on that node: iscsiadm -m node --login; multipath -ll");
   }
 }
 
@@ -69,23 +73,24 @@ void judge_host_disks(const std::vector<CheckedHost>& hosts, CheckReport* report
   bool one_for_all = false;
   for (const auto& [identity, all] : disks) {
     if (all.size() == 1 && all.front().disk->reservations)
-      report->remarks.push_back(fmt::format(
-          "Only {} has disk {} ({}, {}): if it is to be shared, let the storage show it to the others",
-          all.front().host, identity, all.front().disk->device, size_text(*all.front().disk)));
+      report->remarks.push_back(
+          fmt::format("Only {} has disk {} ({}, {}). To share it, map it to the other machines on the array",
+                      all.front().host, identity, all.front().disk->device, size_text(*all.front().disk)));
     if (!is_shared(all)) continue;
     judge_disk(identity, all, report);
     one_for_all = one_for_all || all.size() == answering.size();
     for (const auto& host : answering)
       if (std::none_of(all.begin(), all.end(), [&](const SeenHostDisk& seen) { return seen.host == host; }))
-        report->add(host, "disks", "it does not see disk " + identity + ", which others have",
-                    "let the storage show it the LUN, then there: iscsiadm -m node --login");
+        report->add(host, "disks",
+                    fmt::format("The machine does not see disk {}, which the others have", identity),
+                    "Map the LUN to that node on the array, then run there: iscsiadm -m node --login; "
+                    "iscsiadm -m session --rescan");
   }
   for (const auto& host : answering) report->looked(host, "disks");
   if (!one_for_all)
-    report->add(
-        answering.front(), "disks", "there is no disk that all machines see",
-        "log in to the storage on each: iscsiadm -m discovery -t sendtargets -p PORTAL; iscsiadm -m node "
-        "--login");
+    report->add(answering.front(), "disks", "No disk is shared by all machines",
+                "Log in to the storage on each: iscsiadm -m discovery -t sendtargets -p PORTAL; iscsiadm -m "
+                "node --login");
 }
 
 }  // namespace holdfast::ops

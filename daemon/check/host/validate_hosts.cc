@@ -12,7 +12,7 @@ struct OtherHosts {
   std::string release;
   int64_t clock_ahead_ms = 0;  // the median
   bool module = false;
-  std::map<std::string, std::string> initiators;  // and who has each first
+  std::map<std::string, std::string> initiators;  // Maps each name to its first machine.
 };
 
 OtherHosts look_at_all(const std::vector<CheckedHost>& hosts) {
@@ -36,25 +36,28 @@ void judge_one(const CheckedHost& host, const OtherHosts& others, CheckReport* r
   for (const char* item : {"service", "release", "clock", "space", "protection"})
     report->looked(host.name, item);
   if (!facts.cluster.empty())
-    report->add(host.name, "service", "it is a node of cluster '" + facts.cluster + "' already",
-                "there: holdfast cluster check; or, to take it out: holdfast cluster destroy");
+    report->add(host.name, "service",
+                fmt::format("The machine is already a node of cluster '{}'", facts.cluster),
+                "Check that cluster with 'holdfast cluster check', or remove it from the machine with: "
+                "holdfast cluster destroy");
   else if (!facts.port_error.empty())
-    report->add(host.name, "service", facts.port_error + ": another program has it",
-                "find it there: ss -lnptu sport = :7420; or choose another --port");
+    report->add(host.name, "service", fmt::format("{}: another program uses the port", facts.port_error),
+                "Choose another --port, or find the program with: ss -lnptu sport = :7420");
   if (facts.release != others.release)
-    report->add(host.name, "release", fmt::format("it has {}, most have {}", facts.release, others.release),
+    report->add(host.name, "release",
+                fmt::format("The machine has release {}, but most have {}", facts.release, others.release),
                 mend_release);
   validate_clock(host.name, host.clock_ahead_ms - others.clock_ahead_ms, facts.clock_synchronized, report);
   if (facts.free_bytes < free_bytes_min)
-    report->add(host.name, "space", fmt::format("{} MiB are free below /var/lib", facts.free_bytes >> 20),
-                "make room there: df -h");
+    report->add(host.name, "space", fmt::format("Only {} MiB are free in /var/lib", facts.free_bytes >> 20),
+                "Free some space on that machine: df -h");
   validate_module(host.name, facts.module, others.module, report);
   const auto& same = others.initiators.at(facts.initiator);
   if (!facts.initiator.empty() && same != host.name)
-    report->add(
-        host.name, "disks", fmt::format("it has the same iSCSI name as {}: {}", same, facts.initiator),
-        "there: echo \"InitiatorName=$(iscsi-iname)\" >/etc/iscsi/initiatorname.iscsi; systemctl restart "
-        "iscsid");
+    report->add(host.name, "disks",
+                fmt::format("The machine has the same iSCSI name as {}: {}", same, facts.initiator),
+                "Run on that machine: echo \"InitiatorName=$(iscsi-iname)\" >/etc/iscsi/initiatorname.iscsi; "
+                "systemctl restart iscsid");
 }
 
 }  // namespace

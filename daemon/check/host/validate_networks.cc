@@ -31,14 +31,14 @@ void judge_peers(const CheckedHost& host, CheckReport* report) {
     const std::string who = peer.name + " at " + peer.address;
     if (!peer.tcp_error.empty() || !peer.udp_error.empty())
       report->add(host.name, "networks",
-                  fmt::format("port 7420 of {} does not answer it by {}", who,
+                  fmt::format("Cannot reach port 7420 of {} by {}", who,
                               peer.tcp_error.empty()   ? "UDP"
                               : peer.udp_error.empty() ? "TCP"
                                                        : "TCP and UDP"),
-                  "let both in on " + peer.name + ": nft list ruleset");
+                  fmt::format("Allow the port for TCP and UDP. Run on {}: nft list ruleset", peer.name));
     if (!peer.resolves && unresolved.insert(peer.name).second)
-      report->add(host.name, "networks", "it does not know the name " + peer.name,
-                  "there: echo " + shell_word(peer.address + " " + peer.name) + " >>/etc/hosts");
+      report->add(host.name, "networks", fmt::format("Cannot resolve the name {}", peer.name),
+                  "Run on that node: echo " + shell_word(peer.address + " " + peer.name) + " >>/etc/hosts");
   }
 }
 
@@ -49,10 +49,11 @@ void judge_sizes(const CommonNetwork& network, const std::vector<CheckedHost>& h
   const uint32_t usual = most_frequent(sizes);
   for (size_t i = 0; i < hosts.size(); ++i)
     if (const HostNetwork* own = network.own[i]; own != nullptr && own->mtu != usual)
-      report->add(hosts[i].name, "networks",
-                  fmt::format("{} sends packets of {} bytes, the others in {} of {}", own->interface,
-                              own->mtu, network.subnet, usual),
-                  fmt::format("there: ip link set dev {} mtu {}", shell_word(own->interface), usual));
+      report->add(
+          hosts[i].name, "networks",
+          fmt::format("The MTU of {} is {}, but the other machines in {} use {}", own->interface, own->mtu,
+                      network.subnet, usual),
+          fmt::format("Run on that machine: ip link set dev {} mtu {}", shell_word(own->interface), usual));
 }
 
 }  // namespace
@@ -66,7 +67,7 @@ std::vector<CommonNetwork> shared_networks(const std::vector<CheckedHost>& hosts
       CommonNetwork& network = found[subnet];
       network.subnet = subnet;
       network.own.resize(hosts.size());
-      if (network.own[i] != nullptr) continue;  // two addresses there: the first one will do
+      if (network.own[i] != nullptr) continue;  // Use the first of several addresses.
       network.own[i] = &own;
       ++network.hosts;
     }
@@ -96,14 +97,15 @@ void judge_host_networks(const std::vector<CheckedHost>& hosts, CheckReport* rep
     judge_peers(hosts[i], report);
     if (common > 0 || (!shared.empty() && shared.front().own[i] != nullptr)) continue;
     report->add(hosts[i].name, "networks",
-                shared.empty() ? "it has no network with any other machine"
-                               : "it has no address in " + shared.front().subnet + ", where most others are",
-                "there: ip -br address; every node needs an address in one network at least");
+                shared.empty() ? "The machine shares no network with any other machine"
+                               : fmt::format("The machine has no address in {}, which most others use",
+                                             shared.front().subnet),
+                "Give the machine an address in a common network. List its addresses with: ip -br address");
   }
-  if (common > 0) report->remarks.push_back("All machines are in " + all);
+  if (common > 0) report->remarks.push_back(fmt::format("All machines are in {}", all));
   if (common == 1)
     report->remarks.push_back(
-        "A second network that shares no switch with it would keep the cluster together when the first one "
+        "Add a second network with its own switch, so that the nodes stay in contact if the first network "
         "fails");
 }
 

@@ -10,10 +10,10 @@
 namespace holdfast {
 namespace {
 
-constexpr uint32_t fencing_test_session = 903;  // always the same: a registration belongs to it
-constexpr Duration fencing_test_timeout = Duration::seconds(110);  // five waits of 20 s, and a moment
+constexpr uint32_t fencing_test_session = 903;  // Constant, because registrations belong to the session.
+constexpr Duration fencing_test_timeout = Duration::seconds(110);  // Five waits of 20 s, plus a margin.
 
-// Whoever may own it, and whatever state it is in.
+// Adds every disk of the cluster, regardless of its owner and state.
 void add_taken(const core::Tree& tree, const NodeConfig& config, monitor::Exercise* out) {
   if (auto quorum = quorum_disk(tree, config)) *out->add_taken() = std::move(*quorum);
   for (const auto& name : tree.children("resources")) {
@@ -32,11 +32,12 @@ Result<monitor::Exercise> question(const core::Tree& tree, const NodeConfig& con
                                    const api::ExerciseRequest& wanted) {
   if (!is_known_everywhere(wanted.disk()))
     return fail(ErrorCode::invalid_argument,
-                "'" + wanted.disk() + "' is no identity of a disk and no iscsi:// URL");
+                fmt::format("Cannot test '{}': expected a disk identity or an iscsi:// URL", wanted.disk()));
   const NodeId other{wanted.other_node()};
   if (wanted.part() != api::ExerciseRequest::LOOK &&
       (other == config.node || !core::node_ids(tree).contains(other)))
-    return fail(ErrorCode::invalid_argument, "the other part needs another node of the cluster");
+    return fail(ErrorCode::invalid_argument,
+                "Cannot test fencing: the partner must be another node of the cluster");
   monitor::Exercise out;
   out.mutable_disk()->set_disk(wanted.disk());
   out.mutable_disk()->set_initiator(disk_initiator(config, ""));
@@ -58,7 +59,7 @@ Result<api::Exercise> run_fencing_test(const core::Tree& tree, const NodeConfig&
   RETURN_IF_ERROR(answer.ended);
   api::Exercise out;
   if (answer.text.empty() || !out.ParseFromString(answer.text))
-    return fail(ErrorCode::internal, "the exercise ended without an answer");
+    return fail(ErrorCode::internal, "The fencing test exited without a result");
   return out;
 }
 

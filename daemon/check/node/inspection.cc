@@ -18,7 +18,7 @@
 namespace holdfast {
 namespace {
 
-constexpr uint32_t own_session = 902;  // the session of a resource that runs goes on
+constexpr uint32_t own_session = 902;  // Must not replace the session of a running resource.
 
 void add_disks(const core::Tree& tree, const NodeConfig& config, monitor::Look* out) {
   for (const auto& name : tree.children("resources")) {
@@ -108,7 +108,9 @@ monitor::Look what_to_look_at(const core::Tree& tree, const NodeConfig& config) 
 api::Foresight look_closely(const core::Tree& tree, const NodeConfig& config, Duration limit) {
   const auto answer = ask_monitor(config.monitor_program, "--look", what_to_look_at(tree, config), limit);
   api::Foresight seen;
-  if (!answer.ended) log(Priority::warning, "looking closely: " + answer.ended.error().text() + ", ignoring");
+  if (!answer.ended)
+    log(Priority::warning, fmt::format("Cannot finish the inspection of disks and networks, ignoring: {}",
+                                       answer.ended.error().text()));
   if (!seen.ParseFromString(answer.text)) seen.Clear();
   add_file_copies(tree, config, &seen);
   add_key_use(config, &seen);

@@ -1,5 +1,4 @@
-// What a node is to look at when somebody wants to know whether all of it is well: the disks that it may get,
-// the quorum, and the way to each other node.
+// The detailed inspection of a node: its possible disks, the quorum disk, and the links to the other nodes.
 #pragma once
 
 #include <optional>
@@ -13,15 +12,14 @@
 
 namespace holdfast {
 
-// How this node calls itself to the target of a data disk that is given as an iscsi:// URL, as its resource
-// does; `given`: what that says about it.
+// Returns the initiator name for a data disk with an iscsi:// URL. `given` is the resource's own setting.
 std::string disk_initiator(const NodeConfig& config, const std::string& given);
-// Nothing: the quorum is a file of this node.
+// Returns nothing for a local quorum file.
 std::optional<monitor::Look::Disk> quorum_disk(const core::Tree& tree, const NodeConfig& config);
 
 monitor::Look what_to_look_at(const core::Tree& tree, const NodeConfig& config);
 
-// Blocks for at most `limit`. What was not looked at in that time is not there.
+// Blocks for at most `limit`. The result omits unfinished checks.
 api::Foresight look_closely(const core::Tree& tree, const NodeConfig& config, Duration limit);
 
 }  // namespace holdfast

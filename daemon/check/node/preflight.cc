@@ -109,7 +109,7 @@ Foresight::Obstacles Foresight::with(Obstacles known, const std::shared_ptr<cons
       if (found) found_ = std::move(*found);
       const std::string trouble = found ? "" : found.error().text();
       if (trouble != std::exchange(trouble_, trouble) && !trouble.empty())
-        log(Priority::warning, "looking ahead: " + trouble + ", ignoring");
+        log(Priority::warning, fmt::format("Cannot run the readiness checks, ignoring: {}", trouble));
       next_ = boottime_now() + (found_.empty() ? every : every_with_obstacles);
     });
   }

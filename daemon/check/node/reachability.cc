@@ -51,16 +51,18 @@ class Reach {
     if (!address) return {};  // its resource says what is wrong with it
     const std::string network = network_of(*address, parameters);
     if (network.empty())
-      return "it has no interface in the network of " + text +
-             " (set Network, or give it an address there: ip address add ADDRESS/PREFIX dev INTERFACE)";
+      return fmt::format(
+          "the node has no interface in the network of {} (Set the property Network, or run: ip address add "
+          "ADDRESS/PREFIX dev INTERFACE)",
+          text);
     if (!interface(network))
       return fmt::format(
-          "its network interface {} is missing, down or without carrier (ip link set dev {} up; else cable "
-          "or switch)",
+          "network interface {} is missing, down or without carrier (Check the cable and switch, and run: ip "
+          "link set dev {} up)",
           network, shell_word(network));
     if (address->family == AF_INET6 &&
         read_file("/proc/sys/net/ipv6/conf/" + network + "/disable_ipv6").value_or("") != "0\n")
-      return fmt::format("IPv6 is switched off on its network interface {} (sysctl {})", network,
+      return fmt::format("IPv6 is disabled on network interface {} (Run: sysctl {})", network,
                          shell_word("net/ipv6/conf/" + network + "/disable_ipv6=0"));
     return {};
   }
@@ -106,8 +108,10 @@ std::vector<core::Obstacle> out_of_reach(const core::Tree& tree) {
                       parameters = core::parameters_path(name);
     std::string why;
     if (type == core::physical_disk::type_name && !reach.disk(core::disk_of(tree, name)))
-      why = "no path leads to the disk of '" + name +
-            "' (iscsiadm -m node --login; iscsiadm -m session --rescan; multipath -ll)";
+      why = fmt::format(
+          "the node has no path to the disk of '{}' (Run: iscsiadm -m node --login; iscsiadm -m session "
+          "--rescan; multipath -ll)",
+          name);
     if (type == core::ip_address::type_name && tree.get(parameters, core::ip_address::FailOnCarrierLoss))
       why = reach.no_address(tree.key(parameters));
     if (!why.empty()) out.push_back({name, why});
@@ -131,8 +135,8 @@ std::vector<core::Obstacle> addresses_in_use(const core::Tree& tree, const std::
           return netaddr::arp_probe(interface, *address, {.rivals = false});
         });
     if (who && *who)
-      out.push_back({name, fmt::format("address {} is in use by {} (take it from that machine, or: holdfast "
-                                       "resource set {} Address=ANOTHER)",
+      out.push_back({name, fmt::format("address {} is in use by {} (Remove it from that machine, or run: "
+                                       "holdfast resource set {} Address=ANOTHER)",
                                        address->to_string(), **who, shell_word(name))});
   }
   return out;

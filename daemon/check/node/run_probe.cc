@@ -9,7 +9,7 @@
 namespace holdfast {
 namespace {
 
-// A file in memory that a child finds by its name: parameters may hold secrets.
+// A memory file that the child opens by name. Parameters may contain secrets, so they stay off the disk.
 class MemoryFile {
  public:
   MemoryFile() : fd_(memfd_create("holdfast-question", MFD_CLOEXEC)) {}
@@ -32,7 +32,7 @@ MonitorAnswer ask_monitor(const std::string& program, const std::string& verb,
   MonitorAnswer out;
   const MemoryFile asked, answered;
   if (!asked.write(question.SerializeAsString())) {
-    out.ended = fail(ErrorCode::internal, "there is no memory for a question", errno);
+    out.ended = fail(ErrorCode::internal, "Cannot create a memory file for the check", errno);
     return out;
   }
   const auto outcome = run_program({program, verb, asked.path(), answered.path()}, limit);

@@ -1,4 +1,4 @@
-// One question to the monitor program, in a process of its own that may hang or crash (--preflight, --look).
+// Runs one probe of the monitor program in a separate process, which may hang or crash.
 #pragma once
 
 #include <google/protobuf/message_lite.h>
@@ -11,8 +11,8 @@
 namespace holdfast {
 
 struct MonitorAnswer {
-  Status ended;      // why it did not end in an orderly way
-  std::string text;  // what it had said by then
+  Status ended;      // The error, if the probe did not exit normally.
+  std::string text;  // The output so far.
 };
 MonitorAnswer ask_monitor(const std::string& program, const std::string& verb,
                           const google::protobuf::MessageLite& question, Duration limit);

@@ -15,18 +15,20 @@ namespace {
 constexpr Duration limit = Duration::seconds(5);
 
 std::string owner_text(const std::string& resource) {
-  return resource.empty() ? "it is the quorum LUN" : "it is the disk of resource '" + resource + "'";
+  return resource.empty() ? "the disk is the quorum LUN"
+                          : fmt::format("the disk belongs to resource '{}'", resource);
 }
 
-// By any of the names that the LUN has: a URL may lead to a disk that a resource has by its identity, or that
-// the kernel of this node has mounted.
+// Call this for every name of the LUN. A URL can lead to a disk that a resource or a local mount uses under
+// another name.
 std::string in_use_as(const Exercise& asked, const std::string& name) {
   for (const auto& taken : asked.taken())
     if (same_disk(taken.disk(), name)) return owner_text(taken.resource());
   const auto device = disk::find_device(name);
   if (!device) return device.error().code == ErrorCode::foreign ? device.error().text() : "";
-  return disk::in_use(*device) ? device->node() + " is in use on this node: mounted, or a part of something"
-                               : "";
+  return disk::in_use(*device)
+             ? fmt::format("{} is in use on this node by a mount, volume or array", device->node())
+             : "";
 }
 
 Result<disk::Luns> make_luns(const Exercise& asked, const disk::Device& device) {
@@ -37,11 +39,11 @@ Result<disk::Luns> make_luns(const Exercise& asked, const disk::Device& device) 
     attachment.isid_qualifier = asked.disk().session();
     out.push_back(scsi::make_lun(attachment));
   }
-  if (out.empty()) return fail(ErrorCode::unreachable, "no path to it works");
+  if (out.empty()) return fail(ErrorCode::unreachable, "no path to the disk works");
   return out;
 }
 
-// What it is, by each path; and why it is not to be touched.
+// Identifies the disk on each path, and finds any reason not to test it.
 Status look(const Exercise& asked, disk::Luns& luns, api::Exercise* out) {
   scsi::Lun* first = nullptr;
   Status trouble;
@@ -54,7 +56,7 @@ Status look(const Exercise& asked, disk::Luns& luns, api::Exercise* out) {
   }
   out->mutable_disk()->set_working_paths(working);
   if (first == nullptr)
-    return trouble ? fail(ErrorCode::busy, "every path to it that works stands by") : trouble;
+    return trouble ? fail(ErrorCode::busy, "all working paths to the disk are in standby") : trouble;
   out->mutable_disk()->set_size_bytes(first->size_bytes());
   HOLDFAST_TRY(const auto can, first->capabilities(limit));
   if (!can.identities.empty()) out->mutable_disk()->set_identity(can.identities.front());
@@ -80,14 +82,14 @@ void add_steps(const disk::ExerciseSteps& steps, api::Exercise* out) {
 
 Status run(const Exercise& asked, api::Exercise* out) {
   const std::string& name = asked.disk().disk();
-  // Of a disk of the cluster nothing is asked: the answer could be news for who writes to it.
+  // A command to a disk in use could consume the unit attention that its writer needs.
   out->set_in_use(in_use_as(asked, name));
   if (!out->in_use().empty()) return {};
   HOLDFAST_TRY(const auto device, disk::find_device(name));
   out->mutable_disk()->set_identity(device.identity);
   out->mutable_disk()->set_paths(static_cast<uint32_t>(device.paths.size()));
   HOLDFAST_TRY(auto luns, make_luns(asked, device));
-  // The other node may reset the unit just then, which ends the commands of everybody.
+  // A concurrent reset by the other node aborts all commands.
   Status looked = look(asked, luns, out);
   for (int again = 0; !looked && again < 3; ++again) {
     sleep_for(Duration::milliseconds(500));

@@ -1,13 +1,12 @@
-// `holdfast-monitor --exercise QUESTION ANSWER`: this node's part when two nodes try the reservations of a
-// disk. A process of its own: a command that hangs in the kernel hangs this one, and the disk stays reserved
-// then.
+// `holdfast-monitor --exercise QUESTION ANSWER` runs this node's role in a fencing test. If a command hangs
+// in the kernel, only this process hangs, and the disk stays reserved.
 #pragma once
 
 #include <string>
 
 namespace holdfast::monitor {
 
-// QUESTION: a file with an Exercise. ANSWER gets a holdfast.api.Exercise.
+// Reads an Exercise from `question`, and writes a holdfast.api.Exercise to `answer`.
 int exercise_main(const std::string& question, const std::string& answer);
 
 }  // namespace holdfast::monitor

@@ -26,9 +26,9 @@ namespace {
 
 constexpr Duration path_limit = Duration::seconds(2), disk_limit = Duration::seconds(6),
                    connect_limit = Duration::seconds(2), links_limit = Duration::seconds(15);
-constexpr unsigned ip_packet_max = 65535;  // the loopback interface has more
+constexpr unsigned ip_packet_max = 65535;  // The loopback MTU is larger.
 
-// Opens each path for itself: one may be there and lead nowhere.
+// Opens each path separately, because a listed path may be dead.
 void try_paths(const Look::Disk& asked, const std::vector<std::string>& paths, api::DiskSight* out) {
   std::string trouble;
   uint32_t working = 0;
@@ -44,19 +44,19 @@ void try_paths(const Look::Disk& asked, const std::vector<std::string>& paths, a
     }
     if (++working > 1) continue;
     out->set_size_bytes(lun->size_bytes());
-    // What a URL leads to, only the LUN knows.
+    // Only the LUN knows the identity behind a URL.
     if (is_lun_url(asked.disk()))
       if (const auto can = lun->capabilities(path_limit); can && !can->identities.empty())
         out->set_identity(can->identities.front());
   }
   out->set_working_paths(working);
-  if (working == 0) out->set_error(trouble.empty() ? "no path to it works" : trouble);
+  if (working == 0) out->set_error(trouble.empty() ? "no path to the disk works" : trouble);
 }
 
 api::Foresight look_at_disk(const Look::Disk& asked) {
   api::Foresight seen;
   const auto device = disk::find_device(asked.disk());
-  // Volumes on it are active where it is in use.
+  // A disk in use may have active volumes.
   if (!device && asked.held()) return seen;
   api::DiskSight& out = *seen.add_disks();
   out.set_resource(asked.resource());
@@ -68,17 +68,17 @@ api::Foresight look_at_disk(const Look::Disk& asked) {
   out.set_identity(device->identity);
   out.set_paths(static_cast<uint32_t>(device->paths.size()));
   out.set_working_paths(static_cast<uint32_t>(device->working));
-  // A command of ours could meet the news that the reservation is gone, and who writes would not hear it.
+  // A command to a disk in use could consume the unit attention that its writer needs.
   if (asked.held() && device->kernel()) {
     out.set_size_bytes(disk::bytes_of(device->node()));
     return seen;
   }
   try_paths(asked, {device->paths.begin(), device->paths.begin() + static_cast<long>(device->working)}, &out);
-  if (device->working == 0) out.set_error("no path to it works");
+  if (device->working == 0) out.set_error("no path to the disk works");
   return seen;
 }
 
-// The interface that has the address, and its largest packet.
+// Returns the MTU of the interface that has the address.
 Result<unsigned> find_interface_of(const netaddr::Address& address, std::string* name) {
   HOLDFAST_TRY(const auto all, netaddr::list_addresses());
   for (const auto& item : all) {
@@ -87,7 +87,7 @@ Result<unsigned> find_interface_of(const netaddr::Address& address, std::string*
     *name = interface.name;
     return std::min(interface.mtu, ip_packet_max);
   }
-  return fail(ErrorCode::not_found, "no interface has the address " + address.to_string());
+  return fail(ErrorCode::not_found, fmt::format("no interface has the address {}", address.to_string()));
 }
 
 api::Foresight look_at_network(const std::vector<const Look::Link*>& links) {
@@ -97,7 +97,7 @@ api::Foresight look_at_network(const std::vector<const Look::Link*>& links) {
   std::vector<netaddr::Port> ports;
   std::string name;
   const auto mtu = from.and_then([&](const auto& address) { return find_interface_of(address, &name); });
-  if (!mtu) return seen;  // its heartbeats say that it is down
+  if (!mtu) return seen;  // The heartbeat check reports this.
   std::vector<const Look::Link*> known;
   for (const Look::Link* link : links) {
     const auto to = netaddr::Address::parse(link->to());
@@ -130,7 +130,7 @@ api::Foresight look_at_network(const std::vector<const Look::Link*>& links) {
 int look_main(const std::string& question, const std::string& answer) {
   Look asked;
   if (!read_question(question, &asked)) return exit_usage;
-  // This process has one thread, so a child may do anything; and hang, or crash.
+  // This process has one thread, so a forked child can run any code.
   const auto look = [&](const std::string& what, Duration limit,
                         const std::function<api::Foresight()>& work) {
     return run_in_copy(
@@ -148,12 +148,13 @@ int look_main(const std::string& question, const std::string& answer) {
   std::map<std::string, std::vector<const Look::Link*>> networks;
   for (const auto& link : asked.links()) networks[link.from()].push_back(&link);
   for (const auto& [from, links] : networks)
-    if (const Status done = look("looking at the network of " + from, links_limit,
+    if (const Status done = look(fmt::format("checking the network of {}", from), links_limit,
                                  [&links = links] { return look_at_network(links); });
         !done)
       fprintf(stderr, "holdfast-monitor: %s, ignoring\n", done.error().text().c_str());
   for (const auto& disk : asked.disks())
-    if (const Status done = look("looking at it", disk_limit, [&] { return look_at_disk(disk); }); !done) {
+    if (const Status done = look("checking the disk", disk_limit, [&] { return look_at_disk(disk); });
+        !done) {
       api::Foresight hangs;
       hangs.add_disks()->set_resource(disk.resource());
       hangs.mutable_disks(0)->set_error(done.error().text());

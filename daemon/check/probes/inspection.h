@@ -1,13 +1,12 @@
-// `holdfast-monitor --look QUESTION ANSWER`: how this node sees the disks and networks that the cluster
-// shares. A process of its own, which holds nothing and may be killed.
+// `holdfast-monitor --look QUESTION ANSWER` inspects the shared disks and networks. The process owns nothing,
+// and can be killed safely.
 #pragma once
 
 #include <string>
 
 namespace holdfast::monitor {
 
-// QUESTION: a file with a Look. A holdfast.api.Foresight is added to ANSWER, in pieces: what has been seen by
-// then is there when this process is killed.
+// Appends the results to `answer` one by one, so that they survive a timeout.
 int look_main(const std::string& question, const std::string& answer);
 
 }  // namespace holdfast::monitor

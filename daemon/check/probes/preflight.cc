@@ -36,7 +36,7 @@ class Answer {
     std::replace(why.begin(), why.end(), '\n', ' ');
     const std::string line = resource + "/" + why + "\n";
     if (write(fd_, line.data(), line.size()) < 0)
-      perror("holdfast-monitor: an obstacle cannot be told, ignoring");
+      perror("holdfast-monitor: Cannot report a readiness problem, ignoring");
   }
 
  private:
@@ -48,20 +48,22 @@ void look_at_state(const std::string& directory, const Answer& answer) {
   struct statvfs space {};
   if (statvfs(directory.c_str(), &space) != 0) return;
   if ((space.f_flag & ST_RDONLY) != 0)
-    answer.tell("", fmt::format("{} is on a file system that is read-only (dmesg may say why; then: findmnt "
-                                "-no TARGET -T {} | xargs mount -o remount,rw)",
+    answer.tell("", fmt::format("{} is on a read-only file system (Find the cause in dmesg, then run: "
+                                "findmnt -no TARGET -T {} | xargs mount -o remount,rw)",
                                 directory, shell_word(directory)));
   else if (space.f_bavail * space.f_frsize < space_needed)
-    answer.tell("", "the file system of " + directory +
-                        " is full (make room there: journalctl --vacuum-size=200M; apt clean)");
+    answer.tell(
+        "", fmt::format(
+                "the file system of {} is full (Free some space: journalctl --vacuum-size=200M; apt clean)",
+                directory));
 }
 
 Result<Plugin> find_plugin(const Hello& hello, const std::string& type) {
   for (const auto& directory : hello.plugin_dirs())
     if (const std::string path = directory + "/" + type + ".so"; access(path.c_str(), F_OK) == 0)
       return load_plugin(path);
-  return fail(ErrorCode::not_found, "the plug-in for resource type '" + type + "' is not installed", 0,
-              "copy it from a node that has it, where this names its file: holdfast resource-type list");
+  return fail(ErrorCode::not_found, fmt::format("the plug-in for resource type '{}' is not installed", type),
+              0, "Copy the plug-in from another node. Find its file there with: holdfast resource-type list");
 }
 
 void look_at_type(const Hello& hello, const std::vector<const Order*>& orders, const Answer& answer) {
@@ -97,11 +99,11 @@ int preflight_main(const std::string& question, const std::string& answer) {
     if (!ended) Answer(answer).tell("", ended.error().text());
   };
   const std::string& state_dir = asked.hello().state_dir();
-  look("looking at " + state_dir, [&](const Answer& to) { look_at_state(state_dir, to); });
+  look(fmt::format("checking {}", state_dir), [&](const Answer& to) { look_at_state(state_dir, to); });
   std::map<std::string, std::vector<const Order*>> by_type;
   for (const auto& order : asked.orders()) by_type[order.type()].push_back(&order);
   for (const auto& [type, orders] : by_type)
-    look("the preflight of resource type '" + type + "'",
+    look(fmt::format("the preflight of resource type '{}'", type),
          [&, &mine = orders](const Answer& to) { look_at_type(asked.hello(), mine, to); });
   return exit_orderly;
 }

@@ -17,7 +17,7 @@ bool read_question(const std::string& file, google::protobuf::MessageLite* quest
   setpriority(PRIO_PROCESS, 0, 10);
   const auto bytes = read_file(file);
   if (bytes && question->ParseFromString(*bytes)) return true;
-  fprintf(stderr, "holdfast-monitor: %s has no question\n", file.c_str());
+  fprintf(stderr, "holdfast-monitor: Cannot read a request from %s\n", file.c_str());
   return false;
 }
 
@@ -25,7 +25,7 @@ void add_answer(const std::string& file, const google::protobuf::MessageLite& pa
   const std::string bytes = part.SerializeAsString();
   const int fd = open(file.c_str(), O_WRONLY | O_APPEND | O_CLOEXEC);
   if (fd < 0 || write(fd, bytes.data(), bytes.size()) != static_cast<ssize_t>(bytes.size()))
-    perror("holdfast-monitor: an answer cannot be told, ignoring");
+    perror("holdfast-monitor: Cannot write a check result, ignoring");
   if (fd >= 0) close(fd);
 }
 

@@ -1,5 +1,4 @@
-// What the monitor program has in common with itself when it is started to answer one question: a file with
-// the question, and one for the answer.
+// Each probe reads its request from one file, and writes its answer to another.
 #pragma once
 
 #include <google/protobuf/message_lite.h>
@@ -8,11 +7,12 @@
 
 namespace holdfast::monitor {
 
-// Steps back behind the service, which is in a hurry, and reads the question. False: stderr says why not.
+// Lowers the priority of the process and reads the request. Prints the cause and returns false after an
+// error.
 bool read_question(const std::string& file, google::protobuf::MessageLite* question);
 
-// Messages that follow each other are one message with all that they hold. By the name of the file: helpers
-// have none of this process's descriptors.
+// Appended Protobuf messages merge into one. The file is opened by name, because helpers inherit no
+// descriptors.
 void add_answer(const std::string& file, const google::protobuf::MessageLite& part);
 
 }  // namespace holdfast::monitor

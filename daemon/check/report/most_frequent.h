@@ -1,4 +1,4 @@
-// What most have: by that one which differs is told.
+// Finds the typical value among nodes, so that outliers can be reported.
 #pragma once
 
 #include <algorithm>
@@ -8,7 +8,7 @@
 
 namespace holdfast::ops {
 
-// Of two that are as frequent the larger one.
+// A tie goes to the larger value.
 template <typename T>
 T most_frequent(const std::vector<T>& all) {
   std::map<T, size_t> count;
@@ -20,7 +20,7 @@ T most_frequent(const std::vector<T>& all) {
   return best;
 }
 
-// Of none: zero.
+// Returns zero for no values.
 template <typename T>
 T median(std::vector<T> all) {
   std::sort(all.begin(), all.end());

@@ -47,19 +47,20 @@ void CheckReport::warn(const std::string& node, const std::string& item, const s
 
 void validate_clock(const std::string& node, int64_t offset_ms, bool synchronized, CheckReport* report) {
   if (std::abs(offset_ms) > clocks_apart_ms)
-    report->add(node, "clock", fmt::format("its clock is {} s from that of the others", offset_ms / 1000),
-                mend_clock);
+    report->add(node, "clock",
+                fmt::format("The clock differs by {} s from the other nodes", offset_ms / 1000), mend_clock);
   else if (!synchronized)
-    report->warn(node, "clock", fmt::format("The clock is not synchronized. Run {}", mend_clock));
+    report->warn(node, "clock", fmt::format("The clock is not synchronized. {}", mend_clock));
 }
 
 void validate_module(const std::string& node, bool present, bool on_other_nodes, CheckReport* report) {
   if (present) return;
   if (on_other_nodes)
-    return report->add(node, "protection", "it has no kernel module, others have", mend_module);
+    return report->add(node, "protection", "The node has no kernel module, although other nodes have it",
+                       mend_module);
   report->warn(
       node, "protection",
-      fmt::format("The kernel module is missing, so only reservations stop writes. Run {}", mend_module));
+      fmt::format("The kernel module is missing, so only reservations stop writes. {}", mend_module));
 }
 
 void CheckReport::sort() {
@@ -103,7 +104,7 @@ std::string page(const CheckReport& report, const std::string& title) {
     }
   }
   out += "</table>";
-  if (report.findings.empty()) out += "<p>Nothing is wrong.</p>";
+  if (report.findings.empty()) out += "<p>All checks passed.</p>";
   if (!report.findings.empty()) out += "<ul>";
   for (const Finding& f : report.findings)
     out += "<li><b>" + html(f.node) + ", " + html(f.item) + "</b>: " + html(f.text) +
@@ -133,7 +134,8 @@ int show_check(Context& context, const CheckReport& report, const std::string& t
   if (!html.empty()) {
     std::ofstream file(html, std::ios::trunc);
     file << page(report, title);
-    if (!file.flush()) return ops::report(context, {ErrorCode::io, errno, "cannot write " + html, ""});
+    if (!file.flush())
+      return ops::report(context, {ErrorCode::io, errno, fmt::format("Cannot write {}", html), ""});
   }
   context.json ? print_json(context.out, to_json(report)) : print(context.out, report);
   return report.findings.empty() ? exit_ok : exit_failed;

@@ -1,5 +1,5 @@
-// A validation report: machines × items, each failure with what mends it. `holdfast cluster check` makes one
-// in each of its ways, and shows all of them alike.
+// A validation report has a result for each machine and item, and a remedy for each failure. All modes of
+// `holdfast cluster check` use it.
 #pragma once
 
 #include <cstdint>
@@ -15,16 +15,16 @@
 
 namespace holdfast::ops {
 
-// What is borne, before there is a cluster and after.
+// Limits shared by the host check and the cluster check.
 constexpr int64_t clocks_apart_ms = 5'000;
 constexpr uint64_t free_bytes_min = 64 << 20;
 
-// What mends the same fault before there is a cluster and after.
-constexpr const char* mend_clock = "there: timedatectl set-ntp true, or: apt install chrony";
-constexpr const char* mend_release = "the same package everywhere: apt install ./holdfast_*.deb";
-constexpr const char* mend_module =
-    "there: apt install dkms linux-headers-amd64; dpkg-reconfigure holdfast; "
-    "see " HOLDFAST_DOC_DIR "/runbooks/kernel-module.md";
+// Remedies shared by both checks.
+constexpr const char* mend_clock = "Install chrony, or run on that node: timedatectl set-ntp true";
+constexpr const char* mend_release = "Install the same package on all nodes: apt install ./holdfast_*.deb";
+constexpr const char* mend_module = "See " HOLDFAST_DOC_DIR
+                                    "/guides/kernel-module.md, or run on that node: apt install dkms "
+                                    "linux-headers-amd64; dpkg-reconfigure holdfast";
 
 struct Finding {
   std::string node, item, text, remedy;
@@ -33,7 +33,7 @@ struct Finding {
 struct CheckReport {
   std::vector<std::string> nodes, items;  // rows and columns
   std::vector<Finding> findings;
-  std::vector<std::string> remarks;  // what to know although nothing is wrong with it
+  std::vector<std::string> remarks;  // Notes that are not faults.
 
   void add(const std::string& node, const std::string& item, std::string text, std::string remedy) {
     findings.push_back({node, item, std::move(text), std::move(remedy)});
@@ -41,8 +41,8 @@ struct CheckReport {
   // For a weakness that the cluster can run with. It does not change the exit status.
   void warn(const std::string& node, const std::string& item, const std::string& text);
   void looked(const std::string& node, const std::string& item) { looked_.emplace(node, item); }
-  void sort();  // the findings, as the rows are
-  // "ok", "warning", "FAILED"; empty: it was not looked at, as when the machine says nothing.
+  void sort();  // Sorts the findings in the order of the rows.
+  // Returns "ok", "warning", "FAILED", or an empty string if the item was not checked.
   std::string verdict(const std::string& node, const std::string& item) const;
 
  private:
@@ -55,10 +55,10 @@ void validate_module(const std::string& node, bool present, bool on_other_nodes,
 
 void print(std::ostream& out, const CheckReport& report);
 Json to_json(const CheckReport& report);
-// One HTML page that needs nothing else.
+// Returns a self-contained HTML page.
 std::string page(const CheckReport& report, const std::string& title);
 
-// To `html`, if that is a file's name, and to the context's output; the verdict as an exit code.
+// Prints the report, also writes it to `html` if that is set, and returns the exit code.
 int show_check(Context& context, const CheckReport& report, const std::string& title,
                const std::string& html);
 

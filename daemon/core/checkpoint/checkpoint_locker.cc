@@ -18,7 +18,7 @@ bool CheckpointManager::may_store(NodeId from, const wire::CheckpointPut& put) c
 
 void CheckpointManager::on_put(NodeId from, wire::CheckpointPut put) {
   const Tree& tree = host_.database();
-  // Of a node that does not own it any more, or repeated.
+  // Ignore a repeated request, or one from a former owner.
   if (!host_.is_locker() || !may_store(from, put) || taken_.count(put.token()) || is_named(put)) return;
   std::vector<Extent> taken;
   for (const auto& [token, other] : taken_) {
@@ -45,15 +45,16 @@ void CheckpointManager::on_put(NodeId from, wire::CheckpointPut put) {
 void CheckpointManager::drop_versions(const Room& room, std::shared_ptr<Writing> writing) {
   Edit edit;
   for (const auto& key : room.dropped_keys) edit.require_key(key).remove(key);
-  host_.propose(edit.done(),
-                "older versions are dropped to make room for resource '" + writing->put.resource() + "'",
-                [this, writing, life = life_](const Status& dropped) {
-                  if (life != life_) return;
-                  const uint64_t token = writing->put.token();
-                  const std::string resource = writing->put.resource();
-                  if (dropped) queued_.try_emplace(resource, std::move(*writing));
-                  forget(token);
-                });
+  host_.propose(
+      edit.done(),
+      fmt::format("older versions are dropped to make room for resource '{}'", writing->put.resource()),
+      [this, writing, life = life_](const Status& dropped) {
+        if (life != life_) return;
+        const uint64_t token = writing->put.token();
+        const std::string resource = writing->put.resource();
+        if (dropped) queued_.try_emplace(resource, std::move(*writing));
+        forget(token);
+      });
 }
 
 void CheckpointManager::forget(uint64_t token) {
@@ -83,7 +84,7 @@ Task<void> CheckpointManager::write_job(std::shared_ptr<Writing> writing) {
   auto result = co_await lane_.run(std::move(op));
   if (life != life_) co_return;
   if (!result.ok()) {
-    forget(writing->put.token());  // its owner sends it again
+    forget(writing->put.token());  // The owner sends it again.
     co_return;
   }
   writing->done_bytes += chunk_bytes;
@@ -93,7 +94,7 @@ Task<void> CheckpointManager::write_job(std::shared_ptr<Writing> writing) {
     name(*writing);
 }
 
-// From this update on it is the newest version.
+// Proposes the update that makes the capture the newest version.
 void CheckpointManager::name(const Writing& writing) {
   const Tree& tree = host_.database();
   const auto& put = writing.put;
@@ -104,7 +105,7 @@ void CheckpointManager::name(const Writing& writing) {
   if (put.given_by().empty()) {
     edit.require_equal(group, group::Owner, writing.from.value)
         .require_equal(group, group::Generation, put.generation());
-  } else {  // it must not have started meanwhile
+  } else {  // The resource must not have started in the meantime.
     for (const auto name : Names{resource::State, resource::StateGeneration})
       if (const Value* value = tree.find_value(key, name))
         edit.require_equal(key, name, *value);
@@ -121,8 +122,8 @@ void CheckpointManager::name(const Writing& writing) {
   version.files = put.files();
   version.paths = {put.paths().begin(), put.paths().end()};
   add_version(tree, put.resource(), version, tree.get(key, resource::CheckpointKeep), &edit);
-  const std::string given = put.given_by().empty() ? "" : ", given by " + put.given_by();
-  host_.propose(edit.done(), fmt::format("files of resource '{}' are kept{}", put.resource(), given),
+  const std::string given = put.given_by().empty() ? "" : fmt::format(", given by {}", put.given_by());
+  host_.propose(edit.done(), fmt::format("store the files of resource '{}'{}", put.resource(), given),
                 [this, token = put.token(), life = life_](const Status&) {
                   if (life == life_) forget(token);
                 });

@@ -5,6 +5,7 @@
 
 #include "base/crc32c.h"
 #include "base/mutant.h"
+#include "base/text/shell_word.h"
 #include "base/text/utf8.h"
 #include "model/lun/layout.h"
 #include "model/properties/fields.h"
@@ -17,8 +18,7 @@ namespace {
 
 constexpr Duration try_again = Duration::seconds(1);
 constexpr Duration send_again = Duration::seconds(5);
-// A quorum LUN that does not answer must not keep a group from moving for ever: then its newest changes are
-// lost.
+// An unresponsive quorum LUN must not block a move forever. After this time, the newest changes stay behind.
 constexpr Duration patience = Duration::seconds(20);
 constexpr Duration overdue_after = Duration::seconds(8);
 
@@ -67,7 +67,7 @@ bool CheckpointManager::may_start(const std::string& resource, Instant now) {
   if (versions.empty()) return true;
   if (local.files == Files::right) {
     if (local.version == versions.back().number) return true;
-    local.files = Files::unknown;  // a person has chosen another one meanwhile
+    local.files = Files::unknown;  // An administrator has chosen another version.
   }
   if (local.files != Files::unknown || now < local.read_at) return false;
   local.files = Files::reading;
@@ -87,7 +87,7 @@ void CheckpointManager::used(const std::string& resource, bool runs, Instant now
   Local& local = locals_[resource];
   local.runs = runs;
   local.generation = generation_of(resource);
-  if (paths.empty() && local.paths.empty()) return;  // files may follow it from a later moment on
+  if (paths.empty() && local.paths.empty()) return;  // Paths may be added later.
   local.files = Files::unknown;
   local.watched = runs ? 0 : local.token;
   local.token = ++next_token_;
@@ -110,8 +110,8 @@ void CheckpointManager::watch(const std::string& resource, Local& local) {
   host_.order_files(std::move(order));
 }
 
-// They were changed while it runs: what follows it from now on is captured at once. The file keeper forgets
-// the capture before, since that one says nothing of these paths.
+// Handles a change of the paths while the resource runs. The new paths are captured at once, and the previous
+// capture is discarded.
 void CheckpointManager::follow_paths(const std::string& resource, Local& local) {
   const auto paths = paths_of(resource);
   if (!local.runs || paths == local.paths) return;
@@ -125,7 +125,7 @@ void CheckpointManager::follow_paths(const std::string& resource, Local& local) 
 
 void CheckpointManager::lost(const std::string& resource) {
   const auto local = locals_.extract(resource);
-  if (!local || local.mapped().token == 0) return;  // the file keeper does not know it
+  if (!local || local.mapped().token == 0) return;  // No order was sent for it.
   host_.order_files({FileOrder::Kind::forget, resource, ++next_token_, {}, {}});
 }
 
@@ -133,8 +133,7 @@ void CheckpointManager::on_captured(FilesCaptured captured, Instant now) {
   auto it = locals_.find(captured.resource);
   if (it == locals_.end()) return;
   Local& local = it->second;
-  // What was captured just before the resource ended may arrive only now. The last capture does not repeat
-  // it.
+  // A capture from just before the stop may arrive only now. The final capture does not repeat it.
   const bool just_before = local.capturing && captured.token == local.watched;
   if (captured.token != local.token && !just_before) return;
   if (captured.last) local.capturing = false;
@@ -230,7 +229,7 @@ void CheckpointManager::publish_capture(const std::string& resource, Local& loca
       .set(key, resource::CaptureGeneration, local.generation)
       .set(key, resource::CapturePaths, local.paths)
       .set(key, resource::CaptureProblem, problem);
-  host_.propose(edit.done(), "result of capturing the files of resource '" + resource + "'",
+  host_.propose(edit.done(), fmt::format("result of capturing the files of resource '{}'", resource),
                 [this](const Status&) { look_again(); });
 }
 
@@ -258,13 +257,18 @@ bool CheckpointManager::is_free(const std::string& resource) const {
 void CheckpointManager::give(wire::CheckpointPut put, Instant now, std::function<void(const Status&)> done) {
   const std::string name = "resource '" + put.resource() + "'";
   if (!host_.database().exists(resource_path(put.resource())))
-    return done(fail(ErrorCode::not_found, "there is no " + name));
-  if (put.data().empty()) return done(fail(ErrorCode::invalid_argument, "no files are given to " + name));
+    return done(fail(ErrorCode::not_found, fmt::format("Cannot store the files: there is no {}", name)));
+  if (put.data().empty())
+    return done(fail(ErrorCode::invalid_argument,
+                     fmt::format("Cannot store the files of {}: the request is empty", name)));
   if (!is_free(put.resource()))
-    return done(fail(ErrorCode::busy, name + " uses its files", 0,
-                     "take it offline first: 'holdfast resource offline " + put.resource() + "'"));
+    return done(fail(ErrorCode::busy,
+                     fmt::format("Cannot store the files: {} is running and uses its files", name), 0,
+                     fmt::format("Take the resource offline first: holdfast resource offline {}",
+                                 shell_word(put.resource()))));
   if (!can_fit(put))
-    return done(fail(ErrorCode::full, "the quorum LUN has no room for the files of " + name, 0,
+    return done(fail(ErrorCode::full,
+                     fmt::format("Cannot store the files of {}: the quorum LUN has no room", name), 0,
                      "Enlarge the quorum LUN, or checkpoint fewer files"));
   put.set_token(++next_token_);
   given_.push_back({std::move(put), now + patience, {}, std::move(done)});
@@ -285,8 +289,9 @@ void CheckpointManager::follow_gifts(Instant now) {
     const std::string name = given.put.resource();
     given_.erase(given_.begin() + static_cast<ptrdiff_t>(i));
     done(named ? Status()
-               : fail(ErrorCode::timeout, "the files of resource '" + name + "' were not stored within 20 s",
-                      0, "does the quorum LUN answer? See 'holdfast quorum status'"));
+               : fail(ErrorCode::timeout,
+                      fmt::format("The files of resource '{}' were not stored within 20 s", name), 0,
+                      "Check the quorum LUN with: holdfast quorum status"));
   }
 }
 
@@ -324,9 +329,9 @@ void CheckpointManager::read(const std::string& resource, uint64_t version,
   if (const auto found = version_of(host_.database(), resource, version))
     return read_on(std::make_shared<Reading>(Reading{resource, 0, *found, std::move(done), {}}));
   done(fail(ErrorCode::not_found,
-            fmt::format("resource '{}' has no files{}", resource,
+            fmt::format("Cannot read the checkpoint: resource '{}' has no files{}", resource,
                         version ? fmt::format(" of version {}", version) : ""),
-            0, "'holdfast checkpoint list' shows what is kept"));
+            0, "List the versions with: holdfast checkpoint list"));
 }
 
 Task<void> CheckpointManager::read_job(std::shared_ptr<Reading> reading) {
@@ -363,7 +368,7 @@ Task<void> CheckpointManager::read_job(std::shared_ptr<Reading> reading) {
   read_done(*reading, problem);
 }
 
-// The resource that waits for it, if it still does.
+// Returns the resource that still waits for this read, or null.
 CheckpointManager::Local* CheckpointManager::reader(const Reading& reading) {
   auto it = locals_.find(reading.resource);
   return it == locals_.end() || it->second.token != reading.token ? nullptr : &it->second;
@@ -379,16 +384,16 @@ void CheckpointManager::on_damaged(const Reading& reading, const std::string& pr
     local->files = Files::right;
     local->obstacle.clear();
     complain(reading.resource, *local,
-             problem + ". Starting with the local files, from which that version was made");
+             fmt::format("{}. Starting with the local files, from which that version was made", problem));
   } else {
     local->start_failed = true;
-    cannot_restore(
-        reading.resource, *local,
-        fmt::format("{}. Choose another version with 'holdfast checkpoint restore'{}", problem,
-                    reading.version.restored ? ""
-                                             : ", or move the group to node '" +
-                                                   node_name(host_.database(), reading.version.node) + "'"),
-        lane_.now());
+    cannot_restore(reading.resource, *local,
+                   fmt::format("{}. Choose another version with 'holdfast checkpoint restore'{}", problem,
+                               reading.version.restored
+                                   ? ""
+                                   : fmt::format(", or move the group to node '{}'",
+                                                 node_name(host_.database(), reading.version.node))),
+                   lane_.now());
   }
   host_.files_changed();
 }

@@ -1,12 +1,10 @@
-// CheckpointManager: files of a resource follow it from node to node.
+// Moves the checkpointed files of a resource with it. See docs/internals/protocols/checkpoints.md.
 //
-// On the owner: while the resource runs, its files are captured whenever they change; when it has ended, once
-// more; before it starts, they become what was captured last, wherever that was. On the locker: each capture
-// is written to the quorum LUN, and the update that names it makes it a version. So no version is ever half,
-// and one that was lost on the way is sent again. docs/protocols/checkpoints.md. Pure. Invariants:
-//   R1  a resource starts only on files of its newest version, or on that version with the changes that it
-//       left unstored on this node.
-//   R2  what a version names on the LUN is not written again while the database names it.
+// The owner captures the files when they change and after the resource stops, and restores the newest version
+// before it starts. The locker writes each capture to the quorum LUN, and then commits an update that makes
+// it a version. A version is therefore always complete, and a lost capture is sent again. Invariants: R1  A
+// resource starts only on its newest version, possibly with the unstored changes that it left on this node.
+// R2  The space of a version on the LUN is not overwritten while the database refers to it.
 #pragma once
 
 #include <functional>
@@ -34,14 +32,14 @@ class CheckpointHost {
   virtual bool ready() const = 0;
   virtual uint64_t wall_time_ms() const = 0;
   virtual bool may_write_lun() const = 0;
-  virtual Extent file_region() const = 0;  // of the quorum LUN
+  virtual Extent file_region() const = 0;  // The region on the quorum LUN.
   virtual void propose(const Transaction& transaction, std::string cause,
                        std::function<void(const Status&)> done) = 0;
   virtual void event(std::string kind, std::string object, std::string old_value, std::string new_value,
                      std::string cause) = 0;
   virtual void send_to_locker(const wire::CheckpointPut& put) = 0;  // never called on the locker
   virtual void order_files(FileOrder order) = 0;
-  virtual void files_changed() = 0;  // may_start() or may_leave() have another answer
+  virtual void files_changed() = 0;  // may_start() or may_leave() may have changed.
 };
 
 class CheckpointManager {
@@ -49,9 +47,9 @@ class CheckpointManager {
   CheckpointManager(CheckpointHost& host, LunLane& lane, Incarnation incarnation)
       : host_(host), lane_(lane), next_token_(incarnation.value) {}
 
-  // Of the executor: has everything that it waits for been done? If not, it is begun.
+  // Returns true if the files are ready. Otherwise it starts the restore.
   bool may_start(const std::string& resource, Instant now);
-  // Why it may not start, when that does not pass by itself; "".
+  // Returns a lasting reason why the resource cannot start, or an empty string.
   std::string obstacle(const std::string& resource) const;
   // Returns true once after a restore has failed in a way that counts as a failed start.
   bool take_start_failure(const std::string& resource);
@@ -59,43 +57,43 @@ class CheckpointManager {
   void used(const std::string& resource, bool runs, Instant now);
   void lost(const std::string& resource);
 
-  // Reads a version for somebody who asks; 0: the newest. `done` is called once, perhaps within this call.
+  // Reads a version for a client, or the newest for 0. `done` is called once, possibly within this call.
   void read(const std::string& resource, uint64_t version, std::function<void(Result<std::string>)> done);
 
-  // Locker: something was written that the database does not name yet.
+  // True on the locker while a written capture is not committed yet.
   bool storing() const { return !taken_.empty(); }
-  // Files that a person gives to a resource that is offline (resource, data, files, paths and given_by of
-  // `put`) become its newest version. `done` is called once, perhaps within this call. busy: it uses its
-  // files; timeout: it may still happen.
+  // Stores an administrator's files as the newest version of an offline resource. `done` is called once,
+  // possibly within this call. It gets busy if the resource runs. After a timeout, the files may still be
+  // stored.
   void give(wire::CheckpointPut put, Instant now, std::function<void(const Status&)> done);
 
   void on_captured(FilesCaptured captured, Instant now);
   void on_restored(const FilesRestored& restored, Instant now);
   void on_put(NodeId from, wire::CheckpointPut put);  // on the locker
-  void on_view();                                     // what was under way may be lost
-  void look_again() { wake(Instant{1}); }             // the database has another version, or other paths
+  void on_view();                                     // Pending work may have been lost.
+  void look_again() { wake(Instant{1}); }             // Call when versions or paths have changed.
   void on_time(Instant now);
   Instant next_deadline() const { return wake_at_; }
 
  private:
-  static constexpr char no_room[] = "the quorum LUN has no room for them";
-  static constexpr uint64_t chunk_bytes = 256 * 1024;  // the log and the beacon go between two of them
+  static constexpr char no_room[] = "the quorum LUN has no room for the files";
+  static constexpr uint64_t chunk_bytes = 256 * 1024;  // Log writes and disk heartbeats run between chunks.
   enum class Files : uint8_t { unknown, reading, restoring, right };
   struct Local {
     Files files = Files::unknown;
     bool runs = false;
-    uint64_t token = 0;              // of the newest order
-    uint64_t watched = 0;            // it has ended: of the order before
-    uint64_t version = 0;            // that is being restored, or was
-    std::vector<std::string> paths;  // since it last started or ended here
-    uint64_t generation = 0;         // of the group, when it last started or ended here
-    bool capturing = false;          // the last capture after its end has not come
-    Instant patience;                // for that capture, and until it is stored
+    uint64_t token = 0;              // The token of the newest order.
+    uint64_t watched = 0;            // After a stop, the token of the previous order.
+    uint64_t version = 0;            // The last restored version.
+    std::vector<std::string> paths;  // As of the last start or stop on this node.
+    uint64_t generation = 0;         // As of the last start or stop on this node.
+    bool capturing = false;          // The final capture is pending.
+    Instant patience;                // The deadline for storing the final capture.
     std::optional<wire::CheckpointPut> unstored;
     Instant send_at;
-    Instant read_at;       // a restore has failed: when it is tried again
-    std::string problem;   // told already
-    std::string obstacle;  // its files could not be restored
+    Instant read_at;       // When to retry a failed restore.
+    std::string problem;   // The last reported problem.
+    std::string obstacle;  // Why the restore failed.
     bool start_failed = false;
     std::optional<std::string> capture_problem;  // of the last capture; none before the first capture
     std::string store_problem;                   // why the last capture is not stored
@@ -117,7 +115,7 @@ class CheckpointManager {
     std::string resource;
     uint64_t token = 0;
     FileVersion version;
-    std::function<void(Result<std::string>)> done;  // for somebody who asks, not for a start
+    std::function<void(Result<std::string>)> done;  // Set for a client, not for a start.
     std::string data;
   };
   struct Writing {
@@ -140,7 +138,7 @@ class CheckpointManager {
   void complain(const std::string& resource, Local& local, const std::string& problem);
   void send(const wire::CheckpointPut& put, Instant* again, Instant now);
   bool is_named(const wire::CheckpointPut& put) const;
-  bool is_free(const std::string& resource) const;  // nobody uses its files
+  bool is_free(const std::string& resource) const;  // True if the resource does not use its files.
   bool may_store(NodeId from, const wire::CheckpointPut& put) const;
   void follow_gifts(Instant now);
   void read_on(std::shared_ptr<Reading> reading);
@@ -157,11 +155,11 @@ class CheckpointManager {
   CheckpointHost& host_;
   LunLane& lane_;
   uint64_t next_token_;
-  uint64_t life_ = 1;  // grows with each view: writes of an earlier one are nobody's
+  uint64_t life_ = 1;  // Incremented with each view, which cancels earlier writes.
   std::map<std::string, Local> locals_;
   std::vector<Given> given_;
   std::map<std::string, Writing> queued_;  // on the locker: the next capture of a resource that is in taken_
-  std::map<uint64_t, Taken> taken_;        // on the locker: written, and not named yet, by token
+  std::map<uint64_t, Taken> taken_;        // The locker's uncommitted captures, by token.
   Instant wake_at_ = Instant::infinite();
 };
 

@@ -21,7 +21,7 @@ void Authority::on_confirmed(const std::string& monitor, uint64_t counter) {
   if (counter > prolonged_after_) unconfirmed_.erase(monitor);
 }
 
-// A monitor that starts later hears of it before its first order.
+// A monitor that starts later receives the prolongation before its first order.
 void Authority::prolong(Instant until) {
   membership_.set_prolonged(until);
   unconfirmed_ = monitors_;
@@ -30,21 +30,22 @@ void Authority::prolong(Instant until) {
   hurry();
 }
 
-// What was granted until then has ended, or would before the next heartbeat, and a later lease is there. With
-// a short one the ordinary pace would let everything stand still between two grants.
+// Returns true if a longer lease exists, and the grant expires before the next heartbeat. With a short lease,
+// the normal pace would suspend resources between grants.
 bool Authority::lapses(Instant granted, Instant now) const {
   const Instant lease = membership_.lease_until();
   return now + membership_.timing().heartbeat_interval >= granted && granted < lease && now < lease;
 }
 
-// In a regroup the newest lease counts, so grants come every interval; otherwise every second one.
+// During a regroup, grants are sent at every heartbeat interval. Otherwise they are sent at every second
+// interval.
 Duration Authority::pace() const {
   const Duration wanted = grant_pace(membership_.timing(), membership_.phase() != Phase::member);
   return std::min(wanted, pace_max_);
 }
 
 std::optional<monitor::ToMonitor> Authority::grant(Instant now, bool in_view) {
-  // Early, along with a step that takes place anyway: most of an idle node's cost are wakeups.
+  // A grant may be sent early with another step, because wake-ups dominate the cost of an idle node.
   if (monitors_.empty()) return {};
   if (!lapses(granted_until_, now) && now < last_grant_ + pace() - grant_early(membership_.timing()))
     return {};
@@ -63,10 +64,9 @@ std::optional<monitor::ToMonitor> Authority::grant(Instant now, bool in_view) {
   return m;
 }
 
-// While membership is not stable nobody writes to a shared disk. A member's gates are open as long as its
-// working lease; in a regroup writes wait; who leaves never writes again. A node that was in no view yet has
-// no gate that a life of it could have opened, so nothing is said. In maintenance nobody takes its disks, so
-// its gates are open in every phase.
+// No node writes to a shared disk while the membership is unstable. A member's gates are open until its lease
+// expires, blocked during a regroup, and closed when it leaves. A node without a view has no gates yet. In
+// maintenance, no node takes the disks over, so the gates stay open in every phase.
 std::optional<GateLease> Authority::renew_gates(Instant now) {
   const Phase phase = membership_.phase();
   const bool prolonged = now < prolonged_until();

@@ -1,5 +1,5 @@
-// Authority: what the working lease of this node allows on this machine. The resource monitors get it as
-// grants, the write gates of the kernel as a lease of their own.
+// Enforces this node's lease. Resource monitors receive it as grants, and the kernel's write gates as a
+// GateLease.
 #pragma once
 
 #include <optional>
@@ -20,20 +20,20 @@ class Authority {
   void respect_silence_limit(Duration limit) { pace_max_ = std::min(pace_max_, limit / 3); }
   void on_monitor_died(const std::string& monitor);
   void on_confirmed(const std::string& monitor, uint64_t counter);
-  // Until then monitors and gates go on without a lease, and without the service. It replaces what they were
-  // told before; a time that has passed takes that back.
+  // Lets monitors and gates run until this time without a lease or holdfastd. It replaces the previous time,
+  // and a past time cancels it.
   void prolong(Instant until);
   Instant prolonged_until() const { return membership_.prolonged_until(); }
-  // Each monitor has said that it knows of it.
+  // True once every monitor has acknowledged the prolongation.
   bool confirmed() const { return unconfirmed_.empty(); }
-  // A grant is due at once.
+  // Makes a grant due at once.
   void hurry() { last_grant_ = {}; }
-  // The kernel has closed the gates while this core stood still: what this node owns cannot be written in
-  // this life.
+  // True if the kernel has closed the gates while the core was stalled. This incarnation can then never write
+  // again.
   bool gates_closed(Instant now) const { return now >= gates_close_at_; }
-  // What the gates are told in this step.
+  // Returns the lease to send to the gates in this step, if any.
   std::optional<GateLease> renew_gates(Instant now);
-  // What the monitors are told in this step. Who is in no view has no lease to give.
+  // Returns the grant to send to the monitors in this step, if any. A node without a view has no lease.
   std::optional<monitor::ToMonitor> grant(Instant now, bool in_view);
   Instant next_deadline() const;
 
@@ -43,12 +43,12 @@ class Authority {
 
   Membership& membership_;
   std::set<std::string> monitors_;  // that run
-  Instant last_grant_;              // the distant past: due at once
+  Instant last_grant_;              // The initial value makes a grant due.
   Instant granted_until_;
   uint64_t counter_ = 0;
   std::set<std::string> unconfirmed_;  // monitors
-  uint64_t prolonged_after_ = 0;       // the counter of the last grant that did not tell of it
-  Phase gates_for_ = Phase::joining;   // what the gates were last told, and when
+  uint64_t prolonged_after_ = 0;       // The counter of the last grant before the prolongation.
+  Phase gates_for_ = Phase::joining;   // The phase of the last gate renewal.
   Instant last_gates_, gates_open_until_;
   Instant gates_close_at_ = Instant::infinite();
   Duration pace_max_ = grant_pace(timing_most, false);

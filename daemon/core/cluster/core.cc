@@ -71,9 +71,9 @@ std::optional<uint64_t> Core::logged() const {
 
 void Core::run_timers() {
   if (std::holds_alternative<Over>(life_)) return;
-  // First: with the lease of a view its monitors would release what another node may have by now.
+  // Check this first. A new lease would resume resources that another node may already run.
   if (failover_.on_probation() && now_ >= authority_.prolonged_until())
-    on_must_leave("its maintenance ended before it was back in the cluster");
+    on_must_leave("the node maintenance expired before the node had rejoined");
   lane_.on_time(now_);
   successor_.on_time(now_);
   quorum_.on_time(now_);
@@ -113,12 +113,11 @@ Instant Core::deadline() const {
                   confirmation_.next_deadline(), checkpoints_.next_deadline(), replacement_.next_deadline()});
   if (const auto* stopping = std::get_if<Stopping>(&life_)) next = std::min(next, stopping->deadline);
   if (const auto* leaving = std::get_if<Leaving>(&life_)) next = std::min(next, leaving->deadline);
-  return std::max(next, now_ + Duration::microseconds(
-                                   200));  // a deadline that lies behind us is due, but never a busy loop
+  return std::max(next, now_ + Duration::microseconds(200));  // A past deadline must not cause a busy loop.
 }
 
 void Core::handle(const Started& e) {
-  if (!e.left.empty()) handle(LeftSwept{e.left});  // before the first heartbeat
+  if (!e.left.empty()) handle(LeftSwept{e.left});  // This must precede the first heartbeat.
   if (e.stood_still) failover_.excuse_departure();
   Instant prolonged = Instant::infinite();
   for (const auto& handover : e.adopted) {
@@ -135,7 +134,7 @@ void Core::handle(const Started& e) {
 }
 
 void Core::handle(const DatagramReceived& e) {
-  // The same one comes over each network: half of what an idle node hears.
+  // Each heartbeat arrives on every network, so duplicates get a fast path.
   Heartbeat& newest = newest_[e.from];
   if (newest.incarnation == e.incarnation && newest.payload == e.payload) {
     membership_.heard_again(e.from, e.network, e.received_at);
@@ -144,7 +143,7 @@ void Core::handle(const DatagramReceived& e) {
   }
   wire::Heartbeat& hb = heartbeat_;
   if (!hb.ParseFromString(e.payload)) {
-    out_.trace.push_back("a datagram of " + node_name(e.from) + " cannot be decoded, ignoring");
+    out_.trace.push_back(fmt::format("Cannot decode a datagram from {}, ignoring", node_name(e.from)));
     return;
   }
   nothing_new_ = !membership_.on_heartbeat(e.from, e.incarnation, e.network, hb, e.received_at, now_);
@@ -154,12 +153,12 @@ void Core::handle(const DatagramReceived& e) {
 void Core::handle(const MessageReceived& e) {
   wire::Peer m;
   if (!m.ParseFromString(e.payload)) {
-    out_.trace.push_back("a message of " + node_name(e.from) + " cannot be decoded, ignoring");
+    out_.trace.push_back(fmt::format("Cannot decode a message from {}, ignoring", node_name(e.from)));
     return;
   }
   if (m.has_roster()) return learn_roster(e.from, m.roster());
-  // Only messages of the installed view count: the channel drops older ones, and a newer one means that the
-  // announcement of that view is on its way; its sender says everything again in that view's recovery.
+  // Only messages of the installed view count. The channel drops older messages. The sender of a newer
+  // message repeats it during the recovery of that view.
   const View& view = membership_.view();
   if (!view.contains(e.from, e.incarnation)) return;
   if (m.epoch() == view.epoch.value) {
@@ -175,8 +174,7 @@ void Core::handle(const PeerConnected& e) {
   offer_roster(NodeSet::of(e.peer));
 }
 
-// A node outside learns whom it has to hear. It may have been away while nodes were added, or have enrolled
-// before they were.
+// Sends the node list to non-members, which may have missed the addition of nodes.
 void Core::offer_roster(NodeSet to) {
   to = (to & connected_) - membership_.view().set();
   if (to.empty() || !updates_.ready()) return;
@@ -191,8 +189,9 @@ void Core::offer_roster(NodeSet to) {
 
 std::string Core::too_old(uint64_t level) {
   return fmt::format(
-      "the functional level of the cluster is {}, this software ({}) knows up to {}: upgrade it", level,
-      version_text(), functional_level_max);
+      "the functional level of the cluster is {}, but this release ({}) supports only up to {}. Upgrade this "
+      "node",
+      level, version_text(), functional_level_max);
 }
 
 void Core::learn_roster(NodeId from, const wire::Roster& roster) {
@@ -200,7 +199,7 @@ void Core::learn_roster(NodeId from, const wire::Roster& roster) {
   if (!outside || leaving() || tree().exists("nodes") || roster.sequence() <= roster_sequence_) return;
   Tree known;
   if (auto loaded = known.load(roster.tree()); !loaded || !known.exists("nodes")) {
-    out_.trace.push_back("the list of nodes of " + node_name(from) + " is damaged, ignoring");
+    out_.trace.push_back(fmt::format("Cannot decode the node list from {}, ignoring", node_name(from)));
     return;
   }
   roster_sequence_ = roster.sequence();
@@ -267,7 +266,8 @@ void Core::handle(const LoadSampled& e) {
   membership_.set_load(load);
 }
 
-// The others place groups by it. Only what two samples in a row say: a link that flickers costs no update.
+// Placement uses these problems. They are published only after two equal samples, so a flapping link causes
+// no updates.
 void Core::handle(const ObstaclesSeen& e) {
   auto seen = e.obstacles;
   for (auto& [resource, why] : seen) why = without_secrets_of(tree(), resource, why);
@@ -290,7 +290,7 @@ void Core::handle(const ObstaclesSeen& e) {
   tell(node::Obstacles, reasons);
   propose(edit.require_key(own).done(),
           "node " + config_.node_name +
-              (names.empty() ? " could take all resources" : " lacks what a resource needs"),
+              (names.empty() ? " is ready for all resources" : " is not ready for a resource"),
           [this](const Status&) { telling_obstacles_ = false; });
 }
 
@@ -307,9 +307,9 @@ void Core::begin_stopping(const std::string& reason) {
 }
 
 void Core::extend_authority() {
-  if (authority_.gates_closed(now_)) on_must_leave("the write gates closed while the service stood still");
+  if (authority_.gates_closed(now_)) on_must_leave("the write gates closed while holdfastd was stalled");
   if (const auto lease = authority_.renew_gates(now_)) out_.gates = lease;
-  // First: what is ordered in this step may need it.
+  // The grant goes first, because orders of this step may need it.
   if (auto grant = authority_.grant(now_, in_view()))
     out_.monitor.insert(out_.monitor.begin(), std::move(*grant));
 }
@@ -320,7 +320,7 @@ Duration Core::stop_limit() const {
   return Duration::seconds(static_cast<int64_t>(std::min<uint64_t>(minutes, 1440) * 60));
 }
 
-// At once, and before anything is judged by it.
+// Applies changed timing before any decision uses it.
 void Core::obey_timing() {
   if (const uint64_t level = tree().number("cluster", cluster::ClusterLogLevel, own_log_level);
       level != log_level_)
@@ -331,14 +331,14 @@ void Core::obey_timing() {
   updates_.set_ack_timeout(timing.update_timeout);
 }
 
-// What the database asks of this node as such.
+// Executes the requests that the database has for this node.
 void Core::obey_database() {
   const std::string own = node_path(config_.self);
   if (!updates_.ready()) return;
   if (functional_level() > functional_level_max) on_must_leave(too_old(functional_level()));
   if (const auto* serving = std::get_if<Serving>(&life_);
       serving != nullptr && knows_database_ && !serving->takes_back_stop && tree().get(own, node::Stopping)) {
-    begin_stopping("node stop was asked for");
+    begin_stopping("an administrator stopped the node");
     std::get<Stopping>(life_).told = std::get<Stopping>(life_).committed = true;
   }
   if (!tree().exists(own) && !leaving() && tree().exists("nodes")) leave_evicted();
@@ -347,12 +347,14 @@ void Core::obey_database() {
     Edit edit;
     edit.unset("cluster", cluster::QuorumMoveTo).require_equal("cluster", cluster::QuorumMoveTo, to.value);
     if (to == membership_.view().owner || membership_.reaches_lun(to)) {
-      propose(edit.done(), "the quorum begins to move to " + node_name(to), [this, to](const Status& ok) {
-        if (ok) membership_.move_quorum(to, now_);
-      });
+      propose(edit.done(), fmt::format("start moving the quorum to {}", node_name(to)),
+              [this, to](const Status& ok) {
+                if (ok) membership_.move_quorum(to, now_);
+              });
     } else {
-      edit.set("cluster", cluster::QuorumMoveResult, node_name(to) + " does not reach the quorum LUN");
-      propose(edit.done(), "the quorum does not move to " + node_name(to), {});
+      edit.set("cluster", cluster::QuorumMoveResult,
+               fmt::format("{} cannot reach the quorum LUN", node_name(to)));
+      propose(edit.done(), fmt::format("cancel the move of the quorum to {}", node_name(to)), {});
     }
   }
   if (membership_.is_owner() && tree().get("cluster", cluster::Shutdown)) {
@@ -414,20 +416,20 @@ void Core::continue_stopping() {
   const bool member = membership_.phase() == Phase::member && updates_.ready();
   if (member && !stopping->told) {
     stopping->told = true;
-    const std::string own = node_path(config_.self);  // its eviction may be under way
+    const std::string own = node_path(config_.self);  // An eviction may be removing this key.
     propose(Edit().require_key(own).set(own, node::Stopping, true).done(), stopping->reason,
             [this](const Status& ok) {
               if (auto* again = std::get_if<Stopping>(&life_); again != nullptr)
                 again->told = again->committed = ok.has_value();
             });
-    stopping = std::get_if<Stopping>(&life_);  // a node that is alone has its answer by now
+    stopping = std::get_if<Stopping>(&life_);  // On a single node, the proposal has already completed.
     if (stopping == nullptr) return;
   }
   const bool drained = can_leave(*stopping);
   const bool outside = membership_.phase() == Phase::joining || membership_.phase() == Phase::forming;
   if (!drained && !outside && now_ < stopping->deadline) return;
   if (!drained && !outside)
-    out_.trace.push_back("the orderly stop took too long: resources are ended by force");
+    out_.trace.push_back("The orderly stop timed out, so the resources are stopped by force");
   Leaving& leaving = begin_leaving(std::string(stopping->reason));
   const std::string reason = leaving.reason;
   if (membership_.view().members.size() > 1 || !drained) leaving.quorum = Leaving::Quorum::resigned;
@@ -450,9 +452,9 @@ Leaving& Core::begin_leaving(const std::string& reason, bool hands_over) {
   return leaving;
 }
 
-// A node that is alone leaves the quorum as after an orderly stop, so that its next life forms at once.
+// A single node marks an orderly stop on the quorum disk, so that its next incarnation forms at once.
 void Core::leave_for_restart(const std::string& why) {
-  const std::string reason = why + ", and its resources run on (maintenance)";
+  const std::string reason = fmt::format("{}; the resources keep running in node maintenance", why);
   const bool alone = ready() && membership_.view().members.size() == 1 && !guards_alone();
   Leaving& leaving = begin_leaving(reason, true);
   if (!alone) {
@@ -462,15 +464,14 @@ void Core::leave_for_restart(const std::string& why) {
   membership_.leave(reason, now_);
 }
 
-// Whoever evicted it may have died before the superblock said so. This node has formed the cluster then, and
-// the others would wait for it to do so again: it leaves as after an orderly stop, and its superblock names
-// those who are left.
+// The evicting node may have died before it updated the superblock, so that this node formed the cluster. It
+// then marks an orderly stop and lists the remaining nodes, which would otherwise wait for it.
 void Core::leave_evicted() {
   const std::string reason = "this node was evicted from the cluster";
   const bool alone = membership_.is_owner() && membership_.view().members.size() == 1;
   if (!alone || !failover_.local_all_offline()) return on_must_leave(reason);
   if (guards_alone()) {
-    tree_changed_ = true;  // looked at again in the next step
+    tree_changed_ = true;  // Check again in the next step.
     return;
   }
   begin_leaving(reason);
@@ -478,25 +479,24 @@ void Core::leave_evicted() {
   failover_.on_lost_membership(now_);
 }
 
-// Whatever an earlier life could not end runs on two nodes once another one has its group: the machine has to
-// restart.
+// A resource that failed to stop runs twice once another node owns its group, so this machine must reset.
 void Core::leave_for_reset() {
   if (!config_.has_watchdog || !takes_part() || failover_.beside_owner().empty()) return;
   on_must_leave(
-      "resource '" + failover_.beside_owner() +
-      "' could not be ended here, and its group is on another node: the watchdog resets this machine");
+      fmt::format("resource '{}' failed to stop here, and its group is on another node. The watchdog will "
+                  "reset this machine",
+                  failover_.beside_owner()));
   std::get<Leaving>(life_).wants_reset = true;
 }
 
 void Core::on_must_leave(const std::string& reason) {
   if (leaving()) return;
   begin_leaving(reason).quorum = Leaving::Quorum::resigned;
-  // No beacon any more: when the target forgets its reservations, nothing refuses it.
+  // Stop the disk heartbeat, because a target that forgets its reservations would accept it.
   quorum_.observe();
   membership_.leave(reason, now_);
   event("CLUSTER_STATE", config_.node_name, "member", "left", reason);
-  // The monitor hears at once that no lease is left. It obeys only a later one, so what it has runs out by
-  // itself.
+  // Notify the monitor at once. It never shortens a lease, so its current grant simply expires.
   authority_.hurry();
   failover_.on_lost_membership(now_);
 }

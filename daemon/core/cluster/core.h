@@ -1,12 +1,9 @@
-// Core: one node's whole decision making, as a pure state machine. step() consumes one fact at a given time
-// and returns orders; the same facts at the same times give the same orders, byte for byte. It makes no
-// system call, reads no clock, takes no lock and has no randomness of its own (the incarnation comes in by
-// the constructor).
+// All decisions of one node, as a pure state machine. step() consumes one event and returns orders. Equal
+// events at equal times give identical orders. The core makes no system call, reads no clock, takes no lock
+// and has no randomness.
 //
-// It composes the managers and dispatches between them: what clients ask goes to the desk, what the lease
-// allows on this machine comes from the authority, and the node has one life (node_life.h). The order within
-// a step is fixed: the fact's owner first, then time for everybody (quorum, membership, updates, failover),
-// then grants to the monitor.
+// It composes the managers and dispatches between them. Each step first runs the handler of the event, then
+// the timers of quorum, membership, updates and failover, and finally sends grants.
 #pragma once
 
 #include <map>
@@ -37,15 +34,15 @@ struct CoreConfig {
   std::string cluster_id, cluster_name, node_name;
   NodeId self;
   Incarnation incarnation;
-  // From the configuration file or the replica: known before the database is. A member's roster replaces it.
+  // Known from the configuration file or the replica, until a member's roster replaces it.
   std::map<NodeId, std::string> peers;
   std::vector<std::pair<std::string, std::string>> networks;  // name, local address
   std::string quorum_kind, quorum_device;
-  std::shared_ptr<const disk::Checkpoint> archive;  // the database as an earlier life stored it; may be null
+  std::shared_ptr<const disk::Checkpoint> archive;  // The replica of an earlier incarnation, or null.
   Protection protection;
-  bool has_watchdog = false;  // it resets this machine when something is left and no monitor pets it
+  bool has_watchdog = false;  // True if a watchdog resets the machine after a failed stop.
   Duration stop_timeout = orderly_stop_max;
-  int bulk_items = bulk_items_default;  // the simulation has small transactions only
+  int bulk_items = bulk_items_default;  // The simulation lowers this threshold.
 };
 
 class Core : private QuorumEvents,
@@ -71,21 +68,20 @@ class Core : private QuorumEvents,
   bool leaving() const {
     return std::holds_alternative<Leaving>(life_) || std::holds_alternative<Over>(life_);
   }
-  // A view of this life has recovered: what the tree says is the cluster's.
+  // True once a view of this incarnation has recovered, so that the tree is current.
   bool knows_database() const { return knows_database_; }
-  // A member that knows the database: from here on this life answers questions and takes changes.
+  // True for a member that knows the database, and therefore serves requests.
   bool takes_part() const;
-  // Its part in the cluster, and why: for people. A node that does not know the database yet is still
-  // joining.
+  // The phase for users. A member that is still loading the database is shown as joining.
   std::string phase_text() const;
   std::string phase_reason() const;
-  // For a status: who answers and its part in the cluster; and what else only the core knows, of nodes by
-  // their ids, and of the resources that are held.
+  // These fill in the runtime part of a status: the identity and phase, and the facts about nodes and
+  // suspended resources.
   void fill_part(api::Status* status) const;
   void fill_runtime(api::Status* status) const;
   // Aborts when an invariant of any manager does not hold.
   void check_invariants() const;
-  // As above; it reads the tree, so it is for steps that may have changed that.
+  // This reads the tree, so call it only after steps that may have changed it.
   void check_configured() const;
 
  private:
@@ -119,9 +115,9 @@ class Core : private QuorumEvents,
   void follow_lun_outage();
   bool can_leave(const Stopping& stopping) const;
   void continue_stopping();
-  bool guards_alone() const;  // the last member, and a node that was removed may still serve something
+  bool guards_alone() const;  // True for the last member while a removed node may still have a lease.
   void begin_stopping(const std::string& reason);
-  // Returns the state in which it is then.
+  // Returns the new state.
   Leaving& begin_leaving(const std::string& reason, bool hands_over = false);
   void continue_leaving();
   void leave_evicted();
@@ -135,8 +131,8 @@ class Core : private QuorumEvents,
   Instant deadline() const;
 
   // core_status.cc
-  bool in_view() const;         // or in the regroup for the next one
-  bool reads_database() const;  // in its first view: for those who use it the node has not joined yet
+  bool in_view() const;         // Also true during a regroup.
+  bool reads_database() const;  // True in the first view, until the database is loaded.
 
   // core_callbacks.cc: QuorumEvents
   void on_arbitrated(const ArbitrationResult& result) override;
@@ -199,7 +195,7 @@ class Core : private QuorumEvents,
     checkpoints_.used(resource, runs, now_);
   }
   void files_lost(const std::string& resource) override { checkpoints_.lost(resource); }
-  // CheckpointHost, what is not in the others
+  // The remaining functions of CheckpointHost.
   bool may_write_lun() const override {
     return quorum_.may_write() && !leaving() && !replacement_.holds_files();
   }
@@ -217,7 +213,7 @@ class Core : private QuorumEvents,
   uint64_t wall_ms_ = 0;
   LunLane lane_;
   std::vector<QuorumPathsSeen::Path> quorum_paths_;
-  LunLane successor_;  // of the LUN that replaces it
+  LunLane successor_;  // For the replacement LUN.
   QuorumManager quorum_;
   LogManager log_;
   Membership membership_;
@@ -229,26 +225,26 @@ class Core : private QuorumEvents,
   Authority authority_;
   Maintenance maintenance_;
   Desk desk_;
-  NodeSet configured_;  // of the tree, kept because every heartbeat asks for it
+  NodeSet configured_;  // Cached from the tree, because every heartbeat needs it.
 
   NodeSet connected_;
   std::map<NodeId, std::string> software_;
   std::map<int, bool> network_up_;
-  std::set<std::string> monitors_wanted_;  // beside the shared one, as the service knows it
+  std::set<std::string> monitors_wanted_;  // The separate monitors, as last requested.
   Load load_;
-  std::vector<Obstacle> obstacles_;  // of the last sample
+  std::vector<Obstacle> obstacles_;  // From the last sample.
   bool telling_obstacles_ = false;
   struct Heartbeat {
     Incarnation incarnation;
     std::string payload;
   };
-  std::map<NodeId, Heartbeat> newest_;  // of each node
-  wire::Heartbeat heartbeat_;           // kept for its memory, one arrives every few milliseconds
-  bool nothing_new_ = false;            // this step: a heartbeat that came over another network before
+  std::map<NodeId, Heartbeat> newest_;  // The newest heartbeat of each node.
+  wire::Heartbeat heartbeat_;           // Reused to avoid allocations.
+  bool nothing_new_ = false;            // This step only handled a duplicate heartbeat.
   Instant expected_deadline_ = Instant::infinite();
   bool tree_changed_ = false;
   uint64_t roster_sequence_ = 0;
-  bool roster_due_ = false;  // for those outside, once a step
+  bool roster_due_ = false;  // Send the roster to non-members after this step.
 
   NodeLife life_ = Serving();
   bool knows_database_ = false;

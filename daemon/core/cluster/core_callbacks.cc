@@ -1,4 +1,4 @@
-// What the managers tell each other, through the core.
+// The callbacks by which the managers notify each other.
 #include "core/cluster/core.h"
 #include "model/codes/released_text.h"
 #include "model/lun/lineage.h"
@@ -28,7 +28,7 @@ void Core::on_arbitrated(const ArbitrationResult& result) {
   std::string cause =
       result.reason.empty() ? fmt::format("arbitration took {} us", result.contest.us()) : result.reason;
   if (result.retries > 0)
-    cause += fmt::format("; tried again {} times, last because: {}", result.retries, result.retry_reason);
+    cause += fmt::format("; retried {} times, last error: {}", result.retries, result.retry_reason);
   event("QUORUM_STATE", "epoch " + std::to_string(result.epoch.value), "", outcome, cause);
   membership_.on_arbitrated(result, now_);
 }
@@ -36,7 +36,7 @@ void Core::on_rekey_needed(const std::string& reason) {
   event("QUORUM_STATE", "quorum", "held", "re-key", reason);
 }
 void Core::on_superseded(const std::string& reason) {
-  quorum_.observe();  // a node that leaves already, too
+  quorum_.observe();  // This also applies to a node that is already leaving.
   on_must_leave("quorum lost: " + reason);
 }
 
@@ -71,7 +71,7 @@ void Core::on_view_installed(const View& previous, const View& now, NodeSet remo
   for (NodeId id : removed) event("NODE_REMOVED", node_name(id), "Up", "Down", phase_text());
   for (NodeId id : now.set() - previous.set())
     if (id != config_.self) event("NODE_STATE", node_name(id), "Down", "Up", "joined");
-  authority_.hurry();  // the monitor may wait for the lease of this view
+  authority_.hurry();  // The monitor may be waiting for the lease of this view.
   failover_.on_view(previous.set(), removed, now.set(), now_);
   confirmation_.reset();
   checkpoints_.on_view();
@@ -134,8 +134,8 @@ void Core::on_committed_update(wire::Update update, std::vector<ChangeNotice> no
   out_.replica.push_back({std::move(update), false, std::move(notices), knows_database_, now_, wall_ms_});
 }
 
-// Its nodes count when the recovery is complete: a checkpoint may be older than a member of this view, to
-// which the rest of the recovery has to be sent.
+// The node list counts only after recovery. A checkpoint may predate a member that must still receive the
+// rest of the recovery.
 void Core::on_tree_replaced() {
   if (relate_replica(membership_.replica(), tree(), updates_.committed()) == ReplicaRelation::rebuilt)
     set_aside_replica();
@@ -178,19 +178,19 @@ void Core::on_recovered(Instant now) {
   mark_start();
   const std::string own = node_path(config_.self);
   membership_.set_applied(updates_.committed());
-  membership_.set_ready(tree().exists(own));  // one that was evicted lets nobody join: it leaves at once
+  membership_.set_ready(tree().exists(own));  // An evicted node admits no others, and leaves at once.
   out_.nodes_changed = true;
   tree_changed_ = true;
   event("CLUSTER_STATE", membership_.view().text(), "", "ready",
         regroup_at_.is_never()
             ? "recovered"
             : fmt::format("ready {} us after the regroup began", (now - regroup_at_).us()));
-  // A node that was stopped and is here again no longer stops.
+  // Clear the Stopping flag of a node that has restarted.
   if (auto* serving = std::get_if<Serving>(&life_);
       serving != nullptr && !knows_database_ && tree().get(own, node::Stopping)) {
     serving->takes_back_stop = true;
     propose(Edit().unset(own, node::Stopping).require_key(own).done(),
-            "node " + config_.node_name + " is back", {});
+            fmt::format("node {} is back", config_.node_name), {});
   }
   const std::vector<std::string> codes(config_.protection.begin(), config_.protection.end());
   const std::string text = released_protection_text(config_.protection);
@@ -201,7 +201,7 @@ void Core::on_recovered(Instant now) {
                 .set(own, node::ProtectionCodes, codes)
                 .require_key(own)
                 .done(),
-            "node " + config_.node_name + " says how it is protected", {});
+            fmt::format("record the protection of node {}", config_.node_name), {});
   knows_database_ = true;
   offer_roster(connected_);
   failover_.on_ready(now);
@@ -219,7 +219,7 @@ void Core::on_log_trouble(const std::string& reason) {
 }
 
 void Core::on_replica_broken(const std::string& reason) {
-  on_must_leave("the replica of this node cannot go on: " + reason);
+  on_must_leave(fmt::format("the replica of this node is unusable: {}", reason));
 }
 
 // --- failover ---

@@ -1,4 +1,4 @@
-// What this node says of itself.
+// The runtime part of this node's status.
 #include <algorithm>
 
 #include "base/version.h"
@@ -11,7 +11,7 @@ namespace holdfast::core {
 
 namespace {
 
-// One is made each day.
+// Backups are normally made daily.
 constexpr uint64_t backup_age_max_ms = uint64_t{7} * 86'400'000;
 
 void warn_of_quarantines(const Tree& tree, uint64_t wall_ms, api::Status* status) {
@@ -32,8 +32,8 @@ void warn_of_old_backups(const Tree& tree, uint64_t wall_ms, api::Status* status
   for (const auto& node : all_nodes(tree)) newest = std::max(newest, tree.get(node.key, node::BackupTime));
   if (newest != 0 && newest + backup_age_max_ms < wall_ms && tree.get("cluster", cluster::BackupKeep) != 0)
     warn(status, warning::backup_old, {},
-         "no node has made a backup for a week: 'systemctl status holdfast-backup.timer'; if none "
-         "is wanted, set BackupKeep=0");
+         "no node has made a backup for a week. Set BackupKeep=0 if you need none, or check: systemctl "
+         "status holdfast-backup.timer");
 }
 
 }  // namespace
@@ -99,7 +99,7 @@ void Core::fill_runtime(api::Status* s) const {
     const bool joins = !member && peer->second.phase == Phase::joining &&
                        now_ - peer->second.last_heard < m.timing().heartbeat_timeout;
     node.set_reaches_lun((member || joins) &&
-                         peer->second.reaches_lun);  // what a dead node said last is no news
+                         peer->second.reaches_lun);  // The last report of a dead node is obsolete.
     node.set_version_max(peer->second.version_max);
     if (!peer->second.last_heard.is_never())
       node.set_heartbeat_age_ms(
@@ -165,9 +165,10 @@ void Core::fill_runtime(api::Status* s) const {
   }
   if (quorum_paths_.size() > 1 && broken + 1 >= quorum_paths_.size())
     warn(s, warning::quorum_paths_failed, {.node = s->node_name()},
-         fmt::format("of {} paths from {} to the quorum LUN {}: 'holdfast quorum status'",
-                     quorum_paths_.size(), s->node_name(),
-                     broken == quorum_paths_.size() ? "none works" : "one is left"));
+         fmt::format("node '{}' has {} paths to the quorum LUN, and {}. Check them with: holdfast --node {} "
+                     "quorum status",
+                     s->node_name(), quorum_paths_.size(),
+                     broken == quorum_paths_.size() ? "none works" : "only one is left", s->node_name()));
   if (!quorum_.proven_at().is_never())
     q->set_beacon_age_ms(static_cast<uint64_t>(std::max<int64_t>(0, (now_ - quorum_.proven_at()).ms())));
   warn_of_old_backups(tree(), wall_ms_, s);
@@ -181,12 +182,15 @@ void Core::fill_runtime(api::Status* s) const {
                          node_name(id), node_name(id)));
   for (const NodeId id : m.diverged())
     warn(s, warning::replica_diverged, {.node = node_name(id)},
-         "node '" + node_name(id) +
-             "' cannot join: its replica has updates that the cluster lacks. See " HOLDFAST_DOC_DIR
-             "/runbooks/quorum-rolled-back.md");
+         fmt::format(
+             "node '{}' cannot join: its replica has updates that the cluster lacks. See " HOLDFAST_DOC_DIR
+             "/troubleshooting/quorum-rolled-back.md",
+             node_name(id)));
   if (quorum_.degraded())
-    warn(s, warning::quorum_degraded, {},
-         "the quorum LUN does not answer: " + quorum_.degraded_reason() + "; groups go on, changes wait");
+    warn(
+        s, warning::quorum_degraded, {},
+        fmt::format("the quorum LUN does not answer: {}. Groups keep running, but changes and failovers wait",
+                    quorum_.degraded_reason()));
   for (const auto& [name, value] : std::initializer_list<std::pair<const char*, uint64_t>>{
            {"updates-ordered", updates_.ordered_total()},
            {"regroup-cause-last", static_cast<uint64_t>(m.last_cause())}}) {

@@ -18,10 +18,10 @@ namespace holdfast::core {
 namespace {
 
 constexpr int attempts_max = 10;
-constexpr int supposed_commands_max = 256;  // each looks at the whole cluster
+constexpr int supposed_commands_max = 256;  // Each command examines the whole cluster.
 constexpr uint32_t wait_ms_max = 3'600'000;
 
-// A key that may be read shows the names of those above it, and nothing else of them.
+// A readable key reveals only the names of its ancestors.
 tree::Tree readable(const Tree& tree, const api::ReadTree& asked, const Asker& who) {
   if (who.administrator && asked.depth() == 0) return tree.to_proto(asked.prefix());
   tree::Tree out;
@@ -39,18 +39,19 @@ tree::Tree readable(const Tree& tree, const api::ReadTree& asked, const Asker& w
   return out;
 }
 
-// Thousands of commands are kept as bytes, which are quickly made and freed, and read where they are planned.
+// The commands stay serialized, which is cheap for the core's thread, and are parsed by the planning thread.
 auto planner_of(const api::Apply& apply) {
   return [bytes = std::make_shared<const std::string>(apply.SerializeAsString())](
              const Tree& tree, const CommandContext& context) -> Result<CommandPlan> {
     api::Apply read;
     if (!read.ParseFromString(*bytes))
-      return fail(ErrorCode::invalid_argument, "the change holds text that is no UTF-8");
+      return fail(ErrorCode::invalid_argument,
+                  "Cannot apply the change: it contains text that is not valid UTF-8");
     return plan_apply(tree, read, context);
   };
 }
 
-// What changes the cluster's own keys is judged on a copy of the whole database.
+// A change of the cluster's own keys is validated on a copy of the whole database.
 auto planner_of(Transaction transaction, std::string cause) {
   return [asked = std::make_shared<const Transaction>(std::move(transaction)), cause = std::move(cause)](
              const Tree& tree, const CommandContext&) -> Result<CommandPlan> {
@@ -108,22 +109,24 @@ bool Desk::may_ask(const ApiRequested& e) {
     return false;
   };
   if (!understands_client(q.version_min(), q.version_max()))
-    return refuse(ErrorCode::version,
-                  fmt::format("the client speaks API versions {} to {}, this service {} to {}",
-                              q.version_min(), q.version_max(), client_version_min, protocol_version_max),
-                  "upgrade the older of the two");
+    return refuse(
+        ErrorCode::version,
+        fmt::format(
+            "Cannot serve the client: it supports API versions {} to {}, but holdfastd supports {} to {}",
+            q.version_min(), q.version_max(), client_version_min, protocol_version_max),
+        "Upgrade the older of the two programs");
   const bool changes = q.has_command() || q.has_transact() || q.has_apply() || q.has_give_files();
   if (const Status allowed = check_permission(q, e.asker); !allowed)
     return refuse(allowed.error().code, allowed.error().message, "");
-  // "There is no such key" would be a lie of a node that knows nothing yet, and an application may believe it
-  // and begin anew.
+  // A node without the database must not answer "no such key", because an application might then start from
+  // scratch.
   const bool asks = q.has_read_tree() || q.has_why() || q.has_what_if() || q.has_files();
   const Core& core = around_.core;
   if ((changes && !core.takes_part()) || (asks && !core.knows_database()))
     return refuse(ErrorCode::not_member,
-                  fmt::format("this node is not in the cluster at present ({}: {})", core.phase_text(),
-                              core.phase_reason()),
-                  "ask another node, or wait until it has joined");
+                  fmt::format("Cannot serve the request: this node is not in the cluster ({}: {})",
+                              core.phase_text(), core.phase_reason()),
+                  "Use another node, or wait until this node has joined");
   return true;
 }
 
@@ -150,8 +153,9 @@ void Desk::on_request(const ApiRequested& e) {
       return take_command(e);
     default:
       answer_error(e.client, e.request.id(),
-                   {ErrorCode::invalid_argument, 0, "the request is of a kind this service does not know",
-                    "upgrade the service"});
+                   {ErrorCode::invalid_argument, 0,
+                    "Cannot serve the request: this release of holdfastd does not support it",
+                    "Upgrade and restart holdfastd"});
   }
 }
 
@@ -199,10 +203,12 @@ std::function<Load(NodeId)> Desk::loads_now() const {
 
 void Desk::explain_or_forecast(const ApiRequested& e) {
   if (!e.asker.administrator && e.request.what_if().commands_size() > supposed_commands_max)
-    return answer_error(e.client, e.request.id(),
-                        {ErrorCode::full, 0,
-                         fmt::format("a what-if of this user may have {} commands", supposed_commands_max),
-                         "suppose less at once, or ask as root"});
+    return answer_error(
+        e.client, e.request.id(),
+        {ErrorCode::full, 0,
+         fmt::format("Cannot show the preview: only administrators may use more than {} commands",
+                     supposed_commands_max),
+         "Use fewer commands, or run as root"});
   answer_elsewhere(e,
                    [request = e.request, who = e.who, members = around_.core.membership().view().set(),
                     wall_ms = wall_ms_, loads = loads_now()](
@@ -228,7 +234,7 @@ void Desk::transact(const ApiRequested& e) {
   Transaction transaction = asked.transaction();
   if (auto legal = hold_to_access(tree, e.asker, &transaction); !legal)
     return answer_error(e.client, e.request.id(), legal.error());
-  // Who it was is never the caller's to say.
+  // The author comes from the credentials, never from the request.
   std::string cause = fmt::format("transaction of {}{}", e.who,
                                   asked.cause().empty() ? "" : ": " + in_one_line(asked.cause(), 512));
   if (changes_cluster_keys(transaction))
@@ -278,7 +284,7 @@ CommandContext Desk::context(const std::string& who) const {
   return out;
 }
 
-// What a large file would change is told without the core.
+// A dry run of a large file runs outside the core's thread.
 void Desk::judge_elsewhere(const ApiRequested& e) {
   CommandContext with = context(e.who);
   with.load_of = loads_now();
@@ -337,7 +343,7 @@ void Desk::order(Call call, Result<CommandPlan> plan) {
                          [this, call = std::move(call), plan = std::move(*plan)](const Status& status,
                                                                                  Sequence sequence) mutable {
                            if (status) return committed({std::move(call), std::move(plan), sequence.value});
-                           // Somebody changed what the plan relied on: plan again on the newer state.
+                           // A concurrent update has invalidated the plan, so plan again.
                            if (status.error().code == ErrorCode::conflict && call.attempts < attempts_max)
                              return start(std::move(call));
                            answer_error(call.client, call.id, status.error());
@@ -346,7 +352,7 @@ void Desk::order(Call call, Result<CommandPlan> plan) {
 
 void Desk::committed(Waiting waiting) {
   if (!judge_waiting(waiting)) waiting_.push_back(std::move(waiting));
-  judged_on_ = {};  // this may be the middle of an update
+  judged_on_ = {};  // An update may be only partly processed.
 }
 
 bool Desk::judge_waiting(Waiting& w) {
@@ -357,12 +363,13 @@ bool Desk::judge_waiting(Waiting& w) {
     verdict.kind = WaitVerdict::Kind::reached;
   else
     verdict = judge(around_.core.tree(), membership.view().set(), w.plan.wait);
-  // The database says that a move of the quorum has begun; only the view says how it ended.
+  // The database shows only that the move has begun. The view shows its outcome.
   if (call.command.wait_ms() != 0 && w.plan.wait.kind == Wait::Kind::quorum_moved &&
       verdict.kind == WaitVerdict::Kind::reached &&
       (membership.view().owner != w.plan.wait.node || !around_.updates.ready()))
-    verdict = {WaitVerdict::Kind::pending,
-               "node '" + node_name(around_.core.tree(), membership.view().owner) + "' owns the quorum"};
+    verdict = {
+        WaitVerdict::Kind::pending,
+        fmt::format("node '{}' owns the quorum", node_name(around_.core.tree(), membership.view().owner))};
   if (verdict.kind == WaitVerdict::Kind::pending && now_ < call.deadline) {
     w.was_pending = true;
     w.check_at = call.deadline;
@@ -382,19 +389,20 @@ bool Desk::judge_waiting(Waiting& w) {
     answer(call.client, std::move(r));
   } else if (verdict.kind == WaitVerdict::Kind::failed) {
     answer_error(call.client, call.id,
-                 {ErrorCode::io, 0, w.plan.cause + ": " + verdict.why, "see 'holdfast cluster status'"});
+                 {ErrorCode::io, 0, w.plan.cause + ": " + verdict.why,
+                  "Check the state with: holdfast cluster status"});
   } else {
     answer_error(call.client, call.id,
                  {ErrorCode::timeout, 0,
-                  fmt::format("{}: not reached within {} s{}", w.plan.cause, call.command.wait_ms() / 1000,
-                              verdict.why.empty() ? "" : ", " + verdict.why),
-                  "the change is committed and goes on; see 'holdfast cluster status'"});
+                  fmt::format("{}: the result was not reached within {} s{}", w.plan.cause,
+                              call.command.wait_ms() / 1000, verdict.why.empty() ? "" : ", " + verdict.why),
+                  "The operation continues in the background. Check it with: holdfast cluster status"});
   }
   return true;
 }
 
 void Desk::on_time() {
-  // A verdict may look at all groups, and most steps change nothing that it rests on.
+  // A wait may examine all groups, and most steps change nothing that it depends on.
   const Grounds grounds{around_.updates.committed(), around_.core.membership().view().epoch,
                         around_.updates.ready()};
   const bool same = std::exchange(judged_on_, grounds) == grounds && around_.updates.ready();
@@ -414,7 +422,7 @@ bool Desk::somebody_waits_for(Wait::Kind kind) const {
 }
 
 void Desk::close(const std::string& why, bool ended) {
-  const auto left = fail(ErrorCode::not_member, "this node left the cluster: " + why);
+  const auto left = fail(ErrorCode::not_member, fmt::format("this node left the cluster: {}", why));
   for (const auto& [number, call] : being_planned_) answer_error(call.client, call.id, left.value());
   being_planned_.clear();
   for (const auto& w : waiting_) {
@@ -425,7 +433,7 @@ void Desk::close(const std::string& why, bool ended) {
     if (const WaitVerdict groups = reached ? judge_departure(wait) : WaitVerdict();
         reached && groups.kind != WaitVerdict::Kind::reached)
       status = fail(groups.kind == WaitVerdict::Kind::failed ? ErrorCode::io : ErrorCode::timeout,
-                    "the node has stopped, but " + groups.why);
+                    fmt::format("the node has stopped, but {}", groups.why));
     answer_done(w.call.client, w.call.id, status, Sequence{w.sequence});
   }
   waiting_.clear();

@@ -1,5 +1,5 @@
-// The desk: what clients of the cluster API ask of this node, and the commands that they wait for. Questions
-// about the database it hands on, with what only the core knows (Output::Question).
+// Handles API requests, and tracks the commands that clients wait for. Queries of the database are passed to
+// another thread as Output::Question.
 #pragma once
 
 #include <functional>
@@ -40,28 +40,29 @@ class Desk {
   void on_request(const ApiRequested& e);
   void on_closed(uint64_t client);
   void on_planned(const Planned& e);
-  // Answers whoever waited for what has come about, or for too long.
+  // Answers the waits that have finished or timed out.
   void on_time();
   Instant next_deadline() const;
   bool somebody_waits_for(Wait::Kind kind) const;
   // True while a local client of `node stop` waits for the groups of this node to start elsewhere.
   bool awaits_moved_groups() const;
-  // This life is over. Who asked the node to stop got what it wanted when everything has `ended`.
+  // Answers all clients when the incarnation ends. A request to stop the node succeeds if its resources have
+  // `ended`.
   void close(const std::string& why, bool ended);
 
  private:
-  // A command on its way into the database.
+  // A command that is not committed yet.
   struct Call {
     uint64_t client = 0;
     uint64_t id = 0;
     api::Command command;
-    // Instead of a command: what takes long to plan in a large cluster. It runs on another thread.
+    // Replaces the command for expensive plans, which run on another thread.
     std::function<Result<CommandPlan>(const Tree&, const CommandContext&)> plan;
     std::string who;
     Instant deadline;
     int attempts = 0;
   };
-  // One that is there, and has an effect that its client waits for.
+  // A committed command whose client waits for its effect.
   struct Waiting {
     Call call;
     CommandPlan plan;
@@ -72,7 +73,7 @@ class Desk {
 
   void answer(uint64_t client, api::Response response);
   void answer_error(uint64_t client, uint64_t id, const Error& error);
-  // With the sequence that `status` stands for, or with why not.
+  // Answers with the sequence, or with the error.
   void answer_done(uint64_t client, uint64_t id, const Status& status, Sequence sequence);
   bool may_ask(const ApiRequested& e);
   void answer_elsewhere(
@@ -80,7 +81,7 @@ class Desk {
       std::function<Result<api::Response>(const Tree&, const std::deque<api::Event>&)> answer);
   void status(const ApiRequested& e);
   void read_tree(const ApiRequested& e);
-  std::function<Load(NodeId)> loads_now() const;  // may be asked later, on any thread
+  std::function<Load(NodeId)> loads_now() const;  // The result can be called on any thread.
   CommandContext context(const std::string& who) const;
   void judge_elsewhere(const ApiRequested& e);
   void explain_or_forecast(const ApiRequested& e);
@@ -92,7 +93,7 @@ class Desk {
   void start(Call call);
   void order(Call call, Result<CommandPlan> plan);
   void committed(Waiting waiting);
-  bool judge_waiting(Waiting& waiting);  // true when it was answered
+  bool judge_waiting(Waiting& waiting);  // Returns true if the client was answered.
   WaitVerdict judge_departure(const Wait& wait) const;
 
   const Around around_;

@@ -1,5 +1,4 @@
-// Event: facts, in the past tense, that adapters hand to the core. The core reads no clock: each step is
-// given the time.
+// The facts that adapters pass to the core. The core reads no clock, so each step also gets the time.
 #pragma once
 
 #include <functional>
@@ -24,12 +23,12 @@
 namespace holdfast::core {
 
 struct Started {
-  std::vector<Left> left;                       // by an earlier life of this node, and not to be ended
-  bool stood_still = false;                     // that life had to leave only because of it (LifeEnded)
-  std::vector<monitor::Handover> adopted = {};  // monitors that have outlived it
+  std::vector<Left> left;                       // Resources that an earlier incarnation failed to stop.
+  bool stood_still = false;                     // That incarnation left only because it was paused.
+  std::vector<monitor::Handover> adopted = {};  // Monitors from that incarnation.
 };
 struct TimeReached {};
-// A datagram that was opened and passed the replay window; `payload` is a wire::Heartbeat.
+// An authenticated datagram that has passed the replay window. `payload` is a wire::Heartbeat.
 struct DatagramReceived {
   NodeId from;
   Incarnation incarnation;
@@ -63,7 +62,7 @@ struct QuorumPathsSeen {
   struct Path {
     std::string name;
     bool in_use = false;
-    std::string error;  // empty: it works
+    std::string error;  // Empty if the path works.
   };
   std::vector<Path> paths;
 };
@@ -74,7 +73,7 @@ struct MonitorSaid {
 struct ApiRequested {
   uint64_t client = 0;
   api::Request request;
-  Asker asker;      // by its peer credentials
+  Asker asker;      // From the peer credentials.
   std::string who;  // "root via holdfast"
 };
 struct ApiClosed {
@@ -84,7 +83,7 @@ struct LoadSampled {
   Load load;
 };
 struct ObstaclesSeen {
-  std::vector<Obstacle> obstacles;  // of this node; sorted by resource
+  std::vector<Obstacle> obstacles;  // Sorted by resource.
 };
 // An adapter (the enrollment of a node) needs a change of the database. `done` is called once, within a step.
 struct TransactionAsked {
@@ -92,10 +91,10 @@ struct TransactionAsked {
   std::string cause;
   std::function<void(const Status&)> done;
 };
-// The service was asked to stop (SIGTERM): groups move in an orderly way, then the node leaves.
+// holdfastd has received SIGTERM. The groups move away, and the node then leaves.
 struct StopRequested {
   std::string why;
-  bool restart = false;  // it is started again: in maintenance nothing moves or ends for that
+  bool restart = false;  // A restart, which moves and stops nothing during maintenance.
 };
 
 using Event =

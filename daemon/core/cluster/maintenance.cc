@@ -12,7 +12,7 @@
 namespace holdfast::core {
 namespace {
 
-// Anything may stand in the database.
+// The stored value may be out of range.
 Duration length_of(uint64_t seconds) {
   return Duration::seconds(static_cast<int64_t>(std::min<uint64_t>(seconds, maintenance_max.ms() / 1000)));
 }
@@ -30,7 +30,7 @@ void Maintenance::look_at_own(Instant now) {
   const Tree& tree = host_.database();
   const std::string own = node_path(host_.self());
   const bool recorded = in_maintenance(tree, host_.self());
-  // Somebody has said that this machine is off, or its clock stood still.
+  // An administrator has declared the machine off, or its clock was paused.
   if (!recorded && now < authority_.prolonged_until()) authority_.prolong({});
   const bool prolonged = now < authority_.prolonged_until();
   if (prolonged) look_at_ = std::min(look_at_, authority_.prolonged_until());
@@ -44,13 +44,13 @@ void Maintenance::look_at_own(Instant now) {
     change_own(*asked, now);
   } else if (recorded && !prolonged) {
     change_own(0, now);
-  } else if (asked && authority_.confirmed()) {  // whoever asked may restart the service from here on
+  } else if (asked && authority_.confirmed()) {  // The administrator may restart holdfastd from now on.
     propose(Edit().require_equal(own, node::MaintenanceAsked, *asked).unset(own, node::MaintenanceAsked),
-            "the resource monitors of node '" + node_name(tree, host_.self()) + "' know of its maintenance");
+            fmt::format("confirm the maintenance of node '{}'", node_name(tree, host_.self())));
   }
 }
 
-// 0 ends it.
+// A duration of 0 leaves maintenance.
 void Maintenance::change_own(uint64_t seconds, Instant now) {
   const Duration length = length_of(seconds);
   const Instant until = now + length;  // R1
@@ -65,7 +65,7 @@ void Maintenance::change_own(uint64_t seconds, Instant now) {
     edit.require_unset(own, node::MaintenanceAsked);
   if (seconds == 0) {
     end_maintenance(tree, host_.self(), &edit);
-    return propose(edit, "the maintenance of " + name + " is over");
+    return propose(edit, fmt::format("the maintenance of {} is over", name));
   }
   begin_maintenance(tree, host_.self(), length, host_.wall_time_ms(), &edit);
   propose(edit, fmt::format("{} is in maintenance for {} s", name, length.ms() / 1000),
@@ -75,7 +75,7 @@ void Maintenance::change_own(uint64_t seconds, Instant now) {
           });
 }
 
-// Every node counts, since another one may be the locker by then.
+// Every node tracks the time, because any of them may become the locker.
 void Maintenance::look_at_other(const NodeRecord& node, Instant now) {
   const Tree::Key& key = host_.database().key(node.key);
   const bool may_propose = host_.ready() && host_.is_locker() && !proposing_;
@@ -91,16 +91,16 @@ void Maintenance::look_at_other(const NodeRecord& node, Instant now) {
     if (!member) over_at = over_at + failover::time_to_suspend(host_.database(), node.id);
     if (now < over_at) {
       look_at_ = std::min(look_at_, over_at);
-    } else if (may_propose && !member) {  // R2; a member says so itself
+    } else if (may_propose && !member) {  // R2. A member removes the update itself.
       Edit edit;
       end_maintenance(host_.database(), node.id, &edit);
-      return propose(edit, "node '" + node.name + "' has not come back within its maintenance");
+      return propose(edit, fmt::format("node '{}' has not come back within its maintenance", node.name));
     }
   }
-  // It would begin whenever that node comes back.
+  // Otherwise the maintenance would start whenever the node returns.
   if (may_propose && !member && key.find(node::MaintenanceAsked))
     propose(Edit().require_key(node.key).unset(node.key, node::MaintenanceAsked),
-            "node '" + node.name + "' left before it had answered about its maintenance");
+            fmt::format("node '{}' left before it confirmed its maintenance", node.name));
 }
 
 void Maintenance::propose(Edit& edit, std::string cause, std::function<void()> committed) {

@@ -1,9 +1,8 @@
-// Maintenance of a node: for a time that all nodes know its resources run on whatever becomes of its service,
-// and nobody takes its groups over. docs/protocols/maintenance.md. Pure. Invariants:
-//   R1  the authority of a node is prolonged only by an update of its own that is committed, and counts from
-//       before it proposed that. The others count from when they learn of it.
-//   R2  the update is taken back only when that authority is over: by the node, when each of its monitors
-//       knows; by the locker, when the time has passed however the clocks run.
+// During node maintenance, the resources keep running without holdfastd, and do not fail over. See
+// docs/internals/protocols/maintenance.md. Invariants: R1  Only a node's own committed update prolongs its
+// lease, counted from before the proposal. Other nodes count from when they learn of it. R2  The update is
+// removed only after the prolongation has ended: by the node when all its monitors know, or by the locker
+// when the time has passed on any clock.
 #pragma once
 
 #include <map>
@@ -21,7 +20,7 @@ class Maintenance {
   Maintenance(FailoverHost& host, const Membership& membership, Authority& authority)
       : host_(host), membership_(membership), authority_(authority) {}
 
-  // The nodes in the database, the view, or what monitors have confirmed are others.
+  // Call after a change of the node keys, the view, or the confirmations of monitors.
   void look_again() { look_at_ = Instant{1}; }
   void on_time(Instant now) {
     if (now >= look_at_) look(now);
@@ -30,7 +29,7 @@ class Maintenance {
 
  private:
   struct Seen {
-    uint64_t changes = 0, until_ms = 0;  // which one it is
+    uint64_t changes = 0, until_ms = 0;  // These identify the maintenance period.
     Instant over_at;
   };
   void look(Instant now);
@@ -42,8 +41,8 @@ class Maintenance {
   FailoverHost& host_;
   const Membership& membership_;
   Authority& authority_;
-  std::map<NodeId, Seen> seen_;     // of other nodes
-  std::optional<uint64_t> served_;  // the `MaintenanceAsked` of this node that is in force
+  std::map<NodeId, Seen> seen_;     // The periods of other nodes.
+  std::optional<uint64_t> served_;  // The `MaintenanceAsked` value that is in effect.
   bool proposing_ = false;
   Instant look_at_ = Instant::infinite();
 };

@@ -1,4 +1,4 @@
-// The life of a node, from its start to its end: one state, with what belongs to it.
+// The states of one incarnation of a node.
 #pragma once
 
 #include <string>
@@ -8,25 +8,25 @@
 
 namespace holdfast::core {
 
-// It looks for its cluster, or takes part in it.
+// The node is joining, or is a member.
 struct Serving {
-  bool takes_back_stop = false;  // `Stopping` is left from an earlier life, and that is being corrected
+  bool takes_back_stop = false;  // A `Stopping` flag of an earlier incarnation is being cleared.
 };
-// It was asked to stop: it hands over what it owns, then it leaves.
+// The node was asked to stop, and is moving its groups away.
 struct Stopping {
   std::string reason;
   Instant deadline;
-  Instant notice_until;    // how long it waits for the others to learn of the stop
-  bool told = false;       // the others: `Stopping` is in the database, or on the way there
+  Instant notice_until;    // The deadline for the other nodes to learn of the stop.
+  bool told = false;       // `Stopping` has been proposed.
   bool committed = false;  // `Stopping` of this incarnation is in the database
 };
-// It gives up its part and ends what it runs.
+// The node has given up its membership, and is stopping its resources.
 struct Leaving {
   std::string reason;
   Instant deadline;
-  bool was_asked = false;    // to stop; else the node joins again
-  bool wants_reset = false;  // by the watchdog of its machine
-  bool hands_over = false;   // what it runs, to the next life
+  bool was_asked = false;    // Otherwise the node rejoins.
+  bool wants_reset = false;  // The watchdog must reset the machine.
+  bool hands_over = false;   // The next incarnation adopts the resources.
   enum class Quorum { held, being_resigned, resigned } quorum = Quorum::held;
 };
 struct Over {

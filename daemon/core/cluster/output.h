@@ -1,13 +1,11 @@
-// Output: orders of one step, in lanes that are executed in this order:
-//   safety   hold, halt: never waits for any I/O
-//   lun      commands on the quorum LUN, the durable writes among them
-//   messages datagrams and channel messages. What depends on a durable write is sent in the step that learns
-//   of its
-//            completion, so nothing here overtakes one.
-//   commands to the resource monitor
-//   answers  to API clients; updates, events and questions for who answers in place of the core
-//   timers   one deadline
-//   trace
+// The orders of one step. Their phases are executed in this sequence:
+// 1. Safety orders, which never wait for I/O.
+// 2. Commands to the quorum LUN.
+// 3. Messages. One that depends on a durable write is sent in the step that learns of its completion.
+// 4. Orders to the resource monitors.
+// 5. Answers, updates, events and queries for API clients.
+// 6. The next deadline.
+// 7. Trace lines.
 #pragma once
 
 #include <deque>
@@ -32,23 +30,23 @@
 
 namespace holdfast::core {
 
-// This life of the service is over: its resources have ended or are the monitor's to end.
+// The incarnation has ended. Its resources have stopped, or the monitors will stop them.
 struct LifeEnded {
   std::string reason;
-  bool stop = false;         // asked for: exit. Else: begin a new life (a new incarnation) after a back-off
-  bool reset = false;        // not before everything has ended: the watchdog is to reset this machine
-  bool stood_still = false;  // this node did not run for a while, so that the others took it for dead
-  bool hands_over = false;   // the monitors are left alone: they and their resources wait for the next life
+  bool stop = false;         // Exit. Otherwise start a new incarnation after a back-off.
+  bool reset = false;        // Wait for the watchdog to reset the machine while resources remain.
+  bool stood_still = false;  // The node was paused, so the others took it for dead.
+  bool hands_over = false;   // Leave the monitors running for the next incarnation.
 };
 
-// What the kernel's write gates of this node let through, by its own clock. Two times instead of a state: the
-// kernel keeps them when nobody calls any more.
+// The lease of the write gates, on the kernel's clock. It consists of deadlines, so it expires even if
+// holdfastd hangs.
 struct GateLease {
-  Instant open_until;  // writes pass before; from then on they wait ...
-  Instant close_at;    // ... until here: then the gates are closed, for good
+  Instant open_until;  // Writes pass before this time, and then wait.
+  Instant close_at;    // The gates close permanently at this time.
 };
 
-// Of Output::log_level: as the configuration of the node says.
+// This value of Output::log_level selects the level in holdfast.toml.
 inline constexpr uint64_t own_log_level = UINT64_MAX;
 
 struct Output {
@@ -68,19 +66,19 @@ struct Output {
   struct ReplicaWrite {  // either one update, or the whole tree
     std::optional<wire::Update> update;
     bool whole_tree = false;
-    std::vector<ChangeNotice> notices;  // what the update really changed, without new values
-    bool news = false;                  // else it is what the log tells of the past
+    std::vector<ChangeNotice> notices;  // The effective changes, without new values.
+    bool news = false;                  // False for a replay of the log.
     Instant at;
     uint64_t wall_ms = 0;
   };
-  // What takes long to answer, or to write down, in a large cluster. `answer` has been given all that only
-  // the core knows, and may run on any thread.
+  // A query that can be expensive in a large cluster. `answer` has captured the core's state, and may run on
+  // any thread.
   struct Question {
     uint64_t client = 0;
     Asker asker;
     std::function<api::Response(const Tree&, const std::deque<api::Event>& remembered)> answer;
   };
-  // What may change thousands of objects is planned in the same way; the result is an event.
+  // An expensive plan. Its result returns to the core as an event.
   using Planning = std::function<Planned(const Tree&)>;
   struct Subscription {
     uint64_t client = 0;
@@ -99,9 +97,9 @@ struct Output {
   std::vector<Datagram> datagrams;
   std::vector<Message> messages;
   // commands
-  std::optional<std::set<std::string>> monitors;  // that should run beside the shared one, when it changed
-  std::vector<monitor::ToMonitor> monitor;        // grants to all of them, an order to the one it names
-  std::vector<FileOrder> files;                   // to whoever keeps files of resources
+  std::optional<std::set<std::string>> monitors;  // The wanted separate monitors, if changed.
+  std::vector<monitor::ToMonitor> monitor;        // Grants go to all monitors, and an order to the named one.
+  std::vector<FileOrder> files;                   // Orders for checkpointed files.
   // answers
   std::vector<Answer> answers;
   std::vector<api::Event> events;
@@ -111,8 +109,8 @@ struct Output {
   std::vector<Question> questions;
   std::vector<Planning> plannings;
   std::vector<Subscription> subscriptions;
-  std::optional<std::string> quorum_device;  // where the quorum lies from now on: the node remembers it
-  std::optional<tree::Tree> roster;          // who belongs to the cluster, for a node that is outside
+  std::optional<std::string> quorum_device;  // A new quorum device, which the node must store.
+  std::optional<tree::Tree> roster;          // The node list, received as a non-member.
   bool nodes_changed = false;                // addresses, ports or fingerprints in the database changed
   // timers
   Instant next_deadline = Instant::infinite();

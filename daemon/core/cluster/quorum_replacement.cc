@@ -11,7 +11,7 @@ namespace {
 
 constexpr const char* key = "cluster";
 constexpr uint64_t chunk_bytes = 256 * 1024;
-constexpr uint64_t blank_bytes = 1024 * 1024;  // where file systems, partitions and volumes sign a disk
+constexpr uint64_t blank_bytes = 1024 * 1024;  // The range that holds the signatures of disk contents.
 constexpr Duration poll_pause = Duration::milliseconds(2);
 constexpr Duration replacement_retry = Duration::seconds(1);
 // Requests that wait are refused after request_hold_max.
@@ -24,7 +24,7 @@ tl::unexpected<Error> trouble(const char* what, const LunResult& result) {
 }  // namespace
 
 void QuorumReplacement::on_time(Instant now) {
-  // After every event: the database is asked last, and by the locker alone.
+  // This runs after every event, so the cheap conditions come first.
   const bool in_charge = parts_.host.is_locker() && parts_.host.ready();
   const std::string device =
       in_charge ? parts_.host.database().get(key, cluster::QuorumReplaceBy) : std::string();
@@ -53,15 +53,15 @@ void QuorumReplacement::finish(const std::string& device, const std::string& pro
     edit.set(key, cluster::QuorumReplaceProblem, problem);
   if (!problem.empty()) parts_.host.event("QUORUM_DEVICE", "quorum", device, present_device(), problem);
   proposing_ = true;
-  parts_.host.propose(
-      edit.done(),
-      problem.empty() ? "the quorum lies on " + device + " now" : "the quorum stays where it is: " + problem,
-      [this](const Status&) { proposing_ = false; });
+  parts_.host.propose(edit.done(),
+                      problem.empty() ? fmt::format("the quorum is now on {}", device)
+                                      : fmt::format("the quorum stays where it is: {}", problem),
+                      [this](const Status&) { proposing_ = false; });
 }
 
 Task<void> QuorumReplacement::job(std::string device, uint64_t life) {
   const Status done = co_await replace(device, life);
-  // The next view writes anew what is still held.
+  // A new view resets the pause by itself.
   if (life == life_ && !done) parts_.updates.hold(false);
   holds_files_ = running_ = false;
   if (parts_.successor.open) {
@@ -69,23 +69,25 @@ Task<void> QuorumReplacement::job(std::string device, uint64_t life) {
     op.kind = LunOp::Kind::close;
     co_await parts_.successor.run(std::move(op));
   }
-  // After a change of view the same or another locker begins again.
+  // After a view change, the locker starts again.
   if (!done && life == life_ && parts_.quorum.may_write()) finish(device, done.error().text());
 }
 
 Status QuorumReplacement::still_due(uint64_t life) const {
   if (life == life_ && parts_.quorum.may_write()) return {};
-  return fail(ErrorCode::no_quorum, "the view of the cluster changed meanwhile");
+  return fail(ErrorCode::no_quorum, "the cluster membership changed during the operation");
 }
 
 Task<Status> QuorumReplacement::replace(std::string device, uint64_t life) {
-  // The answer to an earlier attempt may have been lost, and the old LUN name the new one already: then that
-  // is the quorum, and nothing to be prepared. The next contest tells.
+  // The old LUN may already name the new LUN if the answer to an earlier attempt was lost. The new LUN must
+  // then not be overwritten, and the next arbitration finds out.
   if (auto due = still_due(life); !due) co_return due;
   copied_.clear();
   parts_.successor.turn_to(device);
   const bool open = co_await parts_.successor.ensure_open(lun_open_max);
-  if (!open) co_return fail(ErrorCode::unreachable, "it cannot be opened: " + parts_.successor.last_error);
+  if (!open)
+    co_return fail(ErrorCode::unreachable,
+                   fmt::format("the new LUN cannot be opened: {}", parts_.successor.last_error));
   const ReservationKey own = parts_.quorum.key();
   const auto& seen = parts_.quorum.observation();
   if (!seen || seen->head.superblock.epoch() != own.counter())
@@ -95,8 +97,8 @@ Task<Status> QuorumReplacement::replace(std::string device, uint64_t life) {
   if (ok) ok = co_await take(own);
   if (!ok) co_return ok;
 
-  // It leads back to the old one until that names its log: it may have been the quorum before, and a node
-  // that was away looks for it there.
+  // The new LUN redirects to the old LUN until the old one names its log. It may be a former quorum LUN that
+  // an absent node still uses.
   const uint64_t log_id = superblock.log_id() ^ (own.value * 0x9e3779b97f4a7c15U | 1);
   superblock.set_copy_of(present_device());
   superblock.set_log_id(0);
@@ -104,14 +106,14 @@ Task<Status> QuorumReplacement::replace(std::string device, uint64_t life) {
   if (ok) ok = co_await copy_files(life);
   if (ok) ok = still_due(life);
   if (ok) ok = co_await settle(life);
-  if (ok) ok = co_await copy_files(life);  // those that came meanwhile
+  if (ok) ok = co_await copy_files(life);  // Copy the captures that arrived in the meantime.
   if (ok) ok = still_due(life);
   if (!ok) co_return ok;
 
   const disk::Checkpoint state = first_checkpoint(parts_.updates.snapshot(), superblock.epoch());
   const Beacon beacon{Epoch{superblock.epoch()}, parts_.host.self(), {}, 1, state.sequence()};
   ok = co_await write(superblock.checkpoint_offset_bytes(), encode_checkpoint(state));
-  // What stood there before is not of this log.
+  // Erase data that belongs to another log.
   if (ok)
     ok = co_await write(superblock.checkpoint_offset_bytes() + superblock.checkpoint_size_bytes(),
                         std::string(block_bytes, '\0'));
@@ -127,7 +129,7 @@ Task<Status> QuorumReplacement::replace(std::string device, uint64_t life) {
   co_return **handed;
 }
 
-// It must be large enough, and nobody else's.
+// Checks that the new LUN is large enough and unused.
 Task<Status> QuorumReplacement::look(const disk::Superblock& now) {
   uint64_t needed = std::max(quorum_lun_bytes_min, now.log_start_bytes() + now.log_size_bytes());
   const Tree& tree = parts_.host.database();
@@ -139,8 +141,8 @@ Task<Status> QuorumReplacement::look(const disk::Superblock& now) {
       needed = std::max(needed, round_up_block(version.place.offset_bytes + version.place.size_bytes));
   if (parts_.successor.lun_bytes < needed)
     co_return fail(ErrorCode::full,
-                   fmt::format("it has {} MiB, and {} are needed", parts_.successor.lun_bytes >> 20,
-                               (needed + (1 << 20) - 1) >> 20));
+                   fmt::format("the new LUN has {} MiB, but {} MiB are needed",
+                               parts_.successor.lun_bytes >> 20, (needed + (1 << 20) - 1) >> 20));
   std::string start;
   while (start.size() < blank_bytes) {
     LunOp op;
@@ -149,21 +151,22 @@ Task<Status> QuorumReplacement::look(const disk::Superblock& now) {
     op.size_bytes = chunk_bytes;
     op.deadline = lun_command_max;
     auto part = co_await parts_.successor.run(std::move(op));
-    if (!part.ok()) co_return trouble("it cannot be read", part);
+    if (!part.ok()) co_return trouble("the new LUN cannot be read", part);
     start += part.data;
   }
   const HeadView head = decode_superblocks(start);
   const disk::Superblock& there = head.superblock;
   if (head.valid && there.cluster_id() != cluster_id_)
-    co_return fail(ErrorCode::foreign, "it holds the quorum of cluster '" + there.cluster_name() + "'");
+    co_return fail(ErrorCode::foreign,
+                   fmt::format("the new LUN contains the quorum of cluster '{}'", there.cluster_name()));
   if (head.valid && there.log_id() == now.log_id() && there.moved_to().empty() && there.copy_of().empty())
-    co_return fail(ErrorCode::invalid_argument, "it is the quorum LUN already, by another name");
+    co_return fail(ErrorCode::invalid_argument, "the device is the current quorum LUN under another name");
   if (head.valid && there.epoch() > now.epoch())
-    co_return fail(ErrorCode::no_quorum, "a newer view of this cluster uses it");
+    co_return fail(ErrorCode::no_quorum, "a newer membership of this cluster uses the LUN");
   if (!head.valid && start.find_first_not_of('\0') != std::string::npos)
     co_return fail(
         ErrorCode::foreign,
-        "something else is on it; when nobody needs that any more, write zeros over its first MiB");
+        "the new LUN contains other data. If you no longer need it, write zeros over the first MiB");
   co_return Status{};
 }
 
@@ -174,7 +177,7 @@ Task<Status> QuorumReplacement::simple(LunOp::Kind kind, ReservationKey own, Res
   op.other = other;
   op.deadline = lun_command_max;
   auto result = co_await parts_.successor.run(std::move(op));
-  if (!result.ok()) co_return trouble("it cannot be reserved", result);
+  if (!result.ok()) co_return trouble("the new LUN cannot be reserved", result);
   co_return Status{};
 }
 
@@ -183,25 +186,26 @@ Task<Result<ReservationKey>> QuorumReplacement::holder() {
   op.kind = LunOp::Kind::read_reservation;
   op.deadline = lun_command_max;
   auto held = co_await parts_.successor.run(std::move(op));
-  if (!held.ok()) co_return trouble("its reservation cannot be read", held);
+  if (!held.ok()) co_return trouble("the reservation of the new LUN cannot be read", held);
   if (!held.holder.is_none() && !held.write_exclusive && !mutant(Mutant::quorum_onto_data_disk))
-    co_return fail(ErrorCode::busy, "the LUN is reserved as a data disk by key " + to_string(held.holder), 0,
+    co_return fail(ErrorCode::busy,
+                   fmt::format("the LUN is reserved as a data disk by key {}", to_string(held.holder)), 0,
                    "If its data is no longer needed, run: holdfast disk release DEVICE");
   co_return held.holder;
 }
 
-// From here on no earlier locker writes to it, which may have begun the same and sleep. The key is that of
-// the present view: for the next one it is the predecessor's.
+// Fences any earlier locker that started the same move and was paused. The key is that of the current view,
+// which the next view treats as its predecessor.
 Task<Status> QuorumReplacement::take(ReservationKey own) {
   auto held = co_await holder();
   if (!held) co_return fail(held.error());
   if (!held->is_none() && (held->tag() != own.tag() || held->counter() > own.counter()))
-    co_return fail(ErrorCode::busy, "key " + to_string(*held) +
-                                        " has it reserved; when nobody uses it any more: "
-                                        "'holdfast disk release --force'");
+    co_return fail(ErrorCode::busy, fmt::format("the new LUN is reserved by key {}. If no host uses it any "
+                                                "more, run: holdfast disk release --force DEVICE",
+                                                to_string(*held)));
   Status ok = co_await simple(LunOp::Kind::register_ignore, own);
   if (!ok) co_return ok;
-  // What these come to is read below. The reset ends what was in flight.
+  // The outcome is read back below. The reset aborts writes in flight.
   if (held->is_none())
     co_await simple(LunOp::Kind::reserve, own);
   else
@@ -210,7 +214,9 @@ Task<Status> QuorumReplacement::take(ReservationKey own) {
   if (!ok) co_return ok;
   auto now = co_await holder();
   if (!now) co_return fail(now.error());
-  if (*now != own) co_return fail(ErrorCode::busy, "key " + to_string(*now) + " took its reservation");
+  if (*now != own)
+    co_return fail(ErrorCode::busy,
+                   fmt::format("key {} has taken the reservation of the new LUN", to_string(*now)));
   co_return Status{};
 }
 
@@ -241,7 +247,7 @@ Task<Status> QuorumReplacement::copy_files(uint64_t life) {
   co_return Status{};
 }
 
-// Nothing is under way any more: what is in the database now is all there is.
+// Waits until no update or capture is pending.
 Task<Status> QuorumReplacement::settle(uint64_t life) {
   const Instant until = parts_.successor.now() + hold_max;
   holds_files_ = true;
@@ -251,7 +257,7 @@ Task<Status> QuorumReplacement::settle(uint64_t life) {
   while (!parts_.updates.settled() && parts_.successor.now() < until && still_due(life))
     co_await parts_.successor.sleep(poll_pause);
   if (parts_.checkpoints.storing() || !parts_.updates.settled())
-    co_return fail(ErrorCode::timeout, "the updates under way did not end in time; try again");
+    co_return fail(ErrorCode::timeout, "pending updates did not finish in time. Try again");
   co_return Status{};
 }
 
@@ -263,7 +269,7 @@ Task<Status> QuorumReplacement::write(uint64_t offset_bytes, std::string data) {
     op.data = data.substr(at, chunk_bytes);
     op.deadline = lun_command_max;
     auto written = co_await parts_.successor.run(std::move(op));
-    if (!written.ok()) co_return trouble("it cannot be written", written);
+    if (!written.ok()) co_return trouble("the new LUN cannot be written", written);
   }
   co_return Status{};
 }

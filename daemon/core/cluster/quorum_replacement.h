@@ -1,10 +1,10 @@
-// QuorumReplacement: the quorum moves to another LUN while the cluster runs (`holdfast quorum replace`).
+// Moves the quorum to another LUN while the cluster runs. See docs/internals/protocols/quorum.md, "Another
+// LUN".
 //
-// `cluster:QuorumReplaceBy` names the device. The locker reserves it, copies the files of resources, holds
-// new updates for a moment, and writes the newest state. Then one write to the old superblock decides
-// (QuorumManager::hand_over). Before that write only the old LUN counts, after it only the new one; a locker
-// that dies on either side leaves the rest to the next, which begins anew or finds it done.
-// docs/protocols/quorum.md, "Another LUN". Pure.
+// `cluster:QuorumReplaceBy` names the device. The locker reserves it, copies the checkpointed files, pauses
+// updates, and writes the newest state. One write to the old superblock then commits the move
+// (QuorumManager::hand_over). If the locker dies, its successor either starts again or finds the move
+// complete.
 #pragma once
 
 #include <functional>
@@ -23,20 +23,20 @@ class QuorumReplacement {
  public:
   struct Parts {
     FailoverHost& host;
-    LunLane& lane;       // of the quorum LUN
-    LunLane& successor;  // of the one that is to be it
+    LunLane& lane;       // For the current LUN.
+    LunLane& successor;  // For the new LUN.
     QuorumManager& quorum;
     UpdateManager& updates;
     CheckpointManager& checkpoints;
   };
-  // `configured`: what people call the device that the node is configured with.
+  // `configured` is the device name in holdfast.toml.
   QuorumReplacement(Parts parts, std::string cluster_id, std::string configured)
       : parts_(parts), cluster_id_(std::move(cluster_id)), configured_(std::move(configured)) {}
 
   void on_time(Instant now);
-  void on_view() { ++life_; }  // what was under way is nobody's
+  void on_view() { ++life_; }  // Cancels the job in progress.
   Instant next_deadline() const { return wake_at_; }
-  // Files of resources wait until the new LUN is there.
+  // True while captures must wait for the new LUN.
   bool holds_files() const { return holds_files_; }
 
  private:
@@ -58,7 +58,7 @@ class QuorumReplacement {
   std::string cluster_id_, configured_;
   uint64_t life_ = 1;
   bool running_ = false, holds_files_ = false, proposing_ = false;
-  std::map<uint64_t, uint32_t> copied_;  // files by place, with their checksums
+  std::map<uint64_t, uint32_t> copied_;  // The checksums of the copied files, by offset.
   Instant wake_at_ = Instant::infinite();
 };
 

@@ -13,7 +13,7 @@ namespace holdfast::core {
 namespace {
 
 constexpr size_t events_max = 1000;
-// An event says that a value changed; a thousand are kept, and a value may have a mebibyte.
+// Values in events are shortened, because a thousand events are kept.
 constexpr size_t value_bytes_max = 1024;
 
 std::string shortened(std::string value) {
@@ -21,8 +21,8 @@ std::string shortened(std::string value) {
   return to_utf8(value, value_bytes_max) + "… (" + std::to_string(value.size()) + " bytes)";
 }
 
-// Other threads may let go of their snapshots meanwhile. use_count() alone is not ordered after their last
-// reading; the end of another pointer is.
+// Other threads may release their snapshots concurrently. use_count() alone does not synchronize with their
+// last read, but destroying another pointer does.
 template <typename T>
 T& unshared(std::shared_ptr<T>& object) {
   const bool shared = std::shared_ptr<T>(object).use_count() > 2;
@@ -30,7 +30,7 @@ T& unshared(std::shared_ptr<T>& object) {
   return *object;
 }
 
-// Of any event but those that only watchers of keys are told.
+// Applies to all events except those for key watchers.
 bool wants(const api::Subscribe& wanted, const api::Event& event) {
   const auto among = [](const auto& list, const std::string& item) { return is_in(item, list); };
   if (wanted.keys_size() > 0 && wanted.kinds_size() == 0) return false;
@@ -43,8 +43,7 @@ bool watches(const api::Subscribe& wanted, std::string_view key) {
                      [&](const std::string& root) { return at_or_below(key, root); });
 }
 
-// What of parameters is secret, or was: the same update may have deleted the resource, or given it another
-// type.
+// Hides secret parameters. The same update may have deleted the resource or changed its type.
 class Secrets {
  public:
   Secrets(const Tree& after, const std::vector<ChangeNotice>& notices) : after_(after) {
@@ -64,7 +63,7 @@ class Secrets {
 
  private:
   const Tree& after_;
-  std::map<std::string, std::string> types_;  // before the update, by the key of the resource
+  std::map<std::string, std::string> types_;  // The types before the update, by resource key.
 };
 
 }  // namespace
@@ -113,7 +112,7 @@ void ReadModel::subscribe(Output::Subscription subscription) {
   subscriptions_[client] = std::move(subscription);
 }
 
-// Everybody hears that something changed, unless it is not for everybody; watchers get all of it.
+// All subscribers learn of changes to public keys. Watchers get the full change.
 void ReadModel::tell_changes(const std::vector<ChangeNotice>& notices, const Output::ReplicaWrite& write) {
   using Kind = ChangeNotice::Kind;
   const AccessBefore before(*tree_, notices);
@@ -149,7 +148,7 @@ void ReadModel::tell_changes(const std::vector<ChangeNotice>& notices, const Out
         event.set_node(node_);
         event.set_sequence(write.update->sequence());
         *event.mutable_change() = past_change(n);
-        event.mutable_change()->clear_deleted();  // whoever might not read them: their guard is gone too
+        event.mutable_change()->clear_deleted();  // The access list of these values was deleted too.
         *response.mutable_event() = event;
       }
       ports_.tell(client, response);

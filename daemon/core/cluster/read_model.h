@@ -1,6 +1,5 @@
-// ReadModel: what clients ask for and are told, beside the core, which has no time for that: the database as
-// of the last update that the core has handed on, the newest events, and who wants to hear of more. Pure; the
-// service gives it a thread of its own.
+// Serves reads and subscriptions outside the core's thread. It has a copy of the committed database and the
+// recent events, and makes no system calls.
 #pragma once
 
 #include <cstdint>
@@ -21,7 +20,7 @@ class ReadModel {
  public:
   struct Ports {
     std::function<void(uint64_t client, const api::Response&)> tell;
-    std::function<void(const api::Event&)> record;  // all of them, numbered
+    std::function<void(const api::Event&)> record;  // Receives every event, with its number.
   };
   ReadModel(std::string node, Ports ports) : node_(std::move(node)), ports_(std::move(ports)) {}
 
@@ -32,7 +31,7 @@ class ReadModel {
   void subscribe(Output::Subscription subscription);
   void unsubscribe(uint64_t client) { subscriptions_.erase(client); }
 
-  // Lives on, unchanged, while the model goes on.
+  // An immutable copy that later updates do not affect.
   struct Snapshot {
     std::shared_ptr<const Tree> tree;
     std::shared_ptr<const std::deque<api::Event>> events;  // the newest 1000

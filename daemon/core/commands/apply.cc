@@ -10,15 +10,14 @@ namespace {
 
 using tree::Change;
 
-// Whether a precondition holds in the database as it is. One that does not was made true by the commands
-// before.
+// A precondition that is false in the current database was made true by an earlier command of the batch.
 bool holds(const Tree& tree, const tree::Precondition& precondition) {
   Transaction alone;
   *alone.add_preconditions() = precondition;
   return tree.check(alone).has_value();
 }
 
-// A counter that every command counts up is written once.
+// A counter that several commands increment is written only once.
 void add_change(Transaction& to, const Change& change) {
   if (change.kind() == Change::SET_VALUE && change.key() == "cluster")
     for (auto& earlier : *to.mutable_changes())
@@ -27,7 +26,7 @@ void add_change(Transaction& to, const Change& change) {
         earlier = change;
         return;
       }
-  // A key comes to be with its first value.
+  // Setting a value also creates its key.
   if (change.kind() == Change::SET_VALUE && !to.changes().empty() &&
       to.changes().rbegin()->kind() == Change::CREATE_KEY && to.changes().rbegin()->key() == change.key())
     to.mutable_changes()->RemoveLast();
@@ -46,15 +45,16 @@ uint64_t newest_change(const Tree& tree) {
 }  // namespace
 
 Result<CommandPlan> plan_apply(const Tree& tree, const api::Apply& apply, const CommandContext& asked) {
-  if (apply.commands().empty()) return fail(ErrorCode::invalid_argument, "there is nothing to apply");
+  if (apply.commands().empty())
+    return fail(ErrorCode::invalid_argument, "Cannot apply the configuration: the request has no commands");
   CommandContext context = asked;
   context.stored |= apply.stored();
   CommandPlan out;
   Tree scratch = tree;
-  // Not a newer one: a precondition that something is unchanged must still see updates that come between.
+  // A newer sequence would hide concurrent updates from KEY_UNCHANGED preconditions.
   const Sequence now{newest_change(tree)};
   int number = 0;
-  std::set<std::string> required;  // most commands rely on the same
+  std::set<std::string> required;  // Most commands share their preconditions.
   for (const auto& command : apply.commands()) {
     ++number;
     // A template creates its resources without `force`, and gets the checks of `resource create`.
@@ -65,7 +65,7 @@ Result<CommandPlan> plan_apply(const Tree& tree, const api::Apply& apply, const 
       if (auto legal = scratch.check(plan->transaction); !legal) plan = fail(legal.error());
     if (!plan) {
       Error error = plan.error();
-      error.message = fmt::format("nothing was changed, since step {} of {} is refused: {}", number,
+      error.message = fmt::format("Step {} of {} was refused, so nothing was changed. {}", number,
                                   apply.commands_size(), error.message);
       return fail(error);
     }
@@ -84,7 +84,7 @@ Result<CommandPlan> plan_apply(const Tree& tree, const api::Apply& apply, const 
   if (apply.confirm_s() != 0) RETURN_IF_ERROR(keep_way_back(tree, apply, context, &out.transaction));
   RETURN_IF_ERROR(tree.check(out.transaction));
   if (apply.only_judge()) out.transaction.Clear();
-  // It lies scattered between the keys of the scratch tree; the core goes through a copy in half the time.
+  // The transaction is scattered across the heap. The core processes a compact copy twice as fast.
   out.transaction = Transaction(out.transaction);
   return out;
 }

@@ -14,7 +14,7 @@ using C = api::Command;
 constexpr const char* key = "unconfirmed";
 constexpr size_t part_bytes = TreeLimits::value_bytes_max;
 constexpr Duration try_again = Duration::seconds(1);
-constexpr uint64_t longest_ms = uint64_t{UINT32_MAX} * 1000;  // that can be asked for
+constexpr uint64_t longest_ms = uint64_t{UINT32_MAX} * 1000;
 
 std::string part_name(size_t number) {
   return "Undo" + std::to_string(number);
@@ -28,7 +28,7 @@ api::Apply read_way_back(const Tree::Key& kept) {
   return apply;
 }
 
-// What has to be offline before `command` can delete it, as a command that does so.
+// Returns the command that stops the object which `command` deletes, if it still runs.
 std::optional<api::Command> offline_before(const Tree& tree, NodeSet members, const api::Command& command) {
   api::Command offline;
   offline.set_object(command.object());
@@ -70,11 +70,13 @@ Status keep_way_back(const Tree& tree, const api::Apply& apply, const CommandCon
                      Transaction* transaction) {
   if (tree.exists(key))
     return fail(ErrorCode::busy,
-                "the change of " + tree.get(key, unconfirmed::By) + " still waits for its confirmation", 0,
-                "'holdfast confirm' keeps it; otherwise wait until it is undone");
+                fmt::format("Cannot apply another change: the change by {} still waits for its confirmation",
+                            tree.get(key, unconfirmed::By)),
+                0, "Wait until that change is undone, or keep it with: holdfast confirm");
   if (apply.undo().empty())
-    return fail(ErrorCode::invalid_argument, "a change that is to be confirmed needs its way back", 0,
-                "'holdfast apply' makes it");
+    return fail(ErrorCode::invalid_argument,
+                "Cannot apply a change with confirmation: the request has no undo commands", 0,
+                "Send the change with: holdfast apply FILE --confirm 5m");
   api::Apply back;
   *back.mutable_commands() = apply.undo();
   const std::string bytes = back.SerializeAsString();
@@ -95,7 +97,7 @@ void Confirmation::on_time(Instant now) {
   if (!may_wait_) return;
   const Tree::Key* kept = host_.database().find(key);
   may_wait_ = kept != nullptr;
-  // On every node, from when it first sees the change: the clock on the wall may be corrected meanwhile.
+  // Each node converts the deadline when it first sees it, because the wall clock may be adjusted later.
   if (const uint64_t until = kept ? kept->get(unconfirmed::Until) : 0; until != until_ms_) {
     until_ms_ = until;
     const uint64_t left_ms = until - std::min(until, host_.wall_time_ms());
@@ -120,12 +122,12 @@ void Confirmation::take_back(const Tree::Key& kept) {
   const Tree& tree = host_.database();
   const std::string by = kept.get(unconfirmed::By);
   const api::Apply back = read_way_back(kept);
-  if (back.commands().empty()) return give_up("the way back cannot be read");
+  if (back.commands().empty()) return give_up("the stored undo commands are unreadable");
   CommandContext context{host_.self(),
                          host_.members(),
                          {},
                          host_.wall_time_ms(),
-                         "nobody, who should have confirmed",
+                         "the confirmation timeout",
                          [this](NodeId id) { return host_.load_of(id); },
                          true};
   api::Apply offline;
@@ -135,11 +137,12 @@ void Confirmation::take_back(const Tree::Key& kept) {
   const auto stop = plan_stop_for_undo(tree, offline, back, context);
   if (!stop) return report_problem(kept, stop.error().text());
   if (stop->changes_size() > 0)
-    return propose(*stop, "the change of " + by + " was not confirmed: stopping the resources that it added");
+    return propose(
+        *stop, fmt::format("the change of {} was not confirmed: stopping the resources that it added", by));
   auto plan = plan_apply(tree, back, context);
   if (!plan) return;  // the resources are still stopping
   plan->transaction.MergeFrom(Edit().require_key(key).remove(key).done());
-  propose(plan->transaction, "nobody confirmed the change of " + by + ": it is undone");
+  propose(plan->transaction, fmt::format("undo the change by {}, which was not confirmed", by));
 }
 
 void Confirmation::report_problem(const Tree::Key& kept, const std::string& problem) {

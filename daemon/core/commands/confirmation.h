@@ -1,9 +1,7 @@
-// Confirmation: a change that is undone by itself when nobody confirms it in time (`holdfast apply --confirm
-// 5m`).
+// Undoes a change that is not confirmed in time (`holdfast apply --confirm 5m`).
 //
-// The way back lies in the database under `unconfirmed`, so that it outlives the client that asked, and every
-// node. The locker takes it when the time is up: what the way back deletes is taken offline first, and it
-// tries again until all of it is done. docs/formats/database.md. Pure.
+// The undo commands are stored under `unconfirmed`, so they outlive the client and every node. At the
+// deadline the locker stops the resources that they delete, and retries until they succeed.
 #pragma once
 
 #include "core/commands/plan.h"
@@ -11,17 +9,17 @@
 
 namespace holdfast::core {
 
-// Adds the way back to the transaction of a change. busy: another change waits for its confirmation.
+// Adds the undo commands to the transaction. Returns busy if another change awaits confirmation.
 Status keep_way_back(const Tree& tree, const api::Apply& apply, const CommandContext& context,
                      Transaction* transaction);
 
 class Confirmation {
  public:
   explicit Confirmation(FailoverHost& host) : host_(host) {}
-  void look_again() { may_wait_ = true; }  // the database has changed
+  void look_again() { may_wait_ = true; }  // Call after a database change.
   void on_time(Instant now);
   Instant next_deadline() const { return look_at_; }
-  void reset() { busy_ = false; }  // the view changed: a proposal of before may have been lost
+  void reset() { busy_ = false; }  // Call after a view change, which can lose proposals.
 
  private:
   void take_back(const Tree::Key& kept);
@@ -31,9 +29,9 @@ class Confirmation {
 
   FailoverHost& host_;
   Instant look_at_ = Instant::infinite();
-  uint64_t until_ms_ = 0;  // as the database says
-  Instant due_;            // the same by a clock that nobody corrects
-  bool may_wait_ = true;   // a change, for its confirmation
+  uint64_t until_ms_ = 0;  // The stored wall-clock deadline.
+  Instant due_;            // The same deadline on the monotonic clock.
+  bool may_wait_ = true;   // False if no change awaits confirmation.
   bool busy_ = false;
 };
 

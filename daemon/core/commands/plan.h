@@ -1,10 +1,8 @@
-// plan_command: turns a command of the API into one transaction, with everything checked that can be checked
-// now.
+// Validates an API command and turns it into one transaction.
 //
-// A plan is made against one state of the tree and ordered later. What it relied on is in its preconditions,
-// so that a race ends in `conflict` and not in damage; the caller then plans again, a few times. Changes to
-// what objects there are and how they refer to each other also count up `cluster Structure`, which orders
-// them among themselves. Pure: no clock, no randomness; wall time and the asking person come in the context.
+// A plan is made against one state of the tree and committed later. Its preconditions turn a race into
+// `conflict`, after which the caller plans again. Changes to objects or their references increment `cluster
+// Structure`, which serializes them. The functions are pure.
 #pragma once
 
 #include <cstdint>
@@ -23,36 +21,35 @@
 namespace holdfast::core {
 
 struct CommandContext {
-  NodeId self;                             // who plans
-  NodeSet members;                         // of the present view
-  std::map<NodeId, uint32_t> version_max;  // of the members: the highest version that each speaks
+  NodeId self;                             // The planning node.
+  NodeSet members;                         // The members of the current view.
+  std::map<NodeId, uint32_t> version_max;  // The highest protocol version of each member.
   uint64_t wall_time_ms = 0;
-  std::string who;                      // "root via holdfast", for the cause
-  std::function<Load(NodeId)> load_of;  // of the members; empty: no load is known
-  bool stored = false;                  // the values come out of a database, nobody typed them
+  std::string who;                      // Such as "root via holdfast".
+  std::function<Load(NodeId)> load_of;  // May be empty if no load is known.
+  bool stored = false;                  // True if the values come from a database instead of a user.
   // Part of a whole configuration. Settings that an earlier release accepted cause warnings, not refusals.
   bool whole_configuration = false;
 };
 
 struct CommandPlan {
-  Transaction transaction;  // without changes: everything is already as asked; only the wait is left
+  Transaction transaction;  // Has no changes if the state is already as requested.
   std::string cause;        // "move group 'web' to node 'n2', asked by root via holdfast"
   Wait wait;
-  std::string text;    // the answer's text, such as the id of a new node
-  std::string remark;  // something the asking person should know; often empty
+  std::string text;    // The result, such as the id of a new node.
+  std::string remark;  // An optional note for the user.
 };
 
-// Errors say what failed, on which object, why, and in the hint what to do next:
-// invalid_argument, not_found, already_exists, busy (the state does not allow it now), permission,
-// unsupported, full.
+// Returns invalid_argument, not_found, already_exists, permission, unsupported, full, or busy if the current
+// state forbids the command.
 Result<CommandPlan> plan_command(const Tree& tree, const api::Command& command,
                                  const CommandContext& context);
 
-// Several commands as one update: each is judged as if those before it were done. With confirm_s the way back
-// is kept in the database until it is confirmed (confirmation.h).
+// Plans several commands as one update. Each command sees the result of the earlier commands. With confirm_s,
+// the update also stores the undo commands (confirmation.h).
 Result<CommandPlan> plan_apply(const Tree& tree, const api::Apply& apply, const CommandContext& context);
 
-// What was planned outside of the core comes back to it.
+// The result of planning on another thread.
 struct Planned {
   uint64_t call = 0;
   std::shared_ptr<Result<CommandPlan>> plan;

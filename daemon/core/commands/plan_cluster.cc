@@ -10,13 +10,13 @@
 namespace holdfast::core {
 
 Status Planner::cluster_set() {
-  if (command_.properties().empty()) return refuse(ErrorCode::invalid_argument, "no property is given");
+  if (command_.properties().empty()) return refuse(ErrorCode::invalid_argument, "no property was given");
   for (const auto& p : command_.properties()) RETURN_IF_ERROR(set_property(Scope::cluster, {}, "cluster", p));
-  // Timing is judged as a whole, with the values that stay; those must then really stay.
+  // Timing is validated as a whole, so the unchanged values become preconditions.
   Tree changed;
   RETURN_IF_ERROR(changed.load(tree_.to_proto("cluster")));
   changed.apply(edit_.done(), Sequence{1});
-  // Also when it is what it was here: this node may not know yet what the others do.
+  // This applies even to an unchanged value, because this node's database may be behind.
   const bool timed =
       std::any_of(command_.properties().begin(), command_.properties().end(), [](const auto& given) {
         return std::any_of(std::begin(timing_properties), std::end(timing_properties),
@@ -41,10 +41,11 @@ Status Planner::cluster_maintenance() {
     const std::string group = tree_.get(key, resource::Group);
     rely_on(group_path(group), group::MoveTo);
     if (on && tree_.get(group_path(group), group::MoveTo) != 0)
-      return refuse(ErrorCode::busy, "group '" + group + "' is moving", "Repeat the command after the move");
+      return refuse(ErrorCode::busy, fmt::format("group '{}' is moving", group),
+                    "Repeat the command after the move");
   } else if (!object_.empty()) {
-    return refuse(ErrorCode::invalid_argument, "it is no object that can be in maintenance",
-                  "give nothing for the cluster, group:NAME or resource:NAME");
+    return refuse(ErrorCode::invalid_argument, "this kind of object has no maintenance mode",
+                  "Specify group:NAME or resource:NAME, or no argument for the whole cluster");
   }
   edit_.require_key(key);
   if (on)
@@ -66,10 +67,11 @@ Status Planner::cluster_upgrade() {
   uint32_t common = 0;
   for (const auto& node : all_nodes(tree_)) {
     auto speaks = context_.version_max.find(node.id);
-    // What a node that is away speaks is not known, and after the change it might not be let in again.
+    // The version of a node that is down is unknown, and the upgrade could lock it out.
     if (!context_.members.contains(node.id) || speaks == context_.version_max.end())
-      return refuse(ErrorCode::busy, "node '" + node.name + "' is down, and its version is not known",
-                    "start it, or evict it: 'holdfast node evict " + node.name + "'");
+      return refuse(ErrorCode::busy,
+                    fmt::format("node '{}' is down, and its version is not known", node.name),
+                    fmt::format("Start the node, or remove it with: holdfast node evict {}", node.name));
     common = common == 0 ? speaks->second : std::min(common, speaks->second);
     rely_on(node.key, node::Fingerprint);
   }
@@ -78,12 +80,12 @@ Status Planner::cluster_upgrade() {
   rely_on("cluster", cluster::FunctionalLevel);
   plan_.text = std::to_string(std::max<uint64_t>(now, common));
   if (common <= now) {
-    plan_.remark = fmt::format("the functional level is {} already; not every node speaks more", now);
+    plan_.remark = fmt::format("the functional level is already {}, the highest that all nodes support", now);
     edit_ = Edit();
     return {};
   }
   put("cluster", cluster::FunctionalLevel, common);
-  plan_.remark = fmt::format("the functional level is {} now, it was {}", common, now);
+  plan_.remark = fmt::format("the functional level is now {} (previously {})", common, now);
   return {};
 }
 
@@ -91,7 +93,7 @@ Status Planner::cluster_confirm() {
   RETURN_IF_ERROR(only_properties({}));
   if (!tree_.exists("unconfirmed"))
     return refuse(ErrorCode::not_found, "no change waits for a confirmation",
-                  "it was confirmed or undone already: 'holdfast log' tells");
+                  "The change was already confirmed or undone. Check with: holdfast log");
   rely_on("unconfirmed", unconfirmed::Until);
   edit_.remove("unconfirmed");
   return {};
@@ -101,14 +103,14 @@ Status Planner::quorum_move() {
   RETURN_IF_ERROR(only_properties({}));
   HOLDFAST_TRY(NodeRecord node, need_node(command_.target()));
   if (!context_.members.contains(node.id))
-    return refuse(ErrorCode::busy, "the node is down", "choose a node that is up");
+    return refuse(ErrorCode::busy, "the node is down", "Choose a node that is up");
   if (tree_.get(node.key, node::Stopping))
-    return refuse(ErrorCode::busy, "the node is leaving the cluster", "choose another node");
+    return refuse(ErrorCode::busy, "the node is leaving the cluster", "Choose another node");
   uint64_t under_way = tree_.get("cluster", cluster::QuorumMoveTo);
   if (under_way && under_way != node.id.value && !command_.force())
     return refuse(ErrorCode::busy,
-                  "the quorum is being moved to '" + node_name(tree_, NodeId{under_way}) + "'",
-                  "wait for it, or use --force");
+                  fmt::format("the quorum is being moved to '{}'", node_name(tree_, NodeId{under_way})),
+                  "Wait for that move, or add --force");
   edit_.require_key(node.key);
   rely_on("cluster", cluster::QuorumMoveTo);
   put("cluster", cluster::QuorumMoveTo, node.id.value);
@@ -121,19 +123,21 @@ Status Planner::quorum_replace() {
   RETURN_IF_ERROR(only_properties({}));
   const std::string& device = command_.target();
   if (!device.starts_with("iscsi://") && !device.starts_with("/dev/"))
-    return refuse(ErrorCode::invalid_argument, "'" + device + "' is no LUN that every node can find",
-                  "iscsi://ADDRESS:PORT/TARGET/LUN or /dev/disk/by-id/…");
+    return refuse(ErrorCode::invalid_argument,
+                  fmt::format("'{}' does not identify the same LUN on every node", device),
+                  "Use iscsi://ADDRESS:PORT/TARGET/LUN or /dev/disk/by-id/…");
   if (device.starts_with("iscsi://") && device.find('@') != std::string::npos)
-    return refuse(ErrorCode::invalid_argument, "a secret would be there for everybody to read",
-                  "leave it out: each node uses that of its present quorum device");
+    return refuse(ErrorCode::invalid_argument, "the URL contains a secret, which all users could then read",
+                  "Omit the login. Each node keeps the login of its current quorum device");
   if (auto unused = check_not_a_data_disk(tree_, device, {}); !unused) return refuse(unused.error());
   constexpr uint64_t level_of_portals = 3;
   if (each_portal(device).size() > 1 && tree_.get("cluster", cluster::FunctionalLevel) < level_of_portals)
-    return refuse(ErrorCode::unsupported, "an earlier release understands one portal only",
-                  "update every node, then 'holdfast cluster upgrade'");
+    return refuse(ErrorCode::unsupported, "an earlier release supports only one portal",
+                  "Upgrade all nodes, then run: holdfast cluster upgrade");
   const std::string under_way = tree_.get("cluster", cluster::QuorumReplaceBy);
   if (!under_way.empty() && under_way != device)
-    return refuse(ErrorCode::busy, "the quorum is being moved to device '" + under_way + "'", "wait for it");
+    return refuse(ErrorCode::busy, fmt::format("the quorum is being moved to device '{}'", under_way),
+                  "Wait until that move has finished");
   rely_on("cluster", cluster::QuorumReplaceBy);
   put("cluster", cluster::QuorumReplaceBy, device);
   drop("cluster", cluster::QuorumReplaceProblem);

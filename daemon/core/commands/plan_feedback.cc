@@ -1,4 +1,4 @@
-// What a resource says about nodes: an application knows best where it would run well.
+// Plans feedback, by which an application rates the nodes.
 #include "core/commands/planner.h"
 #include "model/properties/fields.h"
 

@@ -1,13 +1,14 @@
-// Files that follow a resource: which of their versions counts.
+// Plans the restore of checkpointed files.
 #include <algorithm>
 
+#include "base/text/shell_word.h"
 #include "core/commands/planner.h"
 #include "model/lun/store.h"
 #include "model/properties/fields.h"
 
 namespace holdfast::core {
 
-// An older version becomes the newest; both lie at the same place on the quorum LUN.
+// The new version shares its place on the quorum LUN with the restored version.
 Status Planner::resource_restore() {
   RETURN_IF_ERROR(only_properties({"Version"}));
   RETURN_IF_ERROR(need_resource(object_));
@@ -17,19 +18,20 @@ Status Planner::resource_restore() {
     return wanted && std::to_string(version.number) == wanted->value();
   });
   if (found == versions.end())
-    return refuse(ErrorCode::not_found, "there is no such version",
-                  "'holdfast checkpoint list' shows what is kept");
+    return refuse(ErrorCode::not_found, "the version does not exist",
+                  "List the versions with: holdfast checkpoint list");
   const auto state = effective_resource_state(tree_, context_.members, object_);
   if (state != ResourceState::offline && state != ResourceState::failed)
-    return refuse(ErrorCode::busy, "it is " + std::string(to_string(state)) + " and uses its files",
-                  "take it offline first: 'holdfast resource offline " + object_ + "'");
+    return refuse(
+        ErrorCode::busy, fmt::format("the resource is {} and uses its files", std::string(to_string(state))),
+        fmt::format("Take the resource offline first: holdfast resource offline {}", shell_word(object_)));
   const std::string key = resource_path(object_);
   for (const auto name : Names{resource::State, resource::StateGeneration}) rely_on(key, name);
   edit_.require_key(version_key(object_, found->number));  // the space of a dropped version is reused
   FileVersion chosen = *found;
   chosen.restored = true;
   add_version(tree_, object_, chosen, tree_.get(key, resource::CheckpointKeep), &edit_);
-  plan_.remark = "its files become those of version " + wanted->value() + " when it next starts";
+  plan_.remark = fmt::format("the files of version {} are restored at the next start", wanted->value());
   return {};
 }
 

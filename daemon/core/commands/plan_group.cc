@@ -1,23 +1,24 @@
 #include <set>
 
+#include "base/text/shell_word.h"
 #include "core/commands/planner.h"
 #include "core/failover/placement/policy.h"
 #include "model/properties/fields.h"
 
 namespace holdfast::core {
 
-// What starts after what must have an end, and only groups that there are can be awaited.
+// The groups must exist, and must not form a cycle.
 Status Planner::set_group_dependencies(const std::vector<std::string>& names) {
   std::set<std::string> seen;
   for (const auto& name : names) {
     if (!seen.insert(name).second)
-      return refuse(ErrorCode::invalid_argument, "Dependencies name '" + name + "' twice");
-    if (name == object_) return refuse(ErrorCode::invalid_argument, "it cannot depend on itself");
+      return refuse(ErrorCode::invalid_argument, fmt::format("Dependencies lists '{}' twice", name));
+    if (name == object_) return refuse(ErrorCode::invalid_argument, "a group cannot depend on itself");
     RETURN_IF_ERROR(need_group(name));
   }
   if (auto cycle = group_cycle(tree_, object_, names); !cycle.empty())
-    return refuse(ErrorCode::invalid_argument, "the dependencies would go round: " + cycle,
-                  "remove one of them");
+    return refuse(ErrorCode::invalid_argument, fmt::format("the dependencies would form a cycle: {}", cycle),
+                  "Remove one of these dependencies");
   change_structure();
   put(group_path(object_), group::Dependencies, names);
   return {};
@@ -29,7 +30,7 @@ Status Planner::group_create() {
   change_structure();
   edit_.require_absent(key);
   edit_.create(key).set(key, group::Owner, uint64_t{0});
-  // Generations are counters of disk keys: a new group goes on where any deleted one ended.
+  // Disk keys contain the generation, so a new group continues above all deleted groups.
   rely_on("cluster", cluster::GenerationFloor);
   edit_.set(key, group::Generation, tree_.get("cluster", cluster::GenerationFloor));
   HOLDFAST_TRY(bool wanted, flag(group::PersistentState, true));
@@ -53,26 +54,28 @@ Status Planner::group_delete() {
   std::string key = group_path(object_);
   auto resources = tree_.resources_of(object_);
   if (!resources.empty() && !command_.force())
-    return refuse(ErrorCode::busy, "it still has the resources " + quoted_list(resources),
-                  "delete them first, or use --force to delete all");
+    return refuse(ErrorCode::busy,
+                  fmt::format("the group still has the resources {}", quoted_list(resources)),
+                  "Delete the resources first, or add --force to delete them too");
   change_structure();
   for (const auto name : Names{group::Owner, group::Generation, group::MoveTo}) rely_on(key, name);
   for (const auto& resource : resources) {
     auto state = effective_resource_state(tree_, context_.members, resource);
-    // Not even by force: nobody would know any more who has it online, or with which key its disk is
-    // reserved.
+    // Even --force cannot allow this, because the cluster would lose track of a running resource and of its
+    // reservation key.
     if (state != ResourceState::offline && state != ResourceState::failed)
-      return refuse(ErrorCode::busy,
-                    fmt::format("its resource '{}' is {}", resource, std::string(to_string(state))),
-                    "take it offline first: 'holdfast group offline " + object_ + "'");
+      return refuse(
+          ErrorCode::busy, fmt::format("resource '{}' is {}", resource, std::string(to_string(state))),
+          fmt::format("Take the group offline first: holdfast group offline {}", shell_word(object_)));
     RETURN_IF_ERROR(ended_everywhere(resource));
     for (const auto name : Names{resource::State, resource::StateGeneration})
       rely_on(resource_path(resource), name);
   }
   bool wanted = !resources.empty() && tree_.number(key, group::PersistentState);
   if (wanted && !tree_.get(key, group::Failed))
-    return refuse(ErrorCode::busy, "it is wanted online and may start at any moment",
-                  "take it offline first: 'holdfast group offline " + object_ + "'");
+    return refuse(
+        ErrorCode::busy, "the group is set to be online and may start at any moment",
+        fmt::format("Take the group offline first: holdfast group offline {}", shell_word(object_)));
   rely_on(key, group::PersistentState);
   rely_on(key, group::Failed);
   uint64_t counter = tree_.get(key, group::Generation);
@@ -92,7 +95,7 @@ Status Planner::group_delete() {
 
 Status Planner::group_set() {
   RETURN_IF_ERROR(need_group(object_));
-  if (command_.properties().empty()) return refuse(ErrorCode::invalid_argument, "no property is given");
+  if (command_.properties().empty()) return refuse(ErrorCode::invalid_argument, "no property was given");
   std::string key = group_path(object_);
   edit_.require_key(key);
   for (const auto& p : command_.properties()) {
@@ -118,20 +121,24 @@ Status Planner::start_move(const std::string& group, const NodeRecord& target) {
   if (const Fitness fitness = known.fitness(target.id, resources); !fitness.ok()) {
     const auto able = known.able(group, resources);
     return refuse(ErrorCode::busy, "node '" + target.name + "' " + fitness.text(),
-                  able.empty() ? "no node can take it now" : "nodes that can take it: " + quoted_list(able));
+                  able.empty()
+                      ? fmt::format("Show why no node can take the group with: holdfast why group {}",
+                                    shell_word(object_))
+                      : fmt::format("Choose one of: {}", quoted_list(able)));
   }
   const auto question = known.question(group, resources, PlacementCause::manual, {});
   for (const auto& node : question.nodes)
     if (node.id == target.id && !node.can_take(question.enforced) && !command_.force())
       return refuse(ErrorCode::busy,
-                    "node '" + target.name +
-                        "' runs a group of the same anti-affinity class, and ClusterEnforcedAntiAffinity "
-                        "keeps them apart",
-                    "name another node, or use --force");
+                    fmt::format("node '{}' runs a group of the same anti-affinity class, and "
+                                "ClusterEnforcedAntiAffinity keeps them apart",
+                                target.name),
+                    "Name another node, or use --force");
   uint64_t under_way = tree_.get(key, group::MoveTo);
   if (under_way && under_way != target.id.value && !command_.force())
-    return refuse(ErrorCode::busy, "it is being moved to '" + node_name(tree_, NodeId{under_way}) + "'",
-                  "wait for it, or use --force");
+    return refuse(ErrorCode::busy,
+                  fmt::format("the group is being moved to '{}'", node_name(tree_, NodeId{under_way})),
+                  "Wait for that move, or add --force");
   for (const auto name : Names{group::Owner, group::Generation, group::MoveTo}) rely_on(key, name);
   for (const auto name : Names{node::Name, node::Paused, node::Draining, node::Stopping})
     rely_on(target.key, name);
@@ -174,9 +181,10 @@ Status Planner::group_online() {
   } else if (needs_another_owner(owner) &&
              survey(context_.members).able(object_, tree_.resources_of(object_)).empty()) {
     if (!command_.force())
-      return refuse(ErrorCode::busy, "no node that is up can own it now",
-                    "check its PossibleOwners and paused nodes; with --force it starts as soon as one can");
-    plan_.remark = "no node that is up can own it now; it starts as soon as one can";
+      return refuse(ErrorCode::busy, "no running node can own the group",
+                    "Check PossibleOwners and paused nodes. With --force, the group starts as soon as a node "
+                    "is available");
+    plan_.remark = "no running node can own the group yet. It starts as soon as a node is available";
   }
   put(key, group::PersistentState, 1);
   for (const auto name :
@@ -191,7 +199,7 @@ Status Planner::group_online() {
   }
   if (resources.empty()) plan_.remark = "the group has no resources: there is nothing to bring online";
   if (tree_.get("cluster", cluster::Maintenance) || tree_.get(key, group::Maintenance))
-    plan_.remark = "it is in maintenance: nothing is started before that ends";
+    plan_.remark = "the group is in maintenance, and starts when the maintenance ends";
   if (command_.target().empty())
     wait_for(Wait::Kind::group_online, object_);
   else
@@ -230,13 +238,14 @@ Status Planner::group_move() {
             .question(object_, tree_.resources_of(object_), PlacementCause::manual, NodeSet::of(owner)));
     to = placement.chosen;
     if (to.is_none())
-      return refuse(ErrorCode::busy, placement.text(), "'holdfast why group " + object_ + "' tells more");
+      return refuse(ErrorCode::busy, placement.text(),
+                    fmt::format("Show the reasons with: holdfast why group {}", shell_word(object_)));
   } else {
     HOLDFAST_TRY(NodeRecord target, need_node(command_.target()));
     to = target.id;
   }
   if (to == owner && !tree_.find_value(key, group::MoveTo)) {
-    plan_.remark = "it is there already";
+    plan_.remark = "the group is already there";
   } else {
     RETURN_IF_ERROR(start_move(object_, *find_node(tree_, std::to_string(to.value))));
     drop(key, group::Failed);

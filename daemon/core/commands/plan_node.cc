@@ -2,6 +2,7 @@
 #include <charconv>
 
 #include "base/mutant.h"
+#include "base/text/shell_word.h"
 #include "core/commands/planner.h"
 #include "model/properties/fields.h"
 #include "model/state/left.h"
@@ -35,20 +36,21 @@ Result<std::vector<std::string>> Planner::new_addresses() {
   const api::Property* p = given(node::Addresses);
   auto addresses = p ? items_of(*p) : std::vector<std::string>();
   if (addresses.empty())
-    return refuse(ErrorCode::invalid_argument, "it has no Addresses",
-                  "give network=address, one each network");
+    return refuse(ErrorCode::invalid_argument, "the node has no Addresses",
+                  "Specify NETWORK=ADDRESS for each network");
   if (addresses.size() > networks_max)
-    return refuse(ErrorCode::full,
-                  fmt::format("it has {} addresses; 8 networks are the limit", addresses.size()));
+    return refuse(
+        ErrorCode::full,
+        fmt::format("the node has {} addresses, but at most 8 networks are supported", addresses.size()));
   std::vector<NodeAddress> mine;
   for (const auto& text : addresses) {
     auto address = parse_address(text);
     if (!address)
-      return refuse(ErrorCode::invalid_argument, "'" + text + "' is no network=address",
-                    "for example lan=192.0.2.7 or lan=2001:db8::7");
+      return refuse(ErrorCode::invalid_argument, fmt::format("'{}' is not NETWORK=ADDRESS", text),
+                    "Write for example lan=192.0.2.7 or lan=2001:db8::7");
     for (const auto& other : mine)
       if (other.network == address->network)
-        return refuse(ErrorCode::invalid_argument, "network '" + other.network + "' is given twice");
+        return refuse(ErrorCode::invalid_argument, fmt::format("network '{}' is given twice", other.network));
     mine.push_back(*address);
   }
   return addresses;
@@ -64,7 +66,7 @@ Status Planner::check_same_networks(const std::vector<std::string>& addresses) {
       if (served == m.ip)
         return refuse(
             ErrorCode::already_exists,
-            fmt::format("its address on network '{}' belongs to resource '{}'", m.network, resource));
+            fmt::format("the address on network '{}' belongs to resource '{}'", m.network, resource));
   }
   change_structure();
   for (const auto& node : all_nodes(tree_)) {
@@ -76,24 +78,25 @@ Status Planner::check_same_networks(const std::vector<std::string>& addresses) {
       auto same = std::find_if(mine.begin(), mine.end(),
                                [&](const auto& m) { return m.network == address->network; });
       if (same == mine.end())
+        return refuse(ErrorCode::invalid_argument,
+                      fmt::format("the node has no address on network '{}', which node '{}' uses",
+                                  address->network, node.name),
+                      "Give every node one address on each network");
+      if (is_ipv4(same->ip) != is_ipv4(address->ip))
         return refuse(
             ErrorCode::invalid_argument,
-            fmt::format("it has no address on network '{}', where node '{}' is", address->network, node.name),
-            "every node needs one address on each network");
-      if (is_ipv4(same->ip) != is_ipv4(address->ip))
-        return refuse(ErrorCode::invalid_argument,
-                      fmt::format("on network '{}' node '{}' has the other kind of address (IPv4, IPv6)",
-                                  address->network, node.name));
+            fmt::format("on network '{}', node '{}' uses the other IP version", address->network, node.name));
       for (const auto& m : mine)
         if (m.ip == address->ip)
-          return refuse(ErrorCode::already_exists,
-                        fmt::format("node '{}' has its address on network '{}'", node.name, m.network));
+          return refuse(
+              ErrorCode::already_exists,
+              fmt::format("node '{}' already has that address on network '{}'", node.name, m.network));
     }
     for (const auto& m : mine)
       if (!is_in(m.network, theirs))
         return refuse(ErrorCode::invalid_argument,
                       fmt::format("node '{}' has no address on network '{}'", node.name, m.network),
-                      "every node needs one address on each network");
+                      "Give every node one address on each network");
   }
   return {};
 }
@@ -107,9 +110,9 @@ Status Planner::node_add() {
     if (node.name != object_) continue;
     const bool joined = !tree_.get(node.key, node::Fingerprint).empty();
     return refuse(ErrorCode::already_exists,
-                  fmt::format("'{}' exists already{}", node.name, joined ? "" : ", and has not joined yet"),
-                  fmt::format("{}: 'holdfast node evict {}', then add it again",
-                              joined ? "if its machine is replaced" : "if its token is lost", node.name));
+                  fmt::format("'{}' already exists{}", node.name, joined ? "" : ", and has not joined yet"),
+                  fmt::format("{}, evict the node before you add it again: holdfast node evict {}",
+                              joined ? "If its machine is replaced" : "If its token is lost", node.name));
   }
   RETURN_IF_ERROR(check_new_name(object_, taken));
   if (!is_alphanumeric(object_, "-._"))
@@ -120,10 +123,11 @@ Status Planner::node_add() {
   uint64_t id = tree_.number("cluster", cluster::NextNode, 1);
   for (const auto& node : all_nodes(tree_)) id = std::max(id, node.id.value + 1);
   if (id > nodes_max)
-    return refuse(ErrorCode::full,
-                  fmt::format("all 64 node ids were given out, {} of them to nodes that are gone",
-                              nodes_max - taken.size()),
-                  "ids are never used again, since keys on disks carry them; a new cluster starts anew");
+    return refuse(
+        ErrorCode::full,
+        fmt::format("all 64 node ids are used, {} of them by evicted nodes", nodes_max - taken.size()),
+        "Create a new cluster and restore a backup. Node ids are part of disk keys, so they are never "
+        "reused");
 
   std::string key = node_path(NodeId{id});
   change_structure();
@@ -134,14 +138,16 @@ Status Planner::node_add() {
     const api::Property* p = given(name);
     if (!p || p->value().empty()) continue;
     if (!is_sha256(p->value()))
-      return refuse(ErrorCode::invalid_argument, std::string(name) + " is no SHA-256", "64 digits 0-9 a-f");
+      return refuse(ErrorCode::invalid_argument, fmt::format("{} is not a SHA-256 hash", std::string(name)),
+                    "64 digits 0-9 a-f");
     if (p->name() == node::Fingerprint) {
       if (tree_.exists("revoked/" + p->value()))
-        return refuse(ErrorCode::permission, "its certificate was revoked", "let it make a new one");
+        return refuse(ErrorCode::permission, "the certificate was revoked",
+                      "Create a new certificate on that node");
       edit_.require_absent("revoked/" + p->value());
       for (const auto& node : all_nodes(tree_))
         if (tree_.get(node.key, node::Fingerprint) == p->value())
-          return refuse(ErrorCode::already_exists, "node '" + node.name + "' has this certificate");
+          return refuse(ErrorCode::already_exists, fmt::format("node '{}' has this certificate", node.name));
     }
     edit_.set(key, name, p->value());
   }
@@ -152,7 +158,7 @@ Status Planner::node_add() {
     if (!value) return refuse(value.error());
     if (value->number() <= context_.wall_time_ms)
       return refuse(ErrorCode::invalid_argument, "EnrollmentExpires is in the past",
-                    "wall clock, milliseconds since 1970");
+                    "Specify a future time in milliseconds since 1970");
     edit_.set(key, p->name(), *value);
   }
   if (const api::Property* p = given(node::Port)) {
@@ -167,7 +173,7 @@ Status Planner::node_add() {
   return {};
 }
 
-// Every group of the node must have somewhere to go.
+// Each group of the node needs another possible owner.
 Status Planner::check_drain(const NodeRecord& node) {
   if (command_.force()) return {};
   NodeSet others = context_.members;
@@ -176,16 +182,17 @@ Status Planner::check_drain(const NodeRecord& node) {
   for (const auto& group : tree_.children("groups")) {
     if (tree_.get(group_path(group), group::Owner) != node.id.value) continue;
     if (!failover::read_group(tree_, group).repair.empty())
-      return refuse(ErrorCode::busy, "group '" + group + "' is under repair",
-                    "Finish the repair, then run: holdfast group online " + group);
+      return refuse(ErrorCode::busy, fmt::format("group '{}' is under repair", group),
+                    fmt::format("Finish the repair, then run: holdfast group online {}", shell_word(group)));
     if (command_.verb() == api::Command::NODE_PAUSE)
       RETURN_IF_ERROR(check_can_stop(tree_.resources_of(group)));
     const NodeId to =
         place(known.question(group, tree_.resources_of(group), PlacementCause::drain, {})).chosen;
     known.decided(group, to);
     if (to.is_none())
-      return refuse(ErrorCode::busy, "group '" + group + "' has no other node to go to",
-                    "make another node fit, take the group offline, or use --force to leave it");
+      return refuse(
+          ErrorCode::busy, fmt::format("no other node can take group '{}'", group),
+          "Start or resume another node, take the group offline, or add --force to leave it in place");
   }
   return {};
 }
@@ -210,7 +217,8 @@ Status Planner::node_pause() {
   put(node.key, node::Paused, 1);
   if (!drain) return {};
   if (!context_.members.contains(node.id))
-    return refuse(ErrorCode::busy, "the node is down, there is nothing to drain", "pause it without drain");
+    return refuse(ErrorCode::busy, "the node is down, so it cannot be drained",
+                  "Pause the node without --drain");
   RETURN_IF_ERROR(check_drain(node));
   put(node.key, node::Draining, 1);
   wait_for_drain(Wait::Kind::node_empty, node.id);
@@ -231,9 +239,10 @@ Status Planner::node_resume() {
 Status Planner::node_stop() {
   RETURN_IF_ERROR(only_properties({}));
   HOLDFAST_TRY(NodeRecord node, need_node(object_));
-  if (!context_.members.contains(node.id)) return refuse(ErrorCode::busy, "the node is down already");
+  if (!context_.members.contains(node.id)) return refuse(ErrorCode::busy, "the node is already down");
   if (context_.members.size() == 1)
-    return refuse(ErrorCode::busy, "it is the last node that is up", "use 'holdfast cluster shutdown'");
+    return refuse(ErrorCode::busy, "the node is the last running node",
+                  "Stop the whole cluster with: holdfast cluster shutdown");
   RETURN_IF_ERROR(check_drain(node));
   edit_.require_key(node.key);
   put(node.key, node::Stopping, 1);
@@ -241,8 +250,8 @@ Status Planner::node_stop() {
   return {};
 }
 
-// "INDEX PROPERTY KEY" of every list that names the node, "NUMBER DefaultOwner KEY" of groups that start on
-// it.
+// Returns "INDEX PROPERTY KEY" for each list that names the node, and "NUMBER DefaultOwner KEY" for each
+// group that starts there.
 std::vector<std::string> Planner::places_of(const NodeRecord& node) const {
   std::vector<std::string> out;
   const auto add = [&](uint64_t at, std::string_view property, const std::string& key) {
@@ -263,7 +272,7 @@ std::vector<std::string> Planner::places_of(const NodeRecord& node) const {
   return out;
 }
 
-// A machine that is replaced gets the name of the one before it, and with it the places that one had.
+// A new node inherits the list entries of the evicted node with the same name.
 void Planner::take_former_places(NodeId now) {
   std::string last;
   uint64_t evicted = 0;
@@ -287,17 +296,17 @@ void Planner::take_former_place(NodeId now, const std::string& place) {
     edit_.set(key, group::DefaultOwner, now.value);
   } else {
     auto list = tree_.list(key, property);
-    // An empty list of possible owners means everybody by now.
+    // An empty list of possible owners already includes every node.
     const bool everybody = list.empty() && property == resource::PossibleOwners;
     if (!tree_.exists(key) || everybody || is_in(object_, list)) return;
     list.insert(list.begin() + static_cast<ptrdiff_t>(std::min<uint64_t>(at, list.size())), object_);
     edit_.set(key, property, list);
   }
   rely_on(key, property);
-  plan_.remark = "it is an owner again of what the node that had its name was an owner of";
+  plan_.remark = fmt::format("{} inherits the owner-list entries of the evicted node of that name", object_);
 }
 
-// A PossibleOwners list must not become empty: empty means all.
+// A PossibleOwners list must not become empty, because that would allow all nodes.
 Status Planner::forget_in_lists(const NodeRecord& node) {
   auto without = [&](const std::string& key, std::string_view name) {
     auto list = tree_.list(key, name);
@@ -316,14 +325,14 @@ Status Planner::forget_in_lists(const NodeRecord& node) {
     auto before = tree_.get(key, resource::PossibleOwners), after = without(key, resource::PossibleOwners);
     if (before.size() == after.size()) continue;
     if (after.empty())
-      return refuse(ErrorCode::busy, "resource '" + resource + "' may run nowhere else",
-                    "change its PossibleOwners first, or delete it");
+      return refuse(ErrorCode::busy, fmt::format("resource '{}' has no other possible owner", resource),
+                    "Change its PossibleOwners first, or delete it");
     edit_.set(key, resource::PossibleOwners, after);
   }
   return {};
 }
 
-// The disks of its next owner are taken from this node (Director::change_owner).
+// The next owner preempts the keys of this node.
 void Planner::free_group(const std::string& group, NodeId node) {
   const std::string key = group_path(group);
   for (const auto name : Names{group::Owner, group::Failed, group::FailedSince, group::StuckGeneration})
@@ -335,35 +344,41 @@ Status Planner::node_evict() {
   RETURN_IF_ERROR(only_properties({}));
   HOLDFAST_TRY(NodeRecord node, need_node(object_));
   if (all_nodes(tree_).size() == 1)
-    return refuse(ErrorCode::busy, "it is the only node", "use 'holdfast cluster destroy'");
+    return refuse(ErrorCode::busy, "the node is the only node of the cluster",
+                  "Remove the cluster with: holdfast cluster destroy");
   if (context_.members.contains(node.id) && context_.members.size() == 1)
-    return refuse(ErrorCode::busy, "it is the only node that is up", "start another node and run this there");
+    return refuse(ErrorCode::busy, "the node is the only running node",
+                  "Start another node, and run the command there");
   if (context_.members.contains(node.id) && !command_.force())
     return refuse(ErrorCode::busy, "the node is up",
-                  "stop it first: 'holdfast node stop " + node.name + "', or use --force");
+                  fmt::format("Add --force, or stop the node first: holdfast node stop {}", node.name));
   std::vector<std::string> owned;
   for (const auto& group : tree_.children("groups")) {
     if (tree_.get(group_path(group), group::Owner) == node.id.value) owned.push_back(group);
     for (const auto reference : Names{group::Owner, group::MoveTo}) rely_on(group_path(group), reference);
   }
   if (!owned.empty() && context_.members.contains(node.id))
-    return refuse(ErrorCode::busy, "it still owns " + quoted_list(owned),
-                  "move them: 'holdfast group move " + owned.front() + "'");
+    return refuse(
+        ErrorCode::busy, fmt::format("the node still owns {}", quoted_list(owned)),
+        fmt::format("Move each group away first: holdfast group move {}", shell_word(owned.front())));
   for (const auto& group : owned)
     for (const auto& resource : tree_.resources_of(group))
       if (tree_.exists(failover::left_path(resource, node.id)) && !command_.force())
-        return refuse(ErrorCode::busy,
-                      "it could not end resource '" + resource + "', which starts elsewhere then",
-                      "if that machine is switched off for good, use --force");
+        return refuse(
+            ErrorCode::busy,
+            fmt::format("resource '{}' failed to stop on the node, and would then also start elsewhere",
+                        resource),
+            "If the machine is permanently switched off, add --force");
   if (in_maintenance(tree_, node.id))
-    return refuse(ErrorCode::busy, "it is in maintenance " + maintenance_end(tree_, node.id),
-                  "end that first: 'holdfast node maintenance " + node.name + " --off'");
+    return refuse(ErrorCode::busy,
+                  fmt::format("the node is in maintenance {}", maintenance_end(tree_, node.id)),
+                  fmt::format("Leave maintenance first: holdfast node maintenance {} --off", node.name));
   rely_on(node.key, node::MaintenanceChanges);
   rely_on(node.key, node::Joins);
   for (const auto& group : owned) free_group(group, node.id);
   if (tree_.get("cluster", cluster::QuorumMoveTo) == node.id.value)
-    return refuse(ErrorCode::busy, "the quorum is being moved to it",
-                  "wait for it, or move the quorum elsewhere");
+    return refuse(ErrorCode::busy, "the quorum is being moved to the node",
+                  "Wait for that move, or move the quorum to another node");
   change_structure();
   rely_on("cluster", cluster::QuorumMoveTo);
   rely_on(node.key, node::Fingerprint);
@@ -371,13 +386,13 @@ Status Planner::node_evict() {
   const auto places = places_of(node);
   RETURN_IF_ERROR(forget_in_lists(node));
   edit_.remove(node.key);
-  // One that never joined has no certificate, but it may have places.
+  // A node that never joined has no certificate, but lists may name it.
   const std::string fingerprint = tree_.get(node.key, node::Fingerprint);
   const std::string former =
       "revoked/" + (valid_component(fingerprint) ? fingerprint : "node-" + std::to_string(node.id.value));
   if (valid_component(fingerprint) || !places.empty()) edit_.set(former, revoked::Node, node.name);
   if (!places.empty()) edit_.set(former, revoked::WasIn, places);
-  // Its sessions may have begun with an earlier one.
+  // Open sessions may use an earlier certificate.
   for (const auto& older : tree_.get(node.key, node::FormerFingerprints))
     if (valid_component(older)) edit_.create("revoked/" + older);
   wait_for(Wait::Kind::node_gone, {}, node.id);

@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "base/disk_identity.h"
+#include "base/text/shell_word.h"
 #include "core/commands/planner.h"
 #include "model/properties/fields.h"
 #include "model/schema/conflicts.h"
@@ -15,22 +16,23 @@ Status Planner::set_dependencies(const std::string& resource, const std::string&
   std::set<std::string> seen;
   const auto names = failover::providers_named(dependencies);
   for (const auto& name : names) {
-    if (name == resource) return refuse(ErrorCode::invalid_argument, "it cannot depend on itself");
+    if (name == resource) return refuse(ErrorCode::invalid_argument, "a resource cannot depend on itself");
     if (!seen.insert(name).second)
-      return refuse(ErrorCode::invalid_argument, "Dependencies name '" + name + "' twice");
+      return refuse(ErrorCode::invalid_argument, fmt::format("Dependencies lists '{}' twice", name));
     if (!valid_component(name) || !tree_.exists(resource_path(name)))
-      return refuse(ErrorCode::not_found, "it depends on '" + name + "', which does not exist",
-                    "create '" + name + "' first");
+      return refuse(ErrorCode::not_found, fmt::format("the dependency '{}' does not exist", name),
+                    fmt::format("Create '{}' first", name));
     std::string other = tree_.get(resource_path(name), resource::Group);
     if (other != group)
-      return refuse(ErrorCode::invalid_argument, fmt::format("it depends on '{}' of group '{}'", name, other),
-                    "dependencies stay within group '" + group + "'; move one of them first");
+      return refuse(ErrorCode::invalid_argument,
+                    fmt::format("the dependency '{}' belongs to group '{}'", name, other),
+                    fmt::format("Move the dependency into group '{}' first", group));
   }
   // Nothing depends on a new resource, so it cannot close a cycle.
   if (auto cycle = tree_.exists(resource_path(resource)) ? dependency_cycle(tree_, resource, names) : "";
       !cycle.empty())
-    return refuse(ErrorCode::invalid_argument, "the dependencies would go round: " + cycle,
-                  "remove one of them");
+    return refuse(ErrorCode::invalid_argument, fmt::format("the dependencies would form a cycle: {}", cycle),
+                  "Remove one of these dependencies");
   change_structure();
   put(resource_path(resource), resource::Dependencies, dependencies);
   return {};
@@ -54,25 +56,25 @@ Status Planner::set_possible_owners(const std::string& resource, const std::stri
   NodeId owner{tree_.get(group_path(group), group::Owner)};
   if (!owner.is_none() && !left.contains(owner))
     plan_.remark = fmt::format(
-        "group '{}' is on '{}', which is no possible owner now. A running group stays there until you move "
-        "it, and a stopped resource does not start there",
+        "group '{}' is on '{}', which is no longer a possible owner. A running group stays there until you "
+        "move it, and a stopped resource does not start there",
         group, node_name(tree_, owner));
   change_structure();
   put(resource_path(resource), resource::PossibleOwners, names);
   return {};
 }
 
-// The keys of a disk count up with its group: a second resource on it would take whoever owns the first one
-// for an earlier owner of its own, and preempt it.
+// Disk keys follow the generation of the group. A second resource on the disk would mistake the first one's
+// owner for a predecessor, and preempt it.
 Status Planner::check_disk_is_free(const std::string& resource, const std::string& device) {
   if (const auto other = other_with_disk(tree_, resource, device); !device.empty() && !other.empty())
     return refuse(ErrorCode::already_exists, fmt::format("disk '{}' belongs to resource '{}'", device, other),
-                  "a disk is one resource; move '" + other + "' to the group, or delete it");
-  change_structure();  // two commands at a time must not both find it free
+                  fmt::format("Move resource '{}' into this group, or delete it", other));
+  change_structure();  // Two concurrent commands must not both find the disk free.
   return {};
 }
 
-// With the disk that was found where the name was typed. What comes out of a database is taken as it is.
+// Replaces the name by the identity that the client's machine found. A stored value is accepted unchanged.
 Result<api::Property> Planner::identified(const api::Property& given) const {
   api::Property device = given;
   if (is_lun_url(given.value())) return device;
@@ -81,12 +83,12 @@ Result<api::Property> Planner::identified(const api::Property& given) const {
   if (value.empty() || is_known_everywhere(value) || context_.stored) return device;
   if (!given.no_disk().empty())
     return refuse(ErrorCode::not_found, given.no_disk(),
-                  "any name that the whole disk has on this machine will do ('lsblk', 'multipath -ll'), and "
-                  "its identity (/sys/block/*/device/wwid) also where it is not attached");
+                  "Use a name of the whole disk from 'lsblk' or 'multipath -ll', or its identity from "
+                  "/sys/block/*/device/wwid");
   return refuse(
       ErrorCode::invalid_argument,
-      "'" + value + "' may be another disk on each node, and the client did not say which one it is",
-      "give its identity (/sys/block/*/device/wwid)");
+      fmt::format("'{}' may be a different disk on each node, and the client did not identify it", value),
+      "Use the identity from /sys/block/*/device/wwid");
 }
 
 Status Planner::set_disk(const std::string& resource, const std::string& group, const api::Property& given,
@@ -104,14 +106,15 @@ Status Planner::set_disk(const std::string& resource, const std::string& group, 
   if (!disk.empty() && !is_known_everywhere(disk)) {
     put(key, given_disk, given_disk_value(disk, ""));
     plan_.remark = fmt::format(
-        "it does not start until somebody says which disk '{}' is: 'holdfast resource set {} Device=NAME'",
-        disk, resource);
+        "the resource cannot start until you identify the disk '{}' with: holdfast resource set {} "
+        "Device=NAME",
+        disk, shell_word(resource));
   } else if (name != disk) {
     put(key, given_disk, given_disk_value(name, disk));
     plan_.remark = fmt::format("'{}' is disk {}", name, disk);
   }
   if (creating || same_disk(disk_of(tree_, resource), disk)) return {};
-  // The disk that it had keeps its last key, and the one that it gets may have one of a deleted resource.
+  // The old disk keeps its last key, and the new disk may have the key of a deleted resource.
   const uint64_t counter = key_counter(resource);
   rely_on(group_path(group), group::Generation);
   rely_on("cluster", cluster::GenerationFloor);
@@ -120,26 +123,26 @@ Status Planner::set_disk(const std::string& resource, const std::string& group, 
   return {};
 }
 
-// Two resources would probe for it at the same time, hear nobody, and both serve it.
+// Two resources could probe at the same time, find the address unused, and both add it.
 Status Planner::check_address_is_free(const std::string& resource, const std::string& address) {
   const auto wanted = parse_ip(address);
   if (!wanted)
-    return refuse(ErrorCode::invalid_argument, "'" + address + "' is no IP address",
-                  "for example 192.0.2.7 or 2001:db8::7; the length of the prefix is PrefixLength");
+    return refuse(ErrorCode::invalid_argument, fmt::format("'{}' is not an IP address", address),
+                  "Write for example 192.0.2.7 or 2001:db8::7, and set the prefix with PrefixLength");
   for (const auto& other : tree_.children("resources")) {
     if (other == resource || tree_.get(resource_path(other), resource::Type) != ip_address::type_name)
       continue;
     if (parse_ip(tree_.get(parameters_path(other), ip_address::Address)) == wanted)
       return refuse(ErrorCode::already_exists,
                     fmt::format("address {} belongs to resource '{}'", address, other),
-                    "an address is one resource; move '" + other + "' to the group, or delete it");
+                    fmt::format("Move resource '{}' into this group, or delete it", other));
   }
   for (const auto& node : all_nodes(tree_))
     for (const auto& own : tree_.get(node.key, node::Addresses))
       if (parse_ip(std::string_view(own).substr(own.find('=') + 1)) == wanted)
         return refuse(ErrorCode::invalid_argument,
-                      fmt::format("address {} is one of node '{}' ({})", address, node.name, own),
-                      "take one that no node has: it goes where its group goes");
+                      fmt::format("address {} belongs to node '{}' ({})", address, node.name, own),
+                      "Choose an unused address. A virtual IP moves with its group");
   change_structure();
   return {};
 }
@@ -192,17 +195,17 @@ Status Planner::check_claim(const std::string& group, const std::string& type) {
   if (other.empty()) return {};
   if (failover::claim_of(tree_, other).object != claim.object)
     return refuse(ErrorCode::busy, fmt::format("resource '{}' still uses {}", other, claim.description),
-                  fmt::format("Restart it first: holdfast resource offline {} && holdfast resource online {}",
-                              other, other));
+                  fmt::format("Restart it first: holdfast resource restart {}", shell_word(other)));
   const std::string problem = fmt::format("resource '{}' has the same {}", other, claim.description);
   if (unique)
-    return refuse(ErrorCode::already_exists, problem,
-                  "Use that resource, or delete it: holdfast resource delete " + other);
+    return refuse(
+        ErrorCode::already_exists, problem,
+        fmt::format("Use that resource, or delete it: holdfast resource delete {}", shell_word(other)));
   // Narrowing the owners of two resources that already conflict takes two commands.
   const bool known =
       !changed && !conflicting_resource(tree_, object_, claim, possible_owners(tree_, group)).empty();
   if (claim.uniqueness == Uniqueness::node && !known && !command_.force())
-    return refuse(ErrorCode::already_exists, problem + " and can run on the same node",
+    return refuse(ErrorCode::already_exists, fmt::format("{} and can run on the same node", problem),
                   "Give the two resources separate PossibleOwners, or add AllowSharing=1");
   add_remark("Warning: " + problem);
   return {};
@@ -212,24 +215,24 @@ Status Planner::check_can_stop(const std::vector<std::string>& resources) {
   const std::string name = running_in_maintenance(tree_, resources);
   if (name.empty() || effective_resource_state(tree_, context_.members, name) == ResourceState::offline)
     return {};
-  return refuse(ErrorCode::busy, "resource '" + name + "' is in maintenance and would have to stop",
-                "End the maintenance first: holdfast cluster maintenance --off resource:" + name);
+  return refuse(
+      ErrorCode::busy, fmt::format("resource '{}' is in maintenance and would have to stop", name),
+      fmt::format("End the maintenance first: holdfast cluster maintenance --off resource:{}", name));
 }
 
 Status Planner::resource_create() {
   RETURN_IF_ERROR(check_new_name(object_, tree_.children("resources")));
   std::string group = given(resource::Group) ? given(resource::Group)->value() : "",
               type = given(resource::Type) ? given(resource::Type)->value() : "";
-  if (group.empty())
-    return refuse(ErrorCode::invalid_argument, "no Group is given",
-                  "every resource belongs to a group: Group=NAME");
+  if (group.empty()) return refuse(ErrorCode::invalid_argument, "no Group is given", "Add Group=NAME");
   RETURN_IF_ERROR(need_group(group));
   const auto types = known_types();
   if (type.empty() || !valid_component(type) || (!is_in(type, types) && !command_.force())) {
     std::string known = join(types, ", ");
     return refuse(
-        ErrorCode::not_found, type.empty() ? "no Type is given" : "there is no resource type '" + type + "'",
-        "types: " + known + (type.empty() ? "" : "; --force takes a type of a plug-in of your own"));
+        ErrorCode::not_found,
+        type.empty() ? "no Type is given" : fmt::format("there is no resource type '{}'", type),
+        "Use one of these types: " + known + (type.empty() ? "" : ". For a custom plug-in, add --force"));
   }
   std::string key = resource_path(object_);
   change_structure();
@@ -254,14 +257,14 @@ Status Planner::resource_create() {
   return {};
 }
 
-// Its name keeps every other node from starting what may still run.
+// The resource must stay in the database, where it keeps other nodes from starting a second copy.
 Status Planner::ended_everywhere(const std::string& resource) const {
   RETURN_IF_ERROR(owner_not_in_maintenance(tree_.get(resource_path(resource), resource::Group)));
   const auto notes = failover::read_left(tree_, resource);
   if (notes.empty()) return {};
   const NodeId node = notes.front().node;
   return refuse(ErrorCode::busy,
-                fmt::format("resource '{}' could not be ended on node '{}' and may still run there", resource,
+                fmt::format("resource '{}' failed to stop on node '{}' and may still run there", resource,
                             node_name(tree_, node)),
                 failover::left_remedy(tree_, context_.members, node));
 }
@@ -272,17 +275,19 @@ Status Planner::resource_delete() {
   std::string key = resource_path(object_), group = tree_.get(key, resource::Group);
   auto state = effective_resource_state(tree_, context_.members, object_);
   if (state != ResourceState::offline && state != ResourceState::failed)
-    return refuse(ErrorCode::busy, "it is " + std::string(to_string(state)),
-                  "take it offline first: 'holdfast resource offline " + object_ + "'");
+    return refuse(
+        ErrorCode::busy, fmt::format("the resource is {}", std::string(to_string(state))),
+        fmt::format("Take the resource offline first: holdfast resource offline {}", shell_word(object_)));
   RETURN_IF_ERROR(ended_everywhere(object_));
   bool may_start = wanted_online(tree_, object_) && !tree_.get(group_path(group), group::Failed);
   if (may_start && !command_.force())
-    return refuse(ErrorCode::busy, "it is wanted online and may start at any moment",
-                  "take it offline first: 'holdfast resource offline " + object_ + "', or use --force");
+    return refuse(ErrorCode::busy, "the resource is set to be online and may start at any moment",
+                  fmt::format("Add --force, or take the resource offline first: holdfast resource offline {}",
+                              shell_word(object_)));
   auto dependents = dependents_of(tree_, object_);
   if (!dependents.empty() && !command_.force())
-    return refuse(ErrorCode::busy, "it is needed by " + quoted_list(dependents),
-                  "delete those first, or use --force to take the dependency away from them");
+    return refuse(ErrorCode::busy, fmt::format("the resource is needed by {}", quoted_list(dependents)),
+                  "Delete the dependents first, or add --force to remove the dependency from them");
   change_structure();
   for (const auto name : Names{resource::State, resource::StateGeneration, resource::PersistentState})
     rely_on(key, name);
@@ -305,7 +310,7 @@ Status Planner::resource_delete() {
 
 Status Planner::resource_set() {
   RETURN_IF_ERROR(need_resource(object_));
-  if (command_.properties().empty()) return refuse(ErrorCode::invalid_argument, "no property is given");
+  if (command_.properties().empty()) return refuse(ErrorCode::invalid_argument, "no property was given");
   std::string key = resource_path(object_);
   edit_.require_key(key);
   rely_on(key, resource::Type);
@@ -322,12 +327,12 @@ Status Planner::resource_set() {
   }
   if (!changes_online) return {};
   const bool changed = !edit_.empty();
-  drop(key, resource::EndedGeneration);  // the last owner had something else online
+  drop(key, resource::EndedGeneration);  // The last owner ran other settings.
   if (effective_resource_state(tree_, context_.members, object_) == ResourceState::offline) return {};
   add_remark(
-      "The change takes effect when the resource next comes online. Apply it now with: holdfast resource "
-      "restart " +
-      object_);
+      fmt::format("The change takes effect when the resource next comes online. Apply it now with: holdfast "
+                  "resource restart {}",
+                  shell_word(object_)));
   // The owner corrects this list, but a status that follows at once must not miss the change.
   const NodeId owner = failover::read_group(tree_, tree_.get(key, resource::Group)).owner;
   if (changed && failover::supervises_changes(tree_, owner))
@@ -341,18 +346,18 @@ void Planner::forget_report(const std::string& resource) {
     drop(resource_path(resource), name);
 }
 
-// The highest counter that a key of its disk can have now. The disk keeps its last key when it goes offline.
+// Returns the highest possible counter of a key on the disk. An offline disk keeps its last key.
 uint64_t Planner::key_counter(const std::string& resource) const {
   const std::string key = resource_path(resource);
   return tree_.get(group_path(tree_.get(key, resource::Group)), group::Generation) +
          tree_.get(key, resource::KeyOffset);
 }
 
-// Every key that its disk gets in `group` shall count as newer than `counter`. (A generation that grows
-// meanwhile only adds to it.)
+// Makes every future key of the disk in `group` newer than `counter`. A concurrent change of the generation
+// only increases the keys.
 void Planner::keys_go_on_above(const std::string& resource, const std::string& group, uint64_t counter) {
   const std::string key = group_path(group);
-  // A group without an owner counts up before anything of it comes online.
+  // A group without an owner gets a new generation before it starts.
   const uint64_t next = tree_.get(key, group::Generation) + (tree_.get(key, group::Owner) == 0 ? 1 : 0);
   if (next > counter)
     drop(resource_path(resource), resource::KeyOffset);
@@ -363,8 +368,8 @@ void Planner::keys_go_on_above(const std::string& resource, const std::string& g
 void Planner::say_that_disk_stays_reserved(const std::string& resource) {
   if (tree_.get(resource_path(resource), resource::Type) == physical_disk::type_name)
     plan_.remark =
-        "its disk stays reserved for this cluster; to use it for something else: 'holdfast disk release "
-        "DEVICE'";
+        "the disk stays reserved for this cluster. Before you use it elsewhere, run: holdfast disk release "
+        "DEVICE";
 }
 
 void Planner::raise_generation_floor(uint64_t counter) {
@@ -373,8 +378,7 @@ void Planner::raise_generation_floor(uint64_t counter) {
   edit_.set("cluster", cluster::GenerationFloor, counter);
 }
 
-// A resource that gave up counts as Offline again, so that it is started like any other that is wanted
-// online.
+// Resets a failed resource to Offline, so that it starts normally.
 void Planner::forget_failure(const std::string& resource) {
   if (effective_resource_state(tree_, context_.members, resource) != ResourceState::failed) return;
   for (const auto name : Names{resource::State, resource::StateGeneration})
@@ -388,7 +392,7 @@ Status Planner::resource_online() {
   std::string group = tree_.get(resource_path(object_), resource::Group);
   rely_on(group_path(group), group::PersistentState);
   bool group_wanted = tree_.number(group_path(group), group::PersistentState) != 0;
-  auto chain = providers_of(tree_, object_);  // what it needs comes online with it
+  auto chain = providers_of(tree_, object_);  // The dependencies start too.
   chain.push_back(object_);
   for (const auto& name : chain) {
     rely_on(resource_path(name), resource::Group);
@@ -426,7 +430,8 @@ Status Planner::resource_offline() {
     return std::ranges::all_of(tree_.get(resource_path(name), resource::Dependencies), has_alternative);
   });
   if (!dependents.empty())
-    plan_.remark = quoted_list(dependents) + " go offline with it, and come back with it";
+    plan_.remark = fmt::format("the dependents {} also stop, and start again with this resource",
+                               quoted_list(dependents));
   wait_for(Wait::Kind::resource_offline, object_);
   return {};
 }
@@ -437,29 +442,31 @@ Status Planner::resource_move() {
   RETURN_IF_ERROR(need_group(command_.target()));
   std::string to = command_.target(), from = tree_.get(resource_path(object_), resource::Group);
   if (from == to) {
-    plan_.remark = "it is there already";
+    plan_.remark = "the resource is already in that group";
     return {};
   }
   RETURN_IF_ERROR(owner_not_in_maintenance(from));
-  auto moved = connected_with(tree_, object_);  // dependencies stay within a group
+  auto moved = connected_with(tree_, object_);  // Dependencies cannot cross groups.
   if (moved.size() > 1 && !command_.force())
-    return refuse(ErrorCode::busy, "it hangs together with other resources: " + quoted_list(moved),
-                  "use --force to move all of them, or remove the dependencies first");
+    return refuse(ErrorCode::busy, fmt::format("dependencies connect the resources {}", quoted_list(moved)),
+                  "Add --force to move all of them, or remove the dependencies first");
   NodeSet owners = possible_owners(tree_, to);
   change_structure();
   edit_.require_key(group_path(to));
   for (const auto& name : moved) {
     std::string key = resource_path(name);
-    // Disk keys count generations of the group, so nothing may be online while it changes groups, and the
-    // count goes on where it was: a disk stays reserved with its last key.
+    // Disk keys follow the generation of the group. The resource must therefore be offline, and its next key
+    // must be above the key that still reserves the disk.
     auto state = effective_resource_state(tree_, context_.members, name);
     if (state != ResourceState::offline && state != ResourceState::failed)
-      return refuse(ErrorCode::busy, "'" + name + "' is " + std::string(to_string(state)),
-                    "take it offline first: 'holdfast resource offline " + name + "'");
+      return refuse(
+          ErrorCode::busy, "'" + name + "' is " + std::string(to_string(state)),
+          fmt::format("Take the resource offline first: holdfast resource offline {}", shell_word(name)));
     RETURN_IF_ERROR(ended_everywhere(name));
     if (wanted_online(tree_, name))
-      return refuse(ErrorCode::busy, "'" + name + "' is wanted online and may start at any moment",
-                    "take it offline first: 'holdfast resource offline " + name + "'");
+      return refuse(
+          ErrorCode::busy, fmt::format("'{}' is set to be online and may start at any moment", name),
+          fmt::format("Take the resource offline first: holdfast resource offline {}", shell_word(name)));
     if (auto names = tree_.get(key, resource::PossibleOwners); !names.empty())
       owners = owners & nodes_of_list(tree_, names);
     for (const auto value : Names{resource::State, resource::StateGeneration, resource::PersistentState})
@@ -469,16 +476,16 @@ Status Planner::resource_move() {
     if (failover::protects_from_new_resources(tree_, to))
       put(key, resource::Unproven, tree_.get(group_path(to), group::Generation));
     keys_go_on_above(name, to, key_counter(name));
-    // In the new group it stays offline until it is asked for; an old report must not count for the new
-    // generation.
+    // The resource stays offline in the new group. An old report must not count for the new generation.
     put(key, resource::PersistentState, 0);
     forget_report(name);
   }
   for (const auto value : Names{group::PersistentState, group::Generation}) rely_on(group_path(from), value);
   if (owners.empty())
-    return refuse(ErrorCode::invalid_argument, "no node could own group '" + to + "' any more",
-                  "change PossibleOwners first");
-  plan_.remark = "it stays offline until 'holdfast resource online " + object_ + "'";
+    return refuse(ErrorCode::invalid_argument, fmt::format("no node could own group '{}' any more", to),
+                  "Change PossibleOwners first");
+  plan_.remark = fmt::format("the resource stays offline until you run: holdfast resource online {}",
+                             shell_word(object_));
   return {};
 }
 
@@ -488,8 +495,8 @@ Status Planner::resource_fail() {
   std::string key = resource_path(object_);
   auto state = effective_resource_state(tree_, context_.members, object_);
   if (state != ResourceState::online)
-    return refuse(ErrorCode::busy, "it is " + std::string(to_string(state)),
-                  "only a resource that is Online can fail");
+    return refuse(ErrorCode::busy, fmt::format("the resource is {}", std::string(to_string(state))),
+                  "Bring the resource online first");
   for (const auto name : Names{resource::State, resource::StateGeneration, resource::FailRequest})
     rely_on(key, name);
   // The command tests the ordinary failure policy.

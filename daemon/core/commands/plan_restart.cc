@@ -1,4 +1,5 @@
 // Commands that start resources beside a running or failed group. See model/state/supervised.h.
+#include "base/text/shell_word.h"
 #include "core/commands/planner.h"
 #include "model/properties/fields.h"
 
@@ -8,7 +9,7 @@ Status Planner::resource_restart() {
   RETURN_IF_ERROR(need_resource(object_));
   if (!wanted_online(tree_, object_))
     return refuse(ErrorCode::busy, "the resource is offline",
-                  "Start it with: holdfast resource online " + object_);
+                  fmt::format("Start it with: holdfast resource online {}", shell_word(object_)));
   return restart(tree_.get(resource_path(object_), resource::Group), connected_with(tree_, object_, false));
 }
 
@@ -22,14 +23,15 @@ Status Planner::restart(const std::string& group, const std::vector<std::string>
   const auto facts = failover::read_group(tree_, group);
   if (facts.failed || !context_.members.contains(facts.owner) ||
       !failover::wanted_online(tree_, facts, resources))
-    return refuse(ErrorCode::busy, "group '" + group + "' is not running",
-                  "Start it with: holdfast group online " + group);
+    return refuse(ErrorCode::busy, fmt::format("group '{}' is not running", group),
+                  fmt::format("Start it with: holdfast group online {}", shell_word(group)));
   if (facts.maintenance || facts.moving() || facts.failover_wanted())
     return refuse(ErrorCode::busy,
                   fmt::format("group '{}' is {}", group, facts.maintenance ? "in maintenance" : "moving"),
-                  "Check it with: holdfast why group " + group);
+                  fmt::format("Check it with: holdfast why group {}", shell_word(group)));
   if (!failover::supervises_changes(tree_, facts.owner))
-    return refuse(ErrorCode::version, "node '" + node_name(tree_, facts.owner) + "' runs an earlier release",
+    return refuse(ErrorCode::version,
+                  fmt::format("node '{}' runs an earlier release", node_name(tree_, facts.owner)),
                   fmt::format("Run: holdfast group offline {0} && holdfast group online {0}", group));
   RETURN_IF_ERROR(check_can_stop(resources));
   for (const auto name : Names{group::Generation, group::MoveTo, group::Failed})
@@ -69,8 +71,9 @@ bool Planner::start_for_repair(const std::string& group, const std::vector<std::
     if (!is_in(name, facts.repair)) facts.repair.push_back(name);
   put(path, group::Repair, facts.repair);
   put(path, group::RepairOf, tree_.get(path, group::FailedSince));
-  add_remark("The rest of the failed group stays offline. After the repair, run: holdfast group online " +
-             group);
+  add_remark(fmt::format(
+      "The rest of the failed group stays offline. After the repair, run: holdfast group online {}",
+      shell_word(group)));
   return true;
 }
 

@@ -14,9 +14,9 @@ std::vector<std::string> Planner::known_types() const {
   return out;
 }
 
-// Registers the type too: resources of it may then be created without force.
+// Also registers the type, so that its resources can be created without --force.
 Status Planner::resource_type_set() {
-  if (command_.properties().empty()) return refuse(ErrorCode::invalid_argument, "no property is given");
+  if (command_.properties().empty()) return refuse(ErrorCode::invalid_argument, "no property was given");
   const auto types = known_types();
   const auto resources = tree_.children("resources");
   const bool known =
@@ -25,13 +25,13 @@ Status Planner::resource_type_set() {
       });
   if (!valid_component(object_) || object_.size() > object_name_bytes_max || (!known && !command_.force())) {
     std::string all = join(types, ", ");
-    return refuse(ErrorCode::not_found, "there is no such type",
-                  "types: " + all + "; --force takes a type of a plug-in of your own");
+    return refuse(ErrorCode::not_found, "the type does not exist",
+                  fmt::format("Use one of: {}. For a custom plug-in, add --force", all));
   }
   const std::string key = type_path(object_);
   if (!tree_.exists(key)) edit_.create(key);
   for (const auto& p : command_.properties()) RETURN_IF_ERROR(set_property(Scope::resource_type, {}, key, p));
-  plan_.remark = "resources that are online stay as they are until they next come online";
+  plan_.remark = "running resources keep their settings until the next start";
   return {};
 }
 

@@ -23,7 +23,7 @@ Result<CommandPlan> Planner::plan() {
   std::set<std::string> seen;
   for (const auto& p : command_.properties())
     if (!seen.insert(p.name()).second)
-      return refuse(ErrorCode::invalid_argument, "'" + p.name() + "' is given twice");
+      return refuse(ErrorCode::invalid_argument, fmt::format("'{}' is given twice", p.name()));
   using C = api::Command;
   static constexpr struct {
     C::Verb verb;
@@ -64,15 +64,16 @@ Result<CommandPlan> Planner::plan() {
   for (const auto& entry : verbs) {
     if (entry.verb != command_.verb()) continue;
     RETURN_IF_ERROR((this->*entry.plan)());
-    if (edit_.empty()) edit_ = Edit();  // nothing to do, so nothing to require
+    if (edit_.empty()) edit_ = Edit();  // An empty plan needs no preconditions.
     plan_.transaction = edit_.done();
     plan_.cause =
         fmt::format("{}, asked by {}", describe(), context_.who.empty() ? "an unknown client" : context_.who);
     return std::move(plan_);
   }
   return fail(ErrorCode::unsupported,
-              fmt::format("this release does not know command {}", static_cast<int>(command_.verb())), 0,
-              "the client may be newer than the cluster");
+              fmt::format("Cannot run command {}: this release of holdfastd does not support it",
+                          static_cast<int>(command_.verb())),
+              0, "Upgrade and restart holdfastd");
 }
 
 std::string Planner::describe() const {
@@ -92,7 +93,7 @@ std::string Planner::describe() const {
     case C::QUORUM_MOVE:
       return "move the quorum" + target;
     case C::QUORUM_REPLACE:
-      return "move the quorum to device '" + command_.target() + "'";
+      return fmt::format("move the quorum to device '{}'", command_.target());
     case C::NODE_ADD:
       return "add node" + name;
     case C::NODE_PAUSE:
@@ -104,13 +105,13 @@ std::string Planner::describe() const {
     case C::NODE_EVICT:
       return "evict node" + name;
     case C::NODE_MAINTENANCE:
-      return "set maintenance of node" + name;
+      return fmt::format("set maintenance of node{}", name);
     case C::GROUP_CREATE:
       return "create group" + name;
     case C::GROUP_DELETE:
       return "delete group" + name;
     case C::GROUP_SET:
-      return "set properties of group" + name;
+      return fmt::format("set properties of group{}", name);
     case C::GROUP_ONLINE:
       return "bring group" + name + " online";
     case C::GROUP_OFFLINE:
@@ -122,7 +123,7 @@ std::string Planner::describe() const {
     case C::RESOURCE_DELETE:
       return "delete resource" + name;
     case C::RESOURCE_SET:
-      return "set properties of resource" + name;
+      return fmt::format("set properties of resource{}", name);
     case C::RESOURCE_ONLINE:
       return "bring resource" + name + " online";
     case C::RESOURCE_OFFLINE:
@@ -130,9 +131,9 @@ std::string Planner::describe() const {
     case C::RESOURCE_MOVE:
       return fmt::format("move resource{} to group '{}'", name, command_.target());
     case C::RESOURCE_TYPE_SET:
-      return "set properties of resource type" + name;
+      return fmt::format("set properties of resource type{}", name);
     case C::RESOURCE_RESTORE:
-      return "restore files of resource" + name;
+      return fmt::format("restore files of resource{}", name);
     case C::RESOURCE_RESTART:
       return "restart resource" + name;
     case C::GROUP_RESTART:
@@ -140,14 +141,14 @@ std::string Planner::describe() const {
     case C::RESOURCE_FAIL:
       return "fail resource" + name;
     case C::RESOURCE_FEEDBACK:
-      return fmt::format("take what resource{} says about node '{}'", name, command_.target());
+      return fmt::format("record the feedback of resource{} about node '{}'", name, command_.target());
     default:
       return fmt::format("run command {}", static_cast<int>(command_.verb()));
   }
 }
 
 tl::unexpected<Error> Planner::refuse(ErrorCode code, std::string why, std::string hint) const {
-  return fail(code, without_logins("cannot " + describe() + ": " + why, "***"), 0, std::move(hint));
+  return fail(code, without_logins(fmt::format("Cannot {}: {}", describe(), why), "***"), 0, std::move(hint));
 }
 tl::unexpected<Error> Planner::refuse(Error error) const {
   return refuse(error.code, error.message, error.hint);
@@ -157,9 +158,10 @@ Result<NodeRecord> Planner::need_node(std::string_view name) const {
   if (auto node = find_node(tree_, name)) return *node;
   std::string known;
   for (const auto& node : all_nodes(tree_)) append_item(known, ", ", node.name);
-  return refuse(ErrorCode::not_found,
-                name.empty() ? "no node is named" : "there is no node '" + std::string(name) + "'",
-                "nodes: " + known);
+  return refuse(
+      ErrorCode::not_found,
+      name.empty() ? "no node was specified" : fmt::format("there is no node '{}'", std::string(name)),
+      "Use one of these nodes: " + known);
 }
 
 Status Planner::need_group(std::string_view name) const {
@@ -167,10 +169,11 @@ Status Planner::need_group(std::string_view name) const {
   auto names = tree_.children("groups");
   std::vector<std::string_view> views(names.begin(), names.end());
   auto near = nearest_name(name, views);
-  return refuse(ErrorCode::not_found,
-                name.empty() ? "no group is named" : "there is no group '" + std::string(name) + "'",
-                near.empty() ? "'holdfast cluster status' lists all groups"
-                             : "did you mean '" + std::string(near) + "'?");
+  return refuse(
+      ErrorCode::not_found,
+      name.empty() ? "no group was specified" : fmt::format("there is no group '{}'", std::string(name)),
+      near.empty() ? "List the groups with: holdfast group list"
+                   : fmt::format("Did you mean '{}'?", std::string(near)));
 }
 
 Status Planner::need_resource(std::string_view name) const {
@@ -179,21 +182,22 @@ Status Planner::need_resource(std::string_view name) const {
   std::vector<std::string_view> views(names.begin(), names.end());
   auto near = nearest_name(name, views);
   return refuse(ErrorCode::not_found,
-                name.empty() ? "no resource is named" : "there is no resource '" + std::string(name) + "'",
-                near.empty() ? "'holdfast cluster status' lists all resources"
-                             : "did you mean '" + std::string(near) + "'?");
+                name.empty() ? "no resource was specified"
+                             : fmt::format("there is no resource '{}'", std::string(name)),
+                near.empty() ? "List the resources with: holdfast resource list"
+                             : fmt::format("Did you mean '{}'?", std::string(near)));
 }
 
 Status Planner::check_new_name(std::string_view name, const std::vector<std::string>& taken) const {
   if (!valid_component(name) || name.size() > object_name_bytes_max || in_one_line(name) != name ||
       name.find_first_of(",|") != std::string_view::npos)
     return refuse(ErrorCode::invalid_argument, "the name is not allowed",
-                  "1 to 64 bytes, without '/', ',', '|', control characters, and blanks at either end");
+                  "Use 1 to 64 bytes, without '/', ',', '|', control characters or outer spaces");
   for (const auto& other : taken)
     if (same_letters(other, name))
-      return refuse(
-          ErrorCode::already_exists, "'" + other + "' exists already",
-          other == name ? "choose another name" : "names must differ by more than the case of letters");
+      return refuse(ErrorCode::already_exists, fmt::format("'{}' already exists", other),
+                    other == name ? "Choose another name"
+                                  : "Choose a name that differs by more than upper and lower case");
   return {};
 }
 
@@ -203,7 +207,7 @@ Status Planner::check_node_names(std::string_view property, const std::vector<st
     if (!node || node->name != names[i])
       return refuse(ErrorCode::not_found,
                     fmt::format("{} names the unknown node '{}'", std::string(property), names[i]),
-                    "give names of nodes of the cluster");
+                    "List the nodes with: holdfast node list");
     for (size_t k = 0; k < i; ++k)
       if (names[i] == names[k])
         return refuse(ErrorCode::invalid_argument,
@@ -212,7 +216,7 @@ Status Planner::check_node_names(std::string_view property, const std::vector<st
   return {};
 }
 
-// What the table of properties cannot say about a value.
+// Validates the rules that the property table cannot express.
 Status Planner::check_meaning(const Property& property, const Value& value) const {
   if (property.name == cluster::TimeZone) {
     if (auto zone = TimeZone::parse(value.text()); !zone) return refuse(zone.error());
@@ -220,7 +224,8 @@ Status Planner::check_meaning(const Property& property, const Value& value) cons
   if (property.name == group::FailbackDays) {
     for (const auto& day : value.list().items())
       if (!is_in(day, day_names))
-        return refuse(ErrorCode::invalid_argument, "FailbackDays names the unknown day '" + day + "'",
+        return refuse(ErrorCode::invalid_argument,
+                      fmt::format("FailbackDays names the unknown day '{}'", day),
                       "mon, tue, wed, thu, fri, sat, sun");
   }
   return {};
@@ -228,7 +233,7 @@ Status Planner::check_meaning(const Property& property, const Value& value) cons
 
 Status Planner::set_property(Scope scope, std::string_view type, const std::string& key,
                              const api::Property& p) {
-  // An unset property is judged like a set one, so that reserved and unknown names are refused just so.
+  // Unsetting a reserved or unknown name is refused like setting it.
   const Property* known = find_property(scope, type, p.name());
   Result<Value> value = p.unset() && known && known->access == PropertyAccess::open
                             ? Value()
@@ -236,24 +241,27 @@ Status Planner::set_property(Scope scope, std::string_view type, const std::stri
   if (!value) return refuse(value.error());
   if (known != nullptr && known->since > tree_.get("cluster", cluster::FunctionalLevel))
     return refuse(ErrorCode::version,
-                  fmt::format("{} needs functional level {} of the cluster, which has {}", p.name(),
+                  fmt::format("{} needs functional level {}, but the cluster has level {}", p.name(),
                               known->since, tree_.get("cluster", cluster::FunctionalLevel)),
-                  "'holdfast cluster upgrade', once every node runs this release");
+                  "Upgrade all nodes, then run: holdfast cluster upgrade");
   if (is_withheld(*value))
-    return refuse(ErrorCode::invalid_argument,
-                  "what " + p.name() + " was is not in the file, as it was withheld",
-                  "write it there, or have an administrator export the configuration");
+    return refuse(
+        ErrorCode::invalid_argument,
+        fmt::format("the file has no value for {}, because exports by non-administrators omit secrets",
+                    p.name()),
+        "Add the value to the file, or ask an administrator to export the configuration");
   if (known != nullptr && value->kind_case() != Value::KIND_NOT_SET)
     RETURN_IF_ERROR(check_meaning(*known, *value));
   bool is_parameter = known ? known->scope == Scope::parameter : scope == Scope::resource;
   std::string where = is_parameter ? key + "/Parameters" : key;
   if (p.unset() || value->kind_case() == Value::KIND_NOT_SET) {
     if (known && known->required)
-      return refuse(ErrorCode::invalid_argument, p.name() + " is required and cannot be removed");
+      return refuse(ErrorCode::invalid_argument,
+                    fmt::format("{} is required and cannot be removed", p.name()));
     drop(where, p.name());
   } else {
     if (known && known->required && display(*value).empty())
-      return refuse(ErrorCode::invalid_argument, p.name() + " is required and cannot be empty");
+      return refuse(ErrorCode::invalid_argument, fmt::format("{} is required and cannot be empty", p.name()));
     put(where, p.name(), std::move(*value));
   }
   return {};
@@ -296,8 +304,8 @@ Status Planner::only_properties(std::initializer_list<std::string_view> allowed)
     if (is_in(p.name(), allowed)) continue;
     std::string names;
     for (auto name : allowed) append_item(names, ", ", std::string(name));
-    return refuse(ErrorCode::invalid_argument, "it takes no '" + p.name() + "'",
-                  names.empty() ? "it takes no properties" : "it takes: " + names);
+    return refuse(ErrorCode::invalid_argument, fmt::format("the command does not accept '{}'", p.name()),
+                  names.empty() ? "Remove all properties" : fmt::format("Use only: {}", names));
   }
   return {};
 }

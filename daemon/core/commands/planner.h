@@ -1,4 +1,4 @@
-// Planner: what the plans of all verbs have in common. Internal to core/commands; see plan.h.
+// The shared part of all command plans. It is internal to core/commands; see plan.h.
 #pragma once
 
 #include <set>
@@ -14,7 +14,7 @@
 
 namespace holdfast::core {
 
-using namespace objects;  // internal header: only the plan_*.cc see this
+using namespace objects;
 
 class Planner {
  public:
@@ -100,7 +100,7 @@ class Planner {
   Status check_can_start(const std::string& type) const;
 
   // plan_type.cc
-  std::vector<std::string> known_types() const;  // built in, or registered below `types`
+  std::vector<std::string> known_types() const;  // Built-in and registered types.
   Status resource_type_set();
 
   // planner.cc
@@ -111,21 +111,21 @@ class Planner {
   Status need_resource(std::string_view name) const;
   Status check_new_name(std::string_view name, const std::vector<std::string>& taken) const;
   Status check_node_names(std::string_view property, const std::vector<std::string>& names) const;
-  // Sets or unsets one property at `key`, parameters below it.
+  // Sets or unsets a property at `key`, or a parameter below it.
   Status set_property(Scope scope, std::string_view type, const std::string& key,
                       const api::Property& property);
   Status check_meaning(const Property& property, const Value& value) const;
-  Result<bool> flag(std::string_view name, bool fallback) const;  // a 0/1 among the command's properties
+  Result<bool> flag(std::string_view name, bool fallback) const;  // Reads a boolean property of the command.
   Status only_properties(std::initializer_list<std::string_view> allowed) const;
   Survey survey(NodeSet members) const;
   // The values of a key after the changes planned so far.
   Tree::Key edited(const std::string& key) const;
   const api::Property* given(std::string_view name) const;
-  // This plan changes what objects there are or how they refer to each other.
+  // Marks the plan as changing objects or their references.
   void change_structure();
-  // Precondition: the value is what this plan saw.
+  // Adds the precondition that the value stays unchanged.
   void rely_on(const std::string& key, std::string_view name);
-  // SET_VALUE, or nothing when it is so already.
+  // Sets the value unless it is already equal.
   void put(const std::string& key, std::string_view name, Value value);
   template <Field F, typename T>
   void put(const std::string& key, const F& field, T&& value) {
@@ -146,11 +146,11 @@ class Planner {
   bool structure_changed_ = false;
 };
 
-// Where a resource says how well a node suits it.
-constexpr size_t feedback_bytes_max = 200;  // of its words
+// The key of a resource's feedback about a node.
+constexpr size_t feedback_bytes_max = 200;
 std::string feedback_key(std::string_view resource, NodeId node);
 PropertyInput input_of(const api::Property& property);
-// The items of a list given as list or as "a,b".
+// Accepts a list, or text of the form "a,b".
 std::vector<std::string> items_of(const api::Property& property);
 
 }  // namespace holdfast::core

@@ -46,11 +46,11 @@ bool failed_to_stop(const Tree& tree, const std::string& resource) {
 
 WaitVerdict resource_online(const Tree& tree, NodeSet members, const std::string& name) {
   std::string key = resource_path(name);
-  if (!tree.exists(key)) return failed("resource '" + name + "' was deleted");
+  if (!tree.exists(key)) return failed(fmt::format("resource '{}' was deleted", name));
   auto state = effective_resource_state(tree, members, name);
   if (state == ResourceState::online) return reached();
   if (!wanted_online(tree, name))
-    return failed("resource '" + name + "' was taken offline by another command");
+    return failed(fmt::format("resource '{}' was taken offline by another command", name));
   std::string group = tree.get(key, resource::Group);
   const auto facts = failover::read_group(tree, group);
   if (facts.failed && !is_in(name, facts.repair))
@@ -78,35 +78,36 @@ WaitVerdict resource_offline(const Tree& tree, NodeSet members, const std::strin
     return failed(state_text(tree, name, "may still be running"));
   if (at_rest(state)) return reached();
   if (wanted_online(tree, name))
-    return failed("resource '" + name + "' was brought online by another command");
+    return failed(fmt::format("resource '{}' was brought online by another command", name));
   return pending(state_text(tree, name, fmt::format("is {}", to_string(state))));
 }
 
 WaitVerdict group_online(const Tree& tree, NodeSet members, const std::string& name) {
   std::string key = group_path(name);
-  if (!tree.exists(key)) return failed("group '" + name + "' was deleted");
+  if (!tree.exists(key)) return failed(fmt::format("group '{}' was deleted", name));
   if (!tree.number(key, group::PersistentState))
-    return failed("group '" + name + "' was taken offline by another command");
+    return failed(fmt::format("group '{}' was taken offline by another command", name));
   if (tree.get(key, group::Failed))
     return failed(with_reason("group '" + name + "' failed", tree.get(key, group::Reason)));
   auto out = reached();
   for (const auto& resource : tree.resources_of(name)) {
     if (!wanted_online(tree, resource)) continue;
     auto verdict = resource_online(tree, members, resource);
-    // What waits for one that failed for good is pending for ever.
+    // A dependent of a permanently failed resource would stay pending forever.
     if (verdict.kind == WaitVerdict::Kind::failed) return verdict;
     if (out.kind == WaitVerdict::Kind::reached) out = verdict;
   }
-  // Why the group is not being started says more than that its first resource is Offline.
+  // The reason of the group is more useful than the state of its first resource.
   if (out.kind == WaitVerdict::Kind::pending && !members.contains(NodeId{tree.get(key, group::Owner)}))
-    return pending(with_reason("group '" + name + "' has no owner that is up", tree.get(key, group::Reason)));
+    return pending(
+        with_reason(fmt::format("group '{}' has no owner that is up", name), tree.get(key, group::Reason)));
   return out;
 }
 
 WaitVerdict group_offline(const Tree& tree, NodeSet members, const std::string& name) {
   if (!tree.exists(group_path(name))) return reached();
   if (tree.number(group_path(name), group::PersistentState))
-    return failed("group '" + name + "' was brought online by another command");
+    return failed(fmt::format("group '{}' was brought online by another command", name));
   for (const auto& resource : tree.resources_of(name)) {
     auto verdict = resource_offline(tree, members, resource);
     if (verdict.kind != WaitVerdict::Kind::reached) return verdict;
@@ -116,7 +117,8 @@ WaitVerdict group_offline(const Tree& tree, NodeSet members, const std::string& 
 
 // After a move: the resources that ran before run again.
 WaitVerdict group_runs(const Tree& tree, NodeSet members, const std::string& name) {
-  if (tree.get(group_path(name), group::MoveTo) != 0) return pending("group '" + name + "' is moving");
+  if (tree.get(group_path(name), group::MoveTo) != 0)
+    return pending(fmt::format("group '{}' is moving", name));
   auto out = reached();
   for (const auto& resource : failover::wanted_resources(tree, failover::read_group(tree, name))) {
     auto verdict = resource_online(tree, members, resource);
@@ -130,9 +132,10 @@ WaitVerdict group_runs(const Tree& tree, NodeSet members, const std::string& nam
 WaitVerdict failed_move(const Tree& tree, NodeSet members, const std::string& name) {
   const Tree::Key& key = tree.key(group_path(name));
   const WaitVerdict now = group_runs(tree, members, name);
-  const std::string outcome = now.kind == WaitVerdict::Kind::reached
-                                  ? "it runs on " + node_name(tree, NodeId{key.get(group::Owner)})
-                                  : now.why;
+  const std::string outcome =
+      now.kind == WaitVerdict::Kind::reached
+          ? fmt::format("the group runs on {}", node_name(tree, NodeId{key.get(group::Owner)}))
+          : now.why;
   const std::string text = fmt::format("group '{}' {}; {}", name, key.get(group::MoveFailure), outcome);
   return now.kind == WaitVerdict::Kind::pending ? pending(text) : failed(text);
 }
@@ -169,7 +172,7 @@ WaitVerdict restarted(const Tree& tree, NodeSet members, const Wait& wait) {
 
 WaitVerdict group_owner(const Tree& tree, NodeSet members, const std::string& name, NodeId node) {
   std::string key = group_path(name);
-  if (!tree.exists(key)) return failed("group '" + name + "' was deleted");
+  if (!tree.exists(key)) return failed(fmt::format("group '{}' was deleted", name));
   NodeId owner{tree.get(key, group::Owner)};
   const Value* move_to = tree.find_value(key, group::MoveTo);
   if (NodeSet(tree.get(key, group::MoveFailedOn)).contains(node) && (move_to || owner != node))
@@ -183,7 +186,7 @@ WaitVerdict group_owner(const Tree& tree, NodeSet members, const std::string& na
     return failed(with_reason(fmt::format("group '{}' stays on {}", name, node_name(tree, owner)),
                               tree.get(key, group::Reason)));
   if (owner != node) {
-    if (!members.contains(node)) return pending("node '" + node_name(tree, node) + "' went down");
+    if (!members.contains(node)) return pending(fmt::format("node '{}' went down", node_name(tree, node)));
     return pending(fmt::format("group '{}' is still on {}", name, node_name(tree, owner)));
   }
   return move_to ? pending("the move is being finished") : group_runs(tree, members, name);
@@ -197,17 +200,17 @@ WaitVerdict node_empty(const Tree& tree, NodeId node) {
   if (owned.empty()) return reached();
   std::string text = fmt::format("node '{}' still owns {}", node_name(tree, node), owned);
   bool drains = tree.get(node_path(node), node::Draining) || tree.get(node_path(node), node::Stopping);
-  return drains ? pending(text) : failed(text + " and is not being drained any more");
+  return drains ? pending(text) : failed(fmt::format("{} and is not being drained any more", text));
 }
 
 WaitVerdict maintenance_is(const Tree& tree, NodeSet members, NodeId node, bool wanted) {
   const std::string name = "node '" + node_name(tree, node) + "'";
   if (tree.find_value(node_path(node), node::MaintenanceAsked))
-    return pending(name + " has not answered yet");
+    return pending(fmt::format("{} has not answered yet", name));
   if (wanted && !members.contains(node)) return failed(name + " has left");
   if (in_maintenance(tree, node) == wanted) return reached();
-  return failed(name +
-                (wanted ? " is not in maintenance" : " stays in maintenance " + maintenance_end(tree, node)));
+  return failed(name + (wanted ? " is not in maintenance"
+                               : fmt::format(" stays in maintenance {}", maintenance_end(tree, node))));
 }
 
 WaitVerdict all_offline(const Tree& tree, NodeSet members) {
@@ -242,7 +245,7 @@ WaitVerdict judge(const Tree& tree, NodeSet members, const Wait& wait) {
       return restarted(tree, members, wait);
     case Wait::Kind::node_gone:
       if (!members.contains(wait.node)) return groups_run_elsewhere(tree, members, wait);
-      return pending("node '" + node_name(tree, wait.node) + "' is still a member");
+      return pending(fmt::format("node '{}' is still a member", node_name(tree, wait.node)));
     case Wait::Kind::in_maintenance:
     case Wait::Kind::maintenance_over:
       return maintenance_is(tree, members, wait.node, wait.kind == Wait::Kind::in_maintenance);
@@ -251,7 +254,7 @@ WaitVerdict judge(const Tree& tree, NodeSet members, const Wait& wait) {
     case Wait::Kind::quorum_moved: {
       if (tree.find_value("cluster", cluster::QuorumMoveTo)) return pending("the quorum has not moved yet");
       std::string why = tree.get("cluster", cluster::QuorumMoveResult);
-      return why.empty() ? reached() : failed("the quorum stays where it is: " + why);
+      return why.empty() ? reached() : failed(fmt::format("the quorum stays where it is: {}", why));
     }
     case Wait::Kind::quorum_replaced: {
       if (tree.find_value("cluster", cluster::QuorumReplaceBy))

@@ -1,5 +1,5 @@
-// Wait: what a command's answer may wait for, and whether the tree shows that it happened. Judged again after
-// every update and every change of the view, until it is reached, has failed, or the client's time is up.
+// The results that a command can wait for. A wait is evaluated after each update and view change, until it
+// succeeds, fails or times out.
 #pragma once
 
 #include <string>
@@ -22,7 +22,7 @@ struct Wait {
     all_offline,      // nothing runs on any node
     quorum_moved,     // `node` became quorum owner
     quorum_replaced,  // another LUN is the quorum
-    in_maintenance,   // `node` is, and its monitors know
+    in_maintenance,   // `node` is in maintenance, and its monitors know it
     maintenance_over,
     restarted,  // the resources `objects` of group `object`
   };
@@ -40,7 +40,7 @@ struct Wait {
 struct WaitVerdict {
   enum class Kind : uint8_t { pending, reached, failed };
   Kind kind = Kind::pending;
-  std::string why;  // pending: what it still waits for; failed: why it will not happen
+  std::string why;  // The missing condition, or the cause of the failure.
 };
 
 WaitVerdict judge(const Tree& tree, NodeSet members, const Wait& wait);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/text/shell_word.h"
 #include "core/failover/placement/history.h"
 #include "core/failover/placement/placement_text.h"
 #include "core/failover/placement/policy.h"
@@ -28,51 +29,55 @@ tl::unexpected<Error> no_such(const Tree& tree, const char* kind, const std::str
   const auto names = tree.children(root);
   const std::vector<std::string_view> views(names.begin(), names.end());
   const auto near = nearest_name(name, views);
-  return fail(
-      ErrorCode::not_found, fmt::format("there is no {} '{}'", kind, name), 0,
-      near.empty() ? "'holdfast cluster status' lists all" : "did you mean '" + std::string(near) + "'?");
+  return fail(ErrorCode::not_found, fmt::format("Cannot explain the state: there is no {} '{}'", kind, name),
+              0,
+              near.empty() ? "List the groups and resources with: holdfast cluster status"
+                           : fmt::format("Did you mean '{}'?", std::string(near)));
 }
 
-// What keeps each member from running it, as far as that is known.
+// Lists the known readiness problems of the members for this group.
 std::string lacked_by_members(const Surroundings& around, const std::string& group) {
   std::string out;
   for (const NodeId node : around.members)
     for (const auto& [resource, why] : read_obstacles(around.tree, node_path(node)))
       if (around.tree.get(resource_path(resource), resource::Group) == group)
-        out += fmt::format("; it waits for '{}': {}", node_name(around.tree, node), why);
+        out += fmt::format("; node '{}' is not ready: {}", node_name(around.tree, node), why);
   return out;
 }
 
-// Why the group as a whole runs nothing now; empty when it may.
+// Returns why the whole group may not run now, or an empty string.
 std::string group_obstacle(const Surroundings& around, const std::string& group) {
   const Tree& tree = around.tree;
   const Tree::Key& key = tree.key(group_path(group));
   const NodeId owner{key.get(group::Owner)};
-  if (tree.get("cluster", cluster::Maintenance)) return "the cluster is in maintenance: nothing is acted on";
-  if (key.get(group::Maintenance)) return "group '" + group + "' is in maintenance: nothing is acted on";
+  if (tree.get("cluster", cluster::Maintenance))
+    return "the cluster is in maintenance, so no resource is started or moved";
+  if (key.get(group::Maintenance))
+    return fmt::format("group '{}' is in maintenance, so its resources are not started or moved", group);
   if (!failover::read_group(tree, group).repair.empty())
     return fmt::format("{}; the group is under repair. Continue with: holdfast group online {}",
                        key.get(group::Reason), group);
   if (key.get(group::Failed))
-    return fmt::format(
-        "{}; it is tried again when a node reaches what it lacked, and after RetryPeriodOnFailure{}",
-        key.text(group::Reason, "group '" + group + "' has failed"), lacked_by_members(around, group));
+    return fmt::format("{}; the group is retried when a node becomes ready, and after RetryPeriodOnFailure{}",
+                       key.text(group::Reason, fmt::format("group '{}' has failed", group)),
+                       lacked_by_members(around, group));
   if (!around.members.contains(owner) && in_maintenance(tree, owner))
-    return fmt::format("its node '{}' is away in maintenance {}", node_name(tree, owner),
+    return fmt::format("the owner '{}' is away in maintenance {}", node_name(tree, owner),
                        maintenance_end(tree, owner));
-  if (!around.members.contains(owner)) return key.text(group::Reason, "no node owns group '" + group + "'");
+  if (!around.members.contains(owner))
+    return key.text(group::Reason, fmt::format("no node owns group '{}'", group));
   if (key.get(group::MoveTo) != 0)
     return fmt::format("group '{}' is being moved to '{}'", group,
                        node_name(tree, NodeId{key.get(group::MoveTo)}));
   if (tree.get(node_path(owner), node::Stopping))
-    return "its node '" + node_name(tree, owner) + "' is leaving the cluster";
+    return fmt::format("the owner '{}' is leaving the cluster", node_name(tree, owner));
   const auto facts = failover::read_group(tree, group);
   const auto resources = tree.resources_of(group);
   if (!failover::is_stopped(tree, resources, around.members)) return {};
   if (failover::cold_start_wait(tree, facts, around.wall_ms).ns > 0) return key.get(group::Reason);
   if (const auto permission = failover::permission_to_start(tree, resources, owner, around.wall_ms);
       !permission.ok())
-    return fmt::format("its node '{}' {}", node_name(tree, owner), permission.text());
+    return fmt::format("the owner '{}' {}", node_name(tree, owner), permission.text());
   if (const auto other = failover::awaited_group(tree, facts, around.members, {}, around.wall_ms);
       !other.empty())
     return fmt::format("group '{}' starts after group '{}', which is {}", group, other,
@@ -96,11 +101,14 @@ void say_why_not_online(const Surroundings& around, const std::string& resource,
   if (!wanted_online(tree, resource)) {
     *because->Add() =
         key.find(resource::PersistentState) != nullptr
-            ? fmt::format("{} was taken offline: 'holdfast resource online {}'", name, resource)
-            : "its group is not wanted online: 'holdfast group online " + key.get(resource::Group) + "'";
+            ? fmt::format("{} was taken offline. Start it with: holdfast resource online {}", name,
+                          shell_word(resource))
+            : fmt::format("the group was taken offline. Start it with: holdfast group online {}",
+                          shell_word(key.get(resource::Group)));
     return;
   }
-  if (key.get(resource::Maintenance)) *because->Add() = name + " is in maintenance: nothing is acted on";
+  if (key.get(resource::Maintenance))
+    *because->Add() = fmt::format("{} is in maintenance, so it is not started or restarted", name);
   for (const auto& dependency : key.get(resource::Dependencies)) {
     std::string missing;
     for (const auto& provider : failover::alternatives(dependency)) {
@@ -142,7 +150,7 @@ void fill_nodes(const Surroundings& around, const std::string& group, api::Expla
   const auto placement = place(survey.question(group, around.tree.resources_of(group),
                                                up ? PlacementCause::manual : PlacementCause::node_failure,
                                                up ? NodeSet::of(owner) : NodeSet()));
-  for (const bool chosen : {true, false})  // the one that it would go to comes first
+  for (const bool chosen : {true, false})  // The chosen node comes first.
     for (const auto& verdict : placement.verdicts) {
       if ((verdict.node == placement.chosen) != chosen) continue;
       auto* node = out->add_nodes();
@@ -166,7 +174,7 @@ void fill_moves(const Tree& tree, const std::string& group, api::Explanation* ou
   }
 }
 
-// What the node remembers of the group and its resources: committed changes of what people look at.
+// Adds the recent state changes of the group and its resources.
 void fill_happened(const std::string& group, const std::vector<std::string>& resources,
                    const std::deque<api::Event>& remembered, api::Explanation* out) {
   static constexpr std::string_view told[] = {
@@ -231,7 +239,7 @@ Result<api::Explanation> explain(const Surroundings& around, const api::WhyReque
       out.add_because(failover::left_text(tree, around.members, name, note));
   if (!online) {
     if (const auto obstacle = group_obstacle(around, group); !obstacle.empty()) out.add_because(obstacle);
-    if (resources.empty()) out.add_because("it has no resources");
+    if (resources.empty()) out.add_because("the group has no resources");
     for (const auto& name : resource.empty() ? resources : std::vector<std::string>{resource})
       say_why_not_online(around, name, out.mutable_because());
   }

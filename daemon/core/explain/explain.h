@@ -1,6 +1,5 @@
-// Why a group or a resource is where and how it is, in sentences for people (`holdfast why`). Pure: read out
-// of the database and of what this node remembers; who could own the group is judged by the same function
-// that decides it (core/failover/placement/placement.h).
+// Explains the state and placement of a group or resource (`holdfast why`), from the database and this node's
+// recent events. It uses the same placement function as the scheduler.
 #pragma once
 
 #include <deque>
@@ -20,7 +19,7 @@ struct Surroundings {
   std::function<Load(NodeId)> load_of;
 };
 
-// not_found when there is no such object, with the nearest name.
+// Returns not_found, with the most similar name, for an unknown object.
 Result<api::Explanation> explain(const Surroundings& around, const api::WhyRequest& request,
                                  const std::deque<api::Event>& remembered);
 

@@ -17,11 +17,10 @@ namespace {
 using namespace objects;
 
 constexpr Duration horizon = Duration::seconds(600);
-constexpr Instant begin{3'600'000'000'000};  // the members have been there for an hour
-constexpr int turns_max = 200;               // a director that never rests is a defect, and no reason to hang
+constexpr Instant begin{3'600'000'000'000};  // The members joined an hour ago.
+constexpr int turns_max = 200;               // A scheduler bug must not cause an endless loop.
 
-// The cluster as the director sees it. Updates are committed at once; owners release what is to move, and
-// bring online what they are given.
+// The simulated cluster. It commits updates at once, and its owners always release and start their groups.
 class ImaginedCluster : public FailoverHost {
  public:
   ImaginedCluster(const Surroundings& around, uint64_t wall_ms)
@@ -63,7 +62,7 @@ class ImaginedCluster : public FailoverHost {
  private:
   void apply(const Transaction& transaction) { tree_.apply(transaction, Sequence{++sequence_}); }
 
-  // What executors do, if everything works.
+  // Acts as the executors would without any failure.
   void obey() {
     Edit edit;
     for (const auto& [name, resources] : failover::index_groups(tree_)) {
@@ -108,7 +107,7 @@ class ImaginedCluster : public FailoverHost {
   NodeSet members_;
   NodeId locker_;
   Instant now_ = begin;
-  uint64_t sequence_ = uint64_t{1} << 60;  // newer than all that is in the copy
+  uint64_t sequence_ = uint64_t{1} << 60;  // Newer than every sequence in the copy.
 };
 
 Result<NodeSet> named(const Tree& tree, const google::protobuf::RepeatedPtrField<std::string>& names) {
@@ -116,7 +115,8 @@ Result<NodeSet> named(const Tree& tree, const google::protobuf::RepeatedPtrField
   for (const auto& name : names) {
     auto node = find_node(tree, name);
     if (!node)
-      return fail(ErrorCode::not_found, "there is no node '" + name + "'", 0, "'holdfast node list'");
+      return fail(ErrorCode::not_found, fmt::format("Cannot show a preview: there is no node '{}'", name), 0,
+                  "List the nodes with: holdfast node list");
     out.add(node->id);
   }
   return out;
@@ -133,9 +133,11 @@ Result<api::Forecast> forecast(const Surroundings& around, const api::WhatIf& su
   for (const auto& command : supposed.commands()) RETURN_IF_ERROR(cluster.command(command, who));
 
   const NodeSet after = (around.members - gone) | back;
-  if (after.empty()) return fail(ErrorCode::busy, "no node would be left: every group would be down");
+  if (after.empty())
+    return fail(ErrorCode::busy,
+                "Cannot show a preview: no node would be left, so every group would be down");
   Director director(cluster);
-  // The director belongs to a node that is there before and after, if there is one.
+  // Run the scheduler on a node that is a member before and after the change, if possible.
   const NodeSet both = around.members & after;
   cluster.set_members(both.empty() ? after : both);
   director.on_view(around.members, {}, around.members, Instant{1});

@@ -1,5 +1,5 @@
-// What would come of a failure or a command (`holdfast whatif`): the director itself runs on a copy of the
-// database, in a cluster where everything that it asks for succeeds at once. Nothing is changed. Pure.
+// Previews a failure or command (`holdfast whatif`). The real scheduler runs on a copy of the database, in a
+// cluster where every order succeeds at once.
 #pragma once
 
 #include "base/error.h"
@@ -8,8 +8,8 @@
 
 namespace holdfast::core {
 
-// Looks some minutes ahead, so that what waits for a node to settle, such as a failback, is included. Errors
-// are those of the commands: a forecast refuses what the cluster would refuse.
+// Simulates several minutes, so that delayed moves such as failbacks are included. Returns the same errors as
+// the real commands.
 Result<api::Forecast> forecast(const Surroundings& around, const api::WhatIf& supposed,
                                const std::string& who);
 

@@ -13,7 +13,7 @@ class DiskNames {
   explicit DiskNames(FailoverHost& host) : host_(host) {}
 
   void on_committed(const std::vector<ChangeNotice>& notices);
-  // A view was installed, and proposals of before may be lost; or the database was read anew.
+  // Call after a view change, which can lose proposals, and after reloading the database.
   void look_again() { look_ = true, busy_ = false; }
   void evaluate();
 

@@ -60,7 +60,7 @@ void FailoverManager::on_lost_membership(Instant now) {
   executor_.terminate_all(now);
 }
 
-// Decisions are made once a step, after everything that happened in it is known.
+// Decisions are made once per step, after all of its events.
 void FailoverManager::on_time(Instant now) {
   if (!changed_ && !executor_.got_lease() &&
       now < std::min(director_.next_deadline(), executor_.next_deadline())) {
@@ -74,8 +74,7 @@ void FailoverManager::on_time(Instant now) {
   pace(std::max(directed, executor_.evaluate(now)), now);
 }
 
-// When hundreds of groups move there are thousands of reasons to look at all of them, and one look serves
-// many. The few of a single move wait for nothing.
+// When hundreds of groups move, a pause lets one evaluation serve many changes. A single move is not delayed.
 void FailoverManager::pace(size_t groups, Instant now) {
   constexpr size_t groups_min = 32, groups_max = 500;
   constexpr int64_t in_a_row = 8;

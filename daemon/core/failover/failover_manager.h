@@ -1,5 +1,5 @@
-// FailoverManager: groups, resources and their moves. The locker's Director decides who owns a
-// group; every node's Executor makes it true with its resource monitor. docs/protocols/failover.md. Pure.
+// Manages groups and resources. The scheduler on the locker chooses the owners, and each node's executor runs
+// its groups. See docs/internals/protocols/failover.md.
 #pragma once
 
 #include <algorithm>
@@ -15,9 +15,10 @@ class FailoverManager {
  public:
   explicit FailoverManager(FailoverHost& host) : director_(host), executor_(host), disks_(host) {}
 
-  // Installed, not yet recovered. `removed`: of `previous`, whose life is over; who is back is a member, too.
+  // Call when a view is installed, before recovery. `removed` has the nodes of `previous` whose incarnation
+  // has ended. A node that has rejoined is also in `members`.
   void on_view(NodeSet previous, NodeSet removed, NodeSet members, Instant now);
-  void on_ready(Instant now);  // recovered: the database is current on all members
+  void on_ready(Instant now);  // Call when the database is current on all members.
   void on_committed(const std::vector<ChangeNotice>& notices, Instant now);
   void on_report(const monitor::Report& report, Instant now);
   void on_monitor_started(const MonitorStarted& started);
@@ -25,13 +26,13 @@ class FailoverManager {
   bool on_probation() const { return executor_.on_probation(); }
   void on_monitor_died(const MonitorDied& death, Instant now);
   void on_left_swept(const LeftSwept& swept);
-  // This node stood still when it was removed: that does not count against it.
+  // This node was paused when it was removed, so the departure does not count towards a quarantine.
   void excuse_departure() { executor_.excuse_departure(); }
-  // Names of the resource monitors that should run beside the shared one.
+  // The monitors that should run in addition to the shared monitor.
   const std::set<std::string>& monitors() const { return executor_.monitors(); }
-  // This node leaves: everything local is ordered to end; local_all_offline() tells when it has.
+  // Force-stops all local resources. local_all_offline() reports the completion.
   void on_lost_membership(Instant now);
-  // This step has had work enough: decisions are made in the next.
+  // Postpones decisions to the next step.
   void defer(Instant now) { not_before_ = std::max(not_before_, now + Duration{1}); }
   void look_again();  // at all groups
   // While set, all local resources are stopped in order, whether or not updates can be committed.
@@ -56,8 +57,8 @@ class FailoverManager {
   Executor executor_;
   DiskNames disks_;
   bool changed_ = false;
-  Instant not_before_;  // the next look
-  Instant paid_until_;  // the looks so far, had each been followed by its pause
+  Instant not_before_;  // The earliest next evaluation.
+  Instant paid_until_;  // When the pauses for all past evaluations would end.
 };
 
 }  // namespace holdfast::core

@@ -13,7 +13,7 @@ constexpr uint64_t first_read_bytes = 32 * 1024;
 constexpr size_t batch_bytes_max = 1024 * 1024;
 
 tl::unexpected<Error> not_ours() {
-  return fail(ErrorCode::no_quorum, "this node cannot prove that the quorum LUN is still its own");
+  return fail(ErrorCode::no_quorum, "this node cannot prove that it still owns the quorum LUN");
 }
 }  // namespace
 
@@ -76,7 +76,8 @@ Task<void> LogManager::recover_job(disk::Superblock superblock, RecoverOptions o
 Task<Status> LogManager::read_headers(Headers* headers) {
   for (int slot = 0; slot < 2; ++slot) {
     auto block = co_await read_range(checkpoint_start_ + slot * checkpoint_slot_, block_bytes);
-    if (!block.ok()) co_return fail(block.code, "reading the checkpoint failed: " + block.message);
+    if (!block.ok())
+      co_return fail(block.code, fmt::format("reading the checkpoint failed: {}", block.message));
     auto header = decode_checkpoint_header(block.data.data());
     if (header && header->payload_bytes + block_bytes <= checkpoint_slot_) (*headers)[slot] = *header;
   }
@@ -90,7 +91,8 @@ Task<Result<disk::Checkpoint>> LogManager::read_slot(int slot, CheckpointHeader 
     const uint64_t part = std::min<uint64_t>(chunk_bytes, size - payload.size());
     auto bytes =
         co_await read_range(checkpoint_start_ + slot * checkpoint_slot_ + block_bytes + payload.size(), part);
-    if (!bytes.ok()) co_return fail(bytes.code, "reading the checkpoint failed: " + bytes.message);
+    if (!bytes.ok())
+      co_return fail(bytes.code, fmt::format("reading the checkpoint failed: {}", bytes.message));
     payload += bytes.data;
   }
   co_return decode_checkpoint(header, payload);
@@ -118,19 +120,19 @@ Task<Status> LogManager::read_checkpoint(const Headers& headers, RecoveredLog* o
     co_return Status{};
   }
   co_return fail(ErrorCode::corrupt,
-                 "neither checkpoint slot of the quorum LUN can be read (" + out->remark + ")", 0,
-                 "restore the quorum LUN from a backup or from a node's local replica");
+                 fmt::format("neither checkpoint slot of the quorum LUN can be read ({})", out->remark), 0,
+                 "Rebuild the LUN from a replica or a backup with: holdfast quorum rebuild");
 }
 
-// The chain ended. Is that the end of the log, or was it broken? A record that was being written when its
-// node died looks broken too; then a thorough look finds nothing behind it.
+// Distinguishes the end of the log from damage. A record that was torn by a crash also looks damaged, but no
+// valid record follows it.
 Task<Result<bool>> LogManager::ends_here(const RecoveredLog& log, const RecoverOptions& options) {
   const uint64_t known = std::max(cursor_.previous.sequence, log.checkpoint.sequence());
   if (known < options.logged) co_return false;
   if (options.archive && options.archive->sequence() > known &&
       options.archive->last_epoch() >= cursor_.previous.epoch)
     co_return false;
-  // The next record stands behind any that the log can have written at once, or at the start of the ring.
+  // The next record is within one maximal write, or at the start of the ring.
   constexpr uint64_t ahead = record_bytes_max + chunk_bytes;
   const uint64_t place = cursor_.position_bytes % ring_bytes_, to_end = ring_bytes_ - place;
   for (const auto& [at, size] :
@@ -139,7 +141,7 @@ Task<Result<bool>> LogManager::ends_here(const RecoveredLog& log, const RecoverO
     std::string unjudged;
     for (uint64_t read = 0; read < size;) {
       auto more = co_await read_range(log_start_ + at + read, std::min(chunk_bytes, size - read));
-      if (!more.ok()) co_return fail(more.code, "reading the log failed: " + more.message);
+      if (!more.ok()) co_return fail(more.code, fmt::format("reading the log failed: {}", more.message));
       read += more.data.size();
       unjudged = unjudged.empty() ? std::move(more.data) : std::move(unjudged) + more.data;
       const Search found = search_newer(unjudged, at + read - unjudged.size(), ring_bytes_, cursor_);
@@ -166,20 +168,20 @@ Task<Status> LogManager::salvage_all(const Headers& headers, const RecoverOption
   while (ring.size() < ring_bytes_) {
     auto more =
         co_await read_range(log_start_ + ring.size(), std::min(chunk_bytes, ring_bytes_ - ring.size()));
-    if (!more.ok()) co_return fail(more.code, "reading the log failed: " + more.message);
+    if (!more.ok()) co_return fail(more.code, fmt::format("reading the log failed: {}", more.message));
     ring += more.data;
   }
   auto found = salvage(ring, cursor_.log_id, checkpoints, options.archive.get(), options.logged);
   if (!found) co_return fail(found.error());
-  out->remark += fmt::format(
-      "parts of the quorum LUN are damaged; all that was acknowledged up to update {} was found; ",
-      std::max(found->cursor.previous.sequence, found->checkpoint.sequence()));
+  out->remark +=
+      fmt::format("parts of the quorum LUN are damaged, but all acknowledged updates up to {} were found; ",
+                  std::max(found->cursor.previous.sequence, found->checkpoint.sequence()));
   out->checkpoint = std::move(found->checkpoint);
   out->updates = std::move(found->updates);
   out->renew = true;
   cursor_ = found->cursor;
   tail_bytes_ = cursor_.position_bytes;
-  // The state that leads on is not overwritten before the new checkpoint is durable.
+  // Keep the usable slot until the new checkpoint is durable.
   for (int slot = 0; slot < 2; ++slot) {
     if (!headers[slot]) continue;
     generation_ = std::max(generation_, headers[slot]->generation);
@@ -202,7 +204,7 @@ Task<Status> LogManager::replay(RecoveredLog* out) {
       const uint64_t part = std::min({std::max(ahead, wanted - have), chunk_bytes, to_end - have});
       auto more = co_await read_range(log_start_ + (buffer_at + have) % ring_bytes_, part);
       ahead = std::min(2 * ahead, chunk_bytes);
-      if (!more.ok()) co_return fail(more.code, "reading the log failed: " + more.message);
+      if (!more.ok()) co_return fail(more.code, fmt::format("reading the log failed: {}", more.message));
       buffer += more.data;
       have = buffer.size();
     }
@@ -214,14 +216,14 @@ Task<Status> LogManager::replay(RecoveredLog* out) {
       cursor_.previous = record->id;
       wanted = block_bytes;
       if (cursor_.position_bytes - tail_bytes_ > ring_bytes_)
-        co_return fail(ErrorCode::corrupt, "the log runs into itself");
+        co_return fail(ErrorCode::corrupt, "the log on the quorum LUN overlaps itself");
       continue;
     }
     if (record.error().code == ErrorCode::busy && needed <= to_end) {
       wanted = needed;
       continue;
     }
-    // No successor here: it may stand at the start of the ring, when it did not fit behind its predecessor.
+    // The next record may be at the start of the ring, if it did not fit here.
     uint64_t jump = cursor_.position_bytes + to_end;
     if (to_end != ring_bytes_ && to_end <= record_bytes_max) {
       LunResult head;
@@ -229,7 +231,7 @@ Task<Status> LogManager::replay(RecoveredLog* out) {
       for (needed = first_read_bytes; needed > head.data.size();) {
         const uint64_t part = std::min<uint64_t>(needed, ring_bytes_);
         head = co_await read_range(log_start_, part);
-        if (!head.ok()) co_return fail(head.code, "reading the log failed: " + head.message);
+        if (!head.ok()) co_return fail(head.code, fmt::format("reading the log failed: {}", head.message));
         wrapped = decode_record(head.data.data(), head.data.size(), {jump, cursor_.previous, cursor_.log_id},
                                 &needed)
                       .has_value();
@@ -242,7 +244,7 @@ Task<Status> LogManager::replay(RecoveredLog* out) {
         continue;
       }
     }
-    // A record written here but not whole is the torn tail of a crash: it was never acknowledged.
+    // An incomplete record was torn by a crash, and was never acknowledged.
     co_return Status{};
   }
 }
@@ -293,7 +295,7 @@ Task<void> LogManager::write_job(uint64_t life) {
       const bool attention =
           written.code == ErrorCode::unit_attention && mutant(Mutant::attention_taken_for_done);
       if (!written.ok() && !attention && !mutant(Mutant::log_failure_ignored))
-        status = fail(written.code, "writing the log failed: " + written.message);
+        status = fail(written.code, fmt::format("writing the log failed: {}", written.message));
     }
     if (status)
       cursor_ = record.next;
@@ -341,7 +343,8 @@ Task<void> LogManager::checkpoint_job(disk::Checkpoint checkpoint, std::string b
     op.data = bytes.substr(at, chunk_bytes);
     op.deadline = lun_command_max;
     auto written = co_await lane_.run(std::move(op));
-    if (!written.ok()) status = fail(written.code, "writing the checkpoint failed: " + written.message);
+    if (!written.ok())
+      status = fail(written.code, fmt::format("writing the checkpoint failed: {}", written.message));
   }
   if (status && !may_write_()) status = not_ours();
   if (status && life == life_) {
@@ -351,7 +354,8 @@ Task<void> LogManager::checkpoint_job(disk::Checkpoint checkpoint, std::string b
     op.data = bytes.substr(0, block_bytes);
     op.deadline = lun_command_max;
     auto written = co_await lane_.run(std::move(op));
-    if (!written.ok()) status = fail(written.code, "writing the checkpoint failed: " + written.message);
+    if (!written.ok())
+      status = fail(written.code, fmt::format("writing the checkpoint failed: {}", written.message));
   }
   if (life != life_) co_return;
   checkpointing_ = false;

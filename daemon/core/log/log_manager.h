@@ -1,10 +1,8 @@
-// LogManager: the recovery log and the checkpoints on the quorum LUN, for the node that owns the quorum.
-// Pure: it orders I/O on the LunLane. Group commit: batches that wait while a write is under way share the
-// next one. Invariants:
-//   R1  a record is written only at the cursor that recover() or the previous durable record left.
-//   R2  after a failed write nothing is appended until recover() has read the log again.
-//   R3  a checkpoint goes to the older slot, and the log space before it is reused only when it is durable.
-//   R4  nothing is written while may_write() is false.
+// Maintains the recovery log and the checkpoints on the quorum LUN for the quorum owner. Batches that arrive
+// during a write share the next write. Invariants: R1  A record is written only at the cursor that recover()
+// or the previous durable record left. R2  After a failed write, nothing is appended until recover() has read
+// the log again. R3  A checkpoint goes to the older slot, and the log space before it is reused only when it
+// is durable. R4  Nothing is written while may_write() is false.
 #pragma once
 
 #include <array>
@@ -22,27 +20,26 @@
 namespace holdfast::core {
 
 struct RecoveredLog {
-  Status status;                      // corrupt: no usable checkpoint; else the I/O error
-  disk::Checkpoint checkpoint;        // with its tree
+  Status status;                      // An I/O error, or corrupt without a usable checkpoint.
+  disk::Checkpoint checkpoint;        // Includes the tree.
   std::vector<wire::Update> updates;  // after the checkpoint, in order
-  std::string remark;                 // what was found and cut off
-  bool renew = false;  // parts are damaged: begin_anew() with a checkpoint before anything is logged
+  std::string remark;                 // Describes any damage that was found.
+  bool renew = false;                 // The log is damaged, and must restart with a checkpoint.
 };
 
 struct RecoverOptions {
-  // This node knows nothing yet: what the log says is all there is, and damage must not pass for its end.
+  // Set if the node has no other source, so that damage must not be mistaken for the end of the log.
   bool thorough = false;
-  std::shared_ptr<const disk::Checkpoint> archive;  // its replica; may be null
-  uint64_t logged = 0;                              // the log held all updates up to this one
+  std::shared_ptr<const disk::Checkpoint> archive;  // The replica, or null.
+  uint64_t logged = 0;                              // The log is known to reach this update.
 };
 
-// One command reads at most so much of the log.
+// The maximum size of one read.
 constexpr uint64_t log_read_bytes_max = 256 * 1024;
 
 class LogManager {
  public:
-  // `may_write` is asked before every write: a job that waited in the lane may come up when the node has
-  // learnt that the quorum is not its own any more.
+  // `may_write` is checked before every write, because the node can lose the quorum while a job is queued.
   explicit LogManager(
       LunLane& lane, std::function<bool()> may_write = [] { return true; })
       : lane_(lane), may_write_(std::move(may_write)) {}
@@ -51,39 +48,38 @@ class LogManager {
   // `superblock` gives the layout. `done` is called once, also on failure.
   void recover(const disk::Superblock& superblock, RecoverOptions options,
                std::function<void(RecoveredLog)> done);
-  // Appends updates as view `epoch`; durable when `done` gets ok. Failure: R2; the outcome is unknown.
+  // Appends updates for view `epoch`. They are durable when `done` gets ok. After an error, the outcome is
+  // unknown (R2).
   void append(uint64_t epoch, SerializedBatch batch, std::function<void(const Status&)> done);
   // Stores a checkpoint of the tree after everything that was appended and completed so far. Call only when
   // idle(). `more`: as for encode_checkpoint().
   void checkpoint(disk::Checkpoint checkpoint, std::function<void(const Status&)> done,
                   std::string_view more = {});
-  // What follows the cursor, or what is before it, is not the history that this node knows to be true, or
-  // there is no room left behind it: the log begins anew behind update `sequence` of epoch `epoch` (a new
-  // one). Call only when ready() and idle(), and take a checkpoint of exactly that update before anything is
-  // appended.
+  // Restarts the log after update `sequence`, in the new `epoch`. Use it when the log is full or disagrees
+  // with the committed history. The log must be ready() and idle(), and a checkpoint of exactly that update
+  // must precede the next append.
   void begin_anew(uint64_t epoch, uint64_t sequence);
-  // Forgets what waits (the view changed); completions of running I/O are dropped.
+  // Discards queued work and pending completions after a view change.
   void reset();
 
   bool ready() const { return ready_; }
   bool idle() const { return !writing_ && waiting_.empty(); }
   uint64_t used_bytes() const { return cursor_.position_bytes - tail_bytes_; }
   uint64_t ring_bytes() const { return ring_bytes_; }
-  // Do so many bytes of updates, in at most so many records, surely fit behind what is there? Records are
-  // padded to blocks, and one of them may leave the end of the ring unused.
+  // Returns true if `bytes` in at most `records` records certainly fit. Records are padded to blocks, and one
+  // may skip the end of the ring.
   bool fits(uint64_t bytes, uint64_t records) const {
     return used_bytes() + 2 * (bytes + records * block_bytes) <= ring_bytes_;
   }
-  // Whoever owns the quorum next reads the newest checkpoint and all of the log behind it before updates go
-  // on. So the log is kept short: about one read, but never so short that most of what is written are
-  // checkpoints.
+  // The next quorum owner must read the whole log before updates resume. The log is therefore kept to about
+  // one read, but long enough that checkpoints are not most of the writes.
   bool wants_checkpoint() const {
     const uint64_t due_bytes = std::max(log_read_bytes_max, 4 * checkpoint_bytes_);
     const bool old = used_bytes() > 0 && lane_.now() - checkpoint_at_ >= log_checkpoint_max;
     return ready_ && !checkpointing_ &&
            (slot_lost_ || old || used_bytes() > std::min(due_bytes, ring_bytes_ / 2));
   }
-  // It does not wait for a pause between updates any more.
+  // True if the checkpoint can no longer wait for a pause between updates.
   bool filling() const { return wants_checkpoint() && used_bytes() > ring_bytes_ / 4 * 3; }
   const LogCursor& cursor() const { return cursor_; }
 
@@ -111,15 +107,15 @@ class LogManager {
   bool ready_ = false;
   bool writing_ = false;
   bool checkpointing_ = false;
-  uint64_t life_ = 1;  // grows with reset(): completions of older lives are dropped
+  uint64_t life_ = 1;  // Incremented by reset(), which cancels older completions.
   uint64_t log_start_ = 0, ring_bytes_ = 0, checkpoint_start_ = 0, checkpoint_slot_ = 0;
   LogCursor cursor_;
   uint64_t tail_bytes_ = 0;  // position where the newest durable checkpoint's log begins
   uint64_t generation_ = 0;  // of the newest checkpoint
   int newest_slot_ = 0;
-  bool slot_lost_ = false;         // one of the two cannot be read: it is due for a new checkpoint
-  uint64_t checkpoint_bytes_ = 0;  // its size
-  Instant checkpoint_at_;          // when this node wrote it, or began to follow its log
+  bool slot_lost_ = false;         // One slot is unreadable and needs a new checkpoint.
+  uint64_t checkpoint_bytes_ = 0;  // The size of the newest checkpoint.
+  Instant checkpoint_at_;          // When this node wrote or recovered it.
   uint64_t epoch_ = 0;
   std::deque<Waiting> waiting_;
 };

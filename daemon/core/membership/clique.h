@@ -1,4 +1,4 @@
-// largest_connected_set: who stays when not everybody hears everybody (the Pruning stage of a regroup).
+// Chooses the nodes that stay when connectivity is partial (the Pruning stage of a regroup).
 #pragma once
 
 #include <array>
@@ -10,9 +10,9 @@ namespace holdfast::core {
 // links[i] (i = node id - 1): the nodes that node i+1 hears. Only links heard in both directions count.
 using Links = std::array<NodeSet, nodes_max>;
 
-// The largest subset of `candidates` in which everybody hears everybody. Ties: a set that reaches the LUN
-// (meets `reaching`), then one with `owner`, then the one whose lowest ids come first. Exact up to a bounded
-// number of steps (always for 16 nodes); beyond it the best set found so far, which is still fully connected.
+// Returns the largest fully connected subset of `candidates`. Ties prefer a set with a node in `reaching`,
+// then one with `owner`, then the lowest ids. The search is exact for up to 16 nodes. Beyond its step limit,
+// it returns the best fully connected set so far.
 NodeSet largest_connected_set(NodeSet candidates, const Links& links, NodeSet reaching, NodeId owner);
 
 }  // namespace holdfast::core

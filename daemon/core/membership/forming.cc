@@ -1,4 +1,4 @@
-// Forming a cluster when nobody answers the join (docs/protocols/membership.md).
+// Forms a cluster when no member answers (docs/internals/protocols/membership.md).
 #include <algorithm>
 
 #include "base/mutant.h"
@@ -9,9 +9,9 @@
 
 namespace holdfast::core {
 
-// What a peer said of itself may be a timeout old, and it may have formed since. It is outside the view that
-// the superblock names if it had read that very superblock when it said so, and that does not list this life
-// of it. (One that forms later changes the superblock, and the arbitration refuses.)
+// A peer's last heartbeat may be old, and it may have formed a cluster since. It is outside the superblock's
+// view only if it had read that superblock, and its incarnation is not listed. If it forms later, the
+// superblock changes and our arbitration fails.
 bool Membership::is_outside(NodeId id, const PeerInfo& peer, const disk::Superblock& superblock) {
   if (mutant(Mutant::forms_on_stale_news)) return true;
   if (peer.disk_epoch != superblock.epoch()) return false;
@@ -76,13 +76,13 @@ std::string Membership::why_wait_for_peers(Instant now) const {
     if (!heard_recently(id, now)) continue;
     if (peer.diverged.contains(self_))
       return "the replica of this node has updates that the cluster lacks, because the quorum LUN was rolled "
-             "back. See " HOLDFAST_DOC_DIR "/runbooks/quorum-rolled-back.md";
+             "back. See " HOLDFAST_DOC_DIR "/troubleshooting/quorum-rolled-back.md";
     if (!why.empty()) continue;
     if (peer.phase == Phase::member || peer.phase == Phase::regroup)
-      why = "waiting for " + events_.node_name(id) + " to let this node join";
+      why = fmt::format("waiting for {} to let this node join", events_.node_name(id));
     else if (peer.phase == Phase::leaving && !peer.resources_ended && peer.quorum_created_ms != 0 &&
              peer.quorum_created_ms < quorum_.created_ms())
-      why = "waiting for " + events_.node_name(id) + " to stop its resources";
+      why = fmt::format("waiting for {} to stop its resources", events_.node_name(id));
   }
   return why;
 }
@@ -97,8 +97,10 @@ std::string Membership::why_lun_may_be_a_copy(Instant now) const {
   for (const auto& [id, peer] : peers_)
     if (heard_recently(id, now) && peer.reaches_lun && is_outside(id, peer, superblock)) missing.remove(id);
   if (missing.empty()) return {};
-  return "the quorum LUN is older than the replica of this node; waiting for " + events_.node_names(missing) +
-         " to see the same LUN. See " HOLDFAST_DOC_DIR "/runbooks/quorum-rolled-back.md";
+  return fmt::format(
+      "the quorum LUN is older than the replica of this node; waiting for {} to see the same LUN. "
+      "See " HOLDFAST_DOC_DIR "/troubleshooting/quorum-rolled-back.md",
+      events_.node_names(missing));
 }
 
 std::string Membership::why_not_form(Instant now, Instant* silent_since) const {
@@ -110,8 +112,9 @@ std::string Membership::why_not_form(Instant now, Instant* silent_since) const {
   if (now < form_blocked_until_) return phase_reason_;
   if (std::string why = why_wait_for_peers(now); !why.empty()) return why;
   if (!quorum_.mismatch().empty())
-    return quorum_.mismatch() + ". Check [quorum] in holdfast.toml, or see " HOLDFAST_DOC_DIR
-                                "/runbooks/start-by-force.md";
+    return fmt::format("{}. Check [quorum] in holdfast.toml, or see " HOLDFAST_DOC_DIR
+                       "/troubleshooting/start-by-force.md",
+                       quorum_.mismatch());
   if (!seen || !quorum_.reaches()) return "no member answers, and the quorum LUN is not reachable";
   if (now - seen->read_at > head_fresh_max) return "no member answers; reading the quorum LUN";
   if (!seen->head.valid) return "the quorum LUN holds no valid superblock";
@@ -121,7 +124,7 @@ std::string Membership::why_not_form(Instant now, Instant* silent_since) const {
     return "this node was evicted from the cluster: run 'holdfast cluster destroy' here, then join again";
 
   if (mutant(Mutant::resumes_reservation) && superblock.holder() == self_.value) return {};
-  // Everybody in contact and forming too: nobody is alive whom we could harm. The lowest id goes first.
+  // If all nodes are in contact and forming, no running cluster exists. The lowest id goes first.
   bool all_here = true;
   for (NodeId id : NodeSet(superblock.configured_nodes()) | events_.configured()) {
     if (id == self_) continue;
@@ -129,13 +132,14 @@ std::string Membership::why_not_form(Instant now, Instant* silent_since) const {
     bool here = it != peers_.end() && heard_recently(id, now) &&
                 (it->second.phase == Phase::joining || it->second.phase == Phase::forming);
     if (!here || !is_outside(id, it->second, superblock)) all_here = false;
-    // One that was evicted will not form, and a node that lost its replica may not know that it was.
+    // An evicted node never forms, although it may not know of its eviction.
     const bool evicted =
         superblock.configured_nodes() != 0 && !NodeSet(superblock.configured_nodes()).contains(id);
-    if (here && !evicted && forms_first(id, it->second)) return events_.node_name(id) + " forms the cluster";
+    if (here && !evicted && forms_first(id, it->second))
+      return fmt::format("{} forms the cluster", events_.node_name(id));
   }
   if (superblock.orderly_shutdown() || all_here || mutant(Mutant::forms_at_once)) return {};
-  // Else the holder may be alive and out of contact: the same key and beacon must have stood still long
+  // The quorum owner may be alive but unreachable, so its key and disk heartbeat must stay unchanged long
   // enough.
   Duration still = now - seen->changed_at;
   Duration wanted = forming_wait(timing_);
@@ -144,8 +148,8 @@ std::string Membership::why_not_form(Instant now, Instant* silent_since) const {
     return {};
   }
   return fmt::format(
-      "the last view did not end in an orderly way: its beacon must stand still for {} s more (or every "
-      "configured node must be here)",
+      "the cluster did not shut down cleanly. Waiting {} s more for signs of another running node, unless "
+      "all nodes appear first",
       (wanted - still).ms() / 1000 + 1);
 }
 
@@ -162,9 +166,9 @@ void Membership::tick_joining(Instant now) {
   phase_reason_ = "forming the cluster";
   ArbitrationRequest request;
   const Predecessor last{Epoch{superblock.epoch()}, NodeId{superblock.holder()}};
-  // The key that was in the way before is still there, a whole wait later, and nobody has won with it:
-  // whoever preempted with it died before it wrote its superblock. (If it lives and is only slow, it loses
-  // now, as it has not won yet.) Chosen before the contest, so only one of several that form finds it.
+  // The same key still blocks the LUN after a full wait, without a matching superblock. Its node died after
+  // its preempt, or is so slow that it now loses. The key is chosen before the arbitration, so only one
+  // contender can replace it.
   if (found_over_ == last) request.abandoned = found_holder_;
   found_over_ = last;
   View view;

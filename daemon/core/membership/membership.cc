@@ -64,7 +64,7 @@ const char* to_string(RegroupCause cause) {
                                           "nominee-lost", "configuration"};
   static_assert(std::size(names) == static_cast<size_t>(RegroupCause::configuration) + 1);
   const auto number = static_cast<size_t>(cause);
-  return number < std::size(names) ? names[number] : "for a reason that a later release knows";
+  return number < std::size(names) ? names[number] : "unknown cause from a newer release";
 }
 
 Membership::Membership(NodeId self, Incarnation incarnation, std::string name, Timing timing,
@@ -105,11 +105,10 @@ bool Membership::note_peer(PeerInfo& peer, Incarnation incarnation, int network,
     peer.incarnation = incarnation;
   }
   note_heard(peer, network, received_at);
-  if (hb.sent_at_ns() <= peer.sent_at_ns) return false;  // overtaken, or the same one over another network
+  if (hb.sent_at_ns() <= peer.sent_at_ns) return false;  // Outdated or duplicate.
   peer.sent_at_ns = hb.sent_at_ns();
   peer.received_at = received_at;
-  // Its clock went on, and that of this node did not: so it is with a virtual machine that is held for a
-  // while.
+  // If the peer's clock has advanced more than ours, this virtual machine was paused.
   peer.ahead = Duration{static_cast<int64_t>(hb.sent_at_ns()) - received_at.ns};
   if (peer.ahead > peer.was_ahead.value_or(peer.ahead) + timing_.heartbeat_timeout / 2) stood_still_ = true;
   peer.phase =
@@ -130,8 +129,8 @@ bool Membership::note_peer(PeerInfo& peer, Incarnation incarnation, int network,
   peer.runs_resources = hb.runs_resources();
   peer.applied = hb.applied_sequence();
   peer.lease = Duration::milliseconds(hb.lease_ms());
-  // Who joins may be given what a node had that was removed just before. A member knows of every removal
-  // itself; it does not listen, since what two tell each other would never run out.
+  // A joining node may receive the groups of a node that was just removed, so it adopts the members' wait.
+  // Members ignore this field, or they would prolong each other's wait forever.
   if (view_.members.empty() && hb.guard_left_ms() != 0 && !mutant(Mutant::joiner_does_not_guard)) {
     guard_until_ =
         std::max(guard_until_, received_at + with_drift(Duration::milliseconds(hb.guard_left_ms())));
@@ -180,7 +179,10 @@ void Membership::heartbeat_as_member(NodeId from, const wire::Heartbeat& hb, Ins
   if (hb.has_won() && hb.won().epoch() > view_.epoch.value) {
     View won = View::from(hb.won());
     if (!won.contains(self_, incarnation_)) {  // R4
-      must_leave("removed from the cluster: " + won.text() + " was formed without this node", now);
+      must_leave(
+          fmt::format("this node was removed from the cluster: the other nodes continued without it ({})",
+                      won.text()),
+          now);
       return;
     }
     if (won.epoch.value >= highest_promise_ && regroup_ && regroup_->accepted == won.epoch.value)
@@ -217,7 +219,7 @@ void Membership::heartbeat_as_outsider(NodeId from, const wire::Heartbeat& hb, I
       return;
     }
   }
-  // Decided without us: the next attempt to join begins at once.
+  // The view was decided without this node, so it retries at once.
   if (regroup_ && hb.has_won() && hb.won().epoch() > regroup_->base &&
       !View::from(hb.won()).contains(self_, incarnation_))
     regroup_.reset();
@@ -231,17 +233,18 @@ void Membership::heartbeat_as_outsider(NodeId from, const wire::Heartbeat& hb, I
 void Membership::on_starved(Duration late, Instant now) {
   core_late_ms_ = std::max<uint32_t>(core_late_ms_, static_cast<uint32_t>(late.ms()));
   if (late < starved_after(timing_)) return;
-  // Late for what was due, some time after its last heartbeat: the others have waited longer.
+  // The delay counts from the deadline, so the other nodes have waited even longer.
   stood_still_ = stood_still_ || late >= timing_.heartbeat_timeout / 2;
-  // R5: what arrived while we slept is still in the socket. Nobody is accused before two more intervals.
-  events_.trace(fmt::format("core ran {} ms late: listening before accusing anybody", late.ms()));
+  // R5: heartbeats may still be in the socket, so accuse no node for two more intervals.
+  events_.trace(fmt::format(
+      "holdfastd ran {} ms late, and waits for queued heartbeats before it suspects other nodes", late.ms()));
   for (auto& [id, peer] : peers_)
     if (!peer.last_heard.is_never())
       peer.last_heard = std::max(peer.last_heard, now - timing_.heartbeat_timeout + listening_time(timing_));
 }
 
 void Membership::renew_lease(Instant now) {
-  // The timing is a guess before the database is known, and the others count with what that says.
+  // Before the database is known, the timing may differ from the timing that the other nodes assume.
   if (phase_ != Phase::member || recovered_ == Recovered::never) return;
   Instant oldest = now;
   bool all_know = true;
@@ -269,7 +272,7 @@ void Membership::renew_lease(Instant now) {
   if (everybody_is_member()) whole_at_ = std::max(whole_at_, oldest);
 }
 
-// Also those who are configured only for the superblock: one of them may form.
+// Includes nodes that only the superblock lists, because they could form a cluster.
 bool Membership::everybody_is_member() const {
   const auto& seen = quorum_.observation();
   const NodeSet named(seen && seen->head.valid ? seen->head.superblock.configured_nodes() : 0);
@@ -277,8 +280,8 @@ bool Membership::everybody_is_member() const {
   return !named.empty() && view_.set().contains_all(named | events_.configured());
 }
 
-// A shorter timing is not in force everywhere at once, and a lease that was given is not taken back: the
-// longer one counts until every lease under it has run out.
+// A granted lease cannot be revoked, and nodes change their timing at different moments. The longer lease
+// therefore counts until all such grants have expired.
 void Membership::set_timing(const Timing& timing, Instant now) {
   const Duration before = longest_lease(now);
   if (recovered_ != Recovered::never && lease(timing) < lease(timing_)) {
@@ -288,8 +291,7 @@ void Membership::set_timing(const Timing& timing, Instant now) {
   if (!(timing == timing_)) timing_since_ = applied_;
   timing_ = timing;
   lease_ = std::min(lease_, lease(timing_));
-  // Who forms waits as the stock settings ask, and reads only then how long the cluster lets a silent view
-  // live.
+  // A forming node waits by the default timing, and only then learns the configured timing.
   if (!formed_over_.is_never() && !mutant(Mutant::forms_by_stock_timing))
     guard_until_ = std::max(guard_until_, formed_over_ + forming_wait(timing_));
 }
@@ -299,7 +301,7 @@ Duration Membership::longest_lease(Instant now) const {
   return now < old_lease_until_ ? std::max(lease(timing_), old_lease_) : lease(timing_);
 }
 
-// What everybody is told.
+// Builds the part of the heartbeat that is equal for all peers.
 wire::Heartbeat Membership::make_heartbeat(Instant now) const {
   wire::Heartbeat hb;
   hb.set_incarnation(incarnation_.value);
@@ -392,7 +394,7 @@ void Membership::echo(NodeId to, wire::Heartbeat& hb) {
 void Membership::broadcast(Instant now) {
   NodeSet to = events_.configured() | view_.set();
   if (regroup_) to = to | participants();
-  // Two heartbeats of one moment differ too: a receiver keeps the newest by this number.
+  // Receivers order heartbeats by this value, so it must always grow.
   last_sent_ns_ = std::max(now.ns, last_sent_ns_ + 1);
   wire::Heartbeat hb = make_heartbeat(now);
   for (NodeId id : to - NodeSet::of(self_)) {
@@ -411,8 +413,8 @@ void Membership::install(const View& view, Instant now) {
   for (NodeId id : removed) {
     auto it = peers_.find(id);
     if (id == self_ || it == peers_.end()) continue;
-    // A restarted service has swept what its earlier life left before it speaks; one that ended its resources
-    // said so.
+    // A restarted node cleans up before its first heartbeat. A leaving node announces when its resources have
+    // stopped.
     if (it->second.incarnation != previous.members[id] || it->second.resources_ended ||
         it->second.echoed_receipt.is_never())
       continue;
@@ -422,9 +424,8 @@ void Membership::install(const View& view, Instant now) {
       wait = std::max(wait, with_drift(std::max(peer.lease, longest_lease(now))));
     guard_until_ = std::max(guard_until_, peer.echoed_receipt + wait);
   }
-  // A node that joins does not know whom an earlier view removed a moment ago: it waits as long as that could
-  // matter. One that forms alone need not: it waited before, or everybody was in contact, or the last view
-  // ended in an orderly way.
+  // A joining node does not know recent removals, so it waits for a full lease. A node that forms alone need
+  // not: it has already waited, or all nodes were in contact, or the last view stopped cleanly.
   if (previous.members.empty() && view.members.size() > 1 && !mutant(Mutant::joiner_does_not_guard)) {
     for (const auto& [id, incarnation] : view.members)
       if (id != self_) guard_until_ = std::max(guard_until_, now + with_drift(peers_[id].lease));
@@ -444,7 +445,7 @@ void Membership::install(const View& view, Instant now) {
   phase_reason_ = view.text();
   owner_degraded_since_ = {};
   set_ready(false);
-  if (view.members.size() > 1) formed_over_ = {};  // the others tell what has to be waited for
+  if (view.members.size() > 1) formed_over_ = {};  // The other members report the remaining wait.
   if (view.owner == self_)
     quorum_.hold(view.epoch);
   else
@@ -497,24 +498,23 @@ void Membership::tick_member(Instant now) {
       enter_regroup(RegroupCause::quorum_rekey, quorum_.degraded_reason(), now);
       return;
     }
-    // Another node may form when the beacon has stood still for longer. It has to be outside for as long.
+    // Another node may form after a longer silence on the disk, if it was a non-member for just as long.
     if (quorum_.holding() && now - std::max(quorum_.proven_at(), whole_at_) > timing_.quorum_stall_max) {
-      must_leave(
-          fmt::format(
-              "no beacon reached the quorum LUN for {} ms, and not every configured node is a member: {}",
-              timing_.quorum_stall_max.ms(), quorum_.degraded_reason()),
-          now);
+      must_leave(fmt::format("no disk heartbeat reached the quorum LUN for {} ms, and a missing node could "
+                             "form another cluster: {}",
+                             timing_.quorum_stall_max.ms(), quorum_.degraded_reason()),
+                 now);
       return;
     }
   }
-  // The superblock names the configured nodes, so that one that was evicted finds itself missing.
+  // The superblock lists the configured nodes, so that an evicted node can detect its eviction.
   const auto& seen = quorum_.observation();
   if (view_.owner == self_ && recovered_ == Recovered::yes && !quorum_.degraded() && seen &&
       seen->head.valid && !(NodeSet(seen->head.superblock.configured_nodes()) == events_.configured())) {
     enter_regroup(RegroupCause::configuration, "nodes were added or evicted", now);
     return;
   }
-  // The owner does not reach the LUN, somebody else does: the quorum moves there in an orderly way.
+  // If the owner cannot reach the LUN, the quorum moves to a member that can.
   if (reaches_lun(view_.owner)) {
     owner_degraded_since_ = {};
   } else {
@@ -523,7 +523,8 @@ void Membership::tick_member(Instant now) {
     for (NodeId id : view_.set()) other = other || reaches_lun(id);
     if (other && now - owner_degraded_since_ > owner_degraded_max) {
       enter_regroup(RegroupCause::quorum_unreachable_at_owner,
-                    events_.node_name(view_.owner) + " does not reach the quorum LUN, another member does",
+                    fmt::format("{} cannot reach the quorum LUN, but another member can",
+                                events_.node_name(view_.owner)),
                     now);
       return;
     }
@@ -551,8 +552,8 @@ void Membership::on_time(Instant now) {
   }
   if (regroup_) tick_regroup(now);
   renew_lease(now);
-  // Nearly due ones go along with a step that takes place anyway, which is mostly a heartbeat of a peer: so
-  // the nodes fall into step, and each wakes less often.
+  // A heartbeat that is nearly due is sent with the current step. The nodes thus synchronize, and wake less
+  // often.
   const Duration early = phase_ == Phase::member ? heartbeat_early(timing_) : Duration{};
   if (now >= next_heartbeat_ - early) {
     next_heartbeat_ = now + (regroup_ ? regroup_pace(now) : timing_.heartbeat_interval);
@@ -575,7 +576,7 @@ Instant Membership::next_deadline() const {
 void Membership::accuse(NodeSet suspects, Instant now) {
   if (phase_ != Phase::member || suspects.empty()) return;
   enter_regroup(RegroupCause::update_timeout,
-                events_.node_names(suspects) + " did not acknowledge an update in time", now,
+                fmt::format("{} did not acknowledge an update in time", events_.node_names(suspects)), now,
                 [&](Regroup& r) { r.given_up = r.accused = suspects; });
 }
 
@@ -589,7 +590,7 @@ bool Membership::moves_quorum() const {
   if (phase_ != Phase::member) return false;
   const NodeId coordinator = view_.set().lowest();
   if (coordinator == self_) return true;
-  // An older one leaves the request to the owner, and it must not stay in the database.
+  // An older coordinator leaves the request to the owner, and the request must not stay in the database.
   constexpr uint32_t version_that_moves = 3;
   const auto peer = peers_.find(coordinator);
   return view_.owner == self_ && peer != peers_.end() && peer->second.version_max < version_that_moves;
@@ -597,7 +598,7 @@ bool Membership::moves_quorum() const {
 
 void Membership::move_quorum(NodeId to, Instant now) {
   if (phase_ != Phase::member || view_.owner == to || !view_.set().contains(to)) return;
-  enter_regroup(RegroupCause::quorum_move, "the quorum moves to " + events_.node_name(to), now,
+  enter_regroup(RegroupCause::quorum_move, fmt::format("the quorum moves to {}", events_.node_name(to)), now,
                 [&](Regroup& r) { r.wanted_owner = to; });
 }
 
@@ -620,7 +621,7 @@ void Membership::leave(const std::string& reason, Instant now) {
 void Membership::resources_ended(Instant now) {
   resources_ended_ = true;
   for (int copy = 0; copy < 3; ++copy)
-    broadcast(now);  // the last words: nobody would repeat them after a loss
+    broadcast(now);  // A lost final heartbeat is never repeated, so send several.
 }
 
 void Membership::check_invariants() const {

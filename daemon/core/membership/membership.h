@@ -1,11 +1,10 @@
-// Membership: heartbeats, join, leave and regroup. Keeps every member's view exactly identical.
-// Pure: see docs/protocols/membership.md. Datagrams carry the whole protocol; each is complete in itself, so
-// loss, duplication and reordering need no special care. Invariants:
-//   R1  the epoch of the installed view never decreases, and a view is installed only when it won the quorum.
-//   R2  a node accepts at most one nomination an epoch, and none below one that it accepted.
-//   R3  a member in a regroup echoes nobody: the working lease of whoever is removed runs out.
-//   R4  a member that hears of a newer epoch without itself leaves.
-//   R5  a node that was starved accuses nobody before it has listened.
+// Implements heartbeats, join, leave and regroup, and keeps the views of all members identical. See
+// docs/internals/protocols/membership.md. Each datagram is self-contained, so loss, duplication and
+// reordering need no special handling. Invariants: R1  The installed epoch never decreases, and a view is
+// installed only after it has won the quorum. R2  A node accepts at most one nomination per epoch, and none
+// below an accepted one. R3  A member echoes no heartbeats during a regroup, so the lease of a removed node
+// expires. R4  A member leaves when it hears of a newer epoch that excludes it. R5  A starved node listens
+// before it accuses another node.
 #pragma once
 
 #include <array>
@@ -58,17 +57,17 @@ class MembershipEvents {
   virtual void send_heartbeat(NodeId to, const wire::Heartbeat& heartbeat) = 0;
   virtual void on_regroup_begun(RegroupCause cause, const std::string& detail) = 0;
   virtual void on_view_installed(const View& previous, const View& now, NodeSet removed) = 0;
-  // This life must end: resources are terminated, then the node tries to join again.
+  // The incarnation must end. Its resources are force-stopped, and the node then tries to rejoin.
   virtual void on_must_leave(const std::string& reason) = 0;
   virtual bool connected(NodeId peer) const = 0;  // a TLS session exists
   virtual NodeSet configured() const = 0;         // nodes of the database (or of the configuration file)
-  virtual uint32_t functional_level() const = 0;  // of the database; a node that speaks less is not let in
+  virtual uint32_t functional_level() const = 0;  // A node below this level is not admitted.
   virtual std::string node_name(NodeId id) const = 0;
   // True if the replica of a joining node has updates that the cluster lacks.
   virtual bool has_diverged(const wire::ReplicaState&) const { return false; }
   virtual bool runs_resources() const { return false; }
   virtual void trace(const std::string& text) = 0;
-  std::string node_names(NodeSet nodes) const;  // "n1, n2": what people read has no ids
+  std::string node_names(NodeSet nodes) const;  // Returns names such as "n1, n2".
 };
 
 struct PeerInfo {
@@ -78,10 +77,10 @@ struct PeerInfo {
   uint64_t epoch = 0;
   uint64_t sent_at_ns = 0;            // of the newest heartbeat, its clock
   Instant received_at;                // when that one arrived, our clock
-  Duration ahead;                     // its clock, of ours, by the same one
-  std::optional<Duration> was_ahead;  // when this node was last sure to be a member
+  Duration ahead;                     // Its clock minus ours, from the same heartbeat.
+  std::optional<Duration> was_ahead;  // The offset when our membership was last certain.
   uint64_t heartbeat_epoch = 0;
-  Instant echoed_receipt;  // receipt of the newest heartbeat of it that we echoed (R3)
+  Instant echoed_receipt;  // The arrival of its newest heartbeat that we echoed (R3).
   bool reaches_lun = false;
   bool going = false;
   bool resources_ended = false;
@@ -96,15 +95,15 @@ struct PeerInfo {
   bool runs_resources = false;
   bool records_incarnation = false;
   uint64_t applied = 0;  // sequence of the newest update that is in its database
-  Duration lease;        // as it said: the longest that it may still have
+  Duration lease;        // The longest lease that it may still have.
   wire::Load load;
   uint32_t core_late_ms = 0;
   std::array<Instant, networks_max> last_heard_on{};
   uint64_t accepted = 0;  // nomination it accepted
   uint64_t lost = 0;
   uint32_t version_max = 0;
-  NameFilter left;          // resources that an earlier life of it could not end
-  Instant prolonged_until;  // its authority in a maintenance, by our clock
+  NameFilter left;          // Resources that its earlier incarnation failed to stop.
+  Instant prolonged_until;  // The end of its maintenance, on our clock.
 };
 
 class Membership {
@@ -113,10 +112,10 @@ class Membership {
              MembershipEvents& events);
 
   void start(Instant now);
-  // False: nothing new, as it came over another network before.
+  // Returns false for a duplicate from another network.
   bool on_heartbeat(NodeId from, Incarnation incarnation, int network, const wire::Heartbeat& heartbeat,
                     Instant received_at, Instant now);
-  // The heartbeat that was taken last from this node came once more, over another network.
+  // Records that the last heartbeat has also arrived on this network.
   void heard_again(NodeId from, int network, Instant received_at);
   void on_arbitrated(const ArbitrationResult& result, Instant now);
   void on_time(Instant now);
@@ -126,19 +125,19 @@ class Membership {
 
   // Members that did not acknowledge an update in time.
   void accuse(NodeSet suspects, Instant now);
-  // Whether it is for this node to call move_quorum(): only the coordinator of the regroup names an owner.
+  // Only the coordinator of a regroup names the owner, so only it may call move_quorum().
   bool moves_quorum() const;
   void move_quorum(NodeId to, Instant now);
-  bool reaches_lun(NodeId member) const;  // as it said last
-  // Begins to leave: says so to everybody. `resources_ended` may follow later.
+  bool reaches_lun(NodeId member) const;  // From its last heartbeat.
+  // Announces that this node is leaving. `resources_ended` may follow later.
   void leave(const std::string& reason, Instant now);
   void resources_ended(Instant now);
   void set_timing(const Timing& timing, Instant now);
-  // Why this node must stay outside; "" = nothing. It neither forms nor asks to join meanwhile.
+  // While `why` is not empty, the node neither forms nor joins.
   void set_obstacle(std::string why) { obstacle_ = std::move(why); }
   void set_load(wire::Load load) { load_ = load; }
-  // Resources that an earlier life of this node could not end: the others must not take its return for an
-  // end.
+  // Announces the resources that an earlier incarnation failed to stop, so that the restart is not taken as
+  // proof of their stop.
   void set_left(NameFilter left) { left_ = std::move(left); }
   void set_stopping() { stopping_ = true; }
   void set_replica(const wire::ReplicaState& replica) {
@@ -147,7 +146,7 @@ class Membership {
   }
   // Sets the creation time of the quorum LUN that the cluster database names.
   void set_quorum_created(uint64_t created_ms) { known_created_ms_ = created_ms; }
-  // The others learn how much is left of it: the clock of a virtual machine may have stood still meanwhile.
+  // Heartbeats carry the remaining time, because the clock of a virtual machine may have been paused.
   void set_prolonged(Instant until) { prolonged_until_ = until; }
   void set_applied(Sequence applied) { applied_ = applied; }
   // Joins are possible only while the view is recovered.
@@ -167,14 +166,13 @@ class Membership {
   RegroupCause last_cause() const { return last_cause_; }
   // The other members whose heartbeats have timed out.
   NodeSet silent_members(Instant now) const;
-  // The working lease (own clock): until then this node may run what no reservation guards, such as addresses
-  // and programs. Never when not a member.
+  // Until this local time, the node may run resources that are not disk-fenced. A non-member has no lease.
   Instant lease_until() const { return lease_until_; }
-  // Until then it may do so whatever becomes of its service (core/cluster/maintenance.h).
+  // Until this time, they may run even without holdfastd (core/cluster/maintenance.h).
   Instant prolonged_until() const { return prolonged_until_; }
-  // This node has not run for a while, and has not been sure to be a member since.
+  // True if the node was paused, and has not confirmed its membership since.
   bool stood_still() const { return stood_still_; }
-  // Nothing that no reservation guards may start before this: leases of removed nodes may still count.
+  // Resources that are not disk-fenced must not start before this time, when the leases of removed nodes end.
   Instant guard_until() const { return guard_until_; }
   Incarnation incarnation() const { return incarnation_; }
   const wire::ReplicaState& replica() const { return replica_; }
@@ -182,7 +180,7 @@ class Membership {
   LunVersion expected_lun(Instant now) const;
   // Nodes that the quorum owner keeps out because their replicas have diverged.
   NodeSet diverged() const;
-  // Of the regroup under way: the newest nomination (null = none), and the epoch that this node has accepted.
+  // These return the newest nomination of the current regroup, or null, and the accepted epoch.
   const wire::Nomination* nomination() const {
     return regroup_ && regroup_->nomination ? &*regroup_->nomination : nullptr;
   }
@@ -208,13 +206,13 @@ class Membership {
     std::map<NodeId, Row> rows;
     std::map<NodeId, Instant> heard_at;  // last datagram of this regroup
     NodeSet given_up;
-    NodeSet accused;  // did not acknowledge an update: not to come back in this regroup
+    NodeSet accused;  // Missed an acknowledgement, and are excluded from this regroup.
     std::map<NodeId, Incarnation> joiners;
     NodeSet reluctant;                           // joiners that did not accept in time
     NodeId wanted_owner;                         // quorum move
     std::optional<wire::Nomination> nomination;  // newest known
     uint64_t accepted = 0;
-    uint64_t arbitrating = 0;  // epoch this node is contesting
+    uint64_t arbitrating = 0;  // The epoch of the running arbitration.
     Instant nominated_at;
     bool pruned = false;
     uint64_t news = 0;  // changes with any row and with the nomination
@@ -239,8 +237,7 @@ class Membership {
   void install(const View& view, Instant now);
   bool heard_recently(NodeId id, Instant now) const;
 
-  // regroup.cc
-  // `prepare` completes the new regroup before its first tick (a node that is alone decides within it).
+  // See regroup.cc. `prepare` runs before the first tick, in which a single node already decides.
   void enter_regroup(RegroupCause cause, const std::string& detail, Instant now,
                      const std::function<void(Regroup&)>& prepare = {});
   void enter_as_guest(const wire::Heartbeat& heartbeat, Instant now);
@@ -266,7 +263,7 @@ class Membership {
   std::string why_wait_for_peers(Instant now) const;
   std::string why_lun_may_be_a_copy(Instant now) const;
   static bool is_outside(NodeId id, const PeerInfo& peer, const disk::Superblock& superblock);
-  // "" = form now; over a view that may live and was silent since then, if so.
+  // Returns an empty string if the node may form now. If the last view may be alive, sets `silent_since`.
   std::string why_not_form(Instant now, Instant* silent_since) const;
 
   NodeId self_;
@@ -283,29 +280,29 @@ class Membership {
   std::optional<Regroup> regroup_;
   RegroupCause last_cause_ = RegroupCause::none;
   Instant started_at_, next_heartbeat_, lease_until_, quiet_until_;
-  Instant guard_until_;  // what removed nodes may still rely on
-  // What this node relies on. It becomes longer only when every member knows that timing, which the update
-  // `timing_since_` brought: whoever removes this node has to know how long to wait.
+  Instant guard_until_;  // The end of the leases of removed nodes.
+  // The lease that this node uses. It grows only after every member has the update `timing_since_`, because
+  // they must know how long to wait after removing this node.
   Duration lease_;
   Sequence timing_since_;
-  // Every configured node was a member then, and in contact: none that has looked at the quorum LUN from
-  // outside since before.
+  // The last time when all configured nodes were members and in contact. No node can have been waiting to
+  // form since before that.
   Instant whole_at_;
-  Duration old_lease_;  // of the timing before the present one, if it was longer
+  Duration old_lease_;  // The previous lease, if it was longer.
   Instant old_lease_until_;
   Instant owner_degraded_since_;
   Instant join_blocked_until_;
   Instant form_blocked_until_;
-  // What held the LUN when this node last tried to form, and the view that its superblock named then.
+  // The holder and the superblock's view at the last attempt to form.
   ReservationKey found_holder_;
   Predecessor found_over_;
-  Instant formed_over_;  // the last beacon of a view that fell silent: this one formed without a word from it
-  Instant leave_at_;     // pruned or lost: leave then
+  Instant formed_over_;  // The last disk heartbeat of the silent view that this view replaced.
+  Instant leave_at_;     // When to leave after being pruned or defeated.
   std::string leave_reason_;
   uint64_t lost_epoch_ = 0;
-  uint64_t highest_promise_ = 0;  // R2, over all regroups of this life
-  bool resources_ended_ = false;  // of one that leaves
-  enum class Recovered : uint8_t { never, before, yes } recovered_ = Recovered::never;  // its view
+  uint64_t highest_promise_ = 0;  // R2, across all regroups of this incarnation.
+  bool resources_ended_ = false;  // Valid while leaving.
+  enum class Recovered : uint8_t { never, before, yes } recovered_ = Recovered::never;
   bool stood_still_ = false;
   uint32_t core_late_ms_ = 0;
   wire::Load load_;

@@ -1,6 +1,6 @@
-// The stages of a regroup (docs/protocols/membership.md): Activate (rows settle), Closing (the matrix is
-// complete), Pruning (largest connected set), nomination and arbitration, and the installation of the view
-// that won.
+// The stages of a regroup (docs/internals/protocols/membership.md): Activate (rows settle), Closing (the
+// matrix is complete), Pruning (largest connected set), nomination and arbitration, and the installation of
+// the view that won.
 #include <algorithm>
 #include <utility>
 
@@ -47,8 +47,8 @@ void Membership::enter_as_guest(const wire::Heartbeat& hb, Instant now) {
   own.version = 1;
   own.heard = NodeSet::of(self_);
   own.reaches_lun = quorum_.reaches();
-  // What this life has promised before, as when it tried to form, counts: an epoch up to there it cannot
-  // accept. Nobody's key belongs to it.
+  // Earlier promises of this incarnation, such as from an attempt to form, still bind it. No key belongs to
+  // this promise.
   if (highest_promise_ > regroup_->base) own.promises.push_back({Epoch{highest_promise_}, NodeId{}});
   next_heartbeat_ = now;
 }
@@ -103,9 +103,7 @@ void Membership::heartbeat_in_regroup(NodeId from, const wire::Heartbeat& hb, In
   if (from == view_.owner && !regroup_->guest)
     for (const auto& j : hb.join()) regroup_->joiners[NodeId{j.node()}] = Incarnation{j.incarnation()};
   if (hb.lost() != 0 && hb.lost() == regroup_->accepted) {
-    must_leave(fmt::format("the contest for epoch {} was lost: another part of the cluster owns the quorum",
-                           hb.lost()),
-               now);
+    must_leave(fmt::format("another part of the cluster won the quorum (epoch {})", hb.lost()), now);
     return;
   }
   if (hb.has_nomination() &&
@@ -148,15 +146,16 @@ void Membership::tick_regroup(Instant now) {
     if (regroup_->guest)
       regroup_.reset();
     else
-      must_leave(fmt::format("the regroup did not end within {} ms ({})", regroup_give_up(timing_).ms(),
-                             phase_reason_),
+      must_leave(fmt::format("the nodes did not agree on the membership within {} ms ({})",
+                             regroup_give_up(timing_).ms(), phase_reason_),
                  now);
     return;
   }
   settle(now);
   if (regroup_->guest) {
     bool anybody = false;
-    for (const auto& [id, at] : regroup_->heard_at)  // of the members: other guests may wait as we do
+    for (const auto& [id, at] :
+         regroup_->heard_at)  // Only members count, because other guests may be waiting too.
       anybody = anybody || (now - at < timing_.heartbeat_timeout && peers_[id].epoch == regroup_->base);
     if (!anybody && now - regroup_->begun > timing_.heartbeat_timeout) {
       regroup_.reset();  // the members dropped us, or died
@@ -180,7 +179,7 @@ void Membership::note_news(Instant now) {
 }
 
 Duration Membership::regroup_pace(Instant now) const {
-  // Each sends every row to each other: the work of a tick grows with the square of their number.
+  // Each node sends every row to every node, so the cost of a tick is quadratic.
   constexpr int nodes_a_tick = 4;
   Duration pace = regroup_tick * (participants().size() / nodes_a_tick);
   const bool decided = regroup_->nomination && regroup_->accepted == regroup_->nomination->view().epoch();
@@ -188,8 +187,7 @@ Duration Membership::regroup_pace(Instant now) const {
   return std::max(regroup_tick, std::min(pace, timing_.heartbeat_interval));
 }
 
-// A joining node that does not accept within its patience must not hold up the members: this view goes
-// without it.
+// A joining node that does not accept in time is left out, so that it cannot delay the members.
 void Membership::note_reluctant(Instant now) {
   if (!regroup_->nomination || now - regroup_->nominated_at <= joiner_patience) return;
   const auto& view = regroup_->nomination->view();
@@ -203,7 +201,7 @@ void Membership::note_reluctant(Instant now) {
 void Membership::close_and_nominate(Instant now) {
   Row& own = own_row();
   if (!own.settled) return;
-  // Closing: everybody that can be reached over others must have settled, so that all judge the same matrix.
+  // Closing: all transitively reachable nodes must have settled, so that they use the same matrix.
   NodeSet closure = NodeSet::of(self_), todo = closure;
   while (!todo.empty()) {
     NodeId id = todo.lowest();
@@ -220,7 +218,7 @@ void Membership::close_and_nominate(Instant now) {
   NodeSet members;
   for (NodeId id : closure)
     if (!regroup_->joiners.count(id)) members.add(id);
-  // Pruning. Joiners never displace a member: they are added when everybody that stays hears them.
+  // Pruning: a joining node never displaces a member, and is added only if all remaining nodes hear it.
   NodeSet stay = largest_connected_set(members, links, reaching(), view_.owner);
   NodeSet set = stay;
   note_reluctant(now);
@@ -237,7 +235,8 @@ void Membership::close_and_nominate(Instant now) {
     if (leave_at_.is_never()) {
       leave_at_ = now + pruned_max(timing_);
       leave_reason_ =
-          "pruned: this node does not hear every member, nodes " + holdfast::to_string(set) + " stay";
+          fmt::format("this node was pruned, because it cannot hear every member. Nodes {} continue",
+                      holdfast::to_string(set));
     }
     return;
   }
@@ -245,8 +244,8 @@ void Membership::close_and_nominate(Instant now) {
   leave_at_ = {};
   if (stay.lowest() != self_) return;
 
-  // Coordinator: nominate, unless the current nomination still says the same.
-  // A new nomination voids the contest for the last: it takes a member that would do better.
+  // The coordinator nominates unless the current nomination is equivalent. A new nomination cancels the
+  // running arbitration, so it needs a better nominee.
   const NodeSet fit = reaching() & stay;
   uint64_t promised = std::max(highest_promise_, view_.epoch.value);
   for (NodeId id : set) promised = std::max(promised, regroup_->rows[id].promised());
@@ -309,7 +308,7 @@ void Membership::accept(const wire::Nomination& n, Instant now) {
 Duration Membership::manners(NodeSet set) const {
   const int before = static_cast<int>(view_.members.size());
   int steps = 2 * set.size() < before ? 2 : 0;
-  // Whoever competes with a majority is a minority, and waits.
+  // A minority waits, so that the majority wins.
   if (view_.owner != self_ && 2 * (set & view_.set()).size() <= before) {
     auto owner = peers_.find(view_.owner);
     const bool gone = owner != peers_.end() &&
@@ -355,7 +354,7 @@ void Membership::on_arbitrated(const ArbitrationResult& result, Instant now) {
       install(view, now);
     } else {
       phase_ = Phase::joining;
-      phase_reason_ = "could not form a cluster: " + result.reason;
+      phase_reason_ = fmt::format("could not form a cluster: {}", result.reason);
       found_holder_ = result.outcome == Outcome::lost ? result.holder : ReservationKey{};
       form_blocked_until_ = now + forming_pause;
       started_at_ = now;
@@ -363,7 +362,7 @@ void Membership::on_arbitrated(const ArbitrationResult& result, Instant now) {
     return;
   }
   if (!regroup_ || regroup_->arbitrating != result.epoch.value) {
-    if (result.outcome == Outcome::won) quorum_.observe();  // nobody waits for it any more
+    if (result.outcome == Outcome::won) quorum_.observe();  // The result is no longer needed.
     return;
   }
   regroup_->arbitrating = 0;
@@ -371,7 +370,7 @@ void Membership::on_arbitrated(const ArbitrationResult& result, Instant now) {
     if (highest_promise_ != result.epoch.value || !regroup_->nomination ||
         regroup_->nomination->view().epoch() != result.epoch.value) {
       events_.trace(
-          fmt::format("won epoch {}, but its set has promised itself to a newer one", result.epoch.value));
+          fmt::format("won epoch {}, but its members have accepted a newer nomination", result.epoch.value));
       quorum_.observe();
       return;
     }
@@ -383,8 +382,8 @@ void Membership::on_arbitrated(const ArbitrationResult& result, Instant now) {
     must_leave("quorum lost: " + result.reason, now);
     return;
   }
-  events_.trace("the quorum LUN does not answer: " +
-                result.reason);  // tick_regroup tries again until the bound
+  events_.trace(fmt::format("the quorum LUN does not answer: {}",
+                            result.reason));  // tick_regroup tries again until the bound
 }
 
 }  // namespace holdfast::core

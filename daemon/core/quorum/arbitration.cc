@@ -1,4 +1,4 @@
-// The contest for the quorum reservation (docs/protocols/quorum.md, "Arbitration").
+// The arbitration for the quorum reservation (docs/internals/protocols/quorum.md, "Arbitration").
 
 #include "base/mutant.h"
 #include "core/quorum/quorum_manager.h"
@@ -53,7 +53,7 @@ Task<bool> QuorumManager::write_superblock(const disk::Superblock& superblock) {
   co_return true;
 }
 
-// What this node makes of the superblock that it finds. Whoever wins on a copy makes it more than that.
+// Builds the next superblock. A win on a copy turns it into the real quorum LUN.
 disk::Superblock QuorumManager::succeed(disk::Superblock last, const ArbitrationRequest& request) const {
   last.clear_copy_of();
   last.set_epoch(request.view.epoch());
@@ -69,7 +69,7 @@ Task<void> QuorumManager::arbitration_job(ArbitrationRequest request) {
   ArbitrationResult result;
   result.epoch = Epoch{request.view.epoch()};
   if (request.manners.ns > 0) {
-    // Manners, not safety: while the holder's beacon moves, a worse set lets the better one win.
+    // Safety does not depend on this delay. While the owner is alive, it lets the better set win.
     co_await lane_.sleep(request.manners);
   }
   const Instant contest = lane_.now();
@@ -98,7 +98,8 @@ Task<void> QuorumManager::arbitration_job(ArbitrationRequest request) {
       break;
     }
     ++result.retries;
-    result.retry_reason = lane_.last_error.empty() ? "something changed meanwhile" : lane_.last_error;
+    result.retry_reason =
+        lane_.last_error.empty() ? "the reservation changed during the attempt" : lane_.last_error;
     co_await lane_.sleep(lane_.open && rounds < arbitration_quick_rounds ? arbitration_pause_quick
                                                                          : arbitration_pause);
   }
@@ -133,7 +134,7 @@ Task<void> QuorumManager::sweep_losers(ReservationKey own) {
       losers.push_back(key);
   for (auto key : losers) {
     const LunResult swept = co_await simple(LunOp::Kind::preempt, own, key);
-    if (swept.session_lost()) co_return;  // who wins next finds them again
+    if (swept.session_lost()) co_return;  // The next winner removes these keys.
   }
   if (!losers.empty()) keys = co_await simple(LunOp::Kind::read_keys);
   if (keys.ok()) registered_ = keys.keys;

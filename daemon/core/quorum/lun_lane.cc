@@ -11,7 +11,7 @@ void LunLane::push(std::function<Task<void>()> job, bool urgent) {
 }
 
 void LunLane::pump() {
-  if (pumping_) return;  // a job that pushes another one: the outer loop goes on
+  if (pumping_) return;  // The outer loop runs a job that another job has pushed.
   pumping_ = true;
   while (true) {
     if (running_ && running_->done()) running_.reset();
@@ -28,7 +28,7 @@ void LunLane::wait_for(OpAwait* await, std::coroutine_handle<> handle) {
   await->op.token = next_token_++;
   awaited_ = await;
   waiting_ = handle;
-  issue_(std::move(await->op));  // its kind and token stay
+  issue_(std::move(await->op));  // The kind and the token remain valid.
 }
 
 void LunLane::wait_until(Instant when, std::coroutine_handle<> handle) {

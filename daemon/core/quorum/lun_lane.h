@@ -1,5 +1,5 @@
-// LunLane: the one queue of work for the quorum LUN. Jobs (coroutines) run strictly one after the other;
-// within a job each command waits for its completion. So no two sequences ever interleave on the nexus.
+// The queue of work for the quorum LUN. Jobs are coroutines that run one at a time, and await each command,
+// so command sequences never interleave.
 #pragma once
 
 #include <coroutine>
@@ -29,7 +29,7 @@ class LunLane {
   void set_now(Instant now) { now_ = now; }
   Instant now() const { return now_; }
 
-  // co_await lane.run(op): its result. A result that belongs to nobody any more is dropped.
+  // Awaiting this yields the result of the command. A stale result is dropped.
   struct OpAwait {
     LunLane& lane;
     LunOp op;
@@ -40,7 +40,7 @@ class LunLane {
   };
   OpAwait run(LunOp op) { return OpAwait{*this, std::move(op), {}}; }
 
-  // co_await lane.sleep(d).
+  // Awaiting this pauses the job.
   struct SleepAwait {
     LunLane& lane;
     Duration duration;
@@ -61,7 +61,7 @@ class LunLane {
   // Opens the session when it is not open. False: unreachable (last_error says why).
   Task<bool> ensure_open(Duration deadline);
 
-  // The next session leads to this device. Only from within a job.
+  // Selects the device of the next session. Call it only from a job.
   void turn_to(std::string device) {
     device_ = std::move(device);
     open = false;

@@ -29,11 +29,11 @@ struct LunOp {
   };
   uint64_t token = 0;
   Kind kind = Kind::open;
-  bool successor = false;  // on the LUN that is being made the next quorum, over a session of its own
+  bool successor = false;  // Use the separate session of the replacement LUN.
   std::string device;      // open: empty for the one that the node is configured with
   ReservationKey own;      // register_key: the existing key
   ReservationKey other;    // register_key: the wanted one; preempt: the victim
-  bool abort = false;      // preempt: and end the commands of the victim that are in flight
+  bool abort = false;      // preempt: also abort the victim's commands in flight
   uint64_t offset_bytes = 0;
   uint64_t size_bytes = 0;  // read
   std::string data;         // write: whole blocks; durable when it completes
@@ -57,7 +57,7 @@ struct LunResult {
   bool write_protected = false;         // open
   std::vector<std::string> identities;  // open
   bool ok() const { return code == ErrorCode::ok; }
-  // The session is gone: whatever was under way may have happened.
+  // True if the session broke, so that the outcome is unknown.
   bool session_lost() const {
     return code == ErrorCode::timeout || code == ErrorCode::connection_lost ||
            code == ErrorCode::unreachable || code == ErrorCode::cancelled || code == ErrorCode::io;

@@ -71,7 +71,7 @@ Task<void> QuorumManager::hand_over_job(std::string device, uint64_t log_id, Res
   bool ours = may_write() && key_ == key;
   if (ours) ours = co_await proves_ownership();
   if (!ours || !may_write()) {
-    done(fail(ErrorCode::no_quorum, "this node cannot prove that the quorum LUN is still its own"));
+    done(fail(ErrorCode::no_quorum, "this node cannot prove that it still owns the quorum LUN"));
     co_return;
   }
   disk::Superblock last = superblock_;
@@ -86,8 +86,9 @@ Task<void> QuorumManager::hand_over_job(std::string device, uint64_t log_id, Res
     op.deadline = config_.op_deadline;
     auto written = co_await lane_.run(std::move(op));
     if (written.ok()) continue;
-    // One copy decides (decode_superblocks); without the first nobody has read the other.
-    if (copy == 0) status = fail(written.code, "writing the superblock failed: " + written.message);
+    // One copy is enough (decode_superblocks), and the second is written only after the first.
+    if (copy == 0)
+      status = fail(written.code, fmt::format("writing the superblock failed: {}", written.message));
     if (copy == 0 && written.session_lost()) degrade(written.message);
     break;
   }
@@ -100,8 +101,8 @@ Task<void> QuorumManager::hand_over_job(std::string device, uint64_t log_id, Res
   done(status);
 }
 
-// Whoever finds that the quorum lies elsewhere goes there, and takes nothing along that it knew of this LUN.
-// A copy does not say of itself whether it counts: the LUN that it was made of does.
+// Follows a redirect, and forgets all state of this LUN. Only the original LUN can say whether a copy is
+// valid.
 bool QuorumManager::follow(const HeadView& head) {
   const disk::Superblock& s = head.superblock;
   if (!head.valid || s.cluster_id() != config_.cluster_id) return false;
@@ -110,7 +111,7 @@ bool QuorumManager::follow(const HeadView& head) {
   if (device.empty()) return false;
   named_log_id_ = s.moved_log_id();
   lane_.turn_to(device);
-  lane_.last_error = "the quorum lies on " + device + " now";
+  lane_.last_error = fmt::format("the quorum is now on {}", device);
   key_ = {};
   observation_.reset();
   if (holding_) degrade(lane_.last_error);
@@ -142,25 +143,23 @@ bool QuorumManager::lists_us(const disk::Superblock& superblock) const {
   });
 }
 
-// A newer superblock may be our own: of a contest whose last answers were lost. It is decided by the next
-// one.
+// A newer superblock may be from our own arbitration, whose last answers were lost. The next arbitration
+// decides.
 bool QuorumManager::is_anothers(const HeadView& head) const {
   const disk::Superblock& s = head.superblock;
   return head.valid && s.epoch() > epoch_.value && !(s.holder() == config_.self.value && lists_us(s));
 }
 
-// One that names this life was won for a set with this node in it, while it had lost its way to the LUN: that
-// view is about to come.
+// A superblock that lists this incarnation belongs to a view that will be announced soon.
 bool QuorumManager::replaced_by(const HeadView& head) {
   const disk::Superblock& s = head.superblock;
   if (!is_anothers(head) || lists_us(s)) return false;
-  events_.on_superseded(fmt::format("epoch {} of node {} owns the quorum LUN", s.epoch(), s.holder()));
+  events_.on_superseded(fmt::format("node {} owns the quorum LUN (epoch {})", s.holder(), s.epoch()));
   return true;
 }
 
-// Whoever slept may have been replaced, and a target that restarted may have forgotten its reservations, or
-// have brought back those of long ago: they keep others from writing, and the superblock tells whose they
-// are.
+// A paused node may have been replaced. A restarted target may have lost its reservations or restored old
+// ones, so the superblock must confirm the owner.
 Task<bool> QuorumManager::proves_ownership() {
   if (!keyed()) co_return false;
   auto held = co_await simple(LunOp::Kind::read_reservation);
@@ -186,7 +185,7 @@ LunOp QuorumManager::beacon_write(Epoch epoch) {
   return op;
 }
 
-// The LUN answers, and may not be written before a view change.
+// The LUN answers again, but needs a view change before the next write.
 void QuorumManager::ask_for_rekey() {
   reaches_ = true;
   if (std::exchange(rekey_reported_, true)) return;
@@ -198,7 +197,7 @@ Task<void> QuorumManager::beacon_job() {
   if (!holding_ || arbitrating_) co_return;
   if (lane_.open && mutant(Mutant::writes_over_new_session)) key_session_ = lane_.session;
   if (!keyed()) {
-    // R3: over a new session only look. When the LUN answers, a view change re-keys.
+    // R3: a new session may only read. Once the LUN answers, a view change re-keys.
     degrade(lane_.last_error.empty() ? "the session to the quorum LUN broke" : lane_.last_error);
     bool open = co_await lane_.ensure_open(config_.open_deadline);
     if (!open) co_return;
@@ -210,8 +209,8 @@ Task<void> QuorumManager::beacon_job() {
     if (is_anothers(head)) {
       if (contested_since_.is_never()) contested_since_ = lane_.now();
       if (lane_.now() - contested_since_ >= contest_known_within)
-        events_.on_superseded(
-            fmt::format("nobody tells of epoch {}, which owns the quorum LUN", head.superblock.epoch()));
+        events_.on_superseded(fmt::format("an unreachable part of the cluster owns the quorum LUN (epoch {})",
+                                          head.superblock.epoch()));
       co_return;
     }
     ask_for_rekey();
@@ -231,8 +230,8 @@ Task<void> QuorumManager::beacon_job() {
     reaches_ = true;
     if (degraded_) ask_for_rekey();  // a log write failed meanwhile
   };
-  // A write that met a unit attention was not executed. The target may have restarted since, with the
-  // reservations of long ago: then the superblock is the proof.
+  // A write that got a unit attention was not executed. The target may have restarted with old reservations,
+  // so check the superblock.
   const bool attention = written.code == ErrorCode::unit_attention;
   const bool ours =
       (written.ok() || attention) && written.holder == key_ && key_ == key_of(epoch_, config_.self);
@@ -244,7 +243,7 @@ Task<void> QuorumManager::beacon_job() {
     proven_at_ = lane_.now();
     co_return;
   }
-  // Else the reservation is not ours any more. The superblock tells a newer view from a target that forgot.
+  // The reservation is lost. The superblock shows whether a newer view took it or the target forgot it.
   HeadView head;
   std::optional<Beacon> beacon;
   auto read = co_await read_head(&head, &beacon);
@@ -253,8 +252,8 @@ Task<void> QuorumManager::beacon_job() {
     co_return;
   }
   if (replaced_by(head)) co_return;
-  // Another node's view names this one, and is about to come. Nothing is written until then: a target that
-  // forgets its reservations would take it.
+  // A new view with this node is coming. Stop writing, because a target that forgets its reservations would
+  // accept the writes.
   if (is_anothers(head) && !mutant(Mutant::writes_until_told)) key_ = {};
   if (ours && !is_anothers(head)) {
     prove();
@@ -262,19 +261,19 @@ Task<void> QuorumManager::beacon_job() {
   }
   const bool own = head.valid && written.holder == key_of(Epoch{head.superblock.epoch()}, config_.self);
   if (written.holder.is_none() || own) {
-    degrade(own ? "a contest of this node has not ended" : "the target forgot the reservation");
+    degrade(own ? "an arbitration of this node is unfinished" : "the target forgot the reservation");
     ask_for_rekey();
     co_return;
   }
-  // Somebody contests, perhaps for a set with this node in it, and its superblock or its view is still to
-  // come.
+  // Another node is arbitrating, possibly for a view that includes this node.
   const bool contested = written.holder.tag() == config_.tag && written.holder.counter() >= epoch_.value;
   if (contested_since_.is_never()) contested_since_ = lane_.now();
   if (contested && lane_.now() - contested_since_ < contest_known_within) {
-    degrade(fmt::format("node {} contests the quorum LUN", written.holder.node().value));
+    degrade(fmt::format("node {} is taking over the quorum LUN", written.holder.node().value));
     co_return;
   }
-  events_.on_superseded("key " + to_string(written.holder) + " took the reservation of the quorum LUN");
+  events_.on_superseded(
+      fmt::format("key {} took the reservation of the quorum LUN", to_string(written.holder)));
 }
 
 uint64_t QuorumManager::created_ms() const {
@@ -290,7 +289,7 @@ std::string QuorumManager::find_mismatch(const HeadView& head, const std::option
   const disk::Superblock& found = head.superblock;
   if (!head.valid) return head.blank ? "the quorum LUN is blank" : "the quorum LUN holds no valid superblock";
   if (found.cluster_id() != config_.cluster_id)
-    return "the quorum LUN belongs to cluster '" + found.cluster_name() + "'";
+    return fmt::format("the quorum LUN belongs to cluster '{}'", found.cluster_name());
   if (found.created_wall_ms() < expected.created_ms)
     return "the quorum device of this node is older than the last 'holdfast quorum rebuild'";
   if (expected.created_ms != 0 && found.created_wall_ms() > expected.created_ms) return {};

@@ -1,11 +1,9 @@
-// QuorumManager: owns the question "may this view act?". Quorum is a compare-and-set on a SCSI-3 persistent
-// reservation (type 1, Write Exclusive) of the quorum LUN; the holder's key encodes the epoch. See
-// docs/protocols/quorum.md. Pure: it orders LunOps and is told their results.
-// Invariants:
-//   R1  A preempt replaces a nominated key, or a key older than the superblock, never the key of a
-//   competitor. R2  A win is reported only after the reservation and the durable superblock have been read
-//   back. R3  The holder writes only through the session that registered the key of the present epoch. R4  A
-//   LUN that does not answer is never a conflict.
+// Decides whether a view may act. The quorum is a compare-and-set on a SCSI-3 persistent reservation (type 1,
+// Write Exclusive), whose key encodes the epoch. See docs/internals/protocols/quorum.md. Invariants: R1  A
+// preempt replaces a nominated key, or a key older than the superblock, never the key of a competitor. R2  A
+// win is reported only after the reservation and the durable superblock have been read back. R3  The owner
+// writes only through the session that registered the key of the current epoch. R4  A LUN that does not
+// answer is never a conflict.
 #pragma once
 
 #include <functional>
@@ -30,16 +28,15 @@ struct Predecessor {
 struct ArbitrationRequest {
   wire::View view;                        // the new view; owner = this node
   std::vector<Predecessor> predecessors;  // newest last; the first is the view that the regroup started from
-  // A key with which nobody has won, found by an earlier attempt to form (`ArbitrationResult::holder`): its
-  // node died, or was beaten, between its PREEMPT and its superblock. May be replaced while a predecessor's
-  // superblock stands. None: there is none.
+  // An optional key from an earlier attempt (`ArbitrationResult::holder`), whose node preempted but never
+  // wrote its superblock. It may be replaced while the superblock names a predecessor.
   ReservationKey abandoned;
-  // Forming over a view whose end nobody saw: since then the head of the LUN has stood still, and the contest
-  // is lost when it moves before the reservation is ours. Never: that does not matter.
+  // When forming over a view that may be alive: the head of the LUN has been unchanged since this time. If it
+  // changes before the reservation is ours, the arbitration is lost. Never disables this check.
   Instant still_since;
   NodeSet configured;  // for the superblock
-  Duration manners;    // wait before competing, while the holder's beacon is fresh
-  Duration patience;   // give up as unreachable after this long
+  Duration manners;    // Applies while the owner's disk heartbeat is fresh.
+  Duration patience;   // After this time, the LUN counts as unreachable.
   bool orderly_shutdown = false;
 };
 
@@ -49,18 +46,18 @@ struct ArbitrationResult {
   Epoch epoch;
   std::string reason;
   ReservationKey
-      holder;  // lost to a key of this cluster that is no predecessor's, over a predecessor's superblock
-  Duration contest;  // from the first command to the verdict, without manners
+      holder;  // After a loss: an unnominated key of this cluster, found with a predecessor's superblock.
+  Duration contest;  // From the first command to the result, without the delay.
   int retries = 0;
-  std::string retry_reason;  // of the last retry: what the LUN answered
+  std::string retry_reason;  // The error before the last retry.
 };
 
-// What is known of the head of the LUN without owning it.
+// The head of the LUN, as a non-owner sees it.
 struct HeadObservation {
   HeadView head;
   std::optional<Beacon> beacon;
   Instant read_at;     // when this was read
-  Instant changed_at;  // when beacon or superblock last differed from the read before
+  Instant changed_at;  // When the disk heartbeat or the superblock last changed.
 };
 
 // Orders the states of a cluster's quorum LUNs. A rebuilt LUN is newer than every state of its predecessor.
@@ -79,7 +76,7 @@ class QuorumEvents {
   // A newer view owns the LUN: leave.
   virtual void on_superseded(const std::string& reason) = 0;
   virtual void on_head_read() = 0;
-  // The quorum lies on this device from now on; the node should remember that.
+  // The quorum has moved to this device, which the node must store.
   virtual void on_device_replaced(const std::string& device) = 0;
 };
 
@@ -90,7 +87,7 @@ class QuorumManager {
     uint16_t tag = 0;
     NodeId self;
     Incarnation incarnation;
-    // The newest update that this node knows to be in the log; none while it does not. For the beacon.
+    // Returns the newest update known to be in the log, if any. The disk heartbeat records it.
     std::function<std::optional<uint64_t>()> logged = [] { return std::optional<uint64_t>(); };
     // The current quorum LUN is known to have at least this version.
     std::function<LunVersion()> expected = [] { return LunVersion(); };
@@ -107,22 +104,18 @@ class QuorumManager {
   // request must name at least one predecessor, and a newer epoch than the view that the regroup started
   // from.
   void arbitrate(ArbitrationRequest request);
-  // The view this node won is installed: beacons begin. `observe` ends that role (another node owns the
-  // quorum).
+  // Starts the disk heartbeats of a view that this node has won. `observe` stops them.
   void hold(Epoch epoch);
   void observe();
-  // Holder, orderly end: marks the superblock, and names the configured nodes unless there are none. The
-  // reservation stays (docs/decisions/0004): whoever slept meanwhile must find its writes refused. `done` is
-  // always called.
+  // Marks an orderly stop in the superblock, with the configured nodes if any are given. The reservation
+  // stays, so that a paused node cannot write later. `done` is always called.
   void resign(NodeSet configured, std::function<void()> done);
-  // Holder with this key: the quorum lies on `device` from now on, which holds all that this LUN did under
-  // it, with the log `log_id`. A view that was won meanwhile is not there: then nothing is written. One write
-  // decides it: every node that reads the old superblock after it goes there, this one too, and a view change
-  // re-keys. `done` is always called; after an error nobody may know yet whether it was written, and the view
-  // change that follows finds out. docs/protocols/quorum.md, "Another LUN".
+  // Redirects the quorum to `device`, which has a full copy with the log `log_id`. Nothing is written if a
+  // view was won after `key`. One superblock write commits the move, and a view change then re-keys. `done`
+  // is always called. After an error, the next view change finds the outcome.
   void hand_over(std::string device, uint64_t log_id, ReservationKey key,
                  std::function<void(const Status&)> done);
-  // Reads the head at once (forming, manners).
+  // Reads the head at once.
   void watch_now() { next_watch_ = Instant{1}; }
   // Log I/O failed with an unknown outcome: the session must not be used for writing any more (R3).
   void on_io_failed(const std::string& reason);
@@ -138,16 +131,16 @@ class QuorumManager {
   uint64_t created_ms() const;
   bool holding() const { return holding_; }
   bool degraded() const { return degraded_; }
-  // R3: this very session is the one that took the reservation. A contest that ended without a win may have
-  // opened another one, or given the key back.
+  // R3: true only on the session that took the reservation. A lost arbitration may have opened another
+  // session, or removed the key.
   bool may_write() const { return holding_ && !degraded_ && keyed(); }
   // The LUN answers again after the session or the reservation was lost: a view change must re-key.
   bool wants_rekey() const { return holding_ && rekey_reported_ && !arbitrating_; }
   const std::string& degraded_reason() const { return degraded_reason_; }
-  // The log holds all updates up to this one, as the newest beacon says that was read; 0: not known.
+  // The last logged update according to the newest disk heartbeat, or 0 if unknown.
   uint64_t logged_mark() const { return logged_mark_; }
-  // When the last beacon (holder) or head read (observer) that succeeded was ordered: a proof is as old as
-  // its question, however late the answer is read. Never before the first.
+  // When the last successful disk heartbeat or read was issued. A proof is only as fresh as its request,
+  // however late the answer arrives.
   Instant proven_at() const { return proven_at_; }
   const std::optional<HeadObservation>& observation() const { return observation_; }
   ReservationKey key() const { return key_; }
@@ -175,10 +168,10 @@ class QuorumManager {
   void remember_head(const HeadView& head, const std::optional<Beacon>& beacon);
   void degrade(const std::string& reason);
   void ask_for_rekey();
-  // Of this life: what an earlier one wrote may land late, under the same key.
+  // Compares the incarnation, because a write of an earlier incarnation may land late under the same key.
   bool lists_us(const disk::Superblock& superblock) const;
   bool is_anothers(const HeadView& head) const;
-  bool replaced_by(const HeadView& head);  // and tells it
+  bool replaced_by(const HeadView& head);  // Also reports the replacement.
   Task<bool> proves_ownership();
   bool keyed() const { return lane_.open && key_session_ == lane_.session && !key_.is_none(); }
   ReservationKey key_of(Epoch epoch, NodeId node) const {
@@ -192,22 +185,22 @@ class QuorumManager {
   bool started_ = false;
   bool arbitrating_ = false;
   bool holding_ = false;
-  bool degraded_ = false;  // holder that cannot prove its reservation
+  bool degraded_ = false;  // The owner cannot prove its reservation.
   bool rekey_reported_ = false;
   std::string degraded_reason_;
   bool reaches_ = false;
   std::string mismatch_;
-  bool job_waiting_ = false;   // a beacon or watch job is in the lane
+  bool job_waiting_ = false;   // A heartbeat or watch job is queued.
   Epoch epoch_;                // of the held view
   ReservationKey key_;         // the key this nexus is registered with; 0 = none
   uint64_t key_session_ = 0;   // session in which key_ was registered
-  uint64_t named_log_id_ = 0;  // of the copy to which the LUN led that counted before; 0: none did
+  uint64_t named_log_id_ = 0;  // The log id that the previous LUN redirected to, or 0.
   uint64_t beacon_counter_ = 0;
   uint64_t logged_mark_ = 0;
   Instant next_beacon_ = Instant::infinite();
   Instant next_watch_ = Instant::infinite();
   Instant proven_at_;
-  Instant contested_since_;  // holder that finds another key; never: it does not
+  Instant contested_since_;  // When the owner first found another key, or never.
   std::optional<HeadObservation> observation_;
   disk::Superblock superblock_;  // as this node wrote it
   std::vector<ReservationKey> registered_;

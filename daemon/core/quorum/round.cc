@@ -42,7 +42,7 @@ auto QuorumManager::Round::check_superblock() -> Task<Outcome> {
   if (!read.ok()) co_return Outcome::retry;
   if (!head_.valid) co_return lose("the quorum LUN holds no valid superblock");
   if (head_.superblock.cluster_id() != quorum_.config_.cluster_id)
-    co_return lose("the quorum LUN belongs to cluster '" + head_.superblock.cluster_name() + "'");
+    co_return lose(fmt::format("the quorum LUN belongs to cluster '{}'", head_.superblock.cluster_name()));
   std::string outdated = quorum_.find_mismatch(head_, beacon_, {quorum_.config_.expected().created_ms, 0});
   if (!outdated.empty()) {
     quorum_.lane_.last_error = std::move(outdated);
@@ -84,7 +84,7 @@ auto QuorumManager::Round::verify_reservation() -> Task<Outcome> {
   if (!read.ok() || !head_.valid) co_return Outcome::retry;
   if (check_for_winner() == Outcome::lost) co_return Outcome::lost;
   if (replaces_abandoned_key_ && !is_predecessor())
-    co_return lose(fmt::format("epoch {} was won meanwhile", head_.superblock.epoch()));
+    co_return lose(fmt::format("another node won the quorum first (epoch {})", head_.superblock.epoch()));
   request_.still_since = {};  // later rounds will see this node's own disk heartbeat
   co_return Outcome::passed;
 }
@@ -123,7 +123,7 @@ auto QuorumManager::Round::resume() -> Task<Outcome> {
 // The target has lost its reservations.
 auto QuorumManager::Round::reserve() -> Task<Outcome> {
   if (!entitles_us())
-    co_return lose("the target forgot its reservations, and the superblock names another view");
+    co_return lose("the target forgot its reservations, and the quorum LUN names another owner");
   const auto registered = co_await quorum_.simple(LunOp::Kind::register_ignore, own_);
   if (!registered.ok()) co_return Outcome::retry;
   const auto reserved = co_await quorum_.simple(LunOp::Kind::reserve, own_);
@@ -167,10 +167,11 @@ auto QuorumManager::Round::yield_to(ReservationKey holder) -> Outcome {
   // LUN would accept writes from the nodes that were replaced.
   if (holder == quorum_.key_) quorum_.key_ = {};
   if (holder.tag() != own_.tag())
-    return lose("key " + to_string(holder) + " holds the quorum LUN and is not of this cluster");
+    return lose(
+        fmt::format("the quorum LUN is reserved by key {}, which is not of this cluster", to_string(holder)));
   if (entitles_us()) result_.holder = holder;
-  return lose(fmt::format("key {} holds the quorum LUN (node {}, epoch {})", to_string(holder),
-                          holder.node().value, holder.counter()));
+  return lose(fmt::format("the quorum LUN is reserved by node {} (key {}, epoch {})", holder.node().value,
+                          to_string(holder), holder.counter()));
 }
 
 bool QuorumManager::Round::is_ours() const {
@@ -194,20 +195,21 @@ auto QuorumManager::Round::check_for_winner() -> Outcome {
   const uint64_t base = request_.predecessors.front().epoch.value,
                  newest = request_.predecessors.back().epoch.value;
   const std::string owned =
-      fmt::format("epoch {} of node {} owns the quorum LUN", superblock.epoch(), superblock.holder());
+      fmt::format("node {} owns the quorum LUN (epoch {})", superblock.holder(), superblock.epoch());
   if (!entitles_us() && superblock.epoch() >= newest) return lose(owned);
 
   // A nominated key may have won with other members, in a partition that never heard of the nomination.
   const bool removed = superblock.epoch() > base && !quorum_.lists_us(superblock);
   if (removed && !mutant(Mutant::removal_ignored) && !mutant(Mutant::victim_read_in_race))
-    return lose(owned + " and was formed without this node");
+    return lose(fmt::format("{}, and continues without this node", owned));
 
   // A winner writes a disk heartbeat before it knows that it has won. So a new disk heartbeat reveals a
   // holder that was paused during its arbitration, and runs again.
   const bool alive =
       !request_.still_since.is_never() && quorum_.observation_->changed_at != request_.still_since;
   if (alive && !mutant(Mutant::forms_over_the_living))
-    return lose(fmt::format("the holder of epoch {} is alive: its beacon moves", newest));
+    return lose(
+        fmt::format("the quorum owner is alive and still writes its disk heartbeat (epoch {})", newest));
   return Outcome::passed;
 }
 

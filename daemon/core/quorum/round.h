@@ -1,4 +1,4 @@
-// One round of the arbitration for the quorum LUN: docs/protocols/quorum.md, "Arbitration".
+// One round of the arbitration for the quorum LUN: docs/internals/protocols/quorum.md, "Arbitration".
 #pragma once
 #include <optional>
 #include <string>

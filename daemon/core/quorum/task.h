@@ -1,6 +1,5 @@
-// Task<T>: a lazily started coroutine of the core. Nothing here knows threads or clocks: a task runs when its
-// awaited completion is handed to the core as an event, so that sequences of commands read as sequences and
-// stay replayable.
+// A lazily started coroutine without threads or clocks. It resumes when its completion reaches the core as an
+// event, so command sequences stay readable and replayable.
 #pragma once
 
 #include <coroutine>

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/text/shell_word.h"
 #include "build_config.h"
 #include "core/failover/placement/failover_time.h"
 #include "core/failover/placement/policy.h"
@@ -39,8 +40,7 @@ void add_value(const std::string& name, const Value& value, Properties* out) {
     p->set_value(display(value));
 }
 
-// All properties that may be set, with their defaults; reserved ones only if they are in the tree all the
-// same.
+// Adds all settable properties with their defaults, and reserved properties that have a value.
 void add_properties(const Tree& tree, const std::string& key, Scope scope, std::string_view type,
                     Properties* out) {
   for (const auto& p : all_properties()) {
@@ -51,7 +51,7 @@ void add_properties(const Tree& tree, const std::string& key, Scope scope, std::
   }
 }
 
-// Parameters that the table does not know: those of plug-ins from elsewhere.
+// Adds the parameters of custom plug-ins.
 void add_unknown_parameters(const Tree& tree, const std::string& key, std::string_view type,
                             Properties* out) {
   const auto* parameters = tree.find(key);
@@ -89,10 +89,10 @@ bool owns_groups(const Tree& tree, NodeId node) {
 std::string maintenance_warning(const Tree& tree, const NodeRecord& node, bool member) {
   const std::string head = "node '" + node.name + "' is ", end = maintenance_end(tree, node.id);
   if (member)
-    return fmt::format("{}in maintenance {}: nobody takes its groups over, even if it dies", head, end);
+    return fmt::format("{}in maintenance {}: its groups do not fail over, even if the node dies", head, end);
   return fmt::format(
-      "{}away in maintenance {}: its groups are shown as they were, and nobody takes them over; if that "
-      "machine is switched off: 'holdfast node maintenance {} --off --force'",
+      "{}away in maintenance {}. Its groups show their last state and do not fail over. If the machine is "
+      "switched off, run: holdfast node maintenance {} --off --force",
       head, end, node.name);
 }
 
@@ -120,20 +120,20 @@ void fill_nodes(const Tree& tree, NodeSet members, NodeId quorum_owner, api::Sta
     else if (state == 1 && enrolled)
       warn(status, stopping ? warning::node_stopped : warning::node_down, {.node = node.name},
            fmt::format("node '{}' is down{}", node.name,
-                       stopping ? ": it was stopped; 'systemctl start holdfastd' there brings it back" : ""));
+                       stopping ? ": it was stopped. Start it there with: systemctl start holdfastd" : ""));
     out->set_protection(tree.get(node.key, node::Protection));
     copy_list(tree.get(node.key, node::ProtectionCodes), out->mutable_protection_codes());
     const Protection codes = protection_of(*out);
     if (codes.contains(protection::watchdog_stays_armed))
       warn(status, warning::watchdog_stays_armed, {.node = node.name},
-           "the watchdog of node '" + node.name +
-               "' cannot be disarmed: it resets the machine when its service is stopped; load its "
-               "driver with nowayout=0");
+           fmt::format("the watchdog of node '{}' cannot be disarmed, so stopping holdfastd resets the "
+                       "machine. Load the driver with nowayout=0",
+                       node.name));
     if (codes.contains(protection::watchdog_missing))
       warn(status, warning::watchdog_missing, {.node = node.name},
-           "node '" + node.name +
-               "' has no such watchdog as its /etc/holdfast/holdfast.toml names: nothing resets it "
-               "when it hangs");
+           fmt::format("node '{}' has no watchdog: the device set in /etc/holdfast/holdfast.toml does not "
+                       "exist. Load its driver, and restart holdfastd",
+                       node.name));
     const auto obstacles = read_obstacles(tree, node.key);
     for (const auto& [resource, why] : obstacles) {
       auto* obstacle = out->add_obstacles();
@@ -145,12 +145,14 @@ void fill_nodes(const Tree& tree, NodeSet members, NodeId quorum_owner, api::Sta
         warn(status, warning::node_not_ready, {.node = node.name}, std::move(text));
     if (!enrolled)
       warn(status, warning::node_not_joined, {.node = node.name},
-           "node '" + node.name + "' has not joined yet: it has no certificate");
+           fmt::format("node '{}' has not joined yet. On that host, run: holdfast cluster join TOKEN",
+                       node.name));
     if (stopping && state != 1)
       warn(status, warning::node_leaving, {.node = node.name},
-           "node '" + node.name + "' is leaving the cluster");
+           fmt::format("node '{}' is leaving the cluster", node.name));
     if (tree.get(node.key, node::Draining) && state != 1 && owns_groups(tree, node.id))
-      warn(status, warning::node_draining, {.node = node.name}, "node '" + node.name + "' is being drained");
+      warn(status, warning::node_draining, {.node = node.name},
+           fmt::format("node '{}' is being drained", node.name));
   }
 }
 
@@ -162,10 +164,10 @@ void warn_group(const Tree& tree, NodeSet members, const std::string& name, Grou
     warn(status, warning::group_failed, {.group = name}, with_reason("group '" + name + "' failed", reason));
   } else if (wanted && state == GroupState::offline && !resources.empty()) {
     warn(status, warning::group_offline, {.group = name},
-         with_reason("group '" + name + "' is wanted online and is offline", reason));
+         with_reason(fmt::format("group '{}' should be online, but is offline", name), reason));
   } else if (wanted && state == GroupState::partial_online) {
     warn(status, warning::group_partly_online, {.group = name},
-         with_reason("group '" + name + "' is online only in part", reason));
+         with_reason(fmt::format("group '{}' is only partly online", name), reason));
   }
   NodeId owner{tree.get(key, group::Owner)};
   if (const auto repair = failover::read_group(tree, name).repair; !repair.empty())
@@ -175,7 +177,9 @@ void warn_group(const Tree& tree, NodeSet members, const std::string& name, Grou
              name, quoted_list(repair), node_name(tree, owner)));
   if (wanted && members.contains(owner) && !possible_owners(tree, resources).contains(owner))
     warn(status, warning::group_misplaced, {.group = name},
-         fmt::format("group '{}' is on '{}', which is no possible owner", name, node_name(tree, owner)));
+         fmt::format(
+             "group '{}' is on '{}', which is not a possible owner. Move it with: holdfast group move {}",
+             name, node_name(tree, owner), shell_word(name)));
 }
 
 void fill_groups(const Tree& tree, NodeSet members, bool properties, api::Status* status) {
@@ -263,7 +267,7 @@ void fill_resources(const Tree& tree, NodeSet members, bool properties, api::Sta
     out->set_state(static_cast<int32_t>(state));
     out->set_state_text(std::string(to_string(state)));
     const uint64_t generation = tree.get(group_path(group), group::Generation);
-    // A report of an earlier ownership explains nothing about the present one.
+    // A report from an earlier generation is obsolete.
     if (tree.get(key, resource::StateGeneration) == generation) {
       out->set_message(tree.get(key, resource::Message));
       out->set_restarts(static_cast<uint32_t>(tree.get(key, resource::Restarts)));
@@ -323,7 +327,7 @@ void warn_of_lost_ca_key(const Tree& tree, api::Status* status) {
          "authority.key and checkpoint.key, or run: holdfast cluster authority --replace");
 }
 
-// Writes of a node without it are not held while the cluster regroups.
+// A node without the module does not block its writes during a regroup.
 void warn_of_missing_gates(api::Status* status) {
   std::vector<std::string> without;
   bool has_one = false;
@@ -334,12 +338,13 @@ void warn_of_missing_gates(api::Status* status) {
   }
   if (has_one && !without.empty())
     warn(status, warning::kernel_module_missing, {},
-         "the kernel module is missing on " + quoted_list(without) +
-             ", other nodes have it: " HOLDFAST_DOC_DIR "/runbooks/kernel-module.md");
+         fmt::format("the kernel module is missing on {}, although other nodes have it. See " HOLDFAST_DOC_DIR
+                     "/guides/kernel-module.md",
+                     quoted_list(without)));
 }
 
-// Whatever else a resource runs the kernel ends when its node loses the cluster. What only its own `stop` can
-// end may go on there beside the next owner, unless something resets the machine.
+// On an isolated node, only its own `stop` action can stop an agent or script. If that fails, only a reset
+// prevents a second copy.
 void warn_of_unprotected(const Tree& tree, api::Status* status) {
   std::vector<std::string> resources, nodes;
   for (const auto& name : tree.children("resources"))
@@ -350,8 +355,8 @@ void warn_of_unprotected(const Tree& tree, api::Status* status) {
       nodes.push_back(node.name());
   if (resources.empty() || nodes.empty() || all_nodes(tree).size() < 2) return;
   warn(status, warning::watchdog_needed, {},
-       fmt::format("no watchdog resets {}: if such a node loses the cluster and 'stop' of {} fails there, it "
-                   "runs on two nodes; see [watchdog] in /etc/holdfast/holdfast.toml",
+       fmt::format("no watchdog is configured on {}. If such a node is isolated and {} fails to stop, the "
+                   "resource runs on two nodes. Set [watchdog] in /etc/holdfast/holdfast.toml",
                    quoted_list(nodes), quoted_list(resources)));
 }
 
@@ -368,7 +373,8 @@ void fill_status(const Tree& tree, NodeSet members, NodeId self, NodeId quorum_o
   add_properties(tree, "cluster", Scope::cluster, {}, status->mutable_cluster_properties());
   if (is_left_alone(tree, "cluster"))
     warn(status, warning::cluster_maintenance, {},
-         "the cluster is in maintenance: failures are seen, nothing is done about them");
+         "the cluster is in maintenance: failures cause no restart or failover. Leave it with: holdfast "
+         "cluster maintenance --off");
   if (tree.get("cluster", cluster::Shutdown))
     warn(status, warning::cluster_shutdown, {}, "the cluster is being shut down");
   if (auto timing = check_timing(timing_from(tree)); !timing)
@@ -379,11 +385,12 @@ void fill_status(const Tree& tree, NodeSet members, NodeId self, NodeId quorum_o
              ". Remove the cause, or keep the change with 'holdfast confirm'");
   else if (tree.exists("unconfirmed"))
     warn(status, warning::change_unconfirmed, {},
-         "the change of " + tree.get("unconfirmed", unconfirmed::By) +
-             " is undone by itself unless it is confirmed: 'holdfast confirm'");
+         fmt::format("the change by {} will be undone unless you run: holdfast confirm",
+                     tree.get("unconfirmed", unconfirmed::By)));
   if (tree.find_value("cluster", cluster::NextAuthority))
     warn(status, warning::ca_replacement, {},
-         "the certificate authority is being replaced, which needs every node: 'holdfast cluster authority'");
+         "the certificate authority is being replaced, which needs all nodes. Show the progress with: "
+         "holdfast cluster authority");
   fill_nodes(tree, members, quorum_owner, status);
   fill_groups(tree, members, properties, status);
   fill_resources(tree, members, properties, status);
@@ -396,7 +403,7 @@ void fill_status(const Tree& tree, NodeSet members, NodeId self, NodeId quorum_o
   warn_of_missing_gates(status);
   warn_of_unprotected(tree, status);
   if (members.size() == 1 && all_nodes(tree).size() > 1)
-    warn(status, warning::single_node, {}, "only one node is up: the next failure stops everything");
+    warn(status, warning::single_node, {}, "only one node is up, so no group can fail over");
 }
 
 void add_present(api::Status present, api::Status* status) {

@@ -1,5 +1,5 @@
-// Recovery after a change of view: everything that is in the log or at any member is completed at all, and
-// logged, before new work begins (docs/protocols/updates.md, "Recovery").
+// After a view change, every update in the log or on any member is completed on all members and logged,
+// before new work begins (docs/internals/protocols/updates.md, "Recovery").
 #include <algorithm>
 
 #include "base/mutant.h"
@@ -75,8 +75,8 @@ void UpdateManager::merge_if_complete() {
     if (!reports_.count(id) && !mutant(Mutant::recovery_without_reports)) return;
 
   const auto& checkpoint = recovered_log_->checkpoint;
-  // What this node has received and the checkpoint contains was committed, by an owner that could not say so
-  // any more. It is applied like every update: whoever asked for it is told, and does not ask again.
+  // Pending updates that the checkpoint contains were committed by the previous owner. Apply them normally,
+  // so that their callers get an answer and do not retry.
   if (std::any_of(pending_.begin(), pending_.end(), [&](const wire::Update& update) {
         return update.sequence() == checkpoint.sequence() && update.epoch() == checkpoint.last_epoch();
       }))
@@ -84,7 +84,7 @@ void UpdateManager::merge_if_complete() {
   // A node that formed, or that was behind the checkpoint, begins with the checkpoint.
   if (committed_.value < checkpoint.sequence()) {
     if (auto ok = tree_.load(checkpoint.tree()); !ok) {
-      events_.on_replica_broken("the checkpoint cannot be used: " + ok.error().text());
+      events_.on_replica_broken(fmt::format("the checkpoint cannot be used: {}", ok.error().text()));
       return;
     }
     committed_ = Sequence{checkpoint.sequence()};
@@ -132,12 +132,12 @@ void UpdateManager::merge_if_complete() {
   renew_log(base, base_epoch);
 }
 
-// View after view may have filled the log, none of which came as far as a checkpoint. What is completed now
-// goes into one, and nothing else has to be logged.
+// Many short views can fill the log without a checkpoint. The recovered updates then go into a checkpoint
+// instead of the log.
 void UpdateManager::renew_log(uint64_t base, uint64_t base_epoch) {
   mending_ = true;
   events_.trace_update(
-      fmt::format("the log on the quorum LUN is {}: it begins anew with a checkpoint of update {}",
+      fmt::format("The log on the quorum LUN is {}. Restarting it with a checkpoint of update {}",
                   recovered_log_->renew ? "damaged" : "full", received_));
   log_.begin_anew(view_.epoch.value, received_);
   disk::Checkpoint checkpoint;
@@ -154,8 +154,8 @@ void UpdateManager::renew_log(uint64_t base, uint64_t base_epoch) {
   log_.checkpoint(checkpoint, written, tip_.serialized_as_field(disk::Checkpoint::kTreeFieldNumber));
 }
 
-// Everything that is completed is in pending_; `batch` is what of it the log lacks. The members get what they
-// lack behind update `base`.
+// pending_ has all recovered updates, and `batch` has those that the log lacks. Members receive their missing
+// updates after `base`.
 void UpdateManager::complete_merge(const disk::LogBatch& batch, uint64_t base, uint64_t base_epoch) {
   merged_ = true;
   recovery_target_ = sent_ = received_;
@@ -178,13 +178,12 @@ void UpdateManager::complete_merge(const disk::LogBatch& batch, uint64_t base, u
   });
 }
 
-// Does the log on the LUN contain the history that this node knows to be committed, and nothing else up to
-// there? The same update of the same epoch has the same predecessors. It does not after a bit rotted, or when
-// a write of an earlier owner landed while the target had forgotten the reservation.
+// Returns true if the log matches the committed history. Equal sequence and epoch imply equal predecessors.
+// Bit rot, or a late write after the target forgot its reservation, can break this.
 bool UpdateManager::log_agrees() const {
   const auto& log = *recovered_log_;
   if (log.checkpoint.sequence() == committed_.value) return log.checkpoint.last_epoch() == committed_epoch_;
-  std::map<uint64_t, uint64_t> newest;  // epoch by sequence, of what members hold
+  std::map<uint64_t, uint64_t> newest;  // The epoch of each member's newest update, by sequence.
   newest[committed_.value] = committed_epoch_;
   for (const auto& [id, report] : reports_)
     for (const auto& update : report.pending())
@@ -204,8 +203,8 @@ bool UpdateManager::log_agrees() const {
 void UpdateManager::mend_log() {
   mending_ = true;
   events_.trace_update(
-      fmt::format("the log on the quorum LUN does not hold what was committed up to update {}: it begins "
-                  "anew with a checkpoint of this node",
+      fmt::format("The log on the quorum LUN lacks committed updates up to {}. Restarting it with a "
+                  "checkpoint of this node",
                   committed_.value));
   log_.begin_anew(view_.epoch.value, committed_.value);
   const disk::Checkpoint checkpoint = snapshot();
@@ -259,7 +258,7 @@ void UpdateManager::finish_recovery() {
   ready_ = true;
   paused_ = false;
   apply_through(recovery_target_);
-  maybe_checkpoint();  // before anything new: many views in a row leave little room
+  maybe_checkpoint();  // Many short views can leave little room for new updates.
   events_.on_recovered(now_);
   dispatch_all_again();
   order_held();

@@ -9,8 +9,7 @@
 namespace holdfast::core {
 namespace {
 constexpr size_t remembered_requests_max = 8192;
-// A cause is a sentence for people; a client may send megabytes, and with the transaction it must fit a log
-// record.
+// A cause is limited so that it fits into a log record with its transaction.
 constexpr size_t cause_bytes_max = 4096;
 }  // namespace
 
@@ -29,14 +28,17 @@ void UpdateManager::worked_on(const Transaction& transaction) {
   if (transaction.changes_size() + transaction.preconditions_size() > limits_.bulk_items) busy_at_ = now_;
 }
 
-// After each change of view: the locker knows what it has ordered already.
+// Resends all requests after a view change. The locker recognizes duplicates.
 void UpdateManager::dispatch_all_again() {
   for (auto it = requests_.begin(); it != requests_.end();) {
     const auto& [id, request] = *it++;
     if (Transaction transaction; transaction.ParseFromString(request.transaction))
       dispatch(id, std::move(transaction));
     else
-      finish_request(id, fail(ErrorCode::invalid_argument, "the change holds text that is no UTF-8"), {});
+      finish_request(id,
+                     fail(ErrorCode::invalid_argument,
+                          "Cannot apply the change: it contains text that is not valid UTF-8"),
+                     {});
   }
 }
 
@@ -60,8 +62,7 @@ void UpdateManager::finish_request(uint64_t id, const Status& status, Sequence s
   if (done) done(status, sequence);
 }
 
-// The numbers of requests begin anew with each life: what an earlier life asked is not answered to a later
-// one.
+// Request numbers restart with each incarnation, so a reply goes only to the incarnation that asked.
 void UpdateManager::reply(NodeId origin, Incarnation incarnation, uint64_t request, const Status& status,
                           Sequence sequence) {
   if (!view_.contains(origin, incarnation) && !mutant(Mutant::answers_another_life)) return;
@@ -82,7 +83,7 @@ void UpdateManager::reply(NodeId origin, Incarnation incarnation, uint64_t reque
 
 bool UpdateManager::may_order(const Asked& next) const {
   if (busy()) return false;
-  // What is larger is cut, or refused, when its turn comes.
+  // A larger request is shortened or refused later.
   const size_t next_bytes = std::min(next.transaction.ByteSizeLong() + next.cause.size(),
                                      TreeLimits::transaction_bytes_max + cause_bytes_max);
   return ready_ && !paused_ && log_.ready() && !held_back_ && pending_.size() < limits_.in_flight_max &&
@@ -96,7 +97,7 @@ void UpdateManager::handle_request(Asked asked) {
   if (auto it = known_.find(id); it != known_.end()) {
     if (it->second <= committed_.value)
       reply(asked.origin, asked.incarnation, asked.request, {}, Sequence{it->second});
-    return;  // else it is on its way, and answered when it commits
+    return;  // A pending request is answered at its commit.
   }
   for (const auto& [held, deadline] : held_)
     if (RequestId{held.origin.value, held.incarnation.value, held.request} == id) return;
@@ -131,7 +132,7 @@ void UpdateManager::order(Asked asked) {
   update.set_origin(static_cast<uint32_t>(asked.origin.value));
   update.set_origin_incarnation(asked.incarnation.value);
   update.set_request(asked.request);
-  // The preconditions have done their work: nobody judges it again.
+  // The preconditions are not needed after validation.
   update.mutable_transaction()->mutable_changes()->Swap(asked.transaction.mutable_changes());
   update.set_cause(to_utf8(asked.cause, cause_bytes_max));
   update.set_wall_time_ms(events_.wall_ms());
@@ -143,16 +144,15 @@ void UpdateManager::order(Asked asked) {
   begin_round(committed_.value);
 }
 
-// Sends and logs everything that was ordered since the last round, unless that one is still under way. Each
-// member acknowledges a round as a whole, and the log holds it as one record: most of what an update costs
-// is shared. It also tells the members that everything up to `committed` is.
+// Sends and logs all updates since the last round, unless that round is still running. They share one
+// acknowledgement and one log record. The message also announces `committed`.
 bool UpdateManager::begin_round(uint64_t committed) {
   if (sent_ != committed || received_ == sent_ || paused_ || busy()) return false;
   wire::Peer peer;
   auto* order = peer.mutable_update_order();
   order->set_committed(committed);
   HOLDFAST_ASSERT(sent_ < received_ && received_ - sent_ <= pending_.size());
-  // Lent to the message and to the batch, and back before anybody is called who could miss them.
+  // The updates are lent to the message and the batch, and are returned before any callback runs.
   const auto first = pending_.end() - static_cast<ptrdiff_t>(received_ - sent_);
   for (auto it = first; it != pending_.end(); ++it) {
     worked_on(it->transaction());
@@ -193,8 +193,8 @@ void UpdateManager::advance_commit() {
     return;
   }
   if (through <= committed_.value) return;
-  // The members hear of it before the replies: on one ordered channel a caller has applied it when it is
-  // told.
+  // The commit precedes the replies on the ordered channel, so a caller has applied its update when it gets
+  // the answer.
   if (log_.filling() || !begin_round(through)) {
     wire::Peer peer;
     peer.mutable_committed()->set_sequence(through);
@@ -242,7 +242,7 @@ void UpdateManager::remember(const wire::Update& update) {
   }
 }
 
-// Ordered, but not in the history that goes on: sent again, they are new.
+// These updates are not in the surviving history, so a resend counts as new.
 void UpdateManager::forget_uncommitted() {
   std::erase_if(known_order_, [&](const RequestId& id) {
     auto it = known_.find(id);
@@ -281,7 +281,7 @@ void UpdateManager::receive(wire::Update update) {
   if (update.sequence() <= received_) return;  // sent again after a change of network or view
   if (update.sequence() != received_ + 1) {
     events_.on_replica_broken(
-        fmt::format("update {} arrived after {}: one is missing", update.sequence(), received_));
+        fmt::format("update {} arrived after {}, so an update is missing", update.sequence(), received_));
     return;
   }
   received_ = update.sequence();
@@ -385,9 +385,9 @@ void UpdateManager::on_time(Instant now) {
     finish_request(
         current->first,
         fail(ErrorCode::timeout,
-             fmt::format("the cluster did not commit the change within {} s; it may still take effect",
+             fmt::format("The cluster did not commit the change within {} s. It may still take effect",
                          limits_.request_timeout.ms() / 1000),
-             0, "look at 'holdfast cluster status' before repeating it"),
+             0, "Before you repeat the change, check: holdfast cluster status"),
         {});
     it = requests_.begin();
   }
@@ -401,8 +401,9 @@ void UpdateManager::on_time(Instant now) {
     it = held_.erase(it);
     reply(h.asked.origin, h.asked.incarnation, h.asked.request,
           fail(ErrorCode::no_quorum,
-               "the change was refused: the quorum LUN does not accept updates at present", 0,
-               "see 'holdfast quorum status'; nothing was changed"),
+               "Cannot commit the change: the quorum LUN does not accept updates at present. Nothing was "
+               "changed",
+               0, "Check the quorum LUN with: holdfast quorum status"),
           {});
   }
   if (paused_ && !recovering_) return;
@@ -440,7 +441,7 @@ void UpdateManager::check_invariants() const {
   HOLDFAST_ASSERT(expected == received_);
   HOLDFAST_ASSERT(!is_owner() || !ready_ || paused_ || received_ == sent_ || sent_ > committed_.value ||
                   busy_at_);  // R5
-  // The whole tree takes long; it changes with each update only.
+  // Checking the whole tree is slow, so do it once per update.
   if (checked_ == committed_) return;
   checked_ = committed_;
   tree_.check_invariants();

@@ -1,16 +1,12 @@
-// UpdateManager: the Global Update Manager with the Database Manager's replica. The quorum owner is
-// the locker: it judges each transaction, gives it its place, sends it to all members and logs it at the same
-// time. Committed = acknowledged by every member of the view and durable in the log up to and including it.
-// Updates go out in rounds, one after the other: what is ordered while one is under way makes the next.
-// A bulk transaction is received, ordered, sent and applied in a step each, with heartbeats between them.
-// docs/protocols/updates.md. Pure.
-// Invariants:
-//   R1  pending updates are contiguous: committed+1 .. received.
-//   R2  the caller is told only after commit; nothing outside happens for an update that is not committed.
-//   R3  no new sequence number before recovery of the view is complete.
-//   R4  a transaction is judged against the tree with all earlier ordered updates applied, so applying cannot
-//   fail.
-//   R5  whatever is ordered and not committed is in the round under way, or in the next one.
+// Replicates the database. See docs/internals/protocols/updates.md.
+//
+// The quorum owner is the locker. It validates and orders each transaction, and sends and logs it in
+// parallel. An update is committed when all members have acknowledged it and it is durable in the log.
+// Updates that arrive during a round form the next round. Each stage of a bulk transaction takes its own
+// step, so heartbeats continue. Invariants: R1  Pending updates are contiguous: committed+1 .. received. R2
+// An update has no external effect, including its answer, before its commit. R3  No sequence number is
+// assigned before the view has recovered. R4  A transaction is validated against all earlier ordered updates,
+// so applying it cannot fail. R5  Each uncommitted update is in the current round or the next round.
 #pragma once
 
 #include <deque>
@@ -28,7 +24,7 @@
 
 namespace holdfast::core {
 
-// So many take about a millisecond at each stage.
+// This number of items takes about a millisecond at each stage.
 inline constexpr int bulk_items_default = 2048;
 
 class UpdateEvents {
@@ -52,8 +48,8 @@ class UpdateManager {
     Duration request_timeout = request_max;          // a caller waits at most this long
     Duration hold_timeout = request_hold_max;        // a request waits this long for the quorum
     size_t in_flight_max = 1024;
-    // What is ordered and not committed may have to go into one record of the log when the next view recovers
-    // (record_bytes_max), with one more transaction on top. Beyond it requests wait.
+    // Recovery must fit all uncommitted updates and one more transaction into one record (record_bytes_max).
+    // Further requests wait.
     size_t in_flight_bytes_max = 1024 * 1024;
     int bulk_items = bulk_items_default;  // changes and preconditions
   };
@@ -64,22 +60,22 @@ class UpdateManager {
   const Tree& tree() const { return tree_; }
   Sequence committed() const { return committed_; }
   bool ready() const { return ready_; }
-  // This step has worked on a bulk transaction: what can wait should wait for the next.
+  // True if this step has handled a bulk transaction, so that optional work should wait.
   bool busy() const { return busy_at_ == now_; }
   bool idle() const { return pending_.empty() && requests_.empty(); }
-  // Locker: new requests wait, until the next view at the latest. Once all that was ordered is committed, the
-  // snapshot is the newest state there is.
+  // Pauses new requests on the locker, at most until the next view. Once the pending updates are committed,
+  // the snapshot is the newest state.
   void hold(bool yes);
   bool settled() const { return ready_ && pending_.empty() && log_.idle(); }
   disk::Checkpoint snapshot() const;  // sequence, epoch and tree
 
-  // Asks for a transaction; `done` once: committed (with its sequence), refused with the reason, or timeout
-  // (it may still take effect).
+  // Submits a transaction. `done` is called once, with its sequence or an error. After a timeout, it may
+  // still take effect.
   void submit(Transaction transaction, std::string cause, Instant now, Done done);
 
-  // What this node stored in an earlier life: helps when the quorum LUN is damaged (model/lun/salvage.h).
+  // Sets the stored replica, which helps to repair a damaged quorum LUN (model/lun/salvage.h).
   void set_archive(std::shared_ptr<const disk::Checkpoint> archive) { archive_ = std::move(archive); }
-  // What the last holder of the quorum said about its log; before on_view().
+  // Sets the last logged update according to the previous owner. Call it before on_view().
   void set_logged_mark(uint64_t sequence) { logged_mark_ = sequence; }
   uint64_t committed_epoch() const { return committed_epoch_; }
   void set_bulk_items(int items) { limits_.bulk_items = items; }
@@ -97,13 +93,13 @@ class UpdateManager {
   void check_invariants() const;
 
  private:
-  struct Request {            // of this node, not answered yet
-    std::string transaction;  // serialized, for the next locker: that costs a fraction of a copy
+  struct Request {            // An unanswered request of this node.
+    std::string transaction;  // Serialized for a resend, which is cheaper than a copy.
     std::string cause;
     Done done;
     Instant deadline;
   };
-  struct Asked {  // of the locker
+  struct Asked {  // A request that the locker has received.
     NodeId origin;
     Incarnation incarnation;
     uint64_t request;
@@ -156,7 +152,7 @@ class UpdateManager {
   UpdateEvents& events_;
   Limits limits_;
   Instant now_;
-  std::optional<Instant> busy_at_;  // until a later step has done what waited
+  std::optional<Instant> busy_at_;  // Set until a later step has done the deferred work.
   View view_;
   bool ready_ = false;
   bool paused_ = true;
@@ -172,9 +168,9 @@ class UpdateManager {
 
   // Locker.
   Tree tip_;           // tree_ + pending_
-  uint64_t sent_ = 0;  // the newest of the round under way, or committed
+  uint64_t sent_ = 0;  // The last update of the current round.
   std::map<NodeId, uint64_t> acked_;
-  std::map<NodeId, Instant> progress_at_;  // when that member last acknowledged something, or had nothing to
+  std::map<NodeId, Instant> progress_at_;  // When each member last acknowledged, or was idle.
   uint64_t durable_ = 0;
   std::deque<Held> held_;
   bool held_back_ = false;  // hold()
@@ -184,7 +180,7 @@ class UpdateManager {
   std::optional<RecoveredLog> recovered_log_;
   uint64_t recovery_target_ = 0;
   bool merged_ = false;
-  bool mending_ = false;  // the log begins anew with a checkpoint
+  bool mending_ = false;  // The log is restarting with a checkpoint.
 
   // Callers.
   uint64_t next_request_ = 1;

@@ -1,4 +1,4 @@
-// What people are told, whichever way it goes to them.
+// An alert, independent of the delivery channel.
 #pragma once
 
 #include <string>

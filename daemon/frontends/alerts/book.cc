@@ -32,7 +32,8 @@ const char* name_of(Level level) {
 Result<Level> level_named(const std::string& name) {
   const auto found = std::find(std::begin(level_names), std::end(level_names), name);
   if (found != std::end(level_names)) return static_cast<Level>(found - std::begin(level_names));
-  return fail(ErrorCode::invalid_argument, "'" + name + "' is no level", 0, "info, warning or error");
+  return fail(ErrorCode::invalid_argument, fmt::format("Invalid alert level '{}'", name), 0,
+              "Use info, warning or error");
 }
 
 Result<Book> read_book(client::Client& client) {
@@ -64,17 +65,18 @@ Status write_recipient(client::Client& client, const Recipient& r) {
     edit.unset(path, "Argument");
   else
     edit.set(path, "Argument", r.argument);
-  return change(client, edit, "alerts are sent to '" + r.name + "'");
+  return change(client, edit, fmt::format("Added alert recipient '{}'", r.name));
 }
 
 Status remove_recipient(client::Client& client, const std::string& name) {
   HOLDFAST_TRY(const Book book, read_book(client));
   if (std::none_of(book.recipients.begin(), book.recipients.end(),
                    [&](const auto& r) { return r.name == name; }))
-    return fail(ErrorCode::not_found, "no alerts are sent to '" + name + "'", 0, "holdfast alert list");
+    return fail(ErrorCode::not_found, fmt::format("Alert recipient '{}' does not exist", name), 0,
+                "List the recipients: holdfast alert list");
   core::Edit edit;
   edit.remove(path_of(name));
-  return change(client, edit, "no alerts are sent to '" + name + "' any more");
+  return change(client, edit, fmt::format("Removed alert recipient '{}'", name));
 }
 
 Status write_told(client::Client& client, const Book& book, const std::vector<std::string>& ids) {

@@ -1,5 +1,5 @@
-// The book of alerts in the cluster's database: who is told, and what has been told. Only administrators read
-// it.
+// The alert store in the cluster database: the recipients and the ids of sent alerts. Only administrators can
+// read it.
 #pragma once
 
 #include <string>
@@ -15,7 +15,7 @@ struct Recipient {
   std::string name;
   std::string way;       // one of `ways`
   std::string to;        // address, URL, host, or path of the program
-  std::string argument;  // for the program: whom it tells
+  std::string argument;  // passed to the program as its recipient
   Level level = Level::warning;
 };
 

@@ -20,7 +20,7 @@ using Json = nlohmann::json;
 
 constexpr Duration limit = Duration::seconds(30);
 constexpr size_t output_max = 400;
-// Below Net-SNMP's own numbers for experiments; docs/alerts.md.
+// Below Net-SNMP's own numbers for experiments; docs/guides/alerts.md.
 constexpr const char* trap = "1.3.6.1.4.1.8072.9999.9999.7420.0.1";
 constexpr const char* trap_values = "1.3.6.1.4.1.8072.9999.9999.7420.1.";
 
@@ -66,8 +66,8 @@ Json labels(const Alert& alert, Level level, const Origin& origin) {
           {"object", alert.object}};
 }
 
-// Alertmanager takes alerts with the same labels for one. It ends those that nobody repeats, unless they say
-// when they end; what ended had one level or the other.
+// Alertmanager merges alerts with equal labels, and expires an alert without an end time unless it is
+// repeated. A resolved alert may have had either level.
 Json for_alertmanager(const Alert& alert, const Origin& origin) {
   constexpr time_t long_s = 7 * 86400;
   const time_t now = time(nullptr);
@@ -177,20 +177,24 @@ Program agent(const Recipient& r, const Alert& alert, const Origin& origin) {
 Status check(const Recipient& r) {
   if (!is_in(r.way, ways))
     return fail(ErrorCode::invalid_argument,
-                r.way.empty() ? "it is not said how" : "'" + r.way + "' is no way to tell anybody", 0,
-                "give one of --mail, --webhook, --slack, --alertmanager, --snmp and --program");
+                r.way.empty() ? "Cannot add the recipient: no channel was given"
+                              : fmt::format("Cannot add the recipient: '{}' is not a single channel", r.way),
+                0, "Give one of --mail, --webhook, --slack, --alertmanager, --snmp and --program");
   for (const std::string& word : {r.to, r.argument})
     if (in_one_line(word) != word)
       return fail(ErrorCode::invalid_argument,
-                  "'" + in_one_line(word) + "' has characters that no address has");
+                  fmt::format("Invalid address '{}': control characters are not allowed", in_one_line(word)));
   const bool url = r.to.starts_with("http://") || r.to.starts_with("https://");
   if (!url && (r.way == "webhook" || r.way == "slack" || r.way == "alertmanager"))
-    return fail(ErrorCode::invalid_argument, "a " + r.way + " is a URL", 0, "https://…");
+    return fail(ErrorCode::invalid_argument,
+                fmt::format("Option --{} needs an http:// or https:// URL", r.way), 0, "https://…");
   if (r.way == "mail" && r.to.find('@') == std::string::npos)
-    return fail(ErrorCode::invalid_argument, "'" + r.to + "' is no mail address", 0, "NAME@DOMAIN");
+    return fail(ErrorCode::invalid_argument, fmt::format("Invalid mail address '{}'", r.to), 0,
+                "NAME@DOMAIN");
   if (r.way == "program" && !r.to.starts_with("/"))
-    return fail(ErrorCode::invalid_argument, "'" + r.to + "' is no absolute path", 0,
-                "the program has to be on every node");
+    return fail(ErrorCode::invalid_argument,
+                fmt::format("Invalid program '{}': the path must be absolute", r.to), 0,
+                "Install the program at the same path on every node");
   return {};
 }
 

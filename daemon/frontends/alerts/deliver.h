@@ -1,5 +1,4 @@
-// Tells one recipient, with the program that everybody uses for it: sendmail, curl, snmptrap, or one of the
-// site.
+// Sends an alert to one recipient with sendmail, curl, snmptrap or a custom program.
 #pragma once
 
 #include "base/error.h"
@@ -14,7 +13,7 @@ struct Origin {
 
 // Blocks for 30 s at most. Errors: what the program said, or that it is not installed.
 Status deliver(const Recipient& recipient, const Alert& alert, const Origin& origin);
-// What is wrong with a recipient that somebody wants to add.
+// Validates a new recipient.
 Status check(const Recipient& recipient);
 
 }  // namespace holdfast::alerts

@@ -41,7 +41,7 @@ std::string encoded(const std::string& text) {
 std::string letter(const std::string& to, const Alert& alert, const Origin& origin) {
   return fmt::format(
       "To: {}\nSubject: {}\nAuto-Submitted: auto-generated\nMIME-Version: 1.0\nContent-Type: text/plain; "
-      "charset=UTF-8\nContent-Transfer-Encoding: 8bit\nX-Holdfast-Alert: {}\n\n{}\n\n{}\nTold by node {}.\n",
+      "charset=UTF-8\nContent-Transfer-Encoding: 8bit\nX-Holdfast-Alert: {}\n\n{}\n\n{}\nSent by node {}.\n",
       to, encoded("[" + origin.cluster + "] " + alert.subject), in_one_line(alert.id), alert.subject,
       alert.text, origin.node);
 }

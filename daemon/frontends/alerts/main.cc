@@ -1,6 +1,5 @@
-// holdfast-alert [--socket PATH]: one runs beside each service. All watch the cluster, and that of the
-// quorum's owner tells people what the book does not have yet; so nothing is lost with a node, and a
-// repetition has the same id.
+// holdfast-alert [--socket PATH] runs on every node. All instances watch the cluster, and the instance on the
+// quorum owner sends the alerts that are not yet recorded as sent. A repeated alert has the same id.
 #include <signal.h>
 
 #include <algorithm>
@@ -28,7 +27,7 @@ constexpr Duration event_limit = Duration::milliseconds(200);
 constexpr Duration outage_resolution = Duration::milliseconds(100);
 // A storm: then the rest becomes one message.
 constexpr size_t single_max = 5;
-// Whoever sends has had the time to.
+// How long an unsent alert is kept, and the delay between attempts.
 constexpr Duration kept = Duration::seconds(600), try_again = Duration::seconds(15);
 
 struct Pending {
@@ -37,14 +36,14 @@ struct Pending {
   std::set<std::string> told;  // recipients, by this process
 };
 
-// Whoever was told that something is down hears that it is back.
+// A recipient of a failure alert also gets the recovery alert.
 bool concerns(const Recipient& recipient, const Alert& alert) {
   return alert.level >= recipient.level || (alert.over && alert.kind != "warning");
 }
 
 Alert sum_of(const std::vector<Pending*>& all) {
   Alert out = all.front()->alert;
-  out.subject = fmt::format("{} things have happened at once: {}, …", all.size(), out.subject);
+  out.subject = fmt::format("{} alerts: {}, …", all.size(), out.subject);
   out.text.clear();
   for (const Pending* one : all) {
     out.level = std::max(out.level, one->alert.level);
@@ -92,7 +91,7 @@ class Teller {
     return true;
   }
 
-  // Whoever cannot be told is tried again, until what he should hear is too old; the others hear it once.
+  // Retries failed recipients until the alert expires. The other recipients get the alert once.
   void tell(client::Client& client, const Book& book, const api::Status& status, Instant now) {
     if (now < next_try_) return;
     const Origin origin{status.cluster_name(), status.node_name()};
@@ -123,7 +122,7 @@ class Teller {
   static bool tell_one(const Recipient& recipient, const Alert& alert, const Origin& origin) {
     const auto told = deliver(recipient, alert, origin);
     if (!told)
-      fprintf(stderr, "<4>'%s' is not told that %s: %s\n", recipient.name.c_str(),
+      fprintf(stderr, "<4>Cannot notify '%s' of \"%s\": %s\n", recipient.name.c_str(),
               in_one_line(alert.subject).c_str(), told.error().text().c_str());
     return told.has_value();
   }
@@ -141,8 +140,8 @@ std::atomic<bool> stop = false;
 
 int main(int argc, char** argv) {
   std::string socket = holdfast::client::default_socket();
-  CLI::App app("tells people what happens to the cluster");
-  app.add_option("--socket", socket, "of the cluster service")->capture_default_str();
+  CLI::App app("Send alerts about the cluster");
+  app.add_option("--socket", socket, "Socket of holdfastd")->capture_default_str();
   CLI11_PARSE(app, argc, argv);
   struct sigaction end {};
   end.sa_handler = [](int) { holdfast::alerts::stop = true; };

@@ -10,7 +10,7 @@
 namespace holdfast::alerts {
 namespace {
 
-// Then it is told what is still down.
+// After this time, the alert lists the groups that are still down.
 constexpr Duration failover_patience = Duration::seconds(60);
 // What passes by itself is no news.
 constexpr Duration warning_patience = Duration::seconds(120);
@@ -124,12 +124,12 @@ Alert Story::tell_loss(const api::Status& status, const api::NodeStatus& node, c
   out.subject = fmt::format("node {} of {} is down", node.name(), status.cluster_name());
   if (down > 0) {
     out.level = Level::error;
-    out.subject += fmt::format(", and {} of its {} groups with it", down, all);
+    out.subject += fmt::format(", and {} of its {} groups are not running", down, all);
   } else if (all > 0) {
     out.subject += fmt::format("; its {}{} elsewhere after {}", all, all == 1 ? " group runs" : " groups run",
                                format_seconds((now - loss.since).ms()));
   }
-  out.text += "Why and how long: holdfast postmortem\n";
+  out.text += "Show the cause and the timeline: holdfast postmortem\n";
   return out;
 }
 
@@ -174,8 +174,8 @@ void Story::look_at_warnings(const api::Status& status, Instant now, std::vector
   std::erase_if(told_, [&](const std::string& warning) {
     if (warned_.contains(warning)) return false;
     out->push_back({id_of_warning(warning) + std::string(over_mark), Level::warning, "warning",
-                    object_of(warning), fmt::format("{}: this is over: {}", status.cluster_name(), warning),
-                    "", true});
+                    object_of(warning), fmt::format("{}: resolved: {}", status.cluster_name(), warning), "",
+                    true});
     return true;
   });
 }

@@ -15,7 +15,7 @@ namespace holdfast::alerts {
 
 class Story {
  public:
-  // What can be told now. Of the first status nothing: nobody knows since when it is so.
+  // Returns the alerts that are ready to send. The first status is only the baseline.
   std::vector<Alert> look(const api::Status& status, Instant now);
   // Something is under way: look again soon.
   bool unfinished() const { return !lost_.empty(); }
@@ -33,7 +33,7 @@ class Story {
 
   std::optional<api::Status> before_;
   std::map<std::string, Loss> lost_;
-  std::set<std::string> down_;             // nodes of which it was told
+  std::set<std::string> down_;             // nodes that were reported as down
   std::map<std::string, Instant> warned_;  // since when
   std::set<std::string> told_;             // of them
 };

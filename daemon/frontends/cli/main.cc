@@ -1,4 +1,4 @@
-// holdfast: the command for administrators. Everything it does is in run_cli; see docs/cli.md.
+// holdfast: the command for administrators. Everything it does is in run_cli; see docs/reference/cli.md.
 #include <poll.h>
 #include <signal.h>
 #include <unistd.h>
@@ -26,7 +26,8 @@ int written(holdfast::cli::Context& context, int status) {
   if ((context.out && ferror(stdout) == 0) || status != holdfast::cli::exit_ok || reader_left())
     return status;
   return holdfast::cli::report(
-      context, {holdfast::ErrorCode::io, errno, "the output could not be written", "is the disk full?"},
+      context,
+      {holdfast::ErrorCode::io, errno, "Cannot write the output", "Check the free space with: df -h"},
       holdfast::cli::exit_failed);
 }
 

@@ -36,8 +36,8 @@ std::string unknown_verb(const CLI::App* app, const std::vector<std::string>& wo
     }
     std::string like = nearest_word(word, known), all;
     for (const auto& k : known) append_item(all, ", ", k);
-    return fmt::format("there is no '{}' here{} ({})", word,
-                       like.empty() ? "" : ", did you mean '" + like + "'?", all);
+    return fmt::format("Unknown command '{}'{} (available: {})", word,
+                       like.empty() ? "" : fmt::format(", did you mean '{}'?", like), all);
   }
   return "";
 }
@@ -50,16 +50,18 @@ std::optional<Error> misplaced_node(const CLI::App& app, const Registry& registr
   };
   const auto verb = std::find(words.begin(), words.end(), app.get_subcommands().front()->get_name());
   if (std::none_of(words.begin(), verb, names_node))
-    return Error{ErrorCode::invalid_argument, 0, "--node says here whose service is asked",
-                 "it stands before the verb for that: 'holdfast --node NAME …'"};
+    return Error{ErrorCode::invalid_argument, 0,
+                 "Cannot use --node after the verb: this command has no such option",
+                 "To send the command to another node, put the option first: 'holdfast --node NAME …'"};
   const std::string name =
       registry.chosen_verb->get_parent()->get_name() + " " + registry.chosen_verb->get_name();
   if (registry.only_here.count(registry.chosen_verb))
-    return Error{ErrorCode::invalid_argument, 0, "'" + name + "' is about the machine on which it runs",
-                 "run it on that node, without --node"};
+    return Error{ErrorCode::invalid_argument, 0,
+                 fmt::format("Cannot use --node: '{}' acts only on the local machine", name),
+                 "Run the command on that node, without --node"};
   if (!registry.context.socket.empty())
-    return Error{ErrorCode::invalid_argument, 0, "--socket and --node both say whose service is asked",
-                 "give one of them"};
+    return Error{ErrorCode::invalid_argument, 0, "Cannot combine --socket with --node",
+                 "Use only one of these options"};
   return std::nullopt;
 }
 
@@ -67,29 +69,28 @@ std::optional<Error> misplaced_node(const CLI::App& app, const Registry& registr
 
 void declare(CLI::App& app, Registry& registry) {
   Context& context = registry.context;
-  app.description("holdfast: groups of disks, addresses and programs that move between nodes");
+  app.description("Manage a Holdfast failover cluster");
   app.name("holdfast");
   app.require_subcommand(1);
   app.fallthrough();  // --json and the like may stand anywhere in the line
   app.set_version_flag("--version", "holdfast " + version_text());
-  app.add_flag("--json", context.json, "JSON with stable field names (" HOLDFAST_DOC_DIR "/cli.md)");
-  app.add_flag("-y,--yes", context.yes, "do not ask");
+  app.add_flag("--json", context.json,
+               "Print JSON with stable field names (" HOLDFAST_DOC_DIR "/reference/json.md)");
+  app.add_flag("-y,--yes", context.yes, "Do not ask for confirmation");
   takes_time(app.add_option("--wait", context.wait_seconds,
-                            "seconds to wait for online, offline, move, stop, join, or 5m; 0: only order it")
+                            "Wait this long for the result, in seconds or with a unit such as 5m. With 0, "
+                            "only give the order")
                  ->capture_default_str(),
              "s", 0, 86400);
   app.add_option("--socket", context.socket,
-                 "socket of the service; default $HOLDFAST_SOCKET or the configured one");
+                 "Use this socket of holdfastd. Default: $HOLDFAST_SOCKET, or the configured socket");
   app.add_option("--node", context.node,
-                 "ask the service of this node; stands before the verb. Without it another node answers when "
-                 "this one's service cannot (root)");
-  app.add_option("--config", context.config_path, "configuration of this node")->capture_default_str();
+                 "Send the command to this node (root only). This option must come before the verb");
+  app.add_option("--config", context.config_path, "Read this configuration file")->capture_default_str();
   app.footer(
-      "Exit codes: 0 done, 1 failed, 2 wrong usage, 3 service not reachable, 4 not done in time (may still "
-      "happen).\n"
-      "Start with 'holdfast cluster create --help' or 'holdfast cluster status'. Manual: holdfast(8), and "
-      "the "
-      "pages in " HOLDFAST_DOC_DIR ": first-hour.md leads from bare machines to a group that moves.");
+      "Exit codes: 0 success, 1 failure, 2 wrong usage, 3 holdfastd unreachable, 4 timeout (the operation "
+      "may still finish).\nStart with 'holdfast cluster create --help' or 'holdfast cluster status'. See "
+      "also holdfast(8) and the manual at " HOLDFAST_DOC_DIR "/README.md.");
   add_cluster_verbs(&app, registry);
   add_host_verbs(&app, registry);
   add_node_verbs(&app, registry);
@@ -122,10 +123,10 @@ int run_cli(std::vector<std::string> arguments, Context& context) {
     // Of a value that does not suit its option the error itself says more.
     const bool of_value = error.get_name() == "ValidationError" || error.get_name() == "ConversionError";
     const std::string what = of_value ? "" : unknown_verb(&app, words);
-    return report(context,
-                  {ErrorCode::invalid_argument, 0, what.empty() ? error.what() : what,
-                   "add --help to see what it takes"},
-                  exit_usage);
+    return report(
+        context,
+        {ErrorCode::invalid_argument, 0, what.empty() ? error.what() : what, "Add --help to see the usage"},
+        exit_usage);
   }
   if (!context.node.empty())
     if (auto refused = misplaced_node(app, registry, words)) return report(context, *refused, exit_usage);

@@ -1,4 +1,4 @@
-// Options of the command line that take a time: "90", "30s", "5m", "2h", as properties do.
+// Options that take a time in the syntax of properties: "90", "30s", "5m" or "2h".
 #pragma once
 
 #include <CLI/CLI.hpp>
@@ -9,7 +9,7 @@
 
 namespace holdfast::cli {
 
-// A bare number counts in `unit`, which the option's value has as well.
+// A bare number, and the stored value, are in `unit`.
 inline CLI::Option* takes_time(CLI::Option* option, std::string_view unit, uint64_t low, uint64_t high) {
   core::Property time;
   time.name = "this option";

@@ -25,8 +25,8 @@ Status become(uid_t id) {
   const User user = find_user(user_name(id)).value_or(User{id, no_group, {}, user_name(id)});
   if (syscall(SYS_setgroups, user.groups.size(), user.groups.data()) != 0 ||
       syscall(SYS_setresgid, -1, user.gid, -1) != 0 || syscall(SYS_setresuid, -1, id, -1) != 0)
-    return fail(ErrorCode::internal, "cannot ask the cluster service as " + user.name, errno,
-                "holdfast-dbus has to run as root");
+    return fail(ErrorCode::internal, fmt::format("Cannot connect to holdfastd as user {}", user.name), errno,
+                "Run holdfast-dbus as root");
   return {};
 }
 

@@ -59,7 +59,7 @@ int Calls::begin(sd_bus_message* call, Question question, sd_bus_error* error) {
   }
   if (user != 0 && (mine >= calls_of_user_max || of_users >= calls_of_users_max))
     return sd_bus_error_set(error, SD_BUS_ERROR_LIMITS_EXCEEDED,
-                            "too many calls are under way: wait for their answers");
+                            "Too many calls are in progress. Wait for their answers");
   const uint64_t id = next_++;
   calls_.emplace(id, Call{sd_bus_message_ref(call), user, std::move(question)});
   ask(id);
@@ -107,7 +107,7 @@ void Calls::on_answer(uint64_t id, const Result<api::Response>& answer) {
   if (r >= 0) r = sd_bus_send(nullptr, reply, nullptr);
   sd_bus_message_unref(reply);
   sd_bus_error out = SD_BUS_ERROR_NULL;
-  if (r < 0) sd_bus_error_set_errnof(&out, r, "the answer of the cluster service does not fit D-Bus");
+  if (r < 0) sd_bus_error_set_errnof(&out, r, "Cannot encode the answer of holdfastd for D-Bus");
   end(id, r < 0 ? &out : nullptr);
 }
 

@@ -38,11 +38,11 @@ int run() {
   int r = sd_event_default(&loop);
   if (r >= 0) r = sd_event_add_signal(loop, nullptr, SIGTERM, nullptr, nullptr);
   if (r >= 0) r = sd_event_add_signal(loop, nullptr, SIGINT, nullptr, nullptr);
-  if (r < 0) return give_up("cannot make its event loop", r);
-  if ((r = sd_bus_open_system(&bus)) < 0) return give_up("cannot reach the system bus", r);
+  if (r < 0) return give_up("Cannot create the event loop", r);
+  if ((r = sd_bus_open_system(&bus)) < 0) return give_up("Cannot reach the system bus", r);
   // The name is lost with the connection: systemd starts it anew.
   if ((r = sd_bus_set_exit_on_disconnect(bus, 1)) < 0 || (r = sd_bus_attach_event(bus, loop, 0)) < 0)
-    return give_up("cannot use the system bus", r);
+    return give_up("Cannot use the system bus", r);
 
   LoopQueue mailbox;
   const auto on_tasks = [](sd_event_source*, int, uint32_t, void* queue) {
@@ -50,7 +50,7 @@ int run() {
     return 0;
   };
   if ((r = sd_event_add_io(loop, nullptr, mailbox.fd(), EPOLLIN, on_tasks, &mailbox)) < 0)
-    return give_up("cannot make its event loop", r);
+    return give_up("Cannot create the event loop", r);
   Calls calls(mailbox);
   Objects objects(bus, calls);
   bool named = false;
@@ -61,7 +61,7 @@ int run() {
     named = true;
     // Signals that are lost would leave readers with an old state for good. They see the name go, and come
     // back.
-    if (error < 0) sd_event_exit(loop, give_up("the system bus does not take what there is to tell", error));
+    if (error < 0) sd_event_exit(loop, give_up("Cannot publish on the system bus", error));
   };
   WorkerThread feed("cluster");
   feed.post([&] {

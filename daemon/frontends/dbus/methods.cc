@@ -84,8 +84,9 @@ int read_command(sd_bus_message* m, api::Command* command, sd_bus_error* error) 
   command->set_verb(client::command_named(verb));
   if (command->verb() == api::Command::NONE)
     return set_error(error,
-                     {ErrorCode::invalid_argument, 0, "there is no command '" + std::string(verb) + "'",
-                      "such as group-move, resource-online: noun and verb of the holdfast command"});
+                     {ErrorCode::invalid_argument, 0,
+                      fmt::format("Cannot run '{}': there is no such command", std::string(verb)),
+                      "Join the noun and verb of a holdfast command, such as group-move or resource-online"});
   command->set_object(object);
   command->set_target(target);
   command->set_force(force != 0);

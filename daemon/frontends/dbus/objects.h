@@ -37,7 +37,7 @@ class Objects {
   sd_bus* bus_;
   Calls& calls_;
   Model model_;
-  Error away_{ErrorCode::unreachable, 0, "the cluster service has not been asked yet", {}};
+  Error away_{ErrorCode::unreachable, 0, "holdfast-dbus has not connected to holdfastd yet", {}};
   bool is_away_ = true;
   std::list<std::vector<sd_bus_vtable>> tables_;  // sd-bus does not copy them
 };

@@ -25,9 +25,9 @@ int on_answer(sd_bus_message* m, void* data, sd_bus_error*) {
   if (const sd_bus_error* error = sd_bus_message_get_error(m)) {
     const bool missing = sd_bus_error_has_name(error, SD_BUS_ERROR_SERVICE_UNKNOWN) ||
                          sd_bus_error_has_name(error, SD_BUS_ERROR_NAME_HAS_NO_OWNER);
-    refuse(asked->then, missing ? "polkit, which could allow it to others, is not installed"
-                                : std::string("polkit does not say whether others may: ") +
-                                      (error->message ? error->message : error->name));
+    refuse(asked->then, missing ? "polkit, which could authorize other users, is not installed"
+                                : fmt::format("the polkit check failed: {}",
+                                              (error->message ? error->message : error->name)));
     return 0;
   }
   int allowed = 0, challenge = 0;
@@ -39,8 +39,8 @@ int on_answer(sd_bus_message* m, void* data, sd_bus_error*) {
   else if (challenge && !asked->interactive)
     refuse(asked->then, "polkit would ask for a password, and the caller does not allow that", true);
   else
-    refuse(asked->then, challenge ? "polkit wants a password, and nothing is there that could ask for it"
-                                  : std::string("polkit does not allow it (") + action + ")");
+    refuse(asked->then, challenge ? "polkit requires a password, but no authentication agent is running"
+                                  : fmt::format("polkit denies the action {}", action));
   return 0;
 }
 
@@ -62,7 +62,7 @@ void ask_polkit(sd_bus_message* call, Then then) {
   if (r >= 0)
     static_cast<void>(asked.release());  // on_answer has it
   else
-    refuse(asked->then, "polkit cannot be asked whether others may");
+    refuse(asked->then, "polkit is unreachable");
 }
 
 }  // namespace holdfast::dbus

@@ -1,5 +1,5 @@
-// Prometheus' text format, version 0.0.4. The serializer of prometheus-cpp writes through streams, which was
-// a third of a scrape of a thousand groups.
+// Writes the Prometheus text format 0.0.4. It avoids streams, which would take a third of the time of a large
+// scrape.
 #pragma once
 
 #include <cstdint>
@@ -18,15 +18,15 @@ class Exposition {
   };
   using Labels = std::initializer_list<Label>;
 
-  // The family that lines are added to from now on. `help` has neither a backslash nor a line break.
+  // Starts a metric family. `help` must contain no backslash or line break.
   Exposition& gauge(const char* name, const char* help) { return begin(name, help, "gauge"); }
   Exposition& counter(const char* name, const char* help) { return begin(name, help, "counter"); }
   Exposition& histogram(const char* name, const char* help) { return begin(name, help, "histogram"); }
 
   void add(Labels labels, double value) { line("", labels, {}, value); }
-  // A line for each state, so that a rule can compare.
+  // Adds one sample for each possible state.
   void add_state(Labels labels, std::initializer_list<const char*> states, std::string_view now);
-  // `within[i]` of the `count` were at most `bounds[i]`.
+  // `within[i]` is the number of observations up to `bounds[i]`.
   void add_histogram(Labels labels, std::span<const double> bounds, std::span<const uint64_t> within,
                      uint64_t count, double sum);
   std::string take() { return std::move(text_); }

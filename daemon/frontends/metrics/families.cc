@@ -9,22 +9,24 @@ namespace holdfast::metrics {
 namespace {
 
 void add_nodes(const api::Status& s, Exposition& out) {
-  out.gauge("holdfast_node_state", "State of each node: 1 for the present one.");
+  out.gauge("holdfast_node_state", "State of each node: 1 for the current state.");
   for (const auto& n : s.nodes())
     out.add_state({{"node", n.name()}}, {"Up", "Down", "Paused", "Joining"}, n.state_text());
   out.gauge("holdfast_node_obstacles",
-            "What would keep the node from taking resources that it does not have.");
+            "Number of readiness problems that would keep the node from starting resources.");
   for (const auto& n : s.nodes()) out.add({{"node", n.name()}}, n.obstacles_size());
-  out.gauge("holdfast_node_maintenance", "Nobody takes the groups of this node over, even if it dies.");
+  out.gauge("holdfast_node_maintenance",
+            "1 if the node is in maintenance, so that its groups do not fail over.");
   for (const auto& n : s.nodes()) out.add({{"node", n.name()}}, n.maintenance_until_ms() != 0 ? 1 : 0);
-  out.gauge("holdfast_backup_timestamp_seconds", "When the node has last made its daily backup.");
+  out.gauge("holdfast_backup_timestamp_seconds", "Time of the last daily backup of the node.");
   for (const auto& n : s.nodes())
     if (n.backup_time_ms() != 0)
       out.add({{"node", n.name()}}, static_cast<double>(n.backup_time_ms()) / 1000);
-  out.gauge("holdfast_node_heartbeat_age_seconds", "Since this node last heard of the other one.");
+  out.gauge("holdfast_node_heartbeat_age_seconds", "Time since the last heartbeat from the other node.");
   for (const auto& n : s.nodes())
     if (n.id() != s.node_id()) out.add({{"node", n.name()}}, n.heartbeat_age_ms() / 1e3);
-  out.gauge("holdfast_network_reachable_nodes", "Nodes that are heard on the network.");
+  out.gauge("holdfast_network_reachable_nodes",
+            "Number of other nodes whose heartbeats arrive on the network.");
   for (const auto& n : s.networks()) out.add({{"network", n.name()}}, n.reachable_nodes_size());
 }
 
@@ -39,24 +41,24 @@ void add_links(const api::Status& s, Exposition& out) {
   out.counter("holdfast_heartbeats_expected_total",
               "Heartbeats that the other node is known to have sent to this one.");
   add_for_each_peer(s, "heartbeats-expected ", 1, out);
-  out.counter("holdfast_heartbeats_received_total", "Heartbeats of the other node that have arrived.");
+  out.counter("holdfast_heartbeats_received_total", "Heartbeats received from the other node.");
   add_for_each_peer(s, "heartbeats-received ", 1, out);
-  out.gauge("holdfast_node_round_trip_seconds", "To the thread of the other node that sends its heartbeats.");
+  out.gauge("holdfast_node_round_trip_seconds", "Round-trip time to the heartbeat thread of the other node.");
   add_for_each_peer(s, "round-trip-us ", 1e6, out);
 }
 
 void add_groups(const api::Status& s, Exposition& out) {
-  out.gauge("holdfast_group_state", "State of each group: 1 for the present one.");
+  out.gauge("holdfast_group_state", "State of each group: 1 for the current state.");
   for (const auto& g : s.groups())
     out.add_state({{"group", g.name()}}, {"Online", "Offline", "Failed", "PartialOnline", "Pending"},
                   g.state_text());
-  out.gauge("holdfast_group_node", "Node that has the group.");
+  out.gauge("holdfast_group_node", "1 for the node that owns the group.");
   for (const auto& g : s.groups())
     if (!g.owner().empty()) out.add({{"group", g.name()}, {"node", g.owner()}}, 1);
-  out.counter("holdfast_group_moves_total", "How often the group has got another node.");
+  out.counter("holdfast_group_moves_total", "Number of times that the group has changed its owner.");
   for (const auto& g : s.groups())
     out.add({{"group", g.name()}}, g.generation() == 0 ? 0 : static_cast<double>(g.generation() - 1));
-  out.gauge("holdfast_resource_state", "State of each resource: 1 for the present one.");
+  out.gauge("holdfast_resource_state", "State of each resource: 1 for the current state.");
   for (const auto& r : s.resources())
     out.add_state({{"resource", r.name()}, {"group", r.group()}},
                   {"Online", "Offline", "Failed", "OnlinePending", "OfflinePending"}, r.state_text());
@@ -67,25 +69,26 @@ void add_groups(const api::Status& s, Exposition& out) {
   std::map<std::string, int> unsaved;
   for (const auto& r : s.resources()) unsaved[r.group()] += r.unsaved_files();
   for (const auto& [group, count] : unsaved) out.add({{"group", group}}, count);
-  out.gauge("holdfast_left_behind", "Resources that could not be ended on a node and may still run there.");
+  out.gauge("holdfast_left_behind", "Number of resources that failed to stop and may still be running.");
   out.add({}, s.left_size());
 }
 
 void add_quorum(const api::Status& s, Exposition& out) {
   const auto& q = s.quorum();
-  out.gauge("holdfast_quorum_state", "What this node has of the quorum: 1 for the present state.");
+  out.gauge("holdfast_quorum_state", "State of the quorum disk on this node: 1 for the current state.");
   out.add_state({}, {"held", "observed", "degraded", "unreachable"}, q.state());
-  out.gauge("holdfast_quorum_path_up", "Paths from this node to the quorum LUN.");
+  out.gauge("holdfast_quorum_path_up", "1 if this path to the quorum LUN works.");
   for (const auto& path : q.paths()) {
     const std::string name = is_lun_url(path.name()) ? std::string(without_login(path.name())) : path.name();
     out.add({{"path", name}}, path.error().empty() ? 1 : 0);
   }
-  out.counter("holdfast_updates_total", "Changes of the cluster's database since it was made.");
+  out.counter("holdfast_updates_total", "Number of database updates since the cluster was created.");
   out.add({}, static_cast<double>(q.last_sequence()));
-  out.counter("holdfast_epoch_total", "How often the members have changed.");
+  out.counter("holdfast_epoch_total", "Number of membership changes.");
   out.add({}, static_cast<double>(s.epoch()));
   if (q.log_size_bytes() == 0) return;
-  out.gauge("holdfast_log_used_ratio", "Of the log on the quorum LUN, at its owner.");
+  out.gauge("holdfast_log_used_ratio",
+            "Used fraction of the log on the quorum LUN. Only the quorum owner reports it.");
   out.add({}, static_cast<double>(q.log_used_bytes()) / static_cast<double>(q.log_size_bytes()));
 }
 
@@ -93,13 +96,14 @@ void add_quorum(const api::Status& s, Exposition& out) {
 
 std::string families(const api::Status& s, const std::map<std::string, FailoverCount::Cause>& failovers) {
   Exposition out;
-  out.gauge("holdfast_up", "The cluster service of this node answers.").add({}, 1);
-  out.gauge("holdfast_member", "This node takes part in the cluster.")
+  out.gauge("holdfast_up", "1 if holdfastd on this node answers.").add({}, 1);
+  out.gauge("holdfast_member", "1 if this node is a member of the cluster.")
       .add({}, s.phase() == "member" || s.phase() == "regroup" ? 1 : 0);
-  out.gauge("holdfast_info", "Release of the service and name of its node.")
+  out.gauge("holdfast_info", "Release of holdfastd and name of its node.")
       .add({{"version", s.software()}, {"node", s.node_name()}}, 1);
-  out.gauge("holdfast_warnings", "Warnings of 'holdfast cluster status'.").add({}, s.warnings_size());
-  out.gauge("holdfast_maintenance", "The cluster is in maintenance: nothing is done about failures.")
+  out.gauge("holdfast_warnings", "Number of warnings in 'holdfast cluster status'.")
+      .add({}, s.warnings_size());
+  out.gauge("holdfast_maintenance", "1 if the cluster is in maintenance mode.")
       .add({}, s.maintenance() ? 1 : 0);
   add_nodes(s, out);
   add_links(s, out);
@@ -107,10 +111,11 @@ std::string families(const api::Status& s, const std::map<std::string, FailoverC
   add_quorum(s, out);
   for (const auto& counter : s.counters())
     if (counter.name() == "certificate-ends")
-      out.gauge("holdfast_certificate_expiry_timestamp_seconds", "When the certificate of this node ends.")
+      out.gauge("holdfast_certificate_expiry_timestamp_seconds",
+                "Expiry time of the certificate of this node.")
           .add({}, static_cast<double>(counter.value()));
   out.histogram("holdfast_failover_duration_seconds",
-                "From the first sign of trouble until the last resource was online elsewhere.");
+                "Time from the first sign of a failure until the last resource was online again.");
   for (const auto& [cause, how] : failovers)
     out.add_histogram({{"cause", cause}}, FailoverCount::bounds_s, how.within, how.count, how.seconds);
   return out.take();
@@ -118,7 +123,7 @@ std::string families(const api::Status& s, const std::map<std::string, FailoverC
 
 std::string silence() {
   Exposition out;
-  out.gauge("holdfast_up", "The cluster service of this node answers.").add({}, 0);
+  out.gauge("holdfast_up", "1 if holdfastd on this node answers.").add({}, 0);
   return out.take();
 }
 

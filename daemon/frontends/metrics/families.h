@@ -1,5 +1,5 @@
 // What Prometheus gets, made anew from each status, so that nothing is told of what was deleted.
-// docs/metrics.md has the list.
+// docs/reference/metrics.md has the list.
 #pragma once
 
 #include <map>

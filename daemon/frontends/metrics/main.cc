@@ -24,7 +24,7 @@ bool write_file(const Source& source, const std::string& path) {
   out << source.collect();
   out.close();
   if (out && chmod(fresh.c_str(), 0644) == 0 && rename(fresh.c_str(), path.c_str()) == 0) return true;
-  fprintf(stderr, "holdfast-metrics: %s cannot be written: %m\n", path.c_str());
+  fprintf(stderr, "holdfast-metrics: Cannot write %s: %m\n", path.c_str());
   return false;
 }
 
@@ -39,13 +39,13 @@ bool wait(const sigset_t& ends, int seconds) {
 int main(int argc, char** argv) {
   std::string socket = holdfast::client::default_socket(), listen, file;
   int every_s = 15;
-  CLI::App app("the state of the cluster for Prometheus");
-  app.add_option("--socket", socket, "of the cluster service")->capture_default_str();
-  auto* port = app.add_option("--listen", listen, "ADDRESS:PORT that answers /metrics, such as 0.0.0.0:7421");
-  app.add_option("--file", file,
-                 "written for the textfile collector of node_exporter; its name ends with .prom")
+  CLI::App app("Export the state of the cluster for Prometheus");
+  app.add_option("--socket", socket, "Use this socket of holdfastd")->capture_default_str();
+  auto* port =
+      app.add_option("--listen", listen, "Serve /metrics at this ADDRESS:PORT, such as 0.0.0.0:7421");
+  app.add_option("--file", file, "Write this .prom file for the textfile collector of node_exporter")
       ->excludes(port);
-  app.add_option("--every", every_s, "seconds between two writes")
+  app.add_option("--every", every_s, "Write the file at this interval in seconds")
       ->check(CLI::Range(1, 3600))
       ->capture_default_str();
   CLI11_PARSE(app, argc, argv);
@@ -72,9 +72,8 @@ int main(int argc, char** argv) {
     }
   } catch (const std::exception& error) {
     fprintf(stderr,
-            "holdfast-metrics: cannot answer at %s: %s\n"
-            "  next: --listen takes an address of this machine and a free port, such as 0.0.0.0:7421; "
-            "'ss -ltnp' shows the ports in use\n",
+            "holdfast-metrics: Cannot listen at %s: %s\n  next: Give --listen a local address and a free "
+            "port, such as 0.0.0.0:7421. List the used ports with: ss -ltnp\n",
             listen.c_str(), error.what());
     return 1;
   }

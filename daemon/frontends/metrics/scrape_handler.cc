@@ -10,7 +10,7 @@
 namespace holdfast::metrics {
 namespace {
 
-// Nothing without the memory for it. The lines are so alike that more effort would save little.
+// Returns nothing if memory runs out. The lines are so similar that the fastest level is enough.
 std::optional<std::string> gzip(const std::string& text) {
   constexpr int with_gzip_header = MAX_WBITS + 16, default_memory = 8;
   z_stream stream{};
@@ -28,7 +28,7 @@ std::optional<std::string> gzip(const std::string& text) {
   return whole ? std::optional(std::move(packed)) : std::nullopt;
 }
 
-// Unless it has the weight 0, which refuses it (RFC 9110, 12.4.2).
+// A weight of 0 refuses the encoding (RFC 9110, 12.4.2).
 bool takes_gzip(const mg_connection* connection) {
   static const std::regex gzip_offered(R"(\bgzip\b(?!\s{0,8};\s{0,8}q=0(\.0{0,3})?\s{0,8}(,|$)))",
                                        std::regex::icase);
@@ -42,7 +42,7 @@ bool ScrapeHandler::handleGet(CivetServer* /*server*/, mg_connection* connection
   const std::string text = source_.collect();
   const auto packed = takes_gzip(connection) ? gzip(text) : std::nullopt;
   const std::string& body = packed ? *packed : text;
-  // A client that has gone needs no answer, and one that gets a part knows so from the length.
+  // Write errors are ignored. A client detects a partial answer by its length.
   mg_printf(connection,
             "HTTP/1.1 200 OK\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8\r\n"
             "%sContent-Length: %zu\r\nConnection: close\r\n\r\n",

@@ -34,16 +34,17 @@ std::string encode_backup(const disk::Backup& backup) {
 
 Result<disk::Backup> decode_backup(const std::string& bytes) {
   if (bytes.size() < backup_header_bytes || bytes.compare(0, 8, backup_magic, 8) != 0)
-    return fail(ErrorCode::corrupt, "it is no backup of a cluster", 0, "'holdfast backup create' makes one");
+    return fail(ErrorCode::corrupt, "the file is not a Holdfast backup", 0,
+                "Create a backup: holdfast backup create FILE");
   const uint64_t version = get_le(as_u8(bytes) + 8, 2), size = get_le(as_u8(bytes) + 16, 8);
   if (version < format_without_files || version > format_with_files)
     return fail(ErrorCode::version, fmt::format("the backup has format {}, this release reads up to {}",
                                                 version, format_with_files));
   if (size != bytes.size() - backup_header_bytes)
-    return fail(ErrorCode::corrupt, fmt::format("the backup is not whole: {} of {} bytes are there",
+    return fail(ErrorCode::corrupt, fmt::format("the backup is incomplete: found {} of {} bytes",
                                                 bytes.size(), size + backup_header_bytes));
   if (crc32c(bytes.data() + backup_header_bytes, size) != get_le(as_u8(bytes) + 12, 4))
-    return fail(ErrorCode::corrupt, "the backup fails its checksum");
+    return fail(ErrorCode::corrupt, "the backup has a wrong checksum");
   disk::Backup backup;
   if (!backup.ParseFromArray(bytes.data() + backup_header_bytes, static_cast<int>(size)))
     return fail(ErrorCode::corrupt, "the backup cannot be decoded");
@@ -53,9 +54,10 @@ Result<disk::Backup> decode_backup(const std::string& bytes) {
   for (const auto& files : backup.files()) {
     const auto version = version_of(tree, files.resource(), files.version());
     if (!version || crc32c(files.data().data(), files.data().size()) != version->crc)
-      return fail(ErrorCode::corrupt, "the files of resource '" + files.resource() +
-                                          "' in the backup are not "
-                                          "those that its database names");
+      return fail(
+          ErrorCode::corrupt,
+          fmt::format("the checkpointed files of resource '{}' do not match the database in the backup",
+                      files.resource()));
   }
   return backup;
 }
@@ -82,7 +84,7 @@ Result<Configuration> with_group_of(const Configuration& then, const std::string
                                     Configuration present) {
   auto found = then.groups.find(group);
   if (found == then.groups.end())
-    return fail(ErrorCode::not_found, "there is no group '" + group + "' in it");
+    return fail(ErrorCode::not_found, fmt::format("the backup has no group '{}'", group));
   present.groups[group] = found->second;
   std::erase_if(present.resources, [&](const auto& entry) { return group_of(entry.second) == group; });
   for (const auto& [name, resource] : then.resources) {
@@ -91,7 +93,7 @@ Result<Configuration> with_group_of(const Configuration& then, const std::string
     if (!fresh)
       return fail(ErrorCode::already_exists,
                   fmt::format("resource '{}' belongs to group '{}' now", name, group_of(there->second)), 0,
-                  "move it back, or delete it there");
+                  "Move the resource back, or delete it from its current group");
   }
   return present;
 }

@@ -1,4 +1,5 @@
-// A backup of the cluster database as a file: one header, then a disk::Backup. docs/formats/backup.md.
+// A backup of the cluster database as a file: one header, then a disk::Backup.
+// docs/internals/formats/backup.md.
 #pragma once
 
 #include <map>
@@ -11,8 +12,7 @@
 namespace holdfast::core {
 
 std::string encode_backup(const disk::Backup& backup);
-// corrupt: it is no backup, not whole, or its content breaks the rules of the database; version: of a newer
-// release.
+// Errors: corrupt if the file is not a complete, valid backup; version if a newer release wrote it.
 Result<disk::Backup> decode_backup(const std::string& bytes);
 
 // Other names for nodes, in the lists of owners; an empty one leaves the node out.

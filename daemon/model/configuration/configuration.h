@@ -25,7 +25,7 @@ struct Configuration {
   std::map<std::string, Settings> resources;  // with Group, Type and the parameters of the type
 };
 
-// Only what was set; a default that nobody changed is not in it.
+// Returns only the values that were set, without defaults.
 Configuration configuration_of(const Tree& tree);
 // A resource of `wanted` whose disk has the name by which `tree` knows that it was given gets that disk,
 // whatever has this name on the machine where `wanted` is read.

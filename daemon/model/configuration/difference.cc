@@ -62,7 +62,7 @@ bool contains(Names names, std::string_view name) {
 void change(api::Command set, const Settings& from, const Settings& to, Names skip,
             std::vector<api::Command>* out) {
   for (const auto& [name, wanted] : to) {
-    // What was withheld from who made the file stays as it is.
+    // A secret that the export omitted keeps its value.
     const Value* now = find(from, name);
     const Value value = now == nullptr ? wanted : with_hidden_of(*now, wanted);
     if (!contains(skip, name) && !same(now, &value)) give(set, name, value);
@@ -122,7 +122,7 @@ class Difference {
   }
 
   void delete_resources() {
-    // Whoever stays lets go of those that are deleted; what it needs instead may not exist yet.
+    // Remove dependencies on deleted resources first. Their replacements may not exist yet.
     for (const auto& [name, settings] : from_.resources) {
       if (gone_.count(name)) continue;
       auto needs = items(settings, resource::Dependencies);

@@ -1,6 +1,5 @@
-// What an update changed, sorted by who wants to know it: the configuration (`holdfast log`, `holdfast
-// rollback`), and keys of applications. What the cluster notes about itself, thousands of times a day, is
-// neither.
+// Classifies the changes of an update as configuration (`holdfast log`, `holdfast rollback`) or application
+// keys. Runtime state is neither.
 #pragma once
 
 #include <optional>

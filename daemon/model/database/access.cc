@@ -62,24 +62,24 @@ Rights rights_at(const Tree& tree, const std::string& guard, const Asker& who) {
 
 Status check_entries(const Change& change) {
   if (change.kind() != Change::SET_VALUE || change.name() != access_name) return {};
-  const char* hint = "a list of user:NAME=r, user:NAME=rw, group:NAME=r, group:NAME=rw, *=r or *=rw";
+  const char* hint = "Use a list of user:NAME=r, user:NAME=rw, group:NAME=r, group:NAME=rw, *=r or *=rw";
   if (!change.value().has_list())
-    return fail(ErrorCode::invalid_argument, "Access of '" + change.key() + "' is no list", 0, hint);
+    return fail(ErrorCode::invalid_argument,
+                fmt::format("Cannot set Access of '{}': the value is not a list", change.key()), 0, hint);
   for (const auto& entry : change.value().list().items())
     if (!parse_entry(entry))
       return fail(ErrorCode::invalid_argument,
-                  fmt::format("Access of '{}' has the entry '{}', which says nothing", change.key(), entry),
-                  0, hint);
+                  fmt::format("Cannot set Access of '{}': invalid entry '{}'", change.key(), entry), 0, hint);
   return {};
 }
 
-// What a parameter of a resource is may be a secret, and whoever may guess at it learns it.
+// A precondition on a resource parameter would let a user guess a secret.
 bool guesses_at_parameter(const tree::Precondition& p) {
   return p.kind() == tree::Precondition::VALUE_EQUALS && p.key().starts_with("resources/") &&
          p.key().ends_with("/Parameters");
 }
 
-// Judges a transaction of somebody who is no administrator.
+// Validates the transaction of a non-administrator.
 class Judge {
  public:
   Judge(const Tree& tree, const Asker& who) : tree_(tree), who_(who) {}
@@ -94,8 +94,10 @@ class Judge {
     for (const auto& change : transaction->changes()) {
       RETURN_IF_ERROR(need(change.key(), true));
       if (change.name() == access_name)
-        return fail(ErrorCode::permission, "only administrators change who may use '" + change.key() + "'", 0,
-                    "ask root or a member of group holdfast-admin");
+        return fail(ErrorCode::permission,
+                    fmt::format("Permission denied: only administrators can change the access list of '{}'",
+                                change.key()),
+                    0, "Run the command as root or as a member of group holdfast-admin");
       if (change.kind() == Change::DELETE_KEY) deleted.insert(change.key());
     }
     RETURN_IF_ERROR(need_below(watched, false));
@@ -107,9 +109,10 @@ class Judge {
  private:
   tl::unexpected<Error> refuse(const std::string& what, const std::string& key) const {
     const std::string name = who_.user.empty() ? "this user" : "user '" + who_.user + "'";
-    return fail(ErrorCode::permission, fmt::format("{} may not {} '{}'", name, what, key), 0,
-                is_application_key(key) ? "an administrator can allow it: 'holdfast db access'"
-                                        : "only root and members of group holdfast-admin may");
+    return fail(ErrorCode::permission, fmt::format("Permission denied: {} may not {} '{}'", name, what, key),
+                0,
+                is_application_key(key) ? "Ask an administrator to grant access with 'holdfast db access'"
+                                        : "Run the command as root or as a member of group holdfast-admin");
   }
 
   Status need(const std::string& key, bool write) {
@@ -191,9 +194,9 @@ Status hold_to_access(const Tree& tree, const Asker& who, Transaction* transacti
   if (who.administrator) return {};
   if (transaction->preconditions_size() > expectations_max)
     return fail(ErrorCode::full,
-                fmt::format("a transaction may expect {} things, this one expects {}", expectations_max,
-                            transaction->preconditions_size()),
-                0, "split it, or expect that a key is unchanged: that holds for all below it");
+                fmt::format("Cannot apply the transaction: the limit is {} preconditions, found {}",
+                            expectations_max, transaction->preconditions_size()),
+                0, "Split the transaction, or require that a parent key is unchanged");
   return Judge(tree, who).judge(transaction);
 }
 
@@ -206,7 +209,7 @@ Status check_permission(const api::Request& request, const Asker& asker) {
   if (request.has_exercise()) action = "run a fencing test";
   if (action == nullptr || asker.administrator) return {};
   return fail(ErrorCode::permission,
-              std::string("only root and members of group holdfast-admin may ") + action);
+              fmt::format("Permission denied: only root and members of group holdfast-admin may {}", action));
 }
 
 }  // namespace holdfast::core

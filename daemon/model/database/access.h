@@ -22,7 +22,7 @@ namespace holdfast::core {
 
 inline constexpr std::string_view access_name = "Access";
 
-// Who asks, by the credentials of the socket.
+// The client, as the socket credentials identify it.
 struct Asker {
   bool administrator = false;
   std::string user;
@@ -31,11 +31,10 @@ struct Asker {
 };
 
 bool may_read(const Tree& tree, std::string_view key, const Asker& who);
-// Everybody may: what happens to it can be told to anybody.
+// Returns true if every user may read the key.
 bool is_public(const Tree& tree, std::string_view key);
 
-// Who might read a key before an update. What was guarded then is told to nobody else, though the same update
-// has taken the guard away.
+// Read access before an update. Old values stay protected even if the same update removes the protection.
 class AccessBefore {
  public:
   // `after`: the tree with the update, which the notices tell.
@@ -47,7 +46,7 @@ class AccessBefore {
   std::map<std::string, Value, std::less<>> changed_;  // `Access` as it was; without a kind: there was none
 };
 
-// Who is no administrator may expect so much in one transaction, which the core judges itself.
+// Maximum number of preconditions in a transaction of a non-administrator.
 inline constexpr int expectations_max = 4096;
 
 // permission when `who` may not do all of it; invalid_argument for an `Access` that cannot be understood;

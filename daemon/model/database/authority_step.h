@@ -1,5 +1,5 @@
 // How far a node has come in the replacement of the certificate authority (`AuthorityStep`,
-// docs/protocols/transport.md). No node takes a step before all have taken the one before it.
+// docs/internals/protocols/transport.md). No node takes a step before all have taken the one before it.
 #pragma once
 
 #include <cstdint>

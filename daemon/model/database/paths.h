@@ -1,4 +1,4 @@
-// Where the cluster keeps its objects. docs/formats/database.md
+// Where the cluster keeps its objects. docs/internals/formats/database.md
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-// The answer to a request of the API that is not done.
+// Builds the reply to a refused API request.
 #pragma once
 
 #include "base/error.h"

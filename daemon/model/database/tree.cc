@@ -18,7 +18,8 @@ namespace {
 using tree::Change;
 using tree::Precondition;
 
-constexpr char in_parts[] = "split it; a backup of any size comes back by 'holdfast quorum rebuild --from'";
+constexpr char in_parts[] =
+    "Split the transaction. To restore a backup of any size, use 'holdfast quorum rebuild --from'";
 
 size_t value_bytes(const Value& v) {
   switch (v.kind_case()) {
@@ -259,7 +260,8 @@ Status Tree::check(const Transaction& t) const {
   const auto hold = [](int count, size_t most, const char* what) -> Status {
     if (static_cast<size_t>(count) <= most) return {};
     return fail(ErrorCode::full,
-                fmt::format("a transaction may hold {} {}, this one has {}", most, what, count), 0, in_parts);
+                fmt::format("the transaction is too large: the limit is {} {}, found {}", most, what, count),
+                0, in_parts);
   };
   RETURN_IF_ERROR(hold(t.changes_size(), TreeLimits::changes_max, "changes"));
   RETURN_IF_ERROR(hold(t.preconditions_size(), TreeLimits::preconditions_max, "preconditions"));
@@ -274,10 +276,10 @@ Status Tree::check_precondition(const Precondition& p) const {
   const Key* key = find(p.key());
   switch (p.kind()) {
     case Precondition::KEY_EXISTS:
-      if (!key) return fail(ErrorCode::conflict, "'" + p.key() + "' does not exist");
+      if (!key) return fail(ErrorCode::conflict, fmt::format("'{}' does not exist", p.key()));
       return {};
     case Precondition::KEY_ABSENT:
-      if (key) return fail(ErrorCode::conflict, "'" + p.key() + "' exists already");
+      if (key) return fail(ErrorCode::conflict, fmt::format("'{}' already exists", p.key()));
       return {};
     case Precondition::VALUE_EQUALS: {
       const Value* v = find_value(p.key(), p.name());
@@ -309,10 +311,11 @@ Status Tree::check_unchanged(const std::string& path, uint64_t since) const {
 Status Tree::check_change(const Change& c) const {
   if (!Change::Kind_IsValid(c.kind())) return fail(ErrorCode::invalid_argument, "unknown kind of change");
   if (!valid_path(c.key()))
-    return fail(ErrorCode::invalid_argument, "'" + c.key() + "' is no valid key", 0,
-                "components are 1 to 128 bytes, without control characters or leading and trailing blanks");
+    return fail(
+        ErrorCode::invalid_argument, fmt::format("'{}' is not a valid key", c.key()), 0,
+        "Use path components of 1 to 128 bytes, without control characters or leading and trailing blanks");
   if ((c.kind() == Change::SET_VALUE || c.kind() == Change::DELETE_VALUE) && !valid_component(c.name()))
-    return fail(ErrorCode::invalid_argument, "'" + c.name() + "' is no valid value name");
+    return fail(ErrorCode::invalid_argument, fmt::format("'{}' is not a valid value name", c.name()));
   if (c.kind() != Change::SET_VALUE) return {};
   if (c.value().kind_case() == Value::KIND_NOT_SET)
     return fail(ErrorCode::invalid_argument,
@@ -352,12 +355,12 @@ Status Tree::check_growth(const Transaction& t) const {
   if (growth == 0) return {};
   if (of_applications && bytes() + growth > TreeLimits::application_bytes_max)
     return fail(ErrorCode::full, "the cluster database has no room left for applications (7.5 MiB)", 0,
-                "delete what is no longer needed, or keep large values in files");
-  // An earlier release may have let applications have more: the cluster goes on all the same.
+                "Delete unused keys with 'holdfast db delete', or keep large values in files");
+  // An earlier release may have allowed applications more space. The cluster must still be able to write.
   const size_t others = std::min(application_bytes_, TreeLimits::application_bytes_max);
   if (cluster_bytes_ + others + growth > TreeLimits::tree_bytes_max)
     return fail(ErrorCode::full, "the cluster database is full (9.75 MiB)", 0,
-                "delete what is no longer needed");
+                "Delete unused keys with 'holdfast db delete'");
   return {};
 }
 
@@ -540,12 +543,13 @@ Status Tree::load(const tree::Tree& proto) {
   Tree fresh;
   for (const auto& k : proto.keys()) {
     if (!valid_path(k.path()))
-      return fail(ErrorCode::corrupt, "the database holds the malformed key '" + k.path() + "'");
+      return fail(ErrorCode::corrupt, fmt::format("the database holds the malformed key '{}'", k.path()));
     Applying update{Sequence{k.changed_at()}, Tell::nothing, {}};
     Key& key = fresh.create(k.path(), update)->second;
     for (const auto& [name, value] : k.values()) {
       if (!valid_component(name) || value.kind_case() == Value::KIND_NOT_SET)
-        return fail(ErrorCode::corrupt, "the database holds a malformed value in '" + k.path() + "'");
+        return fail(ErrorCode::corrupt,
+                    fmt::format("the database holds a malformed value in '{}'", k.path()));
       // A key that is there twice counts once.
       if (key.values.emplace(name, value).second) fresh.bytes_of(k.path()) += written_bytes(name, value);
     }

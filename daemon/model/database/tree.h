@@ -89,7 +89,7 @@ class Tree {
 
   // nullptr when absent. The pointer lives until the next apply().
   const Key* find(std::string_view path) const;
-  // One without values when it is absent: for who reads several values of a key.
+  // Returns an empty key if the path does not exist.
   const Key& key(std::string_view path) const;
   const Value* find_value(std::string_view path, std::string_view name) const;
   bool exists(std::string_view path) const { return find(path) != nullptr; }
@@ -105,7 +105,7 @@ class Tree {
 
   // Names of the direct children of `path`, in byte order. "" = the root.
   std::vector<std::string> children(std::string_view path) const;
-  // The same with their keys, which nobody has to look up then.
+  // Also passes the key of each child, which saves a lookup.
   void visit_children(std::string_view path,
                       const std::function<void(std::string_view name, const Key&)>& each) const;
   // Of the children of "resources" those that name this group, in byte order, without a look at the others.
@@ -118,7 +118,7 @@ class Tree {
   // Do the preconditions hold, and is every change well formed and within the limits?
   // conflict (precondition), invalid_argument (malformed), full (a limit).
   Status check(const Transaction& transaction) const;
-  // How much apply() tells. Without new values: nor of the values of a key that it has just told as new.
+  // Selects the notices of apply(). `without_new_values` omits the values of newly created keys.
   enum class Tell : uint8_t { nothing, without_new_values, everything };
   // Applies all changes as update `sequence`; returns what really changed, in order. Setting a value to what
   // it is already changes nothing and gives no notice. Malformed changes (never after check()) are skipped.

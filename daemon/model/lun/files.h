@@ -1,4 +1,4 @@
-// Files of resources: what the core orders of whoever reads and writes them, and what it is told.
+// Orders from the core to the file sync worker, and its reports.
 #pragma once
 
 #include <cstdint>

@@ -32,19 +32,18 @@ std::string seal(const char* magic, uint8_t kind, const std::string& payload) {
 
 Result<std::string> unseal(const char* magic, const void* data, const char* what) {
   const auto* p = static_cast<const uint8_t*>(data);
-  if (memcmp(p, magic, 8) != 0)
-    return fail(ErrorCode::corrupt, std::string("no ") + what + " is stored here");
+  if (memcmp(p, magic, 8) != 0) return fail(ErrorCode::corrupt, fmt::format("no {} found", what));
   uint8_t header[header_bytes];
   memcpy(header, p, header_bytes);
   put_le(header + 20, 0, 4);
   if (crc32c(p + header_bytes, block_bytes - header_bytes, crc32c(header, header_bytes)) != get_le(p + 20, 4))
-    return fail(ErrorCode::corrupt, std::string("the ") + what + " fails its checksum");
+    return fail(ErrorCode::corrupt, fmt::format("the {} has a wrong checksum", what));
   if (get_le(p + 8, 2) != lun_format_version)
     return fail(ErrorCode::version, fmt::format("the {} has format version {}; this release reads {}", what,
                                                 get_le(p + 8, 2), lun_format_version));
   uint64_t size = get_le(p + 16, 4);
   if (size > block_bytes - header_bytes)
-    return fail(ErrorCode::corrupt, std::string("the ") + what + " has an impossible length");
+    return fail(ErrorCode::corrupt, fmt::format("the {} has an invalid length", what));
   return std::string(static_cast<const char*>(data) + header_bytes, size);
 }
 
@@ -73,7 +72,7 @@ Result<disk::Superblock> decode_superblock(const void* block) {
       superblock.checkpoint_size_bytes() < block_bytes ||
       superblock.checkpoint_size_bytes() > checkpoint_slot_bytes ||
       superblock.checkpoint_size_bytes() % block_bytes)
-    return fail(ErrorCode::corrupt, "the superblock describes an impossible layout");
+    return fail(ErrorCode::corrupt, "the superblock describes an invalid layout");
   return superblock;
 }
 
@@ -143,14 +142,14 @@ Result<CheckpointHeader> decode_checkpoint_header(const void* block) {
   const uint8_t* p = as_u8(*payload);
   CheckpointHeader header{get_le(p, 8), get_le(p + 8, 8), static_cast<uint32_t>(get_le(p + 16, 4))};
   if (header.payload_bytes > checkpoint_slot_bytes - block_bytes)
-    return fail(ErrorCode::corrupt, "the checkpoint has an impossible length");
+    return fail(ErrorCode::corrupt, "the checkpoint has an invalid length");
   return header;
 }
 
 Result<disk::Checkpoint> decode_checkpoint(const CheckpointHeader& header, const std::string& payload) {
   if (payload.size() < header.payload_bytes ||
       crc32c(payload.data(), header.payload_bytes) != header.payload_crc)
-    return fail(ErrorCode::corrupt, "the checkpoint fails its checksum");
+    return fail(ErrorCode::corrupt, "the checkpoint has a wrong checksum");
   disk::Checkpoint checkpoint;
   if (!checkpoint.ParseFromArray(payload.data(), static_cast<int>(header.payload_bytes)))
     return fail(ErrorCode::corrupt, "the checkpoint cannot be decoded");

@@ -1,8 +1,8 @@
 // Layout: where things are on the quorum LUN, and the codecs of superblock, beacon and checkpoint header.
 //
 // Everything is little-endian and 4 KiB aligned; each block carries a magic, its format version and a
-// CRC-32C. Bytes that fail their checks are `corrupt`, never trusted. docs/formats/quorum-lun.md has the
-// grammar and example bytes.
+// CRC-32C. Bytes that fail their checks are `corrupt`, never trusted. docs/internals/formats/quorum-lun.md
+// has the grammar and example bytes.
 #pragma once
 
 #include <array>

@@ -2,7 +2,7 @@
 //
 // Sequence numbers and epochs repeat after the quorum LUN is rebuilt or rolled back, so they cannot show
 // whether two databases share a history. Each cluster start and each rebuild therefore adds a unique start
-// marker to the database. See docs/protocols/quorum.md, "The current LUN".
+// marker to the database. See docs/internals/protocols/quorum.md, "The current LUN".
 #pragma once
 
 #include "model/database/tree.h"

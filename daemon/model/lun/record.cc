@@ -71,23 +71,23 @@ Result<LooseRecord> decode_loose_record(const char* bytes, size_t available, siz
   if (needed) *needed = 0;
   if (available < record_header_bytes) {
     if (needed) *needed = block_bytes;
-    return fail(ErrorCode::busy, "more bytes are needed");
+    return fail(ErrorCode::busy, "the log record is incomplete");
   }
   auto p = reinterpret_cast<const uint8_t*>(bytes);
-  if (get_le(p, 4) != magic) return fail(ErrorCode::corrupt, "no log record stands here");
+  if (get_le(p, 4) != magic) return fail(ErrorCode::corrupt, "no log record found");
   const uint64_t length = get_le(p + 60, 4);
   const uint64_t size = round_up_block(record_header_bytes + length);
-  if (size > record_bytes_max) return fail(ErrorCode::corrupt, "the log record has an impossible length");
+  if (size > record_bytes_max) return fail(ErrorCode::corrupt, "the log record has an invalid length");
   if (size > available) {
     if (needed) *needed = size;
-    return fail(ErrorCode::busy, "more bytes are needed");
+    return fail(ErrorCode::busy, "the log record is incomplete");
   }
   const auto crc = static_cast<uint32_t>(get_le(p + 64, 4));
   uint8_t header[record_header_bytes];
   memcpy(header, p, record_header_bytes);
   put_le(header + 64, 0, 4);
   if (crc32c(p + record_header_bytes, length, crc32c(header, record_header_bytes)) != crc)
-    return fail(ErrorCode::corrupt, "the log record fails its checksum");
+    return fail(ErrorCode::corrupt, "the log record has a wrong checksum");
   if (get_le(p + 4, 2) != record_version)
     return fail(ErrorCode::version, "the log record has an unknown version");
   LooseRecord out;
@@ -118,7 +118,7 @@ Result<DecodedRecord> decode_record(const char* bytes, size_t available, const L
   DecodedRecord out;
   out.epoch = loose.id.epoch;
   if (out.epoch < previous.epoch && !mutant(Mutant::replay_across_a_seam))
-    return fail(ErrorCode::corrupt, "the epoch of the log falls");
+    return fail(ErrorCode::corrupt, "the epoch decreases within the log");
   out.id = loose.id;
   out.size_bytes = loose.size_bytes;
   const auto length = get_le(reinterpret_cast<const uint8_t*>(bytes) + 60, 4);
@@ -127,9 +127,9 @@ Result<DecodedRecord> decode_record(const char* bytes, size_t available, const L
   uint64_t expected = previous.sequence;
   for (const auto& update : out.batch.updates())
     if (update.sequence() != ++expected && !mutant(Mutant::replay_across_a_seam))
-      return fail(ErrorCode::corrupt, "the log has a hole in its sequence");
+      return fail(ErrorCode::corrupt, "the log has a gap in its sequence numbers");
   if (expected != out.id.sequence && !mutant(Mutant::replay_across_a_seam))
-    return fail(ErrorCode::corrupt, "the log record contradicts itself");
+    return fail(ErrorCode::corrupt, "the header of the log record does not match its content");
   return out;
 }
 

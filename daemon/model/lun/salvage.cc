@@ -160,14 +160,14 @@ Result<Salvaged> salvage(const std::string& ring, uint64_t log_id,
                                                    : best->updates.back().sequence();
   if (!best || reached < logged) {
     std::string what =
-        best            ? fmt::format("it held update {}, what can be read ends with {}", logged, reached)
-        : chain.empty() ? "no checkpoint and no record of the log can be read"
-                        : fmt::format("the log leads from update {} to {}, but no readable state reaches it",
+        best ? fmt::format("the log contained update {}, but is readable only up to update {}", logged,
+                           reached)
+        : chain.empty() ? "all checkpoints and log records are unreadable"
+                        : fmt::format("the log has updates {} to {}, but the state before them is unreadable",
                                       chain.begin().sequence + 1, end);
-    return fail(ErrorCode::corrupt, "the quorum LUN is damaged: " + what, 0,
-                "another node may have a newer replica: start it first. Else 'holdfast quorum rebuild' on "
-                "the node with "
-                "the newest one");
+    return fail(ErrorCode::corrupt, fmt::format("the quorum LUN is damaged: {}", what), 0,
+                "Start the other nodes first, because they may have a newer replica. Otherwise run 'holdfast "
+                "quorum rebuild' on the node with the newest replica");
   }
   if (chain.empty()) {
     best->cursor.position_bytes = best->checkpoint.log_position_bytes();

@@ -25,7 +25,7 @@ struct Salvaged {
 // Then the chain did not end there, but broke.
 struct Search {
   bool newer = false;
-  size_t judged_bytes = 0;  // behind them a record may begin that goes on beyond `bytes`
+  size_t judged_bytes = 0;  // a record that starts after these bytes may extend beyond `bytes`
 };
 Search search_newer(const std::string& bytes, uint64_t place, uint64_t ring_bytes, const LogCursor& end);
 

@@ -1,6 +1,6 @@
-// Where captured files lie on the quorum LUN: in the part behind the log, each version in one piece. What is
-// used says the database alone, so a write that nobody came to name is free space again.
-// docs/formats/quorum-lun.md. Pure.
+// Allocates space for checkpointed files on the quorum LUN, after the log. Each version is contiguous. Only
+// the database records which space is in use, so an uncommitted write is free space again. See
+// docs/internals/formats/quorum-lun.md.
 #pragma once
 
 #include <cstdint>
@@ -43,8 +43,8 @@ std::vector<std::string> paths_of(const Tree& tree, const std::string& resource)
 // Where this version says which files there are, of the paths that follow the resource now. Others may have
 // been added or removed since.
 std::vector<std::string> paths_covered(const FileVersion& version, const std::vector<std::string>& now);
-// Free space for so many bytes, beside what the database names and `taken`. None: there is not enough in one
-// piece.
+// Finds contiguous free space outside the recorded versions and `taken`. Returns nothing if there is not
+// enough.
 std::optional<uint64_t> find_space(const Tree& tree, const std::vector<Extent>& taken, Extent region,
                                    uint64_t size_bytes);
 // Space for a new version, and the older versions that must be dropped first.
@@ -72,7 +72,7 @@ void add_version(const Tree& tree, const std::string& resource, FileVersion vers
 void name_content(const std::string& resource, const FileVersion& version, const std::string& content,
                   Sequence now, Tree* tree);
 
-// For a LUN that is made anew with `tree` as its database.
+// Used when a LUN is formatted with `tree` as its database.
 struct Relocation {
   std::string resource;
   FileVersion version;  // with its new place

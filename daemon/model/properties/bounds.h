@@ -1,6 +1,6 @@
-// Bounds: every span of time on which the safety of the cluster, or a promise of its documents, rests. What
-// follows from the timing properties is a formula over them; what nobody may set is a constant. The code uses
-// these and has no copies; docs/TIMING.md is printed from them, and timing_catalog.cc says how they relate.
+// All time bounds that safety or a documented promise depends on. Each is a formula over the timing
+// properties, or a constant. docs/reference/TIMING.md is generated from them, and timing_catalog.cc checks
+// their relations.
 #pragma once
 
 #include <algorithm>
@@ -18,9 +18,9 @@ constexpr Duration with_drift(Duration d) {
   return d + d / (1'000'000 / clock_drift_ppm);
 }
 
-// --- Heartbeats and leases (docs/protocols/membership.md) ---
+// --- Heartbeats and leases (docs/internals/protocols/membership.md) ---
 
-// A heartbeat may go so much before its time, along with a step that takes place anyway.
+// A heartbeat may be sent this much early, to share a wakeup.
 constexpr Duration heartbeat_early(const Timing& t) {
   return t.heartbeat_interval / 5;
 }
@@ -32,9 +32,9 @@ constexpr Duration lease(const Timing& t) {
 constexpr Duration takeover_wait(const Timing& t) {
   return with_drift(lease(t));
 }
-// And then for each resource that it had, until all are held. Twice what that takes on two cores.
+// Additional wait per resource of the removed node: twice the time that suspending takes on two cores.
 inline constexpr Duration hold_each = Duration::microseconds(500);
-// A shorter timing is not in force everywhere at once: so long the old lease counts on.
+// A shorter timing does not reach all nodes at once, so the old lease applies for this time.
 constexpr Duration old_lease_kept(Duration old_lease) {
   return old_lease * 2;
 }
@@ -69,7 +69,7 @@ inline constexpr Duration lateness_noticed = Duration::milliseconds(50);
 constexpr Duration starved_after(const Timing& t) {
   return t.heartbeat_timeout / 2;
 }
-// ... for so long: what arrived while it slept is still in the socket.
+// ... for this time, because the heartbeats that it missed are still in the socket.
 constexpr Duration listening_time(const Timing& t) {
   return t.heartbeat_interval * 2;
 }
@@ -78,31 +78,31 @@ constexpr Duration listening_time(const Timing& t) {
 
 // Pace of datagrams in a regroup.
 inline constexpr Duration regroup_tick = Duration::milliseconds(10);
-// ... and when a nomination is accepted and nobody has said anything new for so long. The contest may take
-// seconds, and needs the processor for threads and daemons that rank below the heartbeats.
+// The slower pace after a nomination is accepted and no news has arrived for this time. Arbitration may take
+// seconds, and its threads have lower priority than the heartbeats.
 inline constexpr Duration regroup_slow_tick = Duration::milliseconds(100);
 // How long a joining node is waited for in a regroup: it must not hold up the members.
 inline constexpr Duration joiner_patience = Duration::milliseconds(200);
-// After a view that left somebody out who wanted to join, the next attempt waits so long.
+// Delay before the next attempt after a view has excluded a joining node.
 inline constexpr Duration join_pause = Duration::seconds(1);
 // The scheduler waits this long for the first update of a node that has joined.
 inline constexpr Duration arrival_max = Duration::seconds(1);
-// A nominee that does not reach the quorum LUN, while another member does, is replaced after so long ...
+// A nominee that does not reach the quorum LUN, while another member does, is replaced after this time ...
 inline constexpr Duration nominee_patience = Duration::seconds(3);
 // ... and so is an owner outside a regroup.
 inline constexpr Duration owner_degraded_max = Duration::seconds(3);
-// What a contest for a LUN that answers is given, manners included.
+// Time allowed for arbitration on a responsive LUN, including the arbitration delay.
 inline constexpr Duration arbitration_allowance = Duration::seconds(1);
 // An ordinary regroup: two timeouts for the slowest opinion (its own death, and that of one more node on the
 // way), and the contest.
 constexpr Duration regroup_max(const Timing& t) {
   return t.heartbeat_timeout * 2 + arbitration_allowance;
 }
-// A regroup that has no end by now, whatever the reason, ends this life.
+// A node leaves the cluster if a regroup has not finished within this time.
 constexpr Duration regroup_give_up(const Timing& t) {
   return t.quorum_stall_max;
 }
-// The pruned hold until they hear of a winner, or so long: then they leave.
+// A pruned node leaves when it learns the winner, or after this time.
 constexpr Duration pruned_max(const Timing& t) {
   return t.heartbeat_timeout + arbitration_allowance;
 }
@@ -111,7 +111,7 @@ constexpr Duration gate_held_max(const Timing& t) {
   return regroup_max(t) + t.quorum_stall_max + lease(t);
 }
 
-// --- Quorum (docs/protocols/quorum.md) ---
+// --- Quorum (docs/internals/protocols/quorum.md) ---
 
 // One command to the quorum LUN; opening a session to it.
 inline constexpr Duration lun_command_max = Duration::milliseconds(2000);
@@ -121,13 +121,13 @@ inline constexpr Duration contest_known_within = Duration::seconds(10);
 // The owner's beacon, and how often the others look at it.
 inline constexpr Duration beacon_interval = Duration::milliseconds(200);
 inline constexpr Duration watch_interval = Duration::milliseconds(500);
-// A beacon that stood still for so long when it was read is no reason for manners.
+// There is no arbitration delay if the disk heartbeat has not changed for this time.
 inline constexpr Duration beacon_stale_after = beacon_interval * 2;
 // A worse set lets the better one win: one step for lacking the holder without being a majority, two for
 // being a minority.
 inline constexpr Duration manners_step = Duration::milliseconds(150);
 inline constexpr Duration manners_max = manners_step * 3;
-// A LUN that does not answer a contest for so long is unreachable: in a regroup, and when forming.
+// A LUN counts as unreachable if arbitration gets no response for this time: in a regroup, and when forming.
 inline constexpr Duration arbitration_patience = Duration::seconds(2);
 inline constexpr Duration forming_patience = Duration::seconds(5);
 // Pause between two rounds of a contest: at once a few times, since something changed meanwhile; then slowly.
@@ -137,8 +137,8 @@ inline constexpr Duration arbitration_pause = Duration::milliseconds(100);
 
 // --- Forming ---
 
-// After an orderly end nobody is there to join: a node that starts listens for others that start now, so that
-// not each of them tries to form.
+// After an orderly shutdown, a starting node listens for other starting nodes, so that only one node forms
+// the cluster.
 constexpr Duration gathering_time(const Timing& t) {
   return t.heartbeat_interval * 3;
 }
@@ -155,44 +155,44 @@ inline constexpr Duration head_fresh_max = Duration::seconds(2);
 // After a failed attempt.
 inline constexpr Duration forming_pause = Duration::seconds(1);
 
-// --- Updates (docs/protocols/updates.md) ---
+// --- Updates (docs/internals/protocols/updates.md) ---
 
-// A request waits so long for a quorum that does not answer, then it is refused; and in all so long.
+// A request waits this time for a quorum that does not answer, then it is refused; and in all so long.
 inline constexpr Duration request_hold_max = Duration::seconds(15);
 inline constexpr Duration request_max = Duration::seconds(30);
-// What was logged is in a checkpoint after so long, however little it is: then it lies on the LUN twice.
+// Maximum time until a logged update is also in a checkpoint.
 inline constexpr Duration log_checkpoint_max = Duration::seconds(3600);
 // Recovery of a view: one timeout for the reports of the members, one for what they lacked.
 constexpr Duration recovery_max(const Timing& t) {
   return t.update_timeout * 2;
 }
 
-// --- Resources (docs/protocols/monitor.md, docs/protocols/failover.md) ---
+// --- Resources (docs/internals/protocols/monitor.md, docs/internals/protocols/failover.md) ---
 
-// The monitor keeps the limits of its resources and says so; after so long more it is taken for one that does
-// not.
+// The monitor keeps the limits of its resources and says so; after this time more it is taken for one that
+// does not.
 inline constexpr Duration report_slack = Duration::seconds(5);
 inline constexpr Duration terminate_report_max = terminate_max + report_slack;
-// A terminate hangs. Its monitor ends for it after DeadlockTimeout and is swept; so long after that at most.
+// A terminate hangs. Its monitor ends for it after DeadlockTimeout and is swept; this time after that at
+// most.
 inline constexpr Duration deadlock_slack = ending_lost.end + sweep_wait_max + report_slack;
 // A resource whose terminate failed is terminated again.
 inline constexpr Duration terminate_again_after = Duration::seconds(5);
 // While a group is on its way, states are published only when the way takes this long: a quick move needs one
 // update for all its resources instead of one for each step.
 inline constexpr Duration publish_after = Duration::milliseconds(100);
-// An order to go online that was delayed longer than this belongs to a past that nobody remembers.
+// An online order that was delayed for longer than this is refused.
 inline constexpr Duration order_valid = Duration::seconds(30);
-// An orderly stop becomes a forced one after this. Then, and when a node must leave, what still has not ended
-// is left to the monitor, which goes on by itself.
+// An orderly stop becomes a forced stop after this time. The monitor then stops the remaining resources by
+// itself.
 inline constexpr Duration orderly_stop_max = Duration::seconds(600);
 inline constexpr Duration leave_max = terminate_max;
 // A stopping node waits this long for the update that announces its stop.
 inline constexpr Duration stop_notice_max = Duration::seconds(3);
 
-// --- Nodes that come and go (docs/protocols/failover.md) ---
+// --- Nodes that come and go (docs/internals/protocols/failover.md) ---
 
-// A node that returned has to stay so long before a group fails back to it; if it is not sound then, it is
-// looked at again.
+// A returned node must stay up for this time before a failback. An unhealthy node is checked again later.
 inline constexpr Duration failback_settled_after = Duration::seconds(60);
 inline constexpr Duration failback_looks_again = Duration::seconds(10);
 // See model/state/supervised.h. It is longer than the default interval of the quick health check.
@@ -217,7 +217,7 @@ constexpr Duration takeover_decided_max(const Timing& t) {
 constexpr Duration takeover_unguarded_from(const Timing& t) {
   return t.heartbeat_interval + takeover_wait(t);
 }
-// An address has been probed and answers, if nobody answered for it.
+// An address has been probed and answers, if no other host claimed it.
 constexpr Duration address_probe_time = address_probe_interval * address_probe_count;
 constexpr Duration takeover_address_max(const Timing& t) {
   return std::max(takeover_decided_max(t), takeover_unguarded_from(t)) + address_probe_time;

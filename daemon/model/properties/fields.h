@@ -1,6 +1,6 @@
 // Everything that the cluster's own keys hold, by name and type: key.get(group::Owner). What may be set comes
-// from the one table (rows.inc); what the cluster writes down for itself is below. docs/formats/database.md
-// tells what each means.
+// from the one table (rows.inc); what the cluster writes down for itself is below.
+// docs/internals/formats/database.md tells what each means.
 #pragma once
 
 #include "model/database/field.h"

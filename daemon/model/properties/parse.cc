@@ -29,9 +29,9 @@ std::string range_text(const Property& p) {
   if (!p.unit.empty()) out += " " + std::string(p.unit);
   constexpr uint64_t minute_ms = 60'000;
   if (const uint64_t unit_ms = milliseconds_of_unit(p.unit); unit_ms != 0)
-    out += ", or a time such as " + std::string(unit_ms < minute_ms    ? "30s, 5m, 2h"
-                                                : unit_ms == minute_ms ? "5m, 2h"
-                                                                       : "2h, 3d");
+    out += fmt::format(", or a time such as {}", std::string(unit_ms < minute_ms    ? "30s, 5m, 2h"
+                                                             : unit_ms == minute_ms ? "5m, 2h"
+                                                                                    : "2h, 3d"));
   if (!p.labels.empty()) out += " (" + std::string(p.labels) + ")";
   return out;
 }
@@ -69,7 +69,7 @@ bool read_number(const Property& p, std::string_view s, uint64_t* out) {
 }
 
 tl::unexpected<Error> unsuitable(const Property& p, const std::string& given, std::string_view wanted) {
-  return fail(ErrorCode::invalid_argument, fmt::format("'{}' does not suit {}: it takes {}", given,
+  return fail(ErrorCode::invalid_argument, fmt::format("Invalid value '{}' for {}: expected {}", given,
                                                        std::string(p.name), std::string(wanted)));
 }
 
@@ -146,7 +146,7 @@ Result<Value> parse_value(const Property& p, const PropertyInput& input) {
     case PropertyType::text:
       break;
   }
-  if (input.is_list) return unsuitable(p, display(list_value(input.list)), "one text, no list");
+  if (input.is_list) return unsuitable(p, display(list_value(input.list)), "a single value, not a list");
   if (!printable(input.text)) return unsuitable(p, input.text, "text without control characters");
   return text_value(input.text);
 }
@@ -155,19 +155,20 @@ Result<Value> parse_property(Scope scope, std::string_view type, std::string_vie
                              const PropertyInput& input) {
   if (const Property* p = find_property(scope, type, name)) {
     if (p->access == PropertyAccess::left_out)
-      return fail(ErrorCode::unsupported,
-                  fmt::format("nothing would act on {}: {}", std::string(name), std::string(p->command)));
+      return fail(ErrorCode::unsupported, fmt::format("Property {} is not supported: {}", std::string(name),
+                                                      std::string(p->command)));
     if (p->access == PropertyAccess::by_command)
-      return fail(ErrorCode::permission, std::string(name) + " cannot be set as a property", 0,
-                  "use: " + std::string(p->command));
+      return fail(ErrorCode::permission, fmt::format("{} cannot be set as a property", std::string(name)), 0,
+                  "Use instead: " + std::string(p->command));
     return parse_value(*p, input);
   }
   std::string_view near = nearest_property(scope, type, name);
   bool of_resource = scope == Scope::resource || scope == Scope::parameter;
-  std::string hint = !near.empty() ? "did you mean " + std::string(near) + "?"
-                     : of_resource && is_builtin_type(type)
-                         ? "'holdfast resource-type show " + std::string(type) + " --all' lists all"
-                         : HOLDFAST_DOC_DIR "/properties.md lists all";
+  std::string hint =
+      !near.empty() ? fmt::format("Did you mean {}?", std::string(near))
+      : of_resource && is_builtin_type(type)
+          ? fmt::format("List the properties: holdfast resource-type show {} --all", std::string(type))
+          : HOLDFAST_DOC_DIR "/reference/properties.md lists all properties";
   if (of_resource && !is_builtin_type(type)) {
     // What is almost a common property is a misspelling of it, not a parameter of the plug-in.
     bool misspelt = !near.empty() && letters_between(near, name) <= 2;
@@ -184,7 +185,7 @@ Result<Value> parse_property(Scope scope, std::string_view type, std::string_vie
       break;
     }
   std::string what =
-      of_resource ? "resource of type '" + std::string(type) + "'" : std::string(to_string(scope));
+      of_resource ? fmt::format("resource of type '{}'", std::string(type)) : std::string(to_string(scope));
   return fail(ErrorCode::not_found, fmt::format("a {} has no property '{}'", what, std::string(name)), 0,
               hint);
 }

@@ -1,5 +1,5 @@
-// holdfast-properties-doc properties|timing: prints docs/properties.md or docs/TIMING.md, or with a file name
-// checks that the file is current.
+// holdfast-properties-doc properties|timing: prints docs/reference/properties.md or docs/reference/TIMING.md,
+// or with a file name checks that the file is current.
 #include <cstdio>
 #include <fstream>
 #include <iterator>
@@ -20,6 +20,6 @@ int main(int argc, char** argv) {
   std::ifstream file(argv[2]);
   std::string committed((std::istreambuf_iterator<char>(file)), std::istreambuf_iterator<char>());
   if (committed == text) return 0;
-  fprintf(stderr, "%s is not current: run holdfast-properties-doc %s > %s\n", argv[2], argv[1], argv[2]);
+  fprintf(stderr, "%s is outdated. Run: holdfast-properties-doc %s > %s\n", argv[2], argv[1], argv[2]);
   return 1;
 }

@@ -1,10 +1,10 @@
 // The one table of all properties: what may be set on the cluster, a node, a group, a resource, and the
 // private parameters of the resource types of this release. It drives validation, defaults, status and
-// docs/properties.md.
+// docs/reference/properties.md.
 //
 // A classic property that nothing acts on is in the table as `left_out`: setting it is refused with the
 // reason instead of accepted in silence. Values live in the tree under the classic names
-// (docs/formats/database.md); absent means default.
+// (docs/internals/formats/database.md); absent means default.
 #pragma once
 
 #include <cstdint>
@@ -116,7 +116,7 @@ std::string_view nearest_property(Scope scope, std::string_view type, std::strin
 // The same for any list of names: what an error message proposes.
 std::string_view nearest_name(std::string_view name, std::span<const std::string_view> known);
 
-// "n1, n2": the items of a list that somebody typed. Blanks beside a comma belong to no item.
+// Splits a list such as "n1, n2", and trims blanks around the items.
 std::vector<std::string> split_list(std::string_view text);
 
 // What a client sent: text, or a list.
@@ -143,7 +143,7 @@ std::string display_property(const Property& property, const Value& value);
 Value default_value(const Property& property);
 
 std::string_view to_string(PropertyType kind);  // "number"
-// docs/properties.md.
+// docs/reference/properties.md.
 std::string properties_markdown();
 
 }  // namespace holdfast::core

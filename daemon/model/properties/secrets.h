@@ -39,7 +39,7 @@ void hide_secrets(tree::PastChange* change);
 
 // Is something hidden in it?
 bool is_withheld(const Value& value);
-// What of the parameters is: "Environment of app".
+// Lists the omitted secrets, for example "Environment of app".
 std::vector<std::string> withheld_in(const Tree& tree);
 // The way back: `shown`, which people may have edited, with what was hidden of `now`. Still withheld is what
 // `now` does not have.

@@ -64,8 +64,7 @@ std::string way(const Timing& from, Direction direction) {
 std::string advice(const Timing& t) {
   const std::string raise = way(t, Direction::raise), lower = way(t, Direction::lower);
   if (raise.empty() && lower.empty())
-    return "change both in one command: what is too short up, the other down "
-           "(" HOLDFAST_DOC_DIR "/TIMING.md)";
+    return "Change both properties in one command. See " HOLDFAST_DOC_DIR "/reference/TIMING.md";
   return "set " + raise + (raise.empty() || lower.empty() ? "" : ", or ") + lower;
 }
 
@@ -85,9 +84,9 @@ Status check_timing(const Timing& t) {
     const Duration is = t.*p.member, least = timing_least.*p.member, most = timing_most.*p.member;
     if (is >= least && is <= most) continue;
     return fail(ErrorCode::invalid_argument,
-                fmt::format("{} of {} is out of its range, {} to {}", std::string(p.name), ms(is), least.ms(),
-                            ms(most)),
-                0, "set " + std::string(p.name) + " to a value in it");
+                fmt::format("{} of {} is out of range: expected {} to {}", std::string(p.name), ms(is),
+                            least.ms(), ms(most)),
+                0, fmt::format("Set {} to a value in this range", std::string(p.name)));
   }
   const TimingRule* rule = broken_rule(t);
   if (!rule) return {};

@@ -12,7 +12,7 @@
 
 namespace holdfast::core {
 
-// All timing properties, with their letters in formulas (docs/TIMING.md).
+// All timing properties, with their letters in formulas (docs/reference/TIMING.md).
 struct TimingProperty {
   std::string_view letter;
   NumberField field;
@@ -30,7 +30,7 @@ inline constexpr TimingProperty timing_properties[] = {
 
 // `low` must be at least `least`; that is the same as `high` being at most `most`.
 struct TimingRule {
-  std::string_view text;  // in the letters of docs/TIMING.md
+  std::string_view text;  // in the letters of docs/reference/TIMING.md
   Duration Timing::*low;
   Duration (*least)(const Timing&);
   std::string_view need;  // `least` in the names of the properties
@@ -41,25 +41,24 @@ struct TimingRule {
 
 inline constexpr TimingRule timing_rules[] = {
     {"T ≥ 3 × I", &Timing::heartbeat_timeout, [](const Timing& t) { return t.heartbeat_interval * 3; },
-     "three times HeartbeatIntervalMs", "so that two lost datagrams are no failure",
+     "three times HeartbeatIntervalMs", "so that two lost heartbeats do not cause a failover",
      &Timing::heartbeat_interval, [](const Timing& t) { return t.heartbeat_timeout / 3; }},
     {"M ≥ I", &Timing::lease_margin, [](const Timing& t) { return t.heartbeat_interval; },
-     "as long as HeartbeatIntervalMs", "so that a regroup can start before leases lapse",
+     "as long as HeartbeatIntervalMs", "so that a regroup can start before leases expire",
      &Timing::heartbeat_interval, [](const Timing& t) { return t.lease_margin; }},
     {"Q ≥ 2 × L", &Timing::quorum_stall_max, [](const Timing& t) { return lease(t) * 2; },
      "twice HeartbeatTimeoutMs + LeaseMarginMs", "so that a regroup is not taken for a lost quorum",
      &Timing::heartbeat_timeout, [](const Timing& t) { return t.quorum_stall_max / 2 - t.lease_margin; }},
     {"Q ≥ 2 × T + 1000", &Timing::quorum_stall_max, [](const Timing& t) { return regroup_max(t); },
-     "twice HeartbeatTimeoutMs and a second for the contest",
-     "so that a regroup in which one more node dies is not given up", &Timing::heartbeat_timeout,
+     "twice HeartbeatTimeoutMs plus one second for arbitration",
+     "so that a regroup survives the failure of another node", &Timing::heartbeat_timeout,
      [](const Timing& t) { return (t.quorum_stall_max - arbitration_allowance) / 2; }},
     {"U ≥ T", &Timing::update_timeout, [](const Timing& t) { return t.heartbeat_timeout; },
-     "as long as HeartbeatTimeoutMs",
-     "so that a dead node is found by its heartbeats, not by its missing answer", &Timing::heartbeat_timeout,
-     [](const Timing& t) { return t.update_timeout; }},
+     "as long as HeartbeatTimeoutMs", "so that heartbeats detect a failed node before an update times out",
+     &Timing::heartbeat_timeout, [](const Timing& t) { return t.update_timeout; }},
     {"S ≥ 6 × I", &Timing::monitor_silence, [](const Timing& t) { return t.heartbeat_interval * 6; },
-     "six times HeartbeatIntervalMs", "so that a few late grants end nothing", &Timing::heartbeat_interval,
-     [](const Timing& t) { return t.monitor_silence / 6; }},
+     "six times HeartbeatIntervalMs", "so that a few late lease renewals do not stop resources",
+     &Timing::heartbeat_interval, [](const Timing& t) { return t.monitor_silence / 6; }},
 };
 static_assert(arbitration_allowance == Duration::seconds(1),
               "the texts above and those of the catalog say 1000");

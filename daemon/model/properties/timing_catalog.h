@@ -1,5 +1,5 @@
 // The bounds of bounds.h and lifetimes.h as a list, and what must hold between them: for static_asserts, for
-// the property tests, and for docs/TIMING.md, which is printed from it.
+// the property tests, and for docs/reference/TIMING.md, which is printed from it.
 #pragma once
 
 #include <span>
@@ -22,7 +22,7 @@ struct Bound {
 };
 std::span<const Bound> timing_bounds();
 
-// What nobody may set.
+// A time that is not configurable.
 struct FixedTime {
   std::string_view name;
   Duration value;
@@ -38,13 +38,13 @@ struct Relation {
 };
 // They hold for every legal setting.
 std::span<const Relation> timing_relations();
-// The same between what nobody may set.
+// Relations between the fixed times.
 std::span<const Relation> fixed_relations();
 // They hold at the stock settings and most others, but not for every legal one. Nothing becomes unsafe, but
 // what the documents promise of availability does not hold there.
 std::span<const Relation> timing_cautions();
 
-// docs/TIMING.md.
+// docs/reference/TIMING.md.
 std::string timing_markdown();
 
 // Calls `f` with legal settings at the ends of the ranges and rules: each bound is smallest at one of them,

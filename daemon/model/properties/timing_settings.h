@@ -7,7 +7,7 @@
 
 namespace holdfast::core {
 
-// The members are the defaults of the table (docs/properties.md).
+// The members are the defaults of the table (docs/reference/properties.md).
 struct Timing {
   Duration heartbeat_interval = Duration::milliseconds(100);  // HeartbeatIntervalMs
   Duration heartbeat_timeout = Duration::milliseconds(1000);  // HeartbeatTimeoutMs

@@ -14,7 +14,7 @@ namespace {
 using namespace objects;
 
 tl::unexpected<Error> refuse(std::string why, std::string hint = {}) {
-  return fail(ErrorCode::invalid_argument, "cannot create the cluster: " + std::move(why), 0,
+  return fail(ErrorCode::invalid_argument, fmt::format("Cannot create the cluster: {}", std::move(why)), 0,
               std::move(hint));
 }
 
@@ -25,24 +25,26 @@ bool name_allowed(const std::string& name) {
 }  // namespace
 
 Status check_initial_cluster(const InitialCluster& c) {
-  if (c.cluster_id.empty()) return refuse("it has no id");
+  if (c.cluster_id.empty()) return refuse("the cluster ID is missing");
   if (!name_allowed(c.cluster_name))
-    return refuse("the cluster name '" + c.cluster_name + "' is not allowed",
-                  "1 to 64 bytes, without '/' and ','");
+    return refuse(fmt::format("the cluster name '{}' is not allowed", c.cluster_name),
+                  "Use 1 to 64 bytes, without '/' and ','");
   if (!name_allowed(c.node_name))
-    return refuse("the node name '" + c.node_name + "' is not allowed", "1 to 64 bytes, without '/' and ','");
+    return refuse(fmt::format("the node name '{}' is not allowed", c.node_name),
+                  "Use 1 to 64 bytes, without '/' and ','");
   if (c.functional_level < functional_level_min || c.functional_level > functional_level_max)
-    return refuse(fmt::format("functional level {} is not one of this release", c.functional_level));
+    return refuse(fmt::format("this release does not support functional level {}", c.functional_level));
   if (c.addresses.empty() || c.addresses.size() > networks_max)
-    return refuse("the node needs 1 to 8 addresses", "network=address, one each network");
+    return refuse("the node needs 1 to 8 addresses", "Give one NETWORK=ADDRESS per network");
   std::set<std::string> networks;
   for (const auto& text : c.addresses) {
     auto equals = text.find('=');
     if (equals == std::string::npos || !valid_component(text.substr(0, equals)) ||
         !parse_ip(text.substr(equals + 1)))
-      return refuse("'" + text + "' is no network=address", "for example lan=192.0.2.7 or lan=2001:db8::7");
+      return refuse(fmt::format("'{}' does not have the form NETWORK=ADDRESS", text),
+                    "For example lan=192.0.2.7 or lan=2001:db8::7");
     if (!networks.insert(text.substr(0, equals)).second)
-      return refuse("network '" + text.substr(0, equals) + "' is given twice");
+      return refuse(fmt::format("network '{}' is given twice", text.substr(0, equals)));
   }
   return {};
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/disk_identity.h"
+#include "base/text/shell_word.h"
 #include "model/properties/fields.h"
 #include "model/properties/property.h"
 #include "model/properties/timing.h"
@@ -69,21 +70,22 @@ Status check_values(const Tree& tree, const std::string& key, Scope scope, std::
 Status check_nodes(const Tree& tree) {
   uint64_t next = tree.get("cluster", cluster::NextNode);
   auto nodes = all_nodes(tree);
-  if (nodes.size() != tree.children("nodes").size()) return broken("S2", "a key below 'nodes' is no node id");
+  if (nodes.size() != tree.children("nodes").size())
+    return broken("S2", "a key below 'nodes' is not a node ID");
   std::vector<std::string> names, fingerprints;
   for (const auto& node : nodes) {
     if (node.id.value >= next)
       return broken("S1", fmt::format("NextNode is {} but '{}' exists", next, node.key));
-    if (node.name.empty()) return broken("S2", "'" + node.key + "' has no Name");
+    if (node.name.empty()) return broken("S2", fmt::format("'{}' has no Name", node.key));
     names.push_back(node.name);
     if (auto fingerprint = tree.get(node.key, node::Fingerprint); !fingerprint.empty()) {
       if (tree.exists("revoked/" + fingerprint))
-        return broken("S2", "the certificate of '" + node.name + "' is revoked");
+        return broken("S2", fmt::format("the certificate of '{}' is revoked", node.name));
       fingerprints.push_back(fingerprint);
     }
     RETURN_IF_ERROR(check_values(tree, node.key, Scope::node, {}));
   }
-  if (has_twice(fingerprints)) return broken("S2", "two nodes have one certificate");
+  if (has_twice(fingerprints)) return broken("S2", "two nodes have the same certificate");
   return check_names(std::move(names), "nodes");
 }
 
@@ -99,7 +101,7 @@ Status check_groups(const Tree& tree) {
     RETURN_IF_ERROR(check_node_list(tree, key, group::PreferredOwners));
     for (const auto& other : tree.get(key, group::Dependencies))
       if (other == name || !tree.exists(group_path(other)))
-        return broken("S4", fmt::format("'{}' starts after '{}', which is no other group", key, other));
+        return broken("S4", fmt::format("'{}' depends on '{}', which is not another group", key, other));
     RETURN_IF_ERROR(check_values(tree, key, Scope::group, {}));
   }
   return check_names(tree.children("groups"), "groups");
@@ -118,9 +120,9 @@ Status check_resources(const Tree& tree) {
                 type = tree.get(key, resource::Type);
     if (group.empty() || !tree.exists(group_path(group)))
       return broken("S5", fmt::format("the group '{}' of '{}' does not exist", group, key));
-    if (type.empty()) return broken("S5", "'" + key + "' has no Type");
+    if (type.empty()) return broken("S5", fmt::format("'{}' has no Type", key));
     const auto dependencies = failover::providers_named(tree.get(key, resource::Dependencies));
-    if (has_twice(dependencies)) return broken("S6", "'" + key + "' depends on something twice");
+    if (has_twice(dependencies)) return broken("S6", fmt::format("'{}' lists a dependency twice", key));
     for (const auto& provider : dependencies) {
       if (!tree.exists(resource_path(provider)))
         return broken("S6", fmt::format("'{}' depends on '{}', which does not exist", key, provider));
@@ -128,7 +130,7 @@ Status check_resources(const Tree& tree) {
         return broken("S6", fmt::format("'{}' depends on '{}' of another group", key, provider));
     }
     if (auto cycle = has_cycle ? dependency_cycle(tree, name, dependencies) : ""; !cycle.empty())
-      return broken("S6", "dependencies go round: " + cycle);
+      return broken("S6", fmt::format("the dependencies form a cycle: {}", cycle));
     RETURN_IF_ERROR(check_node_list(tree, key, resource::PossibleOwners));
     RETURN_IF_ERROR(check_values(tree, key, Scope::resource, type));
     RETURN_IF_ERROR(check_values(tree, key + "/Parameters", Scope::parameter, type));
@@ -137,8 +139,8 @@ Status check_resources(const Tree& tree) {
     if (type == ip_address::type_name)
       if (auto ip = parse_ip(tree.get(key + "/Parameters", ip_address::Address))) addresses.push_back(*ip);
   }
-  if (has_twice(disks)) return broken("S9", "two resources have one disk");
-  if (has_twice(addresses)) return broken("S10", "two resources have one address");
+  if (has_twice(disks)) return broken("S9", "two resources use the same disk");
+  if (has_twice(addresses)) return broken("S10", "two resources use the same address");
   return check_names(tree.children("resources"), "resources");
 }
 
@@ -154,12 +156,13 @@ Status check_given_disks(const Tree& before, const Tree& after) {
     const std::string device = device_in(after);
     if (device.empty() || device == device_in(before)) continue;
     if (!is_known_everywhere(device))
-      return fail(
-          ErrorCode::invalid_argument, "'" + device + "' may be another disk on each node", 0,
-          fmt::format("'holdfast resource set {} Device={}' finds out which one it is here", name, device));
+      return fail(ErrorCode::invalid_argument,
+                  fmt::format("'{}' may be a different disk on each node", device), 0,
+                  fmt::format("Store the identity of the disk: holdfast resource set {} Device={}",
+                              shell_word(name), shell_word(device)));
     if (const auto other = other_with_disk(after, name, device); !other.empty())
       return fail(ErrorCode::already_exists, fmt::format("disk '{}' belongs to resource '{}'", device, other),
-                  0, "a disk is one resource");
+                  0, "Use a different disk, or delete the other resource");
   }
   return {};
 }
@@ -189,14 +192,18 @@ bool changes_cluster_keys(const Transaction& transaction) {
 
 Status hold_to_schema(const Tree& tree, Transaction* transaction) {
   if (!changes_cluster_keys(*transaction)) return {};
-  // Not left to whoever orders it: by then its preconditions may hold, and nobody has judged the rest.
+  // Check now. The preconditions might hold later, and the transaction would then commit without validation.
   RETURN_IF_ERROR(tree.check(*transaction));
   Tree changed = tree;
   changed.apply(*transaction, Sequence{1}, Tree::Tell::nothing);
   if (auto sound = check_schema(changed); !sound && check_schema(tree))
-    return fail(ErrorCode::invalid_argument, "the database would break: " + sound.error().message, 0,
-                sound.error().hint.empty() ? "use the command for it, which keeps the rest in step"
-                                           : sound.error().hint);
+    return fail(ErrorCode::invalid_argument,
+                fmt::format("Cannot apply the transaction: the database would become invalid: {}",
+                            sound.error().message),
+                0,
+                sound.error().hint.empty()
+                    ? "Use the command for the object instead, such as 'holdfast resource set'"
+                    : sound.error().hint);
   RETURN_IF_ERROR(check_given_disks(tree, changed));
   RETURN_IF_ERROR(protect_runtime_state(tree, changed, transaction));
   // As any command that changes how objects refer to each other: it was judged against this tree.

@@ -4,14 +4,14 @@
 // - S2  nodes/<id>: id 1..64, Name set and unique, fingerprint not revoked and not shared.
 // - S3  names of groups, of resources, of nodes differ by more than the case of letters.
 // - S4  owners, MoveTo, PreferredOwners, PossibleOwners name existing nodes, each once (PreviousOwner may be
-//   gone); a group's Dependencies name other groups.
+// gone); a group's Dependencies name other groups.
 // - S5  a resource's group exists, its type is set.
 // - S6  a resource's Dependencies, alternatives (a|b) included, name other resources of the same group, each
-//   once, without a circle.
+// once, without a circle.
 // - S7  values of known properties have their type and range.
 // - S8  the timing properties suit each other.
 // - S9  a disk is one resource: its keys count up with one group only.
-// - S10 an address is one resource: two would probe for it, hear nobody, and both serve it.
+// - S10 an address is one resource: two would probe for it, get no reply, and both serve it.
 #pragma once
 
 #include "base/error.h"
@@ -22,11 +22,10 @@ namespace holdfast::core {
 // corrupt with the first invariant that does not hold, its number included.
 Status check_schema(const Tree& tree);
 
-// For a raw transaction of the API: invalid_argument when `tree` is sound and would not be so afterwards.
-// What concerns only keys of applications passes as it is; the rest gets the precondition that nobody changes
-// the structure meanwhile.
+// Validates a raw API transaction. Returns invalid_argument if it would break a valid `tree`. A transaction
+// that changes cluster keys also gets the precondition that the structure is unchanged.
 Status hold_to_schema(const Tree& tree, Transaction* transaction);
-// Others than those of applications: only then there is anything to judge.
+// Returns true if the transaction changes keys other than application keys.
 bool changes_cluster_keys(const Transaction& transaction);
 
 }  // namespace holdfast::core

@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "base/disk_identity.h"
+#include "base/text/shell_word.h"
 #include "model/properties/fields.h"
 #include "model/state/facts.h"
 #include "proto/published.h"
@@ -18,8 +19,8 @@ std::string device_of(const Tree& tree, const std::string& resource) {
              : "";
 }
 
-// The disk that was found by this name; none: nobody looked for it. Empty: it came out of an old database,
-// and whatever runs now came by another one.
+// Returns the disk that this name resolved to, or nothing if it was never resolved. Empty if the name comes
+// from an old database.
 std::optional<std::string> found_by(const Tree& tree, const std::string& resource, const std::string& name) {
   const auto given = tree.get(resource_path(resource), given_disk);
   if (given.size() != 2 || given[0] != name) return std::nullopt;
@@ -54,7 +55,7 @@ Status check_not_a_data_disk(const Tree& tree, const std::string& device,
   identities.push_back(device);
   for (const auto& name : identities)
     if (const auto resource = other_with_disk(tree, "", name); !name.empty() && !resource.empty())
-      return fail(ErrorCode::busy, "the LUN is the data disk of resource '" + resource + "'", 0,
+      return fail(ErrorCode::busy, fmt::format("the LUN is the data disk of resource '{}'", resource), 0,
                   "Choose an unused LUN for the quorum");
   return {};
 }
@@ -69,13 +70,13 @@ std::string disk_question(const Tree& tree, const std::string& resource) {
   const std::string device = "'" + device_of(tree, resource) + "'", disk = disk_of(tree, resource);
   if (disk.empty())
     return fmt::format(
-        "resource '{}' does not start: its Device {} may be another disk on each node. Say which one it is, "
-        "by any name that it has where you are: 'holdfast resource set {} Device=NAME'",
-        resource, device, resource);
+        "resource '{}' cannot start: Device {} may be a different disk on each node. Set it again with any "
+        "local name of the disk: holdfast resource set {} Device=NAME",
+        resource, device, shell_word(resource));
   if (const auto other = other_with_disk(tree, resource, disk); !other.empty())
     return fmt::format(
-        "resource '{}' does not start again: its disk {} is {}, which belongs to resource '{}' as well; "
-        "delete one of them",
+        "resource '{}' cannot start again: its disk {} is {}, which also belongs to resource '{}'. Delete "
+        "one of the two resources",
         resource, device, disk, other);
   return {};
 }

@@ -12,7 +12,7 @@
 
 namespace holdfast::core {
 
-// Its identity or URL, as far as the database knows; empty: nobody knows, or it is no disk.
+// Returns the identity or URL of the disk. Empty if it is unknown or the resource is not a disk.
 std::string disk_of(const Tree& tree, const std::string& resource);
 // Another resource that has this disk, or runs with it still; empty: none.
 std::string other_with_disk(const Tree& tree, const std::string& resource, const std::string& disk);
@@ -21,12 +21,11 @@ Status check_not_a_data_disk(const Tree& tree, const std::string& device,
                              std::vector<std::string> identities);
 // Device is a name of one machine, which has not been replaced yet.
 bool is_disk_unclear(const Tree& tree, const std::string& resource);
-// What only an administrator can say about it, with the command; empty: nothing.
+// Returns a warning if an administrator must identify the disk, or an empty string.
 std::string disk_question(const Tree& tree, const std::string& resource);
 
-// By which name people gave a resource its disk, and which disk that was: a file that says the same name
-// still means this disk, wherever it is applied. No disk: the name came out of an old database, and nobody
-// knows. A value of the resource's key.
+// The name that the administrator gave for the disk, and the identity that it resolved to. A file with the
+// same name means this disk on every node. The identity is missing if the name comes from an old database.
 constexpr ListField given_disk = resource::GivenDisk;
 Value given_disk_value(const std::string& name, const std::string& disk);
 // The disk that `name` means for the resource; empty: it was not given by that name.

@@ -1,5 +1,6 @@
 // Facts: groups, resources and nodes as the failover manager reads them out of the database, defaults
-// applied. Plain values, read anew for each decision; nothing here decides. Keys: docs/formats/database.md.
+// applied. Plain values, read again for each decision; nothing here decides. Keys:
+// docs/internals/formats/database.md.
 #pragma once
 
 #include <map>
@@ -45,9 +46,9 @@ struct GroupFacts {
   uint64_t generation = 0;
   NodeId previous_owner;
   NodeId move_to;                    // none: no planned move
-  uint64_t released_generation = 0;  // == generation: the owner has ended everything and starts nothing
+  uint64_t released_generation = 0;  // == generation: the owner has stopped all resources and starts none
   uint64_t failover_requested = 0;   // == generation: the owner cannot run it any more
-  uint64_t stuck_generation = 0;     // == generation: it failed since something of it could not be ended
+  uint64_t stuck_generation = 0;     // == generation: the group failed because a resource failed to stop
   // == generation - 1: when its last owner released it, no node that was removed before could run it any
   // more.
   uint64_t settled_generation = 0;
@@ -78,8 +79,8 @@ ResourceFacts read_resource(const Tree& tree, const std::string& resource);
 GroupFacts read_group(const Tree& tree, const std::string& group);
 // Disks, and file systems on them: they are taken from a removed node at the target, whatever it still runs.
 bool guarded(const Tree& tree, const ResourceFacts& resource);
-// Name of the resource monitor that is to run it (local_monitors.h). `alone`: when nobody decided otherwise,
-// it gets one of its own.
+// Returns the name of the monitor that runs the resource (local_monitors.h). With `alone`, the default is a
+// separate monitor.
 std::string monitor_of(const Tree& tree, const ResourceFacts& resource, bool alone);
 // Is any of its resources wanted online, or the group itself?
 bool wanted_online(const Tree& tree, const GroupFacts& group, const std::vector<std::string>& resources);

@@ -30,7 +30,7 @@ ResourceState resource_state(const Tree& tree, std::string_view resource, NodeSe
 // else some online: PartialOnline; none online, or no resources: Offline.
 GroupState derive_group_state(const Tree& tree, std::string_view group);
 GroupState derive_group_state(const Tree& tree, std::string_view group, NodeSet members);
-// For who looks at many groups, and knows the resources of each.
+// Faster overload for callers that already know the resources of the group.
 GroupState derive_group_state(const Tree& tree, std::string_view group, NodeSet members,
                               const std::vector<std::string>& resources);
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/text/shell_word.h"
 #include "model/properties/fields.h"
 #include "model/state/facts.h"
 #include "model/state/nodes.h"
@@ -29,9 +30,10 @@ std::vector<LeftNote> read_left(const Tree& tree, const std::string& resource) {
 std::string left_remedy(const Tree& tree, NodeSet members, NodeId node) {
   const std::string name = "'" + node_name(tree, node) + "'";
   if (members.contains(node))
-    return "end it on node " + name + " by hand, which is noticed within a minute, or restart that machine";
-  return fmt::format("start node {} again; if it is switched off for good: 'holdfast node evict {} --force'",
-                     name, node_name(tree, node));
+    return fmt::format(
+        "stop it manually on node {} (Holdfast detects this within a minute), or reboot that node", name);
+  return fmt::format("start node {} again, or, if it is permanently off, run: holdfast node evict {} --force",
+                     name, shell_word(node_name(tree, node)));
 }
 
 std::string left_text(const Tree& tree, NodeSet members, const std::string& resource, const LeftNote& note) {

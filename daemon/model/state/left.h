@@ -1,7 +1,7 @@
-// What could not be ended: each node says in the database which resources may still run on it although they
-// should not (`resources/R/Left/<node id>`), and one that has restarted says it in its heartbeats before it
-// has joined. No other node starts them until the node takes it back, be it there or gone. A note holds for
-// the life that wrote it (`Joins`): the next one writes its own, also if its release knows nothing of notes.
+// Failed stops. Each node records which resources may still run on it (`resources/R/Left/<node id>`). A
+// restarted node also reports them in its heartbeats before it joins. No other node starts these resources
+// until the record is removed. A record is valid only for the incarnation that wrote it (`Joins`), because an
+// older release cannot remove it.
 #pragma once
 
 #include <string>
@@ -23,7 +23,7 @@ std::string left_path(std::string_view resource, NodeId node);
 bool is_current_note(const Tree& tree, const std::string& note, NodeId node);
 // What the database says of a resource. A node that was evicted says nothing any more.
 std::vector<LeftNote> read_left(const Tree& tree, const std::string& resource);
-// What a person can do about it.
+// Returns the advice for the administrator.
 std::string left_remedy(const Tree& tree, NodeSet members, NodeId node);
 // All of it in one sentence: what, where, since when, and what to do.
 std::string left_text(const Tree& tree, NodeSet members, const std::string& resource, const LeftNote& note);

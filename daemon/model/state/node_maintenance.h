@@ -15,7 +15,7 @@ bool in_maintenance(const Tree& tree, NodeId node);
 // For people: "until tue 10:15".
 std::string maintenance_end(const Tree& tree, NodeId node);
 
-// Each holds only if nobody has changed that maintenance since `tree`.
+// Each edit requires that the maintenance is unchanged since `tree`.
 void begin_maintenance(const Tree& tree, NodeId node, Duration length, uint64_t wall_ms, Edit* edit);
 void end_maintenance(const Tree& tree, NodeId node, Edit* edit);
 

@@ -1,4 +1,4 @@
-// The nodes of a tree: where they are kept and how to read them. docs/formats/database.md, "nodes".
+// The nodes of a tree: where they are kept and how to read them. docs/internals/formats/database.md, "nodes".
 #pragma once
 
 #include <string>

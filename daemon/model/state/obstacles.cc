@@ -26,8 +26,8 @@ std::string some_of(const std::vector<std::string>& groups) {
   return out;
 }
 
-// As the present owner has them. Its own dependencies come first, then the rest of the group: a program may
-// lie on a file system that it depends on by way of others.
+// Adds the providers as the current owner publishes them: direct dependencies first, then the rest of the
+// group. A program may be on a file system that it depends on indirectly.
 void add_providers(const Tree& tree, const std::vector<std::string>& group,
                    const std::vector<std::string>& without_programs, const std::string& resource,
                    monitor::Order* order) {
@@ -102,7 +102,7 @@ std::vector<std::string> obstacle_warnings(const Tree& tree, const std::string& 
     if (!is_in(group, concerned)) concerned.push_back(group);
   }
   for (const auto& [why, concerned] : groups)
-    out.push_back(fmt::format("node '{}' could not take {}: {}", name, some_of(concerned), why));
+    out.push_back(fmt::format("node '{}' cannot run {}: {}", name, some_of(concerned), why));
   return out;
 }
 

@@ -1,6 +1,5 @@
-// Obstacle: what would keep a node from taking a resource, found before anybody needs it there: a disk that
-// no path leads to, a unit that starts at boot, a program that is not installed. A node that has one gets the
-// group only when no other is left, and the status names it.
+// A readiness problem would prevent a node from running a resource: an unreachable disk, a unit that starts
+// at boot, a missing program. The status reports it, and the node gets the group only as a last resort.
 #pragma once
 
 #include <string>
@@ -17,7 +16,7 @@ struct Obstacle {
   bool operator==(const Obstacle&) const = default;
 };
 
-// As the database keeps them (nodes/N: Unreachable, Obstacles): names for placement, reasons for people.
+// As the database keeps them (node::Unreachable, node::Obstacles): names for placement, reasons for people.
 std::vector<std::string> names_of(const std::vector<Obstacle>& obstacles);
 std::vector<std::string> reasons_of(const std::vector<Obstacle>& obstacles);
 
@@ -32,8 +31,8 @@ std::vector<std::string> obstacle_warnings(const Tree& tree, const std::string& 
 // Whether the node named so is among the possible owners of the resource.
 bool may_own(const Tree& tree, const std::string& resource, const std::string& node);
 
-// What the node could be asked to bring online and does not have: for `holdfast-monitor --preflight`. Of
-// `group` alone, if one is given.
+// Returns the resources that the node may have to start, for `holdfast-monitor --preflight`. A non-empty
+// `group` limits the result.
 std::vector<monitor::Order> orders_to_foresee(const Tree& tree, NodeId node, const std::string& group = {});
 
 }  // namespace holdfast::core

@@ -84,9 +84,9 @@ class TimeZone::Reader {
   }
   tl::unexpected<Error> wrong(const std::string& what) const {
     return fail(ErrorCode::invalid_argument,
-                fmt::format("'{}' is no time zone: at character {} {}", std::string(all_),
+                fmt::format("Invalid time zone '{}': at character {}, {}", std::string(all_),
                             all_.size() - rest_.size() + 1, what),
-                0, "a POSIX rule such as CET-1CEST,M3.5.0,M10.5.0/3, or UTC0");
+                0, "Use a POSIX rule such as CET-1CEST,M3.5.0,M10.5.0/3, or UTC0");
   }
 
  private:
@@ -110,7 +110,7 @@ Result<TimeZone> TimeZone::parse(std::string_view rule) {
   }
   HOLDFAST_TRY(zone.begins_, reader.change());
   HOLDFAST_TRY(zone.ends_, reader.change());
-  if (!reader.done()) return reader.wrong("something follows that does not belong there");
+  if (!reader.done()) return reader.wrong("unexpected text follows");
   return zone;
 }
 

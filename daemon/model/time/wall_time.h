@@ -1,6 +1,5 @@
-// Spans of time that the database keeps, in milliseconds of clocks on the wall: those of several nodes, any
-// of which may be corrected by hours. What begins later than now was noted by a clock that was wrong then, or
-// is wrong now, and binds nobody.
+// Time spans that the database stores in wall-clock milliseconds. The clock of any node may be corrected by
+// hours, so a span that begins in the future is ignored.
 #pragma once
 
 #include <algorithm>
@@ -9,7 +8,7 @@
 
 namespace holdfast::core {
 
-// Clocks that are kept are never so far apart.
+// Maximum difference between synchronized clocks.
 constexpr uint64_t clocks_apart_max_ms = uint64_t{5} * 60 * 1000;
 
 // How long to sleep until a later wall time. At most a minute, because the clock may be set meanwhile.

@@ -14,7 +14,7 @@
 namespace holdfast::monitor {
 namespace {
 
-// The kernel lets a signal end a write only between two pages, and none is smaller than this.
+// A signal can interrupt a write only between pages, and no page is smaller than this.
 constexpr size_t page = 4096;
 constexpr std::string_view ending = "]}\n";
 
@@ -61,7 +61,9 @@ Result<std::vector<LedgerEntry>> read_ledger(const std::string& path) {
   if (!text) return fail(text.error());
   auto json = nlohmann::json::parse(*text, nullptr, false);
   auto damaged = [&] {
-    return fail(ErrorCode::corrupt, "the sweep file " + path + " is damaged: look by hand what is left");
+    return fail(ErrorCode::corrupt, fmt::format("Cannot read the cleanup record {}: the file is damaged. "
+                                                "Stop its resources by hand, and delete the file",
+                                                path));
   };
   if (!json.is_object() || !json.contains("boot_id") || !json["boot_id"].is_string() ||
       !json.contains("entries") || !json["entries"].is_array())
@@ -89,7 +91,7 @@ Status SweepFile::operator()(const std::vector<LedgerEntry>& entries, LedgerChan
   return change.entry != nullptr && patch(change) ? Status() : replace(entries);
 }
 
-// Behind all others: the sweep goes by their order.
+// Appends the entry, because the cleanup depends on the order.
 size_t SweepFile::place(const LedgerEntry& entry, size_t bytes) {
   const size_t at = in_one_page(used_, bytes) ? used_ : (used_ / page + 1) * page;
   used_ = at + bytes;
@@ -112,21 +114,22 @@ Status SweepFile::replace(const std::vector<LedgerEntry>& entries) {
     text.resize(place(entry, line.size()), ' ');
     text += line;
   }
-  // Room in proportion to its size: the larger it is, the more seldom it is written.
+  // Grow geometrically, so that full rewrites become rarer.
   size_ = ((used_ + used_ / 2) / page + 1) * page;
   text.resize(size_ - ending.size(), ' ');
   text += ending;
 
-  // No fsync: the file serves against the death of a process, not of the machine.
+  // No fsync is needed, because the file only has to survive the death of a process.
   const std::string fresh = path_ + ".new";
   const Descriptor file(open(fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
-  if (file.get() < 0) return fail(ErrorCode::io, "cannot write " + fresh, errno);
-  errno = ENOSPC;  // a short write sets none
+  if (file.get() < 0) return fail(ErrorCode::io, fmt::format("Cannot write {}", fresh), errno);
+  errno = ENOSPC;  // A short write does not set errno.
   struct stat made {};
   if (!write_at(file.get(), 0, text) || fstat(file.get(), &made) != 0)
-    return fail(ErrorCode::io, "cannot write " + fresh, errno);
-  if (rename(fresh.c_str(), path_.c_str()) != 0) return fail(ErrorCode::io, "cannot replace " + path_, errno);
-  // A writer that was killed while it replaced an entry has left that twice.
+    return fail(ErrorCode::io, fmt::format("Cannot write {}", fresh), errno);
+  if (rename(fresh.c_str(), path_.c_str()) != 0)
+    return fail(ErrorCode::io, fmt::format("Cannot replace {}", path_), errno);
+  // A writer that was killed during a replacement leaves a duplicate entry.
   if (places_.size() == entries.size()) inode_ = made.st_ino;
   return {};
 }
@@ -148,7 +151,7 @@ bool SweepFile::add(int fd, const LedgerEntry& entry) {
 
 bool SweepFile::blank(int fd, size_t at) {
   size_t bytes = lengths_.extract(at).mapped();
-  // The first one takes the comma of the second along.
+  // Removing the first entry also removes the comma of the second.
   if (!lengths_.empty() && at < lengths_.begin()->first) bytes = lengths_.begin()->first + 1 - at;
   return in_one_page(at, bytes) && write_at(fd, at, std::string(bytes, ' '));
 }

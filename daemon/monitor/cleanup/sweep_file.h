@@ -1,5 +1,5 @@
-// The file of a ledger. It is valid JSON at whatever moment its writer is killed, and one entry more or less
-// costs one small write: the entry takes the place of blanks, or blanks take its place.
+// The cleanup record on disk. It is valid JSON whenever its writer is killed. Adding or removing an entry
+// takes one small write, which swaps the entry with blanks.
 #pragma once
 
 #include <sys/types.h>
@@ -12,12 +12,11 @@
 
 namespace holdfast::monitor {
 
-// The entries of a file; empty when there is none or it was written before the last boot (nothing survived
-// that).
+// Returns no entries if the file is missing or is from an earlier boot.
 Result<std::vector<LedgerEntry>> read_ledger(const std::string& path);
 Status write_ledger(const std::string& path, const std::vector<LedgerEntry>& entries);
 
-// A Ledger::Keep. Who reads the file without the monitor's lock may see half of a write.
+// Implements Ledger::Keep. A reader without the monitor's lock may see a partial write.
 class SweepFile {
  public:
   explicit SweepFile(std::string path) : path_(std::move(path)) {}
@@ -25,14 +24,14 @@ class SweepFile {
 
  private:
   Status replace(const std::vector<LedgerEntry>& entries);
-  // False: the file has to be replaced.
+  // Returns false if the whole file must be rewritten.
   bool patch(LedgerChange change);
   bool add(int fd, const LedgerEntry& entry);
   bool blank(int fd, size_t at);
   size_t place(const LedgerEntry& entry, size_t bytes);
 
   std::string path_;
-  ino_t inode_ = 0;  // 0: the rest does not describe the file
+  ino_t inode_ = 0;  // If 0, the other members do not describe the file.
   size_t used_ = 0, size_ = 0;
   std::map<std::string, size_t> places_;  // by resource, kind and key
   std::map<size_t, size_t> lengths_;      // by place

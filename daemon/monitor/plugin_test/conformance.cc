@@ -99,18 +99,20 @@ class Conformance {
   // Without it the rest makes no sense.
   bool need(const char* check, const Trial::Answer& answer) {
     f_.check(check, [&] {
-      if (!answer.ok()) f_.failed(tell(answer) + "; nothing else was tried: give its parameters with --set");
+      if (!answer.ok())
+        f_.failed(
+            fmt::format("{}. The other checks were skipped. Set the parameters with --set", tell(answer)));
     });
     return answer.ok();
   }
 
   void name() {
     const std::string type = plugin_.table->type, file = std::filesystem::path(plugin_.path).stem();
-    if (type != file) f_.failed("the file must be called " + type + ".so");
+    if (type != file) f_.failed(fmt::format("the file must be called {}.so", type));
     if (type.empty() || type.size() > 64 || type.find_first_of("/, ") != std::string::npos)
-      f_.failed("'" + type + "' is no name for a type");
+      f_.failed(fmt::format("'{}' is not a valid type name", type));
     if (plugin_.table->description == nullptr || plugin_.table->description[0] == 0)
-      f_.noted("it has no description");
+      f_.noted("the plug-in has no description");
   }
 
   void open_bare() {
@@ -118,7 +120,7 @@ class Conformance {
     if (answer.ok())
       bare_.close();
     else if (answer.text.size() < 10)
-      f_.failed("its error explains nothing: '" + answer.text + "'");
+      f_.failed(fmt::format("the error message is too short to explain the cause: '{}'", answer.text));
   }
 
   void terminate_twice() {
@@ -127,16 +129,16 @@ class Conformance {
 
   void event_descriptor() {
     const int fd = trial_.event_fd();
-    if (fd < 0) return f_.noted("it has none: failures are noticed by polling only");
+    if (fd < 0) return f_.noted("the plug-in has no event descriptor, so only polling detects failures");
     pollfd p{fd, POLLIN, 0};
     if (fcntl(fd, F_GETFD) < 0)
       f_.failed(fmt::format("descriptor {} is not open", fd));
     else if (poll(&p, 1, 0) > 0)
-      f_.failed("it says that the resource has failed already");
+      f_.failed("the descriptor already signals a failure");
   }
 
   void hold() {
-    if (!plugin_.unguarded()) return f_.skipped("the type is guarded by reservations");
+    if (!plugin_.unguarded()) return f_.skipped("the type is fenced by reservations");
     expect(trial_.hold());
     expect(trial_.release());
     expect(trial_.is_alive());
@@ -147,22 +149,23 @@ class Conformance {
       const auto race = trial_.terminate_beside_online(Duration::milliseconds(ms));
       expect(race.terminate);
       if (race.online_took > Duration::milliseconds(ms) + settle_timeout)
-        f_.noted(
-            fmt::format("online went on for {} ms: let it look at host->cancelled", race.online_took.ms()));
+        f_.noted(fmt::format("online continued for {} ms after the cancellation. Check host->cancelled in it",
+                             race.online_took.ms()));
     }
     expect(trial_.online());
     expect(trial_.offline());
   }
 
   void control() {
-    if (plugin_.table->control == nullptr) return f_.skipped("it has no control verbs");
-    if (trial_.control("no-such-verb").ok()) f_.noted("it accepts any verb");
+    if (plugin_.table->control == nullptr) return f_.skipped("the plug-in has no control verbs");
+    if (trial_.control("no-such-verb").ok()) f_.noted("the plug-in accepts an unknown verb");
   }
 
   void nothing_left() {
-    for (const auto& note : trial_.noted_for_sweep()) f_.failed("a note for the sweep is left: " + note);
+    for (const auto& note : trial_.noted_for_sweep())
+      f_.failed(fmt::format("an entry remains in the cleanup record: {}", note));
     if (const size_t left = usage().processes; left > 0)
-      f_.failed(fmt::format("{} processes are left, or not waited for", left));
+      f_.failed(fmt::format("{} processes are still running or were not reaped", left));
   }
 
   void one_cycle() {
@@ -187,23 +190,23 @@ class Conformance {
     const auto grown = [&](size_t from, size_t to, const char* what) {
       if (to > from) f_.failed(std::to_string(to - from) + " " + what + in);
     };
-    grown(before.descriptors, after.descriptors, "descriptors more");
-    grown(before.threads, after.threads, "threads more");
-    grown(before.processes, after.processes, "processes more");
+    grown(before.descriptors, after.descriptors, "descriptors leaked");
+    grown(before.threads, after.threads, "threads leaked");
+    grown(before.processes, after.processes, "processes leaked");
     if (after.heap > before.heap + heap_noise * static_cast<size_t>(done))
-      f_.failed(fmt::format("{} bytes of memory more in each cycle",
+      f_.failed(fmt::format("{} bytes of memory leaked in each cycle",
                             (after.heap - before.heap) / static_cast<size_t>(done)));
   }
 
   void in_time(const char* entry, int64_t limit_us) {
     auto times = trial_.times(entry);
-    if (times.empty()) return f_.skipped("it was not called");
+    if (times.empty()) return f_.skipped("the function was not called");
     std::sort(times.begin(), times.end());
     const int64_t median = times[times.size() / 2], worst = times.back();
     if (median > limit_us)
-      f_.failed(fmt::format("it takes {} µs", median));
+      f_.failed(fmt::format("the median call takes {} µs", median));
     else if (worst > limit_us)
-      f_.noted(fmt::format("it once took {} µs", worst));
+      f_.noted(fmt::format("the slowest call took {} µs", worst));
   }
 
   const Plugin& plugin_;

@@ -34,7 +34,7 @@ void last_line(const char* what) {
   put("\",\"result\":\"failed\",\"text\":\"it ");
   put(what);
   put(" in ");
-  put(call != nullptr ? call : "a thread of its own, or when it is loaded");
+  put(call != nullptr ? call : "a thread of the plug-in, or while loading");
   put("\"}\n");
 }
 

@@ -78,7 +78,7 @@ Trial::Answer Trial::guarded(const char* name, const std::function<int(holdfast_
     code = glue_.wait_completion(&answer.text);
   } else {
     if (memchr(raw.text, 0, sizeof raw.text) == nullptr) {
-      findings_.failed("the answer's text has no end" + where);
+      findings_.failed(fmt::format("the answer text is not terminated{}", where));
       raw.text[sizeof raw.text - 1] = 0;
     }
     answer.text = raw.text;
@@ -89,10 +89,11 @@ Trial::Answer Trial::guarded(const char* name, const std::function<int(holdfast_
   if (times.size() < times_kept) times.push_back((boottime_now() - began).us());
   answer.code = code;
   if (!known_result(code))
-    findings_.failed(fmt::format("result {} is none of resource.h{}", code, where));
+    findings_.failed(fmt::format("result {} is not defined in resource.h{}", code, where));
   else if (!answer.ok() && answer.text.empty())
-    findings_.failed("an error without a sentence for people" + where);
-  if (to_utf8(answer.text) != answer.text) findings_.failed("a text that is no UTF-8" + where);
+    findings_.failed(fmt::format("an error has no message{}", where));
+  if (to_utf8(answer.text) != answer.text)
+    findings_.failed(fmt::format("the answer text is not valid UTF-8{}", where));
   return answer;
 }
 
@@ -140,7 +141,7 @@ Trial::Race Trial::terminate_beside_online(Duration delay) {
   holdfast_answer online{}, terminate{};
   Race race;
   const Instant began = boottime_now();
-  Findings::enter("online, with terminate beside it,");
+  Findings::enter("online, with a concurrent terminate,");
   std::thread beside([&] {
     int event_fd = -1;
     race.online.code = table().online(instance_, context.get(), &event_fd, &online);
@@ -167,7 +168,7 @@ Trial::Answer Trial::control(const char* verb) {
 std::vector<std::string> Trial::noted_for_sweep() const {
   std::vector<std::string> out;
   const auto entries = read_ledger(ledger_path_);
-  if (!entries) return {"a damaged sweep file"};
+  if (!entries) return {"a damaged cleanup record"};
   for (const auto& entry : *entries)
     if (entry.kind != "device") out.push_back(entry.kind + " " + entry.key);
   return out;

@@ -1,5 +1,4 @@
-// When each resource of a monitor has to be looked at next, so that a wake-up costs the same however many
-// there are.
+// Holds the next deadline of each resource, so that the cost of a wake-up does not depend on their number.
 #pragma once
 
 #include <map>
@@ -14,7 +13,7 @@ namespace holdfast::monitor {
 
 class Agenda {
  public:
-  // By then at the latest.
+  // An earlier existing deadline is kept.
   void plan(const std::string& resource, Instant at) {
     const auto [place, fresh] = times_.try_emplace(resource, at);
     if (!fresh && place->second <= at) return;
@@ -22,10 +21,10 @@ class Agenda {
     place->second = at;
     order_.emplace(at, resource);
   }
-  // Something has happened to it.
+  // Makes the resource due at once.
   void touch(const std::string& resource) { plan(resource, Instant()); }
 
-  // Those whose time has come; they are off the agenda then.
+  // Removes and returns the resources that are due.
   std::vector<std::string> take_due(Instant now) {
     std::vector<std::string> due;
     while (first() <= now) {

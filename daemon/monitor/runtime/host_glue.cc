@@ -54,8 +54,8 @@ int HostGlue::wait_completion(std::string* text) {
   std::unique_lock lock(mutex_);
   wake_.wait(lock, [&] { return completion_.has_value() || cancelled_.load(); });
   // A cancelled operation is over for the monitor: terminate ends what it began.
-  auto done =
-      completion_.value_or(std::pair{static_cast<int>(HOLDFAST_CANCELLED), std::string("it was cancelled")});
+  auto done = completion_.value_or(
+      std::pair{static_cast<int>(HOLDFAST_CANCELLED), std::string("the call was cancelled")});
   completion_.reset();
   *text = done.second;
   return done.first;

@@ -77,7 +77,7 @@ void Monitor::service_gone(const std::string& why, Instant now) {
   for (auto& [name, orders] : loading_) orders.clear();
   for (auto& [name, resource] : resources_) resource->forget_orders();
   log(5, "",
-      fmt::format("{} The node is in maintenance: its resources run on for {} s at most.", why,
+      fmt::format("{} The node is in maintenance, so its resources keep running for at most {} s.", why,
                   (lease_.prolonged_until() - now).ms() / 1000));
   if (mutant(Mutant::maintenance_without_end)) lease_.prolong(now + Duration::seconds(40));
 }
@@ -100,7 +100,7 @@ Instant Monitor::alone_until() const {
 }
 
 void Monitor::obey(const ToMonitor& message, Instant now) {
-  if (message.has_hello()) return end(exit_protocol, "There was a Hello already.", now);
+  if (message.has_hello()) return end(exit_protocol, "holdfastd repeated the handshake.", now);
   if (message.has_grant()) return grant(message.grant(), now);
   if (message.body_case() == ToMonitor::kPing) {
     FromMonitor out;
@@ -149,7 +149,7 @@ void Monitor::order(const Order& order, Instant now) {
   if (ending_) {
     // What is open here tells of its own end. "Offline" for an answer would be believed while it still runs.
     if (!resources_.contains(order.resource()))
-      refuse(order, static_cast<uint32_t>(ErrorCode::cancelled), "The monitor is ending.");
+      refuse(order, static_cast<uint32_t>(ErrorCode::cancelled), "The resource monitor is exiting.");
     return;
   }
   if (auto it = loading_.find(order.resource()); it != loading_.end()) return it->second.push_back(order);
@@ -158,7 +158,7 @@ void Monitor::order(const Order& order, Instant now) {
   if (order.action() == Order::OPEN || (it == resources_.end() && opens(order))) {
     if (it != resources_.end() && it->second->type() != order.type())
       return refuse(order, static_cast<uint32_t>(ErrorCode::already_exists),
-                    "The resource is open with type '" + it->second->type() + "': close it first.");
+                    fmt::format("The resource is open with type '{}': close it first.", it->second->type()));
     if (it == resources_.end()) {
       const Plugin* plugin = ports_.loaded_plugin(order.type());
       if (plugin == nullptr) {
@@ -208,9 +208,9 @@ void Monitor::check_time(Instant now) {
   }
   if (!ending_ && now >= alone_until()) {
     if (orphaned_)
-      end(exit_socket_closed, "The maintenance is over, and the service has not come back.", now);
+      end(exit_socket_closed, "The maintenance has expired, and holdfastd has not returned.", now);
     else
-      end(exit_silence, fmt::format("The service was silent for {} ms.", (now - last_frame_).ms()), now);
+      end(exit_silence, fmt::format("holdfastd was silent for {} ms.", (now - last_frame_).ms()), now);
   }
   for (const auto& name : around_.agenda.take_due(now)) tick(name, now);
   if (ending_) pump_ending(now);
@@ -226,7 +226,8 @@ void Monitor::tick(const std::string& name, Instant now) {
     if (watched.error().code == ErrorCode::invalid_argument)
       resource.event_fired(now);
     else
-      log(4, name, watched.error().text() + ": its next check tells of a failure");
+      log(4, name,
+          fmt::format("{}. A failure is detected only at the next health check", watched.error().text()));
   }
   if (!resource.closed()) return around_.agenda.plan(name, resource.next_deadline());
   const auto later = resource.take_successors_orders();
@@ -259,7 +260,7 @@ void Monitor::end(Exit status, const std::string& why, Instant now) {
   ending_ = Ending{status, why, now, now, ""};
   around_.ending = true;
   for (auto& [name, resource] : resources_) resource->grip(now);  // what could not be ended before
-  if (status != exit_orderly) log(4, "", why + " Terminating all resources.");
+  if (status != exit_orderly) log(4, "", fmt::format("{} Terminating all resources.", why));
   pump_ending(now);
 }
 

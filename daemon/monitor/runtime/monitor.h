@@ -1,5 +1,5 @@
 // What a resource monitor decides: the lease, its resources, and their end when the service is gone or
-// silent. See docs/protocols/monitor.md.
+// silent. See docs/internals/protocols/monitor.md.
 //
 // It has no socket, thread or clock of its own: main_loop.h gives it those of a process, the simulator
 // virtual ones.

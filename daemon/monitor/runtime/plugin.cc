@@ -15,20 +15,20 @@ namespace {
 
 Status check(const std::string& path, const holdfast_plugin* table) {
   auto refuse = [&](ErrorCode code, const std::string& why) {
-    return fail(code, fmt::format("the plug-in {} {}", path, why));
+    return fail(code, fmt::format("Cannot use the plug-in {}: it {}", path, why));
   };
   if (table->abi != HOLDFAST_RESOURCE_ABI)
     return refuse(ErrorCode::version,
-                  fmt::format("has interface version {}, this monitor has {}: build it anew", table->abi,
-                              HOLDFAST_RESOURCE_ABI));
+                  fmt::format("has interface version {}, but the monitor needs {}. Rebuild the plug-in",
+                              table->abi, HOLDFAST_RESOURCE_ABI));
   if (table->size < HOLDFAST_PLUGIN_SIZE_MIN)
-    return refuse(ErrorCode::corrupt, "has a table that is too short");
+    return refuse(ErrorCode::corrupt, "has an incomplete function table");
   if (table->type == nullptr || table->open == nullptr || table->close == nullptr ||
       table->online == nullptr || table->offline == nullptr || table->terminate == nullptr ||
       table->looks_alive == nullptr || table->is_alive == nullptr)
     return refuse(ErrorCode::corrupt, "lacks a mandatory entry point");
   if ((table->flags & HOLDFAST_UNGUARDED) != 0 && (table->hold == nullptr || table->release == nullptr))
-    return refuse(ErrorCode::corrupt, "is of an unguarded type but has no hold and release");
+    return refuse(ErrorCode::corrupt, "sets HOLDFAST_UNGUARDED, but has no hold and release functions");
   return {};
 }
 
@@ -37,11 +37,12 @@ Status check(const std::string& path, const holdfast_plugin* table) {
 Result<Plugin> load_plugin(const std::string& path) {
   void* library = dlopen(path.c_str(), RTLD_NOW | RTLD_LOCAL);
   if (library == nullptr)
-    return fail(ErrorCode::corrupt, fmt::format("cannot load the plug-in {}: {}", path, dlerror()));
+    return fail(ErrorCode::corrupt, fmt::format("Cannot load the plug-in {}: {}", path, dlerror()));
   auto* table = static_cast<const holdfast_plugin*>(dlsym(library, HOLDFAST_PLUGIN_SYMBOL));
   if (table == nullptr) {
     dlclose(library);
-    return fail(ErrorCode::corrupt, "the plug-in " + path + " does not export " HOLDFAST_PLUGIN_SYMBOL);
+    return fail(ErrorCode::corrupt,
+                fmt::format("the plug-in {} does not export ", path) HOLDFAST_PLUGIN_SYMBOL);
   }
   RETURN_IF_ERROR(check(path, table));
   return Plugin{path, table};
@@ -75,7 +76,7 @@ Result<const Plugin*> PluginTable::find(const std::string& type) {
     auto probe = run_program({"/proc/self/exe", "--probe", path}, Duration::seconds(5));
     if (!probe)
       return fail(probe.error().code,
-                  fmt::format("the plug-in {} cannot be tried: {}", path, probe.error().text()));
+                  fmt::format("Cannot test the plug-in {}: {}", path, probe.error().text()));
     if (probe->exit_code != 0) {
       bool told = probe->exit_code == 2 || probe->exit_code == 3;
       return fail(probe->exit_code == 3 ? ErrorCode::version : ErrorCode::corrupt,

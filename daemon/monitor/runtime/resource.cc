@@ -104,20 +104,21 @@ bool Resource::due(const Order& order, Instant now) {
   if (order.expires_boottime_ns() != 0 && now.ns > static_cast<int64_t>(order.expires_boottime_ns())) {
     int64_t late_ms = (now.ns - static_cast<int64_t>(order.expires_boottime_ns())) / 1'000'000;
     report(order.order(), state(), code_of(ErrorCode::cancelled),
-           fmt::format("The order came {} ms after it had expired and was not executed.", late_ms));
+           fmt::format("The order was not executed, because it had expired {} ms earlier.", late_ms));
     return false;
   }
   if (order.generation() != 0 && order.generation() < generation_) {
     report(order.order(), state(), code_of(ErrorCode::conflict),
-           fmt::format(
-               "The order is of ownership generation {}, but generation {} is known already: not executed.",
-               order.generation(), generation_));
+           fmt::format("The order was not executed, because it belongs to an earlier ownership of the group "
+                       "({}, now {}).",
+                       order.generation(), generation_));
     return false;
   }
   if (order.action() == Order::ONLINE && (plugin_.unguarded() || order.stop_with_lease()) &&
       !around_.lease.valid(now)) {
     report(order.order(), state(), code_of(ErrorCode::not_member),
-           "This node's working lease has lapsed: nothing that no reservation guards is brought online.");
+           fmt::format("Cannot start '{}': this node has lost contact with the cluster (lease expired).",
+                       name()));
     return false;
   }
   return true;
@@ -129,8 +130,10 @@ void Resource::order(const Order& order, Instant now) {
   if (order.action() == Order::TERMINATE) {
     if (!due(order, now)) return;
     generation_ = std::max<uint64_t>(generation_, order.generation());
-    cancel_waiting("a terminate order overtook it");
-    terminate({.order = order.order(), .state = State::OFFLINE, .message = "It was terminated."}, now);
+    cancel_waiting("a forced stop replaced it");
+    terminate(
+        {.order = order.order(), .state = State::OFFLINE, .message = "The resource was stopped by force."},
+        now);
     return;
   }
   waiting_.push_back(order);
@@ -143,7 +146,8 @@ void Resource::cancel_waiting(const std::string& why) {
     if (o.action() == Order::CLOSE) {
       kept.push_back(o);
     } else {
-      report(o.order(), state(), code_of(ErrorCode::cancelled), "The order was not executed: " + why + ".");
+      report(o.order(), state(), code_of(ErrorCode::cancelled),
+             fmt::format("The order was not executed: {}.", why));
     }
   }
   waiting_ = std::move(kept);
@@ -151,7 +155,7 @@ void Resource::cancel_waiting(const std::string& why) {
 
 void Resource::end(const std::string& why, Instant now) {
   touch();
-  cancel_waiting("the monitor ends");
+  cancel_waiting("the resource monitor is exiting");
   waiting_.clear();
   const bool told =
       ending() != nullptr && !ending()->verdicts.empty() && ending()->verdicts.back().message == why;
@@ -204,7 +208,7 @@ void Resource::start(const Order& order, Instant now) {
       return close(order, now);
     default:
       return report(order.order(), state(), code_of(ErrorCode::invalid_argument),
-                    "This monitor does not know the order.");
+                    "The resource monitor does not support this order.");
   }
 }
 
@@ -258,7 +262,7 @@ void Resource::open(const Order& order, Instant now) {
 void Resource::online(const Order& order, Instant now) {
   // online_generation differs only when the core skipped the offline in between: refuse rather than guess.
   if (std::holds_alternative<Up>(life_))
-    return report(order.order(), State::ONLINE, 0, "It is online already.");
+    return report(order.order(), State::ONLINE, 0, "The resource is already online.");
   life_ = ComingUp{};
   configured_ = order;
   stop_with_lease_ = order.stop_with_lease();
@@ -281,18 +285,19 @@ void Resource::offline(const Order& order, Instant now) {
   if (!active() && incomplete())
     return terminate({.order = order.order(),
                       .state = State::OFFLINE,
-                      .message = "What could not be ended before has ended."},
+                      .message = "The resource has now stopped, after an earlier attempt failed."},
                      now);
   if (!active()) {
     life_ = Down{};
-    return report(order.order(), State::OFFLINE, 0, "It is offline already.");
+    return report(order.order(), State::OFFLINE, 0, "The resource is already offline.");
   }
   // What is held cannot end in an orderly way: it is frozen.
   if (grip_ != Grip::free)
-    return terminate({.order = order.order(),
-                      .state = State::OFFLINE,
-                      .message = "It was ended by force, since it was held after the lease had lapsed."},
-                     now);
+    return terminate(
+        {.order = order.order(),
+         .state = State::OFFLINE,
+         .message = "The resource was stopped by force, because it was suspended after the lease expired."},
+        now);
   call_offline("", now);
   report(order.order(), State::OFFLINE_PENDING, 0, "");
 }
@@ -309,7 +314,7 @@ void Resource::call_offline(std::string failure, Instant now) {
 void Resource::control(const Order& order, Instant now) {
   if (plugin_.table->control == nullptr)
     return report(order.order(), state(), code_of(ErrorCode::unsupported),
-                  "Resources of type '" + type_ + "' have no control verbs.");
+                  fmt::format("Resources of type '{}' have no control verbs.", type_));
   call(Step::control, now, [table = plugin_.table, instance = instance_, verb = order.control()] {
     holdfast_answer answer{};
     Outcome outcome;
@@ -323,7 +328,7 @@ void Resource::control(const Order& order, Instant now) {
 void Resource::close(const Order& order, Instant now) {
   if (instance_ == nullptr) {
     life_ = Closed{};
-    return report(order.order(), State::OFFLINE, 0, "It is closed.");
+    return report(order.order(), State::OFFLINE, 0, "The resource is closed.");
   }
   call(Step::close, now, [table = plugin_.table, instance = std::exchange(instance_, nullptr)] {
     table->close(instance);
@@ -367,7 +372,8 @@ void Resource::call(Step step, Instant now, Work work) {
     // instance has been handed to it.)
     bool overtaken = step != Step::close && step != Step::open && glue->host()->cancelled(glue->host()) != 0;
     Outcome outcome =
-        overtaken ? Outcome{.code = HOLDFAST_CANCELLED, .text = "terminate overtook it"} : work();
+        overtaken ? Outcome{.code = HOLDFAST_CANCELLED, .text = "The call was cancelled by a forced stop"}
+                  : work();
     inbox.post([self, number, outcome] { self->finished(number, outcome); });
   });
 }
@@ -408,7 +414,7 @@ void Resource::finished(uint64_t number, Outcome outcome) {
       break;
     case Step::close:
       life_ = Closed{};
-      report(order, State::OFFLINE, 0, "It is closed.");
+      report(order, State::OFFLINE, 0, "The resource is closed.");
       break;
   }
   next(now);
@@ -459,8 +465,8 @@ void Resource::finished_offline(const Outcome& outcome, Instant now) {
     return terminate({.order = current_.order(),
                       .state = State::OFFLINE,
                       .error = static_cast<uint32_t>(outcome.code),
-                      .message = "It could not be taken offline in an orderly way and was ended by force: " +
-                                 outcome.text},
+                      .message = fmt::format(
+                          "The orderly stop failed, so the resource was stopped by force: {}", outcome.text)},
                      now);
   life_ = Down{};
   glue_->clear_published();

@@ -7,7 +7,7 @@
 
 namespace holdfast::monitor {
 
-// Up to a tenth early, together with others: to wake the monitor costs more than most checks.
+// A check may run up to a tenth early to share a wake-up, which costs more than most checks.
 Instant Resource::next_check(Instant now, Duration every) {
   const Instant due = now + every;
   return due - Duration{due.ns % (every.ns / 10)};
@@ -17,7 +17,7 @@ void Resource::check(Instant now) {
   auto* up = std::get_if<Up>(&life_);
   if (up == nullptr) return;
   if (up->event == Up::Event::fired && now >= up->event_deadline)
-    return failed("It reported a failure.", now);
+    return failed("The resource reported a failure.", now);
   if (call_ || grip_ != Grip::free) return;
   if (now >= up->is_alive_at) {
     call(Step::is_alive, now, entry(plugin_.table->is_alive));
@@ -41,7 +41,8 @@ void Resource::finished_check(Step step, const Outcome& outcome, Instant now) {
   }
   if (step != Step::event && grip_ != Grip::free) return;
   std::string why = outcome.text;
-  if (why.empty()) why = step == Step::event ? "It reported a failure." : "Its check failed.";
+  if (why.empty())
+    why = step == Step::event ? "The resource reported a failure." : "The health check failed.";
   if (outcome.code == HOLDFAST_PENDING && !configured_.maintenance() && grip_ == Grip::free)
     return call_offline(why, now);
   const bool has_code = outcome.code == HOLDFAST_CONFLICT || (step != Step::event && outcome.code > 0);
@@ -57,7 +58,7 @@ void Resource::failed(const std::string& why, Instant now, uint32_t error) {
     stop_with_lease_ = stop_with_lease_ || configured_.needs_stop_command();
     return set_finding(published_name::failed_check, why);
   }
-  // At once, so that the service can prepare; Failed follows when it has ended.
+  // Report at once, so that holdfastd can prepare. Failed follows when the resource has stopped.
   ++progress_;
   report(0, State::OFFLINE_PENDING, error, why);
   terminate({.order = 0, .state = State::FAILED, .error = error, .message = why}, now);

@@ -96,7 +96,9 @@ void Resource::terminated(const Outcome& outcome, Instant now) {
   e.deadline = now + settle_grace;
   e.incomplete = outcome.code != HOLDFAST_OK;
   e.dirty = outcome.dirty || e.incomplete;
-  if (e.verdicts.empty()) e.verdicts.push_back({.state = State::OFFLINE, .message = "It has ended at last."});
+  if (e.verdicts.empty())
+    e.verdicts.push_back({.state = State::OFFLINE,
+                          .message = "The resource has now stopped, after an earlier attempt failed."});
   for (auto& verdict : e.verdicts) {
     if (!outcome.text.empty()) append_item(verdict.message, " ", outcome.text);
     if (outcome.code != HOLDFAST_OK) {
@@ -141,7 +143,7 @@ void Resource::tick(Instant now) {
     for (const auto& verdict : std::exchange(e->verdicts, {}))
       if (!verdict.silent)
         report(verdict.order, State::FAILED, code_of(ErrorCode::timeout),
-               "Terminate has not ended within 10 s. " + verdict.message, true);
+               fmt::format("The forced stop has not finished within 10 s. {}", verdict.message), true);
   }
   settle(now);
   if (call_ && !call_->given_up && now >= call_->deadline) give_up_call(now);
@@ -158,26 +160,29 @@ void Resource::give_up_call(Instant now) {
           {.order = current_.order(),
            .state = State::FAILED,
            .error = error,
-           .message = "Online made no progress" + limit + " (PendingTimeout) and was terminated."},
+           .message = fmt::format("The start made no progress{} (PendingTimeout) and was cancelled.", limit)},
           now);
     case Step::offline:
-      return terminate({.order = current_.order(),
-                        .state = State::OFFLINE,
-                        .error = error,
-                        .message = "Offline made no progress" + limit + " (PendingTimeout): ended by force."},
-                       now);
+      return terminate(
+          {.order = current_.order(),
+           .state = State::OFFLINE,
+           .error = error,
+           .message = fmt::format(
+               "The stop made no progress{} (PendingTimeout), so the resource was stopped by force.", limit)},
+          now);
     case Step::looks_alive:
     case Step::is_alive:
     case Step::event:
       if (configured_.maintenance()) call_->deadline = now + pending_timeout_;
-      return failed("Its check has not answered" + limit + ".", now, error);
+      return failed(fmt::format("The health check has not answered{}.", limit), now, error);
     case Step::review:
       call_->deadline = Instant::infinite();
-      return finished_review({.code = HOLDFAST_TIMEOUT, .text = "The check has not answered" + limit});
+      return finished_review(
+          {.code = HOLDFAST_TIMEOUT, .text = fmt::format("The check has not answered{}", limit)});
     default:
       call_->given_up = true;
       report(current_.order(), call_->step == Step::open ? State::FAILED : state(), error,
-             "The plug-in has not answered" + limit + ".");
+             fmt::format("The plug-in has not answered{}.", limit));
   }
 }
 
@@ -258,7 +263,8 @@ void Resource::gripped(bool holds, const Outcome& outcome, Instant now) {
   if (outcome.code != HOLDFAST_OK) {
     grip_ = Grip::free;
     if (!active()) return;  // it ended meanwhile
-    const std::string text = fmt::format("It could not be {}: {}", holds ? "held" : "released", outcome.text);
+    const std::string text =
+        fmt::format("Cannot {} the resource: {}", holds ? "suspend" : "resume", outcome.text);
     const auto error = static_cast<uint32_t>(outcome.code);
     const bool stopping = std::holds_alternative<GoingDown>(life_);
     report(0, State::OFFLINE_PENDING, error, text);
@@ -270,8 +276,8 @@ void Resource::gripped(bool holds, const Outcome& outcome, Instant now) {
   }
   if (active())
     report(0, state(), 0,
-           holds ? "The working lease lapsed: it is held. " + outcome.text
-                 : "The lease was renewed: it is released. " + outcome.text);
+           holds ? fmt::format("Suspended the resource, because the lease expired. {}", outcome.text)
+                 : fmt::format("Resumed the resource, because the lease was renewed. {}", outcome.text));
   // Checks missed meanwhile are due one interval from now.
   if (auto* up = std::get_if<Up>(&life_)) {
     up->is_alive_at = next_check(now, is_alive_every_);

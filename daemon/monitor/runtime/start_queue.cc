@@ -9,7 +9,7 @@ namespace holdfast::monitor {
 bool processors_have_room() {
   static const unsigned served_well = 6 * std::max(1U, std::thread::hardware_concurrency());
   double average = 0;
-  unsigned runnable = 0;  // where the kernel does not tell, nothing waits
+  unsigned runnable = 0;  // If the kernel reports no value, no start waits.
   std::ifstream("/proc/loadavg") >> average >> average >> average >> runnable;
   return runnable <= served_well;
 }

@@ -1,8 +1,7 @@
-// Orders that start resources wait here for their turn. Hundreds of them begun at once would keep the main
-// loop from the lease, and the processors from what runs already.
+// Paces start orders. Hundreds of simultaneous starts would delay the lease and starve the running resources.
 //
-// A start never waits for another one to end, which may block: only for a processor. Disks and addresses go
-// first: they mostly wait for others, and the rest needs them.
+// A start waits only for a free processor, never for another start. Disks and addresses go first, because
+// they mostly wait for I/O and other resources need them.
 #pragma once
 
 #include <functional>
@@ -16,12 +15,13 @@
 
 namespace holdfast::monitor {
 
-// Do fewer threads wait for this machine's processors than it serves well?
+// Returns true if the run queue of the machine is short.
 bool processors_have_room();
 
 class StartQueue {
  public:
-  // However busy the machine is: so many resources at once, then one in each interval, and none waits longer.
+  // Even on a busy machine, a burst starts at once, one resource starts per interval, and the wait is
+  // bounded.
   static constexpr int burst = 16;
   static constexpr Duration interval = Duration::milliseconds(10);
   static constexpr Duration wait_max = Duration::seconds(10);
@@ -29,10 +29,10 @@ class StartQueue {
   explicit StartQueue(std::function<bool()> has_room, int at_once = burst)
       : has_room_(std::move(has_room)), at_once_(at_once) {}
 
-  // What is to be obeyed at once, in this order. Only starts are kept, and nothing overtakes an order of the
-  // same resource.
+  // Returns the orders to execute now. Only starts are queued, and the orders of one resource keep their
+  // sequence.
   std::vector<ToMonitor> add(ToMonitor message, Instant now);
-  // The orders of the resource whose turn it is; none when it has to wait.
+  // Returns the orders of the next resource, or nothing if it must wait.
   std::vector<ToMonitor> next(Instant now);
   bool empty() const { return places_.empty(); }
   void clear() { first_.clear(), others_.clear(), places_.clear(); }
@@ -50,7 +50,7 @@ class StartQueue {
   const int at_once_;
   std::list<Waiting> first_, others_;
   std::map<std::string, std::list<Waiting>::iterator> places_;
-  Instant paid_until_;  // an interval for each start that was let through without room
+  Instant paid_until_;  // Advances by one interval for each start on a busy machine.
 };
 
 }  // namespace holdfast::monitor

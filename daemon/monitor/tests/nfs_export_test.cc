@@ -1,5 +1,4 @@
-// nfs-export beside an NFS server that is played: files of the kernel, its tools and its daemon stand in a
-// mount namespace of this process.
+// Tests nfs-export with a fake NFS server, whose files and tools are in a private mount namespace.
 #include <fcntl.h>
 #include <sched.h>
 #include <signal.h>
@@ -16,7 +15,7 @@
 namespace holdfast::monitor {
 namespace {
 
-// As that of nfs-utils 2.6 keeps its table.
+// Imitates the table of nfs-utils 2.6.
 constexpr char exportfs[] = R"sh(#!/bin/sh
 [ "$1" != -f ] || exit 0
 client=${4%%:/*} path=/${4#*:/}
@@ -88,7 +87,7 @@ class NfsExport : public ::testing::Test {
     m.run(Order::OPEN, "nfs", "nfs-export", {{"Directory", "/srv"}}, edit);
     return m.run(Order::ONLINE, "nfs", "", {{"Directory", "/srv"}}, edit);
   }
-  // What 'exportfs -r' would read.
+  // Returns the exports that 'exportfs -r' would read.
   static std::string kept() {
     std::string out;
     for (const auto& file : std::filesystem::directory_iterator("/etc/exports.d"))
@@ -154,7 +153,7 @@ TEST_F(NfsExport, TheCleanupKeepsTheAdministratorsExportOfTheSameDirectory) {
   EXPECT_EQ(read_text(table), "/srv\t198.51.100.7(ro)\n");
 }
 
-// What rpc.statd notes of a client.
+// A client record of rpc.statd.
 constexpr char noted[] = "0100007f 000186b5 00000003 00000010 0123456789abcdef0123456789abcdef 192.0.2.5 old";
 
 // Clients answer at once.
@@ -179,7 +178,7 @@ TEST_F(NfsExport, TheNextOwnerTellsClientsThatHadLocks) {
   write_file(client, std::string(noted) + "\n");
   EXPECT_TRUE(eventually([&] { return kept_holders().find(noted) != std::string::npos; }));
   EXPECT_EQ(m.run(Order::OFFLINE, "nfs").state(), State::OFFLINE);
-  std::filesystem::remove(client);  // that was on another node
+  std::filesystem::remove(client);  // The record was on another node.
   ASSERT_NE(kept_holders().find(noted), std::string::npos);
   EXPECT_FALSE(std::filesystem::exists("/run/notified"));
 
@@ -200,7 +199,7 @@ TEST_F(NfsExport, NothingIsExportedAfterAPowerCut) {
   EXPECT_NE(kept(), "");
   m.signal(SIGKILL);
   m.wait_exit();
-  std::filesystem::remove_all("/run/holdfast");  // it is in memory
+  std::filesystem::remove_all("/run/holdfast");  // A reboot clears this directory.
   EXPECT_EQ(kept(), "");
   ScratchDir state;
   EXPECT_EQ(run_sweep(state.path()), 0);
@@ -214,7 +213,7 @@ TEST_F(NfsExport, TheSweepTakesBackWhatAnEarlierReleaseLeftAtAPowerCut) {
     const timespec long_ago[2] = {{1, 0}, {1, 0}};
     utimensat(AT_FDCWD, file.c_str(), long_ago, 0);
   }
-  write_file("/etc/exports.d/holdfast-4567.exports", "/srv 192.0.2.7(rw)\n");  // a monitor that lives has it
+  write_file("/etc/exports.d/holdfast-4567.exports", "/srv 192.0.2.7(rw)\n");  // A live monitor owns it.
   write_file(table, "/srv\tdb.example(rw)\n/srv\t192.0.2.7(rw)\n");
   ScratchDir state;
   EXPECT_EQ(run_sweep(state.path()), 0);

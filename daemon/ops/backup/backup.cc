@@ -17,8 +17,10 @@ Result<disk::Backup> read_state(Context& c, client::Client& client) {
   HOLDFAST_TRY(auto answer, client.call(std::move(request), service_timeout));
   HOLDFAST_TRY(const auto status, client.status(service_timeout));
   if (answer.tree().keys().empty())
-    return fail(ErrorCode::not_member, "this node does not know the database: it is " + status.phase(), 0,
-                "run it on a node that is a member");
+    return fail(ErrorCode::not_member,
+                fmt::format("Cannot create a backup: this node is {} and has not loaded the database",
+                            status.phase()),
+                0, "Run the command on a member of the cluster");
   disk::Backup backup;
   backup.set_wall_time_ms(static_cast<uint64_t>(c.environment.unix_time()) * 1000);
   backup.set_node(status.node_name());
@@ -29,8 +31,8 @@ Result<disk::Backup> read_state(Context& c, client::Client& client) {
   return backup;
 }
 
-// The newest of each resource. On the quorum LUN they may be sealed; here they are not, so that another
-// cluster can take them, and the database of the backup names them as they are here.
+// Adds the newest files of each resource. They are stored unencrypted, so that another cluster can restore
+// them, and the backup's database describes them in that form.
 Status add_files(client::Client& client, disk::Backup* backup) {
   core::Tree tree = tree_of(*backup);
   uint64_t total = 0;
@@ -64,7 +66,7 @@ Status add_files(client::Client& client, disk::Backup* backup) {
 
 core::Tree tree_of(const disk::Backup& backup) {
   core::Tree tree;
-  (void)tree.load(backup.state().tree());  // decode_backup() has loaded it too
+  (void)tree.load(backup.state().tree());  // decode_backup() has already validated the tree.
   return tree;
 }
 
@@ -79,8 +81,9 @@ Result<disk::Backup> read_cluster(Context& c, client::Client& client, bool with_
 
 void warn_of_missing_files(Context& c, const disk::Backup& backup) {
   for (const auto& resource : backup.missing_files())
-    c.err << "holdfast: The backup is incomplete: it lacks the files of resource '" << in_one_line(resource)
-          << "' (" << in_one_line(join(core::paths_of(tree_of(backup), resource), ", ")) << ")\n";
+    c.err << fmt::format("holdfast: The backup is incomplete: it lacks the files of resource '{}' ({})\n",
+                         in_one_line(resource),
+                         in_one_line(join(core::paths_of(tree_of(backup), resource), ", ")));
 }
 
 }  // namespace holdfast::ops

@@ -1,4 +1,4 @@
-// What `holdfast backup create` and the daily backup have in common.
+// Code shared by `holdfast backup create` and the daily backup.
 #pragma once
 
 #include "holdfast/client.h"
@@ -15,7 +15,7 @@ Result<disk::Backup> read_cluster(Context& c, client::Client& client, bool with_
 // Prints the resources whose checkpointed files the backup lacks.
 void warn_of_missing_files(Context& c, const disk::Backup& backup);
 
-// `holdfast backup create --scheduled`, as holdfast-backup.timer runs it on every node.
+// Implements `holdfast backup create --scheduled`, which holdfast-backup.timer runs on every node.
 int scheduled_backup(Context& c);
 
 }  // namespace holdfast::ops

@@ -3,6 +3,7 @@
 #include <iostream>
 #include <nlohmann/json.hpp>
 
+#include "base/text/shell_word.h"
 #include "model/lun/store.h"
 #include "ops/configuration/file_versions.h"
 #include "ops/session/read.h"
@@ -35,14 +36,14 @@ std::string FileRestore::why_they_stay(const core::Tree& present, const api::Sta
   const auto now = core::version_of(present, files.resource(), 0);
   // The database knows them only as they lie on the quorum LUN. Some that cannot be read are not the same.
   const auto data = now ? read_version(client_, files.resource(), now->number) : std::string();
-  if (data && *data == files.data()) return "they are the same";
+  if (data && *data == files.data()) return "they match the backup";
   if (now && options_.group.empty())
-    return "it has newer ones; --group " + present.text("resources/" + files.resource(), "Group") +
-           " brings these back";
+    return fmt::format("the cluster has newer files. Add --group {} to restore the files of the backup",
+                       present.text("resources/" + files.resource(), "Group"));
   for (const auto& resource : status.resources())
     if (resource.name() == files.resource() && resource.state_text() != "Offline" &&
         resource.state_text() != "Failed")
-      return "it uses them: take it offline, and restore again";
+      return "the resource is running. Take it offline, and restore again";
   return "";
 }
 
@@ -86,9 +87,9 @@ int FileRestore::run(Json* told) {
     const bool back = stays.empty() && !options_.apply.dry_run;
     told->push_back({{"resource", name}, {"done", back}, {"remark", stays}});
     if (!c_.json)
-      c_.out << "  files of resource '" << name << "': "
-             << (stays.empty() ? "those of the backup, when it next starts" : "as they are: " + stays)
-             << "\n";
+      c_.out << fmt::format(
+          "  files of resource '{}': {}\n", name,
+          (stays.empty() ? "restored for the next start" : fmt::format("not restored: {}", stays)));
     if (!back) continue;
     Status done = give(files);
     if (done && fresh) done = start(*present, name);
@@ -97,7 +98,10 @@ int FileRestore::run(Json* told) {
     told->back()["remark"] = done.error().message;
     Error error = done.error();
     if (fresh)
-      error.hint = "it stays offline: restore again, or 'holdfast resource online " + name + "' without them";
+      error.hint = fmt::format(
+          "The resource stays offline. Repeat the restore, or start without the files: holdfast resource "
+          "online {}",
+          shell_word(name));
     exit_code = report(c_, error);
   }
   return exit_code;

@@ -1,5 +1,4 @@
-// The daily backup of a node: a new file in BackupFolder, of which the oldest go. The database tells when
-// that last worked, or why it did not.
+// Writes the daily backup to BackupFolder, removes old backups, and records the result in the database.
 
 #include <algorithm>
 #include <filesystem>
@@ -51,7 +50,7 @@ Status drop_oldest(const files::path& newest, uint64_t keep) {
       if (it != complete) files::remove(*it, error);
   }
   if (error)
-    return fail(ErrorCode::io, "old backups in " + newest.parent_path().string() + " cannot be removed",
+    return fail(ErrorCode::io, fmt::format("Cannot remove old backups in {}", newest.parent_path().string()),
                 error.value());
   return {};
 }
@@ -59,7 +58,9 @@ Status drop_oldest(const files::path& newest, uint64_t keep) {
 Result<std::string> back_up(Context& c, client::Client& client, const api::Status& status,
                             const files::path& folder, uint64_t keep) {
   if (!folder.is_absolute())
-    return fail(ErrorCode::invalid_argument, "BackupFolder '" + folder.string() + "' does not begin with /");
+    return fail(ErrorCode::invalid_argument,
+                fmt::format("Cannot write the daily backup: BackupFolder '{}' is not an absolute path",
+                            folder.string()));
   Status complete;
   HOLDFAST_TRY(const auto backup, read_cluster(c, client, true, &complete));
   const std::string bytes = core::encode_backup(backup);
@@ -67,10 +68,12 @@ Result<std::string> back_up(Context& c, client::Client& client, const api::Statu
   const files::path file = folder / (format_utc(c.environment.unix_time()) + "-" + status.cluster_id() + "-" +
                                      std::to_string(status.node_id()) + ".backup");
   RETURN_IF_ERROR(drop_oldest(file, keep));
-  std::error_code unknown;  // then the write says what is wrong
+  std::error_code unknown;  // After an error here, the write reports the cause.
   if (files::space(folder, unknown).available < bytes.size() + spare_bytes)
-    return fail(ErrorCode::full, "less than 256 MiB would be left in " + folder.string(), 0,
-                "make room, or set BackupFolder");
+    return fail(
+        ErrorCode::full,
+        fmt::format("Cannot write the daily backup: less than 256 MiB would be left in {}", folder.string()),
+        0, "Free some space, or run: holdfast cluster set BackupFolder=DIRECTORY");
   RETURN_IF_ERROR(write_config_file(bytes, file));
   RETURN_IF_ERROR(drop_oldest(file, keep));
   RETURN_IF_ERROR(complete);
@@ -94,7 +97,8 @@ Status note(Context& c, client::Client& client, NodeId node, const Result<std::s
 
 int scheduled_backup(Context& c) {
   auto client = connect(c, Whom::here);
-  if (!client && client.error().code == ErrorCode::unreachable) return exit_ok;  // the others make theirs
+  if (!client && client.error().code == ErrorCode::unreachable)
+    return exit_ok;  // The other nodes still make backups.
   if (!client) return report_service(c, client.error());
   const auto status = client->overview(service_timeout);
   const auto settings = status ? read_database(*client, "cluster", 1) : fail(status.error());

@@ -3,20 +3,22 @@
 namespace holdfast::ops {
 namespace {
 
-constexpr Duration read_timeout = Duration::seconds(60);  // 16 MiB from a quorum LUN that is slow
+constexpr Duration read_timeout = Duration::seconds(60);  // Enough for 16 MiB from a slow LUN.
 
 }  // namespace
 
 Result<core::FileVersion> find_version(const core::Tree& tree, const std::string& resource, uint64_t number) {
   if (!tree.exists("resources/" + resource))
-    return fail(ErrorCode::not_found, "there is no resource '" + resource + "'", 0,
-                "'holdfast resource list' shows all");
+    return fail(ErrorCode::not_found, fmt::format("Cannot find resource '{}'", resource), 0,
+                "List the resources with: holdfast resource list");
   if (auto found = core::version_of(tree, resource, number)) return *found;
-  return fail(ErrorCode::not_found,
-              number == 0
-                  ? "no files of resource '" + resource + "' are kept"
-                  : fmt::format("version {} of the files of resource '{}' is not kept", number, resource),
-              0, "'holdfast checkpoint list' shows what is");
+  return fail(
+      ErrorCode::not_found,
+      number == 0
+          ? fmt::format("Cannot read the checkpointed files of resource '{}': no version is stored", resource)
+          : fmt::format("Cannot read the checkpointed files of resource '{}': version {} is not stored",
+                        resource, number),
+      0, "List the versions with: holdfast checkpoint list");
 }
 
 Result<std::string> read_version(client::Client& client, const std::string& resource, uint64_t version) {

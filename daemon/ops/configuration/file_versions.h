@@ -6,9 +6,9 @@
 
 namespace holdfast::ops {
 
-// The archive of a version that `tree` names, from the quorum LUN; for administrators.
+// Reads the archive of a version from the quorum LUN. Only administrators may do this.
 Result<std::string> read_version(client::Client& client, const std::string& resource, uint64_t version);
-// 0: the newest. not_found: it is not kept, or there is none.
+// Number 0 selects the newest version. Returns not_found if the version is not stored.
 Result<core::FileVersion> find_version(const core::Tree& tree, const std::string& resource, uint64_t number);
 
 }  // namespace holdfast::ops

@@ -12,8 +12,9 @@ Result<api::Subscribe> select_events(const std::vector<std::string>& kinds, bool
   selection.set_history(with_history);
   for (const auto& kind : kinds) {
     if (std::ranges::count(event_kinds(), kind, &EventKind::name) == 0)
-      return fail(ErrorCode::invalid_argument, "there is no kind of events '" + kind + "'", 0,
-                  "'holdfast events --kinds' lists them");
+      return fail(ErrorCode::invalid_argument,
+                  fmt::format("Cannot select events: '{}' is not an event kind", kind), 0,
+                  "List the kinds with: holdfast events --kinds");
     selection.add_kinds(kind);
   }
   return selection;

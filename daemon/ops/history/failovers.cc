@@ -36,7 +36,7 @@ std::vector<Noted> noted_in(const std::string& journal) {
                 text_in(entry, "HOLDFAST_VALUE"),
                 text_in(entry, "HOLDFAST_CAUSE"),
                 {text_in(entry, "HOLDFAST_SILENT_NODES"), number_in(entry, "HOLDFAST_SILENCE_MS")}};
-    // When it happened there, by the clock of this node.
+    // This is the time of the original event, converted to the local clock.
     if (entry.contains("HOLDFAST_ORIGIN_TIME"))
       event.time_us = number_in(entry, "HOLDFAST_ORIGIN_TIME") - number_in(entry, "HOLDFAST_CLOCK_AHEAD_US");
     out.push_back(std::move(event));
@@ -44,7 +44,7 @@ std::vector<Noted> noted_in(const std::string& journal) {
   return out;
 }
 
-// Without a journal: what this node's service still remembers.
+// Returns the recent events in the memory of holdfastd.
 Result<std::vector<Noted>> noted_by_service(client::Client& client) {
   std::vector<Noted> out;
   RETURN_IF_ERROR(read_events(client, *select_events({}, true), false, [&](const api::Event& e) {
@@ -68,7 +68,7 @@ Result<std::vector<Failover>> known_failovers(const Context& context, client::Cl
   HOLDFAST_TRY(const auto status, client.overview(service_timeout));
   std::map<std::string, std::string> types, groups;
   for (const auto& r : status.resources()) types[r.name()] = r.type(), groups[r.name()] = r.group();
-  // Newest first: where there is more than can be read, the oldest are left out.
+  // Read the newest entries first, so that a size limit drops the oldest.
   std::vector<std::string> argv{"journalctl",
                                 "--no-pager",
                                 "--quiet",
@@ -95,10 +95,12 @@ Result<std::vector<Failover>> select_failovers(const Context& context, client::C
   HOLDFAST_TRY(auto found, known_failovers(context, client, o.days, Detail::everything));
   if (!o.id.empty()) std::erase_if(found, [&](const Failover& f) { return f.id != o.id && f.group != o.id; });
   if (!found.empty()) return found;
-  return fail(ErrorCode::not_found,
-              o.id.empty() ? fmt::format("no group has changed its node in the last {} days", o.days)
-                           : "no failover '" + o.id + "' is known here",
-              0, "'holdfast postmortem --list', or --days");
+  return fail(
+      ErrorCode::not_found,
+      o.id.empty()
+          ? fmt::format("Cannot show a failover: no group has changed its node in the last {} days", o.days)
+          : fmt::format("Cannot find the failover '{}' on this node", o.id),
+      0, "Search further back with --days, or list the failovers with: holdfast postmortem --list");
 }
 
 Json to_json(const Failover& f) {

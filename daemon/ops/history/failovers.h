@@ -1,5 +1,4 @@
-// Which failovers there were, by what all nodes wrote into the journal of this one; without a journal by what
-// its service remembers.
+// Finds past failovers in the replicated journal. Without a journal, it uses the recent events of holdfastd.
 #pragma once
 
 #include <string>
@@ -12,17 +11,17 @@
 
 namespace holdfast::ops {
 
-// Events of which kinds are read.
+// Selects the event kinds to read.
 enum class Detail {
   everything,  // the whole timeline
-  steps,       // what their steps are made of: much less where the database changes often
+  steps,       // Only the events of failover steps, which is much faster with a busy database.
 };
-// `client` may be of no more use afterwards. Oldest first.
+// Returns the oldest failover first. `client` may be unusable afterwards.
 Result<std::vector<Failover>> known_failovers(const Context& context, client::Client& client, uint32_t days,
                                               Detail detail);
 
 struct PostmortemOptions {
-  std::string id;  // of a failover, or a group; empty: the newest
+  std::string id;  // A failover id or a group. Empty selects the newest failover.
   uint32_t days = 7;
   bool list = false;
 };

@@ -60,10 +60,10 @@ class Story {
     noticed_us_ = event.time_us;
     out_.begun_us = event.time_us - silence.ms * 1000;
     if (!silence.nodes.empty())
-      out_.counted_from = "the last sign of life of " + silence.nodes;
+      out_.counted_from = fmt::format("the last heartbeat of {}", silence.nodes);
     else
-      out_.counted_from =
-          event.kind == "REGROUP" ? "when " + event.node + " noticed" : "the failure of " + event.object;
+      out_.counted_from = event.kind == "REGROUP" ? "when " + event.node + " noticed"
+                                                  : fmt::format("the failure of {}", event.object);
     out_.first_cause = event.node + ": " + event.object + " " + event.value + ": " + event.cause;
   }
 

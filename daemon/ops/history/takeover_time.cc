@@ -11,7 +11,7 @@ Duration median_duration(std::vector<int64_t> all_us) {
   return Duration::microseconds(*middle);
 }
 
-// A node that died, and not a resource that failed or a person who asked.
+// Returns false for a resource failure and for a planned move.
 bool is_loss_of_node(const Failover& f) {
   return !f.steps.empty() && f.steps.front().name == "detection";
 }

@@ -1,4 +1,4 @@
-// How long a takeover of a group would take when its node dies, by how long it took before. Pure.
+// Estimates the failover time of a group from past measurements.
 #pragma once
 
 #include <cstdint>
@@ -12,13 +12,13 @@
 namespace holdfast::ops {
 
 struct TakeoverTime {
-  Duration expected;     // from the last sign of life of the node to the last resource online
-  size_t failovers = 0;  // so many were measured, from a node that died
-  size_t moves = 0;      // or only so many starts elsewhere, to which the time until they may begin is added
+  Duration expected;     // From the last heartbeat until the last resource is online.
+  size_t failovers = 0;  // The number of measured node failures.
+  size_t moves = 0;      // The number of measured moves, if there was no node failure.
 };
 
-// Nothing where nothing was measured. `until_start`: from the last sign of life of a node until what it ran
-// may start elsewhere.
+// Returns nothing without a measurement. `until_start` is the time from a node's last heartbeat until its
+// resources may start elsewhere.
 std::optional<TakeoverTime> expected_takeover(const std::string& group, const std::vector<Failover>& known,
                                               Duration until_start);
 

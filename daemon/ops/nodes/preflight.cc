@@ -25,8 +25,9 @@ Result<api::Foresight> foresee(client::Client& client, const std::string& node, 
   request.mutable_foresight()->set_closely(closely);
   HOLDFAST_TRY(auto response, client.call(std::move(request), look_timeout));
   if (!response.has_foresight())
-    return fail(ErrorCode::version, "node " + node + " is of a release that cannot look ahead", 0,
-                "upgrade it first");
+    return fail(ErrorCode::version,
+                fmt::format("Cannot check node {}: its release does not support readiness checks", node), 0,
+                "Upgrade that node first");
   return std::move(*response.mutable_foresight());
 }
 
@@ -43,7 +44,7 @@ std::vector<api::Obstacle> try_files(client::Client& client, const std::vector<s
   for (const auto& resource : resources)
     if (const auto files = read_version(client, resource, 0); !files) {
       out.emplace_back().set_resource(resource);
-      out.back().set_why("its files cannot be restored: " + files.error().text());
+      out.back().set_why(fmt::format("the checkpointed files cannot be restored: {}", files.error().text()));
     }
   return out;
 }

@@ -1,4 +1,4 @@
-// What is wanted, and what is under way already. The work is in patch_run.h.
+// Validates the options and claims the run. patch_run.h performs it.
 #include "ops/patch/patch.h"
 
 #include <iostream>
@@ -18,24 +18,29 @@ std::optional<Error> slip_in(const PatchOptions& o) {
     return Error{ErrorCode::invalid_argument, 0, what, hint};
   };
   if (o.resume + o.skip + o.forget > 1)
-    return wrong("--resume, --skip and --forget are three ways to end the same", "give one of them");
+    return wrong("Cannot combine --resume, --skip and --forget", "Use only one of these options");
   const bool goes_on = o.resume || o.skip || o.forget;
   if (!goes_on && o.command.empty())
-    return wrong("no command is given", "for example: holdfast cluster patch -- apt-get -y upgrade");
+    return wrong("Cannot patch the nodes: no command was given",
+                 "Put the command after --, for example: holdfast cluster patch -- apt-get -y upgrade");
   if (goes_on && (!o.command.empty() || o.dry_run))
-    return wrong("what was begun goes on as it was begun", "leave out the command and --dry-run");
+    return wrong("--resume, --skip and --forget take no command and no --dry-run",
+                 "Remove the command and --dry-run");
   for (const auto* words : {&o.command, &o.ssh})
     for (const auto& word : *words)
-      if (to_utf8(word) != word) return wrong("'" + in_one_line(word) + "' is no UTF-8", "");
+      if (to_utf8(word) != word)
+        return wrong(fmt::format("Cannot use the argument '{}': it is not valid UTF-8", in_one_line(word)),
+                     "");
   for (const auto& option : o.ssh)
     if (option.find('=') == std::string::npos)
-      return wrong("'" + option + "' is not Name=Value", "as in ssh_config(5): --ssh User=root");
+      return wrong(fmt::format("Cannot parse the ssh option '{}': expected Name=Value", option),
+                   "Use an option of ssh_config(5), such as --ssh User=root");
   return std::nullopt;
 }
 
 std::string where_it_stands(const PatchRecord& r) {
-  return fmt::format("the patch that was begun {} ({}) {}", r.begun, in_one_line(line_of(r.command)),
-                     r.away.empty() ? "is between two nodes" : "is at node " + r.away);
+  return fmt::format("A patch run that started {} ({}) {}", r.begun, in_one_line(line_of(r.command)),
+                     r.away.empty() ? "is between two nodes" : fmt::format("is at node {}", r.away));
 }
 
 int forget(Context& c, const PatchRecord& record) {
@@ -45,7 +50,8 @@ int forget(Context& c, const PatchRecord& record) {
   const std::string left =
       record.away.empty()
           ? ""
-          : fmt::format("; node {} may be paused: holdfast node resume {}", record.away, record.away);
+          : fmt::format(". Node {} may still be paused. Resume it with: holdfast node resume {}", record.away,
+                        record.away);
   if (c.json)
     print_json(c.out, Json{{"done", true}, {"node", record.away}});
   else
@@ -55,7 +61,7 @@ int forget(Context& c, const PatchRecord& record) {
 
 struct Now {
   api::Status status;
-  std::optional<PatchRecord> known;  // what is under way
+  std::optional<PatchRecord> known;  // The run in progress.
 };
 Result<Now> look(Context& c) {
   HOLDFAST_TRY(auto status, settled_status(c));
@@ -64,7 +70,8 @@ Result<Now> look(Context& c) {
   return Now{std::move(status), std::move(known)};
 }
 
-// From now on it is this command's, unless somebody was quicker. `before`: whose it was; empty: nobody's.
+// Claims the run, unless another command has claimed it first. `before` is the previous run id, or empty for
+// a new run.
 Status take(Context& c, const PatchRecord& record, const std::string& before) {
   HOLDFAST_TRY(auto client, connect(c));
   return before.empty() ? begin_patch(client, record) : write_patch(client, record, before);
@@ -85,27 +92,29 @@ PatchRecord first_record(const Context& c, const PatchOptions& o, const std::str
 int cluster_patch(Context& c, const PatchOptions& o) {
   if (const auto slip = slip_in(o)) return report(c, *slip, exit_usage);
   if (!c.environment.is_root())
-    return report(c, {ErrorCode::permission, 0, "only root may ask every node how it is",
-                      "run it as root; --ssh User=… says who it is on the other nodes"});
+    return report(c, {ErrorCode::permission, 0, "Cannot patch the nodes: only root can query all nodes",
+                      "Run the command as root. --ssh User=NAME selects the user on the other nodes"});
   const auto now = look(c);
   if (!now) return report_service(c, now.error());
   const auto& [status, known] = *now;
   const bool goes_on = o.resume || o.skip || o.forget;
-  if (goes_on && !known) return report(c, {ErrorCode::not_found, 0, "no patch is under way", ""});
+  if (goes_on && !known)
+    return report(
+        c, {ErrorCode::not_found, 0, "Cannot continue or cancel a patch run: no run is in progress", ""});
   if (o.forget) return forget(c, *known);
   if (!goes_on && known)
     return report(c, {ErrorCode::busy, 0, where_it_stands(*known),
-                      "if nobody works on it: 'holdfast cluster patch --resume' goes on with it, "
-                      "'holdfast cluster patch --forget' ends it"});
+                      "If that run has stopped, continue it with 'holdfast cluster patch --resume', or "
+                      "cancel it with: holdfast cluster patch --forget"});
   if (o.skip && known->away.empty())
-    return report(c,
-                  {ErrorCode::invalid_argument, 0, "it stands at no node that could be skipped", "--resume"});
+    return report(c, {ErrorCode::invalid_argument, 0,
+                      "Cannot skip a node: the patch run stopped between two nodes", "--resume"});
 
   const std::string own = own_name(c, status);
   PatchRecord record = goes_on ? *known : first_record(c, o, own);
   const std::string before = record.run;
   record.run = pki::random_uuid();
-  if (!o.ssh.empty()) record.ssh = o.ssh;  // another node may need others
+  if (!o.ssh.empty()) record.ssh = o.ssh;  // This node may need other ssh options.
   Patch patch(c, own, record);
   const auto nodes = patch.nodes_left(status);
   if (auto fit = patch.check(status); !fit) return report(c, fit.error());

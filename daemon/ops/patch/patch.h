@@ -1,4 +1,4 @@
-// `holdfast cluster patch`: every node, one after the other.
+// Implements `holdfast cluster patch`.
 #pragma once
 
 #include <cstdint>
@@ -10,10 +10,10 @@
 namespace holdfast::ops {
 
 struct PatchOptions {
-  std::vector<std::string> command, ssh;  // options as in ssh_config(5): "User=root"
-  uint32_t limit_s = 1800;                // for each step on each node
+  std::vector<std::string> command, ssh;  // ssh options have the form "User=root".
+  uint32_t limit_s = 1800;                // The timeout of each step on a node.
   bool reboot = false, no_reboot = false, dry_run = false;
-  bool resume = false, skip = false, forget = false;  // of one that was begun
+  bool resume = false, skip = false, forget = false;  // These apply to a stopped run.
 };
 int cluster_patch(Context&, const PatchOptions&);
 

@@ -12,8 +12,9 @@ constexpr const char* run_name = "Run";
 Status change(client::Client& client, const core::Edit& edit, const std::string& why) {
   Status changed = client.transact(edit.done(), why, service_timeout).map([](auto&&) {});
   if (!changed && changed.error().code == ErrorCode::conflict)
-    return fail(ErrorCode::conflict, "somebody else has begun or gone on with a patch meanwhile", 0,
-                "holdfast db get patch");
+    return fail(ErrorCode::conflict,
+                "Cannot record the patch run: another command has started or resumed a run", 0,
+                "Show that run with: holdfast db get patch");
   return changed;
 }
 
@@ -51,21 +52,22 @@ Status begin_patch(client::Client& client, const PatchRecord& record) {
   core::Edit edit;
   edit.require_unset(key, run_name);
   put(edit, record);
-  return change(client, edit, "the nodes are patched one after the other");
+  return change(client, edit, "start a patch run");
 }
 
 Status write_patch(client::Client& client, const PatchRecord& record, const std::string& run) {
   core::Edit edit;
   edit.require_equal(key, run_name, core::text_value(run));
   put(edit, record);
-  return change(client, edit, record.away.empty() ? "a node is patched" : record.away + " is patched");
+  return change(client, edit,
+                record.away.empty() ? "finish patching a node" : fmt::format("patch node {}", record.away));
 }
 
 Status forget_patch(client::Client& client, const std::string& run) {
   core::Edit edit;
   edit.require_equal(key, run_name, core::text_value(run));
   edit.remove(key);
-  return change(client, edit, "no patch is under way any more");
+  return change(client, edit, "finish the patch run");
 }
 
 }  // namespace holdfast::ops

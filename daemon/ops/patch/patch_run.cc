@@ -18,15 +18,15 @@ namespace holdfast::ops {
 namespace {
 
 constexpr Duration look_every = Duration::seconds(2), ask_limit = Duration::seconds(30);
-// A node that joins or leaves makes one of some milliseconds.
+// A node that joins or leaves causes a regroup of a few milliseconds.
 constexpr Duration regroup_patience = Duration::seconds(20);
-// This node's own command is a child of this one: what it installs would be torn by an end in the middle.
+// The local command has no timeout, because killing it could leave an installation half done.
 constexpr Duration without_end = Duration::seconds(int64_t{365} * 86400);
-constexpr int killed_late = 137;  // by the limit of its run
+constexpr int killed_late = 137;  // The exit status after a timeout.
 constexpr int32_t node_up = 0, node_down = 1, node_joining = 3;
 
 constexpr const char* boot_id_script = "cat /proc/sys/kernel/random/boot_id";
-// Debian's packages leave the file; needrestart(1) sees a kernel that is newer than the one that runs.
+// Debian's packages create the file. needrestart(1) detects a newer kernel.
 constexpr const char* is_due_script =
     "PATH=$PATH:/usr/sbin:/sbin; if [ -e /run/reboot-required ] || "
     "{ command -v needrestart >/dev/null && needrestart -b -k 2>/dev/null | grep -q 'KSTA: [23]'; }; "
@@ -62,7 +62,7 @@ void Patch::tell(const std::string& node, const char* step, const std::string& t
                : std::string(step) == "output" ? " | "
                                                : ": ")
            << in_one_line(text) << "\n";
-  c_.out.flush();  // somebody waits for it
+  c_.out.flush();  // The user is waiting for this line.
 }
 
 Result<api::Status> settled_status(Context& c) {
@@ -82,7 +82,8 @@ Status Patch::send(const api::Command& command) const {
 Result<std::string> Patch::ask(const std::string& node, const char* script) const {
   if (node != own_) return remote_.ask(node, script, ask_limit).map(trim);
   const ProgramResult done = c_.environment.run({"sh", "-c", script}, ask_limit);
-  if (done.exit_code != 0) return fail(ErrorCode::io, "cannot look at this machine: " + done.output);
+  if (done.exit_code != 0)
+    return fail(ErrorCode::io, fmt::format("Cannot inspect this machine: {}", done.output));
   return trim(done.output);
 }
 
@@ -95,7 +96,7 @@ Status Patch::wait_until(const std::string& node, const std::string& what,
     if (still.empty()) return {};
     if (boottime_now() >= end)
       return fail(ErrorCode::timeout,
-                  what + " within " + std::to_string(record_.limit_s) + " s: " + in_one_line(still));
+                  fmt::format("{} within {} s: {}", what, record_.limit_s, in_one_line(still)));
     if (still != said) tell(node, "wait", "waiting: " + still);
     said = still;
     sleep_for(look_every);
@@ -114,17 +115,20 @@ std::vector<std::string> Patch::nodes_left(const api::Status& status) const {
 
 Status Patch::others_are_up(const api::Status& status, const std::string& node) const {
   if (status.phase() != "member")
-    return fail(ErrorCode::busy, "the cluster regroups: " + status.phase_reason());
+    return fail(ErrorCode::busy, fmt::format("Cannot patch the nodes while the membership is changing: {}",
+                                             status.phase_reason()));
   if (status.maintenance())
-    return fail(ErrorCode::busy, "the cluster is in maintenance, so no group would move", 0,
-                "holdfast cluster maintenance --off");
+    return fail(ErrorCode::busy,
+                "Cannot patch the nodes: the cluster is in maintenance, so no group would move", 0,
+                "Leave maintenance with: holdfast cluster maintenance --off");
   for (const auto& other : status.nodes())
     if (other.name() != node && other.state() != node_up)
-      return fail(
-          ErrorCode::busy,
-          fmt::format("node {} is {}, and no second one may be away", other.name(), other.state_text()), 0,
-          "bring it back, or evict it: 'holdfast cluster check', 'holdfast node resume " + other.name() +
-              "'");
+      return fail(ErrorCode::busy,
+                  fmt::format("Cannot take a second node out of service: node {} is {}", other.name(),
+                              other.state_text()),
+                  0,
+                  fmt::format("Start or evict that node. If it is paused, run: holdfast node resume {}",
+                              other.name()));
   return {};
 }
 
@@ -135,15 +139,15 @@ Status Patch::can_be_spared(const std::string& node, std::vector<std::string>* m
   auto forecast = client.what_if(supposed, service_timeout);
   if (!forecast) {
     Error error = forecast.error();
-    error.message = fmt::format("the cluster cannot do without node {}: {}", node, error.message);
+    error.message = fmt::format("Cannot drain node {}: {}", node, error.message);
     return fail(error);
   }
   for (const auto& move : forecast->moves()) {
     if (move.to().empty())
-      return fail(ErrorCode::busy,
-                  fmt::format("the cluster cannot do without node {}: no other one would take group '{}'",
-                              node, move.group()),
-                  0, "holdfast why group " + move.group());
+      return fail(
+          ErrorCode::busy,
+          fmt::format("Cannot drain node {}: no other node would take group '{}'", node, move.group()), 0,
+          fmt::format("Show the reasons with: holdfast why group {}", shell_word(move.group())));
     if (moves) moves->push_back(move.group() + " to " + move.to());
   }
   return {};
@@ -162,23 +166,23 @@ Status Patch::check(const api::Status& status) const {
   for (const auto& node : nodes_left(status)) {
     if (node == record_.away) continue;
     if (node != own_) RETURN_IF_ERROR(remote_.check(node, status.cluster_id()));
-    // While one is away this says nothing of the time when it is back.
+    // A preview would be misleading while a node is out of service.
     if (record_.away.empty()) RETURN_IF_ERROR(can_be_spared(node, nullptr));
   }
   return {};
 }
 
 Status Patch::show_plan(const api::Status& status) const {
-  const char* reboot = record_.reboot == "always"  ? "; it reboots"
+  const char* reboot = record_.reboot == "always"  ? "; then reboot"
                        : record_.reboot == "never" ? ""
-                                                   : "; it reboots if the system asks for it";
+                                                   : "; then reboot if the system requires it";
   for (const auto& node : nodes_left(status)) {
     std::vector<std::string> moves;
     if (record_.away.empty()) RETURN_IF_ERROR(can_be_spared(node, &moves));
     tell(node, "plan",
          (moves.empty() ? "has no group to move" : "groups move: " + join(moves, ", ")) +
              "; then: " + line_of(record_.command) + reboot +
-             (node == own_ && *reboot ? ", which is left to you, as this command runs here" : ""));
+             (node == own_ && *reboot ? "(you must reboot this node yourself)" : ""));
   }
   return {};
 }
@@ -194,14 +198,14 @@ Status Patch::drain(const std::string& node) {
   std::set<std::string> online;
   for (const auto& group : before.groups())
     if (group.state_text() == "Online") online.insert(group.name());
-  tell(node, "drain", "its groups move away");
+  tell(node, "drain", "moving the groups away");
   api::Command command = order(api::Command::NODE_PAUSE, node);
   command.set_wait_ms(static_cast<uint32_t>(limit().ms()));
   RETURN_IF_ERROR(send(command));
   // The service waits for the groups itself, unless it runs a release before 0.3, as it does during an
   // upgrade.
   if (before.software() == version_text()) online.clear();
-  RETURN_IF_ERROR(wait_until(node, "its groups are not online elsewhere", [&]() -> std::string {
+  RETURN_IF_ERROR(wait_until(node, "the groups did not come online elsewhere", [&]() -> std::string {
     const auto now = settled_status(c_);
     if (!now) return now.error().text();
     for (const auto& group : now->groups())
@@ -222,17 +226,18 @@ Status Patch::run_command(const std::string& node) const {
   if (done.late)
     return fail(
         ErrorCode::timeout,
-        fmt::format("the command has not ended within {} s, and may still run there", record_.limit_s));
+        fmt::format("the command did not finish within {} s, and may still be running", record_.limit_s));
   if (!here && done.exit_code == ssh_failed)
     return fail(ErrorCode::connection_lost,
-                "ssh has failed or the command ended with 255; it may still run there");
-  if (done.exit_code == 127) return fail(ErrorCode::not_found, "there is no program " + record_.command[0]);
+                "ssh failed, or the command exited with 255. The command may still be running");
+  if (done.exit_code == 127)
+    return fail(ErrorCode::not_found, fmt::format("the program {} was not found", record_.command[0]));
   if (done.exit_code != 0)
-    return fail(ErrorCode::io, fmt::format("the command ended with {}", done.exit_code));
+    return fail(ErrorCode::io, fmt::format("the command exited with {}", done.exit_code));
   return {};
 }
 
-// What has to change when it boots, if it has to.
+// Records the boot id if the node needs a reboot.
 Status Patch::mark_reboot(const std::string& node) {
   if (record_.reboot == "never") return {};
   if (record_.reboot == "needed") {
@@ -251,48 +256,50 @@ Result<Patch::Outcome> Patch::reboot(const std::string& node) const {
     return Outcome::reboot_is_yours;
   }
   if (now) {
-    HOLDFAST_TRY(const auto others, settled_status(c_));  // the command may have taken long
+    HOLDFAST_TRY(const auto others, settled_status(c_));  // The command may have taken a long time.
     RETURN_IF_ERROR(others_are_up(others, node));
-    tell(node, "reboot", "it reboots");
-    // The connection may end before the answer.
+    tell(node, "reboot", "rebooting");
+    // The connection may close before the answer arrives.
     const auto done = c_.environment.run(remote_.command(node, {"systemctl", "reboot"}), ask_limit);
     if (done.exit_code != 0 && done.exit_code != ssh_failed && done.exit_code != killed_late)
-      return fail(ErrorCode::io, "it does not reboot: " + in_one_line(cut(trim(done.output), 300)));
+      return fail(ErrorCode::io,
+                  fmt::format("the reboot command failed: {}", in_one_line(cut(trim(done.output), 300))));
   }
-  RETURN_IF_ERROR(wait_until(node, "it has not come back", [&]() -> std::string {
+  RETURN_IF_ERROR(wait_until(node, "the node did not return from its reboot", [&]() -> std::string {
     const auto boot = ask(node, boot_id_script);
-    if (!boot) return "it cannot be reached by ssh yet";
-    return *boot == record_.boot_id ? "it has not gone down yet" : "";
+    if (!boot) return "the node is not reachable by ssh yet";
+    return *boot == record_.boot_id ? "the node has not shut down yet" : "";
   }));
   return Outcome::done;
 }
 
-// Healthy first: from then on it gets groups.
+// Resumes the node only when it is healthy, because it then receives groups.
 Status Patch::bring_back(const std::string& node) const {
   const auto state_of = [&]() -> Result<api::NodeStatus> {
     HOLDFAST_TRY(const auto now, settled_status(c_));
     const auto* found = client::find_named(now.nodes(), node);
-    if (!found) return fail(ErrorCode::not_found, "it is in the cluster no more");
+    if (!found) return fail(ErrorCode::not_found, "the node is no longer in the cluster");
     return *found;
   };
-  RETURN_IF_ERROR(wait_until(node, "it is not well", [&]() -> std::string {
+  RETURN_IF_ERROR(wait_until(node, "the node did not become healthy", [&]() -> std::string {
     const auto state = state_of();
     if (!state) return state.error().text();
     if (state->state() == node_down || state->state() == node_joining)
-      return "it is " + state->state_text() + " in the cluster";
+      return fmt::format("the node is {}", state->state_text());
     const auto found = obstacles_of(node);
     if (!found) return found.error().text();
     for (const auto& obstacle : *found)
-      if (!is_in(obstacle, record_.obstacles)) return "it could not take every group: " + obstacle;
+      if (!is_in(obstacle, record_.obstacles))
+        return fmt::format("the node could not take every group: {}", obstacle);
     return "";
   }));
   RETURN_IF_ERROR(send(order(api::Command::NODE_RESUME, node)));
-  RETURN_IF_ERROR(wait_until(node, "it takes no groups", [&]() -> std::string {
+  RETURN_IF_ERROR(wait_until(node, "the node did not resume", [&]() -> std::string {
     const auto state = state_of();
     if (!state) return state.error().text();
-    return state->state() == node_up ? "" : "it is " + state->state_text() + " in the cluster";
+    return state->state() == node_up ? "" : fmt::format("the node is {}", state->state_text());
   }));
-  tell(node, "back", "it is well and takes groups again");
+  tell(node, "back", "the node is healthy and takes groups again");
   return {};
 }
 
@@ -302,7 +309,7 @@ Result<Patch::Outcome> Patch::treat(const std::string& node, bool skip) {
     HOLDFAST_TRY(record_.obstacles, obstacles_of(node));
     record_.away = node;
     if (auto saved = save(); !saved) {
-      record_.away.clear();  // nothing has happened to it
+      record_.away.clear();  // The node is still unchanged.
       return fail(saved.error());
     }
   }
@@ -311,7 +318,7 @@ Result<Patch::Outcome> Patch::treat(const std::string& node, bool skip) {
     RETURN_IF_ERROR(drain(node));
     RETURN_IF_ERROR(run_command(node));
     RETURN_IF_ERROR(mark_reboot(node));
-    RETURN_IF_ERROR(save());  // it also says whether this is still the one who works on it
+    RETURN_IF_ERROR(save());  // This also verifies that the run is still ours.
   }
   if (!record_.boot_id.empty()) {
     HOLDFAST_TRY(const auto outcome, reboot(node));
@@ -329,14 +336,14 @@ Result<Patch::Outcome> Patch::treat(const std::string& node, bool skip) {
 int Patch::stop(const std::string& node, const Error& error) const {
   Error out = error;
   out.message =
-      fmt::format("stopped at node {}: {}{}", node, error.message,
+      fmt::format("The patch run stopped at node {}: {}{}", node, error.message,
                   record_.done.empty() ? "; no node is done" : "; done: " + join(record_.done, ", "));
-  const std::string go_on = record_.away == node
-                                ? "node " + node +
-                                      " takes no groups until this is settled. Look at it, then 'holdfast "
-                                      "cluster patch --resume' does "
-                                      "it there again, and 'holdfast cluster patch --skip' takes it as done"
-                                : std::string("'holdfast cluster patch --resume' goes on there");
+  const std::string go_on =
+      record_.away == node ? fmt::format(
+                                 "Node {} stays paused. Repair it, then retry with 'holdfast cluster patch "
+                                 "--resume', or treat it as done with: holdfast cluster patch --skip",
+                                 node)
+                           : std::string("Continue with: holdfast cluster patch --resume");
   out.hint = (error.hint.empty() ? "" : error.hint + "; ") + go_on;
   return report(c_, out, error.code == ErrorCode::timeout ? exit_timeout : exit_failed);
 }
@@ -347,15 +354,15 @@ int Patch::go_on(const std::vector<std::string>& nodes, bool skip) {
     if (!outcome) return stop(node, outcome.error());
     if (*outcome == Outcome::reboot_is_yours) {
       tell(node, "your-reboot",
-           "all others are done, and this one is empty and has to reboot: 'systemctl reboot', and when it "
-           "is back: 'holdfast cluster patch --resume'");
+           "all other nodes are done. Reboot this drained node with 'systemctl reboot', then run: holdfast "
+           "cluster patch --resume");
       return exit_ok;
     }
   }
   auto client = connect(c_);
   if (!client) return report_service(c_, client.error());
   if (auto gone = forget_patch(*client, record_.run); !gone) return report_service(c_, gone.error());
-  tell("", "done", "every node is done: " + join(record_.done, ", "));
+  tell("", "done", fmt::format("every node is done: {}", join(record_.done, ", ")));
   return exit_ok;
 }
 

@@ -1,5 +1,4 @@
-// The work of `holdfast cluster patch`: one node after the other is emptied, gets the administrator's
-// command, reboots where that is due, and takes part again before the next one goes.
+// Drains each node, runs the command, reboots if necessary, and resumes the node before the next one starts.
 #pragma once
 
 #include <functional>
@@ -17,13 +16,13 @@ class Patch {
   Patch(Context& c, std::string own, PatchRecord record)
       : c_(c), own_(std::move(own)), record_(std::move(record)), remote_(c, record_.ssh) {}
 
-  // In this order: the one that is away first, this node last.
+  // The node in progress comes first, and the local node last.
   std::vector<std::string> nodes_left(const api::Status& status) const;
-  // All that can be known beforehand; changes nothing.
+  // Runs the checks that are possible in advance, and changes nothing.
   Status check(const api::Status& status) const;
   Status show_plan(const api::Status& status) const;
 
-  // `skip`: the command of the node that is away counts as done.
+  // With `skip`, the command on the node in progress counts as done.
   int go_on(const std::vector<std::string>& nodes, bool skip);
 
  private:
@@ -33,7 +32,7 @@ class Patch {
   Status send(const api::Command& command) const;
   Result<std::string> ask(const std::string& node, const char* script) const;
   Duration limit() const { return Duration::seconds(static_cast<int64_t>(record_.limit_s)); }
-  // Until `missing` has nothing to say; what it says is told when it changes.
+  // Waits until `missing` returns an empty string, and prints its result whenever that changes.
   Status wait_until(const std::string& node, const std::string& what,
                     const std::function<std::string()>& missing) const;
 
@@ -41,7 +40,7 @@ class Patch {
   Status can_be_spared(const std::string& node, std::vector<std::string>* moves) const;
   Result<std::vector<std::string>> obstacles_of(const std::string& node) const;
 
-  // Each says what went wrong on that node, and leaves it as it is then.
+  // After an error, each step leaves the node in its current state.
   Result<Outcome> treat(const std::string& node, bool skip);
   Status drain(const std::string& node);
   Status run_command(const std::string& node) const;
@@ -57,9 +56,9 @@ class Patch {
   const Remote remote_;
 };
 
-// When no regroup is under way, unless it lasts.
+// Waits a limited time for a regroup to finish, then returns the status.
 Result<api::Status> settled_status(Context& c);
-// The words as somebody would type them.
+// Returns the words quoted for a shell.
 std::string line_of(const std::vector<std::string>& words);
 
 }  // namespace holdfast::ops

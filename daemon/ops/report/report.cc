@@ -69,7 +69,7 @@ Contents collect_all(Context& context, const CollectOptions& o, const std::strin
 void write_contents(const Context& context, const std::string& folder, const std::string& when,
                     Contents* all) {
   std::ostringstream text;
-  text << "Holdfast report, made " << when << " with holdfast " << version_text() << "\n\nIn it:\n";
+  text << fmt::format("Holdfast report, created {} with holdfast {}\n\nContents:\n", when, version_text());
   for (const auto& part : all->parts) text << "  " << part << "\n";
   text << "\nMissing:\n";
   for (const auto& [part, why] : all->missing) text << "  " << part << ": " << why << "\n";
@@ -80,10 +80,13 @@ void write_contents(const Context& context, const std::string& folder, const std
 
 std::optional<Error> slip_in(const CollectOptions& o) {
   if (!o.around.empty() && time_of_failover(o.around) == 0)
-    return Error{ErrorCode::invalid_argument, 0, "'" + o.around + "' is no id of a failover",
-                 "'holdfast postmortem --list' names them: web@20261220T020304"};
+    return Error{
+        ErrorCode::invalid_argument, 0,
+        fmt::format("Cannot use --around '{}': expected a failover id such as web@20261220T020304", o.around),
+        "List the ids with: holdfast postmortem --list"};
   if (!o.ssh.empty() && !o.all_nodes)
-    return Error{ErrorCode::invalid_argument, 0, "--ssh is about other nodes", "with --all-nodes"};
+    return Error{ErrorCode::invalid_argument, 0, "Cannot use --ssh for a report of this node alone",
+                 "Add --all-nodes"};
   return std::nullopt;
 }
 
@@ -98,12 +101,14 @@ int collect_report(Context& context, const CollectOptions& o) {
   const std::string name = "holdfast-report-" + of + "-" + when;
   const std::string output = o.output.empty() ? name + ".tar.gz" : o.output;
   if (exists(output))
-    return refuse(
-        {ErrorCode::already_exists, 0, output + " is there already", "choose another name with --output"});
+    return refuse({ErrorCode::already_exists, 0,
+                   fmt::format("Cannot write the report: {} already exists", output),
+                   "Choose another name with --output"});
   const char* tmp = getenv("TMPDIR");
   std::string scratch = std::string(tmp && *tmp ? tmp : "/tmp") + "/holdfast-report-XXXXXX";
   if (!mkdtemp(scratch.data()))
-    return refuse({ErrorCode::io, errno, "cannot make a folder below " + scratch, "set TMPDIR"});
+    return refuse({ErrorCode::io, errno, fmt::format("Cannot create the temporary directory {}", scratch),
+                   "Set TMPDIR to a writable directory"});
   const std::string folder = scratch + "/" + name;
   const Status made = make_dir(folder, 0700);
   Contents all = collect_all(context, o, folder);
@@ -117,7 +122,7 @@ int collect_report(Context& context, const CollectOptions& o) {
     context.err << "holdfast: " << removed.error().text() << "\n";
   if (!made) return refuse(made.error());
   if (packed.exit_code != 0)
-    return refuse({ErrorCode::io, 0, fmt::format("cannot write {}: {}", output, packed.output), ""});
+    return refuse({ErrorCode::io, 0, fmt::format("Cannot write {}: {}", output, packed.output), ""});
   if (context.json) {
     Json missing = Json::array();
     for (const auto& [part, why] : all.missing) missing.push_back({{"part", part}, {"reason", why}});
@@ -126,7 +131,7 @@ int collect_report(Context& context, const CollectOptions& o) {
   }
   context.out << output << "\n";
   for (const auto& [part, why] : all.missing)
-    context.err << "holdfast: not in the report: " << cut(in_one_line(part + ": " + why), 200) << "\n";
+    context.err << fmt::format("holdfast: not in the report: {}\n", cut(in_one_line(part + ": " + why), 200));
   return exit_ok;
 }
 

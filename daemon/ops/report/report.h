@@ -1,4 +1,4 @@
-// `holdfast report`: one .tar.gz with what explains a problem, of this node or of all.
+// Implements `holdfast report`, which archives diagnostic data of one node or of all nodes.
 #pragma once
 
 #include <string>
@@ -9,10 +9,10 @@
 namespace holdfast::ops {
 
 struct CollectOptions {
-  std::string output;  // empty: holdfast-report-NODE-TIME.tar.gz here
+  std::string output;  // Default: holdfast-report-NODE-TIME.tar.gz
   std::string around;  // id of a failover
   bool all_nodes = false;
-  std::vector<std::string> ssh;  // options as in ssh_config(5), to the other nodes
+  std::vector<std::string> ssh;  // Options of ssh_config(5) for the other nodes.
 };
 int collect_report(Context&, const CollectOptions&);
 

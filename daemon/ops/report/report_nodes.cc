@@ -12,10 +12,10 @@
 namespace holdfast::ops {
 namespace {
 
-// Each program of a report has 20 s, and on a sick node several use them up.
+// Each program in a report may take 20 s, and several may time out on a faulty node.
 constexpr Duration report_limit = Duration::seconds(240), unpack_limit = Duration::seconds(60);
 
-// A release that knows no --around makes its usual report.
+// A release without --around creates its usual report.
 std::string report_script(const std::string& around) {
   const std::string plain = "holdfast report --output \"$made/report.tar.gz\"";
   return fmt::format(
@@ -30,16 +30,17 @@ Status unpack(const Context& context, const std::string& archive, const std::str
   RETURN_IF_ERROR(write_new_file(file, archive, 0600));
   const auto done = context.environment.run(
       {"tar", "-C", folder, "--strip-components=1", "--no-same-owner", "-xzf", file}, unpack_limit);
-  std::error_code ignored;  // all of it is removed with the folder around it
+  std::error_code ignored;  // The parent directory is removed later anyway.
   std::filesystem::remove(file, ignored);
-  if (done.exit_code != 0) return fail(ErrorCode::corrupt, "its report cannot be unpacked: " + done.output);
-  // There is none where whoever ssh makes of the caller may not read it.
+  if (done.exit_code != 0)
+    return fail(ErrorCode::corrupt, fmt::format("Cannot unpack the node's report: {}", done.output));
+  // The file is missing if the ssh user may not read it.
   if (const auto config = load_node_config(folder + "/holdfast.toml"); config && config->node_name != node)
-    return fail(ErrorCode::conflict, "ssh leads to node " + config->node_name);
+    return fail(ErrorCode::conflict, fmt::format("ssh connected to the wrong node, {}", config->node_name));
   return {};
 }
 
-// Of a report that is of no use.
+// Removes the contents of an unusable report.
 void empty(const std::string& folder) {
   // The next report fails with an error if a file stays in its way.
   for (const auto& name : names_in(folder)) (void)remove_tree(folder + "/" + name);
@@ -63,7 +64,7 @@ NodeReport collect_from_node(const Context& context, const Remote& remote, const
   }
   empty(own);
   Collection parts(context, own);
-  parts.missing("", "it makes no report of its own: " + unpacked.error().text());
+  parts.missing("", fmt::format("the node could not create its own report: {}", unpacked.error().text()));
   collect_from_service(connect_to(context, node), parts);
   parts.program("journal.txt", {"journalctl", "--no-pager", "-o", "short-precise", "-n", "20000",
                                 "_SYSTEMD_UNIT=holdfastd.service", "HOLDFAST_ORIGIN=" + node});

@@ -12,13 +12,12 @@ namespace holdfast::ops {
 
 struct NodeReport {
   std::string node;
-  std::vector<std::string> parts;                            // files in the folder of that node
+  std::vector<std::string> parts;                            // The files in the directory of that node.
   std::vector<std::pair<std::string, std::string>> missing;  // and why
 };
 
-// Into `folder`/NODE. By ssh the node makes the report that 'holdfast report' makes there; without it there
-// is what its service tells over the cluster's own channel, and what it wrote into this node's journal.
-// `around`: id of a failover, may be empty.
+// Writes to `folder`/NODE. With ssh, the node creates its own full report. Otherwise the report has its
+// status and its replicated journal entries. `around` is an optional failover id.
 NodeReport collect_from_node(const Context& context, const Remote& remote, const std::string& node,
                              const std::string& folder, const std::string& around);
 

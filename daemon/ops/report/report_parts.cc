@@ -37,10 +37,10 @@ void Collection::program(const std::string& name, const std::vector<std::string>
   auto result = context_.environment.run(argv, Duration::seconds(20));
   if (!result.output.empty()) text(name, result.output);
   if (result.exit_code == 127)
-    missing(name, "there is no program " + argv[0]);
+    missing(name, fmt::format("the program {} was not found", argv[0]));
   else if (result.exit_code != 0)
-    missing(name, fmt::format("{} ended with {}{}", argv[0], result.exit_code,
-                              result.output.empty() ? "" : ", its output is there"));
+    missing(name, fmt::format("{} exited with {}{}", argv[0], result.exit_code,
+                              result.output.empty() ? "" : ", but its output is included"));
 }
 
 void Collection::store(const std::string& name, const std::string& content) {
@@ -53,10 +53,10 @@ void Collection::store(const std::string& name, const std::string& content) {
 
 namespace {
 
-// So much before and after a failover is what may have led to it, and what came of it.
+// The period before and after a failover that a report includes.
 constexpr int64_t before_s = 900, after_s = 900;
 
-// What only some users may read is nobody's business who gets the report.
+// The recipient of a report must not see keys with restricted access.
 void hide_what_is_not_public(tree::Tree* proto) {
   core::Tree tree;
   const bool known = tree.load(*proto).has_value();
@@ -115,7 +115,7 @@ void collect_host(Collection& parts) {
     parts.file(std::string("pressure-") + name + ".txt", std::string("/proc/pressure/") + name);
 }
 
-// Of all that the cluster depends on; what other services write is none of a report's business.
+// Selects only the services that the cluster depends on.
 std::vector<std::string> journal_around(int64_t time) {
   std::vector<std::string> out{"journalctl",
                                "--no-pager",

@@ -1,5 +1,5 @@
-// The parts of a report about one node, each in a file of its own. None has to be there: what could not be
-// had is noted with the reason, and a stopped service is the usual case, not an error.
+// Collects the parts of one node's report, each in its own file. A missing part is listed with its reason. A
+// stopped holdfastd is not an error.
 #pragma once
 
 #include <string>
@@ -12,7 +12,7 @@
 
 namespace holdfast::ops {
 
-// Takes secrets out of what it stores.
+// Removes secrets from everything that it stores.
 class Collection {
  public:
   Collection(const Context& context, std::string folder) : context_(context), folder_(std::move(folder)) {}
@@ -35,9 +35,9 @@ class Collection {
   std::vector<std::pair<std::string, std::string>> missing_;
 };
 
-// What the service of a node says of the cluster; `client`: or why there is none.
+// Stores the answers of holdfastd, or the error in `client`.
 void collect_from_service(Result<client::Client> client, Collection& parts);
-// Everything about this machine. `around`: the time of a failover, with the whole journal of which; 0: none.
+// Collects the state of this machine. If `around` is not 0, adds the journal around that time.
 void collect_here(Context& context, int64_t around, Collection& parts);
 
 }  // namespace holdfast::ops

@@ -17,7 +17,7 @@
 
 namespace holdfast::ops {
 
-// Part of the interface: docs/cli.md.
+// Part of the interface: docs/reference/cli.md.
 enum ExitCode : int {
   exit_ok = 0,
   exit_failed = 1,

@@ -41,7 +41,7 @@ ProgramResult run_external(const std::vector<std::string>& argv, Duration limit)
     if (result.output.size() < output_bytes_max) result.output.append(part);
   });
   result.exit_code = end.exit_code;
-  if (end.late) result.output += "\n(" + argv[0] + " did not end in time)\n";
+  if (end.late) result.output += fmt::format("\n({} timed out)\n", argv[0]);
   return result;
 }
 

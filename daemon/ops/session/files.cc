@@ -19,13 +19,13 @@ Status make_dir(const std::string& path, mode_t mode, bool* created) {
     if (mkdir(part.c_str(), last ? mode : 0755) == 0) {
       if (last && created) *created = true;
     } else if (errno != EEXIST) {
-      return fail(ErrorCode::io, "cannot make the folder " + part, errno);
+      return fail(ErrorCode::io, fmt::format("Cannot create the directory {}", part), errno);
     }
     if (last) break;
   }
   HOLDFAST_TRY(const auto names, list_directory(path));
   if (names.empty() && chmod(path.c_str(), mode) != 0)
-    return fail(ErrorCode::io, "cannot set the permissions of " + path, errno);
+    return fail(ErrorCode::io, fmt::format("Cannot set the permissions of {}", path), errno);
   return {};
 }
 

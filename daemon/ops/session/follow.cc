@@ -7,7 +7,7 @@
 namespace holdfast::ops {
 namespace {
 
-constexpr size_t line_bytes_max = 64 << 10;  // of a program that ends none
+constexpr size_t line_bytes_max = 64 << 10;  // Longer lines are split.
 
 }  // namespace
 
@@ -21,7 +21,7 @@ ProgramEnd run_to(const std::vector<std::string>& argv, Duration limit,
 
 ProgramEnd follow(const std::vector<std::string>& argv, Duration limit,
                   const std::function<void(const std::string& line)>& tell) {
-  std::string begun;  // a line that has not ended yet
+  std::string begun;  // The incomplete last line.
   const ProgramEnd result = run_to(argv, limit, [&](std::string_view part) {
     begun.append(part);
     size_t start = 0;

@@ -1,4 +1,4 @@
-// Programs whose output is needed while they run.
+// Runs programs and streams their output.
 #pragma once
 
 #include <functional>
@@ -11,13 +11,13 @@
 namespace holdfast::ops {
 
 struct ProgramEnd {
-  int exit_code = 0;  // 127: there is no such program; 128 + n: killed by signal n
-  bool late = false;  // it was killed, since it had not ended in time
+  int exit_code = 0;  // 127 if the program is missing, and 128 + n after signal n.
+  bool late = false;  // True if the program was killed at its timeout.
 };
-// `take` gets what it writes to stdout and stderr, as it comes. What it leaves running holds nobody up.
+// Passes stdout and stderr to `take` as they arrive. Does not wait for background processes.
 ProgramEnd run_to(const std::vector<std::string>& argv, Duration limit,
                   const std::function<void(std::string_view)>& take);
-// The same line by line.
+// Like run_to(), but passes whole lines.
 ProgramEnd follow(const std::vector<std::string>& argv, Duration limit,
                   const std::function<void(const std::string& line)>& tell);
 

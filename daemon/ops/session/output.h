@@ -1,5 +1,5 @@
 // What the holdfast command prints: tables for people, JSON with stable field names for programs
-// (docs/cli.md).
+// (docs/reference/cli.md).
 #pragma once
 
 #include <iosfwd>

@@ -28,7 +28,9 @@ Result<std::string> read_word(Context& context, const std::string& word) {
   if (word != "-") return word;
   HOLDFAST_TRY(const std::string text, read_input(context, word));
   const std::string line = text.substr(0, text.find_first_of("\r\n"));
-  if (line.empty()) return fail(ErrorCode::invalid_argument, "the first line of standard input is empty");
+  if (line.empty())
+    return fail(ErrorCode::invalid_argument,
+                "Cannot read the value: the first line of standard input is empty");
   return line;
 }
 
@@ -43,10 +45,9 @@ Status go_back(client::Client& client, uint64_t sequence, const std::string& key
     HOLDFAST_TRY(const auto history, client.history(wanted, service_timeout));
     if (history.since() > sequence)
       return fail(ErrorCode::not_found,
-                  fmt::format("the node that answers does not know the state after update {}: its history "
-                              "begins with update {}",
+                  fmt::format("Cannot roll back to update {}: the history of this node begins with update {}",
                               sequence, history.since()),
-                  0, "another one may remember more: 'holdfast --node NAME …'");
+                  0, "Try another node, which may have a longer history: 'holdfast --node NAME …'");
     for (const auto& update : history.updates()) core::take_back(update, tree);
     more = history.more();
     if (more) wanted.set_before(history.updates().rbegin()->sequence());

@@ -13,16 +13,17 @@ constexpr Duration check_limit = Duration::seconds(30);
 
 Error without_way(const std::string& node, const std::string& what) {
   return {ErrorCode::unreachable, 0,
-          fmt::format("ssh does not get to node {}: {}", node, in_one_line(cut(what, 300))),
-          "'ssh -o BatchMode=yes " + node + " true' has to work without a question; --ssh User=… and " +
-              "~/.ssh/config say how"};
+          fmt::format("Cannot reach node {} by ssh: {}", node, in_one_line(cut(what, 300))),
+          fmt::format("Use --ssh User=NAME or ~/.ssh/config until this works without a prompt: ssh -o "
+                      "BatchMode=yes {} true",
+                      node)};
 }
 
 }  // namespace
 
 std::vector<std::string> Remote::command(const std::string& node,
                                          const std::vector<std::string>& words) const {
-  // ssh goes by the first value that it gets: nobody is there to answer a question, and the rest may be set.
+  // ssh uses the first value of an option. BatchMode comes first because no user can answer a prompt.
   std::vector<std::string> out{"ssh", "-o", "BatchMode=yes"};
   for (const auto& option : options_) out.insert(out.end(), {"-o", option});
   for (const char* option :
@@ -38,13 +39,15 @@ Result<std::string> Remote::ask(const std::string& node, const std::string& scri
   const std::string marked = std::string("printf '%s\\n' '-- holdfast --'; ") + script;
   const ProgramResult done = context_.environment.run(command(node, {"sh", "-c", marked}), limit);
   if (done.exit_code == 127 && done.output.empty())
-    return fail(ErrorCode::not_found, "there is no program ssh", 0, "apt install openssh-client");
+    return fail(ErrorCode::not_found, "Cannot reach other nodes: ssh is not installed", 0,
+                "Install it with: apt install openssh-client");
   const size_t mark = done.output.find(answer_mark);
   if (done.exit_code == ssh_failed || mark == std::string::npos)
     return fail(without_way(node, trim(done.output)));
   std::string answer = done.output.substr(mark + std::string(answer_mark).size());
   if (done.exit_code != 0)
-    return fail(ErrorCode::io, fmt::format("on node {}: {}", node, in_one_line(cut(trim(answer), 300))));
+    return fail(ErrorCode::io, fmt::format("Cannot run a command on node {}: {}", node,
+                                           in_one_line(cut(trim(answer), 300))));
   return answer;
 }
 
@@ -58,12 +61,12 @@ Status Remote::check(const std::string& node, const std::string& cluster_id) con
                : std::string();
   };
   if (text("cluster_id") == cluster_id && text("node_name") == node) return {};
-  return fail(
-      ErrorCode::conflict,
-      fmt::format("ssh leads to another machine for node {}: {}", node,
-                  text("node_name").empty() ? "no service of the cluster answers there"
-                                            : "node " + in_one_line(text("node_name")) + " answers there"),
-      0, "~/.ssh/config can say where it is: Host " + node + ", HostName ADDRESS");
+  return fail(ErrorCode::conflict,
+              fmt::format("Cannot reach node {}: ssh connects to another machine, and {}", node,
+                          text("node_name").empty()
+                              ? "no holdfastd of this cluster answers there"
+                              : fmt::format("node {} answers there", in_one_line(text("node_name")))),
+              0, fmt::format("Add the right address to ~/.ssh/config: Host {}, HostName ADDRESS", node));
 }
 
 }  // namespace holdfast::ops

@@ -1,5 +1,4 @@
-// Commands on other nodes, by the ssh of whoever runs this one: he may do there what ssh lets him, and
-// nothing that the cluster lends him.
+// Runs commands on other nodes through the caller's ssh. The cluster grants no additional rights.
 #pragma once
 
 #include <string>
@@ -9,7 +8,7 @@
 
 namespace holdfast::ops {
 
-// ssh itself failed: nothing says what became of the command.
+// ssh itself failed, so the outcome of the command is unknown.
 constexpr int ssh_failed = 255;
 
 class Remote {
@@ -18,11 +17,11 @@ class Remote {
   Remote(Context& context, std::vector<std::string> options)
       : context_(context), options_(std::move(options)) {}
 
-  // What starts `words` on that node, each as it is.
+  // Returns the arguments that run `words` unchanged on that node.
   std::vector<std::string> command(const std::string& node, const std::vector<std::string>& words) const;
-  // What the shell script writes to stdout there; not what a login says before it.
+  // Returns the stdout of the script, without any login banner.
   Result<std::string> ask(const std::string& node, const std::string& script, Duration limit) const;
-  // ssh leads to the node of this name, and not to another machine that is called so.
+  // Verifies that ssh reaches this cluster node, and not another machine with the same name.
   Status check(const std::string& node, const std::string& cluster_id) const;
 
  private:

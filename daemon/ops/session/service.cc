@@ -28,15 +28,16 @@ int report(Context& context, const Error& error, int exit_code) {
 int confirm(Context& context, const std::string& question) {
   if (context.yes) return exit_ok;
   if (!context.interactive)
-    return report(
-        context,
-        {ErrorCode::invalid_argument, 0, question + ": nobody is there to ask", "repeat it with --yes"},
-        exit_usage);
-  context.err << question << ". Go on? [y/N] " << std::flush;
+    return report(context,
+                  {ErrorCode::invalid_argument, 0,
+                   fmt::format("{}. Cannot ask for confirmation without a terminal", question),
+                   "Repeat the command with --yes"},
+                  exit_usage);
+  context.err << fmt::format("{}. Continue? [y/N] ", question) << std::flush;
   std::string answer;
   std::getline(context.in, answer);
   if (answer == "y" || answer == "Y" || answer == "yes") return exit_ok;
-  return report(context, {ErrorCode::cancelled, 0, "nothing was changed", ""});
+  return report(context, {ErrorCode::cancelled, 0, "Cancelled: nothing was changed", ""});
 }
 
 std::string socket_here(const Context& context) {
@@ -55,8 +56,7 @@ Result<client::Client> connect_here(const Context& context) {
 
 void say_who_answers(Context& context, const std::string& node, const std::string& why) {
   if (std::exchange(context.answered_elsewhere, node) == node) return;
-  const std::string text =
-      fmt::format("node {} answers, since this one's service does not help: {}", node, why);
+  const std::string text = fmt::format("The local holdfastd is unavailable; using node {}: {}", node, why);
   if (context.json)
     context.err << Json{{"node", node}, {"notice", text}}.dump(-1, ' ', false, Json::error_handler_t::replace)
                 << "\n";
@@ -103,7 +103,8 @@ int report_service(Context& context, const Error& error) {
   if (!config && config.error().code == ErrorCode::not_found && context.socket.empty())
     return report(
         context,
-        {error.code, 0, "This host is not part of a cluster: " + context.config_path + " does not exist",
+        {error.code, 0,
+         fmt::format("This host is not part of a cluster: {} does not exist", context.config_path),
          "Create a cluster with 'holdfast cluster create', or join one with 'holdfast cluster join'"},
         exit_unreachable);
   return report(context, error, exit_unreachable);
@@ -115,9 +116,9 @@ Result<std::vector<api::Property>> parse_properties(const std::vector<std::strin
   for (const auto& text : given) {
     auto equals = text.find('=');
     if (equals == std::string::npos || equals == 0)
-      return fail(
-          ErrorCode::invalid_argument, "'" + text + "' is not Name=Value", 0,
-          "for example RestartThreshold=3, PreferredOwners=n1,n2, 'CommandLine=/usr/bin/app --port 80'");
+      return fail(ErrorCode::invalid_argument, fmt::format("Cannot parse '{}': expected Name=Value", text), 0,
+                  "Write for example RestartThreshold=3, PreferredOwners=n1,n2 or 'CommandLine=/usr/bin/app "
+                  "--port 80'");
     out.emplace_back().set_name(text.substr(0, equals));
     out.back().set_value(text.substr(equals + 1));
   }
@@ -147,7 +148,7 @@ int run_command(Context& context, api::Command command, bool waits, const std::s
     // What the service refuses is no matter of reaching it, even when a device behind it does not answer.
     bool answered = client->descriptor() >= 0;
     if (error.code == ErrorCode::timeout && error.hint.empty())
-      error.hint = "it may still happen: 'holdfast cluster status', 'holdfast events'";
+      error.hint = "The operation may still finish. Check it with: holdfast cluster status";
     return report(context, error,
                   answered && error.code != ErrorCode::timeout ? exit_failed : exit_code_of(error));
   }
@@ -157,7 +158,7 @@ int run_command(Context& context, api::Command command, bool waits, const std::s
   }
   bool asked_only = waits && context.wait_seconds == 0;
   context.out << done;
-  if (asked_only) context.out << ": ordered, not waited for";
+  if (asked_only) context.out << "(requested, without waiting for the result)";
   // A node that was stopped may have been the one that answered; then it has been said all the same.
   if (where && !asked_only)
     if (const auto remark = where(*client)) context.out << in_one_line(*remark);

@@ -139,9 +139,8 @@ void print_resources(std::ostream& out, const api::Status& s, const std::string&
 
 void print_status(std::ostream& out, const api::Status& s) {
   const auto& q = s.quorum();
-  std::string head =
-      fmt::format("Cluster {}{}, epoch {}, seen from {} ({})", s.cluster_name(),
-                  s.maintenance() ? " [maintenance]" : "", s.epoch(), s.node_name(), s.phase());
+  std::string head = fmt::format("Cluster {}{}, seen from {} ({})", s.cluster_name(),
+                                 s.maintenance() ? " [maintenance]" : "", s.node_name(), s.phase());
   out << fit(out, in_one_line(head)) << "\n";
   if (!s.phase_reason().empty()) out << fit(out, "  " + in_one_line(s.phase_reason())) << "\n";
   std::string quorum =
@@ -155,7 +154,7 @@ void print_status(std::ostream& out, const api::Status& s) {
   print_nodes(out, s);
   out << "\n";
   if (s.groups().empty()) {
-    out << "No groups yet: 'holdfast group create NAME'\n";
+    out << "No groups yet. Create one with: holdfast group create NAME\n";
     return;
   }
   print_groups(out, s);
@@ -177,13 +176,13 @@ void print_quorum(std::ostream& out, const api::Status& s) {
   field(out, "Log",
         fmt::format("{} of {} used, last update {}", bytes(q.log_used_bytes()), bytes(q.log_size_bytes()),
                     q.last_sequence()));
-  field(out, "Beacon", fmt::format("{} ms ago", q.beacon_age_ms()));
+  field(out, "Last write", fmt::format("{} ms ago", q.beacon_age_ms()));
   if (q.last_arbitration_us())
-    field(out, "Arbitration", fmt::format("{} us, the last one", q.last_arbitration_us()));
+    field(out, "Arbitration", fmt::format("{} us (most recent)", q.last_arbitration_us()));
   std::string reached;
   for (const auto& n : s.nodes())
     if (n.reaches_lun()) append_item(reached, ", ", n.name());
-  field(out, "Reached by", reached.empty() ? "nobody" : reached);
+  field(out, "Reached by", reached.empty() ? "none" : reached);
   for (const auto& path : q.paths())
     field(out, "Path",
           path.name() + (path.in_use()          ? ", in use"
@@ -207,7 +206,7 @@ void print_node(std::ostream& out, const api::NodeStatus& n, const api::Status& 
   field(out, "Node", n.name() + " (id " + std::to_string(n.id()) + ")");
   field(out, "State", n.state_text());
   field(out, "Addresses", join(n.addresses()));
-  field(out, "Quorum", n.quorum_owner() ? "owner" : n.reaches_lun() ? "reaches it" : "does not reach it");
+  field(out, "Quorum", n.quorum_owner() ? "owner" : n.reaches_lun() ? "reachable" : "unreachable");
   if (n.id() != s.node_id()) field(out, "Heartbeat", fmt::format("{} ms ago", n.heartbeat_age_ms()));
   if (n.maintenance_until_ms() != 0)
     field(out, "Maintenance", "until " + wall_time(n.maintenance_until_ms()));
@@ -245,7 +244,8 @@ void print_resource(std::ostream& out, const api::ResourceStatus& r) {
   field(out, "Message", r.message());
   if (!r.pending_changes().empty())
     field(out, "Pending",
-          join(r.pending_changes()) + " (in effect after: holdfast resource restart " + r.name() + ")");
+          fmt::format("{} (in effect after: holdfast resource restart {})", join(r.pending_changes()),
+                      r.name()));
   field(out, "Depends on", join(r.dependencies()));
   field(out, "May run on", r.possible_owners().empty() ? "every node" : join(r.possible_owners()));
   field(out, "Published", join(r.published()));
@@ -260,7 +260,7 @@ void print_explanation(std::ostream& out, const api::Explanation& e) {
   if (!e.reason().empty()) out << "  " << in_one_line(e.reason()) << "\n";
   if (!e.because().empty()) out << "Not online, because\n";
   for (const auto& sentence : e.because()) out << "  " << in_one_line(sentence) << "\n";
-  out << "If group '" << e.group() << "' had to be placed now\n";
+  out << fmt::format("If group '{}' had to be placed now\n", e.group());
   Table nodes({"NODE", "", "WHY"});
   for (const auto& n : e.nodes()) nodes.row({n.node(), n.can() ? "can" : "cannot", n.why()});
   nodes.print(out, "  ");
@@ -271,8 +271,9 @@ void print_explanation(std::ostream& out, const api::Explanation& e) {
           << (h.cause().empty() ? "" : "  (" + in_one_line(h.cause()) + ")") << "\n";
   };
   tell("Owners", e.moves());
-  tell("What happened", e.happened());
-  if (!e.answer().empty()) out << "The last choice, made again\n  " << in_one_line(e.answer()) << "\n";
+  tell("Recent events", e.happened());
+  if (!e.answer().empty())
+    out << fmt::format("The last placement, recomputed\n  {}\n", in_one_line(e.answer()));
 }
 
 void print_forecast(std::ostream& out, const api::Forecast& f) {
@@ -283,11 +284,11 @@ void print_forecast(std::ostream& out, const api::Forecast& f) {
   if (!moves.empty()) moves.print(out);
   for (const auto& warning : f.warnings()) out << "Warning: " << in_one_line(warning) << "\n";
   if (f.unchanged_size() != 0) out << "Unchanged: " << join(f.unchanged()) << "\n";
-  out << "Nothing was changed: this is a forecast.\n";
+  out << "This is a preview. Nothing was changed.\n";
 }
 
 void print_event(std::ostream& out, const api::Event& e) {
-  if (e.dropped()) out << "(" << e.dropped() << " events were lost here: this reader was too slow)\n";
+  if (e.dropped()) out << fmt::format("({} events were lost here: this reader was too slow)\n", e.dropped());
   out << wall_time(e.wall_time_ms()) << " " << (e.node().empty() ? "" : e.node() + " ") << e.kind() << " "
       << in_one_line(e.object());
   if (!e.old_value().empty() || !e.new_value().empty())

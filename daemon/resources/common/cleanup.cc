@@ -18,10 +18,10 @@ Status remove_command(const LedgerEntry& entry, Duration timeout) {
   HOLDFAST_TRY(auto end, program::run_action({note.argv, note.environment, "/", "", "HOLDFAST_SWEEP=1"},
                                              *output, timeout, what, {}));
   if (end.status == 0) return {};
-  return fail(
-      ErrorCode::busy,
-      fmt::format("{} ended with status {}{}", what, end.status, end.said.empty() ? "" : ": " + end.text()),
-      0, "end by hand what it should have ended");
+  return fail(ErrorCode::busy,
+              fmt::format("Cannot clean up: {} exited with status {}{}", what, end.status,
+                          end.said.empty() ? "" : ": " + end.text()),
+              0, "Stop the service by hand on this node");
 }
 
 // Requests that killed clients had sent to container engines. A container that may belong to any of them
@@ -36,9 +36,11 @@ class Requests {
     auto& outside = open_.at(entry.detail);
     if (!outside) return fail(outside.error());
     if (const std::string left = (*outside)->kill(engine_timeout); !left.empty())
-      return fail(ErrorCode::busy,
-                  fmt::format("a client of '{}' was ended, but not what came of its request: {}",
-                              entry.resource, left));
+      return fail(
+          ErrorCode::busy,
+          fmt::format(
+              "Cannot clean up resource '{}': a container or virtual machine that it started still runs: {}",
+              entry.resource, left));
     (*outside)->thaw();
     if (const std::string unclear = (*outside)->warning(); !unclear.empty()) printf("%s\n", unclear.c_str());
     return {};

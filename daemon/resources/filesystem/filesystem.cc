@@ -45,11 +45,11 @@ struct Settings {
     if (point.starts_with("/")) s.mount_point = fs::real_path(point);
     if (s.mount_point.empty() || s.mount_point == "/")
       return fail(ErrorCode::invalid_argument,
-                  "the property MountPoint = '" + point + "' must be an absolute path below /");
+                  fmt::format("Cannot use MountPoint '{}': expected an absolute path other than /", point));
     s.type = context.text("FileSystemType", "auto");
     if (s.type != "auto" && s.type != "ext4" && s.type != "xfs")
       return fail(ErrorCode::invalid_argument,
-                  "the property FileSystemType = '" + s.type + "' is none of auto, ext4, xfs");
+                  fmt::format("Cannot use FileSystemType '{}': expected auto, ext4 or xfs", s.type));
     s.options = parse_mount_options(context.text("MountOptions"));
     HOLDFAST_TRY(s.check, context.boolean("CheckOnMount", true));
     HOLDFAST_TRY(s.mount_limit, context.milliseconds("MountTimeout", 60000, 100, 3600000));
@@ -84,7 +84,9 @@ class Filesystem : public sdk::Instance {
     RETURN_IF_ERROR(refuse_to_hide_mounts(settings.mount_point));  // after the check, which can take minutes
     std::error_code error;
     std::filesystem::create_directories(settings.mount_point, error);
-    if (error) return fail(ErrorCode::io, "cannot make the directory " + settings.mount_point, error.value());
+    if (error)
+      return fail(ErrorCode::io, fmt::format("Cannot create the mount point {}", settings.mount_point),
+                  error.value());
     RETURN_IF_ERROR(host_.record("mount", settings.mount_point, fs::device_number_text(device)));
     {
       std::lock_guard lock(mutex_);
@@ -98,7 +100,7 @@ class Filesystem : public sdk::Instance {
       std::lock_guard lock(mutex_);
       active_ = true;
       (void)host_.record("mount", settings.mount_point, fs::device_number_text(device));
-      return fail(ErrorCode::cancelled, "terminate overtook online");
+      return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
     }
     if (!mounted) return fail(mounted.error());
     {
@@ -108,7 +110,7 @@ class Filesystem : public sdk::Instance {
     if (const std::string why =
             turn_on_quotas(type, settings.options.data, settings.mount_point, settings.mount_limit);
         !why.empty())
-      host_.warn(fmt::format("There are no quotas on {}: {}", settings.mount_point, why));
+      host_.warn(fmt::format("Cannot enable quotas on {}: {}", settings.mount_point, why));
     host_.publish("MountPoint", settings.mount_point);
     host_.publish("Device", node);
     host_.publish_if_set("Chosen", choice.record);
@@ -122,17 +124,17 @@ class Filesystem : public sdk::Instance {
     HOLDFAST_TRY(const Settings settings, Settings::read(context));
     const std::string& point = settings.mount_point;
     if (const int line = fs::fstab_line(point, true); line != 0)
-      return fail(ErrorCode::busy,
-                  fmt::format("line {} of /etc/fstab mounts something on {} at boot", line, point), 0,
+      return fail(ErrorCode::busy, fmt::format("line {} of /etc/fstab mounts {} at boot", line, point), 0,
                   fs::how_to_take_out(line));
     for (const auto& mount : fs::read_mounts())
       if (mount.mount_point == point)
-        return fail(ErrorCode::busy, fmt::format("{} is mounted on {} already", mount.source, point), 0,
-                    "umount " + shell_word(point));
+        return fail(ErrorCode::busy, fmt::format("{} is already mounted on {}", mount.source, point), 0,
+                    fmt::format("Run: umount {}", shell_word(point)));
     RETURN_IF_ERROR(refuse_to_hide_mounts(point));
     if (access((point + "/").c_str(), F_OK) != 0 && errno == ENOTDIR)
-      return fail(ErrorCode::busy, "a file is in the way of the mount point " + point, 0,
-                  "move it away; this shows it: namei -l " + shell_word(point));
+      return fail(ErrorCode::busy,
+                  fmt::format("the path of the mount point {} contains a file instead of a directory", point),
+                  0, fmt::format("Move the file away. Find it with: namei -l {}", shell_word(point)));
     const bool checks =
         settings.check && (settings.type == "ext4" || context.of_owner("FileSystemType") == "ext4");
     return checks ? sdk::installed(context, "e2fsck", "e2fsprogs") : Status{};
@@ -177,11 +179,12 @@ class Filesystem : public sdk::Instance {
       if (!active || mount.device != device || mount.mount_point != settings.mount_point) continue;
       if (settings.options.read_only()) return {};
       if (mount.read_only)
-        return fail(ErrorCode::io, "The kernel made the file system on " + settings.mount_point +
-                                       " read-only after an error.");
+        return fail(ErrorCode::io,
+                    fmt::format("The kernel made the file system on {} read-only after an error.",
+                                settings.mount_point));
       return look_at_errors(device, settings);
     }
-    return fail(ErrorCode::not_found, settings.mount_point + " is no longer mounted.");
+    return fail(ErrorCode::not_found, fmt::format("{} is no longer mounted.", settings.mount_point));
   }
 
   Status is_alive() override {
@@ -193,10 +196,10 @@ class Filesystem : public sdk::Instance {
   Result<std::string> control(const std::string& verb) override {
     if (verb != "list-holders") return Instance::control(verb);
     auto [active, settings, device] = current();
-    if (!active) return std::string("It is not mounted.");
+    if (!active) return std::string("The file system is not mounted.");
     auto holders = fs::find_holders(device);
-    return holders.empty() ? "Nobody holds " + settings.mount_point + "."
-                           : "Held by " + fs::describe(holders, 20) + ".";
+    return holders.empty() ? fmt::format("No process uses {}.", settings.mount_point)
+                           : fmt::format("Used by {}.", fs::describe(holders, 20));
   }
 
  private:
@@ -224,13 +227,14 @@ class Filesystem : public sdk::Instance {
     }
     if (node.empty())
       return fail(ErrorCode::invalid_argument,
-                  "no Device is set for '" + context.resource() +
-                      "' and no physical-disk, nor a volume-group with one volume, that it depends on has "
-                      "published one",
-                  0, "set Device, such as /dev/GROUP/VOLUME");
+                  fmt::format("Cannot find the device of '{}': no Device is set, and no physical-disk or "
+                              "volume-group in Dependencies provides one",
+                              context.resource()),
+                  0, "Set Device, for example to /dev/GROUP/VOLUME");
     HOLDFAST_TRY(node, fs::find_tagged_device(node));
     if (!node.starts_with("/"))
-      return fail(ErrorCode::unsupported, node + " is not a block device of this node and cannot be mounted");
+      return fail(ErrorCode::unsupported,
+                  fmt::format("Cannot mount {}: this is not a block device of this node", node));
     return storage::Choice{node, ""};
   }
 
@@ -245,11 +249,11 @@ class Filesystem : public sdk::Instance {
                      },
                      settings.mount_limit, "mounting " + node, host_.pending("Mounting " + node + ".")));
     if (error == corrupted_errno)
-      return fail(ErrorCode::corrupt, "the file system on " + node + " is damaged", error,
+      return fail(ErrorCode::corrupt, fmt::format("Cannot mount {}: the file system is damaged", node), error,
                   repair_advice(type));
     if (error != 0)
-      return fail(ErrorCode::io, fmt::format("cannot mount {} ({}) on {}", node, type, settings.mount_point),
-                  error, "see the kernel's messages");
+      return fail(ErrorCode::io, fmt::format("Cannot mount {} as {} on {}", node, type, settings.mount_point),
+                  error, "Find the cause with: journalctl -k");
     return {};
   }
 
@@ -264,16 +268,17 @@ class Filesystem : public sdk::Instance {
       std::lock_guard lock(mutex_);
       errors_ = found;
     }
-    host_.warn(fmt::format(
-        "The kernel has found errors in the file system on {}, and goes on. Take it offline soon, and {}.",
-        settings.mount_point, repair_advice("ext4")));
+    host_.warn(
+        fmt::format("The kernel has found errors in the file system on {}, which is still mounted. Take it "
+                    "offline soon. {}.",
+                    settings.mount_point, repair_advice("ext4")));
     return {};
   }
 
   Result<sdk::Ended> end(const fs::DismountSettings& how, dev_t device, const Settings& settings) {
     HOLDFAST_TRY(auto outcome, fs::dismount(device, how));
     if (!outcome.shut_down && !fs::wait_until_gone(device, gone_patience))
-      return fail(ErrorCode::busy, fmt::format("the file system of {} is still active. {}",
+      return fail(ErrorCode::busy, fmt::format("Cannot unmount {}: the file system is still active. {}",
                                                settings.mount_point, outcome.text));
     std::lock_guard lock(mutex_);
     active_ = false;
@@ -302,4 +307,4 @@ class Filesystem : public sdk::Instance {
 }  // namespace
 }  // namespace holdfast::files
 
-HOLDFAST_PLUGIN(holdfast::files::Filesystem, "filesystem", "a mounted file system", 0)
+HOLDFAST_PLUGIN(holdfast::files::Filesystem, "filesystem", "Mounts a file system", 0)

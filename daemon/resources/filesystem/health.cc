@@ -28,12 +28,13 @@ uint64_t errors_found(dev_t device, const std::string& sys) {
 namespace {
 
 Status look(const std::string& mount_point, Duration limit, const std::function<int()>& call) {
-  HOLDFAST_TRY(const int error, run_in_helper(call, limit, "looking at the file system on " + mount_point));
+  HOLDFAST_TRY(const int error,
+               run_in_helper(call, limit, fmt::format("checking the file system on {}", mount_point)));
   if (error == 0) return {};
   if (error == EXDEV || error == ENOENT)
-    return fail(ErrorCode::foreign, "Another mount hides the file system on " + mount_point);
-  return fail(ErrorCode::io, "The file system on " + mount_point + " has stopped working after an error",
-              error);
+    return fail(ErrorCode::foreign, fmt::format("Another mount hides the file system on {}", mount_point));
+  return fail(ErrorCode::io,
+              fmt::format("The file system on {} has stopped working after an error", mount_point), error);
 }
 
 }  // namespace

@@ -25,14 +25,14 @@ std::string name_by_identity(const std::string& node) {
 
 // Whoever follows advice must not destroy what is there: a file system is made on an empty device only.
 Error no_file_system(const std::string& node) {
-  const std::string what = node + " holds neither an ext4 nor an xfs file system";
+  const std::string what = fmt::format("{} contains neither an ext4 nor an xfs file system", node);
   if (const std::string content = disk::describe_content(node, look_limit); !content.empty())
-    return {ErrorCode::foreign, 0, what + ", but " + content, "set Device to what is meant"};
+    return {ErrorCode::foreign, 0, what + ", but " + content, "Set Device to the right device"};
   if (disk::is_blank(node, look_limit))
-    return {ErrorCode::foreign, 0, what + ": it is empty",
+    return {ErrorCode::foreign, 0, fmt::format("{}: the device is empty", what),
             "Create the file system with: holdfast group prepare GROUP"};
-  return {ErrorCode::foreign, 0, what + ", but data that nobody recognizes",
-          "find out whose they are before anybody writes there"};
+  return {ErrorCode::foreign, 0, fmt::format("{}, but unrecognized data", what),
+          "Identify the data before you overwrite the device"};
 }
 
 }  // namespace
@@ -40,18 +40,24 @@ Error no_file_system(const std::string& node) {
 Status refuse_when_mounted(dev_t device, const std::string& node, const std::string& mount_point) {
   for (const auto& mount : fs::read_mounts()) {
     if (mount.device == device)
-      return fail(ErrorCode::busy, fmt::format("{} is mounted already, on {}", node, mount.mount_point), 0,
-                  "unmount it, and remove it from fstab");
+      return fail(
+          ErrorCode::busy,
+          fmt::format("Cannot mount {}: the device is already mounted on {}", node, mount.mount_point), 0,
+          "Unmount the device, and remove it from /etc/fstab");
     if (mount.mount_point == mount_point)
       return fail(ErrorCode::busy,
-                  fmt::format("{} is the mount point of {} already", mount_point, mount.source));
+                  fmt::format("Cannot mount on {}: {} is already mounted there", mount_point, mount.source));
   }
   for (const auto& foreign : fs::find_foreign_mounts(device))
-    return fail(ErrorCode::busy, fmt::format("{} is mounted already, on {} in the mount namespace of pid {}",
-                                             node, foreign.mount.mount_point, foreign.pid));
+    return fail(
+        ErrorCode::busy,
+        fmt::format("Cannot mount {}: the device is already mounted on {} in the mount namespace of pid {}",
+                    node, foreign.mount.mount_point, foreign.pid));
   if (!fs::is_gone(device))
-    return fail(ErrorCode::busy, node + " is still in use, though it is not mounted", 0,
-                "'holdfast disk dismount --explain " + name_by_identity(node) + "' shows who has to end");
+    return fail(
+        ErrorCode::busy,
+        fmt::format("Cannot mount {}: the device is still in use, although it is not mounted", node), 0,
+        fmt::format("List its users with: holdfast disk dismount --explain {}", name_by_identity(node)));
   return {};
 }
 
@@ -75,10 +81,10 @@ Result<std::string> choose_partition(const std::string& disk, const disk::Partit
   }
   if (!found.empty()) return found;
   return fail(ErrorCode::invalid_argument,
-              fmt::format("{} has {} partitions, {}", disk, partitions.size(),
+              fmt::format("Cannot choose a partition: {} has {} partitions, {}", disk, partitions.size(),
                           listed.empty() ? "none with an ext4 or xfs file system"
-                                         : "and several can be mounted: " + listed),
-              0, "set Device, such as /dev/disk/by-id/wwn-…-part1");
+                                         : fmt::format("and several can be mounted: {}", listed)),
+              0, "Set Device, for example to /dev/disk/by-id/wwn-…-part1");
 }
 
 Result<std::string> decide_type(const std::string& node, const std::string& wanted) {
@@ -86,14 +92,15 @@ Result<std::string> decide_type(const std::string& node, const std::string& want
   if (found.type.empty()) return fail(no_file_system(node));
   if (wanted != "auto" && wanted != found.type)
     return fail(ErrorCode::foreign,
-                fmt::format("{} holds an {} file system, but the property FileSystemType says {}", node,
+                fmt::format("Cannot mount {}: found an {} file system, but FileSystemType is {}", node,
                             found.type, wanted));
   return found.type;
 }
 
 std::string repair_advice(const std::string& type) {
-  return "with nothing online but its disk, run " + std::string(type == "xfs" ? "xfs_repair" : "e2fsck -f") +
-         " on the Device that 'holdfast resource show' tells of that";
+  return fmt::format(
+      "Bring only the disk online, and run {} on the Device that 'holdfast resource show' lists for the disk",
+      std::string(type == "xfs" ? "xfs_repair" : "e2fsck -f"));
 }
 
 Status check_file_system(const std::string& node, const std::string& type, Duration limit,
@@ -115,10 +122,11 @@ Status check_file_system(const std::string& node, const std::string& type, Durat
   if ((outcome.exit_code & 4) != 0)
     return fail(
         ErrorCode::corrupt,
-        fmt::format("the file system on {} has errors that cannot be repaired automatically: {}", node, said),
+        fmt::format("Cannot mount {}: the file system has errors that cannot be repaired automatically: {}",
+                    node, said),
         0, repair_advice(type));
-  return fail(ErrorCode::io,
-              fmt::format("e2fsck could not check {} (exit status {}): {}", node, outcome.exit_code, said));
+  return fail(ErrorCode::io, fmt::format("Cannot check {}: e2fsck exited with status {}: {}", node,
+                                         outcome.exit_code, said));
 }
 
 std::string turn_on_quotas(const std::string& type, const std::string& options,

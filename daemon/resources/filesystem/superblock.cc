@@ -36,7 +36,7 @@ Superblock parse_superblock(const uint8_t* bytes, size_t size) {
 
 Result<Superblock> read_superblock(const std::string& device) {
   const SharedWithHelper<std::array<uint8_t, superblock_bytes>> shared;
-  if (!shared) return fail(ErrorCode::internal, "no memory to read a super block", errno);
+  if (!shared) return fail(ErrorCode::internal, "Cannot allocate memory to read a superblock", errno);
   uint8_t* bytes = shared.get()->data();
   auto outcome = run_in_helper(
       [&] {
@@ -50,7 +50,7 @@ Result<Superblock> read_superblock(const std::string& device) {
       },
       read_limit, "reading " + device);
   if (!outcome) return fail(outcome.error());
-  if (*outcome != 0) return fail(ErrorCode::io, "cannot read " + device, *outcome);
+  if (*outcome != 0) return fail(ErrorCode::io, fmt::format("Cannot read {}", device), *outcome);
   return parse_superblock(bytes, superblock_bytes);
 }
 

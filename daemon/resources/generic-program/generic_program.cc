@@ -1,4 +1,5 @@
-// Resource type generic-program: runs a program and watches it. docs/resource-types.md has its properties.
+// Resource type generic-program: runs a program and watches it. docs/reference/resource-types.md has its
+// properties.
 #include <poll.h>
 #include <signal.h>
 #include <sys/syscall.h>
@@ -54,7 +55,7 @@ class GenericProgram : public sdk::Instance {
         forget();
         return fail(pid.error());
       }
-      if (tree_.leader != *pid) return fail(ErrorCode::cancelled, "terminate overtook online");
+      if (tree_.leader != *pid) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
       output_ = std::move(output);
       pidfd_ = static_cast<int>(syscall(SYS_pidfd_open, *pid, 0));
       *event_fd = pidfd_;
@@ -94,14 +95,16 @@ class GenericProgram : public sdk::Instance {
       pollfd p{pidfd_, POLLIN, 0};
       poll(&p, 1, 20);
       if (boottime_now() >= next_progress) {
-        host_.progress("It was asked to end and has not yet.");
+        host_.progress("Waiting for the program to exit.");
         next_progress = boottime_now() + progress_every;
       }
     }
-    if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook offline");
+    if (host_.cancelled())
+      return fail(ErrorCode::cancelled, "The orderly stop was replaced by a forced stop");
     HOLDFAST_TRY(auto ended, terminate());
     if (!in_time)
-      return sdk::Ended{fmt::format("It did not end within {} ms and was killed.", stop_timeout_.ms()), true};
+      return sdk::Ended{
+          fmt::format("The program did not exit within {} ms and was killed.", stop_timeout_.ms()), true};
     return ended;
   }
 
@@ -113,11 +116,13 @@ class GenericProgram : public sdk::Instance {
     outside_->look();  // as long as those run who can tell what is theirs
     const bool dead = tree_.kill_and_wait(kill_limit);
     if (const std::string left = outside_->kill(outside_limit); !left.empty())
-      return fail(ErrorCode::busy, left + " was killed and does not end");
-    if (!dead)
       return fail(ErrorCode::busy,
-                  fmt::format("processes of group {} were killed but do not end (they wait for a device)",
-                              tree_.leader));
+                  fmt::format("Cannot stop the resource: {} was killed, but is still running", left));
+    if (!dead)
+      return fail(
+          ErrorCode::busy,
+          fmt::format("Cannot stop the program: process group {} was killed, but is blocked on a device",
+                      tree_.leader));
     output = std::move(output_);
     if (pidfd_ >= 0) close(std::exchange(pidfd_, -1));
     forget();
@@ -127,7 +132,7 @@ class GenericProgram : public sdk::Instance {
   Status is_alive() override {
     std::lock_guard lock(mutex_);
     siginfo_t info{};
-    if (tree_.leader == 0) return fail(ErrorCode::not_found, "The program does not run.");
+    if (tree_.leader == 0) return fail(ErrorCode::not_found, "The program is not running.");
     // WNOWAIT: the number must stay taken until the group has been killed.
     if (waitid(P_PID, static_cast<id_t>(tree_.leader), &info, WEXITED | WNOHANG | WNOWAIT) == 0 &&
         info.si_pid != 0)
@@ -172,7 +177,9 @@ class GenericProgram : public sdk::Instance {
   // The child waits; after this it is on record, and frozen with the others should the lease lapse.
   Status prepare(pid_t child, const ControlGroup& control_group) {
     auto info = read_process(child);
-    if (!info) return fail(ErrorCode::internal, fmt::format("the new process {} disappeared", child));
+    if (!info)
+      return fail(ErrorCode::internal,
+                  fmt::format("Cannot start the program: the new process {} has disappeared", child));
     record_key_ = std::to_string(child) + " " + std::to_string(info->start_ticks);
     std::lock_guard lock(mutex_);
     RETURN_IF_ERROR(host_.record("process", record_key_, settings_.mark));
@@ -182,7 +189,7 @@ class GenericProgram : public sdk::Instance {
       RETURN_IF_ERROR(host_.record("cgroup", control_group.path()));
     }
     outside_ = look_outside(host_, tree_);
-    if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
+    if (host_.cancelled()) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
     if (held_) return tree_.freeze(true);
     return {};
   }
@@ -217,5 +224,5 @@ class GenericProgram : public sdk::Instance {
 }  // namespace
 }  // namespace holdfast::program
 
-HOLDFAST_PLUGIN(holdfast::program::GenericProgram, "generic-program", "runs and watches a program",
+HOLDFAST_PLUGIN(holdfast::program::GenericProgram, "generic-program", "Runs and monitors a program",
                 HOLDFAST_UNGUARDED)

@@ -56,7 +56,7 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
       std::lock_guard lock(mutex_);
       settings_ = settings;
       interface_ = network_ = interface;
-      if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
+      if (host_.cancelled()) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
       // It may have gone during the probes. From here on the keeper hears of every change.
       RETURN_IF_ERROR(check_carrier(network_, settings_));
       active_ = true;
@@ -186,12 +186,13 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
     HOLDFAST_TRY(auto all, netaddr::list_addresses());
     for (const auto& item : all)
       if (item.address == settings.address && item.valid_s > own_lifetime_s)
-        return fail(
-            ErrorCode::already_exists,
-            "address " + settings.address.to_string() + " is configured on this node without Holdfast", 0,
-            "give the resource another one; or remove it from the network configuration, then: ip address "
-            "flush to " +
-                settings.address.to_string());
+        return fail(ErrorCode::already_exists,
+                    fmt::format("address {} is configured on this node outside Holdfast",
+                                settings.address.to_string()),
+                    0,
+                    fmt::format("Choose another address, or remove this one from the network configuration "
+                                "and run: ip address flush to {}",
+                                settings.address.to_string()));
     return {};
   }
 
@@ -201,15 +202,14 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
     bool told = false;
     while (true) {
       HOLDFAST_TRY(auto owner, netaddr::arp_probe(interface, settings.address, settings.probe));
-      if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
+      if (host_.cancelled()) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
       if (!owner) return std::string();
-      std::string who =
-          fmt::format("Address {} is still answered for by {}", settings.address.to_string(), *owner);
+      std::string who = fmt::format("Address {} is still in use by {}", settings.address.to_string(), *owner);
       if (boottime_now() >= until) {
-        host_.warn(who + "; taking it and announcing it.");
-        return who + "; it was taken and is announced.";
+        host_.warn(fmt::format("{}. Adding and announcing it anyway.", who));
+        return fmt::format("{}. It was added and announced anyway.", who);
       }
-      if (!told) host_.progress(who + "; waiting until it is given up.");
+      if (!told) host_.progress(fmt::format("{}. Waiting for that host to release it.", who));
       told = true;
       host_.sleep(Duration::milliseconds(50));
     }
@@ -327,7 +327,7 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
     if (now - defended_at_ < defend_interval) return;
     defended_at_ = now;
     host_.warn(fmt::format(
-        "Address {} is also claimed by {}; announcing it again. Somebody configured it on that machine.",
+        "Address {} is also claimed by {}. Announcing it again. Remove the address from that machine.",
         settings_.address.to_string(), *who));
     announcements_left_ = std::max(announcements_left_, 1);
     announce_locked();
@@ -384,5 +384,4 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
 }  // namespace
 }  // namespace holdfast::ip
 
-HOLDFAST_PLUGIN(holdfast::ip::IpAddress, "ip-address", "an address with a lease in the kernel",
-                HOLDFAST_UNGUARDED)
+HOLDFAST_PLUGIN(holdfast::ip::IpAddress, "ip-address", "Provides a virtual IP address", HOLDFAST_UNGUARDED)

@@ -22,7 +22,7 @@ constexpr Duration busy_for = Duration::milliseconds(5), slice = Duration::milli
 Status watch(int events, int fd, uint32_t how) {
   epoll_event event{EPOLLIN | how, {.fd = fd}};
   if (fd >= 0 && (epoll_ctl(events, EPOLL_CTL_ADD, fd, &event) == 0 || errno == EEXIST)) return {};
-  return fail(ErrorCode::io, "cannot wait for events of the network", errno);
+  return fail(ErrorCode::io, "Cannot wait for events of the network", errno);
 }
 
 }  // namespace
@@ -44,7 +44,8 @@ Status Keeper::start() {
   wake_ = Descriptor(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
   RETURN_IF_ERROR(watch(events_.get(), wake_.get(), 0));
   HOLDFAST_TRY(links_, netaddr::Watcher::open(netaddr::Watcher::Of::links));
-  HOLDFAST_TRY(routes_, netaddr::Watcher::open(netaddr::Watcher::Of::routes));  // they wait for a refresh
+  HOLDFAST_TRY(routes_, netaddr::Watcher::open(
+                            netaddr::Watcher::Of::routes));  // Route changes are handled at the next refresh.
   RETURN_IF_ERROR(watch(events_.get(), links_->fd(), 0));
   thread_ = std::thread([this] { run(); });
   return {};
@@ -79,7 +80,7 @@ Status Keeper::listen(Kept* kept, int claims) {
 
 void Keeper::run() {
   pthread_setname_np(pthread_self(), "addresses");
-  // With hundreds of addresses it needs more than its share of a busy machine.
+  // With hundreds of addresses, the thread needs priority on a busy machine.
   make_real_time();
   Descriptor kernel;
   std::array<epoll_event, 64> ready{};

@@ -1,5 +1,5 @@
-// Keeper: one thread for what all addresses of a monitor need from time to time. To wake a thread costs more
-// than to refresh an address, so they are refreshed together.
+// One thread refreshes all addresses of a monitor together, because waking a thread costs more than a
+// refresh.
 #pragma once
 
 #include <atomic>
@@ -22,27 +22,26 @@ class Keeper {
   class Kept {
    public:
     virtual ~Kept() = default;
-    // Does what is due, and returns when it is next. It waits for no other thread: nothing says that it is
-    // busy, and it gets the same news again in a moment.
+    // Does the work that is due, and returns the next deadline. It must not wait for another thread. If it
+    // returns nothing, it is called again soon with the same events.
     virtual std::optional<Instant> keep(News news, Descriptor& kernel) = 0;
 
    private:
     friend class Keeper;
     std::atomic<bool> woken_ = false;
     std::atomic<int> claims_fd_ = -1;
-    News news_;  // the keeper's thread has these two
+    News news_;  // Only the refresher's thread uses these two.
     Instant due_ = Instant::infinite();
   };
 
-  // The same for all that have one at the same time.
+  // All concurrent users share one instance.
   static Result<std::shared_ptr<Keeper>> shared();
   ~Keeper();
 
   void add(Kept* kept);
-  // It is not called any more after that.
+  // No call to `kept` happens afterwards.
   void remove(Kept* kept);
-  // These two wait for nothing. `claims`: a socket of which it gets news, until that is closed; others may
-  // have the same.
+  // These two never block. `claims` is a socket, possibly shared, that is watched until it is closed.
   void wake(Kept* kept);
   Status listen(Kept* kept, int claims);
 

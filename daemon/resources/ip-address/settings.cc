@@ -23,9 +23,10 @@ Result<Settings> Settings::read(const sdk::Context& context) {
   s.network = context.text("Network");
   s.own_interface = context.text("OwnInterface");
   if (s.own_interface.size() >= IFNAMSIZ || s.own_interface.find_first_of("/ \t%:") != std::string::npos)
-    return fail(ErrorCode::invalid_argument,
-                "the property OwnInterface = '" + s.own_interface + "' is no name of a network interface", 0,
-                "up to 15 characters, such as db0");
+    return fail(
+        ErrorCode::invalid_argument,
+        fmt::format("Cannot use OwnInterface '{}': this is not a valid interface name", s.own_interface), 0,
+        "Use up to 15 characters, such as db0");
   s.own_mac = netaddr::mac_of(context.cluster_id() + "/" + context.resource());
   HOLDFAST_TRY(int64_t valid, context.number("ValidLifetime", address_lifetime_default.ms() / 1000, 1, 3600));
   s.valid_s = static_cast<uint32_t>(valid);

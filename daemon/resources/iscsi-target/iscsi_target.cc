@@ -39,10 +39,9 @@ struct Settings {
     HOLDFAST_TRY(s.target.units, parse_units(units, s.target.name));
     s.target.initiators = context.list("Initiators");
     if (s.target.initiators.empty())
-      return fail(
-          ErrorCode::invalid_argument,
-          "the property Initiators of resource '" + context.resource() + "' is not set", 0,
-          "list the names in /etc/iscsi/initiatorname.iscsi of those who may use it, or * for anybody");
+      return fail(ErrorCode::invalid_argument,
+                  fmt::format("Cannot start '{}': the property Initiators is not set", context.resource()), 0,
+                  "List the names from /etc/iscsi/initiatorname.iscsi of the clients, or * to allow all");
     s.target.credentials_file = context.text("CredentialsFile");
     RETURN_IF_ERROR(check_words(s.target));
     if (s.target.initiators == std::vector<std::string>{"*"}) s.target.initiators.clear();
@@ -63,11 +62,13 @@ Result<Settings> resolve(const sdk::Context& context) {
     HOLDFAST_TRY(target.units, parse_units({"0=" + settings.volume.device}, target.name));
   }
   if (target.portals.empty())
-    return fail(ErrorCode::invalid_argument, "'" + context.resource() + "' depends on no ip-address", 0,
-                "initiators need one that goes where the group goes");
-  if (target.units.empty())
     return fail(ErrorCode::invalid_argument,
-                "'" + context.resource() + "' has no LogicalUnits and depends on no disk");
+                fmt::format("Cannot start '{}': it depends on no ip-address", context.resource()), 0,
+                "Add a virtual IP of the group to Dependencies");
+  if (target.units.empty())
+    return fail(
+        ErrorCode::invalid_argument,
+        fmt::format("Cannot start '{}': it has no LogicalUnits and depends on no disk", context.resource()));
   for (auto& unit : settings.target.units) {
     HOLDFAST_TRY(const auto provided, storage::provided_device(context, unit.device));
     unit.device = provided.node;
@@ -90,7 +91,8 @@ class IscsiTarget : public sdk::Instance {
     host_.publish_if_set("Chosen", settings.volume.record);
     const Target& target = settings.target;
     // Of an attempt that ended half way.
-    RETURN_IF_ERROR(end_target(target.name, left_over_limit, host_.pending("Removing what is left of it.")));
+    RETURN_IF_ERROR(end_target(target.name, left_over_limit,
+                               host_.pending("Removing the remains of an earlier target.")));
     RETURN_IF_ERROR(host_.record("target", target.name));
     set_current(settings);
     auto started = start_target(target, settings.limit, host_.pending("Serving " + target.name + "."));
@@ -98,7 +100,7 @@ class IscsiTarget : public sdk::Instance {
       // The terminate that ran beside this may have found nothing yet; the next one must look again.
       (void)host_.record("target", target.name);
       set_current(settings);
-      return fail(ErrorCode::cancelled, "terminate overtook online");
+      return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
     }
     if (!started) return fail(started.error());
     host_.publish("Target", target.name);
@@ -109,12 +111,12 @@ class IscsiTarget : public sdk::Instance {
     HOLDFAST_TRY(const Settings settings, Settings::read(context));
     const std::string& credentials = settings.target.credentials_file;
     if (!credentials.empty() && access(credentials.c_str(), R_OK) != 0)
-      return fail(ErrorCode::not_found, "the file " + credentials + " with the credentials is missing", errno,
+      return fail(ErrorCode::not_found, fmt::format("the credentials file {} is missing", credentials), errno,
                   sdk::how_to_copy(credentials));
     const auto module = run_program({"modprobe", "-n", "-q", "iscsi_target_mod"}, modprobe_limit);
     if (module && module->exit_code == 0) return {};
-    return fail(ErrorCode::unsupported, "this kernel has no iSCSI target, the module iscsi_target_mod", 0,
-                "boot one that has it: apt install linux-image-amd64");
+    return fail(ErrorCode::unsupported, "this kernel lacks the iSCSI target module iscsi_target_mod", 0,
+                "Install and boot a full kernel: apt install linux-image-amd64");
   }
 
   static Status review(const sdk::Context& context) {
@@ -125,7 +127,7 @@ class IscsiTarget : public sdk::Instance {
   Result<sdk::Ended> offline() override {
     const auto settings = current();
     return end(settings, settings.limit,
-               host_.pending("Ending the sessions of " + settings.target.name + "."));
+               host_.pending(fmt::format("Closing the sessions of {}.", settings.target.name)));
   }
 
   Result<sdk::Ended> terminate() override { return end(current(), terminate_limit, {}); }
@@ -161,4 +163,4 @@ class IscsiTarget : public sdk::Instance {
 }  // namespace
 }  // namespace holdfast::lio
 
-HOLDFAST_PLUGIN(holdfast::lio::IscsiTarget, "iscsi-target", "disks of the group for iSCSI initiators", 0)
+HOLDFAST_PLUGIN(holdfast::lio::IscsiTarget, "iscsi-target", "Serves disks as an iSCSI target", 0)

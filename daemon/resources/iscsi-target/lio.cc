@@ -102,7 +102,7 @@ Status run(const char* verb, const std::string& name, const std::vector<std::str
   if (outcome.exit_code == 0) return {};
   while (outcome.output.ends_with("\n")) outcome.output.pop_back();
   return fail(ErrorCode::io,
-              fmt::format("target {}: cannot {} it: {}", name, verb, outcome.output.substr(0, 400)));
+              fmt::format("Cannot {} target {}: {}", verb, name, outcome.output.substr(0, 400)));
 }
 
 // 'USER PASSWORD' of a file, however an editor saved it.
@@ -118,7 +118,8 @@ Result<std::string> read_login(const std::string& file) {
     if (password.empty()) break;
     return line + "\n";
   }
-  return fail(ErrorCode::invalid_argument, file + " has no line 'USER PASSWORD'");
+  return fail(ErrorCode::invalid_argument,
+              fmt::format("Cannot read the credentials: {} has no line 'USER PASSWORD'", file));
 }
 
 // A file that only programs of this process's user can read, as long as it is there: what is in it stands in
@@ -154,7 +155,9 @@ Status start_target(const Target& target, Duration limit, const GoOn& go_on) {
   if (target.credentials_file.empty()) return run("start", target.name, words, limit, go_on);
   HOLDFAST_TRY(const std::string login, read_login(target.credentials_file));
   const PrivateFile file(login);
-  if (!file.good()) return fail(ErrorCode::full, "there is no memory for the login of " + target.name, errno);
+  if (!file.good())
+    return fail(ErrorCode::full, fmt::format("Cannot allocate memory for the login of {}", target.name),
+                errno);
   words.back() = file.path();
   return run("start", target.name, words, limit, go_on);
 }
@@ -168,7 +171,8 @@ Status check_target(const Target& target) {
   const std::string group = std::string(root) + "/iscsi/" + target.name + "/tpgt_1";
   int enabled = 0;
   std::ifstream(group + "/enable") >> enabled;
-  if (enabled != 1) return fail(ErrorCode::not_found, "Target " + target.name + " is no longer served.");
+  if (enabled != 1)
+    return fail(ErrorCode::not_found, fmt::format("Target {} is no longer served.", target.name));
   for (const auto& portal : target.portals)
     if (access((group + "/np/" + portal).c_str(), F_OK) != 0)
       return fail(ErrorCode::not_found,

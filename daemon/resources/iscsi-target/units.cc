@@ -45,11 +45,13 @@ Result<std::vector<LogicalUnit>> parse_units(const std::vector<std::string>& tex
         !digits.empty() && digits.size() <= 3 &&
         std::all_of(digits.begin(), digits.end(), [](unsigned char c) { return isdigit(c) != 0; });
     if (equals == std::string::npos || !is_number || std::stoul(digits) >= units_max)
-      return fail(ErrorCode::invalid_argument, "LogicalUnits: '" + text + "' is not NUMBER=DEVICE", 0,
-                  "for example 0=/dev/shop/data");
+      return fail(ErrorCode::invalid_argument,
+                  fmt::format("Cannot use LogicalUnits: '{}' is not NUMBER=DEVICE", text), 0,
+                  "Write for example 0=/dev/shop/data");
     const auto number = static_cast<unsigned>(std::stoul(digits));
     if (!numbers.insert(number).second)
-      return fail(ErrorCode::invalid_argument, fmt::format("LogicalUnits: {} is there twice", number));
+      return fail(ErrorCode::invalid_argument,
+                  fmt::format("Cannot use LogicalUnits: unit {} is listed twice", number));
     out.push_back({number, text.substr(equals + 1), stable_id(target + "/" + std::to_string(number))});
   }
   return out;
@@ -58,15 +60,18 @@ Result<std::vector<LogicalUnit>> parse_units(const std::vector<std::string>& tex
 Status check_words(const Target& target) {
   if (!is_name(target.name))
     return fail(ErrorCode::invalid_argument,
-                "the property Target = '" + target.name + "' is no name of a target", 0,
-                "for example iqn.2026-12.com.example:shop, in small letters");
+                fmt::format("Cannot use Target '{}': this is not a valid iSCSI name", target.name), 0,
+                "Use lower case, for example iqn.2026-12.com.example:shop");
   for (const auto& unit : target.units)
     if (!is_plain_path(unit.device))
-      return fail(ErrorCode::invalid_argument, "LogicalUnits: '" + unit.device + "' is no path of a device");
+      return fail(ErrorCode::invalid_argument,
+                  fmt::format("Cannot use LogicalUnits: '{}' is not a device path", unit.device));
   for (const auto& initiator : target.initiators)
     if (!is_name(initiator) && target.initiators != std::vector<std::string>{"*"})
-      return fail(ErrorCode::invalid_argument, "Initiators: '" + initiator + "' is no name of an initiator",
-                  0, "/etc/iscsi/initiatorname.iscsi has it; * stands alone, for anybody");
+      return fail(
+          ErrorCode::invalid_argument,
+          fmt::format("Cannot use Initiators: '{}' is not a valid initiator name", initiator), 0,
+          "Use the names from /etc/iscsi/initiatorname.iscsi of the clients, or a single * to allow all");
   return {};
 }
 

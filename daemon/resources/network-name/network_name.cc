@@ -33,22 +33,24 @@ struct Settings : Registration {
     HOLDFAST_TRY(s.records.name, context.required("Name"));
     if (!is_host_name(s.records.name))
       return fail(ErrorCode::invalid_argument,
-                  "the property Name = '" + s.records.name + "' is no name with a domain", 0,
-                  "for example db.example.com");
+                  fmt::format("Cannot use Name '{}': expected a host name with its domain", s.records.name),
+                  0, "Write for example db.example.com");
     HOLDFAST_TRY(s.records.ttl_s, context.number("TimeToLive", 60, 0, 604800));
     HOLDFAST_TRY(s.records.reverse, context.boolean("ReverseRecords", true));
     s.records.server = context.text("DnsServer");
     s.records.zone = context.text("DnsZone");
     for (const auto& word : {s.records.server, s.records.zone})
       if (word.find_first_of("\n;") != std::string::npos)
-        return fail(ErrorCode::invalid_argument, "'" + word + "' names neither a server nor a zone");
+        return fail(
+            ErrorCode::invalid_argument,
+            fmt::format("Cannot use '{}' as DnsServer or DnsZone: the name has invalid characters", word));
     s.key_file = context.text("KeyFile");
     s.resource = context.resource();
     s.hosts_file = context.text("HostsFile");
     if (!s.hosts_file.empty() && !s.hosts_file.starts_with("/"))
       return fail(ErrorCode::invalid_argument,
-                  "the property HostsFile = '" + s.hosts_file + "' is no absolute path", 0,
-                  "it is /etc/hosts");
+                  fmt::format("Cannot use HostsFile '{}': expected an absolute path", s.hosts_file), 0,
+                  "Write for example /etc/hosts");
     HOLDFAST_TRY(s.require_dns, context.boolean("RequireDNS", false));
     HOLDFAST_TRY(s.limit, context.milliseconds("UpdateTimeout", 10000, 100, 600000));
     for (const auto& text : context.all_provided("Address", "ip-address")) {
@@ -69,12 +71,13 @@ class NetworkName : public sdk::Instance {
   Result<std::string> online(const sdk::Context& context, int*) override {
     HOLDFAST_TRY(Settings settings, Settings::read(context));
     if (settings.records.addresses.empty())
-      return fail(ErrorCode::invalid_argument, "'" + context.resource() + "' depends on no ip-address", 0,
-                  "the name stands for the addresses in its Dependencies");
+      return fail(ErrorCode::invalid_argument,
+                  fmt::format("Cannot start '{}': it depends on no ip-address", context.resource()), 0,
+                  "Add a virtual IP of the group to Dependencies");
     if (!settings.hosts_file.empty())
       RETURN_IF_ERROR(put_into_hosts(settings.hosts_file, settings.resource, settings.records));
     auto told = tell(settings, host_.pending("Registering " + settings.records.name + "."));
-    if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
+    if (host_.cancelled()) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
     if (!told && settings.require_dns) return fail(told.error());
     settings_ = settings;
     problem_.clear();
@@ -99,8 +102,9 @@ class NetworkName : public sdk::Instance {
   static Result<std::string> preflight(const sdk::Context& context) {
     HOLDFAST_TRY(const Settings settings, Settings::read(context));
     if (!settings.key_file.empty() && access(settings.key_file.c_str(), R_OK) != 0)
-      return fail(ErrorCode::not_found, "the key " + settings.key_file + " for the name server is missing",
-                  errno, sdk::how_to_copy(settings.key_file));
+      return fail(ErrorCode::not_found,
+                  fmt::format("the key {} for the DNS server is missing", settings.key_file), errno,
+                  sdk::how_to_copy(settings.key_file));
     RETURN_IF_ERROR(sdk::installed(context, "nsupdate", "bind9-dnsutils"));
     const Status answers = answers_updates(settings);
     if (!answers && settings.require_dns) return fail(answers.error());
@@ -113,7 +117,7 @@ class NetworkName : public sdk::Instance {
 
   Status looks_alive() override { return {}; }
 
-  // A name server that is down harms nobody who knows the address: no failure.
+  // A name server that is down does not block the caller who knows the address: no failure.
   Status is_alive() override {
     // One that may not act must not take the name back from its next owner.
     if (boottime_now() < next_look_ || !host_.lease_valid()) return {};
@@ -124,7 +128,8 @@ class NetworkName : public sdk::Instance {
     }
     const Status registered = tell(settings_, go_on);
     if (registered)
-      host_.warn(settings_.records.name + " was registered again: the name server had other records for it");
+      host_.warn(fmt::format("Registered {} again, because the DNS server had different records",
+                             settings_.records.name));
     record_result(registered);
     return {};
   }
@@ -153,8 +158,8 @@ class NetworkName : public sdk::Instance {
     if (!settings.records.reverse) return {};
     for (const auto& address : settings.records.addresses)
       if (auto done = run(settings, reverse_update(settings.records, address), go_on); !done)
-        host_.warn(
-            fmt::format("the reverse record of {}: {}, ignoring", address.to_string(), done.error().text()));
+        host_.warn(fmt::format("Cannot update the reverse record of {}, ignoring: {}", address.to_string(),
+                               done.error().text()));
     return {};
   }
 
@@ -169,9 +174,10 @@ class NetworkName : public sdk::Instance {
       answer->second =
           tell_server(empty_update(records), settings.key_file, preflight_limit, zone, {}).has_value();
     if (answer->second) return {};
-    return fail(ErrorCode::unreachable, "the name server takes no update of " + zone + " from this node", 0,
-                "it does not answer, or refuses the key; this says which: nsupdate -d" +
-                    (settings.key_file.empty() ? "" : " -k " + shell_word(settings.key_file)));
+    return fail(ErrorCode::unreachable,
+                fmt::format("the DNS server accepts no update of {} from this node", zone), 0,
+                fmt::format("Check whether the server is unreachable or refuses the key: nsupdate -d{}",
+                            (settings.key_file.empty() ? "" : " -k " + shell_word(settings.key_file))));
   }
 
   static Status run(const Settings& settings, const std::string& script, const GoOn& go_on) {
@@ -187,4 +193,4 @@ class NetworkName : public sdk::Instance {
 }  // namespace
 }  // namespace holdfast::names
 
-HOLDFAST_PLUGIN(holdfast::names::NetworkName, "network-name", "a name in the domain name system", 0)
+HOLDFAST_PLUGIN(holdfast::names::NetworkName, "network-name", "Registers a name in DNS", 0)

@@ -12,7 +12,7 @@ Status remove_export(const LedgerEntry& entry) {
 
 const CleanupRegistration registration([](const CleanupContext&) -> Cleaners {
   if (auto ended = fs::end_exports_of_earlier_boots(export_timeout); !ended)
-    fprintf(stderr, "holdfast-monitor: NFS exports of before the last boot: %s, ignoring\n",
+    fprintf(stderr, "holdfast-monitor: Cannot remove the NFS exports of an earlier boot, ignoring: %s\n",
             ended.error().text().c_str());
   return {{"export", {CleanupPhase::services, remove_export}}};
 });

@@ -11,16 +11,17 @@ namespace {
 
 constexpr const char* lock_manager = "/proc/fs/lockd/nlm_end_grace";
 
-std::atomic<int> sharing = 0;  // exports that wait in the server's own grace
+std::atomic<int> sharing = 0;  // The exports that use the server's own period.
 
 bool locks_are_in_grace() {
   return read_file(lock_manager).value_or("").starts_with("N");
 }
 
 Status end(const char* file) {
-  // EBUSY: it is over.
+  // EBUSY means that the period is over.
   if ((std::ofstream(file) << "Y" << std::flush) || errno == EBUSY || errno == ENOENT) return {};
-  return fail(ErrorCode::io, std::string(file) + " does not end the grace period", errno);
+  return fail(ErrorCode::io, fmt::format("Cannot end the NFS grace period through {}", std::string(file)),
+              errno);
 }
 
 }  // namespace
@@ -30,14 +31,14 @@ Result<std::unique_ptr<Grace>> Grace::begin(bool serves_others, const Run& run) 
     RETURN_IF_ERROR(end_grace_of_locks());
     return std::unique_ptr<Grace>(new Grace(std::move(*module)));
   }
-  // Once after each boot this unit ends the grace period when the node itself has nobody to tell.
+  // This unit runs once per boot, and ends the grace period if the node has no clients to notify.
   RETURN_IF_ERROR(run({"systemctl", "start", "rpc-statd-notify.service"}).map([](auto&&) {}));
   if (!locks_are_in_grace() && !serves_others)
     RETURN_IF_ERROR(run({"systemctl", "restart", "nfs-server.service"}).map([](auto&&) {}));
   if (locks_are_in_grace()) return std::unique_ptr<Grace>(new Grace(nullptr));
   return fail(ErrorCode::unsupported,
-              "the NFS server of this node runs already, and lets nobody take up locks of before", 0,
-              "the kernel module holdfast makes that possible");
+              "the NFS server of this node is already running, so clients cannot reclaim their locks", 0,
+              "Install the holdfast kernel module, which allows this");
 }
 
 Grace::Grace(std::unique_ptr<gates::Grant> module) : module_(std::move(module)) {

@@ -1,4 +1,4 @@
-// Grace of the NFS server: it gives no new lock, and clients may take up again those that they had.
+// During the grace period, the NFS server grants no new locks, and clients can reclaim their old locks.
 #pragma once
 
 #include <functional>
@@ -10,12 +10,12 @@
 
 namespace holdfast::nfs {
 
-// Ends with this object.
+// The period ends when this object is destroyed.
 class Grace {
  public:
   using Run = std::function<Result<ProgramOutcome>(const std::vector<std::string>&)>;
-  // The kernel module begins it at any time. Without one only the start of a server does, so one that serves
-  // nobody is started anew. `unsupported`: it serves others, and goes on as it is.
+  // The kernel module can start a grace period at any time. Without it, an idle server is restarted. Returns
+  // `unsupported` if the server has other exports.
   static Result<std::unique_ptr<Grace>> begin(bool serves_others, const Run& run);
   ~Grace();
   Grace(const Grace&) = delete;
@@ -23,11 +23,11 @@ class Grace {
 
  private:
   explicit Grace(std::unique_ptr<gates::Grant> module);
-  std::unique_ptr<gates::Grant> module_;  // none: it is the server's own
+  std::unique_ptr<gates::Grant> module_;  // Null if the server's own period is used.
 };
 
-// Of the lock manager, for NFS version 3, and of the server, for version 4: each begins when it starts. An
-// error: clients wait until it ends by itself.
+// The lock manager (version 3) and the server (version 4) each start with a grace period. After an error,
+// clients wait until it expires.
 Status end_grace_of_locks();
 Status end_grace_of_version_4();
 

@@ -39,7 +39,7 @@ std::string address_text(int family, const void* address) {
   return inet_ntop(family, address, text, sizeof text) != nullptr ? text : "";
 }
 
-// "0900000A" or four such words, each in the machine's own order.
+// Parses "0900000A", or four such words, each in host byte order.
 std::string address_in_table(const std::string& digits) {
   constexpr size_t word = 8;
   std::array<uint32_t, 4> words{};
@@ -92,7 +92,7 @@ std::set<std::string> connected_addresses(const std::string& table, const std::s
     if (!read || state != established || colon == std::string::npos) continue;
     if (!ports.contains(static_cast<int>(std::strtol(here.c_str() + colon + 1, nullptr, 16)))) continue;
     const std::string address = address_in_table(here.substr(0, colon));
-    // Every machine has those: they move nowhere.
+    // Loopback addresses never move.
     if (!address.empty() && !address.starts_with("127.") && address != "::1") out.insert(address);
   }
   return out;

@@ -1,5 +1,5 @@
-// Clients that hold locks of NFS version 3. The server keeps those in memory: whoever takes over has to tell
-// the clients, who then ask for their locks again. Version 4 needs none of this.
+// Finds the clients with NFS version 3 locks. The server keeps locks in memory, so the next owner must notify
+// the clients to reclaim them.
 #pragma once
 
 #include <map>
@@ -9,26 +9,26 @@
 namespace holdfast::nfs {
 
 struct LockHolders {
-  std::map<std::string, std::string> clients;  // what rpc.statd notes of each, by the name of its file
-  std::set<std::string> servers;               // addresses of this machine where clients found the server
+  std::map<std::string, std::string> clients;  // The records of rpc.statd, by file name.
+  std::set<std::string> servers;               // The local addresses that clients use.
 
   bool operator==(const LockHolders&) const = default;
 };
 
-// The folder in which rpc.statd has a file for each client with locks; empty: there is none.
+// Returns the directory where rpc.statd records clients with locks, or an empty string.
 std::string statd_folder();
 
-// Of this machine.
 LockHolders find_lock_holders();
 
-// A file that clients may be able to change: what is no client and no address is left out.
+// Clients may be able to change the file, so invalid entries are skipped.
 LockHolders read_lock_holders(const std::string& text);
 std::string to_text(const LockHolders& holders);
 
-// The local addresses of what /proc/net/tcp and tcp6 call established, at one of these ports.
+// Returns the local addresses of the established connections at these ports, from the text of /proc/net/tcp
+// or tcp6.
 std::set<std::string> connected_addresses(const std::string& table, const std::set<int>& ports);
 
-// True while one of this machine's interfaces has it.
+// Returns true if an interface of this machine has the address.
 bool is_local(const std::string& address);
 
 }  // namespace holdfast::nfs

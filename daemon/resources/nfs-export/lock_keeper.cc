@@ -24,26 +24,26 @@ namespace {
 namespace files = std::filesystem;
 
 constexpr Duration write_limit = Duration::seconds(5);
-constexpr Duration recovery_limit = Duration::seconds(30);  // until the first address is there
-// A client that lives answers at once, or after 2 or 6 s if a packet was lost. Others lose their locks.
+constexpr Duration recovery_limit = Duration::seconds(30);  // The wait for the first address.
+// A live client answers at once, or after 2 or 6 s if packets are lost. Slower clients lose their locks.
 constexpr Duration tell_limit = Duration::seconds(10);
 constexpr Duration address_poll = Duration::milliseconds(100);
-// A client that was told finds its connection broken, and makes a new one after 3 s, then after 6 s more. An
-// address that has not come by then either is that of another group.
+// A notified client reconnects after 3 s, and again 6 s later. An address that has not appeared by then
+// belongs to another group.
 constexpr Duration reclaim_time = Duration::seconds(15);
-// statd notes a client once: that one which it knows has connected shows in the table of sockets alone, which
-// takes milliseconds to read.
+// statd records a client only once. A reconnection is visible only in the socket table, which takes
+// milliseconds to read.
 constexpr Duration first_server_poll = Duration::seconds(1), further_server_poll = Duration::seconds(5);
 
-// -1: until statd notes a client.
+// Returns -1 to wait until statd records a client.
 int pause_ms(const LockHolders& holders, bool recovering) {
   if (recovering) return static_cast<int>(address_poll.ms());
   if (holders.clients.empty()) return -1;
   return static_cast<int>((holders.servers.empty() ? first_server_poll : further_server_poll).ms());
 }
 
-// The tool of nfs-utils tells the kernel which state it announced. Locks that this node has elsewhere, as a
-// client, would count as those of an earlier boot then. And it refuses an address without a name.
+// sm-notify passes the announced state to the kernel, which would invalidate this node's own client locks. It
+// also refuses an address without a name.
 constexpr const char* notify = R"sh(
   state=/proc/sys/fs/nfs/nsm_local_state
   [ ! -e $state ] || mount --bind /dev/null $state
@@ -51,12 +51,12 @@ constexpr const char* notify = R"sh(
   exec sm-notify -d -f -m 1 -v "$1" -P "$2"
 )sh";
 
-// Clients listen to a state that they have not heard yet. Odd: the server is up.
+// Clients react only to a new state number. An odd number means that the server is up.
 int new_state() {
   return static_cast<int>((time(nullptr) << 1 & 0x7fffffff) | 1);
 }
 
-// The folder as sm-notify wants it.
+// Writes the directory layout that sm-notify expects.
 Status write_notify_list(const std::string& folder, const std::string& server, const LockHolders& holders) {
   std::error_code error;
   RETURN_IF_ERROR(remove_tree(folder));
@@ -69,10 +69,11 @@ Status write_notify_list(const std::string& folder, const std::string& server, c
                                    << read_file("/etc/hosts").value_or("") << std::flush);
   for (const auto& [name, noted] : holders.clients)
     written &= static_cast<bool>(std::ofstream(folder + "/sm/" + name) << noted << "\n" << std::flush);
-  return written ? Status{} : fail(ErrorCode::io, "cannot write below " + folder, errno);
+  return written ? Status{}
+                 : fail(ErrorCode::io, fmt::format("Cannot write to the directory {}", folder), errno);
 }
 
-// In a helper, since the disk below may be gone. A reader sees the old file or the new one, also after a
+// Runs in a helper process, because the disk may hang. A reader sees the old or the new file, even after a
 // power cut.
 Status replace_durably(const std::string& path, const std::string& text, const GoOn& go_on) {
   const std::string fresh = path + ".new", folder = files::path(path).parent_path();
@@ -92,7 +93,7 @@ Status replace_durably(const std::string& path, const std::string& text, const G
   return error == 0 ? Status{} : fail(ErrorCode::io, what, error);
 }
 
-// Clients may write in its folder: a pipe, a link or a huge file of theirs in its place is none.
+// Clients can write to this directory, so a pipe, a link or a huge file is ignored.
 std::string read_own(const std::string& path) {
   constexpr off_t bytes_max = 16 << 20;
   struct stat file {};
@@ -161,10 +162,10 @@ void LockKeeper::run() {
       grace_.reset();
     }
     LockHolders now = find_lock_holders();
-    // Those of before count until they had their time: this node may fail, too.
+    // Keep the earlier clients during recovery, because this node could fail too.
     if (recovering) now.clients.insert(earlier_.clients.begin(), earlier_.clients.end());
-    // A client that does nothing for some minutes has no connection, and its locks all the same. An
-    // address that goes later on stays on record: it does so before its export at every move.
+    // An idle client closes its connection but keeps its locks. A removed address stays recorded, because it
+    // stops before the export in every move.
     if (!now.clients.empty())
       for (const auto& server : kept_.servers)
         if (!recovered || is_local(server)) now.servers.insert(server);
@@ -183,7 +184,8 @@ void LockKeeper::keep(const LockHolders& holders) {
   const Status done = replace_durably(file_, to_text(holders), [this] { return goes_on(); });
   if (done) kept_ = holders;
   if (!done && !warned_ && goes_on())
-    host_.warn("The next owner will not know which NFS clients have locks: " + done.error().text());
+    host_.warn(
+        fmt::format("The next owner will not know which NFS clients have locks: {}", done.error().text()));
   warned_ = !done;
 }
 
@@ -192,20 +194,21 @@ void LockKeeper::tell(const std::string& server) {
   const auto told = run_program({"unshare", "--mount", "sh", "-c", notify, "sh", server, folder_}, tell_limit,
                                 [this] { return goes_on(); });
   if (!goes_on()) return;
-  // It takes each client that has answered off its list.
+  // sm-notify removes each client that answers from its list.
   LockHolders silent;
   std::error_code error;
   for (const auto& [name, noted] : earlier_.clients)
     if (files::exists(folder_ + "/sm.bak/" + name, error) || files::exists(folder_ + "/sm/" + name, error))
       silent.clients[name] = noted;
   if (listed && silent.clients.empty())
-    host_.info(fmt::format("NFS clients ask {} for their locks again: {}.", server, names_of(earlier_)));
+    host_.info(
+        fmt::format("These NFS clients are reclaiming their locks from {}: {}.", server, names_of(earlier_)));
   else
-    host_.warn(
-        fmt::format("NFS clients that had locks could not be told that {} has moved, and may believe that "
-                    "they still have them: {}{}; {}",
-                    server, names_of(silent), listed ? "" : "; " + listed.error().text(),
-                    told ? "sm-notify said: " + last_line(told->output) : told.error().text()));
+    host_.warn(fmt::format(
+        "Cannot notify NFS clients that {} has moved. They have lost their locks without knowing it: {}{}; "
+        "{}",
+        server, names_of(silent), listed ? "" : "; " + listed.error().text(),
+        told ? fmt::format("sm-notify printed: {}", last_line(told->output)) : told.error().text()));
 }
 
 }  // namespace holdfast::nfs

@@ -1,5 +1,5 @@
-// Carries the locks of NFS version 3 over to the next owner: who has any is kept on the file system that they
-// are for, and whoever takes it over tells those clients, which then ask for their locks again.
+// Carries NFS version 3 locks over to the next owner. The list of clients is stored on the exported file
+// system, and the next owner asks them to reclaim their locks.
 #pragma once
 
 #include <memory>
@@ -15,15 +15,15 @@ namespace holdfast::nfs {
 
 class LockKeeper {
  public:
-  // `file` lies on that file system; `id` is part of names, and of this resource alone.
+  // `file` is on that file system. `id` is unique to the resource, and is used in file names.
   LockKeeper(sdk::Host host, std::string file, std::string id);
-  ~LockKeeper();  // quickly; the file stays as it is
+  ~LockKeeper();  // Returns quickly, and leaves the file unchanged.
   LockKeeper(const LockKeeper&) = delete;
   LockKeeper& operator=(const LockKeeper&) = delete;
 
-  // Clients had locks when the last owner ended.
+  // Returns true if clients had locks on the previous owner.
   bool has_to_tell() const { return !earlier_.clients.empty() && !earlier_.servers.empty(); }
-  // From now on. `grace`: for the locks of before; none: they are lost, and clients are told all the same.
+  // Without `grace`, the earlier locks are lost, but the clients are still notified.
   void start(std::unique_ptr<Grace> grace);
 
  private:

@@ -10,6 +10,7 @@
 
 #include "base/process/process.h"
 #include "base/stable_id.h"
+#include "base/text/shell_word.h"
 #include "base/time/clock.h"
 #include "fs-hooks/mounts/mounts.h"
 #include "fs-hooks/nfs/exports.h"
@@ -41,12 +42,12 @@ struct Settings {
     if (!(fs::real_path(s.directory) + "/").starts_with(s.mounted + "/")) s.mounted = "";
     if (!s.directory.empty() && !s.directory.starts_with("/"))
       return fail(ErrorCode::invalid_argument,
-                  "the property Directory = '" + s.directory + "' is no absolute path");
+                  fmt::format("Cannot use Directory '{}': expected an absolute path", s.directory));
     s.clients = context.list("Clients");
     if (s.clients.empty())
       return fail(ErrorCode::invalid_argument,
-                  "the property Clients of resource '" + context.resource() + "' is not set", 0,
-                  "for example Clients=192.0.2.0/24");
+                  fmt::format("Cannot start '{}': the property Clients is not set", context.resource()), 0,
+                  "Set for example Clients=192.0.2.0/24");
     s.options = context.text("ExportOptions", "rw,sync,no_subtree_check");
     s.id = stable_id(context.cluster_id() + "/" + context.resource());
     if (s.options.find("fsid=") == std::string::npos) s.options += ",fsid=" + s.id;
@@ -68,9 +69,11 @@ class NfsExport : public sdk::Instance {
     struct stat directory {};
     if (settings.directory.empty())
       return fail(ErrorCode::invalid_argument,
-                  "no Directory is set for '" + context.resource() + "' and it depends on no filesystem");
+                  fmt::format("Cannot start '{}': no Directory is set, and it depends on no filesystem",
+                              context.resource()));
     if (stat(settings.directory.c_str(), &directory) != 0 || !S_ISDIR(directory.st_mode))
-      return fail(ErrorCode::not_found, "there is no directory " + settings.directory + " to export", errno);
+      return fail(ErrorCode::not_found,
+                  fmt::format("Cannot export {}: the directory does not exist", settings.directory), errno);
     // Another export may be about to start the same server, or to start it anew.
     static std::mutex server;
     const std::lock_guard one_by_one(server);
@@ -105,7 +108,7 @@ class NfsExport : public sdk::Instance {
     if (host_.cancelled()) {
       // The terminate that ran beside this may have found nothing yet; the next one must look again.
       (void)host_.record("export", settings.directory, note);
-      return fail(ErrorCode::cancelled, "terminate overtook online");
+      return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
     }
     host_.publish("Directory", settings.directory);
     return settings.directory + " is exported.";
@@ -145,7 +148,7 @@ class NfsExport : public sdk::Instance {
   Result<sdk::Ended> offline() override {
     const auto now = current();
     return end(now, now.settings.limit,
-               host_.pending("Taking back the export of " + now.settings.directory + "."));
+               host_.pending(fmt::format("Removing the export of {}.", now.settings.directory)));
   }
 
   Result<sdk::Ended> terminate() override { return end(current(), terminate_limit, {}); }
@@ -158,7 +161,8 @@ class NfsExport : public sdk::Instance {
     return patiently([this]() -> Status {
       RETURN_IF_ERROR(exports());
       if (lets_in()) return {};
-      return fail(ErrorCode::not_found, "rpc.mountd of this node does not run: no client gets in.");
+      return fail(ErrorCode::not_found,
+                  "rpc.mountd is not running on this node, so clients cannot access the export.");
     });
   }
 
@@ -177,7 +181,7 @@ class NfsExport : public sdk::Instance {
   }
 
   Status exports() {
-    if (!serves()) return fail(ErrorCode::not_found, "The NFS server of this node does not run.");
+    if (!serves()) return fail(ErrorCode::not_found, "The NFS server is not running on this node.");
     const auto there = fs::exported_now();
     const Current now = current();
     for (const auto& exported : now.exports) {
@@ -206,10 +210,10 @@ class NfsExport : public sdk::Instance {
   void publish_warning() {
     unresolved_.insert(skipped_.begin(), skipped_.end());
     host_.publish_if_set(
-        "Warning",
-        unresolved_.empty()
-            ? ""
-            : "These NFS clients do not resolve, and have no access until they do: " + join(unresolved_));
+        "Warning", unresolved_.empty()
+                       ? ""
+                       : fmt::format("These NFS clients do not resolve, and have no access until they do: {}",
+                                     join(unresolved_)));
   }
 
   explicit NfsExport(sdk::Host host) : host_(host) {}
@@ -260,15 +264,17 @@ class NfsExport : public sdk::Instance {
     if (!is_there())
       return fail(
           ErrorCode::io,
-          fmt::format("the NFS server does not take '{}' as a client of {}{}", client, settings.directory,
-                      outcome.output.empty() ? "" : ": " + outcome.output.substr(0, 300)),
-          0, "a host has to be known to this node: 'getent hosts " + client + "'");
+          fmt::format("Cannot export {} to '{}': the NFS server rejects this client{}", settings.directory,
+                      client, outcome.output.empty() ? "" : ": " + outcome.output.substr(0, 300)),
+          0, fmt::format("Check that the name resolves: getent hosts {}", shell_word(client)));
     {
       std::lock_guard lock(mutex_);
       if (!is_in(found, exports_)) exports_.push_back(found);
     }
     if (auto kept = fs::keep_exported(found, settings.options, settings.mounted); !kept)
-      host_.warn("'exportfs -ra' would end this export: " + kept.error().text());
+      host_.warn(
+          fmt::format("Cannot register the export in /etc/exports.d, so 'exportfs -ra' would remove it: {}",
+                      kept.error().text()));
     return {};
   }
 
@@ -279,16 +285,18 @@ class NfsExport : public sdk::Instance {
     std::unique_ptr<Grace> grace;
     if (locks_were_held) {
       auto begun = Grace::begin(serves_others, [&](const auto& command) {
-        return run(command, settings, "Letting NFS clients take up their locks.");
+        return run(command, settings, "Letting NFS clients reclaim their locks.");
       });
       if (begun) grace = std::move(*begun);
-      if (!begun) host_.warn("NFS clients lose the locks that they had: " + begun.error().text());
+      if (!begun) host_.warn(fmt::format("NFS clients lose their locks: {}", begun.error().text()));
     }
     if (served && (serves_others || !grace)) return grace;
     // Of version 4 nobody can take up here what another node gave, and of version 3 only who had any locks:
     // waiting for that, 90 and 50 s, helps nobody.
     for (const Status& ended : {end_grace_of_version_4(), grace ? Status{} : end_grace_of_locks()})
-      if (!ended) host_.warn("The NFS server keeps its clients waiting: " + ended.error().text());
+      if (!ended)
+        host_.warn(
+            fmt::format("NFS clients must wait for the grace period to expire: {}", ended.error().text()));
     return grace;
   }
 
@@ -296,12 +304,13 @@ class NfsExport : public sdk::Instance {
     HOLDFAST_TRY(const auto outcome,
                  run({"systemctl", "start", "nfs-server.service"}, settings, "Starting the NFS server."));
     if (!serves())
-      return fail(ErrorCode::not_found, "the NFS server of this node does not run: " + outcome.output, 0,
-                  "'systemctl status nfs-server' says why");
+      return fail(ErrorCode::not_found,
+                  fmt::format("Cannot start the NFS server on this node: {}", outcome.output), 0,
+                  "Find the cause with: systemctl status nfs-server");
     if (!lets_in())
       return fail(ErrorCode::not_found,
-                  "rpc.mountd of this node does not run, so no client gets in: " + outcome.output, 0,
-                  "'systemctl status nfs-mountd' says why");
+                  fmt::format("Cannot start rpc.mountd on this node: {}", outcome.output), 0,
+                  "Find the cause with: systemctl status nfs-mountd");
     return {};
   }
 
@@ -309,8 +318,8 @@ class NfsExport : public sdk::Instance {
                              const std::string& text) {
     auto outcome = run_program(argv, settings.limit, host_.pending(text));
     if (!outcome && outcome.error().code == ErrorCode::not_found)
-      return fail(ErrorCode::not_found, argv[0] + " is not installed on this node", 0,
-                  "apt install nfs-kernel-server");
+      return fail(ErrorCode::not_found, fmt::format("{} is not installed on this node", argv[0]), 0,
+                  "Run: apt install nfs-kernel-server");
     return outcome;
   }
 
@@ -354,4 +363,4 @@ class NfsExport : public sdk::Instance {
 }  // namespace
 }  // namespace holdfast::nfs
 
-HOLDFAST_PLUGIN(holdfast::nfs::NfsExport, "nfs-export", "a directory for NFS clients", 0)
+HOLDFAST_PLUGIN(holdfast::nfs::NfsExport, "nfs-export", "Exports a directory by NFS", 0)

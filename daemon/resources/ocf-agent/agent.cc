@@ -30,20 +30,21 @@ Result<Agent> Agent::find(const std::string& text, const std::string& root) {
   out.provider = rest.substr(0, colon);
   if (colon != std::string::npos) out.type = rest.substr(colon + 1);
   if (!plain(out.provider) || !plain(out.type) || out.type.find(':') != std::string::npos)
-    return fail(ErrorCode::invalid_argument, "the property Agent = '" + text + "' names no agent", 0,
-                "write it as ocf:heartbeat:IPaddr2");
+    return fail(ErrorCode::invalid_argument,
+                fmt::format("Cannot use Agent '{}': expected ocf:PROVIDER:TYPE", text), 0,
+                "Write for example ocf:heartbeat:IPaddr2");
   const std::string all = root + "/resource.d";
   out.path = all + "/" + out.provider + "/" + out.type;
   if (access(out.path.c_str(), X_OK) == 0 && std::filesystem::is_regular_file(out.path)) return out;
-  std::string hint = "install its package, such as: apt install resource-agents";
+  std::string hint = "Install its package, for example: apt install resource-agents";
   if (const auto types = names_in(all + "/" + out.provider); !types.empty()) {
     if (const std::string near = nearest_word(out.type, types); !near.empty())
-      hint = fmt::format("did you mean {}:{}?", out.provider, near);
+      hint = fmt::format("Did you mean {}:{}?", out.provider, near);
   } else if (const std::string near = nearest_word(out.provider, names_in(all)); !near.empty()) {
-    hint = fmt::format("did you mean {}:{}?", near, out.type);
+    hint = fmt::format("Did you mean {}:{}?", near, out.type);
   }
   return fail(ErrorCode::not_found,
-              fmt::format("there is no agent {} on this node ({})", out.name(), out.path), 0, hint);
+              fmt::format("there is no agent {} on this node: {} is missing", out.name(), out.path), 0, hint);
 }
 
 }  // namespace holdfast::ocf

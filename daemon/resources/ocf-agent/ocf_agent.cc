@@ -1,5 +1,5 @@
 // Resource type ocf-agent: any OCF resource agent that is installed on the node, unmodified.
-// docs/resource-types.md has its properties.
+// docs/reference/resource-types.md has its properties.
 #include <sys/stat.h>
 
 #include <algorithm>
@@ -38,8 +38,7 @@ Result<MetaData> ask_meta_data(const Agent& agent, const std::vector<std::string
   }
   auto parsed = parse_meta_data(text);
   if (!parsed)
-    return fail(parsed.error().code,
-                fmt::format("{} cannot be used: {}", agent.name(), parsed.error().text()));
+    return fail(parsed.error().code, fmt::format("Cannot use {}: {}", agent.name(), parsed.error().text()));
   return parsed;
 }
 
@@ -119,7 +118,7 @@ class OcfAgent : public program::Service {
   Status refresh_meta_data(const std::vector<std::string>& environment) {
     struct stat now {};
     if (stat(agent_.path.c_str(), &now) != 0)
-      return fail(ErrorCode::io, "cannot look at " + agent_.path, errno);
+      return fail(ErrorCode::io, fmt::format("Cannot access {}", agent_.path), errno);
     const std::string version =
         agent_.path + " " + std::to_string(now.st_ino) + " " + std::to_string(now.st_mtim.tv_sec);
     if (version == meta_version_) return {};
@@ -189,5 +188,4 @@ class OcfAgent : public program::Service {
 }  // namespace
 }  // namespace holdfast::ocf
 
-HOLDFAST_PLUGIN(holdfast::ocf::OcfAgent, "ocf-agent", "any OCF resource agent of this node",
-                HOLDFAST_UNGUARDED)
+HOLDFAST_PLUGIN(holdfast::ocf::OcfAgent, "ocf-agent", "Runs an OCF resource agent", HOLDFAST_UNGUARDED)

@@ -36,7 +36,8 @@ Result<std::map<std::string, std::string>> read_parameters(const std::vector<std
     }
     const std::string name = item.substr(0, equals);
     if (equals == std::string::npos || name.empty())
-      return fail(ErrorCode::invalid_argument, "'" + item + "' in the property Parameters is no NAME=VALUE");
+      return fail(ErrorCode::invalid_argument,
+                  fmt::format("Cannot use Parameters: '{}' is not NAME=VALUE", item));
     const bool known = std::any_of(meta.parameters.begin(), meta.parameters.end(),
                                    [&](const auto& p) { return p.name == name; });
     if (!known && before != nullptr && goes_on(*before, item)) continue;
@@ -48,17 +49,17 @@ Result<std::map<std::string, std::string>> read_parameters(const std::vector<std
         append_item(all, ", ", p.name);
       }
       const std::string near = nearest_word(name, names);
-      return fail(ErrorCode::invalid_argument, "the agent has no parameter '" + name + "'", 0,
-                  !near.empty() ? "did you mean " + near + "?"
-                  : all.empty() ? "it has none"
-                                : "it has " + all + "; a comma within a value is written \\,");
+      return fail(ErrorCode::invalid_argument, fmt::format("the agent has no parameter '{}'", name), 0,
+                  !near.empty() ? fmt::format("Did you mean {}?", near)
+                  : all.empty() ? "Unset Parameters, because this agent has none"
+                                : fmt::format("Use one of: {}. Write a comma within a value as \\,", all));
     }
     before = &(out[name] = item.substr(equals + 1));
   }
   for (const auto& p : meta.parameters)
     if (p.required && (!out.contains(p.name) || out[p.name].empty()))
-      return fail(ErrorCode::invalid_argument, "the agent needs its parameter " + p.name, 0,
-                  "add " + p.name + "=VALUE to Parameters");
+      return fail(ErrorCode::invalid_argument, fmt::format("the agent requires the parameter {}", p.name), 0,
+                  fmt::format("Add {}=VALUE to Parameters", p.name));
   return out;
 }
 

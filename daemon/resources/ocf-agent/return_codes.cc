@@ -15,20 +15,17 @@ struct Meaning {
 };
 
 constexpr Meaning meanings[] = {
-    {1, ErrorCode::io, "it failed", ""},
-    {2, ErrorCode::invalid_argument, "it does not accept its parameters", "see Parameters of the resource"},
-    {3, ErrorCode::unsupported, "it has no such action", ""},
-    {4, ErrorCode::permission, "it was not permitted to do what it wanted", ""},
-    {5, ErrorCode::unsupported, "something that it needs is not installed on this node",
-     "install it, or take this node out of PossibleOwners"},
+    {1, ErrorCode::io, "generic error", ""},
+    {2, ErrorCode::invalid_argument, "invalid parameters", "Check the Parameters of the resource"},
+    {3, ErrorCode::unsupported, "the action is not implemented", ""},
+    {4, ErrorCode::permission, "insufficient privileges", ""},
+    {5, ErrorCode::unsupported, "a required component is not installed on this node",
+     "Install the component, or remove this node from PossibleOwners"},
     {6, ErrorCode::invalid_argument, "the service is not configured properly", ""},
     {7, ErrorCode::not_found, "the service does not run", ""},
-    {8, ErrorCode::io, "the service runs in the promoted role",
-     "only agents without promotion are supported"},
-    {9, ErrorCode::io, "the service failed in the promoted role",
-     "only agents without promotion are supported"},
-    {191, ErrorCode::io, "the service runs in the promoted role, degraded",
-     "only agents without promotion are supported"},
+    {8, ErrorCode::io, "the service runs in the promoted role", "Use an agent without promotion"},
+    {9, ErrorCode::io, "the service failed in the promoted role", "Use an agent without promotion"},
+    {191, ErrorCode::io, "the service runs in the promoted role, degraded", "Use an agent without promotion"},
 };
 constexpr int degraded = 190;  // it runs, but may fail soon
 
@@ -53,10 +50,10 @@ Status judge(const std::string& agent, const std::string& action, const program:
     if (m.status == end.status) meaning = m, text = m.text;
   if (text.empty()) {
     const char* signal = end.status > 128 ? sigabbrev_np(end.status - 128) : nullptr;
-    text = signal != nullptr ? std::string("it was killed by signal ") + signal
+    text = signal != nullptr ? fmt::format("killed by signal {}", signal)
                              : std::string("a status that OCF does not define");
   }
-  text = agent + ": " + action + " returned " + std::to_string(end.status) + ", " + text;
+  text = fmt::format("{}: {} returned {}, {}", agent, action, end.status, text);
   if (const std::string why = reason(end); !why.empty()) text += ": " + why;
   return fail(meaning.code, text, 0, meaning.hint);
 }

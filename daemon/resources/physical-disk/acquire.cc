@@ -25,18 +25,22 @@ Status ensure_open(scsi::Lun& lun, Duration limit) {
 // Judges who holds or could write before anything is changed.
 Status judge(const scsi::Reservation& now, const std::vector<ReservationKey>& keys, const Claim& claim) {
   auto refuse = [&](ReservationKey key, const char* what) {
-    return fail(ErrorCode::conflict, fmt::format("the disk is {} {}, who is neither the previous owner named "
-                                                 "by the order nor an older owner of this cluster",
-                                                 what, describe_key(key, claim.own.tag())));
+    return fail(
+        ErrorCode::conflict,
+        fmt::format("Cannot reserve the disk: it is {} {}, which is not a previous owner in this cluster",
+                    what, describe_key(key, claim.own.tag())));
   };
   if (now.held() && now.key != claim.own) {
     if (now.type != our_type)
-      return fail(ErrorCode::conflict,
-                  fmt::format("the disk is reserved in another way ({}) by {}",
-                              std::string(scsi::to_string(now.type)), describe_key(now.key, claim.own.tag())),
-                  0, "it may belong to another cluster; clear the reservation by hand if not");
+      return fail(
+          ErrorCode::conflict,
+          fmt::format("Cannot reserve the disk: it has a reservation of type '{}' by {}",
+                      std::string(scsi::to_string(now.type)), describe_key(now.key, claim.own.tag())),
+          0,
+          "Check whether another cluster uses the disk. If not, run: holdfast disk release --force DEVICE");
     if (mutant(Mutant::victim_read_at_the_disk)) return {};
-    if (now.key != claim.victim && !is_older_of_ours(now.key, claim.own)) return refuse(now.key, "held by");
+    if (now.key != claim.victim && !is_older_of_ours(now.key, claim.own))
+      return refuse(now.key, "reserved by");
   }
   for (auto key : keys)
     if (key != claim.own && key != claim.victim && !is_older_of_ours(key, claim.own))
@@ -101,8 +105,9 @@ Status take(scsi::Lun& lun, const Claim& claim, const scsi::Capabilities& can) {
   HOLDFAST_TRY(auto left, lun.read_keys(limit));
   for (auto key : left.keys)
     if (key != claim.own)
-      return fail(ErrorCode::conflict, "after the take-over the disk is still registered by " +
-                                           describe_key(key, claim.own.tag()));
+      return fail(ErrorCode::conflict,
+                  fmt::format("Cannot fence the disk: after the takeover it is still registered by {}",
+                              describe_key(key, claim.own.tag())));
   return {};
 }
 
@@ -121,8 +126,8 @@ Status confirm_identity(const scsi::Capabilities& can, const std::string& identi
   for (const auto& told : can.identities)
     if (strcasecmp(told.c_str(), identity.c_str()) == 0) return {};
   return fail(ErrorCode::foreign,
-              fmt::format("the disk was expected to be {} but says that it is {}", identity,
-                          can.identities.empty() ? "nobody" : can.identities.front()));
+              fmt::format("Cannot use the disk: expected the identity {}, but found {}", identity,
+                          can.identities.empty() ? "none" : can.identities.front()));
 }
 
 // Reservations can be made by a path that stands by; what the disk holds is read and written by another one.
@@ -141,14 +146,14 @@ Result<scsi::Lun*> first_that_serves(Luns& luns, Duration limit) {
   }
   if (first != nullptr) return first;
   if (!one_stands_by) return fail(broken.error());
-  return fail(ErrorCode::busy, "every path to the disk that works stands by", 0,
-              "the array has to make one of them active");
+  return fail(ErrorCode::busy, "Cannot use the disk: all working paths are in standby", 0,
+              "Make one path active on the array");
 }
 
 }  // namespace
 
 std::string describe_key(ReservationKey key, uint16_t tag) {
-  if (key.tag() != tag) return "a key that is not of this cluster (" + to_string(key) + ")";
+  if (key.tag() != tag) return fmt::format("a key of another cluster ({})", to_string(key));
   return fmt::format("node {}, ownership generation {} (key {})", key.node().value, key.counter(),
                      to_string(key));
 }
@@ -157,18 +162,19 @@ Status verify(scsi::Lun& lun, ReservationKey own, Duration limit) {
   RETURN_IF_ERROR(ensure_open(lun, limit));
   HOLDFAST_TRY(auto now, lun.read_reservation(limit));
   if (now.key == own && now.type == our_type) return {};
-  if (!now.held()) return fail(ErrorCode::conflict, "the reservation of the disk is gone: nobody holds it");
+  if (!now.held())
+    return fail(ErrorCode::conflict, "the disk has lost its reservation, and no node has reserved it");
   return fail(ErrorCode::conflict,
-              "the reservation of the disk was lost to " + describe_key(now.key, own.tag()));
+              fmt::format("the reservation of the disk was lost to {}", describe_key(now.key, own.tag())));
 }
 
 Status acquire(Luns& luns, const Claim& claim, Taken* paths) {
   HOLDFAST_TRY(scsi::Lun * first, first_that_serves(luns, claim.command_limit));
   HOLDFAST_TRY(auto can, first->capabilities(claim.command_limit));
   if (!can.persistent_reservations || !can.supports(our_type))
-    return fail(
-        ErrorCode::unsupported,
-        fmt::format("the disk has no persistent reservations of type 5 ({} {})", can.vendor, can.product));
+    return fail(ErrorCode::unsupported,
+                fmt::format("Cannot reserve the disk: {} {} has no persistent reservations of type 5",
+                            can.vendor, can.product));
   RETURN_IF_ERROR(confirm_identity(can, claim.identity));
   if (Status taken = take(*first, claim, can); !taken) {
     withdraw(*first, claim.own, claim.command_limit);

@@ -6,7 +6,7 @@
 //
 // The victim comes from the committed ownership update, in the order. An older key of this cluster may hold
 // instead (an order that was overtaken); anybody else is named, and nothing is touched. See
-// docs/resource-types.md.
+// docs/reference/resource-types.md.
 #pragma once
 
 #include <atomic>

@@ -11,12 +11,12 @@ namespace holdfast::disk {
 namespace {
 
 constexpr auto type = scsi::ReservationType::write_exclusive_registrants_only;
-// Within what was found to be empty, and before the first partition of any table that somebody makes.
+// The block is within the range that was found empty, and before the first partition of any table.
 constexpr size_t block_bytes = 4096;
 constexpr uint64_t block_at = scsi::examined_head_bytes - block_bytes;
 constexpr Duration poll = Duration::milliseconds(50);
-// A node that holds the disk registers again and again, which the disk counts. So many times say that it has
-// come further than taking it, which registers some times as well, by each path.
+// The holder signals progress by registering repeatedly, which the disk counts. These thresholds exceed the
+// registrations of acquire() itself.
 constexpr uint32_t signs_at_least = 4, signs_of_path = 3;
 
 class Exercise {
@@ -29,26 +29,27 @@ class Exercise {
 
   ExerciseSteps hold_and_lose() {
     const bool held = step("register", join()) &&
-                      step("clear what an earlier check left", clear_leftovers()) &&
-                      step("reserve", take({})) && step("it is empty", read_zeros());
-    const bool lost = held && step("write until another node takes it", write_until_refused());
+                      step("remove the keys of an earlier test", clear_leftovers()) &&
+                      step("reserve", take({})) && step("check that the disk is empty", read_zeros());
+    const bool lost = held && step("write until the other node takes over", write_until_refused());
     if (lost) steps_.back().remark = std::to_string(written_) + " writes";
-    if (lost) step("no write is taken any more", refused_everywhere());
-    // Now the other one may let go of the disk, whatever went wrong here.
+    if (lost) step("check that writes are now refused", refused_everywhere());
+    // Let the other node release the disk, even after an error here.
     if (const Status told = held ? tell_end() : Status{}; !told) step("end", told);
     if (const Status left = leave(); !left) step("clean up", left);
     return std::move(steps_);
   }
 
   ExerciseSteps take_from_other() {
-    const bool held = step("the other node writes", wait_for_writer()) && step("it is empty", read_zeros()) &&
-                      step("writes are refused", refused_everywhere()) && step("register", join());
+    const bool held = step("wait for the other node to write", wait_for_writer()) &&
+                      step("check that the disk is empty", read_zeros()) &&
+                      step("check that writes are refused", refused_everywhere()) && step("register", join());
     const Instant begun = boottime_now();
-    const bool taken = held && step("take it over", take(other_));
+    const bool taken = held && step("take the disk over", take(other_));
     if (taken) steps_.back().remark = std::to_string((boottime_now() - begun).ms()) + " ms";
     if (taken) step("write", write_by(serving()));
-    // Not released before that: a write that was held up would find the disk in other hands.
-    if (taken && !step("the other node has ended", wait_for_end())) return std::move(steps_);
+    // An earlier release could let a delayed write reach the next user.
+    if (taken && !step("wait for the other node to stop writing", wait_for_end())) return std::move(steps_);
     if (const Status left = leave(); !left) step("clean up", left);
     return std::move(steps_);
   }
@@ -61,8 +62,8 @@ class Exercise {
   scsi::Lun& serving() { return *luns_[serving_]; }
   Status opened(scsi::Lun& lun) const { return lun.is_open() ? Status{} : lun.open(order_.command_limit); }
 
-  // Asks until it is so. Whatever fails on the way is asked again: the other node resets the unit, and that
-  // ends commands and sessions.
+  // Polls until the condition holds. Errors are retried, because the other node's reset aborts commands and
+  // sessions.
   template <typename Ask>
   Status wait_until(const Ask& is_so, const Error& otherwise) {
     const Instant until = boottime_now() + order_.patience;
@@ -77,12 +78,12 @@ class Exercise {
     HOLDFAST_TRY(const auto registered, lun.read_keys(order_.command_limit));
     for (const auto key : registered.keys)
       if (!is_exercise_key(key, order_.tag))
-        return fail(ErrorCode::conflict, "the disk is registered by " + describe_key(key, order_.tag));
+        return fail(ErrorCode::conflict,
+                    fmt::format("the disk is registered by {}", describe_key(key, order_.tag)));
     return {};
   }
 
-  // Registers only where this node is not registered yet: a resource could have come online here meanwhile,
-  // and its key must stay.
+  // Registers only where this node has no key yet, because a resource could have started in the meantime.
   Status join() {
     Status result = fail(ErrorCode::unreachable, "no path to the disk works");
     for (size_t i = 0; i < luns_.size(); ++i) {
@@ -93,7 +94,8 @@ class Exercise {
       }
       RETURN_IF_ERROR(nobody_else(lun));
       Status joined = lun.register_key({}, own_, order_.command_limit);
-      if (!joined) joined = lun.register_key(own_, own_, order_.command_limit);  // of an earlier exercise
+      if (!joined)
+        joined = lun.register_key(own_, own_, order_.command_limit);  // An earlier test left the key.
       if (!joined) return joined;
       if (!result && !lun.stands_by()) {
         serving_ = i;
@@ -108,7 +110,8 @@ class Exercise {
     for (const auto key : registered.keys) {
       if (key == own_) continue;
       const Status gone = serving().preempt(own_, key, type, false, order_.command_limit);
-      if (!gone && gone.error().code != ErrorCode::conflict) return gone;  // a conflict: it went by itself
+      if (!gone && gone.error().code != ErrorCode::conflict)
+        return gone;  // A conflict means that the key is already gone.
     }
     return {};
   }
@@ -118,7 +121,7 @@ class Exercise {
                 std::make_shared<std::atomic<bool>>(false)};
     claim.is_registered = true;
     const auto attempt = [&](Duration, bool* answered) -> Status {
-      RETURN_IF_ERROR(join());  // an attempt that fails unregisters
+      RETURN_IF_ERROR(join());  // A failed attempt unregisters.
       Taken taken;
       Status done = acquire(luns_, claim, &taken);
       if (done) serving_ = taken.serving;
@@ -136,10 +139,10 @@ class Exercise {
         },
         {ErrorCode::unreachable, 0, "the disk cannot be read", ""}));
     if (seen == zeros_) return {};
-    return fail(ErrorCode::foreign, "somebody has written to the disk meanwhile");
+    return fail(ErrorCode::foreign, "another host has written to the disk during the test");
   }
 
-  // Ok; conflict: it was refused; or what keeps that from being known.
+  // Returns conflict if the write was refused. Any other error leaves the outcome unknown.
   Status write_by(scsi::Lun& lun) {
     Status done = fail(ErrorCode::unreachable, "the disk does not answer");
     const Instant until = boottime_now() + order_.patience;
@@ -151,7 +154,7 @@ class Exercise {
       }
       done = lun.write(block_at, zeros_.data(), zeros_.size(), order_.command_limit);
       if (done || done.error().code == ErrorCode::conflict) return done;
-      // A unit that was reset or preempted has written nothing, and takes writes of who has looked since.
+      // After a reset or preempt, the LUN accepts writes only once the reservation has been read again.
       if (lun.is_open()) (void)lun.read_reservation(order_.command_limit);
     }
     return done;
@@ -162,12 +165,12 @@ class Exercise {
     for (Instant sign; boottime_now() < until; ++written_) {
       if (const Status done = write_by(serving()); !done) {
         if (done.error().code != ErrorCode::conflict) return done;
-        return written_ > 0 ? Status{} : fail(ErrorCode::conflict, "not even the first write was taken");
+        return written_ > 0 ? Status{} : fail(ErrorCode::conflict, "the first write was refused");
       }
       if (boottime_now() < sign + poll) continue;
       sign = boottime_now();
-      // None once the other node is about to take it: LIO with one processor may spin for ever when it
-      // preempts a registration that a command is using.
+      // Stop signalling before the takeover. LIO with one processor can lock up when it preempts a
+      // registration that is in use.
       if (!is_registered(serving(), other_).value_or(true)) give_sign(serving());
     }
     return fail(ErrorCode::timeout, "no other node took the disk");
@@ -178,10 +181,11 @@ class Exercise {
     return std::count(registered.keys.begin(), registered.keys.end(), key) > 0;
   }
 
-  // Fails when the disk has been taken, which the next command tells anyway.
+  // An error is ignored, because the next command also detects the takeover.
   void give_sign(scsi::Lun& lun) const { (void)lun.register_key(own_, own_, order_.command_limit); }
 
-  // The other node holds the disk, and has gone on since `first` (0: it was not seen yet).
+  // Returns true if the other node holds the disk and has signalled since `first`. A `first` of 0 means not
+  // seen yet.
   bool has_gone_on(const scsi::Reservation& now, uint32_t* first) const {
     if (now.key != other_ || now.type != type) return false;
     if (*first == 0) *first = now.generation;
@@ -204,9 +208,10 @@ class Exercise {
       const Status done = write_by(lun);
       if (!done && done.error().code == ErrorCode::conflict) return {};
       if (!done) return done;
-      return fail(ErrorCode::conflict, "the storage takes writes of a node that has not reserved the disk", 0,
-                  "a node that was removed could write to such a disk: keep no data there "
-                  "(" HOLDFAST_DOC_DIR "/storage.md)");
+      return fail(ErrorCode::conflict,
+                  "the storage accepts writes from a node that has not reserved the disk", 0,
+                  "Keep no data on this storage, because it cannot fence a failed node. See " HOLDFAST_DOC_DIR
+                  "/guides/storage.md");
     };
     for (int again = 0; again < 3; ++again) {
       RETURN_IF_ERROR(refused(serving()));
@@ -216,14 +221,14 @@ class Exercise {
     return {};
   }
 
-  // By registering, which is not for writing any more, once the other node has finished taking the disk.
-  // Nothing of an earlier session can come late then: the login of this one has ended it.
+  // Signals the end of the writes by registering again after the takeover. The new login has ended all
+  // commands of the earlier session.
   Status tell_end() {
     uint32_t first = 0;
     return wait_until(
         [&](scsi::Lun& lun) -> Result<bool> {
           HOLDFAST_TRY(const auto now, lun.read_reservation(order_.command_limit));
-          if (now.key != other_) return true;  // it waits no more, or never has
+          if (now.key != other_) return true;  // The other node is not waiting.
           if (has_gone_on(now, &first)) (void)lun.register_key({}, own_, order_.command_limit);
           return false;
         },
@@ -237,11 +242,11 @@ class Exercise {
           return is_registered(lun, other_);
         },
         {ErrorCode::timeout, 0,
-         "it does not say that its writes have ended: the disk stays reserved, so that none comes late",
-         "the next check of this disk clears that, or 'holdfast disk release'"});
+         "the other node did not confirm that it has stopped writing, so the disk stays reserved",
+         "Repeat the test, or run: holdfast disk release DEVICE"});
   }
 
-  // Who unregisters gives the reservation back as well. Of anybody else nothing is touched.
+  // Unregistering also releases the reservation. Other keys stay.
   Status leave() {
     for (auto& lun : luns_)
       if (opened(*lun)) (void)lun->register_key(own_, {}, order_.command_limit);
@@ -255,8 +260,8 @@ class Exercise {
           (void)lun.register_key(own_, {}, order_.command_limit);
           return false;
         },
-        {ErrorCode::timeout, 0, "a key of this check stays registered: " + to_string(own_),
-         "the next check of this disk clears that, or 'holdfast disk release'"});
+        {ErrorCode::timeout, 0, fmt::format("a key of this check stays registered: {}", to_string(own_)),
+         "Repeat the test, or run: holdfast disk release DEVICE"});
   }
 
   Luns& luns_;
@@ -273,14 +278,15 @@ class Exercise {
 Result<std::string> why_not_free(scsi::Lun& lun, uint16_t tag, Duration limit) {
   HOLDFAST_TRY(const auto can, lun.capabilities(limit));
   if (!can.persistent_reservations || !can.supports(type))
-    return "it has no persistent reservations of type 5";
+    return "the disk has no persistent reservations of type 5";
   HOLDFAST_TRY(auto registered, lun.read_keys(limit));
   HOLDFAST_TRY(const auto now, lun.read_reservation(limit));
   if (now.held()) registered.keys.push_back(now.key);
   for (const auto key : registered.keys)
-    if (!is_exercise_key(key, tag)) return "it is reserved or registered by " + describe_key(key, tag);
+    if (!is_exercise_key(key, tag))
+      return fmt::format("the disk is reserved or registered by {}", describe_key(key, tag));
   HOLDFAST_TRY(const auto contents, scsi::read_contents(lun, limit));
-  if (!contents.empty()) return "it holds data: " + contents.front().text();
+  if (!contents.empty()) return fmt::format("the disk contains data: {}", contents.front().text());
   return std::string();
 }
 

@@ -1,13 +1,13 @@
-// Two nodes try on an empty disk what a takeover does: one holds it and writes, the other one is refused,
-// takes it from under those writes, and the first one may write no more. Both use acquire(), as the resource
-// does. They know of each other by the reservation alone, so either may die at any moment.
+// The fencing test imitates a takeover on an empty disk. One node reserves it and writes. The other node
+// takes it over, after which the first node's writes must fail. Both use acquire(), and communicate only
+// through the reservation, so either may die at any time.
 //
-// No content changes. What is written are zeros, where zeros were read under the exclusive reservation. It
-// is given back when the node that lost it has said, by registering again, that it writes no more: whoever
-// uses the disk next cannot meet a write that was held up.
+// The test only writes zeros where it has read zeros. The disk is released after the first node has
+// signalled, by registering again, that it has stopped writing. A delayed write therefore cannot reach the
+// next user.
 //
-// Keys have the cluster's tag and the counter 0, which no owner has. What a part that was cut off leaves is
-// cleared by the next exercise, and counts as an older owner for every resource that takes the disk.
+// The keys have the cluster's tag and the counter 0. Keys left by an interrupted test are cleared by the next
+// test, and any resource treats them as those of an older owner.
 #pragma once
 
 #include <string>
@@ -25,11 +25,11 @@ constexpr bool is_exercise_key(ReservationKey key, uint16_t tag) {
 }
 
 struct ExerciseOrder {
-  uint16_t tag = 0;  // of the cluster
+  uint16_t tag = 0;  // The tag of the cluster.
   NodeId self, other;
-  std::string identity;                           // as of Claim
-  Duration command_limit = Duration::seconds(2);  // of one SCSI command
-  Duration patience = Duration::seconds(20);      // with the disk and the other node, at each step
+  std::string identity;                           // See Claim.
+  Duration command_limit = Duration::seconds(2);  // The timeout of one SCSI command.
+  Duration patience = Duration::seconds(20);      // The timeout of each step.
 };
 
 struct ExerciseStep {
@@ -37,12 +37,12 @@ struct ExerciseStep {
   Status result;
   std::string remark;
 };
-using ExerciseSteps = std::vector<ExerciseStep>;  // up to the first one that failed
+using ExerciseSteps = std::vector<ExerciseStep>;  // Ends with the first failed step.
 
-// Why nobody may try anything on the disk: it holds data, or is reserved. Empty: it is free. Reads only.
+// Returns why the disk must not be tested, or an empty string if it is free. It only reads.
 Result<std::string> why_not_free(scsi::Lun& lun, uint16_t tag, Duration limit);
 
-// `luns`: one for each path. Both block until they have ended and taken back what they registered.
+// `luns` has one entry per path. Both functions block until they have removed their registrations.
 ExerciseSteps hold_and_lose(Luns& luns, const ExerciseOrder& order);
 ExerciseSteps take_from_other(Luns& luns, const ExerciseOrder& order);
 

@@ -46,13 +46,14 @@ Status end_left_mounts(const Device& device, const sdk::Host& host, Duration lim
   for (auto mount = mounts.rbegin(); mount != mounts.rend(); ++mount) {  // what lies on top goes first
     if (!numbers.contains(mount->device)) continue;
     const std::string& point = mount->mount_point;
-    const std::string what = fmt::format("disk {} is mounted on {}{}, which is not the cluster's doing",
-                                         device.identity, point, by_fstab(point));
-    const std::string hint = "unmount it, and take it out of /etc/fstab";
+    const std::string what = fmt::format("disk {} is mounted on {}{} outside the cluster", device.identity,
+                                         point, by_fstab(point));
+    const std::string hint = "Unmount the device, and remove it from /etc/fstab";
     if (!mount->read_only) return fail(ErrorCode::busy, what, 0, hint);
     if (auto unmounted = fs::unmount(0, *mount, 0, limit); !unmounted)
       return fail(ErrorCode::busy, what + ": " + unmounted.error().text(), 0, hint);
-    host.warn(what + "; it was unmounted. " + "Take it out of /etc/fstab, or the next boot does it again.");
+    host.warn(fmt::format(
+        "{}, and was unmounted. Remove it from /etc/fstab, or the next boot mounts it again.", what));
   }
   return {};
 }

@@ -63,8 +63,8 @@ Status answers(const Device& device, const std::string& initiator) {
     return opened;
   };
   if (worker->run(log_in, login_limit * static_cast<int64_t>(device.paths.size() + 1))) return {};
-  return fail(ErrorCode::unreachable, "it cannot log in to " + device.identity, 0,
-              "this says why: holdfast disk probe " + shell_word(device.identity));
+  return fail(ErrorCode::unreachable, fmt::format("Cannot log in to {}", device.identity), 0,
+              fmt::format("Find the cause with: holdfast disk probe {}", shell_word(device.identity)));
 }
 
 class PhysicalDisk : public sdk::Instance {
@@ -79,7 +79,9 @@ class PhysicalDisk : public sdk::Instance {
   Result<std::string> online(const sdk::Context& context, int*) override {
     RETURN_IF_ERROR(configure(context));
     ReservationKey own{context.reservation_key()}, victim{context.victim_key()};
-    if (own.is_none()) return fail(ErrorCode::invalid_argument, "the order carries no reservation key");
+    if (own.is_none())
+      return fail(ErrorCode::invalid_argument,
+                  "Cannot reserve the disk: the start order has no reservation key");
     // A service of an earlier release, whose plug-ins have been replaced while it runs, gives what people
     // typed.
     HOLDFAST_TRY(const std::string identity, identify(text_));
@@ -126,12 +128,12 @@ class PhysicalDisk : public sdk::Instance {
     generation_ = context.generation();
     HOLDFAST_TRY(std::string node, make_gate(device, context));
     RETURN_IF_ERROR(publish_partitions(device, node));
-    if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
+    if (host_.cancelled()) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
     std::lock_guard lock(mutex_);
     good_at_ = boottime_now();
     host_.publish("Device", node);
     host_.publish("Identity", device.identity);
-    return "Disk " + device.identity + " is reserved for this node.";
+    return fmt::format("Disk {} is reserved for this node.", device.identity);
   }
 
   // Of a disk that the kernel attaches the service knows by itself whether a path leads to it.
@@ -172,7 +174,7 @@ class PhysicalDisk : public sdk::Instance {
       RETURN_IF_ERROR(gates::drain_gate(gate, gate_limit));
       RETURN_IF_ERROR(gates::remove_gate(gate, gate_limit));
     }
-    if (in_use(device)) return fail(ErrorCode::busy, "disk " + device.node() + " is still in use");
+    if (in_use(device)) return fail(ErrorCode::busy, fmt::format("disk {} is still in use", device.node()));
     protect(device);
     forget();
     return sdk::Ended{};
@@ -187,7 +189,7 @@ class PhysicalDisk : public sdk::Instance {
     if (!gate.empty()) {
       if (auto closed = gates::close_gate(gate, gate_limit); !closed) left = closed.error().text();
       if (left.empty() && !gates::remove_gate(gate, gate_again))
-        left = "Its write gate " + gate + " is still in use, and closed.";
+        left = fmt::format("The write gate {} is closed, but still in use.", gate);
     }
     // Writes in the multipath queue would block their processes until a path returns.
     if (!device.multipath.empty())
@@ -196,8 +198,8 @@ class PhysicalDisk : public sdk::Instance {
     forget();
     if (!left.empty()) return sdk::Ended{left, true};
     if (in_use(device))
-      return sdk::Ended{"Disk " + device.node() + " is still in use; the next owner's PREEMPT ends that.",
-                        true};
+      return sdk::Ended{
+          fmt::format("Disk {} is still in use. The next owner will fence this node.", device.node()), true};
     return sdk::Ended{};
   }
 
@@ -243,9 +245,9 @@ class PhysicalDisk : public sdk::Instance {
           if (!lun.is_open()) RETURN_IF_ERROR(lun.open(limit));
           HOLDFAST_TRY(auto now, lun.read_reservation(limit));
           HOLDFAST_TRY(auto registered, lun.read_keys(limit));
-          *text = now.held() ? fmt::format("held by {}, {}", describe_key(now.key, own.tag()),
+          *text = now.held() ? fmt::format("reserved by {}, {}", describe_key(now.key, own.tag()),
                                            std::string(scsi::to_string(now.type)))
-                             : "held by nobody";
+                             : "not reserved";
           *text += "; registered:";
           for (auto key : registered.keys) *text += " " + to_string(key);
           return {};
@@ -265,7 +267,7 @@ class PhysicalDisk : public sdk::Instance {
           worker.run([claim, paths](Luns& luns) { return acquire(luns, claim, paths.get()); }, limit);
       *answered = *claim.answered;
       if (!taken && *answered)
-        host_.progress(fmt::format("Taking disk {}: {}", claim.identity, taken.error().text()));
+        host_.progress(fmt::format("Reserving disk {}: {}", claim.identity, taken.error().text()));
       return taken;
     };
     RETURN_IF_ERROR(take_patiently(attempt, acquire_limit_, [this] { return !host_.cancelled(); }));
@@ -317,9 +319,9 @@ class PhysicalDisk : public sdk::Instance {
       std::lock_guard lock(mutex_);
       if (leaving_) return gates::close_gate(gate, gate_limit);
     }
-    host_.info(fmt::format(
-        "Disk {} has grown from {} to {} MiB. What lies on it can grow now: 'holdfast disk grow {}'.",
-        device.identity, before >> 20, bytes_of(used) >> 20, resource_));
+    host_.info(
+        fmt::format("Disk {} has grown from {} to {} MiB. Grow its contents with: holdfast disk grow {}",
+                    device.identity, before >> 20, bytes_of(used) >> 20, shell_word(resource_)));
     return {};
   }
 
@@ -378,11 +380,11 @@ class PhysicalDisk : public sdk::Instance {
                                  command_limit_ * 3)
                            : tl::unexpected(worker.error());
       if (!done)
-        host_.warn(fmt::format("path {} cannot be registered: {}; trying again", path, done.error().text()));
+        host_.warn(fmt::format("Cannot register path {}: {}; trying again", path, done.error().text()));
       if (!done || !*ours) continue;
       joined_.insert(path);
       one_more = true;
-      host_.info("Path " + path + " leads to the disk again.");
+      host_.info(fmt::format("Path {} to the disk works again.", path));
     }
     if (one_more || map_is_behind_) keep_to_registered_paths(*now);
   }
@@ -393,8 +395,8 @@ class PhysicalDisk : public sdk::Instance {
     if (!device.kernel()) return device.identity;
     if (device.working > 1 && device.multipath.empty())
       host_.warn(
-          fmt::format("disk {} has {} paths, but only one of them is used: dm-multipath (package "
-                      "multipath-tools) makes one device of them",
+          fmt::format("Disk {} has {} paths, but only one is used. Install multipath-tools, and register the "
+                      "disk with: multipath -a WWID",
                       device.identity, device.working));
     if (context.gate_token() == 0) return device.node();
     const std::string name = gates::gate_name(device.identity, context.generation(), context.gate_token());
@@ -465,4 +467,4 @@ class PhysicalDisk : public sdk::Instance {
 }  // namespace
 }  // namespace holdfast::disk
 
-HOLDFAST_PLUGIN(holdfast::disk::PhysicalDisk, "physical-disk", "a disk, owned by a persistent reservation", 0)
+HOLDFAST_PLUGIN(holdfast::disk::PhysicalDisk, "physical-disk", "Reserves a shared disk", 0)

@@ -1,5 +1,5 @@
 // Resource type script: an init script, or any executable with the verbs start, stop and status.
-// docs/resource-types.md has its properties.
+// docs/reference/resource-types.md has its properties.
 #include <unistd.h>
 
 #include "exit_status.h"
@@ -28,11 +28,12 @@ class Script : public program::Service {
     RETURN_IF_ERROR(context.required("Script").map([](auto&&) {}));
     const std::string path = path_from(context);
     if (!path.starts_with("/"))
-      return fail(ErrorCode::invalid_argument, "the property Script = '" + path +
-                                                   "' is neither an absolute path nor a name in /etc/init.d");
+      return fail(
+          ErrorCode::invalid_argument,
+          fmt::format("Cannot use Script '{}': expected an absolute path or a name in /etc/init.d", path));
     if (access(path.c_str(), X_OK) != 0)
-      return fail(ErrorCode::not_found, "there is no executable " + path + " on this node", errno,
-                  "it has to be on every node that can own the resource");
+      return fail(ErrorCode::not_found, fmt::format("there is no executable {} on this node", path), errno,
+                  "Install the script on every possible owner");
     std::vector<std::string> arguments;
     if (const std::string line = context.text("Arguments"); !line.empty()) {
       HOLDFAST_TRY(arguments, program::split_command_line(line));
@@ -78,5 +79,5 @@ class Script : public program::Service {
 }  // namespace
 }  // namespace holdfast::script
 
-HOLDFAST_PLUGIN(holdfast::script::Script, "script", "a script with the verbs start, stop and status",
+HOLDFAST_PLUGIN(holdfast::script::Script, "script", "Runs a script with start, stop and status",
                 HOLDFAST_UNGUARDED)

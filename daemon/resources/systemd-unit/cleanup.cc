@@ -8,8 +8,8 @@ namespace holdfast::systemd_unit_cleanup {
 namespace {
 
 constexpr Duration unit_timeout = Duration::milliseconds(3000);
-// systemd takes milliseconds to end a unit, and the lease may be over before the last one's turn. Killed at
-// once instead, a unit would be started again by its Restart=.
+// Stopping the units one by one could outlast the lease, and Restart= would revive a killed unit. All units
+// are therefore frozen first.
 void freeze_units(const std::vector<LedgerEntry>& entries) {
   for (const auto& entry : entries) {
     if (entry.kind != "unit") continue;

@@ -59,7 +59,7 @@ Status check_data_directory(const sdk::Context& context, const GoOn& go_on) {
   return fail(ErrorCode::foreign,
               fmt::format("The data directory {} is outside the file systems of the group", directory), 0,
               mount_points.empty() ? "Add the file system to Dependencies"
-                                   : "Configure a directory below " + mount_points.front());
+                                   : fmt::format("Configure a directory below {}", mount_points.front()));
 }
 
 Result<std::string> unit_preflight(const sdk::Context& context) {
@@ -70,9 +70,10 @@ Result<std::string> unit_preflight(const sdk::Context& context) {
   HOLDFAST_TRY(const auto boot, units::started_at_boot(unit, patience));
   RETURN_IF_ERROR(units::not_at_boot(unit, boot));
   if (!units::has_ended(unit))
-    return fail(ErrorCode::busy, name + " runs already, started by somebody else", 0,
-                "systemctl stop " + shell_word(name));
-  // Only doubts from here on: what is missing may be made on the way, by a checkpoint or another unit.
+    return fail(ErrorCode::busy, fmt::format("{} is already running outside the cluster", name), 0,
+                fmt::format("Run: systemctl stop {}", shell_word(name)));
+  // The remaining findings are only warnings, because a checkpoint or another unit may create the missing
+  // item.
   if (const Status has = has_its_needs(context, unit.name); !has) return has.error().text();
   std::string doubts = config_difference(context);
   // The mount points are unknown while the group is offline.
@@ -86,10 +87,11 @@ Result<std::string> unit_preflight(const sdk::Context& context) {
   const auto here = units::fingerprint(unit.name, patience);
   if (!here) return here.error().text();
   const std::string difference = units::difference(owners, *here);
-  return difference.empty()
-             ? ""
-             : fmt::format("{} (set CompareFiles=0, or make them equal; on each node: systemctl cat {})",
-                           difference, shell_word(name));
+  return difference.empty() ? ""
+                            : fmt::format(
+                                  "{} (Set CompareFiles=0, or make the files equal. Show the unit on each "
+                                  "node with: systemctl cat {})",
+                                  difference, shell_word(name));
 }
 
 }  // namespace holdfast

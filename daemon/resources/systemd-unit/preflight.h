@@ -1,4 +1,4 @@
-// Could this node start the unit, and would it be the same as on its owner?
+// Checks whether this node could start the unit, with the same files as its owner.
 #pragma once
 
 #include <string>
@@ -8,7 +8,7 @@
 
 namespace holdfast {
 
-// What the owner publishes for it: units::fingerprint().
+// The owner publishes units::fingerprint() under this name.
 inline constexpr const char* unit_files = "UnitFiles";
 inline constexpr const char* config_files = "ConfigChecksums";
 

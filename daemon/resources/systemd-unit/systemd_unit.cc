@@ -1,4 +1,4 @@
-// Resource type systemd-unit: runs a service of systemd. docs/resource-types.md has its properties.
+// Resource type systemd-unit: runs a service of systemd. docs/reference/resource-types.md has its properties.
 #include <unistd.h>
 #include <algorithm>
 #include <atomic>
@@ -57,14 +57,15 @@ class SystemdUnit : public sdk::Instance {
     // Started before its group was complete, it may use what lies below a mount point instead of what is
     // mounted there.
     if (!units::has_ended(unit)) {
-      host_.warn(name_ + " runs already, started by somebody else: it is stopped and started anew.");
-      RETURN_IF_ERROR(
-          units::stop_unit(name_, patience(stop_timeout_, "It ran already and is being stopped.")));
+      host_.warn(fmt::format(
+          "{} is already running outside the cluster. Restarting it under the control of the cluster.",
+          name_));
+      RETURN_IF_ERROR(units::stop_unit(name_, patience(stop_timeout_, "Stopping the running unit.")));
     }
     RETURN_IF_ERROR(begin());
     // Forgets failures of before, which count towards the unit's StartLimitBurst=.
     RETURN_IF_ERROR(units::reset_failed(name_, order_patience));
-    auto started = units::start_unit(name_, patience(start_timeout_, "systemd is starting it."));
+    auto started = units::start_unit(name_, patience(start_timeout_, "systemd is starting the unit."));
     if (!started && started.error().code == ErrorCode::cancelled && !host_.cancelled())
       return fail(ErrorCode::timeout,
                   fmt::format("{} has not started within {} ms (StartTimeout). See: journalctl -u {}", name_,
@@ -80,9 +81,9 @@ class SystemdUnit : public sdk::Instance {
       const std::lock_guard lock(mutex_);
       return watch_;
     }();
-    if (!external || !watch) return fail(ErrorCode::cancelled, "terminate overtook online");
+    if (!external || !watch) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
     external->settle(outside_start, [this] { return !host_.cancelled() && !end_seen(); });
-    if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
+    if (host_.cancelled()) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
     latch_outside(external->units(), order_patience);
     *event_fd = watch->fd();
     stop_reported_ = false;
@@ -90,14 +91,14 @@ class SystemdUnit : public sdk::Instance {
     warning_.start_anew();
     warning_.tell(host_, *external);
     if (external->warning().empty() && !had_processes_) {
-      const std::string warning =
-          name_ +
-          " has no process that stays, so nobody would notice that what it started has failed. If another "
-          "unit runs the program, name that one (of Debian's postgresql: postgresql@VERSION-CLUSTER)";
+      const std::string warning = fmt::format(
+          "{} has no long-running process, so Holdfast cannot detect a failure. If another unit runs the "
+          "program, set Unit to that one, such as postgresql@VERSION-CLUSTER",
+          name_);
       host_.warn(warning);
       host_.publish("Warning", warning);
     }
-    return name_ + " is " + unit.active + " (" + unit.sub + ").";
+    return fmt::format("{} is {} ({}).", name_, unit.active, unit.sub);
   }
 
   static Result<std::string> preflight(const sdk::Context& context) { return unit_preflight(context); }
@@ -112,8 +113,9 @@ class SystemdUnit : public sdk::Instance {
     for (const auto& trigger : unit.triggered_by)
       RETURN_IF_ERROR(
           units::Bus::shared().begin_job("StopUnit", trigger, "replace", order_patience).map([](auto&&) {}));
-    auto stopped = units::stop_unit(name_, patience(stop_timeout_, "systemd is stopping it."));
-    if (!stopped && host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook offline");
+    auto stopped = units::stop_unit(name_, patience(stop_timeout_, "systemd is stopping the unit."));
+    if (!stopped && host_.cancelled())
+      return fail(ErrorCode::cancelled, "The orderly stop was replaced by a forced stop");
     if (!stopped && stopped.error().code != ErrorCode::cancelled) return fail(stopped.error());
     HOLDFAST_TRY(unit, units::read_state(name_, order_patience));
     if (unit.active == "failed") {
@@ -128,9 +130,10 @@ class SystemdUnit : public sdk::Instance {
     } else if (unit.result == "timeout") {
       ended = {units::what_happened(unit), true};
     } else if (units::ControlGroup(control_group()).populated()) {
-      ended = {
-          "Processes that " + name_ + " left behind when it stopped were killed (see KillMode= of the unit).",
-          true};
+      ended = {fmt::format(
+                   "Processes that {} left behind when it stopped were killed (see KillMode= of the unit).",
+                   name_),
+               true};
     } else if (const std::string left = external ? external->running() : ""; !left.empty()) {
       ended = {fmt::format("{}, which {} left behind when it stopped, was killed.", left, name_), true};
     }
@@ -152,7 +155,8 @@ class SystemdUnit : public sdk::Instance {
     outside->look();  // as long as those run who can tell what is theirs
     RETURN_IF_ERROR(units::end_at_once(name_, control_group, end_limit));
     if (const std::string left = outside->kill(outside_end); !left.empty())
-      return fail(ErrorCode::busy, fmt::format("{} of {} was killed and does not end", left, name_));
+      return fail(ErrorCode::busy,
+                  fmt::format("Cannot stop {}: {} was killed, but is still running", name_, left));
     latch_outside({}, check_patience);
     std::lock_guard lock(mutex_);
     taken_ = begun_ = held_ = false;
@@ -185,19 +189,21 @@ class SystemdUnit : public sdk::Instance {
           if (boottime_now() >= files_due_) publish_files();
           return {};
         }
-        return fail(ErrorCode::io, fmt::format("All processes of {} are gone, though systemd calls it {}.",
-                                               name_, state->active));
+        return fail(ErrorCode::io,
+                    fmt::format("All processes of {} have exited, although systemd reports it as {}.", name_,
+                                state->active));
       }
       auto whole = units::read_unit(name_, check_patience);
       return fail(ErrorCode::io, whole ? units::what_happened(*whole) : name_ + " is " + state->active + ".");
     }
     // systemd is busy (daemon-reload, daemon-reexec) or in trouble. The service is not, as long as it runs.
     if (had_processes_ && !units::ControlGroup(control_group()).populated())
-      return fail(ErrorCode::io, fmt::format("all processes of {} are gone, and systemd does not say why: {}",
-                                             name_, state.error().text()));
+      return fail(ErrorCode::io,
+                  fmt::format("All processes of {} have exited, and systemd does not answer: {}", name_,
+                              state.error().text()));
     if (!silent_.exchange(true))
-      host_.warn(
-          fmt::format("systemd does not say how {} is; its processes run. {}", name_, state.error().text()));
+      host_.warn(fmt::format("Cannot query systemd about {}, but its processes are running: {}", name_,
+                             state.error().text()));
     return {};
   }
 
@@ -274,7 +280,7 @@ class SystemdUnit : public sdk::Instance {
   // Notes it for the sweep; from here on terminate ends it.
   Status take(const units::Unit& unit) {
     std::lock_guard lock(mutex_);
-    if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
+    if (host_.cancelled()) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
     control_group_ = units::control_group_of(unit);
     up_ = had_processes_ = false;
     RETURN_IF_ERROR(host_.record("unit", name_, control_group_));
@@ -314,7 +320,7 @@ class SystemdUnit : public sdk::Instance {
     while (true) {
       {
         std::lock_guard lock(mutex_);
-        if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
+        if (host_.cancelled()) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
         if (!held_) {
           begun_ = true;
           return {};
@@ -326,17 +332,18 @@ class SystemdUnit : public sdk::Instance {
 
   Status started_as(const units::Unit& unit) {
     std::lock_guard lock(mutex_);
-    if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
+    if (host_.cancelled()) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
     if (!unit.control_group.empty() && unit.control_group != control_group_) {
       control_group_ = unit.control_group;
       outside_ = look_outside();
     }
     units::ControlGroup group(control_group_);
     if (unit.main_pid != 0 && !group.exists())
-      return fail(ErrorCode::unsupported,
-                  "this node has no control groups of version 2, so " + name_ +
-                      " could not be frozen when the node is cut off",
-                  0, "boot with systemd.unified_cgroup_hierarchy=1");
+      return fail(
+          ErrorCode::unsupported,
+          fmt::format("Cannot start {}: suspending it on an isolated node needs control groups version 2",
+                      name_),
+          0, "Boot with systemd.unified_cgroup_hierarchy=1");
     had_processes_ = group.populated();
     forks_ = had_processes_ && unit.type == "forking";
     up_ = true;
@@ -404,4 +411,4 @@ class SystemdUnit : public sdk::Instance {
 }  // namespace
 }  // namespace holdfast
 
-HOLDFAST_PLUGIN(holdfast::SystemdUnit, "systemd-unit", "runs a service of systemd", HOLDFAST_UNGUARDED)
+HOLDFAST_PLUGIN(holdfast::SystemdUnit, "systemd-unit", "Runs a systemd service", HOLDFAST_UNGUARDED)

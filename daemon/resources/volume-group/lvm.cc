@@ -51,7 +51,7 @@ Result<VolumeGroup> parse_report(const std::string& report) {
     if (row["VG_UUID"].empty()) continue;
     const std::string id = plain_id(row["VG_UUID"]);
     if (!out.id.empty() && out.id != id)
-      return fail(ErrorCode::conflict, "there are two volume groups of this name on the disks");
+      return fail(ErrorCode::conflict, "the disks have two volume groups with this name");
     out.id = id;
     out.disks_missing = atoi(row["VG_MISSING_PV_COUNT"].c_str());
     out.system_id = row["VG_SYSTEMID"];
@@ -63,7 +63,7 @@ Result<VolumeGroup> parse_report(const std::string& report) {
     if (!row["LV_NAME"].empty())
       out.volumes.push_back({plain_id(row["LV_UUID"]), row["LV_NAME"], holds_data});
   }
-  if (out.id.empty()) return fail(ErrorCode::not_found, "there is no such volume group on the disks");
+  if (out.id.empty()) return fail(ErrorCode::not_found, "the disks have no volume group with this name");
   return out;
 }
 
@@ -76,8 +76,8 @@ Result<std::string> Lvm::run(std::vector<std::string> command) const {
   }
   HOLDFAST_TRY(auto outcome, run_program(command, limit_, go_on_));
   if (outcome.exit_code != 0)
-    return fail(ErrorCode::io,
-                fmt::format("'lvm {}' failed ({}): {}", verb, outcome.exit_code, said(outcome.output)));
+    return fail(ErrorCode::io, fmt::format("'lvm {}' exited with status {}: {}", verb, outcome.exit_code,
+                                           said(outcome.output)));
   return outcome.output;
 }
 

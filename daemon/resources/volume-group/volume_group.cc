@@ -31,8 +31,8 @@ struct Settings {
     HOLDFAST_TRY(s.group, context.required("VolumeGroup"));
     if (!is_group_name(s.group))
       return fail(ErrorCode::invalid_argument,
-                  "the property VolumeGroup = '" + s.group + "' is no name of a volume group", 0,
-                  "give the name that 'vgs' shows");
+                  fmt::format("Cannot use VolumeGroup '{}': this is not a valid name", s.group), 0,
+                  "List the names with: vgs");
     HOLDFAST_TRY(s.limit, context.milliseconds("CommandTimeout", 60000, 1000, 3600000));
     s.disks = context.all_provided("Device", "physical-disk");
     for (const auto& partitions : context.all_provided("Partitions", "physical-disk"))
@@ -53,12 +53,13 @@ class VolumeGroupResource : public sdk::Instance {
     HOLDFAST_TRY(Settings settings, Settings::read(context));
     RETURN_IF_ERROR(check_disks(settings, context.resource()));
     const Lvm lvm(settings.disks, settings.limit,
-                  host_.pending("Activating volume group " + settings.group + "."));
+                  host_.pending(fmt::format("Activating volume group {}.", settings.group)));
     HOLDFAST_TRY(VolumeGroup found, lvm.read(settings.group));
     RETURN_IF_ERROR(check_group(settings, found));
     if (found.activated_at_boot) {
       RETURN_IF_ERROR(lvm.run({"vgchange", "--setautoactivation", "n", settings.group}).map([](auto&&) {}));
-      host_.info("Volume group " + settings.group + " is no longer activated by every node that boots.");
+      host_.info(
+          fmt::format("Disabled the automatic activation of volume group {} at boot.", settings.group));
     }
     // Of an attempt that ended half way, or activated behind the cluster's back when the disks appeared.
     RETURN_IF_ERROR(remove_volumes(found.id, left_over_limit, [this] { return !host_.cancelled(); }));
@@ -72,7 +73,7 @@ class VolumeGroupResource : public sdk::Instance {
       // The terminate that ran beside this may have found nothing yet; the next one must look again.
       (void)host_.record("volumes", found.id, settings.group);
       set_current(settings, found);
-      return fail(ErrorCode::cancelled, "terminate overtook online");
+      return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
     }
     if (!activated) return fail(activated.error());
     // Some are left out on purpose: snapshots of thin volumes, and what 'lvchange --setactivationskip y' was
@@ -109,7 +110,7 @@ class VolumeGroupResource : public sdk::Instance {
     auto [settings, group] = current();
     if (group.id.empty()) return sdk::Ended{};
     // Thin pools and snapshots go layer by layer: only one that no longer gets smaller is stuck.
-    const GoOn go_on = host_.pending("Deactivating volume group " + settings.group + ".");
+    const GoOn go_on = host_.pending(fmt::format("Deactivating volume group {}.", settings.group));
     Status removed;
     for (size_t before = SIZE_MAX, left = active_volumes(group.id).size(); left < before;
          before = left, left = active_volumes(group.id).size())
@@ -156,11 +157,14 @@ class VolumeGroupResource : public sdk::Instance {
   static Status check_disks(const Settings& settings, const std::string& resource) {
     if (settings.disks.empty())
       return fail(
-          ErrorCode::invalid_argument, "'" + resource + "' depends on no physical-disk", 0,
-          "make one for each disk of volume group " + settings.group + ", and give them all as Dependencies");
+          ErrorCode::invalid_argument,
+          fmt::format("Cannot start '{}': it depends on no physical-disk", resource), 0,
+          fmt::format(
+              "Create a physical-disk for each disk of volume group {}, and list them in Dependencies",
+              settings.group));
     for (const auto& disk : settings.disks)
       if (!disk.starts_with("/dev/"))
-        return fail(ErrorCode::unsupported, disk + " is not a block device of this node");
+        return fail(ErrorCode::unsupported, fmt::format("{} is not a block device of this node", disk));
     return {};
   }
 
@@ -169,15 +173,17 @@ class VolumeGroupResource : public sdk::Instance {
     if (found.disks_missing > 0)
       return fail(ErrorCode::not_found,
                   fmt::format("{} has {} more disks than the resource depends on", name, found.disks_missing),
-                  0, "each of its disks ('vgs -o +devices') needs a physical-disk in Dependencies");
+                  0,
+                  "Add a physical-disk for each disk to Dependencies. List the disks with: vgs -o +devices");
     if (!found.lock_type.empty())
-      return fail(ErrorCode::unsupported,
-                  fmt::format("{} is shared by several nodes at once (lock type {})", name, found.lock_type),
-                  0, "when none of them uses it any more: vgchange --lock-type none " + settings.group);
+      return fail(
+          ErrorCode::unsupported,
+          fmt::format("{} is shared between nodes, with lock type {}", name, found.lock_type), 0,
+          fmt::format("When no node uses it any more, run: vgchange --lock-type none {}", settings.group));
     if (!found.system_id.empty())
       return fail(ErrorCode::unsupported,
-                  fmt::format("{} may be used by {} alone (its system ID)", name, found.system_id), 0,
-                  "there: vgchange --systemid '' " + settings.group);
+                  fmt::format("{} is restricted to {} by its system ID", name, found.system_id), 0,
+                  "Run on that node: vgchange --systemid '' " + settings.group);
     return {};
   }
 
@@ -196,13 +202,11 @@ class VolumeGroupResource : public sdk::Instance {
       return settings && settings->output.find(set) != std::string::npos;
     };
     if (is("use_devicesfile=1") && access("/etc/lvm/devices/system.devices", F_OK) == 0)
-      return "LVM's devices file leads its commands past the write gates: give them --devices with the "
-             "Device that each "
-             "disk publishes, or add the line 'devices/use_devicesfile=0' to /etc/lvm/lvmlocal.conf";
+      return "LVM's devices file makes its commands bypass the write gates. Pass --devices with the Device "
+             "that each disk publishes, or add 'devices/use_devicesfile=0' to /etc/lvm/lvmlocal.conf";
     if (is("duplicate_pvs=0"))
-      return "LVM on this node refuses to extend or add volumes, since it sees each disk twice, with its "
-             "write gate: add the line 'devices/allow_changes_with_duplicate_pvs=1' to "
-             "/etc/lvm/lvmlocal.conf";
+      return "LVM on this node refuses to extend or add volumes, because each write gate looks like a "
+             "duplicate disk. Add 'devices/allow_changes_with_duplicate_pvs=1' to /etc/lvm/lvmlocal.conf";
     return {};
   }
 
@@ -255,5 +259,4 @@ class VolumeGroupResource : public sdk::Instance {
 }  // namespace
 }  // namespace holdfast::volumes
 
-HOLDFAST_PLUGIN(holdfast::volumes::VolumeGroupResource, "volume-group",
-                "the volumes of an LVM group on owned disks", 0)
+HOLDFAST_PLUGIN(holdfast::volumes::VolumeGroupResource, "volume-group", "Activates an LVM volume group", 0)

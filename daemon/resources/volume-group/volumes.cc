@@ -70,9 +70,9 @@ Status remove_volumes(const std::string& group_id, Duration limit, const GoOn& g
     if (left.empty()) return {};
     const Instant now = boottime_now();
     if (now >= until)
-      return fail(
-          ErrorCode::busy, "volume /dev/mapper/" + left.front().name + " is still in use", 0,
-          "'holdfast disk dismount --explain /dev/mapper/" + left.front().name + "' shows who has to end");
+      return fail(ErrorCode::busy, fmt::format("volume /dev/mapper/{} is still in use", left.front().name), 0,
+                  fmt::format("List its users with: holdfast disk dismount --explain /dev/mapper/{}",
+                              left.front().name));
     if (go_on && !go_on()) return fail(ErrorCode::cancelled, "removing volumes was cancelled");
     // What lies on top has to go before what it lies on.
     std::vector<Volume> topmost;
@@ -93,8 +93,8 @@ Status cut_off_volumes(const std::string& group_id, Duration limit) {
   dmsetup_at_once({"remove", "--deferred"}, left, rest());
   const auto stuck = active_volumes(group_id);
   if (stuck.empty()) return {};
-  return fail(ErrorCode::busy,
-              "volume /dev/mapper/" + stuck.front().name + " is still in use; it answers with errors");
+  return fail(ErrorCode::busy, fmt::format("volume /dev/mapper/{} is still in use, and now fails all I/O",
+                                           stuck.front().name));
 }
 
 }  // namespace holdfast::volumes

@@ -33,7 +33,7 @@ class ApiSocket {
   void serve(std::shared_ptr<ApiStream> stream, const std::string& user);
   // Answers are queued up to 4 MiB a client. Beyond that events are dropped and the next one that fits says
   // how many; a client that does not even take its answers is closed. Limits of those who may only read, and
-  // of members of holdfast-admin until their names are known: docs/api.md.
+  // of members of holdfast-admin until their names are known: docs/reference/api.md.
   void send(uint64_t client, const api::Response& response);
   // The same, of a thread that has written it out already.
   void send(uint64_t client, std::string response, bool is_event);

@@ -1,7 +1,7 @@
 // Performs this node's steps of a CA replacement while the cluster runs. The node trusts both CAs, obtains a
 // certificate from the new CA (own_certificate.h), and then trusts only the new CA. Each step is derived from
 // the local files and the database, so the next poll resumes after any interruption. See
-// docs/protocols/transport.md.
+// docs/internals/protocols/transport.md.
 #pragma once
 
 #include <asio/io_context.hpp>

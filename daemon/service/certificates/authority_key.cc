@@ -219,7 +219,7 @@ void AuthorityKey::give_copy(const core::Tree& tree, NodeSet members) {
           if (trouble != std::exchange(not_given_, trouble))
             log(Priority::warning,
                 fmt::format("Cannot copy the CA key to a second node: {}. See " HOLDFAST_DOC_DIR
-                            "/runbooks/checkpoint-key.md",
+                            "/guides/checkpoint-key.md",
                             trouble));
         });
       });

@@ -1,6 +1,6 @@
 // The database updates that renew a certificate. A node writes a request into its own database key, a node
 // with the CA key writes the certificate there, and the first node installs it. Each step is one conditional
-// update, so the next poll resumes after any interruption. See docs/protocols/transport.md.
+// update, so the next poll resumes after any interruption. See docs/internals/protocols/transport.md.
 #pragma once
 
 #include <functional>

@@ -1,5 +1,5 @@
 // Finds the resource monitors that outlived the previous incarnation because the node is in maintenance
-// (docs/protocols/maintenance.md).
+// (docs/internals/protocols/maintenance.md).
 #pragma once
 
 #include <functional>

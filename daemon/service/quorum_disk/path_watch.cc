@@ -15,7 +15,8 @@ namespace {
 constexpr auto glance_pace = std::chrono::seconds(1);
 constexpr int glances_per_look = 10;
 constexpr Duration look_limit = Duration::seconds(1);
-// Nexuses of their own, which disturb none of the service's (ISIDs: docs/protocols/reservations.md, S1).
+// Nexuses of their own, which disturb none of the service's (ISIDs: docs/internals/protocols/reservations.md,
+// S1).
 constexpr uint32_t watch_isid = 0x5000;
 
 // Empty: it works.

@@ -1,7 +1,7 @@
 // Transport: how this node talks to the others. Heartbeats are sealed UDP datagrams on every network;
 // everything else goes through one ordered, acknowledged, resending channel a peer, over one TLS 1.3 session
 // that moves to another network when its own goes silent. Payloads are opaque here. See
-// docs/protocols/transport.md.
+// docs/internals/protocols/transport.md.
 //
 // Everything runs on the caller's io_context, which one thread runs; no call blocks, none throws. Events are
 // delivered from that thread and may call back into the Transport, but must not destroy it.

@@ -1,6 +1,7 @@
 // FileKeeper: reads and writes the files that follow resources, as the core orders. A thread of its own
-// does it; a file system that hangs harms nobody but the resources that lie on it. Changes are noticed by
-// inotify, and every 30 s by looking. What it gives away and gets is sealed with the cluster's key.
+// does it; a file system that hangs does not block the caller but the resources that lie on it. Changes are
+// noticed by inotify, and every 30 s by looking. What it gives away and gets is sealed with the cluster's
+// key.
 #pragma once
 
 #include <functional>

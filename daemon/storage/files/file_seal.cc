@@ -43,7 +43,7 @@ Result<std::string> FileSeal::open(const std::string& stored) const {
   if (!usable_) error.message += "; " + usable_.error().message;
   error.hint = fmt::format(
       "See " HOLDFAST_DOC_DIR
-      "/runbooks/checkpoint-key.md. Copy the key file from a node that has the key with: scp -p NODE:{} {}",
+      "/guides/checkpoint-key.md. Copy the key file from a node that has the key with: scp -p NODE:{} {}",
       shell_word(path_), shell_word(path_));
   return fail(std::move(error));
 }

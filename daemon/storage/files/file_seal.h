@@ -1,6 +1,6 @@
 // FileSeal: archives of files as they lie on the quorum LUN, sealed with the cluster's key. Where the cluster
-// has none they lie there as they are; those can always be opened. docs/protocols/checkpoints.md. Blocking;
-// an object belongs to one thread.
+// has none they lie there as they are; those can always be opened. docs/internals/protocols/checkpoints.md.
+// Blocking; an object belongs to one thread.
 #pragma once
 
 #include <string>

@@ -1,5 +1,5 @@
 // Captures and restores the checkpointed files of one resource, and keeps this node's record of them.
-// All methods block. See docs/protocols/checkpoints.md.
+// All methods block. See docs/internals/protocols/checkpoints.md.
 #pragma once
 
 #include <map>

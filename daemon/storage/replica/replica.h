@@ -2,7 +2,7 @@
 // disaster recovery and for the addresses of the others before the cluster was joined; and the history of who
 // changed what. It is not on the path of updates: writes run on a thread of its own, in order, as many as
 // wait in one transaction; a full, slow or broken disk costs the copy, never the cluster.
-// docs/formats/replica.md.
+// docs/internals/formats/replica.md.
 #pragma once
 
 #include <functional>

@@ -1,4 +1,4 @@
-// ReplicaFile: the SQLite file of a replica. Of the replica's thread only. docs/formats/replica.md.
+// ReplicaFile: the SQLite file of a replica. Of the replica's thread only. docs/internals/formats/replica.md.
 #pragma once
 
 #include <map>

@@ -1,4 +1,4 @@
-// Updates of a real name server (BIND), in a network and a mount namespace of this process.
+// Tests updates of a real DNS server (BIND) in private network and mount namespaces.
 #include "netaddr/names/update.h"
 
 #include <arpa/inet.h>
@@ -22,8 +22,7 @@ namespace {
 
 constexpr Duration limit = Duration::seconds(10);
 
-// 10.0.0.2 is the name server, and 10.0.0.1 takes questions and never answers. Both stand in
-// /etc/resolv.conf.
+// /etc/resolv.conf lists the DNS server 10.0.0.2, and 10.0.0.1, which never answers.
 class NameServer : public ::testing::Test {
  protected:
   void SetUp() override {
@@ -118,7 +117,7 @@ TEST_F(NameServer, TellsOfRecordsThatAreNotOurs) {
   EXPECT_NE(refused.error().text().find("CNAME"), std::string::npos) << refused.error().text();
 }
 
-// Lets in whom a Kerberos server knows, as domain controllers do.
+// Accepts Kerberos principals, as a domain controller does.
 class SecureNameServer : public NameServer {
  protected:
   void SetUp() override {

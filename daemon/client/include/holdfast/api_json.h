@@ -1,4 +1,4 @@
-// Messages of the API as JSON with stable field names (docs/cli.md).
+// Messages of the API as JSON with stable field names (docs/reference/cli.md).
 #pragma once
 
 #include <iosfwd>

@@ -1,4 +1,4 @@
-/* libholdfast: the cluster API for applications, in C. docs/api.md has the tour.
+/* libholdfast: the cluster API for applications, in C. docs/reference/api.md has the tour.
  *
  * It talks to the cluster service of this machine, or for root to that of another node. Everybody may read;
  * changes need root, the group holdfast-admin, or a right given by `holdfast db access`. One connection
@@ -67,8 +67,8 @@ HOLDFAST_API void holdfast_free(void* memory);
 /* Cluster, nodes, groups and resources as JSON: the text of `holdfast cluster status --json`. */
 HOLDFAST_API char* holdfast_status(holdfast_client* client, holdfast_error* error);
 
-/* A command of docs/cli.md: "group-move", "web", "n2". `properties`: "Name=Value", ended by NULL; may be
- * NULL. With wait_ms > 0 it returns when the effect is there, or with HOLDFAST_TIMEOUT. */
+/* A command of docs/reference/cli.md: "group-move", "web", "n2". `properties`: "Name=Value", ended by NULL;
+ * may be NULL. With wait_ms > 0 it returns when the effect is there, or with HOLDFAST_TIMEOUT. */
 HOLDFAST_API int holdfast_command(holdfast_client* client, const char* verb, const char* object,
                                   const char* target, const char* const* properties, int wait_ms,
                                   holdfast_error* error);

@@ -12,7 +12,7 @@ namespace {
 
 constexpr uint64_t region_at = 1 << 20, region_size = 1 << 20;
 
-// Two nodes in one: whoever asks owns the group and is the locker, with a LUN that can fail and forget.
+// One node that is both the owner and the locker, with a LUN that can fail.
 class Host : public CheckpointHost {
  public:
   Tree tree;
@@ -34,7 +34,7 @@ class Host : public CheckpointHost {
                .set("resources/app", "CheckpointKeep", uint64_t{2}));
   }
   void commit(const Edit& edit) { tree.apply(edit.done(), Sequence{++sequence}); }
-  // Executes what waits; `last` operations at most.
+  // Executes at most `last` pending operations.
   void work(int last = 1000) {
     while (!ops.empty() && last-- > 0) {
       const LunOp op = std::move(ops.front());
@@ -76,7 +76,7 @@ class Checkpoints : public testing::Test {
   CheckpointManager manager{host, host.lane, Incarnation{1000}};
   Instant now{1'000'000'000};
 
-  // The resource ran, and its files are `content` when it has ended.
+  // Runs the resource, and stops it with `content` in its files.
   void run_once(const std::string& content) {
     manager.used("app", true, now);
     manager.used("app", false, now);
@@ -90,7 +90,7 @@ class Checkpoints : public testing::Test {
     host.work();
     manager.on_time(now);
   }
-  // Starts it as the executor does, and returns what its files become.
+  // Starts the resource as the executor does, and returns its restored files.
   std::string start() {
     host.orders.clear();
     EXPECT_FALSE(manager.may_start("app", now));
@@ -127,7 +127,7 @@ TEST_F(Checkpoints, ARestoreThatFailedIsTriedAgainWhenNothingElseHappens) {
   EXPECT_EQ(host.changes, changes);
   ASSERT_EQ(manager.next_deadline(), now + Duration::seconds(1));
   pass(Duration::seconds(1));
-  EXPECT_EQ(host.changes, changes + 1) << "the executor asks only when it is told to";
+  EXPECT_EQ(host.changes, changes + 1) << "the executor asks only after a notification";
   EXPECT_EQ(manager.next_deadline(), Instant::infinite());
   EXPECT_EQ(start(), "first");
 }
@@ -148,7 +148,7 @@ TEST_F(Checkpoints, PathsOfARunningResourceAreCapturedAtOnce) {
   EXPECT_EQ(host.orders[1].kind, FileOrder::Kind::watch);
   const uint64_t before = host.orders[1].token;
   follow({"/etc/app", "/etc/more"});
-  // What was under way says nothing of the new path: a version of it would lose that file.
+  // The pending capture lacks the new path, so storing it would lose that file.
   manager.on_captured({"app", before, false, "old", 1, ""}, now);
   manager.on_captured({"app", host.orders.back().token, false, "both", 2, "", {"/etc/app", "/etc/more"}},
                       now);
@@ -286,7 +286,7 @@ TEST_F(Checkpoints, TheNodeThatCapturedADamagedVersionKeepsItsFiles) {
   EXPECT_TRUE(manager.may_start("app", now));
 }
 
-// A power cut at every write: the version is the old one or the new one, whole.
+// After a power cut at any write, either the old or the new version is complete.
 TEST_F(Checkpoints, AnyWriteMayBeTheLast) {
   const std::string before(600'000, 'a'), after(900'000, 'b');
   for (int writes = 0; writes < 12; ++writes) {
@@ -342,7 +342,7 @@ TEST_F(Checkpoints, FilesAreGivenToWhatIsOffline) {
   ASSERT_EQ(answers.size(), 1u);
   EXPECT_EQ(answers[0].error().code, ErrorCode::busy);
   host.commit(Edit().set("resources/app", "State", uint64_t{3}));
-  // Its start has read the version before: that one counts no more.
+  // The version that the start has read is now obsolete.
   EXPECT_EQ(start(), "captured");
   give();
   ASSERT_EQ(answers.size(), 2u);
@@ -355,7 +355,7 @@ TEST_F(Checkpoints, FilesAreGivenToWhatIsOffline) {
   EXPECT_EQ(answers[2].error().code, ErrorCode::timeout);
 }
 
-// It does not know whether a path that was added since has files: those that are there stay.
+// A version knows nothing about a path that was added later, so those files stay.
 TEST_F(Checkpoints, AVersionSpeaksOfItsOwnPathsOnly) {
   run_once("first");
   host.commit(
@@ -380,7 +380,7 @@ TEST(FileStore, ANewLunHoldsWhatIsNamed) {
   };
   const Extent region{8 * 4096, 2 * 4096};
   add("there", 8 * 4096, 1);
-  add("behind", 90 * 4096, 1);  // the LUN before was larger
+  add("behind", 90 * 4096, 1);  // The previous LUN was larger.
   add("known", 9 * 4096, 2);
   add("lost", 9 * 4096, 3);
   std::vector<std::string> gone;

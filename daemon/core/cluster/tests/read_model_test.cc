@@ -11,7 +11,7 @@ namespace {
 
 class Reads : public testing::Test {
  protected:
-  // As the core hands it on.
+  // Applies an update as the core would.
   void update(Edit edit, const std::string& cause = "test") {
     Output::ReplicaWrite write;
     write.update.emplace();
@@ -59,7 +59,7 @@ TEST_F(Reads, WhatWasGuardedIsToldToNobodyElseThoughTheGuardGoesWithIt) {
   }
   EXPECT_NE(told(3).find("n3w"), std::string::npos);
   EXPECT_NE(told(4).find("n3w"), std::string::npos);
-  // Nor when it is only taken off.
+  // The same holds when only the access list is removed.
   update(Edit()
              .create("apps/q")
              .set("apps/q", access_name, std::vector<std::string>{"user:pg=rw"})
@@ -91,7 +91,7 @@ TEST_F(Reads, ASecretOfAResourceThatGoesStaysOne) {
   EXPECT_NE(told(1), "");
 }
 
-// It is the same database as the core's after any updates.
+// The copy equals the core's database after any updates.
 TEST_F(Reads, FollowsTheTree) {
   std::mt19937 random(7);
   Tree tree;
@@ -123,7 +123,7 @@ TEST_F(Reads, FollowsTheTree) {
   EXPECT_GT(model_.snapshot().events->size(), before.events->size());
   const Tree* const unread = &model_.tree();
   update(Edit().set("a/new", "v", "y"));
-  EXPECT_EQ(model_.snapshot().tree.get(), unread) << "what nobody reads is not copied";
+  EXPECT_EQ(model_.snapshot().tree.get(), unread) << "an unread tree is not copied";
 }
 
 }  // namespace

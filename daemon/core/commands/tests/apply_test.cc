@@ -1,4 +1,4 @@
-// Several commands at once, and changes that wait for their confirmation.
+// Tests batches of commands, and changes that await confirmation.
 #include <gtest/gtest.h>
 
 #include "core/commands/confirmation.h"
@@ -17,7 +17,7 @@ api::Apply several(std::initializer_list<Asked> commands) {
   return apply;
 }
 
-// A host whose updates are committed at once, and whose resources do what is wanted of them.
+// A host that commits updates at once, and whose resources always obey.
 class Host : public FailoverHost {
  public:
   explicit Host(Tree tree) : tree(std::move(tree)) {}
@@ -81,8 +81,7 @@ TEST(Apply, LosesARaceWithConflict) {
   EXPECT_EQ(late.error().code, ErrorCode::conflict);
 }
 
-// Found by the simulation: a member that has not recovered yet knows nothing, and a value that is the default
-// there changes nothing for it.
+// A member that has not recovered yet has an empty database, where setting a default looks like no change.
 TEST(Plans, TimingIsJudgedWithWhatTheClusterHas) {
   Tree known = small_cluster();
   ASSERT_TRUE(run(known, Asked(C::CLUSTER_SET, "").with("HeartbeatTimeoutMs", "300")));

@@ -54,7 +54,7 @@ TEST(Commands, AReplacedNodeHasThePlacesOfTheOneBefore) {
   for (const auto& [key, name] :
        {std::pair("groups/web", "PreferredOwners"), std::pair("resources/disk", "PossibleOwners")})
     EXPECT_EQ(tree.list(key, name), before.list(key, name)) << key;
-  // Somebody else has decided about the list meanwhile.
+  // Another command has changed the list in the meantime.
   tree = before;
   ASSERT_TRUE(run(tree, Asked(C::NODE_EVICT, "n3"), NodeSet(3)));
   ASSERT_TRUE(run(tree, Asked(C::RESOURCE_SET, "disk").with("PossibleOwners", "")));
@@ -103,8 +103,7 @@ TEST(Commands, GenerationsGoOnWhereADeletedGroupEnded) {
   EXPECT_EQ(tree.number("groups/web", "PersistentState"), 1u);
 }
 
-// A disk that went offline stays reserved with its last key. Wherever its resource goes, the next key is
-// newer.
+// An offline disk stays reserved with its last key, so the next key must be newer in any group.
 TEST(Commands, KeysOfDisksGoOnWhereTheyEnded) {
   Tree tree = small_cluster();
   ASSERT_TRUE(run(tree, Asked(C::GROUP_OFFLINE, "web")));
@@ -134,8 +133,7 @@ TEST(Commands, KeysOfDisksGoOnWhereTheyEnded) {
   EXPECT_TRUE(check_schema(tree));
 }
 
-// Found by a simulated history: two groups with one disk, and the second one preempted the owner of the
-// first.
+// With one disk in two groups, the second group would preempt the owner of the first.
 TEST(Commands, ADiskIsOneResource) {
   Tree tree = small_cluster();
   const std::string device = tree.text("resources/disk/Parameters", "Device");
@@ -179,7 +177,7 @@ TEST(Commands, ADiskIsStoredByItsIdentity) {
   EXPECT_EQ(
       run(tree, Asked(C::RESOURCE_SET, "second").with("Device", "/dev/sdc").found("naa.5000")).error().code,
       ErrorCode::already_exists);
-  // Of another type it is no disk of the cluster.
+  // The Device of another type does not claim the disk.
   ASSERT_TRUE(run(tree, Asked(C::RESOURCE_SET, "fs").with("Device", "/dev/shop/data").not_found("a volume")));
   EXPECT_EQ(device_of(tree, "fs"), "/dev/shop/data");
 }
@@ -191,7 +189,7 @@ TEST(Commands, ALunIsOneDiskWithAndWithoutLogin) {
   EXPECT_TRUE(run(tree, new_disk("third", "iscsi://192.0.2.1:3260/iqn.x:y/2")));
 }
 
-// What an earlier release stored by name: it runs with a disk that nobody else may have.
+// An earlier release stored the disk by name. No other resource may take the disk that it uses.
 TEST(Commands, ADiskInUseIsTakenWhateverItIsCalled) {
   Tree tree = small_cluster();
   apply(tree, Edit()
@@ -217,13 +215,13 @@ TEST(Commands, ADatabaseOfAnEarlierReleaseComesBackAsItWas) {
   apply(tree, plan->transaction);
   EXPECT_EQ(device_of(tree, "second"), "/dev/sdb");
   EXPECT_TRUE(check_schema(tree));
-  // What runs meanwhile came by another name.
+  // The running resource found its disk by another name.
   apply(tree,
         Edit().set("resources/second", "Published", std::vector<std::string>{"Identity=naa.7777"}).done());
   EXPECT_EQ(disk_of(tree, "second"), "");
 }
 
-// A disk stays reserved with its last key, and only an older one gives way.
+// A disk stays reserved with its last key, and only an older key can be preempted.
 TEST(Commands, KeysGoOnAboveThoseOfTheDiskBefore) {
   Tree tree = small_cluster();
   const auto counter = [&] {
@@ -281,7 +279,7 @@ TEST(Commands, AnAddressIsOneResource) {
   EXPECT_FALSE(hold_to_schema(tree, &raw));
 }
 
-// Found by a simulated history: a raw transaction set a property to a value that no command would take.
+// A raw transaction must not set a value that every command would refuse.
 TEST(Commands, RawTransactionsAreHeldToTheSchema) {
   Tree tree = small_cluster();
   auto held = [&](Edit edit) {
@@ -359,7 +357,7 @@ TEST(Commands, EvictionGivesWayToAMove) {
   }
 }
 
-// What it could not end may still run there, unless a person says that its machine is off for good.
+// A resource that failed to stop may still run, until an administrator confirms that the machine is off.
 TEST(Commands, WhatADeadNodeHeldIsFreedByItsEvictionOnly) {
   Tree tree = small_cluster();
   const std::string stuck = tree.children("resources").front(),
@@ -389,7 +387,7 @@ TEST(Commands, WhatADeadNodeHeldIsFreedByItsEvictionOnly) {
   EXPECT_TRUE(check_schema(tree));
 }
 
-// Its token was lost, or its machine was replaced: the next node of that name is a node of another number.
+// A node that is added again under its old name gets a new id.
 TEST(Commands, ANodeThatIsAddedAgainHasItsPlaces) {
   Tree tree = small_cluster();
   ASSERT_TRUE(run(tree, Asked(C::NODE_ADD, "n4").with("Addresses", "lan=192.0.2.4")));
@@ -619,7 +617,7 @@ TEST(Schema, FindsEveryBrokenInvariant) {
   }
 }
 
-// What the refusal advises is accepted, and an illegal combination is no plan, however it comes about.
+// The values that a refusal suggests are accepted, and no command produces an illegal combination.
 TEST(Commands, TimingIsJudgedAsAWhole) {
   Tree tree = small_cluster();
   const auto set = [&](const char* name, const char* value) {
@@ -634,7 +632,7 @@ TEST(Commands, TimingIsJudgedAsAWhole) {
   EXPECT_FALSE(set("HeartbeatTimeoutMs", "1499"));
   EXPECT_FALSE(set("QuorumStallMaxMs", "3999"));
   EXPECT_TRUE(set("QuorumStallMaxMs", "4000"));
-  auto status = set("HeartbeatTimeoutMs", "1000");  // its default
+  auto status = set("HeartbeatTimeoutMs", "1000");  // This is the default.
   ASSERT_FALSE(status);
   EXPECT_NE(status.error().text().find("HeartbeatIntervalMs (500 ms)"), std::string::npos)
       << status.error().text();

@@ -1,6 +1,5 @@
-// Thousands of random commands against a tree that also changes underneath. Whatever is accepted passes
-// Tree::check and keeps the schema; and a plan made against an older tree either conflicts or keeps the
-// schema too.
+// Runs thousands of random commands against a changing tree. Each accepted plan must pass Tree::check and
+// keep the schema. A stale plan must either conflict or keep the schema.
 #include <gtest/gtest.h>
 
 #include <map>
@@ -111,7 +110,7 @@ api::Command random_command(Random& random) {
   bool sets = verb == C::CLUSTER_SET || verb == C::GROUP_SET || verb == C::RESOURCE_SET;
   for (uint64_t n = random.below(sets ? 3 : 2) + (sets ? 1 : 0); n > 0; --n)
     if (random.below(3) < (sets ? 3u : 1u)) given[random.pick(names)] = random.pick(values);
-  // References are where races hurt: give many of them, and let the objects they name come and go.
+  // Races break references, so create many references to short-lived objects.
   if ((verb == C::RESOURCE_CREATE || verb == C::RESOURCE_SET) && random.below(2))
     given["Dependencies"] = random.pick(resource_lists);
   if ((verb == C::RESOURCE_CREATE || verb == C::RESOURCE_SET) && random.below(3) == 0)
@@ -126,7 +125,7 @@ api::Command random_command(Random& random) {
   return asked.command;
 }
 
-// What the failover manager and the monitors would write: owners, generations, states.
+// Writes owners, generations and states, as the failover manager and the monitors would.
 void play_the_rest(Tree& tree, Random& random, NodeSet members) {
   for (const auto& group : tree.children("groups")) {
     std::string key = group_path(group);
@@ -153,7 +152,7 @@ void play_the_rest(Tree& tree, Random& random, NodeSet members) {
   }
 }
 
-// Does it create or delete objects, or change how they refer to each other?
+// Returns true if the transaction changes objects or their references.
 bool is_structural(const Transaction& transaction) {
   for (const auto& change : transaction.changes())
     if (change.key() == "cluster" && change.name() == "Structure") return true;
@@ -168,7 +167,7 @@ struct Tally {
 void run_seed(uint64_t seed, Tally* out) {
   Random random(seed);
   Tree tree = small_cluster();
-  std::vector<CommandPlan> late;  // made earlier, ordered later
+  std::vector<CommandPlan> late;  // Plans that are committed after a delay.
   for (int step = 0; step < 400; ++step) {
     NodeSet members;
     for (const auto& node : all_nodes(tree))
@@ -183,7 +182,7 @@ void run_seed(uint64_t seed, Tally* out) {
     }
     auto fits = tree.check(plan->transaction);
     ASSERT_TRUE(fits) << plan->cause << ": " << fits.error().text();
-    // Structural plans are the ones that can leave dangling references when they come late.
+    // Only late structural plans can leave dangling references.
     bool structural = is_structural(plan->transaction);
     if (late.size() < 6 && random.below(structural ? 2 : 8) == 0) {
       late.push_back(std::move(*plan));

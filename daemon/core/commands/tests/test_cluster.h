@@ -26,7 +26,7 @@ struct Asked {
     p->set_value(value);
     return *this;
   }
-  // The last one names a disk, which was looked for on the machine where it was typed.
+  // Sets the identity that the client found for the last property.
   Asked& found(const std::string& disk) {
     command.mutable_properties()->rbegin()->set_disk(disk);
     return *this;

@@ -23,8 +23,8 @@ void Executor::wake(Instant at) {
   wake_at_ = std::min(wake_at_, at);
 }
 
-// R4. A proposal that was sent in an earlier view may be ordered in a later one, so "its owner is gone"
-// cannot be judged by the view alone: takeovers require the `Joins` of the owner that they saw.
+// R4. A proposal from an earlier view can be committed in a later view, so the view alone cannot prove that
+// an owner is gone. A takeover therefore requires the `Joins` value that it saw.
 bool Executor::announced() {
   if (announced_) return true;
   if (announcing_) return false;
@@ -43,7 +43,8 @@ bool Executor::announced() {
   renew_left(edit, joins);
   if (excused_) excuse(edit, node);
   announcing_ = true;
-  host_.propose(edit.done(), "node '" + node_name(host_.database(), host_.self()) + "' begins to run groups",
+  host_.propose(edit.done(),
+                fmt::format("node '{}' begins to run groups", node_name(host_.database(), host_.self())),
                 [this](const Status& status) {
                   announcing_ = false;
                   announced_ = announced_ || static_cast<bool>(status);
@@ -69,7 +70,7 @@ void Executor::reset_states(Edit& edit) const {
   });
 }
 
-// The others cannot tell a node that stands still from a dead one, and have counted its departure, or will.
+// The other nodes cannot distinguish a paused node from a dead node, so they count its departure.
 void Executor::excuse(Edit& edit, const std::string& node) const {
   const Tree::Key& seen = host_.database().key(node);
   const uint64_t life = seen.get(node::Joins), count = seen.get(node::Departures);
@@ -112,7 +113,7 @@ size_t Executor::evaluate(Instant now) {
   return due.size();
 }
 
-// With hundreds of groups that start at once there are as many reports, and each would look at all of them.
+// When hundreds of groups start, a full evaluation for each report would be quadratic.
 void Executor::evaluate_reported(Instant now) {
   const auto reported = std::exchange(reported_, {});
   if (lost_ || !host_.ready() || !announced_ || !beside_owner_.empty() || !deleted_.empty())
@@ -178,7 +179,7 @@ bool Executor::group_may_run(const GroupFacts& group) const {
   if (group.owner != host_.self() || group.released() || group.moving() || group.failed ||
       group.failover_wanted() || failover_asked_.count(group.name))
     return false;
-  // A node that stops keeps nothing online: what can move is moved, the rest is ended here in an orderly way.
+  // A stopping node keeps nothing online. Groups that cannot move are stopped in order.
   return !is_stopping();
 }
 
@@ -194,7 +195,7 @@ void Executor::evaluate_group(const GroupFacts& group, const std::vector<std::st
           !failover::guarded(host_.database(), failover::read_resource(host_.database(), name)))
         beside_owner_ = name;
       watch_deadlines(name, it->second, now);
-      // Ownership went elsewhere while something still runs here: that must not be. End it at once.
+      // The group has another owner, so this resource must stop at once.
       if (active(it->second) && it->second.phase != Phase::terminating && it->second.phase != Phase::stuck)
         send(name, it->second, monitor::Order::TERMINATE, now);
     }
@@ -212,7 +213,7 @@ void Executor::evaluate_group(const GroupFacts& group, const std::vector<std::st
   runs_.insert_or_assign(group.name, std::move(run));
 }
 
-// Of a group that may run here: everything is as it is wanted, and the database says so.
+// For a group that may run here, returns true if all resources are in their wanted and published state.
 bool Executor::at_rest(const GroupFacts& group, const std::vector<std::string>& resources) const {
   if (busy_.contains(group.name) || unpublished_since_.contains(group.name)) return false;
   return std::all_of(resources.begin(), resources.end(), [&](const std::string& name) {
@@ -223,7 +224,7 @@ bool Executor::at_rest(const GroupFacts& group, const std::vector<std::string>& 
   });
 }
 
-// Derived anew each time: a failover that came to nothing (its target died) is asked for again.
+// The request is derived each time, so it is repeated if the destination dies.
 void Executor::ask_for_failover(const GroupFacts& group, const Resources& resources) {
   failover_asked_.erase(group.name);
   if (group.failed || group.moving() || group.maintenance) return;
@@ -253,11 +254,11 @@ void Executor::watch_deadlines(const std::string& name, Local& local, Instant no
   switch (local.phase) {
     case Phase::online_pending:
       local.count_failure = true;
-      local.message = "it did not come online within PendingTimeout";
+      local.message = "the resource did not come online within PendingTimeout";
       break;
     case Phase::terminating: {
       monitor::Report late;
-      late.set_message("terminate was not answered");
+      late.set_message("the resource monitor did not answer the order to force-stop");
       on_failed(name, local, late, now);
       wake(local.deadline);
       return;
@@ -303,7 +304,7 @@ bool Executor::may_start(const GroupRun& run, const ResourceFacts& resource, Loc
     return false;
   }
   if (!failover::guarded(host_.database(), resource)) {
-    if (!host_.has_lease()) {  // a node that has just joined gets it with the next heartbeats
+    if (!host_.has_lease()) {  // A new member gets its lease with the next heartbeats.
       awaits_lease_ = true;
       return false;
     }
@@ -312,9 +313,9 @@ bool Executor::may_start(const GroupRun& run, const ResourceFacts& resource, Loc
       return false;
     }
     if (const NodeId other = failover::left_elsewhere(host_, resource.name); !other.is_none()) {  // R7
-      local.message = "it could not be ended on node '" + node_name(host_.database(), other) +
-                      "' and may still run there";
-      wake(now + terminate_again_after);  // its heartbeats may say otherwise by then
+      local.message = fmt::format("the resource failed to stop on node '{}' and may still run there",
+                                  node_name(host_.database(), other));
+      wake(now + terminate_again_after);  // The node's heartbeats may have changed by then.
       return false;
     }
   }
@@ -367,19 +368,19 @@ void Executor::drive(const GroupRun& run, size_t i, Instant now) {
       goal && providers_online && local.generation == group.generation && !restart_is_due(run, i);
   local.wanted = goal && !local.exhausted;
   if (!active(local) && local.wanted)
-    choose_monitor(resource, local);  // it starts while providers come online
+    choose_monitor(resource, local);  // The monitor starts while the providers come online.
 
   switch (local.phase) {
     case Phase::closed:
     case Phase::offline:
     case Phase::failed:
       if (!goal) {
-        // What nobody wants online any more is Offline, whatever happened to it before.
+        // A resource that should not run is Offline, even after a failure.
         if (!resource.persistent.value_or(group.persistent) || !local.exhausted) start_anew(local);
         local.restarting = local.started_here = false;
         return;
       }
-      // A dependent that still runs belongs to the earlier start of this one.
+      // A running dependent still belongs to the previous start of this resource.
       if (!providers_online || alternative_comes(resource) || needed(run, i) ||
           !may_start(run, resource, local, now))
         return;
@@ -401,7 +402,7 @@ void Executor::drive(const GroupRun& run, size_t i, Instant now) {
       if (local.play_failure) {
         local.play_failure = false;
         local.count_failure = true;
-        local.message = "an administrator asked for a failure";
+        local.message = "an administrator simulated a failure";
         send(resource.name, local, monitor::Order::TERMINATE, now);
       } else if (!keep) {
         send(resource.name, local, monitor::Order::OFFLINE, now);
@@ -486,8 +487,7 @@ bool Executor::owns_nothing() const {
     if (!group.exists || group.owner != host_.self() || group.maintenance) continue;
     if (!group.move_to.is_none()) return false;
     if (failover::cold_start_wait(tree, group, host_.wall_time_ms()).ns > 0) continue;
-    // What no other node can own stays in this node's name, offline, until somebody can. (This node stops, so
-    // it is none of those that can.)
+    // A group that no other node can own stays assigned to this node, offline.
     if (drains && !survey.able(name, resources).empty()) return false;
   }
   return true;

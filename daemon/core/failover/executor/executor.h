@@ -1,18 +1,13 @@
-// Executor: every node's half of the failover manager: makes the committed ownership true with the local
-// resource monitor, restarts what fails, and reports states. It never acts on what is not committed.
-// Invariants:
-//   R1  a resource is ordered online only on the committed owner of its group, in the present generation.
-//   R2  providers are online before their dependents, dependents offline before their providers.
-//   R3  what no reservation guards is not ordered online while a removed node may still run it: before
-//       guard_until(), unless its last owner has released it and says that this was over by then.
-//   R4  nothing is ordered online before this life's `Joins` is committed: a takeover that was decided while
-//   this
-//       node was away is then either committed already, or can no longer be.
-//   R5  a release counts only as long as the group's key is as it was when everything had ended.
-//   (Of alternatives in Dependencies, R2 concerns the last one that a dependent rests on.)
-//   R6  a resource that runs stays in its monitor; another one takes it when it next comes online.
-//   R7  what could not be ended is stuck: its group is not released, and no other node starts it, until it
-//   has ended.
+// The executor runs on every node. It starts and stops resources to match the committed ownership, restarts
+// failed resources, and publishes their states. Invariants: R1  A resource starts only on the committed owner
+// of its group, in the current generation. R2  Providers start before their dependents, and stop after them.
+// Among alternatives, this concerns the last provider that a dependent uses. R3  A resource that is not
+// disk-fenced does not start before guard_until(), because a removed node may still run it. The exception is
+// a release by an owner whose own wait was over. R4  Nothing starts before the `Joins` of this incarnation is
+// committed. A takeover that was decided during this node's absence is then either committed or impossible.
+// R5  A release is valid only while the group's key is unchanged since all resources stopped.
+// R6  A running resource stays in its monitor. It changes monitors only at its next start.
+// R7  If a resource fails to stop, its group is not released, and no other node starts it.
 #pragma once
 
 #include <deque>
@@ -35,85 +30,85 @@ class Executor {
  public:
   explicit Executor(FailoverHost& host) : host_(host) {}
 
-  // Looks at the groups on its agenda, and returns how many.
+  // Evaluates the dirty groups, and returns their number.
   size_t evaluate(Instant now);
   void look_again() { agenda_.add_all(); }
-  // Only the groups whose resources the monitor has spoken of: all that has changed since.
+  // Evaluates only the groups with new monitor reports. Nothing else may have changed.
   void evaluate_reported(Instant now);
   bool has_reports() const { return !reported_.empty(); }
   void on_report(monitor::Report report, Instant now);
   void on_committed(const std::vector<ChangeNotice>& notices);
   void monitor_started(const MonitorStarted& started) { monitors_.started(started); }
-  // A monitor has outlived the last life of the service, and its resources with it.
+  // Adopts a monitor and its resources from the previous incarnation.
   void adopt(const monitor::Handover& handover, Instant now);
-  // Something was adopted, and the cluster has not agreed yet that it is still this node's (R4).
+  // True while adopted resources wait for the cluster to confirm their ownership (R4).
   bool on_probation() const { return adopted_ && !announced_; }
   void monitor_died(const MonitorDied& death, Instant now);
   void left_swept(const LeftSwept& swept);
-  // Names of those that should run beside the shared one.
+  // The monitors that should run in addition to the shared monitor.
   const std::set<std::string>& monitors() const { return monitors_.wanted(); }
-  // The view changed: state proposals of before may have been lost.
+  // Call after a view change, which can lose proposals.
   void reset_proposals() { busy_.clear(); }
-  // Membership is lost: everything is terminated, nothing is started any more.
+  // Force-stops all resources after the loss of membership, and starts no more.
   void terminate_all(Instant now);
   // Returns true if the value changed. See FailoverManager::set_stopping().
   bool set_stopping(bool stopping) { return std::exchange(stopping_, stopping) != stopping; }
   bool all_stopped() const;
   bool all_offline() const;
   bool owns_nothing() const;
-  // A resource, if any, that could not be ended here although its group has another owner by now.
+  // Names a resource that failed to stop here although its group has a new owner, if there is one.
   const std::string& beside_owner() const { return beside_owner_; }
   void excuse_departure() { excused_ = true; }
-  // Its programs and addresses stand still, because the working lease of this node lapsed.
+  // Lists the resources that are suspended because the lease has expired.
   std::vector<std::string> held() const;
-  // Removed nodes have no lease any more, and have had time to hold what they ran (R3).
+  // The time by which all removed nodes have lost their lease and suspended their resources (R3).
   Instant guard_until() const;
   Instant next_deadline() const { return wake_at_; }
-  // Something waited for the working lease of this node, and it is there.
+  // True if a resource was waiting for the lease, which is now valid.
   bool got_lease() const { return awaits_lease_ && host_.has_lease(); }
   void check_invariants() const;
 
  private:
   enum class Phase : uint8_t {
-    closed,  // not known to the monitor
+    closed,  // Unknown to the monitor.
     offline,
     online_pending,
     online,
     offline_pending,
     terminating,
-    stuck,  // it could not be ended: it may still run
-    failed  // has ended, and is not started again by itself
+    stuck,  // The resource may still run.
+    failed  // Stopped, and not restarted automatically.
   };
   struct Local {
     std::string group;
-    std::string monitor;  // that runs it, or is to; local_monitors.h
-    bool wanted = false;  // it is to come online as soon as it can
-    bool alone = false;   // its plug-in has ended a monitor that it shared
+    std::string monitor;  // Its current or future monitor (local_monitors.h).
+    bool wanted = false;  // The resource should start as soon as possible.
+    bool alone = false;   // Its plug-in has crashed a shared monitor.
     Phase phase = Phase::closed;
-    uint64_t order = 0;       // the newest order, 0: not open; reports of older ones are dropped
-    uint64_t generation = 0;  // in which it was started
-    uint64_t online_in = 0;   // the last generation in which it came online, and when
+    uint64_t order = 0;       // The newest order, or 0 if closed. Older reports are dropped.
+    uint64_t generation = 0;  // The generation of its start.
+    uint64_t online_in = 0;   // The last generation in which it came online.
     Instant online_since;
-    Instant ordered_at;        // to come online; never: by an earlier life
-    bool handed_over = false;  // to this node, as its order said
-    Instant deadline;          // of a pending phase, should the monitor not keep it; stuck: next terminate
+    Instant ordered_at;            // The time of the start order. Never, if adopted.
+    bool handed_over = false;      // The start order was a planned handover.
+    Instant deadline;              // Backs up the monitor's timeout, or schedules the next stop attempt.
     std::deque<Instant> failures;  // within RestartPeriod
     Instant not_before;            // RestartDelay
     bool started_here = false;     // and wanted ever since, so it restarts in place
-    bool exhausted = false;        // no more restarts here
-    bool restarting = false;       // failed, waits for its restart
-    bool play_failure = false;     // an administrator asked for a failure
-    bool count_failure = false;    // terminating: when that has ended; failed: when the database is known
-    bool hangs = false;            // terminating: its plug-in does not return
-    bool left = false;             // stuck: its monitor is gone, only a sweep can end it
-    bool unswept = false;          // left, and no sweep has looked at it yet
-    std::string told;              // what the database says of it in `Left`; empty: nothing
-    uint64_t clear_in = 0;         // the generation in which no removed node can run it any more (R3)
+    bool exhausted = false;        // No restarts are left on this node.
+    bool restarting = false;       // Failed, and waiting for its restart.
+    bool play_failure = false;     // An administrator requested a failure.
+    bool count_failure = false;    // Count a failure once it has stopped and the database is known.
+    bool hangs = false;            // The terminate call of its plug-in hangs.
+    bool left = false;             // Its monitor is gone, so only a cleanup can stop it.
+    bool unswept = false;          // No cleanup has examined it yet.
+    std::string told;              // Its `Left` note in the database, if any.
+    uint64_t clear_in = 0;         // The generation in which no removed node can still run it (R3).
     bool replaced = false;         // the resource was created again or changed its group: close the instance
     std::string claim;  // the object with which it was started; empty: none, or unknown after an adoption
     bool inherits_object = false;  // another resource may have used its object on a node that was removed
     bool held = false;
-    bool uses_files = false;                          // as the host was told
+    bool uses_files = false;                          // As last reported to the host.
     uint64_t restart = 0;                             // the restart request that its last start fulfilled
     size_t context = 0;                               // context_hash() of the last ONLINE or REFRESH
     std::optional<failover::StartSettings> settings;  // of its last start; unknown after an adoption
@@ -128,7 +123,7 @@ class Executor {
            l.phase == Phase::terminating;
   }
 
-  using Resources = std::vector<failover::ResourceFacts>;  // of one group
+  using Resources = std::vector<failover::ResourceFacts>;  // The resources of one group.
 
   // A group of this node as its last evaluation read it. Kept while resources start or stop, so that a report
   // costs time only for the neighbours of its resource. The vectors have one entry for each resource.
@@ -208,21 +203,21 @@ class Executor {
   void end_turn(const failover::GroupFacts& group);
   void wake(Instant at);
 
-  struct Turn {  // of a group to start, among the others
+  struct Turn {  // The state of a group that waits to start.
     uint64_t generation = 0;
-    Instant since;    // this node has the group
-    Instant waiting;  // for the groups that it depends on
+    Instant since;    // When this node received the group.
+    Instant waiting;  // When it began to wait for other groups.
     bool came = false;
   };
 
   FailoverHost& host_;
   std::map<std::string, Local> locals_;
-  std::vector<std::string> deleted_;  // of those, what the database has no more and has not ended yet
+  std::vector<std::string> deleted_;  // Deleted resources that have not stopped yet.
   failover::Agenda agenda_;
   std::map<std::string, std::set<std::string>> reported_;  // resources, by group
-  std::set<std::string> busy_;                             // groups with a state proposal under way
-  std::map<std::string, std::string> failover_asked_;      // group -> why this node gave it up
-  std::map<std::string, Instant> unpublished_since_;       // groups whose states in the database are behind
+  std::set<std::string> busy_;                             // Groups with a pending state proposal.
+  std::map<std::string, std::string> failover_asked_;      // The reason for each requested failover.
+  std::map<std::string, Instant> unpublished_since_;       // Groups whose stored states are outdated.
   std::map<std::string, Turn> turns_;                      // by group
   std::map<std::string, Instant> supervised_;              // groups, and when to check them again
   LocalMonitors monitors_;
@@ -237,7 +232,7 @@ class Executor {
   bool awaits_lease_ = false;
   std::string beside_owner_;
   uint64_t next_order_ = 1;
-  Instant all_held_at_;  // on the nodes that were removed
+  Instant all_held_at_;  // When the removed nodes have suspended everything.
   Instant wake_at_ = Instant::infinite();
 };
 

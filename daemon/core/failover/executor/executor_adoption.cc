@@ -1,5 +1,5 @@
-// Resources that have outlived the last life of the service (docs/protocols/maintenance.md). They are taken
-// as their monitor finds them, before the database is known; then they are judged like all others.
+// Adopts resources from the previous incarnation (docs/internals/protocols/maintenance.md). The monitor's
+// states are accepted before the database is known, and are then evaluated normally.
 #include <algorithm>
 
 #include "core/failover/executor/executor.h"
@@ -13,16 +13,16 @@ void Executor::adopt(const monitor::Handover& handover, Instant now) {
   for (const auto& report : handover.resources()) {
     const std::string& name = report.resource();
     Local& local = locals_[name];
-    // It had gone to another monitor just before, and this one had not closed it yet.
+    // The resource had just moved to another monitor, and this monitor had not closed it yet.
     if (active(local)) continue;
     local = Local();
     local.monitor = handover.hello().name();
     local.order = report.order();
     local.started_here = report.state() != monitor::OFFLINE;
     local.generation = report.generation();
-    local.deadline = Instant::infinite();  // its monitor keeps the limits
+    local.deadline = Instant::infinite();  // The monitor enforces the timeouts.
     if (report.dirty()) {
-      local.message = "it was being ended when the service came back";
+      local.message = "the resource was stopping when holdfastd restarted";
       send(name, local, monitor::Order::TERMINATE, now);
       continue;
     }

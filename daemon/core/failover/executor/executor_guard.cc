@@ -1,4 +1,4 @@
-// R3: from when on no node that was removed can still run a resource.
+// R3: computes when no removed node can still run a resource.
 #include <algorithm>
 
 #include "base/mutant.h"
@@ -19,8 +19,8 @@ Instant Executor::guard_until(const std::string& resource) const {
   return guard_until() + (unmounts ? terminate_max : Duration());
 }
 
-// A node begins to hold its resources when its lease ends. Its groups may have been taken over already, or
-// not yet; they may also move on before the wait is over, so it never becomes shorter.
+// A node starts to suspend its resources when its lease expires. Its groups may move again before the wait is
+// over, so the wait never becomes shorter.
 void Executor::allow_for_holds(const failover::GroupIndex& index, Instant now) {
   const Instant lease_over = host_.guard_until();
   int64_t all = 0;
@@ -36,8 +36,8 @@ void Executor::allow_for_holds(const failover::GroupIndex& index, Instant now) {
   for (const auto& [node, count] : had) all_held_at_ = std::max(all_held_at_, lease_over + hold_each * count);
 }
 
-// Once true it stays true in this generation, whoever is removed later: only owners run a resource. What
-// the last owner said counts for what was in the group by then.
+// Once true, this stays true for the generation, because only owners run a resource. The release of the last
+// owner covers the resources that were then in the group.
 bool Executor::clear(const GroupFacts& group, const std::string& resource, Local& local, Instant now) {
   if (local.clear_in == group.generation) return true;
   const bool handed_over =

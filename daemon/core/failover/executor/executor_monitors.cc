@@ -1,4 +1,4 @@
-// Which resource monitor runs what, what its death means, and what is left after it.
+// Assigns resources to monitors, and handles the death of a monitor.
 #include <algorithm>
 
 #include "base/mutant.h"
@@ -12,7 +12,7 @@ using failover::ResourceFacts;
 
 namespace {
 
-constexpr const char* unsure = "?";  // what the database says is to be set right
+constexpr const char* unsure = "?";  // Forces an update of the stored note.
 
 }  // namespace
 
@@ -25,7 +25,7 @@ void Executor::choose_monitor(const ResourceFacts& resource, Local& local) {
   local.monitor = std::move(monitor);
 }
 
-// What is not active, but known to its monitor.
+// Closes an inactive resource in its monitor.
 void Executor::close_instance(const std::string& name, Local& local) {
   if (local.order == 0) return;
   if (ready(local)) {
@@ -50,7 +50,7 @@ void Executor::end_idle_monitors() {
       if (local.monitor == gone) close_instance(name, local);
 }
 
-// It has terminated everything, or it was swept; what is left all the same is stuck.
+// The monitor or the cleanup has stopped the resources. Any that remain have failed to stop.
 void Executor::monitor_died(const MonitorDied& death, Instant now) {
   const bool ran = monitors_.ready(death.monitor);
   monitors_.ended(death.monitor);
@@ -58,13 +58,13 @@ void Executor::monitor_died(const MonitorDied& death, Instant now) {
   for (auto& [name, local] : locals_) {
     if (local.monitor != death.monitor || local.left) continue;
     if (death.unswept && active(local) && !mutant(Mutant::failed_sweep_ignored)) {
-      left.push_back({name, "its resource monitor died, and nobody could look what it left: " + death.why});
+      left.push_back({name, fmt::format("the resource monitor died, and the cleanup failed: {}", death.why)});
       local.unswept = true;
       continue;
     }
     const bool cannot_start = !ran && !death.asked && local.wanted && !death.monitor.empty();
     const bool counts = local.phase == Phase::online || local.phase == Phase::online_pending || cannot_start;
-    // Failed resources are unknown to the next monitor too; they are opened when they are started again.
+    // The next monitor opens a failed resource at its next start.
     local.order = 0;
     if (local.phase != Phase::failed) local.phase = Phase::closed;
     local.play_failure = local.count_failure = false;
@@ -73,13 +73,12 @@ void Executor::monitor_died(const MonitorDied& death, Instant now) {
     const bool own = death.monitor == "resource/" + name;
     if (name == death.culprit || own) {
       local.alone = local.alone || !own;
-      fail_resource(name, local, "its resource monitor died: " + death.why, now);
+      fail_resource(name, local, fmt::format("the resource monitor died: {}", death.why), now);
       continue;
     }
     const auto own_failures = local.failures;
     fail_resource(name, local, "the resource monitor died", now);
-    // One death must not exhaust a whole group at once: it is tried here again, and its own next failure
-    // counts.
+    // A monitor's death must not use up the restarts of a whole group, so this failure is not counted.
     local.phase = Phase::closed;
     local.exhausted = false;
     if (!mutant(Mutant::monitor_death_counts)) local.failures = own_failures;
@@ -89,7 +88,7 @@ void Executor::monitor_died(const MonitorDied& death, Instant now) {
   keep_left(left);
 }
 
-// R7. No monitor can end it any more, only another sweep.
+// R7. Only another cleanup can stop these resources.
 void Executor::keep_left(const std::vector<Left>& left) {
   if (mutant(Mutant::failed_sweep_ignored)) return;
   std::map<std::string, std::string> found;
@@ -100,7 +99,7 @@ void Executor::keep_left(const std::vector<Left>& left) {
   for (const auto& [name, what] : found) {
     Local& local = locals_[name];
     if (local.group.empty()) local.group = host_.database().get(resource_path(name), resource::Group);
-    const std::string message = "it could not be ended: " + what;
+    const std::string message = fmt::format("the resource failed to stop: {}", what);
     if (!local.left) host_.event("RESOURCE_STATE", name, "", "Failed", message);
     local.phase = Phase::stuck;
     local.left = true;
@@ -121,7 +120,7 @@ void Executor::left_swept(const LeftSwept& swept) {
       continue;
     local.left = false;
     local.phase = local.exhausted ? Phase::failed : Phase::closed;
-    local.message = "what could not be ended has ended at last";
+    local.message = "the resource has now stopped, after an earlier attempt failed";
     host_.event("RESOURCE_STATE", name, "Failed", "Offline", local.message);
   }
   keep_left(swept.left);
@@ -133,8 +132,7 @@ bool Executor::any_stuck(const std::vector<std::string>& resources) const {
   });
 }
 
-// What an earlier life said is renewed along with the first word of this one, or taken back: whatever a
-// restarted machine ran has ended.
+// The first update of an incarnation renews or removes the earlier notes. After a reboot, nothing is left.
 void Executor::renew_left(Edit& edit, uint64_t joins) {
   const Tree& tree = host_.database();
   for (const auto& name : tree.children("resources")) {
@@ -150,7 +148,7 @@ void Executor::renew_left(Edit& edit, uint64_t joins) {
   }
 }
 
-// Everybody has to know: while it may run here no other node starts it, not even when this one is gone.
+// Publishes the resources that failed to stop, so that no other node starts them, even if this node dies.
 void Executor::tell_left() {
   if (telling_left_ || !announced_) return;
   const Tree& tree = host_.database();
@@ -160,7 +158,7 @@ void Executor::tell_left() {
   for (auto& [name, local] : locals_) {
     const std::string now_left = local.phase == Phase::stuck ? local.message : "";
     if (!local.told.empty() && !tree.exists(resource_path(name)))
-      local.told.clear();  // the note went with it
+      local.told.clear();  // The note was deleted too.
     if (now_left == local.told || !tree.exists(resource_path(name))) continue;
     const std::string path = failover::left_path(name, host_.self());
     edit.require_key(resource_path(name));
@@ -177,11 +175,12 @@ void Executor::tell_left() {
   if (told.empty()) return;
   telling_left_ = true;
   host_.propose(edit.done(),
-                fmt::format("what could not be ended on node '{}': {}", node_name(tree, host_.self()), names),
+                fmt::format("record the resources that failed to stop on node '{}': {}",
+                            node_name(tree, host_.self()), names),
                 [this, told = std::move(told)](const Status& status) {
                   telling_left_ = false;
                   wake_at_ = Instant{1};
-                  // A resource was deleted meanwhile, or nobody knows whether it was done: looked at again.
+                  // A resource was deleted or the outcome is unknown, so publish the notes again.
                   for (const auto& [name, text] : told)
                     if (auto it = locals_.find(name); it != locals_.end())
                       it->second.told = status ? text : unsure;

@@ -1,4 +1,4 @@
-// What the executor says: orders with everything that the plug-in needs, and states for the database.
+// Builds the orders for plug-ins and the state updates for the database.
 #include <algorithm>
 
 #include "base/mutant.h"
@@ -34,12 +34,13 @@ void Executor::fill_online(monitor::Order& order, const std::string& name) const
       static_cast<uint32_t>(std::min<int64_t>(facts.deadlock_timeout.ms(), UINT32_MAX)));
   order.set_generation(group.generation);
   order.set_stop_with_lease(failover::is_unfenced_mount(tree, name));
-  // Not what it never got: then the kernel of an earlier owner may still answer for an address.
+  // If the last owner never ran the resource, the kernel of an earlier owner may still answer for its
+  // address.
   order.set_handed_over(group.settled() &&
                         tree.get(resource_path(name), resource::EndedGeneration) == group.settled_generation);
   const uint64_t counter = group.generation + facts.key_offset;
   order.set_reservation_key(ReservationKey::make(host_.cluster_tag(), counter, host_.self()).value);
-  // The victim is fixed by the committed change of owner; nobody reads the LUN to choose one.
+  // The committed change of owner determines the victim. The LUN is never read to choose it.
   if (!group.previous_owner.is_none() && group.generation > 1)
     order.set_victim_key(ReservationKey::make(host_.cluster_tag(), counter - 1, group.previous_owner).value);
   add_parameters(tree, name, &order);
@@ -106,19 +107,18 @@ uint64_t Executor::published_state(const Local& local) {
 }
 
 namespace {
-// It failed because something was stuck, and goes on by itself.
+// Clears a failure that was caused by a failed stop.
 void forgive(Edit& edit, const std::string& path) {
   for (const auto name : Names{group::Failed, group::FailedSince, group::StuckGeneration})
     edit.unset(path, name);
 }
-// What a name server was told stays there while the name is offline, and has to be known when the name is
-// changed or deleted.
+// DNS records stay while a name is offline, and must be known when it is changed or deleted.
 bool outlives_it(const Tree::Key& key) {
   return key.get(resource::Type) == network_name::type_name;
 }
 }  // namespace
 
-// What the database does not say yet, or says differently.
+// Adds the states that differ from the database.
 void Executor::add_states(Edit& edit, std::string& what, const GroupFacts& group,
                           const std::vector<std::string>& resources) const {
   const Tree& tree = host_.database();
@@ -127,7 +127,7 @@ void Executor::add_states(Edit& edit, std::string& what, const GroupFacts& group
     const std::string path = resource_path(name);
     const Tree::Key& key = tree.key(path);
     uint64_t state = published_state(local);
-    // Its last files are on the way: a version that somebody restores now would not be the newest for long.
+    // The final capture is still pending, and would replace a version that was restored now.
     if (state == static_cast<uint64_t>(ResourceState::offline) && !host_.files_kept(name))
       state = static_cast<uint64_t>(ResourceState::offline_pending);
     const bool current = key.get(resource::StateGeneration) == group.generation && key.find(resource::State);
@@ -137,7 +137,7 @@ void Executor::add_states(Edit& edit, std::string& what, const GroupFacts& group
     const bool same_published = !online || key.get(resource::Published) == local.published;
     const uint64_t restarts = local.failures.size();
     const bool same_restarts = (current ? key.get(resource::Restarts) : 0) == restarts;
-    // Kept in the database, so that the next owner knows it too. An administrator's word counts more.
+    // This is stored so that the next owner knows it. An administrator's setting takes precedence.
     const bool alone = local.alone && !key.find(resource::SeparateMonitor);
     if (alone) edit.set(path, resource::SeparateMonitor, uint64_t{1});
     if (known == state && same_message && same_restarts && (same_published || !current) && !alone) continue;
@@ -180,8 +180,7 @@ void Executor::release_claims(Edit& edit, const GroupFacts& group, const std::st
     edit.set(path, resource::FormerClaims, in_use);
 }
 
-// One update for everything of the group that changed: states, the release of a planned move, a request to
-// fail over.
+// Proposes one update for all changes of a group: states, a release, or a failover request.
 void Executor::publish(const GroupFacts& group, const std::vector<std::string>& resources, Instant now) {
   if (busy_.count(group.name)) return;
   const Tree& tree = host_.database();
@@ -194,13 +193,13 @@ void Executor::publish(const GroupFacts& group, const std::vector<std::string>& 
     const Local& local = locals_.at(name);
     if (local.group != group.name) return;
     settled = settled && !pending(local);
-    // Nobody else starts it before the database says that nothing is left of it here (R7).
+    // No other node starts the resource while the database has a `Left` note for it (R7).
     ended = ended && !active(local) && local.told.empty() && host_.files_kept(name);
     if (local.phase == Phase::stuck && (group.moving() || !failover::is_unproven(tree, name)))
       stuck = "resource '" + name + "': " + local.message;
   };
   std::for_each(resources.begin(), resources.end(), count);
-  std::for_each(deleted_.begin(), deleted_.end(), count);  // they may still run
+  std::for_each(deleted_.begin(), deleted_.end(), count);  // They may still run.
   Edit edit;
   std::string what;
   add_states(edit, what, group, resources);
@@ -210,7 +209,7 @@ void Executor::publish(const GroupFacts& group, const std::vector<std::string>& 
   }
   end_supervision(edit, group, resources, now);
   bool urgent = settled;
-  // R5: what is said about the whole group holds for the group as it is now, not for a later move.
+  // R5: a statement about the whole group must not apply to a later move.
   const auto about_group = [&](const std::string& text) {
     edit.require_unchanged(path, Sequence{tree.find(path)->changed_at});
     what += what.empty() ? text : " (" + text + ")";
@@ -219,14 +218,14 @@ void Executor::publish(const GroupFacts& group, const std::vector<std::string>& 
   auto asked = failover_asked_.find(group.name);
   if (group.moving() && !group.released() && (ended || mutant(Mutant::releases_too_early))) {
     edit.set(path, group::ReleasedGeneration, group.generation);
-    // R3: of this node, and through it of all that had the group before.
+    // R3: the wait of this node also covers all earlier owners.
     if (mutant(Mutant::wait_lost_with_the_move) ||
         std::all_of(resources.begin(), resources.end(),
                     [&](const auto& name) { return locals_.at(name).clear_in == group.generation; }))
       edit.set(path, group::SettledGeneration, group.generation);
     for (const auto& name : resources) {
-      // Whoever took it over from a dead node, which it may not hear, has to have had it for as long as that
-      // node's kernel can answer for an address.
+      // After a takeover, the owner must have had the address for as long as the dead node's kernel could
+      // answer for it.
       const Local& local = locals_.at(name);
       const bool alone = local.handed_over || now - local.online_since >= address_conflict_wait;
       if (local.online_in == group.generation && alone)
@@ -243,8 +242,8 @@ void Executor::publish(const GroupFacts& group, const std::vector<std::string>& 
     about_group("failed");
   } else if (stuck.empty() && group.stuck()) {
     forgive(edit, path);
-    edit.set(path, group::Reason, "goes on: what could not be ended has ended");
-    about_group("goes on");
+    edit.set(path, group::Reason, "resuming: the resource that failed to stop has now stopped");
+    about_group("resumes");
   } else if (asked != failover_asked_.end() && !group.failover_wanted() && kept) {
     edit.set(path, group::FailoverRequested, group.generation).set(path, group::Reason, asked->second);
     about_group("asks for a failover");
@@ -269,7 +268,7 @@ void Executor::publish(const GroupFacts& group, const std::vector<std::string>& 
                             node_name(tree, host_.self())),
                 [this, name = group.name](const Status&) {
                   busy_.erase(name);
-                  wake_at_ = Instant{1};  // look again with the next event
+                  wake_at_ = Instant{1};  // Evaluate again at the next event.
                 });
 }
 

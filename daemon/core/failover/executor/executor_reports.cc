@@ -1,4 +1,4 @@
-// What the resource monitor reports, and the ladder of failures.
+// Handles monitor reports, and escalates failures.
 #include <algorithm>
 
 #include "base/mutant.h"
@@ -49,13 +49,14 @@ void Executor::on_report(monitor::Report report, Instant now) {
       value.set_value(without_secrets_of(host_.database(), report.resource(), value.value()));
   reported_[local.group].insert(report.resource());
   agenda_.add(local.group);
-  // Reports about an order that was followed by a newer one say nothing any more.
+  // Ignore reports about a superseded order.
   if (local.left || (report.order() != 0 && report.order() != local.order)) return;
   const bool is_hold_report = report.held() != local.held;
   if (is_hold_report) {
     local.held = report.held();
-    host_.event("RESOURCE_HELD", report.resource(), "", local.held ? "held" : "released",
-                local.held ? "the working lease of this node lapsed" : "the lease was renewed");
+    host_.event(
+        "RESOURCE_HELD", report.resource(), "", local.held ? "held" : "released",
+        local.held ? "this node has lost contact with the cluster (lease expired)" : "the lease was renewed");
   }
   const Phase before = local.phase;
   switch (report.state()) {
@@ -74,7 +75,7 @@ void Executor::on_report(monitor::Report report, Instant now) {
       local.message = report.message();
       break;
     case monitor::ONLINE_PENDING:
-    case monitor::OFFLINE_PENDING: {  // progress; unsolicited: a failure that is being ended, Failed follows
+    case monitor::OFFLINE_PENDING: {  // Progress. If unsolicited, a Failed report follows.
       const auto facts = failover::read_resource(host_.database(), report.resource());
       if (local.phase == Phase::online_pending || local.phase == Phase::offline_pending)
         local.deadline = std::max(local.deadline, now + facts.pending_timeout);
@@ -100,7 +101,7 @@ void Executor::on_offline(const std::string& name, Local& local, const monitor::
   switch (local.phase) {
     case Phase::online:
     case Phase::online_pending:
-      // The lease lapsed on the way to the monitor: what was not started has not failed.
+      // The lease expired before the order arrived. A resource that was not started has not failed.
       if (report.order() != 0 && report.error() == static_cast<uint32_t>(ErrorCode::not_member)) {
         local.phase = Phase::offline;
         local.restarting = true;
@@ -108,13 +109,13 @@ void Executor::on_offline(const std::string& name, Local& local, const monitor::
         local.message = report.message();
         return;
       }
-      fail_resource(name, local, report.message().empty() ? "it went offline by itself" : report.message(),
-                    now);
+      fail_resource(name, local,
+                    report.message().empty() ? "the resource stopped unexpectedly" : report.message(), now);
       return;
     case Phase::offline_pending:
     case Phase::terminating:
-      // Only the answer to the order counts: an unsolicited report may have been sent before it. Unless there
-      // was one already, that it hangs.
+      // Only the answer to the order counts, because an unsolicited report may be older. After a reported
+      // hang, any report counts.
       if (report.order() == 0 && !local.hangs) return;
       break;
     case Phase::stuck:
@@ -125,7 +126,7 @@ void Executor::on_offline(const std::string& name, Local& local, const monitor::
   local.phase = Phase::offline;
   local.published.clear();
   if (report.dirty()) {
-    local.message = "ended by force: " + report.message();
+    local.message = fmt::format("stopped by force: {}", report.message());
     host_.event("RESOURCE_DIRTY", name, "", "Offline", local.message);
   }
   if (local.count_failure) {
@@ -139,27 +140,27 @@ void Executor::on_offline(const std::string& name, Local& local, const monitor::
 void Executor::on_failed(const std::string& name, Local& local, const monitor::Report& report, Instant now) {
   switch (local.phase) {
     case Phase::offline_pending:
-      if (report.order() == 0) {  // it failed by itself just before, and its monitor has ended it
+      if (report.order() == 0) {  // The resource had just failed, and its monitor has stopped it.
         if (!report.dirty()) fail_resource(name, local, report.message(), now);
         return;
       }
-      // An orderly end did not work: by force.
-      local.message = "offline failed: " + report.message();
+      // The orderly stop failed, so use force.
+      local.message = fmt::format("the orderly stop failed: {}", report.message());
       if (ready(local)) send(name, local, monitor::Order::TERMINATE, now);
       return;
     case Phase::terminating:
       if (report.order() == 0 && report.state() == monitor::FAILED && !local.hangs)
-        return;  // the answer to terminate follows
+        return;  // The answer to terminate follows.
       if (still_hangs(name, local, report, now)) return;
-      // Terminate must succeed. When it does not, nothing may take this over but a disk's preempt.
+      // After a failed terminate, only the preempt of a disk may take the resource over.
       local.phase = Phase::stuck;
       local.deadline = now + terminate_again_after;
-      local.message = "it could not be ended: " + report.message();
+      local.message = fmt::format("the resource failed to stop: {}", report.message());
       host_.event("RESOURCE_STATE", name, "", "Failed", local.message);
       return;
     case Phase::online:
     case Phase::online_pending:
-      if (report.dirty() && ready(local)) {  // its monitor is not sure that it has ended
+      if (report.dirty() && ready(local)) {  // The monitor is not sure that the resource has stopped.
         local.message = report.message();
         local.count_failure = true;
         send(name, local, monitor::Order::TERMINATE, now);
@@ -172,8 +173,8 @@ void Executor::on_failed(const std::string& name, Local& local, const monitor::R
   }
 }
 
-// A terminate that does not return: its monitor ends for it after DeadlockTimeout, and then the resource has
-// ended. Only when that does not come either is it stuck.
+// If terminate hangs, the monitor exits after DeadlockTimeout and the cleanup stops the resource. The stop
+// has failed only if that does not happen either.
 bool Executor::still_hangs(const std::string& name, Local& local, const monitor::Report& report,
                            Instant now) {
   if (report.error() != static_cast<uint32_t>(ErrorCode::timeout)) return false;
@@ -181,18 +182,19 @@ bool Executor::still_hangs(const std::string& name, Local& local, const monitor:
   if (limit >= Duration::milliseconds(infinite)) return false;
   local.hangs = true;
   local.deadline = now + limit + deadlock_slack;
-  local.message = "its terminate hangs, its monitor will be ended: " + report.message();
+  local.message =
+      fmt::format("the force-stop hangs, so the resource monitor will be killed: {}", report.message());
   return true;
 }
 
-// It has ended. One more failure: it is started again here, or this node gives up.
+// Counts the failure of a stopped resource, then schedules a restart or gives up.
 void Executor::fail_resource(const std::string& name, Local& local, const std::string& why, Instant now) {
   const ResourceFacts facts = failover::read_resource(host_.database(), name);
   local.published.clear();
   local.phase = Phase::failed;
   local.play_failure = local.count_failure = false;
-  local.message = why.empty() ? "it failed" : why;
-  if (on_probation() && !host_.ready()) {  // nobody knows its rules yet
+  local.message = why.empty() ? "the resource failed without a message" : why;
+  if (on_probation() && !host_.ready()) {  // The restart policy is not known yet.
     local.count_failure = true;
     return;
   }
@@ -201,7 +203,7 @@ void Executor::fail_resource(const std::string& name, Local& local, const std::s
   local.failures.push_back(now);
   host_.event("RESOURCE_STATE", name, "", "Failed", local.message);
   if (facts.maintenance || failover::read_group(host_.database(), local.group).maintenance) {
-    local.failures.pop_back();  // told, but nothing is done and nothing counted
+    local.failures.pop_back();  // The failure is only reported.
     return;
   }
   if (facts.restart_action != 0 && local.failures.size() <= facts.restart_threshold) {
@@ -235,10 +237,10 @@ void Executor::on_committed(const std::vector<ChangeNotice>& notices) {
   using Kind = ChangeNotice::Kind;
   agenda_.add_changed(host_.database(), notices);
   if (locals_.empty()) return;
-  std::map<std::string_view, bool> anew;  // groups, and whether in another generation
+  std::map<std::string_view, bool> anew;  // For each group, whether its generation has changed.
   for (const auto& n : notices) {
     if (n.key.rfind("groups/", 0) == 0) {
-      // A new generation, or the end of Failed, starts with a clean record.
+      // A new generation, or leaving Failed, resets the failure counts.
       const bool generation =
           n.kind == Kind::key_created || (n.name == group::Generation && n.kind == Kind::value_set);
       const bool forgiven = n.name == group::Failed && n.kind == Kind::value_deleted;
@@ -248,17 +250,18 @@ void Executor::on_committed(const std::vector<ChangeNotice>& notices) {
     auto it = locals_.find(n.key.substr(10));
     if (it == locals_.end()) continue;
     Local& local = it->second;
-    if (n.name == resource::State && n.kind == Kind::value_deleted) {  // an administrator asks to start anew
+    if (n.name == resource::State &&
+        n.kind == Kind::value_deleted) {  // An administrator has reset the resource.
       start_anew(local);
       if (!active(local)) local.message.clear();
     }
     if (n.name == resource::FormerClaims && announced_) local.inherits_object = true;
-    // Whoever ran it in its last group may be another node.
+    // Another node may have run the resource in its previous group.
     if (n.name == resource::Group || n.kind == Kind::key_created) local.clear_in = 0;
     if ((n.name == resource::Group || n.name == resource::Type || n.kind == Kind::key_deleted) &&
         announced_ && !mutant(Mutant::instance_outlives_resource))
       local.replaced = true;
-    // Before that it is what the log tells of the past.
+    // Earlier changes are only a replay of the log.
     if (n.name == resource::FailRequest && n.kind == Kind::value_set && local.phase == Phase::online &&
         announced_)
       local.play_failure = true;

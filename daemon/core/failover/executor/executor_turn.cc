@@ -1,4 +1,4 @@
-// Order among groups: when it is a group's turn to start on the node that has it.
+// Decides when a group may start on its owner.
 #include <algorithm>
 
 #include "core/failover/executor/executor.h"
@@ -9,9 +9,9 @@ namespace holdfast::core {
 
 using failover::GroupFacts;
 
-// First GroupStartDelay, counted from when this node got the group; then the groups that it depends on, for
-// GroupDependencyTimeout at most: a wrong order does less harm than a group that never starts. Whoever has
-// begun to start is not asked again: what it depends on may end later without it.
+// A group waits for GroupStartDelay, and then for its dependencies. GroupDependencyTimeout limits that wait,
+// because a wrong order does less harm than never starting. A group that has begun to start is not checked
+// again.
 bool Executor::its_turn(const GroupFacts& group, Instant now) {
   if (const Duration wait = failover::cold_start_wait(host_.database(), group, host_.wall_time_ms());
       wait.ns > 0) {
@@ -38,8 +38,8 @@ bool Executor::its_turn(const GroupFacts& group, Instant now) {
       wake(until);
       return false;
     }
-    host_.event("GROUP_STATE", group.name, "", "starts all the same",
-                "group '" + missing + "' is not online after GroupDependencyTimeout");
+    host_.event("GROUP_STATE", group.name, "", "starts anyway",
+                fmt::format("group '{}' is not online after GroupDependencyTimeout", missing));
   }
   turn.came = true;
   return true;

@@ -17,7 +17,7 @@ std::vector<std::string> LocalMonitors::need(const std::set<std::string>& names)
 }
 
 void LocalMonitors::started(const MonitorStarted& started) {
-  // One that was told to end may have greeted just before.
+  // A monitor may have sent its greeting just before it was asked to exit.
   if (started.monitor.empty() || wanted_.count(started.monitor)) ready_[started.monitor] = started.pid;
 }
 

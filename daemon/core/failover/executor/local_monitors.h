@@ -1,9 +1,7 @@
-// LocalMonitors: which resource monitors there should be on this node, and which there are. Bookkeeping of
-// the executor; the service makes it true.
+// Tracks which resource monitors should run on this node, and which do. holdfastd starts and stops them.
 //
-// A monitor has a name: "" is the shared one, which the service starts by itself and keeps; "resource/R" runs
-// R alone, "type/T" all resources of type T that have none of their own. The others are started when a
-// resource needs them and end when none does.
+// The shared monitor is named "" and always runs. "resource/R" runs only resource R. "type/T" runs the other
+// resources of type T. These run only while a resource needs them.
 #pragma once
 
 #include <cstdint>
@@ -22,35 +20,35 @@ struct MonitorStarted {
   std::string monitor;
   uint32_t pid = 0;  // 0: unknown
 };
-// Something of a resource that could not be ended although its monitor is gone: it may still run.
+// A part of a resource that may still run after its monitor has exited.
 struct Left {
   std::string resource;
-  std::string what;  // for people: what it is and why it does not end
+  std::string what;  // A description with the cause, for administrators.
 };
-// And everything it held was terminated or swept, but for `left`; or it could not be started.
+// The monitor could not start or has exited. All of its resources have stopped, except those in `left`.
 struct MonitorDied {
   std::string why;
   std::string monitor;
-  std::string culprit;  // the resource whose plug-in crashed or hung in it; empty: nobody knows
-  bool asked = false;   // it was not wanted any more
+  std::string culprit;  // The resource whose plug-in crashed or hung, if known.
+  bool asked = false;   // The exit was requested.
   std::vector<Left> left;
-  bool unswept = false;  // the sweep itself failed (`why`): all that it ran may still run
+  bool unswept = false;  // The cleanup failed (`why`), so all resources may still run.
 };
-// What monitors left behind was swept again. All that is left on this node now: a resource that was left
-// before and is not named any more has ended at last.
+// The result of a repeated cleanup. It lists everything that remains on this node, so an omitted resource has
+// stopped.
 struct LeftSwept {
   std::vector<Left> left;
-  std::optional<std::string> monitor = {};  // one that was `unswept`, and is swept now
+  std::optional<std::string> monitor = {};  // A monitor whose cleanup has now succeeded.
 };
 
-// Between two sweeps of it.
+// The delay between two cleanup attempts.
 constexpr Backoff pause_between_sweeps(Duration::seconds(1), Duration::seconds(30));
 
 class LocalMonitors {
  public:
-  // Those that should run beside the shared one.
+  // The monitors that should run in addition to the shared monitor.
   const std::set<std::string>& wanted() const { return wanted_; }
-  // What resources need now. Returns those that nobody needs any more: they end, with all that is open there.
+  // Sets the needed monitors, and returns those that must now exit.
   std::vector<std::string> need(const std::set<std::string>& names);
   void started(const MonitorStarted& started);
   void adopted(const monitor::Handover& handover);
@@ -61,7 +59,7 @@ class LocalMonitors {
 
  private:
   std::set<std::string> wanted_;
-  std::set<std::string> ending_;  // not wanted any more; wanted again only after their end
+  std::set<std::string> ending_;  // These can start again only after they have exited.
   std::map<std::string, uint32_t> ready_;
 };
 

@@ -5,7 +5,7 @@
 namespace holdfast::core::failover {
 namespace {
 
-// Empty: it may concern others, too, or which resources a group has.
+// Returns an empty name if the change may affect other groups or group membership.
 std::string only_group(const Tree& tree, const ChangeNotice& notice) {
   constexpr std::string_view groups = "groups/";
   const bool whole_key = notice.name.empty();
@@ -27,7 +27,7 @@ void Agenda::add(const std::string& group) {
 }
 
 void Agenda::add_changed(const Tree& tree, const std::vector<ChangeNotice>& notices) {
-  if (notices.empty()) add_all();  // they were not told
+  if (notices.empty()) add_all();  // The changes are unknown.
   for (const auto& notice : notices) {
     if (all_) return;
     if (const std::string group = only_group(tree, notice); group.empty())

@@ -1,6 +1,5 @@
-// Agenda: the groups that the next evaluation looks at, so that a change of one does not read hundreds.
-// Whoever evaluates puts each group back that is not at rest. One at rest waits for no time and for no other
-// group: it comes back when its own keys change, or together with all.
+// The groups that the next evaluation must examine. The evaluator adds back each group that is not at rest. A
+// group at rest waits for no timer or other group, so only a database change makes it dirty.
 #pragma once
 
 #include <set>
@@ -15,13 +14,13 @@ class Agenda {
  public:
   void add(const std::string& group);
   void add_all() { all_ = true; }
-  // `tree` has the changes. All groups, unless each change is known to concern one alone.
+  // `tree` already has the changes. Marks all groups unless each change concerns a single group.
   void add_changed(const Tree& tree, const std::vector<ChangeNotice>& notices);
   bool has_all() const { return all_; }
 
-  // Leaves it empty. A copy: proposals may be committed at once, and change the tree and the agenda.
+  // Clears the set. Returns a copy, because a proposal can be committed during the evaluation.
   GroupIndex take(const Tree& tree);
-  // Also those at rest, as of take().
+  // All groups, as of the last take().
   const GroupIndex& groups() const { return groups_; }
 
  private:

@@ -1,6 +1,5 @@
-// FailoverHost: what the rest of the core gives to the failover manager. Nothing here may call back into the
-// manager before it has returned, except `done` of propose(), which may be called at any time, even within
-// propose().
+// The services of the core for the failover manager. No function may call back into the manager, except that
+// propose() may call `done` at any time.
 #pragma once
 
 #include <cstdint>
@@ -24,12 +23,12 @@ class FailoverHost {
   virtual const Tree& database() const = 0;  // committed state only
   virtual NodeId self() const = 0;
   virtual NodeSet members() const = 0;  // current view
-  virtual bool is_locker() const = 0;   // decisions are made here
-  virtual bool ready() const = 0;       // view installed and recovered: updates flow
+  virtual bool is_locker() const = 0;   // True if the scheduler runs here.
+  virtual bool ready() const = 0;       // True if the view is installed and recovered.
   virtual uint64_t wall_time_ms() const = 0;
-  // What no reservation guards must not start on this node before this Instant (lease of removed nodes).
+  // Resources that are not disk-fenced must not start before this time, when the leases of removed nodes end.
   virtual Instant guard_until() const = 0;
-  // The working lease of this node has not lapsed: what no reservation guards may come up on it.
+  // True while the lease of this node is valid.
   virtual bool has_lease() const { return true; }
   // True if the node's heartbeats report that it failed to stop the resource. This is known before it joins.
   virtual bool reports_left(NodeId, const std::string& /*resource*/) const { return false; }
@@ -38,22 +37,24 @@ class FailoverHost {
   virtual NodeSet arriving() const { return {}; }
   virtual uint16_t cluster_tag() const = 0;
   virtual Load load_of(NodeId node) const = 0;
-  // A member that is heard on every network and sees the quorum LUN: as well as ever.
+  // True for a member that is heard on every network and reaches the quorum LUN.
   virtual bool sound(NodeId node) const = 0;
 
-  // Sends the transaction through the locker. `done` is called once: committed, or refused for good with the
-  // reason (it will not be ordered later). After `done` the host reads next_deadline() again.
+  // Sends the transaction to the locker. `done` is called once, after the commit or a final refusal. The host
+  // then reads next_deadline() again.
   virtual void propose(const Transaction& transaction, std::string cause,
                        std::function<void(const Status&)> done) = 0;
-  // Files that follow a resource (core/checkpoint). Do they allow it to start; are those it left behind
-  // stored; and whether it runs now.
+  // These connect a resource to its checkpointed files (core/checkpoint).
   virtual bool files_ready(const std::string&) { return true; }
-  virtual std::string files_obstacle(const std::string&) { return {}; }  // why not, when it does not pass
+  virtual std::string files_obstacle(const std::string&) {
+    return {};
+  }  // A lasting reason why the files are not ready.
   virtual bool take_files_failure(const std::string&) { return false; }  // true once for each failed restore
   virtual bool files_kept(const std::string&) { return true; }
   virtual void files_used(const std::string&, bool /*runs*/) {}
-  virtual void files_lost(const std::string&) {}  // its group has another owner: what is here counts no more
-  virtual void order(monitor::Order order) = 0;   // to the local resource monitor
+  virtual void files_lost(const std::string&) {
+  }  // The group has another owner, so the local files are obsolete.
+  virtual void order(monitor::Order order) = 0;  // Sends an order to the local resource monitor.
   virtual void event(std::string kind, std::string object, std::string old_value, std::string new_value,
                      std::string cause) = 0;
 };

@@ -11,13 +11,13 @@
 namespace holdfast::core {
 namespace {
 
-// The longest way through the dependencies.
+// Computes the longest path through the dependencies.
 class Schedule {
  public:
   Schedule(const Tree& tree, const Timing& timing) : tree_(tree), timing_(timing) {}
 
   bool measured() const { return measured_; }
-  // 0: it is not started.
+  // Returns 0 for a resource that is not started.
   Duration online_after(const std::string& name) {
     const auto [known, fresh] = online_after_.try_emplace(name);
     if (!fresh || resource_state(tree_, name) != ResourceState::online) return known->second;

@@ -1,5 +1,4 @@
-// How long a failover of a group is expected to take, by the timing of the cluster and by how long each of
-// its resources took to come online the last time.
+// Estimates the failover time of a group from the cluster timing and the last start times.
 #pragma once
 
 #include <optional>
@@ -11,8 +10,8 @@
 
 namespace holdfast::core {
 
-// From the last sign of life of their owner until all of `resources` that are online now are so elsewhere.
-// Nothing: none is online, or one was not measured.
+// Counts from the owner's last heartbeat until the online `resources` run elsewhere. Returns nothing if none
+// is online, or if a start time is unknown.
 std::optional<Duration> expected_failover(const Tree& tree, const Timing& timing,
                                           const std::vector<std::string>& resources);
 

@@ -8,9 +8,9 @@
 namespace holdfast::core {
 namespace {
 
-constexpr size_t bytes_max = 1024 * 1024;  // of all groups: a small part of the database
+constexpr size_t bytes_max = 1024 * 1024;  // The limit for all groups together.
 constexpr size_t entries_max = 8;
-constexpr size_t entry_overhead = 200;  // its key and the names of its values
+constexpr size_t entry_overhead = 200;  // The size of a key and its value names.
 
 std::string history_path(const std::string& group) {
   return group_path(group) + "/History";

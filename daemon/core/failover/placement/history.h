@@ -1,6 +1,6 @@
-// The record of a group's owners in the database, `groups/<name>/History/<generation>`: when, from where, to
-// where, why, and the question that placement answered, so that `holdfast why` can tell and replay it. It is
-// bounded for the whole cluster: with many groups each keeps less, and nothing at last.
+// Records each change of owner in `groups/<name>/History/<generation>`, with the placement question, so that
+// `holdfast why` can replay it. All groups share a size limit, so each keeps fewer entries in a large
+// cluster.
 #pragma once
 
 #include <string>
@@ -14,10 +14,10 @@ struct OwnerChange {
   uint64_t wall_ms = 0;
   NodeId from, to;
   std::string reason;
-  std::string question;  // placement_text.h; empty when nobody chose, as in a move to a named node
+  std::string question;  // See placement_text.h. Empty if the destination was given.
 };
 
-// `groups`: how many there are, which share the room.
+// `groups` is the number of groups that share the limit.
 void add_to_history(Edit* edit, const Tree& tree, const std::string& group, const OwnerChange& change,
                     size_t groups);
 // Oldest first.

@@ -7,15 +7,14 @@
 namespace holdfast::core {
 namespace {
 
-constexpr size_t text_bytes_max = 600;  // it becomes the Reason of the group, on every node and in the log
+constexpr size_t text_bytes_max = 600;  // The text is stored as the Reason of the group.
 
 bool by_failure(PlacementCause cause) {
   return cause == PlacementCause::node_failure || cause == PlacementCause::resource_failure;
 }
 
-// The order in which nodes are asked. The list of the classic service is the preferred owners followed by the
-// other ids. After a failure it is walked down from the owner, wrapping, which is a rotation; an owner that
-// was evicted meanwhile is not in it.
+// Returns the preferred owners followed by the other nodes, as in Windows. After a failure, the list is
+// rotated to start after the owner, unless that owner was evicted.
 std::vector<const CandidateNode*> walk(const PlacementQuestion& q) {
   std::vector<const CandidateNode*> order;
   for (NodeId id : q.preferred)
@@ -30,8 +29,8 @@ std::vector<const CandidateNode*> walk(const PlacementQuestion& q) {
 }
 
 std::string objection_text(const CandidateNode& node) {
-  if (!node.out_of_reach.empty()) return "lacks what resource '" + node.out_of_reach + "' needs";
-  if (node.quarantined) return "is quarantined, as it left the cluster too often without a word";
+  if (!node.out_of_reach.empty()) return fmt::format("is not ready for resource '{}'", node.out_of_reach);
+  if (node.quarantined) return "is quarantined after repeated failures";
   if (node.neighbour) return "runs a group of the same anti-affinity class";
   return fmt::format("has a score of {} from {}", node.score, node.score_text);
 }
@@ -41,7 +40,7 @@ std::string load_text(const CandidateNode& node) {
   std::string text = std::to_string(node.groups) + (node.groups == 1 ? " group, cpu " : " groups, cpu ") +
                      std::to_string(load.cpu_percent) + " %";
   if (!load.strained()) return text;
-  return fmt::format("strained: {}, memory {} %, pressure {} %", text, load.memory_percent,
+  return fmt::format("high load: {}, memory {} %, pressure {} %", text, load.memory_percent,
                      load.pressure_percent);
 }
 
@@ -74,13 +73,13 @@ std::string Fitness::text() const {
     case Unfit::paused:
       return "is paused";
     case Unfit::not_possible:
-      return "is no possible owner of resource '" + detail + "'";
+      return fmt::format("is not a possible owner of resource '{}'", detail);
     case Unfit::vetoed:
-      return "is refused by " + detail;
+      return fmt::format("is vetoed by {}", detail);
     case Unfit::excluded:
-      return "has it now";
+      return "is the current owner";
   }
-  return "is unfit";
+  return "cannot own the group";
 }
 
 Placement place(const PlacementQuestion& q) {
@@ -108,14 +107,14 @@ Placement place(const PlacementQuestion& q) {
   } else if (q.cause == PlacementCause::resource_failure) {
     chosen = candidates.front();
     why = "next node";
-  } else if (is_preferred(candidates.front())) {  // those come first in the order
+  } else if (is_preferred(candidates.front())) {  // Preferred owners come first.
     chosen = candidates.front();
     why = "best available preferred owner";
   } else if (auto home = std::find_if(candidates.begin(), candidates.end(),
                                       [&](const auto* n) { return n->id == q.home; });
              home != candidates.end() && q.cause == PlacementCause::created) {
     chosen = *home;
-    why = "its default owner";
+    why = "default owner";
   } else {
     chosen = *std::min_element(candidates.begin(), candidates.end(), lighter);
     by_load = true;
@@ -129,13 +128,13 @@ Placement place(const PlacementQuestion& q) {
     verdict.candidate = node->can_take(q.enforced);
     if (node == chosen) {
       verdict.why = why;
-      if (node->objections() != 0) verdict.why += ", though it " + objection_text(*node);
+      if (node->objections() != 0) verdict.why += fmt::format(", though it {}", objection_text(*node));
     } else if (!node->fitness.ok()) {
       verdict.why = node->fitness.text();
     } else if (node->objections() != 0) {
       verdict.why = objection_text(*node);
     } else {
-      verdict.why = by_load ? "has " + load_text(*node) : "comes later";
+      verdict.why = by_load ? "has " + load_text(*node) : "is ranked lower";
     }
     out.verdicts.push_back(std::move(verdict));
   }
@@ -144,7 +143,7 @@ Placement place(const PlacementQuestion& q) {
 
 std::string Placement::text() const {
   if (verdicts.empty()) return "no node is configured";
-  std::string out = chosen.is_none() ? "no node can take it" : "";
+  std::string out = chosen.is_none() ? "no node can take the group" : "";
   for (const auto& verdict : verdicts)
     if (verdict.node == chosen) out = verdict.name + ": " + verdict.why;
   std::vector<bool> said(verdicts.size());

@@ -1,7 +1,6 @@
-// Placement: which node takes a group, and why every other one does not. One pure
-// function of one plain question: the same question has the same answer on every node and in every later
-// release that keeps the rules, so decisions can be recorded and replayed. What is asked is read out of the
-// database by survey.h; as text it is in placement_text.h. See docs/protocols/failover.md, "Placement".
+// Chooses the node for a group, and gives a reason for every node. The function is pure, so decisions can be
+// recorded and replayed. survey.h reads the question from the database. See
+// docs/internals/protocols/failover.md, "Placement".
 #pragma once
 
 #include <string>
@@ -13,24 +12,24 @@
 namespace holdfast::core {
 
 enum class PlacementCause : uint8_t {
-  created,           // never had an owner, or none that could run it
-  node_failure,      // its owner is gone
-  resource_failure,  // its owner cannot run it
-  manual,            // an administrator asked for the best possible node
-  drain,             // its owner is being emptied
+  created,           // The group has had no usable owner.
+  node_failure,      // The owner has left.
+  resource_failure,  // The owner cannot run the group.
+  manual,            // An administrator asked for the best node.
+  drain,             // The owner is being drained.
 };
 
-// Why a node cannot own a group, whatever else.
+// The reasons that exclude a node.
 enum class Unfit : uint8_t {
-  no,            // it can
-  unconfigured,  // there is no such node
+  no,            // The node is fit.
+  unconfigured,  // The node does not exist.
   down,
   leaving,
   draining,
   paused,
   not_possible,  // PossibleOwners of the resource `detail`
-  vetoed,        // a resource said no; `detail` says which, and its words
-  excluded,      // by the question: it has the group now
+  vetoed,        // `detail` has the resource and its reason.
+  excluded,      // The node is the current owner.
 };
 
 struct Fitness {
@@ -38,27 +37,27 @@ struct Fitness {
   std::string detail;
 
   bool ok() const { return unfit == Unfit::no; }
-  // "is paused", "is no possible owner of resource 'pg'"; empty when it can.
+  // Returns a predicate such as "is paused", or an empty string for a fit node.
   std::string text() const;
 };
 
 constexpr uint32_t score_best = 100;
-constexpr uint32_t score_good = 50;  // below, a node is avoided while another one is left
+constexpr uint32_t score_good = 50;  // A node with a lower score is avoided.
 
 struct CandidateNode {
   NodeId id;
   std::string name;
   Fitness fitness;
-  uint64_t groups = 0;  // that it owns or is to get, and that are wanted online; the one in question left out
+  uint64_t groups = 0;  // Its other current and incoming groups that should be online.
   Load load;
-  // Objections: it is taken only when nobody better is left, since even a bad chance is one.
-  std::string out_of_reach;     // a resource that it has an obstacle for; empty: none
-  bool quarantined = false;     // it left the cluster too often without a word
-  bool neighbour = false;       // runs a group of the same anti-affinity class
-  uint32_t score = score_best;  // the lowest that a resource of the group gives it
+  // Penalties. A node with a penalty is chosen only if no better node is left.
+  std::string out_of_reach;     // A resource with a readiness problem, if any.
+  bool quarantined = false;     // The node has crashed too often.
+  bool neighbour = false;       // The node runs a group of the same anti-affinity class.
+  uint32_t score = score_best;  // The lowest score from any resource of the group.
   std::string score_text;       // "resource 'pg': replica is 3 min behind"
 
-  // The heavier objection weighs more than all lighter ones together. 0: there is none.
+  // Each penalty outweighs all lighter penalties together. Returns 0 without any.
   int objections() const;
   bool can_take(bool enforced_anti_affinity) const {
     return fitness.ok() && !(neighbour && enforced_anti_affinity);
@@ -68,11 +67,11 @@ struct CandidateNode {
 
 struct PlacementQuestion {
   PlacementCause cause = PlacementCause::created;
-  NodeId owner;                      // the present or last one; none: never had one
+  NodeId owner;                      // The current or last owner, if any.
   std::vector<NodeId> preferred;     // best first
-  NodeId home;                       // DefaultOwner: where it starts when it prefers nobody
+  NodeId home;                       // DefaultOwner, used without preferred owners.
   bool enforced = false;             // ClusterEnforcedAntiAffinity
-  std::vector<CandidateNode> nodes;  // all configured ones, in order of id
+  std::vector<CandidateNode> nodes;  // All configured nodes, ordered by id.
 };
 
 struct Placement {
@@ -85,8 +84,8 @@ struct Placement {
   NodeId chosen;                  // none: no candidate
   std::vector<Verdict> verdicts;  // all nodes, in order of preference
 
-  // "n2: next in the preferred list; n1, n4: is down; n3: is paused", the chosen one first; bounded, however
-  // many nodes there are.
+  // Returns a text of bounded length, with the chosen node first: "n2: next in the preferred list; n1, n4: is
+  // down".
   std::string text() const;
 };
 

@@ -70,7 +70,9 @@ Result<std::vector<Word>> words_of(std::string_view line) {
       out.back().back() += c;
   }
   if (quoted)
-    return fail(ErrorCode::invalid_argument, "a quotation mark is missing in: " + std::string(line));
+    return fail(ErrorCode::invalid_argument,
+                fmt::format("Cannot parse the placement record: a quotation mark is missing in: {}",
+                            std::string(line)));
   return out;
 }
 
@@ -79,7 +81,9 @@ Result<uint64_t> number_of(const Word& word) {
   const std::string text = word.size() > 1 ? word[1] : "";
   auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   if (text.empty() || error != std::errc() || end != text.data() + text.size())
-    return fail(ErrorCode::invalid_argument, fmt::format("'{}' needs a number, not '{}'", word[0], text));
+    return fail(
+        ErrorCode::invalid_argument,
+        fmt::format("Cannot parse the placement record: '{}' needs a number, not '{}'", word[0], text));
   return number;
 }
 
@@ -112,7 +116,8 @@ Status read_node_word(const Word& word, CandidateNode* node) {
     node->score = percent;
     if (word.size() > 2) node->score_text = word[2];
   } else {
-    return fail(ErrorCode::invalid_argument, "nothing of a node is called '" + word[0] + "'");
+    return fail(ErrorCode::invalid_argument,
+                fmt::format("Cannot parse the placement record: unknown node attribute '{}'", word[0]));
   }
   return {};
 }
@@ -174,11 +179,13 @@ Result<PlacementQuestion> parse_question(std::string_view text) {
     for (size_t i = 1; i < words.size(); ++i) RETURN_IF_ERROR(read_node_word(words[i], &node));
     q.nodes.push_back(std::move(node));
   }
-  if (head.empty()) return fail(ErrorCode::invalid_argument, "the question is empty");
+  if (head.empty())
+    return fail(ErrorCode::invalid_argument, "Cannot parse the placement record: the record is empty");
   const auto cause = std::find_if(std::begin(causes), std::end(causes),
                                   [&](const auto& c) { return c.second == head[0][0]; });
   if (cause == std::end(causes))
-    return fail(ErrorCode::invalid_argument, "no group is placed because of '" + head[0][0] + "'");
+    return fail(ErrorCode::invalid_argument,
+                fmt::format("Cannot parse the placement record: unknown cause '{}'", head[0][0]));
   q.cause = cause->first;
   const auto ids = [&](const Word& word) -> Result<std::vector<NodeId>> {
     std::vector<NodeId> out;
@@ -187,7 +194,8 @@ Result<PlacementQuestion> parse_question(std::string_view text) {
           std::find_if(q.nodes.begin(), q.nodes.end(), [&](const auto& n) { return n.name == word[i]; });
       if (node == q.nodes.end())
         return fail(ErrorCode::invalid_argument,
-                    fmt::format("'{}' names the unknown node '{}'", word[0], word[i]));
+                    fmt::format("Cannot parse the placement record: '{}' names the unknown node '{}'",
+                                word[0], word[i]));
       out.push_back(node->id);
     }
     return out;
@@ -204,7 +212,8 @@ Result<PlacementQuestion> parse_question(std::string_view text) {
     } else if (key == "owner" || key == "home") {
       if (!named.empty()) (key == "owner" ? q.owner : q.home) = named.front();
     } else {
-      return fail(ErrorCode::invalid_argument, "nothing of a group is called '" + key + "'");
+      return fail(ErrorCode::invalid_argument,
+                  fmt::format("Cannot parse the placement record: unknown group attribute '{}'", key));
     }
   }
   return q;

@@ -193,8 +193,8 @@ NodeId left_elsewhere(const FailoverHost& host, const std::string& resource) {
   return {};
 }
 
-// Days and hours by the cluster's clock (TimeZone). Without both hours: all day. End before start: past
-// midnight, and the night belongs to the day on which it began.
+// Uses the cluster's TimeZone. Without both hours, the window is the whole day. A window past midnight
+// belongs to the day on which it starts.
 bool in_failback_window(const Tree& tree, const std::string& path, uint64_t wall_ms) {
   const auto days = tree.get(path, group::FailbackDays);
   const bool any_hour =

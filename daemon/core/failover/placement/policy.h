@@ -40,7 +40,7 @@ NodeSet failback_nodes(const Tree& tree, const std::string& group);
 // Stores those of `nodes` that the group prefers to `owner`, which may be none.
 void set_failback_nodes(const Tree& tree, const std::string& group, NodeSet nodes, NodeId owner, Edit* edit);
 
-// A node that comes and goes must not drag its groups along for ever.
+// A flapping node must not move its groups forever.
 constexpr uint64_t failback_attempts_max = 3;
 bool failback_limit_reached(const Tree::Key& group, uint64_t wall_ms);
 bool in_failback_window(const Tree& tree, const std::string& path, uint64_t wall_ms);

@@ -21,7 +21,7 @@ using failover::GroupFacts;
 
 namespace {
 
-// The value must be what the database says now, or absent as it is now.
+// Adds the precondition that the value stays unchanged.
 void rely_on(Edit& edit, const Tree& tree, const std::string& path, std::string_view name) {
   if (const Value* value = tree.find_value(path, name))
     edit.require_equal(path, name, *value);
@@ -31,7 +31,7 @@ void rely_on(Edit& edit, const Tree& tree, const std::string& path, std::string_
 
 }  // namespace
 
-// Proposals of before may have been lost, or come late: their preconditions take care of those.
+// Earlier proposals may be lost or late. Their preconditions make that safe.
 void Director::on_view(NodeSet previous, NodeSet removed, NodeSet members, Instant now) {
   look_again();
   busy_.clear();
@@ -71,7 +71,7 @@ size_t Director::evaluate(Instant now) {
   }
   record_returns();
   const auto index = agenda_.take(host_.database());
-  // Names first: a proposal may be committed at once and change the tree under us.
+  // Copy the names, because a proposal can be committed at once and change the tree.
   std::vector<std::pair<uint64_t, std::string>> groups;  // by priority
   for (const auto& [group, resources] : index)
     if (const Tree::Key* key = group.empty() ? nullptr : host_.database().find(group_path(group)))
@@ -105,8 +105,7 @@ void Director::propose(const std::string& group, Edit edit, const std::string& c
   host_.propose(edit.done(), cause, [this, group](const Status&) {
     busy_.erase(group);
     planned_.erase(group);
-    // Refused or committed: what is true now is looked at again with the next event; a conflict means that it
-    // changed.
+    // Evaluate again at the next event, whether the proposal was committed or refused.
     wake_at_ = Instant{1};
   });
 }
@@ -129,7 +128,7 @@ void Director::set_owner_cause(Edit& edit, const GroupFacts& group, const char* 
       .set(group_path(group.name), group::OwnerCauseGeneration, group.generation + 1);
 }
 
-// The one algorithm: whatever led to it, this is what makes a new owner.
+// Every change of owner goes through this function.
 void Director::change_owner(const GroupFacts& group, NodeId to, const std::string& reason, Edit edit) {
   HOLDFAST_ASSERT(host_.is_locker() && group.exists);
   HOLDFAST_ASSERT(host_.members().contains(to));
@@ -137,10 +136,10 @@ void Director::change_owner(const GroupFacts& group, NodeId to, const std::strin
   const std::string path = group_path(group.name);
   planned_[group.name] = to;
   survey().decided(group.name, to);
-  edit.require_key(path).require_key(node_path(to));  // either may be deleted meanwhile
+  edit.require_key(path).require_key(node_path(to));  // Either key could be deleted concurrently.
   for (const auto name : Names{group::Owner, group::Generation}) rely_on(edit, tree, path, name);  // R1
   edit.set(path, group::Owner, to.value).set(path, group::Generation, group.generation + 1);
-  // PreviousOwner always belongs to Generation - 1: it is the victim of the disks.
+  // PreviousOwner always belongs to Generation - 1, because its key is the victim on the disks.
   if (const NodeId last = group.last_owner(); last.is_none())
     edit.unset(path, group::PreviousOwner);
   else
@@ -154,16 +153,16 @@ void Director::change_owner(const GroupFacts& group, NodeId to, const std::strin
                                group::FailoverRequested, group::ReleasedGeneration, group::StuckGeneration,
                                group::ColdStartSince, group::ColdStartGeneration})
     if (tree.find_value(path, name)) edit.unset(path, name);
-  // Another node is another chance.
+  // A failed group gets another chance on another node.
   if (to != group.owner && !(mutant(Mutant::drain_keeps_failed) && group.released()))
     for (const auto name : Names{group::Failed, group::FailedSince})
       if (tree.find_value(path, name)) edit.unset(path, name);
   host_.event("GROUP_OWNER", group.name, node_name(tree, group.owner), node_name(tree, to), reason);
   propose(group.name, std::move(edit),
-          fmt::format("group '{}' to node '{}': {}", group.name, node_name(tree, to), reason));
+          fmt::format("assign group '{}' to node '{}': {}", group.name, node_name(tree, to), reason));
 }
 
-// The owner is gone, or there never was one.
+// Used when the owner has left, or the group never had one.
 void Director::take_over(const GroupFacts& group, NodeId to, const std::string& reason) {
   HOLDFAST_ASSERT(!host_.members().contains(group.owner));  // R2
   const Tree& tree = host_.database();
@@ -177,7 +176,7 @@ void Director::take_over(const GroupFacts& group, NodeId to, const std::string& 
   change_owner(group, to, reason, std::move(edit));
 }
 
-// The owner has released it.
+// Used when the owner has released the group.
 void Director::finish_move(const GroupFacts& group, NodeId to, const std::string& reason) {
   HOLDFAST_ASSERT(group.released() || mutant(Mutant::moves_unreleased));  // R2
   Edit edit;
@@ -216,7 +215,7 @@ void Director::evaluate_group(const std::string& name, const Resources& resource
   if (!group.failed) lacked_.erase(name);
   if (!group.exists || group.maintenance) return;
   const bool wanted = failover::wanted_online(tree, group, resources);
-  // Without DrainOnShutdown a node that stops ends its groups, and others take them over once it has left.
+  // Without DrainOnShutdown, a stopping node only stops its groups. Other nodes take them after it has left.
   const bool draining =
       tree.get(node_path(group.owner), node::Draining) ||
       (tree.get(node_path(group.owner), node::Stopping) && tree.get("cluster", cluster::DrainOnShutdown));
@@ -230,7 +229,7 @@ void Director::evaluate_group(const std::string& name, const Resources& resource
   } else if (!group.move_to.is_none()) {
     evaluate_move(group, resources);
   } else if (group.released()) {
-    if (wanted) finish_move(group, group.owner, "stays: the move was taken back");
+    if (wanted) finish_move(group, group.owner, "the move was cancelled");
   } else if (!group.failover_wanted() && !group.failed && !running_in_maintenance(tree, resources).empty()) {
     return;  // the end of the maintenance puts the group on the agenda again
   } else if (!group.repair.empty() && !tree.get(node_path(group.owner), node::Stopping) &&
@@ -277,7 +276,7 @@ void Director::evaluate_drain(const GroupFacts& group, const Resources& resource
                                  failover::failback_nodes(tree, group.name) | NodeSet::of(group.owner),
                                  placement.chosen, &edit);
   start_move(group, placement.chosen,
-             fmt::format("node '{}' is being emptied; {}", node_name(tree, group.owner), placement.text()),
+             fmt::format("node '{}' is being drained; {}", node_name(tree, group.owner), placement.text()),
              std::move(edit));
 }
 
@@ -297,14 +296,14 @@ void Director::evaluate_without_owner(const GroupFacts& group, const Resources& 
   std::string why = never ? ""
                     : group.owner.is_none()
                         ? "its node was evicted; "
-                        : "node '" + node_name(tree, group.owner) + "' left the cluster; ";
+                        : fmt::format("node '{}' left the cluster; ", node_name(tree, group.owner));
   if (const std::string obstacle = may_still_run(group, resources); !obstacle.empty()) {
-    wake(now + terminate_again_after);  // its heartbeats may say otherwise by then
+    wake(now + terminate_again_after);  // The node's heartbeats may have changed by then.
     return remark(group, why + obstacle);
   }
   if (!group.move_to.is_none() && survey().fitness(group.move_to, resources).ok()) {
     take_over(group, group.move_to,
-              fmt::format("{}it was to be moved to '{}'", why, node_name(tree, group.move_to)));
+              fmt::format("{}the group was already moving to '{}'", why, node_name(tree, group.move_to)));
     return;
   }
   if (waits_for_preferred(group, resources, now)) return;
@@ -317,15 +316,15 @@ void Director::evaluate_without_owner(const GroupFacts& group, const Resources& 
     take_over(group, placement.chosen, why + placement.text());
 }
 
-// Its owner is gone, but said before that it could not end this. Nothing tells that the machine is off. What
-// a reservation guards is taken from it all the same.
+// The departed owner reported a failed stop, and nothing proves that its machine is off. Disk-fenced
+// resources can still be taken over.
 std::string Director::may_still_run(const GroupFacts& group, const Resources& resources) const {
   const Tree& tree = host_.database();
   if (group.owner.is_none() || !tree.exists(node_path(group.owner))) return {};
   for (const auto& resource : resources)
     if (failover::left_on(host_, resource, group.owner) &&
         !failover::guarded(tree, failover::read_resource(tree, resource)))
-      return fmt::format("resource '{}' could not be ended there and may still run: {}", resource,
+      return fmt::format("resource '{}' failed to stop there and may still run. {}", resource,
                          failover::left_remedy(tree, host_.members(), group.owner));
   return {};
 }
@@ -333,16 +332,15 @@ std::string Director::may_still_run(const GroupFacts& group, const Resources& re
 void Director::evaluate_move(const GroupFacts& group, const Resources& resources) {
   const Tree& tree = host_.database();
   const std::string path = group_path(group.name);
-  std::string unfit = group.move_to == group.owner ? "it is there already"
+  std::string unfit = group.move_to == group.owner ? "the group is already there"
                                                    : survey().fitness(group.move_to, resources).text();
   const bool returns = group.move_to == group.return_to && group.move_failed_on.contains(group.owner);
   if (unfit.empty() || (returns && may_return(group, resources))) {
     if (group.released() || mutant(Mutant::moves_unreleased))  // R2
-      finish_move(group, group.move_to,
-                  tree.text(path, group::MoveReason, "moved as an administrator asked"));
+      finish_move(group, group.move_to, tree.text(path, group::MoveReason, "moved by an administrator"));
     return;
   }
-  unfit = fmt::format("the move to '{}' was given up: {}", node_name(tree, group.move_to), unfit);
+  unfit = fmt::format("the move to '{}' was cancelled: {}", node_name(tree, group.move_to), unfit);
   Edit edit;
   rely_on(edit, tree, path, group::MoveTo);
   edit.unset(path, group::MoveTo)
@@ -394,20 +392,21 @@ void Director::evaluate_failover_request(const GroupFacts& group, const Resource
   uint64_t count = tree.get(path, group::FailoverCount);
   if (!within_span(since, period_ms, host_.wall_time_ms())) since = host_.wall_time_ms(), count = 0;
   auto placement = choose(group, resources, PlacementCause::resource_failure, NodeSet::of(group.owner));
-  const std::string cause = tree.text(path, group::Reason, "a resource failed");  // as the owner said
+  const std::string cause = tree.text(path, group::Reason, "a resource failed");
   Edit edit;
   rely_on(edit, tree, path, group::FailoverRequested);
   std::string why;
   if (count >= threshold)
-    why =
-        fmt::format("it failed over {} times within FailoverPeriod (FailoverThreshold {})", count, threshold);
+    why = fmt::format("the group failed over {} times within FailoverPeriod (FailoverThreshold {})", count,
+                      threshold);
   else if (placement.chosen.is_none())
     why = placement.text();
   if (why.empty()) {
     edit.set(path, group::FailoverCount, count + 1).set(path, group::FailoverSince, since);
     set_owner_cause(edit, group, owner_cause::resource);
     start_move(group, placement.chosen,
-               cause + " on '" + node_name(tree, group.owner) + "'; " + placement.text(), std::move(edit));
+               fmt::format("{} on '{}'; {}", cause, node_name(tree, group.owner), placement.text()),
+               std::move(edit));
     return;
   }
   edit.unset(path, group::FailoverRequested)

@@ -1,10 +1,8 @@
-// Director: the locker's half of the failover manager. It looks at the committed database and the
-// view and proposes who owns each group. Planned and unplanned moves are one algorithm: `change_owner` makes
-// the new owner; a planned move only waits before it until the old owner has ended everything ("released").
-// Invariants:
-//   R1  one proposal a group is under way; each carries what it relied on as preconditions, so that a new
-//       locker that repeats it changes nothing twice.
-//   R2  the owner changes only after it has released the group, or has left the view and not joined again.
+// The scheduler runs on the locker, and proposes the owner of each group from the committed database and the
+// view. All moves use `change_owner`. A planned move first waits until the old owner has released the group.
+// Invariants: R1  Each group has at most one pending proposal. Its preconditions make a repetition by a new
+// locker harmless. R2  The owner changes only after it has released the group, or has left the view without
+// rejoining.
 #pragma once
 
 #include <algorithm>
@@ -28,14 +26,13 @@ class Director {
  public:
   explicit Director(FailoverHost& host) : host_(host) {}
 
-  // Looks at the groups on its agenda, and returns how many. Call when ready and locker, after each change.
+  // Evaluates the dirty groups, and returns their number. Call it on the ready locker after each change.
   size_t evaluate(Instant now);
   void look_again() { agenda_.add_all(); }
   void on_committed(const std::vector<ChangeNotice>& notices, Instant now);
-  // A view change or a new locker: proposals of before may have been lost. `previous` does not contain this
-  // node when it was in no view before.
+  // Call after a view change, which can lose proposals. `previous` lacks this node if it has just joined.
   void on_view(NodeSet previous, NodeSet removed, NodeSet members, Instant now);
-  void on_ready();  // on every node, before anything is ordered in the new view
+  void on_ready();  // Call on every node before the first update of a view.
   Instant next_deadline() const { return wake_at_; }
 
  private:
@@ -84,12 +81,12 @@ class Director {
   FailoverHost& host_;
   failover::Agenda agenda_;
   std::set<std::string> busy_;              // R1
-  std::map<std::string, NodeId> planned_;   // decided, not committed: the next placement counts them
-  std::optional<Survey> survey_;            // made when a group is placed, for one evaluation
-  std::string question_;                    // that choose() answered for the group being looked at
-  std::map<NodeId, Instant> member_since_;  // as this node saw it
+  std::map<std::string, NodeId> planned_;   // Uncommitted decisions, which placement counts.
+  std::optional<Survey> survey_;            // Created on demand, for one evaluation.
+  std::string question_;                    // The last question of choose().
+  std::map<NodeId, Instant> member_since_;  // As observed by this node.
   struct Departure {
-    uint64_t life = 0;  // `Joins` of the one that ended; 0: not looked up yet
+    uint64_t life = 0;  // The `Joins` value that ended, or 0 if not read yet.
     bool proposed = false;
   };
   std::map<NodeId, Departure> departures_;  // not counted yet
@@ -97,8 +94,8 @@ class Director {
   NodeSet joined_;                          // nodes that this node has seen joining
   bool recording_returns_ = false;
   Instant arrivals_until_;                      // decisions wait for arriving members until then
-  std::map<std::string, NodeSet> lacked_;       // groups that failed: where they lacked something since
-  std::map<std::string, std::string> remarks_;  // last Reason proposed without another change
+  std::map<std::string, NodeSet> lacked_;       // The nodes that were not ready since each group failed.
+  std::map<std::string, std::string> remarks_;  // The last Reason that was proposed on its own.
   Instant wake_at_ = Instant::infinite();
 };
 

@@ -1,5 +1,5 @@
-// Failback: a group goes back to a node that it prefers and that has returned properly, within its
-// hours, and not more often than failback_attempts_max times in a FailoverPeriod.
+// Moves a group back to a preferred node that has returned. This happens only in the failback window, and at
+// most failback_attempts_max times per FailoverPeriod.
 #include "base/mutant.h"
 #include "core/failover/placement/policy.h"
 #include "core/failover/scheduler/director.h"
@@ -14,12 +14,11 @@ namespace holdfast::core {
 using failover::GroupFacts;
 
 namespace {
-constexpr uint64_t quarter_ms = hour_ms / 4;  // local hours begin at a quarter of an hour everywhere
+constexpr uint64_t quarter_ms = hour_ms / 4;  // Every time zone is offset by whole quarters of an hour.
 }  // namespace
 
-// It has to be back for good: a while in the cluster (FailbackDelay, and never less than it takes to settle),
-// heard on every network, with the disks and networks that the group needs, not in quarantine, and no
-// resource may advise against it.
+// The node must have been a member for FailbackDelay, and at least for the settling time. It must also be
+// heard on every network, and have no placement penalty.
 bool Director::may_fail_back(const std::string& group, NodeId to, const Resources& resources, Instant now) {
   const auto since = member_since_.find(to);
   const uint64_t delay_s = host_.database().get(group_path(group), group::FailbackDelay);
@@ -77,7 +76,8 @@ void Director::evaluate_failback(const GroupFacts& group, const Resources& resou
   Edit edit;
   failover::set_failback_nodes(tree, group.name, returned, group.owner, &edit);
   if (!edit.empty())
-    return propose(group.name, std::move(edit), "update the pending failback of group '" + group.name + "'");
+    return propose(group.name, std::move(edit),
+                   fmt::format("update the pending failback of group '{}'", group.name));
 
   const uint64_t wall_ms = host_.wall_time_ms();
   uint64_t since = tree.get(path, group::FailbackSince), count = tree.get(path, group::FailbackCount);
@@ -99,7 +99,8 @@ void Director::evaluate_failback(const GroupFacts& group, const Resources& resou
     if (!may_fail_back(group.name, to, resources, now)) return;
     failover::set_failback_nodes(tree, group.name, returned, to, &edit);
     edit.set(path, group::FailbackCount, count + 1).set(path, group::FailbackSince, since);
-    return start_move(group, to, "failback: '" + name + "' is preferred and has returned", std::move(edit));
+    return start_move(group, to, fmt::format("failback: '{}' is preferred and has returned", name),
+                      std::move(edit));
   }
 }
 

@@ -1,4 +1,4 @@
-// What the director makes of nodes: those that leave without a word too often, and the start of the cluster.
+// Handles the quarantine of nodes and the start of the cluster.
 #include <algorithm>
 #include <utility>
 
@@ -14,7 +14,7 @@ namespace holdfast::core {
 
 using failover::GroupFacts;
 
-// The database is current on every node, and nobody who has come back has written to it yet.
+// The database is now current on every node, and no rejoined node has written to it yet.
 void Director::on_ready() {
   for (auto& [id, departure] : departures_)
     if (departure.life == 0) departure.life = host_.database().get(node_path(id), node::Joins);
@@ -24,8 +24,8 @@ void Director::on_ready() {
   });
 }
 
-// A node that was removed counts against QuarantineThreshold, once for each of its lives: `DepartedJoins` is
-// the last one that was counted, so a count that is ordered late, or twice, changes nothing.
+// Counts each removed incarnation once towards QuarantineThreshold. `DepartedJoins` makes a late or repeated
+// update harmless.
 void Director::count_departures() {
   const Tree& tree = host_.database();
   const uint64_t threshold = tree.get("cluster", cluster::QuarantineThreshold);
@@ -50,7 +50,7 @@ void Director::count_departures() {
         .set(path, node::Departures, count)
         .set(path, node::DeparturesSince, since);
     std::string cause =
-        fmt::format("node '{}' left without a word, {} times within an hour", node_name(tree, id), count);
+        fmt::format("node '{}' left unexpectedly, {} times within an hour", node_name(tree, id), count);
     if (threshold != 0 && count >= threshold && duration_ms != 0) {
       edit.set(path, node::QuarantinedUntil, now_ms + duration_ms);
       cause += ": it gets groups only when no other node can take them (QuarantineThreshold)";
@@ -75,8 +75,9 @@ bool Director::waits_for_preferred(const GroupFacts& group, const Resources& res
       awaited += (awaited.empty() ? "'" : ", '") + name + "'";
   }
   if (awaited.empty()) return false;
-  remark(group, "the cluster has just started: waits for a preferred owner, " + awaited +
-                    " (ClusterGroupWaitDelay)");
+  remark(group, fmt::format("the cluster has just started, and the group waits for a preferred owner: {} "
+                            "(ClusterGroupWaitDelay)",
+                            awaited));
   wake(now + wait);
   return true;
 }
@@ -86,13 +87,14 @@ void Director::evaluate_cold_start(const GroupFacts& group, const Resources& res
   const Tree& tree = host_.database();
   const std::string path = group_path(group.name);
   std::string reason =
-      "the cluster has started, and the group stays on '" + node_name(tree, group.owner) + "'";
+      fmt::format("the cluster has started, and the group stays on '{}'", node_name(tree, group.owner));
   if (failover::is_stopped(tree, resources, host_.members())) {
     if (waits_for_preferred(group, resources, now)) return;
     const auto placement = choose(group, resources, PlacementCause::created, {});
     const auto preferred = tree.get(path, group::PreferredOwners);
     if (placement.chosen != group.owner && is_in(node_name(tree, placement.chosen), preferred))
-      return start_move(group, placement.chosen, "the cluster has started; " + placement.text());
+      return start_move(group, placement.chosen,
+                        fmt::format("the cluster has started; {}", placement.text()));
   }
   Edit edit;
   edit.require_key(path)
@@ -102,7 +104,7 @@ void Director::evaluate_cold_start(const GroupFacts& group, const Resources& res
   propose(group.name, std::move(edit), "group '" + group.name + "': " + reason);
 }
 
-// Nodes that have no way to something that the group needs: a disk, a network.
+// Returns the nodes that cannot reach a disk or network of the group.
 NodeSet Director::beyond_reach(const Resources& resources) const {
   const Tree& tree = host_.database();
   NodeSet out;
@@ -114,9 +116,8 @@ NodeSet Director::beyond_reach(const Resources& resources) const {
   return out;
 }
 
-// A failed group is tried again as soon as a node reaches what it lacked there, and not only after
-// RetryPeriodOnFailure. A node says so when two of its samples agree, which keeps a link that flickers from
-// making a storm.
+// Retries a failed group as soon as a node becomes ready, without waiting for RetryPeriodOnFailure. A node
+// reports readiness only after two equal samples, which damps a flapping link.
 bool Director::returns_to_reach(const GroupFacts& group, const Resources& resources) {
   NodeSet& lacked = lacked_[group.name];
   const NodeSet lacks = beyond_reach(resources), back = (lacked - lacks) & host_.members();
@@ -124,7 +125,8 @@ bool Director::returns_to_reach(const GroupFacts& group, const Resources& resour
   if (back.empty()) return false;
   const Tree& tree = host_.database();
   const std::string path = group_path(group.name);
-  const std::string why = "node '" + node_name(tree, back.lowest()) + "' reaches again what it needs";
+  const std::string why =
+      fmt::format("node '{}' is ready for the group again", node_name(tree, back.lowest()));
   Edit edit = no_longer_failed(group);
   for (const auto name : {group::FailoverCount.name, group::FailoverSince.name})
     if (tree.find_value(path, name) != nullptr) edit.unset(path, name);
@@ -140,8 +142,7 @@ bool Director::returns_to_reach(const GroupFacts& group, const Resources& resour
   return true;
 }
 
-// Ordered before the `Joins` of this node, without which its executor starts nothing: no such group is
-// started first and stopped afterwards.
+// This is committed before the node's `Joins`, so its executor never starts such a group.
 void Director::obey_cold_start() {
   if (!std::exchange(cold_, false)) return;
   const Tree& tree = host_.database();
@@ -167,7 +168,7 @@ void Director::obey_cold_start() {
           .set(path, group::ColdStartGeneration, group.generation);
     if (!edit.empty())
       propose(name, std::move(edit.require_key(path)),
-              "prepare group '" + name + "' for the start of the cluster");
+              fmt::format("prepare group '{}' for the start of the cluster", name));
   }
 }
 

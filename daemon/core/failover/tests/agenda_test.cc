@@ -5,7 +5,7 @@
 namespace holdfast::core::failover {
 namespace {
 
-// What is due after this change of the groups a (with resource x) and b (with y).
+// Returns the dirty groups after a change. Group a has resource x, and group b has y.
 GroupIndex due_after(const Edit& edit, Tree::Tell tell = Tree::Tell::everything) {
   Edit begin;
   begin.create("groups/a").create("groups/b").create("resources/x/Parameters").create("nodes/1");

@@ -1,4 +1,4 @@
-// Disks that an earlier release stored by the name that somebody had typed on one machine.
+// Tests disks that an earlier release stored by a machine-specific name.
 #include "model/state/disks.h"
 
 #include <gtest/gtest.h>
@@ -35,7 +35,7 @@ TEST_F(Disks, ANameGivesWayToWhatTheRunningResourcePublishes) {
   begin("naa.disk1");
   ASSERT_TRUE(online()) << c.text();
   const size_t before = c.updates;
-  c.command(std::move(Edit().set(parameters, "Device", "/dev/sdb")));  // as a node of that release may do
+  c.command(std::move(Edit().set(parameters, "Device", "/dev/sdb")));  // An old node may do this.
   ASSERT_TRUE(c.run_until([&] { return device() == "naa.disk1"; }, soon)) << c.text();
   c.run(soon);
   EXPECT_EQ(c.updates - before, 4u)

@@ -120,7 +120,7 @@ TEST_F(Case, MoveIsGivenUpWhenItsTargetDies) {
 }
 
 TEST_F(Case, OwnerDiesWhileItMovesTheGroup) {
-  for (int ms = 0; ms < 40; ++ms) {  // at every moment of the move
+  for (int ms = 0; ms < 40; ++ms) {  // Try every moment of the move.
     FakeCluster c(3, 7);
     form(c, 3, 1);
     int from = owner(c), to = other_than(from);
@@ -144,8 +144,7 @@ TEST_F(Case, NewLockerAtEveryMomentOfAMove) {
   }
 }
 
-// The move is taken back while the release is under way, and asked for again at once: the second one must
-// wait for the owner too.
+// The move is cancelled during the release, and requested again. The second move must wait for the owner too.
 TEST_F(Case, ReleaseDoesNotOutliveItsMove) {
   for (uint64_t seed = 0; seed < 300; ++seed) {
     FakeCluster c(3, seed);
@@ -163,8 +162,8 @@ TEST_F(Case, ReleaseDoesNotOutliveItsMove) {
   }
 }
 
-// The owner dies and comes back before the takeover got its place in the order: it is sent again in the view
-// in which the owner runs the group again.
+// The owner rejoins before the takeover is committed, so the takeover is resent in a view where that owner
+// runs the group.
 TEST_F(Case, TakeoverDoesNotOutliveItsView) {
   int taken = 0, kept = 0;
   for (uint64_t seed = 0; seed < 400; ++seed) {
@@ -204,8 +203,7 @@ TEST_F(Case, FailedResourceIsRestartedThenFailsOverThenTheGroupFails) {
       soon))
       << c.text();
   EXPECT_NE(c.tip().text("groups/g1", "Reason").find("failed 4 times"), std::string::npos) << c.text();
-  // FailoverThreshold is nodes - 1 = 1: on the second node it fails for good, and is offline but for the
-  // failed one.
+  // FailoverThreshold is 1, so the failure on the second node is final. The other resources go offline.
   ASSERT_TRUE(c.run_until([&] { return c.tip().number("groups/g1", "Failed") == 1; }, Duration::seconds(10)))
       << c.text();
   ASSERT_TRUE(c.run_until([&] { return resource_state(c.tip(), "disk1") == ResourceState::offline; }, soon));
@@ -299,7 +297,7 @@ TEST_F(Case, WhatCannotBeEndedFailsTheGroupAndIsNotMoved) {
       << "terminate is tried again" << c.text();
 }
 
-// The monitor dies, and no sweep ends the program: it goes on there.
+// The monitor dies, and the cleanup cannot stop the program.
 TEST_F(Case, WhatOutlivesItsMonitorIsKeptUntilItHasEnded) {
   FakeCluster c(2, 17);
   form(c, 2, 1);
@@ -349,7 +347,7 @@ TEST_F(Case, WhatNoSweepHasSeenMayStillRun) {
   ASSERT_TRUE(c.run_until([&] { return c.online("g1"); }, soon)) << c.text();
 }
 
-// Its silence says nothing about the program, nor does a new life of the service.
+// Neither silence nor a new incarnation proves that the program has stopped.
 TEST_F(Case, NoOtherNodeStartsWhatIsLeftOnOneThatIsGone) {
   FakeCluster c(3, 19);
   form(c, 3, 1);
@@ -360,7 +358,7 @@ TEST_F(Case, NoOtherNodeStartsWhatIsLeftOnOneThatIsGone) {
   c.restart(first);
   c.run(Duration::seconds(5));
   EXPECT_EQ(owner(c), first) << c.text();
-  c.kill(first);  // nobody knows that its power has failed
+  c.kill(first);  // The cluster cannot know that this is a power failure.
   c.run(Duration::seconds(60));
   EXPECT_EQ(owner(c), first) << c.text();
   EXPECT_NE(c.tip().text("groups/g1", "Reason").find("node evict"), std::string::npos);
@@ -381,7 +379,7 @@ TEST_F(Case, AnEvictedNodeKeepsNothing) {
   ASSERT_TRUE(c.run_until([&] { return c.online("g1"); }, soon)) << c.text();
 }
 
-// The service restarts before the database has heard of what is left: its heartbeats tell.
+// holdfastd restarts before the failed stop is committed, so its heartbeats must report it.
 TEST_F(Case, ARestartedServiceSaysWhatItCouldNotEnd) {
   FakeCluster c(3, 21);
   form(c, 3, 1, false);
@@ -412,8 +410,8 @@ TEST_F(Case, ARemovedNodeIsGivenTimeToHoldWhatItHad) {
   EXPECT_LT(c.now, held + Duration::milliseconds(10)) << "its own resources do not count";
 }
 
-// A node that joins cannot know whom an earlier view removed. What a living owner has ended and handed over
-// it starts at once.
+// A joining node does not know earlier removals. It still starts a group at once if a live owner has released
+// it.
 TEST_F(Case, AMoveWaitsForNoLeaseThatWasOver) {
   FakeCluster c(2, 22);
   form(c, 2, 1, false);
@@ -425,7 +423,8 @@ TEST_F(Case, AMoveWaitsForNoLeaseThatWasOver) {
   EXPECT_LT((c.now - begun).ms(), 100);
 }
 
-// Only what the last owner had online: before that somebody's kernel may still have answered for the address.
+// Only resources that the last owner ran count, because an earlier kernel may still answer for other
+// addresses.
 TEST_F(Case, TheNewOwnerKnowsWhatWasHandedOver) {
   FakeCluster c(2, 24);
   form(c, 2, 1, false);
@@ -443,13 +442,13 @@ TEST_F(Case, TheNewOwnerKnowsWhatWasHandedOver) {
   c.command(move("g1", first));
   ASSERT_TRUE(c.run_until([&] { return owner(c) == first; }, soon)) << c.text();
   c.run(Duration::milliseconds(300));
-  c.command(move("g1", second));  // it never got there
+  c.command(move("g1", second));  // The resource never started there.
   c.behaviours["ip1"].online_hangs = false;
   ASSERT_TRUE(c.run_until([&] { return owner(c) == second && c.online("g1"); }, soon)) << c.text();
   EXPECT_FALSE(handed_over(second));
 }
 
-// It has just joined, and its working lease comes with the next heartbeats.
+// The destination has just joined, and gets its lease with the next heartbeats.
 TEST_F(Case, AMoveWaitsForTheLeaseOfItsTarget) {
   FakeCluster c(2, 22);
   form(c, 2, 1, false);
@@ -461,7 +460,7 @@ TEST_F(Case, AMoveWaitsForTheLeaseOfItsTarget) {
   c.run(Duration::seconds(1));
   EXPECT_FALSE(c.online("g1"));
   target.leased = true;
-  target.refusals = 2;  // it lapses again and again before the order has arrived
+  target.refusals = 2;  // The lease expires twice before the order arrives.
   target.manager->on_time(c.now);
   ASSERT_TRUE(c.run_until([&] { return c.online("g1"); }, soon)) << c.text();
   EXPECT_EQ(target.refusals, 0);
@@ -469,13 +468,13 @@ TEST_F(Case, AMoveWaitsForTheLeaseOfItsTarget) {
     EXPECT_EQ(c.tip().number("resources/" + name, "Restarts"), 0U) << "it never failed";
 }
 
-// The first one is removed, the second gets the group and hands it on before it may start it. The third one
-// still has to wait.
+// The first node is removed, and the second passes the group on before it may start it. The third node must
+// still wait.
 TEST_F(Case, AWaitIsHandedOnWithTheGroup) {
   FakeCluster c(3, 23);
   form(c, 3, 1, false);
   const int before = owner(c);
-  c.command(move("g1", other_than(before)));  // this one waits for nobody, and says so
+  c.command(move("g1", other_than(before)));  // This owner reports that its wait is over.
   ASSERT_TRUE(c.run_until([&] { return owner(c) != before && c.online("g1"); }, soon)) << c.text();
   const int first = owner(c);
   c.lease = Duration::seconds(2);
@@ -517,7 +516,7 @@ TEST_F(Case, MonitorDeathRestartsHere) {
   }
 }
 
-// Of {disk, file system, address, program} the program has a monitor of its own.
+// Only the program of the group has its own monitor.
 TEST_F(Case, MonitorOfOneResourceDiesAlone) {
   FakeCluster c(2, 40);
   form(c, 2, 1);
@@ -534,7 +533,7 @@ TEST_F(Case, MonitorOfOneResourceDiesAlone) {
   ASSERT_TRUE(c.run_until([&] { return !c.online("g1"); }, soon));
   ASSERT_TRUE(c.run_until([&] { return c.online("g1"); }, soon)) << c.text();
   EXPECT_EQ(n.resources["disk1"].order, disk) << "the others have not noticed";
-  // And the other way round: the address does not, which depends on nothing.
+  // Now separate the address, which has no dependencies.
   c.command(std::move(Edit().set("resources/ip1", "SeparateMonitor", uint64_t{1})));
   c.fail("ip1");
   ASSERT_TRUE(c.run_until([&] { return n.monitors.size() == 2 && c.online("g1"); }, soon)) << c.text();
@@ -567,8 +566,7 @@ TEST_F(Case, ATypeMayHaveAMonitorOfItsOwn) {
   EXPECT_EQ(c.nodes.at(1).resources["app1"].monitor, "type/generic-program");
 }
 
-// A plug-in that ends the shared monitor is alone from then on, everywhere, and then its failures are its
-// own.
+// A plug-in that crashes the shared monitor is isolated on all nodes, and its later failures count.
 TEST_F(Case, WhoEndsASharedMonitorGetsOneOfItsOwn) {
   FakeCluster c(2, 42);
   form(c, 2, 2);
@@ -585,7 +583,7 @@ TEST_F(Case, WhoEndsASharedMonitorGetsOneOfItsOwn) {
     ASSERT_TRUE(c.run_until([&] { return all_online(c, 2); }, soon)) << i << c.text();
   }
   EXPECT_NE(owner(c, "g1"), first) << "four failures are one too many for this node";
-  // An administrator's word counts.
+  // An administrator's setting takes precedence.
   c.command(std::move(Edit().set("resources/app1", "SeparateMonitor", uint64_t{0})));
   c.kill_monitor(owner(c, "g1"), "resource/app1", "app1");
   ASSERT_TRUE(c.run_until([&] { return !c.online("g1"); }, soon));
@@ -593,7 +591,7 @@ TEST_F(Case, WhoEndsASharedMonitorGetsOneOfItsOwn) {
   EXPECT_EQ(c.nodes.at(owner(c, "g1")).resources["app1"].monitor, "");
 }
 
-// Terminate hangs. Its monitor is ended for it, and the group goes on; it does not count as stuck.
+// Terminate hangs, so the monitor is killed. The group continues without a failed stop.
 TEST_F(Case, AHangingTerminateEndsWithItsMonitor) {
   FakeCluster c(2, 43);
   form(c, 2, 1);
@@ -619,7 +617,7 @@ TEST_F(Case, StoppingNodeOwnsNothingInTheEnd) {
   EXPECT_NE(owner(c), first);
 }
 
-// Found by a simulated history: a service that stopped waited for ten minutes.
+// Maintenance must not delay the stop of holdfastd.
 TEST_F(Case, MaintenanceHoldsUpNoStop) {
   for (const char* key : {"cluster", "groups/g1", "resources/app1"}) {
     FakeCluster c(2, 19);

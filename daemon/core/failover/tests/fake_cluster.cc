@@ -65,7 +65,7 @@ void FakeNode::order(monitor::Order order) {
         const auto either = failover::alternatives(dependency);
         if (std::none_of(either.begin(), either.end(), [&](const auto& provider) {
               return resources[provider].state == monitor::ONLINE ||
-                     resources[provider].state == monitor::FAILED;  // its report may be under way
+                     resources[provider].state == monitor::FAILED;  // Its report may be in transit.
             }))
           cluster_.broken(who + " before its provider " + dependency);
       }
@@ -84,7 +84,7 @@ void FakeNode::order(monitor::Order order) {
       r.generation = order.generation();
       r.state = monitor::ONLINE_PENDING;
       r.last_online = order;
-      if (r.type == "physical-disk")  // preempts whoever has it
+      if (r.type == "physical-disk")  // A disk preempts its previous owner.
         for (auto& [id, other] : cluster_.nodes)
           if (&other != this)
             for (auto& [name, theirs] : other.resources)
@@ -201,7 +201,7 @@ void FakeCluster::restart(int id) {
   });
 }
 
-// Again and again, until nothing is left.
+// Repeats the cleanup until nothing is left.
 void FakeCluster::sweep(FakeNode& n) {
   const size_t before = n.left.size();
   std::erase_if(n.left, [&](const auto& item) { return !behaviours[item.first].outlives_monitor; });
@@ -227,7 +227,7 @@ void FakeCluster::cut_off(int id) {
   n.lost = true;
   n.ready_now = false;
   const uint64_t life = n.life;
-  // It notices somewhere within its lease; at its end the monitor holds what no reservation guards.
+  // The node notices at some point within its lease. At the expiry, its monitor suspends the resources.
   after(Duration{static_cast<int64_t>(random.below(static_cast<uint64_t>(lease.ns)))}, [this, &n, life] {
     if (n.life == life) n.manager->on_lost_membership(now);
   });
@@ -235,7 +235,7 @@ void FakeCluster::cut_off(int id) {
     if (n.life == life) n.lease_lapsed = true;
   });
   after(Duration::seconds(2), [this, &n, life] {
-    if (n.life == life) end_life(n);  // the rest is ended by force
+    if (n.life == life) end_life(n);  // Force-stop the rest.
   });
   NodeSet next = members_;
   next.remove(node);
@@ -270,7 +270,7 @@ void FakeCluster::install(NodeSet next) {
     if (view != view_) return;
     locker_ = locker;
     each([&](FakeNode& n) {
-      const bool joins = n.applied == 0;  // in its life there was no view before, and it gets a snapshot
+      const bool joins = n.applied == 0;  // A joining node receives a snapshot.
       if (joins) n.tree = tip_, n.applied = log_.size();
       const NodeSet before = joins ? NodeSet() : previous_ready_.empty() ? previous : previous_ready_;
       n.manager->on_view(before, before - members_, members_, now);
@@ -296,7 +296,7 @@ void FakeCluster::install(NodeSet next) {
 void FakeCluster::dispatch(int id, uint64_t request) {
   const uint64_t view = view_, life = nodes.at(id).life;
   after(delay(), [this, id, request, view, life] {
-    if (view == view_) order_update(id, life, request);  // else it is sent again in the next view
+    if (view == view_) order_update(id, life, request);  // Otherwise it is resent in the next view.
   });
 }
 
@@ -392,7 +392,7 @@ void FakeCluster::fail(const std::string& name) {
     r.set_state(monitor::FAILED);
     r.set_error(18);
     r.set_message("it failed");
-    // In order after the first.
+    // This report must arrive after the first report.
     after(delay_max + Duration::milliseconds(1),
           [this, &n = n, r, same = n.same_monitor(it->second.monitor)] {
             if (same() && n.manager) n.manager->on_report(r, now);
@@ -429,7 +429,7 @@ void FakeCluster::start_monitor(FakeNode& n, const std::string& monitor, Duratio
   });
 }
 
-// What the service does when the manager wants other monitors than before.
+// Starts and stops monitors, as holdfastd does.
 void FakeCluster::run_monitors(FakeNode& n) {
   const std::set<std::string> before = std::exchange(n.monitors, n.manager->monitors());
   for (const auto& monitor : n.monitors)
@@ -492,8 +492,8 @@ void FakeCluster::settle() {
 }
 
 void FakeCluster::check() {
-  // Of a removed node what a reservation guards may overlap with what does not: the new owner's disk stops it
-  // at the target at once, its addresses and programs end with the lease.
+  // The disks of a removed node are fenced at once, but its addresses and programs stop only with its lease.
+  // The two kinds may therefore overlap.
   std::map<std::string, NodeSet> live;
   for (auto& [id, n] : nodes)
     for (auto& [name, r] : n.resources) {

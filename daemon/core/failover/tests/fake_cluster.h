@@ -1,7 +1,6 @@
-// FakeCluster: several failover managers over one shared ordered log, with fake resource monitors, in virtual
-// time. Everything around the managers is simplified, but as unkind as the real thing may be: updates reach
-// nodes at different times, proposals survive a change of view, resources are slow, fail and hang. After
-// every step it checks that no group runs on two nodes (I3) and that orders obey the dependencies.
+// Runs several failover managers over one ordered log, with fake monitors in virtual time. Updates arrive
+// late, proposals survive view changes, and resources can be slow, fail or hang. Each step checks I3 and the
+// dependency order.
 #pragma once
 
 #include <functional>
@@ -27,12 +26,12 @@ struct Behaviour {
   Duration offline = Duration::milliseconds(5);
   bool online_fails = false;
   std::set<uint64_t> online_fails_on;  // on these nodes
-  bool online_hangs = false;           // until it is terminated
+  bool online_hangs = false;           // Hangs until it is terminated.
   bool offline_hangs = false;
   bool offline_fails = false;
-  int terminate_fails = 0;  // so many times
+  int terminate_fails = 0;  // The number of failing attempts.
   bool terminate_hangs = false;
-  bool outlives_monitor = false;  // no sweep can end it either
+  bool outlives_monitor = false;  // The cleanup cannot stop it either.
 };
 
 class FakeCluster;
@@ -41,10 +40,10 @@ class FakeNode : public FailoverHost {
  public:
   struct Resource {
     monitor::State state = monitor::OFFLINE;
-    bool live = false;    // something of it may be up
+    bool live = false;    // A part of the resource may be running.
     bool fenced = false;  // a new owner preempted it
     uint64_t generation = 0;
-    uint64_t order = 0;  // of the operation under way; a later order makes its end void
+    uint64_t order = 0;  // The pending order. A later order cancels it.
     std::string type, monitor;
     monitor::Order last_online;
   };
@@ -75,17 +74,17 @@ class FakeNode : public FailoverHost {
   void event(std::string, std::string, std::string, std::string, std::string) override {}
   bool files_kept(const std::string& resource) override { return resource != files_under_way; }
 
-  std::unique_ptr<FailoverManager> manager;  // none: the node is down
+  std::unique_ptr<FailoverManager> manager;  // Null while the node is down.
   uint64_t life = 0;
   bool leased = true;
-  int refusals = 0;             // of its monitor, whose lease has lapsed already
-  std::string files_under_way;  // of this resource
+  int refusals = 0;             // The number of orders that find an expired lease.
+  std::string files_under_way;  // The resource whose capture is pending.
   std::map<std::string, uint64_t> monitor_lives;
-  std::set<std::string> monitors, running;  // told to run beside the shared one; greeted
+  std::set<std::string> monitors, running;  // The requested and the started separate monitors.
   void end_monitor(const std::string& monitor);
   void forget_monitors();
-  std::function<bool()> same_monitor(const std::string& monitor);  // that has not died since
-  bool lost = false;  // removed from the view, ends its resources
+  std::function<bool()> same_monitor(const std::string& monitor);  // Tests that it has not died since.
+  bool lost = false;  // Removed from the view, and stopping its resources.
   bool ready_now = false;
   bool lease_lapsed = false;
   Instant guard;
@@ -108,23 +107,23 @@ class FakeCluster {
 
   // Faults and administrators.
   void start(int id);
-  void kill(int id);     // with everything that it runs
-  void restart(int id);  // the service alone: what outlives monitors goes on
-  // Alive, but removed: ends its resources, then its life. One that could not end something is reset.
+  void kill(int id);     // Kills the node with all resources.
+  void restart(int id);  // Restarts only holdfastd.
+  // Removes a live node, which stops its resources. It is reset if a stop fails.
   void cut_off(int id);
-  void regroup();  // the same members, perhaps another locker
-  // "": the shared one.
+  void regroup();  // Keeps the members, but may change the locker.
+  // An empty name selects the shared monitor.
   void kill_monitor(int id, const std::string& monitor = {}, const std::string& culprit = {});
   void fail(const std::string& resource);
-  void command(Edit edit);  // as an administrator: no preconditions but those given
+  void command(Edit edit);  // Commits an edit as an administrator.
 
   void run(Duration d);
   bool run_until(const std::function<bool()>& condition, Duration limit);
 
-  // Shorthand for what tests look at.
+  // Accessors for tests.
   const Tree& tip() const { return tip_; }
   NodeId owner(const std::string& group) const { return NodeId{tip_.number("groups/" + group, "Owner")}; }
-  bool online(const std::string& group) const;  // in the database and in truth
+  bool online(const std::string& group) const;  // Checks both the database and the monitors.
   bool up(int id) const { return members_.contains(NodeId{static_cast<uint64_t>(id)}); }
   std::string text() const;
 
@@ -134,10 +133,10 @@ class FakeCluster {
   Instant now{1'000'000'000};
   Duration delay_max = Duration::milliseconds(2);
   Duration lease = Duration::milliseconds(300);
-  uint64_t wall_ms_at_0 = 1'700'000'000'000;  // what clocks on the wall show at Instant 0
+  uint64_t wall_ms_at_0 = 1'700'000'000'000;  // The wall-clock time at Instant 0.
   NodeSet unsound;                            // members that are not heard everywhere
   size_t updates = 0;                         // ordered so far
-  bool sweeps_fail = false;                   // as such: nobody knows what a dead monitor has left
+  bool sweeps_fail = false;                   // The cleanup itself fails, with an unknown result.
   std::string failure;                        // the first broken property
   std::vector<std::string> log;
   void note(const std::string& line);

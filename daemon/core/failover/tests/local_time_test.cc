@@ -55,7 +55,7 @@ TEST(LocalTime, NonsenseIsRefusedWithTheCharacter) {
     EXPECT_NE(zone.error().text().find("at character"), std::string::npos) << zone.error().text();
   }
   EXPECT_EQ(TimeZone::parse("")->at(1000 * 3600 * 5).hour, 5u);
-  TimeZone().at(UINT64_MAX);  // a clock that is far off is no reason to end
+  TimeZone().at(UINT64_MAX);  // An absurd time must not crash.
 }
 
 }  // namespace

@@ -1,8 +1,8 @@
-// Placement: the corpus of cases, rules that hold for any question, and what is read out of the database.
+// Tests placement with recorded cases and general rules.
 //
-// placement_cases.txt has questions as in placement_text.h, each followed by its whole answer: a line "> "
-// for every node, in order of preference, "=> " for the chosen one. After a change of the rules
-// HOLDFAST_REWRITE_CASES=1 writes the answers anew: the difference is what has to be reviewed.
+// placement_cases.txt has questions in the format of placement_text.h. Each is followed by a line "> " for
+// every node, or "=> " for the chosen node. After a rule change, HOLDFAST_REWRITE_CASES=1 rewrites the
+// answers for review.
 #include "core/failover/placement/placement.h"
 
 #include <gtest/gtest.h>
@@ -125,8 +125,7 @@ PlacementQuestion any_question(Random& random) {
   return q;
 }
 
-// For any question: only a node that can is chosen, nobody worse than necessary, one is found when there is
-// one, everybody has a reason, and the question survives being written and read.
+// For any question, the best fit node is chosen, every node has a reason, and the text form round-trips.
 TEST(Placement, HoldsItsRulesForAnyQuestion) {
   Random random(7);
   for (int i = 0; i < 20'000; ++i) {
@@ -147,7 +146,7 @@ TEST(Placement, HoldsItsRulesForAnyQuestion) {
     ASSERT_TRUE(again) << to_text(q) << again.error().text();
     EXPECT_EQ(to_text(*again), to_text(q));
     EXPECT_EQ(answer_to(*again), answer_to(q)) << to_text(q);
-    // Whoever could not have it anyway makes no difference by coming or going.
+    // Adding or removing an unfit node changes nothing.
     PlacementQuestion fewer = q;
     for (auto& n : fewer.nodes)
       if (!n.fitness.ok()) n.groups = n.load.cpu_percent = n.score = 0;
@@ -167,8 +166,6 @@ TEST(Placement, TextStaysShortWithManyNodes) {
   EXPECT_LT(text.size(), 700u);
   EXPECT_NE(text.find("and others"), std::string::npos);
 }
-
-// --- the survey: what the database says, as a question ---
 
 std::vector<std::string> words(const std::string& text, char separator = ' ') {
   std::vector<std::string> out;
@@ -197,7 +194,7 @@ TEST(Survey, ReadsTheDatabase) {
        "created\nn1 not-possible=r\nn2 not-possible=s\nn3 not-possible=r\n"},
       {"nodes/2:Unreachable=r, nodes/3:Unreachable=other,", "created\nn1\nn2 out-of-reach=r\nn3\n"},
       {"nodes/2:QuarantinedUntil=1001 nodes/3:QuarantinedUntil=1000", "created\nn1\nn2 quarantined\nn3\n"},
-      // Other groups count where they are or go, when they are wanted; this one does not count itself.
+      // Other online groups count on their current or future node. The group itself does not count.
       {"groups/g:Owner=1 groups/a:Owner=1 groups/a:PersistentState=1 groups/b:Owner=1 groups/b:MoveTo=3 "
        "groups/b:PersistentState=1 groups/c:Owner=2",
        "created owner=n1\nn1 groups=1\nn2\nn3 groups=1\n"},
@@ -206,7 +203,7 @@ TEST(Survey, ReadsTheDatabase) {
        "groups/a:AntiAffinityClassNames=y, "
        "groups/b:Owner=3 groups/b:AntiAffinityClassNames=z,",
        "created owner=n1\nn1\nn2 neighbour\nn3\n"},
-      // What resources say; the worst counts, and what has expired does not.
+      // The worst unexpired feedback counts.
       {"resources/r/Feedback/1:Score=20 resources/r/Feedback/1:Text=lags resources/r/Feedback/2:Veto=1 "
        "resources/r/Feedback/3:Score=10 resources/r/Feedback/3:Until=1000",
        "created\nn1 score=20=\"resource 'r': lags\"\nn2 vetoed=\"resource 'r'\"\nn3\n"},

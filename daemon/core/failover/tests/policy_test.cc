@@ -1,4 +1,4 @@
-// Policies of groups and nodes on the fake cluster: what an administrator sets and what comes of it.
+// Tests the policies of groups and nodes on the fake cluster.
 #include <gtest/gtest.h>
 
 #include "core/failover/placement/survey.h"
@@ -220,7 +220,7 @@ TEST_F(Policy, WhatAnApplicationSaysCountsForFailoverFailbackAndDrain) {
     c.kill(1);
     ASSERT_TRUE(comes_to(c, 3)) << c.text();
     EXPECT_NE(reason(c).find("resource 'app1'"), std::string::npos) << reason(c);
-    // Its first choice returns, but the application advises against it until it changes its mind.
+    // The preferred node returns, but feedback keeps the group away until it is withdrawn.
     set(c, "resources/app1/Feedback/1", said, said[0] == 'V' ? 1 : 10);
     c.start(1);
     c.run(failback_settled_after * 2);
@@ -289,7 +289,7 @@ TEST_F(Policy, FailbackHoursInLocalTimeOverWeeksAndClockChanges) {
        october_24 + day_ms},
       {"past midnight", 23, 5, {}, march_28 + 12 * hour_ms, march_28 + 22 * hour_ms},
       {"Monday", 1, 2, {"mon"}, march_28 + 12 * hour_ms, march_28 + day_ms + 23 * hour_ms},
-      {"the night of Sunday goes on on Monday",
+      {"the night of Sunday continues on Monday",
        23,
        5,
        {"sun"},
@@ -372,7 +372,7 @@ TEST_F(Policy, GroupsStartInTheirOrder) {
       soon))
       << c.text();
 
-  // It ends without the other one, and starts at last without it too.
+  // The group stops independently, and eventually starts without its dependency.
   set(c, "groups/g2", "PersistentState", 0);
   c.run(soon);
   EXPECT_TRUE(c.online("g1"));

@@ -1,7 +1,5 @@
-// How long the director needs to place what several nodes ran, decisions and transactions included:
-//   build/release/tests/core_failover_scale_test
-// prints the figures. The test itself only refuses what is ten times the bar, since it also runs on busy
-// machines.
+// Prints the time that the scheduler needs to place the groups of several nodes. The test fails only at ten
+// times the target, because it also runs on busy machines.
 #include <gtest/gtest.h>
 
 #include <algorithm>

@@ -1,5 +1,4 @@
-// Membership alone: nodes that hear each other and contest one quorum LUN, in virtual time. What rests on it
-// (updates, groups) is not here.
+// Tests membership alone: nodes exchange heartbeats and arbitrate for one quorum LUN in virtual time.
 #include "core/membership/membership.h"
 
 #include <gtest/gtest.h>
@@ -31,7 +30,7 @@ struct Node : private QuorumEvents, private MembershipEvents {
   QuorumManager quorum;
   Membership membership;
   std::vector<RegroupCause> causes;
-  std::string left;  // why it must leave; empty: it need not
+  std::string left;  // The reason for leaving, if any.
 
  private:
   void on_arbitrated(const ArbitrationResult& result) override;
@@ -170,7 +169,7 @@ TEST(Membership, WhoFallsSilentIsRemovedWithinTheTimeout) {
   EXPECT_EQ(nodes[1].last_cause(), RegroupCause::heartbeat_timeout);
 }
 
-// What no reservation guards starts when nobody who was removed can still rely on a lease.
+// Resources that are not disk-fenced start only after the lease of every removed node has expired.
 TEST(Membership, OthersWaitForTheLeaseOfWhoWasRemoved) {
   Nodes nodes(3);
   nodes.run(second * 10);

@@ -1,8 +1,5 @@
-// Damage anywhere on the quorum LUN: bits that flip, sectors that are old or empty again. What was
-// acknowledged is found, or the recovery is refused with the reason; never is an older state taken for the
-// newest.
-//
-// HOLDFAST_DAMAGE_CASES=100000 core_quorum_test --gtest_filter=Damage* is the campaign.
+// Damages the quorum LUN with flipped bits and stale or empty sectors. Recovery must find all acknowledged
+// updates or refuse, and never accept an older state. HOLDFAST_DAMAGE_CASES=100000 runs a long campaign.
 #include <gtest/gtest.h>
 
 #include <cstdlib>
@@ -17,7 +14,7 @@ namespace holdfast::core {
 namespace {
 
 #ifdef HOLDFAST_MUTANTS
-// tests/simulation/teeth.py plays errors here that only damage brings to light.
+// tests/simulation/mutants.py enables the mutants that only damage reveals.
 const bool has_error = [] {
   const char* wanted = getenv("HOLDFAST_MUTANT");
 #define HOLDFAST_MUTANT(name, what) \
@@ -126,7 +123,7 @@ DamageOutcome recover(const std::string& bytes, std::shared_ptr<const disk::Chec
   log.recover(layout(), {true, std::move(archive), logged}, [&](const RecoveredLog& found) {
     out.status = found.status;
     out.sequence = found.checkpoint.sequence();
-    // The state is the one of its sequence, and the updates lead on without a hole.
+    // The state matches its sequence, and the updates follow without a gap.
     if (found.status) {
       EXPECT_EQ(found.checkpoint.tree().keys(0).path(), "state-" + std::to_string(out.sequence));
       for (const auto& update : found.updates) EXPECT_EQ(update.sequence(), ++out.sequence);
@@ -171,7 +168,7 @@ TEST(Damage, NeverAWrongState) {
       const int spots = 1 + static_cast<int>(random() % 3);
       for (int spot = 0; spot < spots; ++spot) damage(bytes, history.before_last, random);
       const bool with_archive = random() % 2 == 0;
-      // The last beacon is up to 200 ms old.
+      // The last disk heartbeat is up to 200 ms old.
       const uint64_t logged = history.sequence - random() % 2 * history.last_count;
       const auto found = recover(bytes, with_archive ? archive : nullptr, logged);
       if (!found.status) {

@@ -16,7 +16,7 @@ disk::Superblock superblock(const ImmediateLun& lun) {
   return decode_superblocks(lun.read(0, 2 * block_bytes)).superblock;
 }
 
-// Only the head, for tests that make thousands: its view is epoch 5 of node 3, and nobody holds it.
+// Writes only the head, for speed: epoch 5 of node 3, without a reservation.
 void make_epoch_5(ImmediateLun& disk) {
   auto s = sim::formatted_superblock(quorum_lun_bytes_min);
   s.set_epoch(5);
@@ -92,7 +92,7 @@ struct Node : QuorumEvents {
   bool same_nexus = false;  // a new session is the same nexus, as its ISID is
   int resets = 0;
   uint64_t incarnation;
-  Instant still_since;  // of the next contest
+  Instant still_since;  // For the next arbitration.
   std::deque<LunOp> queue;
   Instant now{1'000'000'000};
   LunLane lane;
@@ -153,8 +153,8 @@ TEST_F(QuorumTest, EveryInterleavingOfTwoChallengersHasOneWinner) {
   }
 }
 
-// Found by a simulated history: a node slept in its contest, with its superblock written, and woke up when
-// another one had waited long enough to form over it. It won, went to work, and was replaced at once.
+// A node pauses after writing its superblock, and resumes when another node has waited long enough to form.
+// Both must not win.
 TEST_F(QuorumTest, WhoWakesUpInItsContestAndWinsIsNotFormedOver) {
   constexpr int asleep_ms = 600;
   int woken_won = 0, former_won = 0;
@@ -165,7 +165,7 @@ TEST_F(QuorumTest, WhoWakesUpInItsContestAndWinsIsNotFormedOver) {
     a.arbitrate(6, {{Epoch{5}, NodeId{3}}});
     while (superblock(disk).epoch() != 6) ASSERT_TRUE(a.step());
     for (uint64_t more = seed % 4; more > 0; --more) a.step();
-    b.run(asleep_ms);  // while the other one looks
+    b.run(asleep_ms);  // The other node is reading the LUN.
     a.tick(Duration::milliseconds(asleep_ms));
     ASSERT_EQ(b.quorum.observation()->head.superblock.epoch(), 6u);
     b.still_since = b.quorum.observation()->changed_at;
@@ -182,7 +182,7 @@ TEST_F(QuorumTest, WhoWakesUpInItsContestAndWinsIsNotFormedOver) {
     }
     ASSERT_TRUE(a.result && b.result) << seed;
     const bool woke = a.result->outcome == Outcome::won, formed = b.result->outcome == Outcome::won;
-    // It may have slept after its beacon. Then its proof is as old as that, and it leaves at once.
+    // If the pause followed its disk heartbeat, its proof is old and it leaves at once.
     if (woke && formed) {
       ASSERT_GE((a.now - a.quorum.proven_at()).ms(), asleep_ms) << seed;
     }
@@ -232,7 +232,7 @@ TEST_F(QuorumTest, OldHolderNoticesThatItWasReplaced) {
   EXPECT_FALSE(a.superseded.empty());
 }
 
-// Its way to the LUN was away for a moment, and its own set let another member take the LUN meanwhile.
+// The owner briefly lost its path, and its own view let another member take the LUN.
 TEST_F(QuorumTest, AHolderWaitsForTheViewThatNamesIt) {
   Node a(lun(), 1, 1), b(lun(), 2, 2);
   a.arbitrate(2, {{Epoch{1}, NodeId{1}}}, {2});
@@ -247,11 +247,11 @@ TEST_F(QuorumTest, AHolderWaitsForTheViewThatNamesIt) {
   EXPECT_EQ(a.superseded, "");
   EXPECT_FALSE(a.quorum.may_write());
   a.run(10'000);
-  EXPECT_NE(a.superseded, "") << "nobody told it of the view";
+  EXPECT_NE(a.superseded, "") << "the node did not receive the view";
 }
 
-// Found by a simulated history: a write of the session before was still in flight on the very nexus that
-// preempted a dead twin of its key, and landed over the log of the new view.
+// A write of the previous session can still be in flight on the nexus that preempts its stale key. It must
+// not overwrite the new log.
 TEST_F(QuorumTest, OwnKeyOfAnEarlierSessionIsReplacedWithAReset) {
   format(true);
   Node a(lun(), 1, 1);
@@ -272,7 +272,7 @@ TEST_F(QuorumTest, OwnKeyOfAnEarlierSessionIsReplacedWithAReset) {
   EXPECT_GT(a.resets, 0);
 }
 
-// Its superblock has landed, but the answers were lost: the owner reads it before it contests again.
+// The superblock was written, but the answers were lost. The owner reads it before it arbitrates again.
 TEST_F(QuorumTest, OwnUnfinishedContestReplacesNobody) {
   for (int answered = 1; answered < 24; ++answered) {
     format();
@@ -306,9 +306,7 @@ TEST_F(QuorumTest, DeadWinnersKeyIsAPredecessor) {
   EXPECT_TRUE(b.result && b.result->outcome == Outcome::won) << b.result->reason;
 }
 
-// b nominated a for epoch 2 with both; a, cut off, won epoch 2 by itself. The key is the same, the view is
-// not.
-// Preempted, and dead before its superblock was written: nobody knows of the nomination any more.
+// A node preempts and dies before it writes its superblock, so no surviving node knows its nomination.
 TEST_F(QuorumTest, AKeyThatNobodyWonWithIsReplacedOnlyWhenItWasFoundBefore) {
   const ReservationKey unknown = ReservationKey::make(0x1234, 5, NodeId{2});
   lun().reserve_for(77, unknown);
@@ -325,7 +323,7 @@ TEST_F(QuorumTest, AKeyThatNobodyWonWithIsReplacedOnlyWhenItWasFoundBefore) {
   a.arbitrate(6, {{Epoch{1}, NodeId{1}}}, {}, a.result->holder);
   a.run(100);
   EXPECT_EQ(a.result->outcome, Outcome::won);
-  // It won after all before it was replaced: its superblock decides.
+  // The node won before it was replaced, so its superblock decides.
   Node b(lun(), 3, 3);
   b.arbitrate(7, {{Epoch{1}, NodeId{1}}}, {}, ReservationKey::make(0x1234, 6, NodeId{1}));
   b.run(100);
@@ -345,7 +343,8 @@ TEST_F(QuorumTest, NominatedKeyWonWithAnotherSetIsNotReplaced) {
   EXPECT_EQ(a.superseded, "");
 }
 
-// The same, and a's win becomes durable after b's first look: every interleaving of their commands.
+// b nominates a for a common view, while the isolated a wins the same epoch alone. Tries every interleaving
+// of their commands.
 TEST_F(QuorumTest, OfTwoSetsUnderOneKeyOnlyOneWins) {
   for (int lead = 0; lead < 24; ++lead) {
     format();
@@ -368,9 +367,8 @@ TEST_F(QuorumTest, OfTwoSetsUnderOneKeyOnlyOneWins) {
   }
 }
 
-// a's set has promised itself to b's newer nomination, which wins, works and ends between a's first look and
-// its act; then the target forgets its reservations. a is a member of that view, so it was not removed, and
-// still must not go back.
+// A newer view with a wins and ends between a's first read and its next command, and the target then forgets
+// its reservations. Node a was never removed, but must not revive its older view.
 TEST_F(QuorumTest, AViewThatWonAndEndedMeanwhileIsNotUndone) {
   for (int lead = 0; lead < 24; ++lead) {
     format();
@@ -392,8 +390,7 @@ TEST_F(QuorumTest, AViewThatWonAndEndedMeanwhileIsNotUndone) {
   }
 }
 
-// Whoever slept through the next view and its orderly end finds the LUN reserved; who comes next takes it
-// over.
+// A node that was paused through the next view finds the LUN reserved. A new node can take it over.
 TEST_F(QuorumTest, AnOrderlyEndLeavesTheLunReserved) {
   Node a(lun(), 1, 1), b(lun(), 2, 2), c(lun(), 3, 3);
   a.arbitrate(2, {{Epoch{1}, NodeId{1}}});
@@ -418,7 +415,7 @@ TEST_F(QuorumTest, AnOrderlyEndLeavesTheLunReserved) {
   EXPECT_TRUE(c.quorum.may_write());
 }
 
-// The superblock of an earlier life lands while the present one contests the same epoch under the same key.
+// The superblock of an earlier incarnation lands during an arbitration for the same epoch and key.
 TEST_F(QuorumTest, WhatAnEarlierLifeWroteIsNotOurs) {
   int late_writes = 0;
   for (int lead = 0; lead < 24; ++lead) {
@@ -439,8 +436,7 @@ TEST_F(QuorumTest, WhatAnEarlierLifeWroteIsNotOurs) {
   EXPECT_GT(late_writes, 1);
 }
 
-// Found by a simulated history: the copy was made in one view, the next was won while it was handed over, and
-// all its nodes lost the quorum that they had moved.
+// The copy belongs to one view, and the next view wins during the handover. It must not lose the quorum.
 TEST_F(QuorumTest, OnlyTheViewThatIsOnTheNewLunHandsOver) {
   Node a(lun(), 1, 1);
   a.arbitrate(2, {{Epoch{1}, NodeId{1}}});
@@ -461,8 +457,8 @@ TEST_F(QuorumTest, OnlyTheViewThatIsOnTheNewLunHandsOver) {
   EXPECT_EQ(superblock(lun()).moved_to(), "/dev/second");
 }
 
-// Found by a simulated history: a move back to an earlier LUN was given up when the copy there was complete,
-// and a node that knew only that LUN formed a second cluster on it.
+// A move back to an earlier LUN is cancelled after the copy. A node that knows only that LUN must not form a
+// second cluster.
 TEST_F(QuorumTest, ACopyCountsWhenTheLunThatItWasMadeOfNamesIt) {
   disk::Superblock copied = sim::formatted_superblock(lun().bytes());
   copied.set_copy_of("/dev/second");
@@ -498,7 +494,7 @@ TEST_F(QuorumTest, ACopyCountsWhenTheLunThatItWasMadeOfNamesIt) {
   EXPECT_EQ(now.log_id(), 7u);
 }
 
-// The holder contests again, loses and gives its key back. Until it leaves it still believes that it holds.
+// The owner loses a new arbitration and removes its key, but has not left yet.
 TEST_F(QuorumTest, NothingIsWrittenWithoutTheKey) {
   Node a(lun(), 1, 1);
   a.arbitrate(2, {{Epoch{1}, NodeId{1}}});
@@ -511,7 +507,7 @@ TEST_F(QuorumTest, NothingIsWrittenWithoutTheKey) {
   ASSERT_TRUE(a.result && a.result->outcome == Outcome::lost);
   EXPECT_TRUE(a.quorum.holding() && !a.quorum.degraded());
   EXPECT_FALSE(a.quorum.may_write());
-  lun().forget_reservations();  // and now nobody would refuse it
+  lun().forget_reservations();  // The target would now accept a write.
   lun().take_attentions(a.nexus);
   const std::string before = lun().read_all();
   a.run(1000);

@@ -90,7 +90,7 @@ TEST(Status, ExpectsAFailoverToTakeTheLongestWayThroughTheDependencies) {
   tree.apply(Edit().set("resources/ip", "OnlineMs", uint64_t{50}).done(), Sequence{3});
   const auto address = expected();
   EXPECT_EQ(address, takeover_unguarded_from(timing_from(tree)).ms() + 50);
-  EXPECT_EQ(expected(1), 0U);  // nobody would take it
+  EXPECT_EQ(expected(1), 0U);  // No node could take the group.
 
   Edit edit;
   for (const auto& [key, ms] : {std::pair{"resources/slow", 7000}, {"resources/quick", 300}}) {

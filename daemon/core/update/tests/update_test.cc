@@ -1,5 +1,4 @@
-// Updates alone: the members of a view that is given to them, and the log of the quorum LUN. Who is a member,
-// and what comes of an update, is not here.
+// Tests updates alone, with given views and the log on the quorum LUN.
 #include "core/update/update_manager.h"
 
 #include <gtest/gtest.h>
@@ -63,7 +62,7 @@ class Members {
   }
   Member& operator[](int id) { return *members[static_cast<size_t>(id - 1)]; }
 
-  // The first is the quorum owner. Whoever is in no view is dead.
+  // The first node is the quorum owner. Nodes outside the view are dead.
   void install(std::vector<uint64_t> ids) {
     View view;
     view.epoch = Epoch{++epoch};
@@ -183,8 +182,8 @@ TEST(Updates, AMemberThatDoesNotAcknowledgeIsNamed) {
   EXPECT_EQ(members[1].late, NodeSet::of(NodeId{3}));
 }
 
-// The owner dies with an update under way: whoever has it brings it into the next view, and its caller is
-// answered there.
+// The owner dies during an update. A member that has it completes it in the next view, where the caller gets
+// its answer.
 TEST(Updates, WhatSomebodyHasSurvivesItsOwner) {
   Members members;
   members.install({1, 2, 3});

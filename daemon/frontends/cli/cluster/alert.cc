@@ -1,7 +1,8 @@
-// `holdfast alert`: who is told what happens to the cluster.
+// Implements `holdfast alert`, which manages the recipients of alerts.
 #include <iostream>
 #include <nlohmann/json.hpp>
 
+#include "base/text/shell_word.h"
 #include "frontends/alerts/book.h"
 #include "frontends/alerts/deliver.h"
 #include "frontends/cli/common/actions.h"
@@ -35,8 +36,8 @@ int alert_add(Context& c, const AlertOptions& o) {
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
   if (auto written = alerts::write_recipient(*client, r); !written) return report_service(c, written.error());
-  return done(c, fmt::format("'{}' is told from now on; to try it: holdfast alert test {}",
-                             in_one_line(o.name), in_one_line(o.name)));
+  return done(c, fmt::format("Added alert recipient '{}'. Send a test alert: holdfast alert test {}",
+                             in_one_line(o.name), shell_word(in_one_line(o.name))));
 }
 
 int alert_remove(Context& c, const AlertOptions& o) {
@@ -44,7 +45,7 @@ int alert_remove(Context& c, const AlertOptions& o) {
   if (!client) return report_service(c, client.error());
   if (auto removed = alerts::remove_recipient(*client, o.name); !removed)
     return report(c, removed.error(), client->descriptor() >= 0 ? exit_failed : exit_unreachable);
-  return done(c, "'" + in_one_line(o.name) + "' is told nothing any more");
+  return done(c, fmt::format("Removed alert recipient '{}'", in_one_line(o.name)));
 }
 
 int alert_list(Context& c, const NoOptions&) {
@@ -78,14 +79,14 @@ int alert_test(Context& c, const AlertOptions& o) {
                               "warning",
                               status->cluster_name(),
                               "this is a test",
-                              "Nothing has happened. Somebody ran 'holdfast alert test'.\n",
+                              "An administrator ran 'holdfast alert test'. No action is needed.\n",
                               false};
     if (auto told = alerts::deliver(r, alert, {status->cluster_name(), own_name(c, *status)}); !told)
       return report(c, told.error());
-    return done(c, fmt::format("'{}' was told: {}", in_one_line(r.name), alert.subject));
+    return done(c, fmt::format("Sent an alert to '{}': {}", in_one_line(r.name), alert.subject));
   }
-  return report(c,
-                {ErrorCode::not_found, 0, "no alerts are sent to '" + o.name + "'", "holdfast alert list"});
+  return report(c, {ErrorCode::not_found, 0, fmt::format("Alert recipient '{}' does not exist", o.name),
+                    "List the recipients: holdfast alert list"});
 }
 
 }  // namespace holdfast::cli

@@ -51,10 +51,10 @@ Json files_of(const disk::Backup& backup, const core::Tree& tree) {
 int backup_create(Context& c, const BackupOptions& o) {
   if (o.scheduled) return scheduled_backup(c);
   if (o.file.empty())
-    return report(
-        c,
-        {ErrorCode::invalid_argument, 0, "FILE is required", "holdfast backup create /root/cluster.backup"},
-        exit_usage);
+    return report(c,
+                  {ErrorCode::invalid_argument, 0, "Cannot create a backup: FILE is required",
+                   "Name the file, for example: holdfast backup create /root/cluster.backup"},
+                  exit_usage);
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
   Status complete;
@@ -74,8 +74,8 @@ int backup_create(Context& c, const BackupOptions& o) {
                            {"sequence", backup->state().sequence()},
                            {"files", backup->files_size()}});
   else
-    c.out << "wrote the database as of update " << backup->state().sequence() << ", and the files of "
-          << backup->files_size() << " resources, to " << o.file << "\n";
+    c.out << fmt::format("Wrote the database as of update {}, and the files of {} resources, to {}\n",
+                         backup->state().sequence(), backup->files_size(), o.file);
   return exit_ok;
 }
 
@@ -107,21 +107,21 @@ int backup_inspect(Context& c, const BackupOptions& o) {
     for (const auto& name : names) append_item(out, ", ", name.get<std::string>());
     return out.empty() ? std::string("none") : out;
   };
-  c.out << "Cluster:      " << tree.text("cluster", "Name") << " (" << tree.text("cluster", "Id") << ")\n"
-        << "Made:         " << wall_time(backup->wall_time_ms()) << " on " << backup->node() << ", by "
-        << backup->software() << "\n"
-        << "As of:        update " << backup->state().sequence() << "\n"
-        << "Nodes:        " << joined(nodes) << "\n"
-        << "Groups:       " << joined(json["groups"]) << "\n"
-        << "Resources:    " << joined(json["resources"]) << "\n"
-        << (backup->files().empty() ? "Files of:     no resource\n" : "Files of\n");
+  c.out << fmt::format(
+      "Cluster:      {} ({})\nMade:         {} on {}, by {}\nAs of:        update {}\nNodes:        "
+      "{}\nGroups:       {}\nResources:    {}\n{}",
+      tree.text("cluster", "Name"), tree.text("cluster", "Id"), wall_time(backup->wall_time_ms()),
+      backup->node(), backup->software(), backup->state().sequence(), joined(nodes), joined(json["groups"]),
+      joined(json["resources"]), (backup->files().empty() ? "Files of:     no resource\n" : "Files of\n"));
   for (const auto& files : json["files"])
-    c.out << "  " << files["resource"].get<std::string>() << ": " << files["files"] << " files of "
-          << wall_time(files["wall_time_ms"]) << ", " << files["bytes"] << " bytes\n";
+    c.out << "  " << files["resource"].get<std::string>()
+          << fmt::format(": {} files of {}, {} bytes\n", files["files"], wall_time(files["wall_time_ms"]),
+                         files["bytes"]);
   if (!backup->missing_files().empty())
-    c.out << "The backup is incomplete. It lacks the files of: " << joined(json["missing_files"]) << "\n";
+    c.out << fmt::format("The backup is incomplete. It lacks the files of: {}\n",
+                         joined(json["missing_files"]));
   else
-    c.out << "It is whole, and its database is sound.\n";
+    c.out << "The backup is complete, and its database is valid.\n";
   return exit_ok;
 }
 
@@ -135,7 +135,9 @@ int backup_restore(Context& c, const RestoreOptions& o) {
     const size_t equals = text.find('=');
     if (equals == std::string::npos || equals == 0)
       return report(
-          c, {ErrorCode::invalid_argument, 0, "'" + text + "' is not OLD=NEW", "OLD= leaves the node out"},
+          c,
+          {ErrorCode::invalid_argument, 0, fmt::format("Cannot use --node '{}': expected OLD=NEW", text),
+           "Write OLD= to omit a node"},
           exit_usage);
     names[text.substr(0, equals)] = text.substr(equals + 1);
   }
@@ -144,12 +146,12 @@ int backup_restore(Context& c, const RestoreOptions& o) {
   if (!client) return report_service(c, client.error());
   auto tree = read_database(*client);
   if (!tree) return report_service(c, tree.error());
-  std::string what = "the cluster is configured as in " + o.apply.file;
+  std::string what = fmt::format("Restored the configuration from {}", o.apply.file);
   if (!o.group.empty()) {
     auto partly = core::with_group_of(then, o.group, core::configuration_of(*tree));
     if (!partly) return report(c, partly.error());
     then = std::move(*partly);
-    what = fmt::format("group '{}' is configured as in {}", o.group, o.apply.file);
+    what = fmt::format("Restored group '{}' from {}", o.group, o.apply.file);
   }
   if (o.files)
     warn_of_missing_files(c, *backup);

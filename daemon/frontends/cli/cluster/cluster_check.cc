@@ -17,8 +17,9 @@ int cluster_check(Context& c, const CheckOptions& o) {
   auto checked = check_cluster(c, *client);
   if (!checked) return report_service(c, checked.error());
   if (!o.disk.empty()) {
-    if (const int no = confirm(c, "This reserves and resets " + redact(o.disk) +
-                                      " some times if it is empty and nobody is found to use it"))
+    if (const int no = confirm(
+            c, fmt::format("This reserves and resets {} several times, if the disk is empty and unused",
+                           redact(o.disk))))
       return no;
     if (const Status done = exercise_disk(c, checked->nodes, o.disk, &checked->report); !done)
       return report(c, done.error(), exit_usage);

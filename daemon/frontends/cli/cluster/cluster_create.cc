@@ -27,8 +27,9 @@ Result<NodeConfig> plan(const Context& context, const CreateOptions& o) {
   c.quorum.kind = o.local_quorum.empty() ? "lun" : "local";
   c.quorum.device = o.local_quorum.empty() ? disk::name_for_every_boot(o.quorum) : o.local_quorum;
   if (c.quorum.device.empty())
-    return fail(ErrorCode::invalid_argument, "no quorum device is given", 0,
-                "--quorum iscsi://… or /dev/disk/by-id/…, or --local-quorum FILE for one node");
+    return fail(
+        ErrorCode::invalid_argument, "no quorum device was specified", 0,
+        "Add --quorum iscsi://… or --quorum /dev/disk/by-id/…. For a single node, use --local-quorum FILE");
   c.quorum.initiator_name = o.initiator;
   if (o.initiator.empty() && c.quorum.device.rfind("iscsi://", 0) == 0)
     c.quorum.initiator_name = default_initiator_name(o.name, o.node);
@@ -45,20 +46,20 @@ Status check_quorum(const Context& context, const NodeConfig& c, bool force, Quo
   std::string device = "quorum device " + redact(c.quorum.device);
   if (content->alive)
     return fail(ErrorCode::conflict,
-                fmt::format("{} is in use by the living cluster '{}'", device, content->cluster_name), 0,
-                "join that cluster with a token from 'holdfast node add', or choose another device");
+                fmt::format("{} is in use by the running cluster '{}'", device, content->cluster_name), 0,
+                "Join that cluster with a token from 'holdfast node add', or choose another device");
   if (force) return {};
-  std::string hint = "if its content may be lost: repeat with --force";
+  std::string hint = "To erase the device, repeat the command with --force";
   if (!content->cluster_id.empty())
     return fail(
         ErrorCode::foreign,
         fmt::format("{} belongs to cluster '{}' ({})", device, content->cluster_name, content->cluster_id), 0,
         hint);
   if (!content->foreign.empty())
-    return fail(ErrorCode::foreign, device + " holds " + content->foreign, 0, hint);
+    return fail(ErrorCode::foreign, fmt::format("{} contains {}", device, content->foreign), 0, hint);
   if (!content->reservation.empty())
     return fail(ErrorCode::conflict,
-                fmt::format("{} is reserved by somebody: {}", device, content->reservation), 0, hint);
+                fmt::format("{} is reserved by another host: {}", device, content->reservation), 0, hint);
   return {};
 }
 
@@ -80,7 +81,7 @@ Status build(Context& context, const CreateOptions& o, const NodeConfig& c, cons
   format.time_zone = time_zone_rule({});  // of this host
   RETURN_IF_ERROR(install_files(c, o.dir, files, undo, [&] {
     undo.on_failure(fmt::format("quorum device {}{}", redact(c.quorum.device),
-                                content.blank ? "" : " (what was on it before is lost)"),
+                                content.blank ? "" : " (its previous contents are lost)"),
                     [&context, c] { return wipe_new_quorum(context, c); });
     return context.environment.format_quorum(c, format);
   }));
@@ -95,7 +96,7 @@ Status build(Context& context, const CreateOptions& o, const NodeConfig& c, cons
 int cluster_create(Context& context, const CreateOptions& given) {
   Undo undo;
   CreateOptions o = given;
-  std::string doing = "cannot create cluster '" + o.name + "'";
+  std::string doing = fmt::format("Cannot create cluster '{}'", o.name);
   auto quorum = read_word(context, o.quorum);
   if (!quorum) return give_up(context, doing, quorum.error(), undo);
   o.quorum = *quorum;
@@ -107,7 +108,7 @@ int cluster_create(Context& context, const CreateOptions& given) {
   if (!content.blank && o.force) {
     std::string what = !content.foreign.empty()      ? content.foreign
                        : !content.cluster_id.empty() ? "cluster '" + content.cluster_name + "'"
-                                                     : "what is there";
+                                                     : "the existing data";
     if (int no = confirm(context, fmt::format("This overwrites {} on {}", what, redact(c->quorum.device))))
       return no;
   }
@@ -124,11 +125,13 @@ int cluster_create(Context& context, const CreateOptions& given) {
                                  {"started", started == Started::yes}});
     return exit_ok;
   }
-  context.out << "Cluster '" << c->cluster_name << "' made, node '" << c->node_name << "' is its first.\n";
+  context.out << fmt::format("Created cluster '{}' with its first node '{}'.\n", c->cluster_name,
+                             c->node_name);
   if (std::string how = how_to_start(started, o.dir); !how.empty()) context.out << how << "\n";
-  context.out << "The authority key " << c->tls_dir
-              << "/authority.key is needed to add nodes: keep a copy in a safe place.\n"
-              << "Next: holdfast node add NAME --address NETWORK=ADDRESS\n";
+  context.out << fmt::format(
+      "Keep a copy of the CA key {}/authority.key in a safe place. You need it to add nodes.\nNext: holdfast "
+      "node add NAME --address NETWORK=ADDRESS\n",
+      c->tls_dir);
   return exit_ok;
 }
 

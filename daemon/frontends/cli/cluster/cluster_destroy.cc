@@ -34,8 +34,8 @@ Status check_monitors_stopped(const NodeConfig& c) {
     directories.push_back(c.monitor_dir() + "/monitors/" + name);
   for (const auto& directory : directories) {
     if (is_locked(directory + "/monitor.lock"))
-      return fail(ErrorCode::busy, "a resource monitor is still running, and so may its resources", 0,
-                  "Stop them in order: systemctl start holdfastd && systemctl stop holdfastd");
+      return fail(ErrorCode::busy, "a resource monitor is still running, so its resources may be running too",
+                  0, "Stop them in order: systemctl start holdfastd && systemctl stop holdfastd");
   }
   return {};
 }
@@ -45,25 +45,27 @@ Status stop_service(const Context& context, const NodeConfig& c, bool force) {
     auto stopped =
         context.environment.run({"systemctl", "disable", "--now", service_unit}, Duration::seconds(600));
     if (stopped.exit_code != 0 && !force)
-      return fail(ErrorCode::busy, "the service did not stop: " + stopped.output.substr(0, 400), 0,
-                  "journalctl -u holdfastd -n 50; --force goes on all the same");
+      return fail(ErrorCode::busy, fmt::format("holdfastd did not stop: {}", stopped.output.substr(0, 400)),
+                  0, "Add --force to continue anyway, or read the log with: journalctl -u holdfastd -n 50");
   }
   std::string socket = context.socket.empty() ? c.socket_path() : context.socket;
   if (!force && client::Client::connect(socket, Duration::seconds(2), "holdfast"))
-    return fail(ErrorCode::busy, "the service still runs", 0, "stop it: 'systemctl stop holdfastd'");
+    return fail(ErrorCode::busy, "holdfastd is still running", 0, "Stop it with: systemctl stop holdfastd");
   return force ? Status() : check_monitors_stopped(c);
 }
 
 // What is to be done elsewhere about this node, in one sentence; empty: nothing.
 std::string left_elsewhere(const Context& context, const NodeConfig& c) {
-  const std::string evict = "'holdfast node evict " + c.node_name + "' there";
+  const std::string evict = fmt::format("run 'holdfast node evict {}' there", c.node_name);
   auto client = client::Client::connect(socket_here(context), Duration::seconds(2), "holdfast");
   auto status = client ? client->status(Duration::seconds(5)) : Result<api::Status>(fail(client.error()));
   if (!status || (status->nodes().empty() && !core::is_evicted(*status)))
-    return fmt::format("If 'holdfast node list' on another node still has '{}': {}.", c.node_name, evict);
+    return fmt::format("If another node still lists '{}' as a member, {}.", c.node_name, evict);
   const bool others = std::any_of(status->nodes().begin(), status->nodes().end(),
                                   [&](const auto& node) { return node.name() != c.node_name; });
-  return others ? fmt::format("The other nodes still know '{}': {}.", c.node_name, evict) : "";
+  return others ? fmt::format("The other nodes still list '{}' as a member. Log in to one of them, and {}.",
+                              c.node_name, evict)
+                : "";
 }
 
 // Names of the cluster in hosts files of this machine, as far as its copy of the database knows them.
@@ -122,17 +124,17 @@ void remove_state(const NodeConfig& c, std::vector<std::string>* removed, std::v
 
 int cluster_destroy(Context& context, const DestroyOptions& o) {
   auto refuse = [&](Error error) {
-    error.message = "cannot destroy the cluster on this host: " + error.message;
+    error.message = fmt::format("Cannot destroy the cluster on this host: {}", error.message);
     return report(context, error);
   };
   if (!context.environment.is_root())
-    return refuse({ErrorCode::permission, 0, "this changes the host", "run it as root"});
+    return refuse({ErrorCode::permission, 0, "only root can change this host", "Run the command as root"});
   auto c = load_node_config(context.config_path);
   if (!c) return refuse(c.error());
   std::string question = fmt::format(
       "This stops node '{}' of cluster '{}' and deletes its configuration, keys and local database",
       c->node_name, c->cluster_name);
-  if (o.wipe_quorum) question += ", and wipes the quorum device " + redact(c->quorum.device);
+  if (o.wipe_quorum) question += fmt::format(", and wipes the quorum device {}", redact(c->quorum.device));
   if (int no = confirm(context, question)) return no;
   const std::string elsewhere = o.wipe_quorum ? "" : left_elsewhere(context, *c);
   if (auto stopped = stop_service(context, *c, o.force); !stopped) return refuse(stopped.error());
@@ -158,9 +160,9 @@ int cluster_destroy(Context& context, const DestroyOptions& o) {
                                  {"kept", kept},
                                  {"quorum_wiped", o.wipe_quorum}});
   } else {
-    for (const auto& path : removed) context.out << "removed " << path << "\n";
+    for (const auto& path : removed) context.out << fmt::format("Removed {}\n", path);
     for (const auto& path : kept) context.out << "kept    " << in_one_line(path) << "\n";
-    for (const auto& path : left) context.err << "holdfast: not removed: " << path << "\n";
+    for (const auto& path : left) context.err << fmt::format("holdfast: Cannot remove {}\n", path);
     if (o.wipe_quorum)
       context.out << "wiped   " << redact(c->quorum.device) << "\n";
     else if (!elsewhere.empty())

@@ -17,7 +17,7 @@ Result<NodeConfig> local_config(const JoinOptions& o, const pki::Token& token, c
   HOLDFAST_TRY(auto c, parse_node_config(text, "the configuration from the cluster"));
   if (c.cluster_id != token.cluster_id || c.node_name != token.node_name || c.node != token.node)
     return fail(ErrorCode::corrupt,
-                "the configuration from the cluster is for another node ('" + c.node_name + "')");
+                fmt::format("the configuration from the cluster is for another node ('{}')", c.node_name));
   NodeConfig plain;  // paths are this host's business
   c.tls_dir = o.dir + "/tls";
   c.state_dir = o.state_dir.empty() ? plain.state_dir : o.state_dir;
@@ -36,8 +36,10 @@ Status check_addresses_agree(const Context& context, const NodeConfig& c,
     auto same = std::find_if(c.networks.begin(), c.networks.end(),
                              [&](const auto& n) { return n.name == g.network; });
     if (same == c.networks.end() || same->address != g.address)
-      return fail(ErrorCode::conflict, "the cluster knows this node without " + g.text(), 0,
-                  "what 'holdfast node add' was given counts: evict the node and add it again");
+      return fail(
+          ErrorCode::conflict,
+          fmt::format("the cluster does not list the address {} for this node", g.text()), 0,
+          "Use the addresses that were given to 'holdfast node add', or evict the node and add it again");
   }
   for (const auto& n : c.networks) RETURN_IF_ERROR(check_is_local(context, n.address));
   return {};
@@ -48,9 +50,10 @@ Status check_answer(const pki::Token& token, const pki::EnrollAnswer& answer, co
   RETURN_IF_ERROR(pki::check_matches_key(answer.certificate_pem, key));
   HOLDFAST_TRY(auto identity, pki::read_identity(answer.certificate_pem));
   if (identity.node != token.node || identity.cluster_id != token.cluster_id)
-    return fail(ErrorCode::corrupt, "the certificate is for another node ('" + identity.node_name + "')");
+    return fail(ErrorCode::corrupt,
+                fmt::format("the certificate is for another node ('{}')", identity.node_name));
   if (pki::fingerprint(answer.authority_pem) != token.authority_fingerprint)
-    return fail(ErrorCode::permission, "the authority is not the one that the token names");
+    return fail(ErrorCode::permission, "the CA of the answering node does not match the token");
   return {};
 }
 
@@ -78,18 +81,19 @@ Result<JoinRequest> saved_request(const std::string& path, const std::string& no
 
 int cluster_join(Context& context, const JoinOptions& o) {
   Undo undo;
-  std::string doing = "cannot join";
+  std::string doing = "Cannot join the cluster";
   auto refuse = [&](const Error& error) { return give_up(context, doing, error, undo); };
   if (auto free = check_host_is_free(context, o.dir); !free) return refuse(free.error());
   auto word = read_word(context, o.token);
   if (!word) return refuse(word.error());
   auto token = pki::decode_token(*word);
   if (!token) return refuse(token.error());
-  doing = "node '" + token->node_name + "' cannot join";
+  doing = fmt::format("Cannot join the cluster as node '{}'", token->node_name);
   if (token->expires_unix != 0 && token->expires_unix < context.environment.unix_time())
     return refuse(
         {ErrorCode::permission, 0, "the token has expired (or the clocks differ)",
-         "make a new one: 'holdfast node evict " + token->node_name + "', then 'holdfast node add'"});
+         fmt::format("To get a new token, run 'holdfast node evict {}' and 'holdfast node add' on a member",
+                     token->node_name)});
   auto given = check_addresses(context, o.addresses);
   if (!given) return refuse(given.error());
 
@@ -106,8 +110,10 @@ int cluster_join(Context& context, const JoinOptions& o) {
   if (!answer && answer.error().code == ErrorCode::permission) discard_request();
   if (!answer) return refuse(answer.error());
 
-  std::string used_up = "the token is used up: 'holdfast node evict " + token->node_name +
-                        "' and 'node add' there, then join again";
+  std::string used_up = fmt::format(
+      "The token has been used. To get a new token, run 'holdfast node evict {}' and 'holdfast node add' on "
+      "a member",
+      token->node_name);
   auto refuse_late = [&](Error error) {
     discard_request();
     append_item(error.hint, "; ", used_up);
@@ -128,7 +134,7 @@ int cluster_join(Context& context, const JoinOptions& o) {
   auto started = start_service(context, o.dir, !o.no_start, nullptr);
   if (!started) {
     Error error = started.error();
-    error.hint += "; the configuration is complete, so: systemctl enable --now holdfastd";
+    error.hint += ". The configuration is complete. Start the node with: systemctl enable --now holdfastd";
     return refuse(error);
   }
   if (*started == Started::yes)
@@ -143,8 +149,9 @@ int cluster_join(Context& context, const JoinOptions& o) {
                                  {"started", *started == Started::yes}});
     return exit_ok;
   }
-  context.out << "This host is node '" << c->node_name << "' of cluster '" << c->cluster_name << "'"
-              << (*started == Started::yes && context.wait_seconds ? " and a member.\n" : ".\n");
+  context.out << fmt::format(
+      "This host is node '{}' of cluster '{}'{}", c->node_name, c->cluster_name,
+      (*started == Started::yes && context.wait_seconds ? " and has joined.\n" : ".\n"));
   if (std::string how = how_to_start(*started, o.dir); !how.empty()) context.out << how << "\n";
   return exit_ok;
 }

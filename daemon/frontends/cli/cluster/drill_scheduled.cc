@@ -1,4 +1,4 @@
-// `holdfast group drill --scheduled`, as holdfast-drill.timer runs it on every node.
+// Implements `holdfast group drill --scheduled`, which holdfast-drill.timer runs on every node.
 #include <iostream>
 
 #include "check/cluster/drill.h"
@@ -12,35 +12,35 @@
 namespace holdfast::cli {
 namespace {
 
-// What journald takes for the priority of a line.
+// journald reads this prefix as the priority of the line.
 constexpr const char* as_warning = "<4>";
 
-// Of the groups that somebody wants to have: each node that should be able to take one and is not, and each
-// group that no other node could take.
+// Lists each possible owner that is not ready, and each group without a ready standby. Skips offline groups.
 Result<std::vector<std::string>> find_trouble(const Context& c, client::Client& client,
                                               const api::Status& status) {
   std::vector<std::string> out;
   for (const auto& group : status.groups()) {
     if (group.state_text() == "Offline") continue;
     HOLDFAST_TRY(const auto verdicts, drill(c, client, group));
-    bool saved = false;  // another node has it if its own dies
+    bool saved = false;  // True if a standby is ready.
     for (const auto& v : verdicts) {
       saved = saved || (v.ready && !v.owner);
       if (v.ready || v.barred) continue;
       for (const auto& why : v.why)
         out.push_back(fmt::format("node {} could not take group '{}': {}", v.node, group.name(), why));
     }
-    if (!saved) out.push_back("no other node could take group '" + group.name() + "' now");
+    if (!saved) out.push_back(fmt::format("no other node could take group '{}' now", group.name()));
   }
   return out;
 }
 
-// Nobody is tried twice: who was not told stands in the journal, and the next drill tells him again.
+// Sends the findings to the alert recipients. Returns false if a delivery fails.
 bool tell(Context& c, client::Client& client, const api::Status& status,
           const std::vector<std::string>& trouble) {
   const auto book = alerts::read_book(client);
   if (!book) {
-    c.err << as_warning << "nobody is told: " << in_one_line(book.error().text()) << "\n";
+    c.err << fmt::format("{}Cannot read the alert recipients: {}\n", as_warning,
+                         in_one_line(book.error().text()));
     return false;
   }
   alerts::Alert alert;
@@ -48,18 +48,18 @@ bool tell(Context& c, client::Client& client, const api::Status& status,
   alert.level = alerts::Level::warning;
   alert.kind = "warning";
   alert.object = "drill";
-  alert.subject = fmt::format("{}: the fire drill found that {}{}", status.cluster_name(), trouble.front(),
+  alert.subject = fmt::format("{}: the drill found that {}{}", status.cluster_name(), trouble.front(),
                               trouble.size() > 1 ? fmt::format(", and {} more", trouble.size() - 1) : "");
   for (const auto& line : trouble) alert.text += line + "\n";
-  alert.text += "holdfast group drill\n";
+  alert.text += "Repeat the drill with: holdfast group drill\n";
   bool all = true;
   for (const auto& recipient : book->recipients) {
     if (alert.level < recipient.level) continue;
     const auto told = alerts::deliver(recipient, alert, {status.cluster_name(), status.node_name()});
     if (told) continue;
     all = false;
-    c.err << as_warning << "'" << in_one_line(recipient.name)
-          << "' is not told: " << in_one_line(told.error().text()) << "\n";
+    c.err << fmt::format("{}Cannot notify '{}': {}\n", as_warning, in_one_line(recipient.name),
+                         in_one_line(told.error().text()));
   }
   return all;
 }
@@ -77,7 +77,7 @@ int scheduled_drill(Context& c) {
   const auto trouble = find_trouble(c, *client, *status);
   if (!trouble) return report_service(c, trouble.error());
   if (trouble->empty()) {
-    c.out << "every group could run on another node\n";
+    c.out << "Every group could run on another node\n";
     return exit_ok;
   }
   for (const auto& line : *trouble) c.out << as_warning << in_one_line(line) << "\n";

@@ -1,4 +1,4 @@
-// `holdfast group drill`, for a person: who could take a group, and how long that would take.
+// Implements the interactive `holdfast group drill`.
 #include <iostream>
 #include <nlohmann/json.hpp>
 
@@ -19,7 +19,7 @@ namespace {
 // Failovers are rare.
 constexpr uint32_t days_measured = 90;
 
-// What is known of the time that takeovers take.
+// The measured durations of past failovers.
 struct Measured {
   std::vector<Failover> failovers;
   Duration until_start;
@@ -45,7 +45,7 @@ std::string takeover_text(const TakeoverTime& time) {
     return std::to_string(n) + " " + what + (n == 1 ? "" : "s");
   };
   const std::string seconds = fmt::format("{:.1f} s", static_cast<double>(time.expected.ms()) / 1000);
-  return fmt::format("when its node dies, about {} until it is online elsewhere (measured: {})", seconds,
+  return fmt::format("a failover would take about {} (measured: {})", seconds,
                      count(time.failovers + time.moves, time.failovers != 0 ? "failover" : "move"));
 }
 
@@ -60,9 +60,9 @@ Json to_json(const std::string& group, const std::vector<Verdict>& verdicts,
 void print(std::ostream& out, const std::string& group, const std::vector<Verdict>& verdicts,
            const std::optional<TakeoverTime>& time) {
   out << "group " << in_one_line(group) << (time ? ": " + takeover_text(*time) : "") << "\n";
-  Table table({"NODE", "COULD TAKE IT"});
+  Table table({"NODE", "CAN RUN THE GROUP"});
   for (const auto& v : verdicts) {
-    if (v.ready) table.row({v.node, v.owner ? "has it" : "yes"});
+    if (v.ready) table.row({v.node, v.owner ? "owner" : "yes"});
     for (size_t i = 0; i < v.why.size(); ++i)
       table.row({i == 0 ? v.node : "", (i == 0 ? "no: " : "    ") + in_one_line(v.why[i])});
   }
@@ -83,7 +83,7 @@ int group_drill(Context& c, const DrillOptions& o) {
   for (const auto& group : status->groups())
     if (o.group.empty() || group.name() == o.group) groups.push_back(group);
   if (groups.empty() && !o.group.empty())
-    groups.emplace_back().set_name(o.group);  // the service says what was meant
+    groups.emplace_back().set_name(o.group);  // holdfastd then suggests a similar name.
   bool ready = true;
   Json all = Json::array();
   for (const auto& group : groups) {

@@ -30,7 +30,7 @@ Result<Descriptor> lock_setup(const std::string& dir) {
   Descriptor lock(open(dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (lock.get() < 0) return file_error("open", dir);
   if (flock(lock.get(), LOCK_EX | LOCK_NB) != 0)
-    return fail(ErrorCode::busy, "another command is setting up " + dir, errno);
+    return fail(ErrorCode::busy, fmt::format("another command is setting up {}", dir), errno);
   return lock;
 }
 
@@ -65,15 +65,17 @@ Status make_setup_dir(const std::string& path, mode_t mode, Undo& undo) {
 
 Status check_host_is_free(const Context& context, const std::string& dir) {
   if (!context.environment.is_root())
-    return fail(ErrorCode::permission, "this changes the host", 0, "run it as root");
+    return fail(ErrorCode::permission, "only root can change this host", 0, "Run the command as root");
   if (dir.empty() || dir[0] != '/')
-    return fail(ErrorCode::invalid_argument, "'" + dir + "' is no absolute path", 0, "give --dir as /…");
+    return fail(ErrorCode::invalid_argument, fmt::format("'{}' is not an absolute path", dir), 0,
+                "Give --dir a path that starts with /");
   RETURN_IF_ERROR(undo_interrupted_setup(context, dir));
   for (const char* name : {"/holdfast.toml", "/tls/node.key", "/tls/authority.key"})
     if (exists(dir + name))
-      return fail(ErrorCode::already_exists,
-                  fmt::format("this host is configured for a cluster already: {}{} exists", dir, name), 0,
-                  "'holdfast cluster status' shows it; 'holdfast cluster destroy' forgets it");
+      return fail(
+          ErrorCode::already_exists,
+          fmt::format("this host already belongs to a cluster: {}{} exists", dir, name), 0,
+          "Show that cluster with 'holdfast cluster status', or remove it with: holdfast cluster destroy");
   return {};
 }
 
@@ -81,8 +83,8 @@ Status check_is_local(const Context& context, const std::string& address) {
   auto mine = context.environment.local_addresses();
   if (is_in(address, mine)) return {};
   std::string all = join(mine, ", ");
-  return fail(ErrorCode::not_found, "address " + address + " is not on this host", 0,
-              "configure it first, or use one of: " + (all.empty() ? "(none)" : all));
+  return fail(ErrorCode::not_found, fmt::format("address {} is not on this host", address), 0,
+              fmt::format("Configure the address first, or use one of: {}", (all.empty() ? "(none)" : all)));
 }
 
 Result<std::vector<NetworkAddress>> check_addresses(const Context& context,
@@ -91,13 +93,13 @@ Result<std::vector<NetworkAddress>> check_addresses(const Context& context,
   std::set<std::string> names, addresses;
   if (given.size() > networks_max)
     return fail(ErrorCode::invalid_argument,
-                fmt::format("{} addresses, at most 8 networks are supported", given.size()));
+                fmt::format("{} addresses were given, but at most 8 networks are supported", given.size()));
   for (const auto& text : given) {
     HOLDFAST_TRY(auto address, parse_network_address(text));
     if (!names.insert(address.network).second)
-      return fail(ErrorCode::invalid_argument, "network '" + address.network + "' is given twice");
+      return fail(ErrorCode::invalid_argument, fmt::format("network '{}' is given twice", address.network));
     if (!addresses.insert(address.address).second)
-      return fail(ErrorCode::invalid_argument, "address " + address.address + " is given twice");
+      return fail(ErrorCode::invalid_argument, fmt::format("address {} is given twice", address.address));
     RETURN_IF_ERROR(check_is_local(context, address.address));
     out.push_back(std::move(address));
   }
@@ -143,12 +145,13 @@ Result<Started> start_service(const Context& context, const std::string& dir, bo
   if (undo)
     undo->on_failure("service holdfastd", [run]() -> Status {
       auto stopped = run({"systemctl", "disable", "--now", service_unit}, Duration::seconds(120));
-      if (stopped.exit_code != 0) return fail(ErrorCode::io, "systemctl says: " + stopped.output);
+      if (stopped.exit_code != 0)
+        return fail(ErrorCode::io, fmt::format("systemctl failed: {}", stopped.output));
       return {};
     });
   auto started = run({"systemctl", "enable", "--now", service_unit}, Duration::seconds(120));
   if (started.exit_code != 0)
-    return fail(ErrorCode::io, "the service did not start: " + started.output.substr(0, 400), 0,
+    return fail(ErrorCode::io, fmt::format("holdfastd did not start: {}", started.output.substr(0, 400)), 0,
                 "journalctl -u holdfastd -n 50");
   return Started::yes;
 }
@@ -158,26 +161,30 @@ std::string how_to_start(Started started, const std::string& dir) {
     case Started::yes:
       return "";
     case Started::not_wanted:
-      if (dir == default_config_dir) return "Not started. To start it: systemctl enable --now holdfastd";
+      if (dir == default_config_dir)
+        return "holdfastd was not started. Start it with: systemctl enable --now holdfastd";
       [[fallthrough]];
     case Started::other_dir:
-      return "Not started. To start it: holdfastd --config " + dir + "/holdfast.toml";
+      return fmt::format("holdfastd was not started. Start it with: holdfastd --config {}/holdfast.toml",
+                         dir);
     case Started::no_systemd:
-      return "Not started, since systemd does not run here. To start it: holdfastd --config " + dir +
-             "/holdfast.toml";
+      return fmt::format(
+          "holdfastd was not started, because systemd is not running. Start it with: holdfastd --config "
+          "{}/holdfast.toml",
+          dir);
   }
   return "";
 }
 
 Status wait_until_member(const Context& context, const NodeConfig& config) {
   std::string socket = context.socket.empty() ? config.socket_path() : context.socket;
-  std::string last = "the service does not answer on " + socket;
+  std::string last = fmt::format("holdfastd does not answer on {}", socket);
   int64_t until = context.environment.unix_time() + context.wait_seconds;
   do {
     if (auto client = client::Client::connect(socket, Duration::seconds(2), "holdfast")) {
       if (auto status = client->status(Duration::seconds(5))) {
         if (status->phase() == "member") return {};
-        last = fmt::format("it is {}{}", status->phase(),
+        last = fmt::format("the node is {}{}", status->phase(),
                            status->phase_reason().empty() ? "" : ": " + status->phase_reason());
       }
     }
@@ -186,8 +193,8 @@ Status wait_until_member(const Context& context, const NodeConfig& config) {
   if (context.wait_seconds == 0) return {};
   return fail(
       ErrorCode::timeout,
-      fmt::format("node '{}' is no member after {} s; {}", config.node_name, context.wait_seconds, last), 0,
-      "it goes on trying: 'holdfast cluster status', 'journalctl -u holdfastd -n 50'");
+      fmt::format("Node '{}' has not joined after {} s: {}", config.node_name, context.wait_seconds, last), 0,
+      "holdfastd keeps trying. Check its progress with: holdfast cluster status");
 }
 
 int give_up(Context& context, const std::string& doing, Error error, Undo& undo) {

@@ -26,15 +26,15 @@ Result<Authority> find_authority(const Context& context) {
   HOLDFAST_TRY(auto config, load_node_config(context.config_path));
   HOLDFAST_TRY(const auto authority, read_file(config.tls_dir + "/authority.pem"));
   if (!exists(config.tls_dir + "/authority.key"))
-    return fail(ErrorCode::not_found, "the authority key is not on this node", 0,
-                "run it where the cluster was created, or on a node that 'holdfast cluster authority' names");
+    return fail(ErrorCode::not_found, "the CA key is not on this node", 0,
+                "Run the command on a node with the key. List those nodes with: holdfast cluster authority");
   return Authority{std::move(config), pki::fingerprint(authority)};
 }
 
 Result<api::Command> addition_of(const NodeAddOptions& o) {
   if (!is_plain_name(o.name))
     return fail(ErrorCode::invalid_argument, "the name is not allowed", 0,
-                "1 to 63 letters, digits, '-', '.', '_'");
+                "Use 1 to 63 letters, digits, '-', '.', '_'");
   api::Command command;
   command.set_verb(api::Command::NODE_ADD);
   command.set_object(o.name);
@@ -52,7 +52,7 @@ Result<api::Command> addition_of(const NodeAddOptions& o) {
 
 int node_add(Context& context, const NodeAddOptions& o) {
   auto refuse = [&](Error error, int code) {
-    error.message = fmt::format("cannot add node '{}': {}", o.name, error.message);
+    error.message = fmt::format("Cannot add node '{}': {}", o.name, error.message);
     return report(context, error, code);
   };
   auto addition = addition_of(o);
@@ -85,8 +85,8 @@ int node_add(Context& context, const NodeAddOptions& o) {
   const std::string& id = response->text();
   auto [end, bad] = std::from_chars(id.data(), id.data() + id.size(), token.node.value);
   if (bad != std::errc() || end != id.data() + id.size() || token.node.is_none())
-    return refuse({ErrorCode::internal, 0, "the service answered without a node id ('" + id + "')",
-                   "look whether it was added: 'holdfast node list'"},
+    return refuse({ErrorCode::internal, 0, fmt::format("holdfastd returned the invalid node id '{}'", id),
+                   "Check whether the node was added: holdfast node list"},
                   exit_failed);
   std::string text = pki::encode_token(token);
   if (context.json) {
@@ -95,7 +95,7 @@ int node_add(Context& context, const NodeAddOptions& o) {
                                  {"node_id", token.node.value},
                                  {"token", text},
                                  {"expires_unix", token.expires_unix},
-                                 {"command", "holdfast cluster join " + text}});
+                                 {"command", fmt::format("holdfast cluster join {}", text)}});
     return exit_ok;
   }
   time_t expires = static_cast<time_t>(token.expires_unix);
@@ -103,15 +103,16 @@ int node_add(Context& context, const NodeAddOptions& o) {
   localtime_r(&expires, &local);
   char when[32];
   strftime(when, sizeof when, "%F %T", &local);
-  context.out << "Node '" << o.name << "' (id " << token.node.value << ") may join once, until " << when
-              << ". On that host, as root:\n\n  holdfast cluster join " << text
-              << "\n\nThe token is a secret until it was used.\n";
+  context.out << fmt::format(
+      "Added node '{}' (id {}). Before {}, run this command as root on that host:\n\n  holdfast cluster join "
+      "{}\n\nKeep the token secret until it has been used.\n",
+      o.name, token.node.value, when, text);
   return exit_ok;
 }
 
 int node_replace(Context& context, const NodeAddOptions& typed) {
   const auto refuse = [&](Error error) {
-    error.message = fmt::format("cannot replace node '{}': {}", typed.name, error.message);
+    error.message = fmt::format("Cannot replace node '{}': {}", typed.name, error.message);
     return report(context, error);
   };
   // Before anything is taken away.
@@ -122,15 +123,15 @@ int node_replace(Context& context, const NodeAddOptions& typed) {
   if (!status) return report_service(context, status.error());
   const auto* node = client::find_named(status->nodes(), typed.name);
   if (!node)
-    return refuse({ErrorCode::not_found, 0, "there is no such node",
-                   "one that was evicted already comes back by 'holdfast node add " + typed.name + "'"});
+    return refuse({ErrorCode::not_found, 0, "the node does not exist",
+                   fmt::format("If the node was already evicted, run: holdfast node add {}", typed.name)});
   NodeAddOptions o = typed;
   if (o.addresses.empty()) o.addresses.assign(node->addresses().begin(), node->addresses().end());
   if (const auto addition = addition_of(o); !addition) return refuse(addition.error());
   if (int no =
-          confirm(context, "This removes the machine of node '" + o.name +
-                               "' from the cluster for good and revokes its certificate. A new one takes "
-                               "its place, with its addresses"))
+          confirm(context, fmt::format("This permanently removes the machine of node '{}' and revokes its "
+                                       "certificate. A new machine can then join with its name and addresses",
+                                       o.name)))
     return no;
   api::Command eviction;
   eviction.set_verb(api::Command::NODE_EVICT);

@@ -55,8 +55,9 @@ Result<disk::Backup> read_state(const NodeConfig& config, const std::string& fil
   RETURN_IF_ERROR(tree.load(backup.state().tree()));
   if (tree.text("cluster", "Id") == config.cluster_id) return backup;
   return fail(ErrorCode::foreign,
-              "it is the database of another cluster, '" + tree.text("cluster", "Name") + "'", 0,
-              "'holdfast backup restore' takes over its configuration");
+              fmt::format("Cannot rebuild the quorum: the backup belongs to another cluster, '{}'",
+                          tree.text("cluster", "Name")),
+              0, "Import its configuration with: holdfast backup restore FILE");
 }
 
 // As they are to lie on the LUN: what it still holds of them is found to be the same.
@@ -91,38 +92,39 @@ int quorum_verify(Context& c, const VerifyOptions& o) {
     return found->usable ? exit_ok : exit_failed;
   }
   const auto& s = found->head.superblock;
-  c.out << "Cluster:      " << s.cluster_name() << " (" << s.cluster_id() << "), epoch " << s.epoch()
-        << (found->alive           ? ", in use"
-            : s.orderly_shutdown() ? ", ended in an orderly way"
-                                   : ", not in use")
-        << "\n"
-        << "Checkpoint:   update " << found->checkpoint_sequence << "\n"
-        << "Log:          up to update " << found->last_sequence << ", " << (found->log_used_bytes >> 10)
-        << " of " << (s.log_size_bytes() >> 10) << " KiB used\n"
-        << "Replica here: " << (replica ? "update " + std::to_string(known) : replica.error().message)
-        << "\n";
+  c.out << fmt::format(
+      "Cluster:      {} ({}), epoch {}{}\nCheckpoint:   update {}\nLog:          up to update {}, {} of {} "
+      "KiB used\nReplica here: {}\n",
+      s.cluster_name(), s.cluster_id(), s.epoch(),
+      (found->alive           ? ", in use"
+       : s.orderly_shutdown() ? ", shut down cleanly"
+                              : ", not in use"),
+      found->checkpoint_sequence, found->last_sequence, (found->log_used_bytes >> 10),
+      (s.log_size_bytes() >> 10), (replica ? "update " + std::to_string(known) : replica.error().message));
   const size_t shown = std::min<size_t>(o.updates, found->updates.size());
   for (size_t i = found->updates.size() - shown; i < found->updates.size(); ++i) {
     const auto& u = found->updates[i];
     c.out << "  " << u.sequence() << "  " << wall_time(u.wall_time_ms()) << "  " << u.cause() << "\n";
   }
   for (const auto& problem : found->problems) c.out << "  ! " << problem << "\n";
-  c.out << (found->usable ? found->problems.empty() ? "nothing is damaged\n"
+  c.out << (found->usable ? found->problems.empty() ? "The quorum LUN is valid: nothing is damaged.\n"
                             : found->files_damaged
-                                ? "the cluster can start, but checkpointed files are damaged\n"
-                                : "damaged, but all that was acknowledged is there: the next start mends it\n"
-                          : "the cluster would not start from it: 'holdfast quorum rebuild --help'\n");
+                                ? "The cluster can start, but checkpointed files are damaged.\n"
+                                : "The quorum LUN is damaged, but has all acknowledged updates. The next "
+                                  "start repairs it.\n"
+                          : "The cluster cannot start from this quorum LUN. Read about the repair with: "
+                            "holdfast quorum rebuild --help\n");
   return found->usable ? exit_ok : exit_failed;
 }
 
 int quorum_rebuild(Context& c, const RebuildOptions& o) {
   if (!c.environment.is_root())
-    return report(c, {ErrorCode::permission, 0, "the quorum LUN can be rebuilt by root only", ""});
+    return report(c, {ErrorCode::permission, 0, "Cannot rebuild the quorum LUN: only root can do this", ""});
   auto config = load_node_config(c.config_path);
   if (!config) return report(c, config.error());
   if (connect(c, Whom::here))
-    return report(c, {ErrorCode::busy, 0, "the cluster service runs on this node",
-                      "stop it on every node first: 'systemctl stop holdfastd'"});
+    return report(c, {ErrorCode::busy, 0, "Cannot rebuild the quorum LUN: holdfastd is running on this node",
+                      "Run on every node: systemctl stop holdfastd"});
   if (auto other = connect(c))
     if (const auto status = other->overview(service_timeout); status && status->epoch() != 0)
       return report(c, {ErrorCode::busy, 0,
@@ -142,13 +144,13 @@ int quorum_rebuild(Context& c, const RebuildOptions& o) {
   warn_of_missing_files(c, *backup);
   // A holder that still writes would be robbed.
   if (auto content = c.environment.inspect_quorum(*config); content && content->alive)
-    return report(c, {ErrorCode::busy, 0, "the quorum LUN is in use: its beacon moves",
-                      "stop the service on every node"});
+    return report(c,
+                  {ErrorCode::busy, 0, "Cannot rebuild the quorum LUN: the LUN is in use by a running node",
+                   "Run on every node: systemctl stop holdfastd"});
   core::Tree tree;
   if (auto loaded = tree.load(backup->state().tree()); !loaded) return report(c, loaded.error());
   tell_withheld(
-      c, tree,
-      "it is lost by this: take the backup of an administrator, or set it anew when the cluster runs");
+      c, tree, "The rebuild loses these values. Use an administrator's backup, or set them again afterwards");
   const std::string what = "update " + std::to_string(backup->state().sequence()),
                     source = o.from.empty() ? "the replica of this node" : o.from;
   std::vector<std::string> nodes;
@@ -165,11 +167,12 @@ int quorum_rebuild(Context& c, const RebuildOptions& o) {
     print_json(c.out, Json{{"done", true}, {"state", what}, {"files_lost", *without}, {"nodes", nodes}});
     return exit_ok;
   }
-  c.out << "the quorum LUN holds the database as of " << what << "\n";
+  c.out << fmt::format("Rebuilt the quorum LUN with the database as of {}\n", what);
   for (const auto& resource : *without)
-    c.out << "  the files of resource '" << resource
-          << "' are lost: it starts with those that its node has\n";
-  c.out << "  next: 'systemctl start holdfastd' on every node\n";
+    c.out << fmt::format(
+        "  The checkpointed files of resource '{}' are lost. It will start with the files on its node.\n",
+        resource);
+  c.out << "  next: Run on every node: systemctl start holdfastd\n";
   return exit_ok;
 }
 

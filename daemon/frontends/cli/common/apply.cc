@@ -25,7 +25,7 @@ int confirm_and_apply(Context& c, client::Client& client, const Result<api::Appl
     return exit_ok;
   };
   if (changes->commands().empty())
-    return finish(0, "nothing to change: the cluster is configured so already");
+    return finish(0, "There is nothing to change: the configuration already matches");
   if (!c.json)
     for (api::Command command : changes->commands()) {
       core::hide_secrets(&command);
@@ -35,7 +35,7 @@ int confirm_and_apply(Context& c, client::Client& client, const Result<api::Appl
   if (!valid) return report(c, valid.error());
   if (!valid->message().empty() && (dry_run || c.json || !c.yes))
     c.err << "holdfast: " << in_one_line(valid->message()) << "\n";
-  if (dry_run) return finish(0, "nothing was changed: the cluster would take it");
+  if (dry_run) return finish(0, "Dry run: the changes are valid, and nothing was changed");
 
   const std::string count = std::to_string(changes->commands_size());
   if (int no =
@@ -46,7 +46,7 @@ int confirm_and_apply(Context& c, client::Client& client, const Result<api::Appl
   std::string text = fmt::format("{}, as update {}", done, response->sequence());
   if (!response->message().empty()) text += "\n  " + response->message();
   if (changes->confirm_s() != 0)
-    text += fmt::format("\n  'holdfast confirm' within {} s keeps it; otherwise it is undone",
+    text += fmt::format("\n  The change is undone after {} s unless you run: holdfast confirm",
                         changes->confirm_s());
   return finish(response->sequence(), text);
 }
@@ -56,8 +56,8 @@ void tell_withheld(Context& c, const core::Tree& tree, const std::string& next) 
   if (withheld.empty()) return;
   std::string names = withheld.front();
   for (size_t i = 1; i < withheld.size(); ++i) names += ", " + withheld[i];
-  c.err << "holdfast: not in it, as only administrators see it: " << in_one_line(names)
-        << "\n  next: " << next << "\n";
+  c.err << fmt::format("holdfast: The file omits secrets that only administrators can read: {}\n  next: {}\n",
+                       in_one_line(names), next);
 }
 
 int cluster_export(Context& c, const NoOptions&) {
@@ -83,13 +83,13 @@ int apply_file(Context& c, const ApplyOptions& o) {
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
   return confirm_and_apply(c, *client, plan_changes(*client, *wanted, o), o.dry_run,
-                           "the cluster is configured as " + o.file + " says");
+                           fmt::format("Applied {}", o.file));
 }
 
 int confirm_change(Context& c, const NoOptions&) {
   api::Command command;
   command.set_verb(api::Command::CLUSTER_CONFIRM);
-  return run_command(c, command, false, "the change stays");
+  return run_command(c, command, false, "Confirmed the change");
 }
 
 int show_log(Context& c, const LogOptions& o) {
@@ -109,9 +109,10 @@ int show_log(Context& c, const LogOptions& o) {
           << (node.empty() ? "" : "  " + node) << "  " << update.cause() << "\n";
     for (const auto& change : update.changes()) c.out << "      " << change_text(c.out, change) << "\n";
   }
-  if (log->history.updates().empty()) c.out << "nothing that this node knows of\n";
+  if (log->history.updates().empty()) c.out << "This node has no matching log entries.\n";
   if (log->history.more())
-    c.out << "there is more: --before " << log->history.updates().rbegin()->sequence() << "\n";
+    c.out << fmt::format("For older entries, add: --before {}\n",
+                         log->history.updates().rbegin()->sequence());
   return exit_ok;
 }
 
@@ -119,7 +120,7 @@ int rollback(Context& c, const RollbackOptions& o) {
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
   return confirm_and_apply(c, *client, plan_rollback(*client, o.sequence, o.apply), o.apply.dry_run,
-                           fmt::format("the cluster is configured as after update {}", o.sequence));
+                           fmt::format("Rolled the configuration back to update {}", o.sequence));
 }
 
 }  // namespace holdfast::cli

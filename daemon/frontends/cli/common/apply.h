@@ -20,7 +20,7 @@ int confirm_and_apply(Context& context, client::Client& client, const Result<api
 // that.
 void tell_withheld(Context& context, const core::Tree& tree,
                    const std::string& next =
-                       "in this cluster it stays as it is; for another one, have an "
-                       "administrator make the file");
+                       "This cluster keeps the current values. For another cluster, ask an administrator to "
+                       "create the file");
 
 }  // namespace holdfast::cli

@@ -8,7 +8,7 @@ namespace holdfast::cli {
 using namespace ops;
 using client::to_json;
 
-// Parses and runs. `arguments` without the program's name.
+// Parses and runs a command. `arguments` excludes the program name.
 int run_cli(std::vector<std::string> arguments, Context& context);
 
 }  // namespace holdfast::cli

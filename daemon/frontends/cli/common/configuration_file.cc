@@ -80,12 +80,11 @@ Result<core::PropertyInput> input_from(const Json& value) {
   } else if (value.is_array()) {
     out.is_list = true;
     for (const auto& item : value) {
-      if (!item.is_string())
-        return fail(ErrorCode::invalid_argument, "a list holds something that is no text");
+      if (!item.is_string()) return fail(ErrorCode::invalid_argument, "a list may contain only strings");
       out.list.push_back(item.get<std::string>());
     }
   } else {
-    return fail(ErrorCode::invalid_argument, "this is no text, no whole number and no list of texts");
+    return fail(ErrorCode::invalid_argument, "expected a string, an integer or a list of strings");
   }
   return out;
 }
@@ -95,10 +94,10 @@ class Reader {
   Reader(std::string file, Lines lines) : file_(std::move(file)), lines_(std::move(lines)) {}
 
   Status settings(const Json& from, Scope scope, const std::string& where, Settings* out) {
-    if (!from.is_object()) return wrong(where, "it is no table");
+    if (!from.is_object()) return wrong(where, "expected a table");
     const std::string type =
         from.contains("Type") && from["Type"].is_string() ? from["Type"].get<std::string>() : "";
-    if (scope == Scope::resource && type.empty()) return wrong(where, "a resource needs its Type");
+    if (scope == Scope::resource && type.empty()) return wrong(where, "the resource has no Type");
     for (const auto& [name, value] : from.items()) {
       auto input = input_from(value);
       if (input && scope == Scope::cluster && name == "TimeZone" && !input->text.empty())
@@ -112,7 +111,7 @@ class Reader {
   }
   Status objects(const Json& from, Scope scope, const std::string& where,
                  std::map<std::string, Settings>* out) {
-    if (!from.is_object()) return wrong(where, "it is no table");
+    if (!from.is_object()) return wrong(where, "expected a table");
     for (const auto& [name, value] : from.items())
       RETURN_IF_ERROR(settings(value, scope, where + "." + name, &(*out)[name]));
     return {};
@@ -159,8 +158,9 @@ Result<core::Configuration> parse_configuration(const std::string& text, const s
   HOLDFAST_TRY(const Json json, parse(text, file, &lines));
   // An export that failed leaves an empty file, and a configuration without groups deletes them all.
   if (json.empty())
-    return fail(ErrorCode::invalid_argument, file + " holds no configuration", 0,
-                "'holdfast cluster export' makes one; one without groups has at least the table [cluster]");
+    return fail(ErrorCode::invalid_argument,
+                fmt::format("Cannot apply {}: the file contains no configuration", file), 0,
+                "Write at least the table [cluster], or start from the output of: holdfast cluster export");
   Reader reader(file, std::move(lines));
   core::Configuration out;
   for (const auto& [name, value] : json.items()) {
@@ -174,7 +174,7 @@ Result<core::Configuration> parse_configuration(const std::string& text, const s
     else if (name == "resources")
       read = reader.objects(value, Scope::resource, name, &out.resources);
     else
-      read = reader.wrong(name, "there is no such table", "cluster, types, groups, resources");
+      read = reader.wrong(name, "unknown table", "cluster, types, groups, resources");
     RETURN_IF_ERROR(read);
   }
   return out;

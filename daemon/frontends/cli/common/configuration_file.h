@@ -1,5 +1,5 @@
 // The configuration of a cluster as a file that people write: TOML or JSON, with the tables cluster, types,
-// groups and resources. docs/formats/configuration.md.
+// groups and resources. docs/reference/configuration.md.
 #pragma once
 
 #include <string>

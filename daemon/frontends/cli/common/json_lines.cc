@@ -8,7 +8,7 @@
 namespace holdfast::cli {
 namespace {
 
-// The parser tells no place, but it reads one character after the other.
+// The parser reports no positions, so this iterator counts the lines that it reads.
 struct Counting {
   using iterator_category = std::input_iterator_tag;
   using value_type = char;

@@ -1,4 +1,4 @@
-// JSON with the line of each of its values, for messages about one of them.
+// Parses JSON and records the line of each value for error messages.
 #pragma once
 
 #include <map>
@@ -10,7 +10,7 @@
 
 namespace holdfast::cli {
 
-// By path: "groups.web.PreferredOwners".
+// The key is a path such as "groups.web.PreferredOwners".
 using Lines = std::map<std::string, size_t>;
 
 // Fails if an object repeats a key.

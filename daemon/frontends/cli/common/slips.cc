@@ -5,12 +5,11 @@
 namespace holdfast::cli {
 namespace {
 
-// Less than this is meant in another unit: a sixtieth of what is usual, and less than a second. Where a tenth
-// of a second may still be meant, less than that.
+// A shorter time is suspicious. For a long default, the threshold is a sixtieth of it, and at most a second.
 uint64_t shortest_plausible_ms(const core::Property& p) {
   constexpr uint64_t second_ms = 1000, tenth_ms = 100;
   const bool is_limit = p.name.ends_with("Timeout");
-  // Without a default an agent's or a unit's own limit counts, which is long as well.
+  // Without a default, the long timeout of the agent or unit applies.
   const bool own_limit = is_limit && p.default_number == 0;
   const uint64_t long_ms = is_limit ? 10'000 : 60'000;
   if (p.unit != "ms") return 0;
@@ -42,8 +41,8 @@ std::optional<Error> slip_of_the_unit(core::Scope scope, const std::string& type
     }
     if (!known || !slip) continue;
     return Error{ErrorCode::invalid_argument, 0,
-                 fmt::format("{}={} is {} ms, which is surely a slip", p.name(), text, text),
-                 fmt::format("give the unit: {}s, or {}ms if it is meant so", text, text)};
+                 fmt::format("{}={} means {} ms, which is unusually short", p.name(), text, text),
+                 fmt::format("Specify the unit: {}s or {}ms", text, text)};
   }
   return std::nullopt;
 }
@@ -58,8 +57,8 @@ std::vector<std::string> slips_in(const core::Configuration& configuration) {
             core::find_property(scope, type == settings.end() ? "" : type->second.text(), property);
         if (known == nullptr || !value.has_number() || !is_short(value.number(), *known)) continue;
         const std::string number = std::to_string(value.number());
-        out.push_back(fmt::format("{} of '{}' is {} ms; if it is a slip, write \"{}s\"", property, name,
-                                  number, number));
+        out.push_back(fmt::format("{} of '{}' is only {} ms. If you meant seconds, write \"{}s\"", property,
+                                  name, number, number));
       }
     }
   };

@@ -1,5 +1,5 @@
-// Times that were surely meant in another unit: "PendingTimeout=30" is 30 ms, with which the resource fails
-// at once.
+// Detects times that were probably meant in another unit. "PendingTimeout=30" is 30 ms, so the resource would
+// fail at once.
 #pragma once
 
 #include <optional>

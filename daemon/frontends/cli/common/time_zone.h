@@ -1,4 +1,4 @@
-// Time zones by name, as people give them, to the rules that the cluster keeps (docs/properties.md,
+// Time zones by name, as people give them, to the rules that the cluster keeps (docs/reference/properties.md,
 // TimeZone).
 #pragma once
 

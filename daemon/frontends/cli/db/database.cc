@@ -6,6 +6,7 @@
 
 #include "base/io/read_file.h"
 #include "base/text/saved_text.h"
+#include "base/text/shell_word.h"
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/common/json_lines.h"
 #include "model/configuration/past.h"
@@ -32,7 +33,9 @@ Result<tree::Value> value_of(const std::string& text, const std::string& type) {
   tree::Value out;
   if (type == "number") {
     if (text.empty() || text.size() > 19 || text.find_first_not_of("0123456789") != std::string::npos)
-      return fail(ErrorCode::invalid_argument, "'" + text + "' is no whole number");
+      return fail(
+          ErrorCode::invalid_argument,
+          fmt::format("Cannot use '{}' as a number: expected a whole number of at most 19 digits", text));
     out.set_number(std::stoull(text));
   } else if (type == "list") {
     out = core::list_value(core::split_list(text));
@@ -45,14 +48,15 @@ Result<tree::Value> value_of(const std::string& text, const std::string& type) {
 Result<Assignment> assignment(const std::string& text, const std::string& type) {
   const size_t equals = text.find('=');
   if (equals == std::string::npos || equals == 0)
-    return fail(ErrorCode::invalid_argument, "'" + text + "' is not Name=Value");
+    return fail(ErrorCode::invalid_argument, fmt::format("Cannot parse '{}': expected Name=Value", text));
   HOLDFAST_TRY(auto value, value_of(text.substr(equals + 1), type));
   return Assignment{text.substr(0, equals), std::move(value)};
 }
 
 int no_such_key(Context& c, const std::string& key) {
-  return report(c, {ErrorCode::not_found, 0, "there is no key '" + key + "' that this user may read",
-                    "'holdfast db list' shows what there is"});
+  return report(c, {ErrorCode::not_found, 0,
+                    fmt::format("Cannot read key '{}': the key does not exist, or you may not read it", key),
+                    "List the keys with: holdfast db list"});
 }
 
 int change(Context& c, client::Client& client, const tree::Transaction& transaction,
@@ -61,13 +65,13 @@ int change(Context& c, client::Client& client, const tree::Transaction& transact
   if (!response) {
     Error error = response.error();
     if (error.code == ErrorCode::conflict && error.hint.empty())
-      error.hint = "read it again, and decide anew";
+      error.hint = "Read the current values, then repeat the command";
     return report(c, error, client.descriptor() >= 0 ? exit_failed : exit_code_of(error));
   }
   if (c.json)
     print_json(c.out, Json{{"done", true}, {"sequence", response->sequence()}});
   else
-    c.out << done << ", as update " << response->sequence() << "\n";
+    c.out << fmt::format("{}, as update {}\n", done, response->sequence());
   return exit_ok;
 }
 
@@ -81,21 +85,22 @@ Result<core::Tree> parse_export(const std::string& text, const std::string& file
   HOLDFAST_TRY(const auto json, parse_json<nlohmann::json>(text, file, &lines));
   if (json.is_discarded() && !text.empty()) return fail(json_trouble(text, file));
   if (!json.is_object())
-    return fail(ErrorCode::invalid_argument, file + " is no export of the database", 0,
-                "'holdfast db export' makes one");
+    return fail(ErrorCode::invalid_argument,
+                fmt::format("Cannot import {}: the file is not a database export", file), 0,
+                "Create an export with: holdfast db export");
   tree::Tree proto;
   for (const auto& [path, values] : json.items()) {
     auto* key = proto.add_keys();
     key->set_path(path);
     if (!values.is_object())
       return fail(ErrorCode::invalid_argument,
-                  fmt::format("{}:{}: '{}' holds no values", file, lines[path], path));
+                  fmt::format("{}:{}: key '{}' must be an object of values", file, lines[path], path));
     for (const auto& [name, value] : values.items()) {
       auto read = value_from_json(value);
       if (!read) {
         Error error = read.error();
-        error.message = file + ":" + std::to_string(lines[path + "." + name]) + ": '" + name + "' of '" +
-                        path + "': " + error.message;
+        error.message =
+            fmt::format("{}:{}: '{}' of '{}': {}", file, lines[path + "." + name], name, path, error.message);
         return fail(error);
       }
       (*key->mutable_values())[name] = std::move(*read);
@@ -163,7 +168,7 @@ int make_changes(Context& c, client::Client& client, const std::vector<core::Cha
     if (c.json)
       print_json(c.out, Json{{"done", edit.empty()}, {"sequence", 0}});
     else
-      c.out << (edit.empty() ? "nothing to change" : "nothing was changed") << "\n";
+      c.out << (edit.empty() ? "There is nothing to change" : "Dry run: nothing was changed") << "\n";
     return exit_ok;
   }
   const auto replaced = std::count_if(changes.begin(), changes.end(), [](const auto& n) {
@@ -215,8 +220,9 @@ int database_get(Context& c, const DatabaseOptions& o) {
   for (const auto& name : o.items) {
     const tree::Value* value = key->find(name);
     if (!value)
-      return report(c, {ErrorCode::not_found, 0, fmt::format("'{}' has no value '{}'", o.key, name),
-                        "'holdfast db list " + o.key + "' shows what it has"});
+      return report(c, {ErrorCode::not_found, 0,
+                        fmt::format("Cannot read value '{}': key '{}' has no such value", name, o.key),
+                        fmt::format("List its values with: holdfast db list {}", shell_word(o.key))});
     // Bytes and lines as they are, for scripts.
     if (!c.json && value->has_binary()) c.out << value->binary();
     if (!c.json && value->has_list())
@@ -251,7 +257,9 @@ int database_set(Context& c, const DatabaseOptions& o) {
   for (const auto& text : o.files) {
     const size_t equals = text.find('=');
     if (equals == std::string::npos || equals == 0)
-      return report(c, {ErrorCode::invalid_argument, 0, "'" + text + "' is not Name=FILE", ""}, exit_usage);
+      return report(
+          c, {ErrorCode::invalid_argument, 0, fmt::format("Cannot parse '{}': expected Name=FILE", text), ""},
+          exit_usage);
     auto content = read_file(text.substr(equals + 1));
     if (!content) return report(c, content.error());
     tree::Value value;
@@ -274,17 +282,19 @@ int database_delete(Context& c, const DatabaseOptions& o) {
   edit.require_key(o.key);
   for (const auto& name : o.items) {
     if (!tree->find_value(o.key, name))
-      return report(c, {ErrorCode::not_found, 0, fmt::format("'{}' has no value '{}'", o.key, name), ""});
+      return report(c,
+                    {ErrorCode::not_found, 0,
+                     fmt::format("Cannot delete value '{}': key '{}' has no such value", name, o.key), ""});
     edit.unset(o.key, name);
   }
   if (o.items.empty()) {
     if (!tree->children(o.key).empty() && !o.recursive)
-      return report(
-          c, {ErrorCode::busy, 0, "'" + o.key + "' has keys below it", "--recursive deletes them too"});
+      return report(c, {ErrorCode::busy, 0, fmt::format("Cannot delete key '{}': it has subkeys", o.key),
+                        "Add --recursive to delete them too"});
     edit.remove(o.key);
   }
   if (int no = confirm_on_terminal(
-          c, o.items.empty() ? "This deletes the key '" + o.key + "' and everything below it"
+          c, o.items.empty() ? fmt::format("This deletes the key '{}' and everything below it", o.key)
                              : fmt::format("This deletes {} from the key '{}'", join(o.items, ", "), o.key)))
     return no;
   return change(c, *client, edit.done(), "deleted from the database");
@@ -298,7 +308,7 @@ int database_watch(Context& c, const DatabaseOptions& o) {
   if (auto sent = client->subscribe(wanted, service_timeout); !sent) return report_service(c, sent.error());
   const auto watched = client->for_each_event([&](const api::Event& event) {
     if (event.dropped() > 0 && !c.json)
-      c.out << event.dropped() << " changes before this one were lost: read the keys again\n";
+      c.out << fmt::format("{} earlier changes were lost. Read the keys again.\n", event.dropped());
     if (c.json)
       c.out << to_json(event).dump(-1, ' ', false, Json::error_handler_t::replace) << "\n";
     else
@@ -316,9 +326,10 @@ int database_access(Context& c, const DatabaseOptions& o) {
   const std::string name(core::access_name);
   if (o.clear)
     return change(c, *client, Edit().require_key(o.key).unset(o.key, name).done(),
-                  "'" + o.key + "' is as the key above it");
+                  fmt::format("key '{}' now inherits the access list of its parent", o.key));
   if (!o.items.empty())
-    return change(c, *client, Edit().set(o.key, name, o.items).done(), "set who may use '" + o.key + "'");
+    return change(c, *client, Edit().set(o.key, name, o.items).done(),
+                  fmt::format("set the access list of '{}'", o.key));
   auto tree = read_database(*client, o.key, 1);
   if (!tree) return report(c, tree.error());
   if (!tree->exists(o.key)) return no_such_key(c, o.key);
@@ -328,7 +339,7 @@ int database_access(Context& c, const DatabaseOptions& o) {
     return exit_ok;
   }
   for (const auto& entry : entries) c.out << entry << "\n";
-  if (entries.empty()) c.out << "nothing of its own: as the key above it\n";
+  if (entries.empty()) c.out << "The key inherits the access list of its parent.\n";
   return exit_ok;
 }
 
@@ -353,7 +364,7 @@ int database_diff(Context& c, const DatabaseOptions& o) {
     return exit_ok;
   }
   for (const auto& n : compared->changes) c.out << change_text(c.out, core::past_change(n)) << "\n";
-  if (compared->changes.empty()) c.out << "the database is as " << o.file << " says\n";
+  if (compared->changes.empty()) c.out << fmt::format("The database matches {}\n", o.file);
   return exit_ok;
 }
 
@@ -365,8 +376,8 @@ int database_import(Context& c, const DatabaseOptions& o) {
   std::erase_if(compared->changes, [&](const auto& n) {
     const bool stays = n.kind == core::ChangeNotice::Kind::value_set && core::is_withheld(n.new_value);
     if (stays)
-      c.err << "holdfast: not in the file, so it stays as it is: " << in_one_line(n.name + " of " + n.key)
-            << "\n";
+      c.err << fmt::format("holdfast: Keeping the current value, because the file omits this secret: {}\n",
+                           in_one_line(n.name + " of " + n.key));
     return stays;
   });
   std::set<std::string> skipped_keys;
@@ -380,16 +391,19 @@ int database_import(Context& c, const DatabaseOptions& o) {
     return true;
   });
   if (skipped != 0)
-    c.err << "holdfast: Skipped " << skipped
-          << " changes to runtime state, such as owners and members. Only the cluster writes that state.\n";
+    c.err << fmt::format(
+        "holdfast: Skipped {} changes to runtime state, such as owners and members. Only the cluster writes "
+        "that state.\n",
+        skipped);
   return make_changes(c, compared->client, compared->changes, {}, o.dry_run, "imported " + o.file);
 }
 
 int database_rollback(Context& c, const DatabaseOptions& o) {
   if (!core::is_application_key(o.key))
     return report(c,
-                  {ErrorCode::invalid_argument, 0, "'" + o.key + "' is no key of applications",
-                   "'holdfast rollback' leads the configuration back"},
+                  {ErrorCode::invalid_argument, 0,
+                   fmt::format("Cannot roll back '{}': the key does not belong to an application", o.key),
+                   "Roll back the cluster configuration with: holdfast rollback SEQUENCE"},
                   exit_usage);
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
@@ -406,7 +420,7 @@ int database_rollback(Context& c, const DatabaseOptions& o) {
   Edit edit;
   edit.require_unchanged(o.key, Sequence{newest});
   return make_changes(c, *client, changes, std::move(edit), o.dry_run,
-                      fmt::format("'{}' is as after update {}", o.key, o.sequence));
+                      fmt::format("rolled '{}' back to update {}", o.key, o.sequence));
 }
 
 }  // namespace holdfast::cli

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 #include <ostream>
 
+#include "base/text/shell_word.h"
 #include "frontends/cli/common/actions.h"
 #include "fs-hooks/dismount/above.h"
 #include "fs-hooks/dismount/dismount.h"
@@ -67,16 +68,16 @@ void print(std::ostream& out, const std::string& device, const Picture& p) {
   for (const auto& m : p.foreign)
     mounts.row({m.mount.mount_point, m.mount.type, fmt::format("the namespace of pid {}", m.pid)});
   if (p.mounted()) mounts.print(out);
-  for (const auto& a : p.above) out << "on it lies: " << a.text() << "\n";
+  for (const auto& a : p.above) out << fmt::format("Used by: {}\n", a.text());
   if (p.holders.empty()) {
-    out << "nobody holds it\n";
+    out << "No process uses the file system.\n";
     return;
   }
   out << "\n";
   Table holders({"PID", "COMMAND", "UNIT", "HOLDS"});
   for (const auto& h : p.holders)
     holders.row({std::to_string(h.process.pid), h.process.command, h.unit,
-                 std::string(h.how) + (h.untouchable ? " (never touched)" : "")});
+                 std::string(h.how) + (h.untouchable ? " (protected)" : "")});
   holders.print(out);
 }
 
@@ -96,13 +97,13 @@ Result<std::string> resource_with(Context& context, dev_t device) {
 
 int disk_dismount(Context& context, const DismountOptions& o) {
   auto refuse = [&](Error error) {
-    error.message = fmt::format("cannot dismount {}: {}", o.device, error.message);
+    error.message = fmt::format("Cannot dismount {}: {}", o.device, error.message);
     return report(context, error);
   };
   auto device = fs::block_device_number(o.device);
   if (!device) {
     if (device.error().hint.empty())
-      device.error().hint = "name the device, not where it is mounted: 'findmnt' shows both";
+      device.error().hint = "Specify the device, not its mount point. Show both with: findmnt";
     return refuse(device.error());
   }
   const Picture before = look(*device);
@@ -116,13 +117,13 @@ int disk_dismount(Context& context, const DismountOptions& o) {
   if (auto config = load_node_config(context.config_path); config && context.socket.empty())
     context.socket = config->socket_path();
   if (auto resource = resource_with(context, *device); resource && !resource->empty() && !o.force)
-    return refuse(
-        Error{ErrorCode::busy, 0, "it belongs to resource '" + *resource + "'",
-              "'holdfast resource offline " + *resource + "' ends it; --force does it past the cluster"});
-  if (int no = confirm(context, fmt::format("This takes {} from {}{}", o.device,
-                                            before.holders.empty() ? "nobody" : describe(before.holders),
-                                            o.kill ? "; who does not end is killed"
-                                                   : "; who cannot go on without it is killed")))
+    return refuse(Error{ErrorCode::busy, 0, fmt::format("the device belongs to resource '{}'", *resource),
+                        fmt::format("Add --force to bypass the cluster, or run: holdfast resource offline {}",
+                                    shell_word(*resource))});
+  if (int no = confirm(context, fmt::format("This dismounts {}, which is used by {}{}", o.device,
+                                            before.holders.empty() ? "no process" : describe(before.holders),
+                                            o.kill ? ". Processes that do not exit are killed"
+                                                   : ". Processes whose files cannot be closed are killed")))
     return no;
   fs::DismountSettings settings;
   settings.detach = true;
@@ -132,8 +133,9 @@ int disk_dismount(Context& context, const DismountOptions& o) {
   if (!outcome) return refuse(outcome.error());
   const bool free = fs::wait_until_gone(*device, gone_within);
   if (!free && !outcome->shut_down)
-    return refuse(
-        Error{ErrorCode::busy, 0, "it is unmounted, but somebody still uses it. " + outcome->text, ""});
+    return refuse(Error{ErrorCode::busy, 0,
+                        fmt::format("the file system is unmounted, but still in use. {}", outcome->text),
+                        ""});
   if (context.json)
     print_json(
         context.out,

@@ -49,8 +49,8 @@ Result<uint64_t> enlarge(const std::string& identity, const std::string& device)
   while (disk::bytes_of(device) < size) {
     if (boottime_now() >= until)
       return fail(ErrorCode::timeout,
-                  fmt::format("{} does not follow the disk, which has {} MiB now", device, size >> 20), 0,
-                  "'journalctl -u holdfastd' says why");
+                  fmt::format("{} has not grown to the new disk size of {} MiB", device, size >> 20), 0,
+                  "Find the cause with: journalctl -u holdfastd");
     sleep_for(Duration::milliseconds(200));
   }
   return size;
@@ -85,13 +85,13 @@ std::vector<Content> contents_of(const std::string& device, const api::ResourceS
     if (resource.type() == core::volume_group::type_name && depends_on(resource, disk.name()) &&
         (whole || disk::describe_content(device, look_limit) == "LVM2_member"))
       out.push_back({{"pvresize", "--devices", devices_of(status, resource), device},
-                     "the space of volume group " + published(resource, "VolumeGroup")});
+                     fmt::format("the space of volume group {}", published(resource, "VolumeGroup"))});
     if (resource.type() != core::filesystem::type_name || published(resource, "Device") != device) continue;
     const std::string point = published(resource, "MountPoint");
     const bool xfs = published(resource, "FileSystemType") == "xfs";
     out.push_back(
         {xfs ? std::vector<std::string>{"xfs_growfs", point} : std::vector<std::string>{"resize2fs", device},
-         "the file system on " + point});
+         fmt::format("the file system on {}", point)});
   }
   return out;
 }
@@ -132,7 +132,7 @@ Result<Outcome> enlarge_all(const api::Status& status, const api::ResourceStatus
 
 int disk_grow(Context& context, const GrowOptions& o) {
   const auto refuse = [&](Error error) {
-    error.message = fmt::format("cannot grow '{}': {}", o.resource, error.message);
+    error.message = fmt::format("Cannot grow '{}': {}", o.resource, error.message);
     return report(context, error);
   };
   auto client = connect(context, Whom::here);
@@ -141,15 +141,17 @@ int disk_grow(Context& context, const GrowOptions& o) {
   if (!status) return report_service(context, status.error());
   const auto* found = client::find_named(status->resources(), o.resource);
   if (!found || found->type() != core::physical_disk::type_name)
-    return refuse({ErrorCode::not_found, 0, "there is no physical-disk of this name",
-                   "'holdfast resource list' shows them"});
+    return refuse({ErrorCode::not_found, 0, "no physical-disk resource has this name",
+                   "List the resources with: holdfast resource list"});
   const auto* group = client::find_named(status->groups(), found->group());
   const std::string owner = group ? group->owner() : "";
   const std::string device = published(*found, "Device"), identity = published(*found, "Identity");
   if (found->state_text() != "Online" || !device.starts_with("/dev/"))
-    return refuse({ErrorCode::busy, 0, "it is not online", "a disk that comes online has its new size"});
+    return refuse({ErrorCode::busy, 0, "the resource is not online",
+                   "Bring the resource online, and repeat the command"});
   if (owner != own_name(context, *status))
-    return refuse({ErrorCode::busy, 0, "it is online on " + owner, "run this command there"});
+    return refuse({ErrorCode::busy, 0, fmt::format("the resource is online on {}", owner),
+                   "Run the command on that node"});
   const auto size = enlarge(identity, device);
   if (!size) return refuse(size.error());
   const auto outcome = enlarge_all(*status, *found, device);
@@ -161,10 +163,11 @@ int disk_grow(Context& context, const GrowOptions& o) {
         Json{{"resource", o.resource}, {"size_bytes", *size}, {"grown", grown}, {"not_grown", not_grown}});
     return exit_ok;
   }
-  context.out << "'" << o.resource << "' has " << (*size >> 20) << " MiB\n";
+  context.out << fmt::format("'{}' has {} MiB\n", o.resource, (*size >> 20));
   for (const auto& what : grown) context.out << what << " has grown\n";
   for (const auto& what : not_grown) context.out << what << "\n";
-  if (grown.empty() && not_grown.empty()) context.out << "nothing on it can grow by itself\n";
+  if (grown.empty() && not_grown.empty())
+    context.out << "The disk has no file system or volume group that can grow automatically.\n";
   return exit_ok;
 }
 

@@ -35,8 +35,7 @@ int disk_probe(Context& context, const ProbeOptions& o) {
     if (auto config = load_node_config(context.config_path)) initiator = config->quorum.initiator_name;
   if (initiator.empty()) initiator = probe_initiator_name;
   if (o.exercise)
-    if (int no =
-            confirm(context, "This registers, reserves and preempts with scratch keys on the given disks"))
+    if (int no = confirm(context, "This tests reservations on the given disks with temporary keys"))
       return no;
   int result = exit_ok;
   Json all = Json::array();
@@ -46,7 +45,7 @@ int disk_probe(Context& context, const ProbeOptions& o) {
     Error error = found ? found->error.value_or(Error{ErrorCode::ok, 0, "", ""}) : found.error();
     if (error.code != ErrorCode::ok) {
       result = exit_failed;
-      error.message = fmt::format("cannot probe {}: {}", shown, error.message);
+      error.message = fmt::format("Cannot probe {}: {}", shown, error.message);
     }
     if (context.json) {
       Json json = {{"device", shown},

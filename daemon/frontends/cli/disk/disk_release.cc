@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <ostream>
 
+#include "base/text/shell_word.h"
 #include "frontends/cli/common/actions.h"
 #include "iscsi/block/disk.h"
 #include "iscsi/block/disk_name.h"
@@ -24,7 +25,7 @@ constexpr Duration release_timeout = Duration::seconds(10);
 constexpr uint32_t release_isid = 0x4d01;  // a nexus of its own: never the one of a running service
 
 std::string owner_of(ReservationKey key, uint16_t tag) {
-  if (tag == 0 || key.tag() != tag) return "a key that is not of this cluster (" + to_string(key) + ")";
+  if (tag == 0 || key.tag() != tag) return fmt::format("a key of another cluster ({})", to_string(key));
   return fmt::format("node {} of this cluster ({})", key.node().value, to_string(key));
 }
 
@@ -52,23 +53,22 @@ Result<std::string> resource_with(Context& context, const std::string& device,
 Status check(Context& context, const ReleaseOptions& o, uint16_t tag, const scsi::ProbeReport& disk) {
   for (const auto& content : disk.contents)
     if (content.is_holdfast() && !o.force)
-      return fail(ErrorCode::busy, "it carries a " + content.kind, 0,
-                  "a quorum ends with 'holdfast cluster destroy --wipe-quorum'");
+      return fail(ErrorCode::busy, fmt::format("the disk contains a {}", content.kind), 0,
+                  "Erase a quorum disk with: holdfast cluster destroy --wipe-quorum");
   std::vector<ReservationKey> keys = disk.registered.keys;
   if (disk.reservation.held()) keys.push_back(disk.reservation.key);
   for (auto key : keys)
     if ((tag == 0 || key.tag() != tag) && !o.force)
-      return fail(ErrorCode::foreign, "it is registered with " + owner_of(key, tag), 0,
-                  "--force when nobody uses it any more");
+      return fail(ErrorCode::foreign, fmt::format("the disk is registered with {}", owner_of(key, tag)), 0,
+                  "If no host uses the disk any more, add --force");
   if (tag == 0) return {};
   auto resource = resource_with(context, o.device, disk);
   if (resource && !resource->empty())
-    return fail(ErrorCode::busy, "it is the disk of resource '" + *resource + "'", 0,
-                "delete that first: 'holdfast resource delete " + *resource + "'");
+    return fail(ErrorCode::busy, fmt::format("the disk belongs to resource '{}'", *resource), 0,
+                fmt::format("Delete the resource first: holdfast resource delete {}", shell_word(*resource)));
   if (!resource && !o.force)
-    return fail(ErrorCode::unreachable,
-                "the service does not answer, so nobody knows whether a resource uses it", 0,
-                "start holdfastd, or --force when the cluster is stopped on every node");
+    return fail(ErrorCode::unreachable, "holdfastd does not answer, so a resource may still use the disk", 0,
+                "Start holdfastd. If the cluster is stopped on every node, add --force");
   return {};
 }
 
@@ -77,7 +77,7 @@ Status check(Context& context, const ReleaseOptions& o, uint16_t tag, const scsi
 int disk_release(Context& context, const ReleaseOptions& o) {
   const std::string shown = redact(o.device);
   auto refuse = [&](Error error) {
-    error.message = fmt::format("cannot release {}: {}", shown, error.message);
+    error.message = fmt::format("Cannot release {}: {}", shown, error.message);
     return report(context, error);
   };
   auto config = load_node_config(context.config_path);
@@ -97,8 +97,8 @@ int disk_release(Context& context, const ReleaseOptions& o) {
     if (auto may = check(context, o, tag, disk); !may) return refuse(may.error());
     const ReservationKey holder =
         disk.reservation.held() ? disk.reservation.key : disk.registered.keys.front();
-    if (int no = confirm(context, fmt::format("This ends the reservation of {} by {}; a machine that still "
-                                              "has it mounted can write to it afterwards",
+    if (int no = confirm(context, fmt::format("This removes the reservation of {} by {}. A machine that "
+                                              "still has the disk mounted can then write to it",
                                               shown, owner_of(holder, tag))))
       return no;
     if (auto done = scsi::clear_all(**lun, release_timeout); !done) return refuse(done.error());
@@ -111,7 +111,7 @@ int disk_release(Context& context, const ReleaseOptions& o) {
   if (context.json)
     print_json(context.out, Json{{"device", shown}, {"was_reserved", !free}});
   else
-    context.out << shown << (free ? ": nobody has it reserved\n" : ": released\n");
+    context.out << shown << (free ? ": not reserved\n" : ": released\n");
   return exit_ok;
 }
 

@@ -45,8 +45,8 @@ bool is_list(const std::string& name) {
 Status add_from_file(Context& context, const std::string& given, std::vector<api::Property>* out) {
   const size_t equals = given.find('=');
   if (equals == std::string::npos || equals == 0)
-    return fail(ErrorCode::invalid_argument, "'" + given + "' is not Name=FILE", 0,
-                "for example --from-file Environment=/root/shop.env; - is standard input");
+    return fail(ErrorCode::invalid_argument, fmt::format("Cannot parse '{}': expected Name=FILE", given), 0,
+                "Write for example --from-file Environment=/root/shop.env, or use - for standard input");
   HOLDFAST_TRY(const std::string text, read_input(context, given.substr(equals + 1)));
   std::vector<std::string> lines;
   for (auto& line : split(text, '\n')) {
@@ -54,8 +54,9 @@ Status add_from_file(Context& context, const std::string& given, std::vector<api
     if (!line.empty()) lines.push_back(line);
   }
   if (lines.empty())
-    return fail(ErrorCode::invalid_argument, given.substr(equals + 1) + " is empty", 0,
-                "--unset leads back to the default");
+    return fail(ErrorCode::invalid_argument,
+                fmt::format("Cannot read the value: {} is empty", given.substr(equals + 1)), 0,
+                "Use --unset to return to the default");
   api::Property& p = out->emplace_back();
   p.set_name(given.substr(0, equals));
   p.set_is_list(lines.size() > 1 || is_list(p.name()));
@@ -136,10 +137,10 @@ int run(Context& context, api::Command command, const ChangeOptions& o, bool wai
 int set(Context& context, C::Verb verb, const ChangeOptions& o, const std::string& what) {
   if (o.properties.empty() && o.unset.empty() && o.from_file.empty())
     return report(context,
-                  {ErrorCode::invalid_argument, 0, "no property is given",
+                  {ErrorCode::invalid_argument, 0, "Cannot set properties: no property was given",
                    "Name=Value, --from-file Name=FILE, or --unset Name"},
                   exit_usage);
-  return run(context, make(verb, o), o, false, "set properties of " + what);
+  return run(context, make(verb, o), o, false, fmt::format("set properties of {}", what));
 }
 
 std::string named(const char* kind, const ChangeOptions& o) {
@@ -159,29 +160,34 @@ int cluster_set(Context& c, const ChangeOptions& o) {
 int cluster_maintenance(Context& c, const ChangeOptions& o) {
   bool good = o.object.empty() || o.object.rfind("group:", 0) == 0 || o.object.rfind("resource:", 0) == 0;
   if (!good)
-    return report(c,
-                  {ErrorCode::invalid_argument, 0, "'" + o.object + "' cannot be in maintenance",
-                   "nothing for the cluster, group:NAME or resource:NAME"},
-                  exit_usage);
+    return report(
+        c,
+        {ErrorCode::invalid_argument, 0,
+         fmt::format("Cannot change the maintenance mode of '{}': unknown kind of object", o.object),
+         "Specify group:NAME or resource:NAME, or no argument for the whole cluster"},
+        exit_usage);
   auto command = make(C::CLUSTER_MAINTENANCE, o);
   add(command, "Maintenance", o.off ? "0" : "1");
   std::string what = o.object.empty() ? "the cluster" : o.object;
   return run(
       c, command, o, false,
-      o.off ? "maintenance of " + what + " is over" : what + " is in maintenance: watched, not acted on");
+      o.off ? fmt::format("{} has left maintenance mode", what)
+            : fmt::format("{} is in maintenance mode: failures are reported, but cause no restart or move",
+                          what));
 }
 
 int cluster_upgrade(Context& c, const ChangeOptions& o) {
-  return run(c, make(C::CLUSTER_UPGRADE, o), o, false, "the functional level is what every node speaks");
+  return run(c, make(C::CLUSTER_UPGRADE, o), o, false,
+             "The cluster uses the highest functional level that all nodes support");
 }
 
 int cluster_shutdown(Context& c, const ChangeOptions& o) {
-  if (int no = confirm(c, "This takes every group offline and stops the service on every node")) return no;
-  return run(c, make(C::CLUSTER_SHUTDOWN, o), o, true, "the cluster shuts down");
+  if (int no = confirm(c, "This takes every group offline and stops holdfastd on every node")) return no;
+  return run(c, make(C::CLUSTER_SHUTDOWN, o), o, true, "The cluster is shutting down");
 }
 
 int quorum_move(Context& c, const ChangeOptions& o) {
-  return run(c, make(C::QUORUM_MOVE, o), o, true, "the quorum moved to " + o.target);
+  return run(c, make(C::QUORUM_MOVE, o), o, true, fmt::format("the quorum moved to {}", o.target));
 }
 
 int quorum_replace(Context& c, const ChangeOptions& typed) {
@@ -189,9 +195,11 @@ int quorum_replace(Context& c, const ChangeOptions& typed) {
   if (!device) return report(c, device.error(), exit_usage);
   ChangeOptions o = typed;
   o.target = disk::name_for_every_boot(*device);
-  if (int no = confirm_on_terminal(c, "This overwrites the LUN " + redact(o.target) + " with the quorum"))
+  if (int no =
+          confirm_on_terminal(c, fmt::format("This overwrites the LUN {} with the quorum", redact(o.target))))
     return no;
-  return run(c, make(C::QUORUM_REPLACE, o), o, true, "the quorum lies on " + redact(o.target) + " now");
+  return run(c, make(C::QUORUM_REPLACE, o), o, true,
+             fmt::format("The quorum is now on {}", redact(o.target)));
 }
 
 int node_pause(Context& c, const ChangeOptions& o) {
@@ -205,27 +213,34 @@ int node_resume(Context& c, const ChangeOptions& o) {
 }
 int node_maintenance(Context& c, const ChangeOptions& o) {
   if (o.off == (o.seconds != 0))
-    return report(c, {ErrorCode::invalid_argument, 0, "for how long?", "--for 10m, or --off"}, exit_usage);
+    return report(
+        c,
+        {ErrorCode::invalid_argument, 0, "Cannot change node maintenance: specify either a duration or --off",
+         "Use --for 10m or --off"},
+        exit_usage);
   const std::string node = named("node", o), time = std::to_string(o.seconds) + " s";
   if (!o.off || o.force)
     if (int no = confirm(
-            c, o.off ? "Unless " + node + " is switched off, its programs may run on two nodes after this"
-                     : fmt::format("For {} nobody takes over the groups of {}, even if it dies", time, node)))
+            c, o.off ? fmt::format("Unless {} is switched off, its programs may run on two nodes after this",
+                                   node)
+                     : fmt::format("For {}, the groups of {} will not fail over, even if the node dies", time,
+                                   node)))
       return no;
   auto command = make(C::NODE_MAINTENANCE, o);
   add(command, "Seconds", std::to_string(o.seconds));
-  return run(c, command, o, true,
-             o.off ? "the maintenance of " + node + " is over"
-                   : fmt::format("for {} the resources of {} outlive a restart or crash of its service, and "
-                                 "nobody takes them over",
-                                 time, node));
+  return run(
+      c, command, o, true,
+      o.off ? fmt::format("{} has left maintenance", node)
+            : fmt::format("For {}, the resources of {} keep running without holdfastd, and do not fail over",
+                          time, node));
 }
 int node_stop(Context& c, const ChangeOptions& o) {
   return run(c, make(C::NODE_STOP, o), o, true, "stopped " + named("node", o), fate_of_groups(c, o.object));
 }
 int node_evict(Context& c, const ChangeOptions& o) {
   if (int no = confirm(
-          c, "This removes node '" + o.object + "' from the cluster for good and revokes its certificate"))
+          c, fmt::format("This permanently removes node '{}' from the cluster and revokes its certificate",
+                         o.object)))
     return no;
   return run(c, make(C::NODE_EVICT, o), o, false, "evicted " + named("node", o));
 }
@@ -236,7 +251,8 @@ int group_create(Context& c, const ChangeOptions& o) {
 }
 int group_delete(Context& c, const ChangeOptions& o) {
   if (o.force)
-    if (int no = confirm(c, "This deletes group '" + o.object + "' with all its resources")) return no;
+    if (int no = confirm(c, fmt::format("This deletes group '{}' with all its resources", o.object)))
+      return no;
   return run(c, make(C::GROUP_DELETE, o), o, false, "deleted " + named("group", o));
 }
 int group_set(Context& c, const ChangeOptions& o) {
@@ -262,9 +278,10 @@ int resource_create(Context& c, const ChangeOptions& o) {
   return run(c, command, o, false, fmt::format("created {} in group '{}'", named("resource", o), o.group));
 }
 int resource_delete(Context& c, const ChangeOptions& o) {
-  if (int no =
-          confirm_on_terminal(c, "This deletes " + named("resource", o) +
-                                     " with its settings and all stored versions of its checkpointed files"))
+  if (int no = confirm_on_terminal(
+          c,
+          fmt::format("This deletes {} with its settings and all stored versions of its checkpointed files",
+                      named("resource", o))))
     return no;
   return run(c, make(C::RESOURCE_DELETE, o), o, false, "deleted " + named("resource", o));
 }
@@ -291,7 +308,8 @@ int resource_type_set(Context& c, const ChangeOptions& o) {
 }
 
 int resource_fail(Context& c, const ChangeOptions& o) {
-  return run(c, make(C::RESOURCE_FAIL, o), o, false, "played a failure of " + named("resource", o));
+  return run(c, make(C::RESOURCE_FAIL, o), o, false,
+             fmt::format("simulated a failure of {}", named("resource", o)));
 }
 
 int resource_feedback(Context& c, const FeedbackOptions& o) {
@@ -304,9 +322,9 @@ int resource_feedback(Context& c, const FeedbackOptions& o) {
   if (!o.text.empty()) add(command, "Text", o.text);
   if (o.seconds != 0) add(command, "Seconds", std::to_string(o.seconds));
   const std::string about = fmt::format("resource '{}' about node '{}'", o.resource, o.node);
-  return run_command(c, command, false,
-                     (command.properties().empty() ? "nothing is known any more of what " : "noted what ") +
-                         about + " says");
+  return run_command(
+      c, command, false,
+      (command.properties().empty() ? "Removed the feedback of " : "Recorded the feedback of ") + about);
 }
 
 }  // namespace holdfast::cli

@@ -5,6 +5,7 @@
 #include <iostream>
 #include <nlohmann/json.hpp>
 
+#include "base/text/shell_word.h"
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/objects/checkpoint_files.h"
 #include "ops/session/files.h"
@@ -50,7 +51,7 @@ int checkpoint_list(Context& c, const CheckpointOptions& o) {
   if (c.json)
     print_json(c.out, all);
   else if (all.empty())
-    c.out << "no files follow a resource: 'holdfast checkpoint add --help'\n";
+    c.out << "No resource has checkpointed files. Add some with: holdfast checkpoint add RESOURCE PATH\n";
   else if (!table.empty())
     table.print(c.out);
   return exit_ok;
@@ -102,8 +103,8 @@ int checkpoint_save(Context& c, const CheckpointOptions& o) {
   if (c.json)
     print_json(c.out, Json{{"done", true}, {"file", o.file}, {"bytes", files->size()}});
   else
-    c.out << "wrote " << files->size() << " bytes to " << o.file
-          << ": 'tar --zstd -tvf' shows what is in it\n";
+    c.out << fmt::format("Wrote {} bytes to {}. List its contents with: tar --zstd -tvf {}\n", files->size(),
+                         o.file, shell_word(o.file));
   return exit_ok;
 }
 
@@ -114,8 +115,9 @@ int checkpoint_restore(Context& c, const CheckpointOptions& o) {
   auto* p = command.add_properties();
   p->set_name("Version");
   p->set_value(std::to_string(o.version));
-  return run_command(c, command, false,
-                     fmt::format("version {} is the newest of resource '{}'", o.version, o.resource));
+  return run_command(
+      c, command, false,
+      fmt::format("Resource '{}' will start with version {} of its files", o.resource, o.version));
 }
 
 }  // namespace holdfast::cli

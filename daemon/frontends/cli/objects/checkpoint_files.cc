@@ -41,7 +41,7 @@ struct Moment {
   std::vector<ArchivedFile> files;
 
   std::string title() const {
-    return version == 0 ? "the files of " + node + ", now"
+    return version == 0 ? fmt::format("the current files on {}", node)
                         : fmt::format("version {} of {}, from {}", version, wall_time(wall_time_ms), node);
   }
   Json json() const { return {{"version", version}, {"node", node}, {"wall_time_ms", wall_time_ms}}; }
@@ -71,11 +71,14 @@ struct VersionReader {
   Result<Moment> here(Context& c, const std::string& resource) {
     const auto paths = core::paths_of(tree, resource);
     if (paths.empty())
-      return fail(ErrorCode::not_found, "no files follow resource '" + resource + "' any more", 0,
-                  "name two versions to compare them");
+      return fail(
+          ErrorCode::not_found,
+          fmt::format("Cannot compare local files: resource '{}' no longer has checkpointed paths", resource),
+          0, "Specify two stored versions instead");
     if (!c.node.empty() && c.node != own_name(c, status))
-      return fail(ErrorCode::unsupported, "the files of node " + c.node + " can be compared only there", 0,
-                  "run it on that node, or name two versions");
+      return fail(ErrorCode::unsupported,
+                  fmt::format("Cannot compare the files of node {} from another node", c.node), 0,
+                  "Run the command on that node, or specify two stored versions");
     Moment out;
     out.node = own_name(c, status);
     out.wall_time_ms = static_cast<uint64_t>(c.environment.unix_time()) * 1000;
@@ -122,7 +125,7 @@ void say_where_it_runs(Context& c, const VersionReader& reader, const std::strin
   const std::string group = reader.tree.text("resources/" + resource, "Group");
   for (const auto& g : reader.status.groups())
     if (g.name() == group && !g.owner().empty() && g.owner() != own_name(c, reader.status))
-      c.out << "its group is on " << g.owner() << ": there its files may be others\n";
+      c.out << fmt::format("The group is on {}, where the files may be different.\n", g.owner());
 }
 
 }  // namespace
@@ -203,7 +206,7 @@ int checkpoint_diff(Context& c, const CheckpointOptions& o) {
     for (const auto& what : change.what) c.out << separator << in_one_line(what), separator = ", ";
     c.out << "\n" << change.text;
   }
-  if (changes.empty()) c.out << "nothing differs\n";
+  if (changes.empty()) c.out << "No differences.\n";
   return exit_ok;
 }
 

@@ -1,7 +1,8 @@
-// `holdfast group create --template` and `holdfast group templates`.
+// Implements `holdfast group create --template` and `holdfast group templates`.
 #include <iostream>
 #include <nlohmann/json.hpp>
 
+#include "base/text/shell_word.h"
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/common/apply.h"
 #include "frontends/cli/objects/template.h"
@@ -28,16 +29,18 @@ void print(std::ostream& out, const Template& one) {
   table.print(out, "  ");
 }
 
-// What the group and its resources would be called is free.
+// Fails if the name of the group or of a resource is taken.
 Status add(const core::Configuration& fresh, core::Configuration* to) {
   for (const auto& [name, settings] : fresh.groups)
     if (!to->groups.emplace(name, settings).second)
-      return fail(ErrorCode::already_exists, "there is a group '" + name + "' already", 0,
-                  "choose another name");
+      return fail(ErrorCode::already_exists,
+                  fmt::format("Cannot create group '{}': the group already exists", name), 0,
+                  "Choose another name");
   for (const auto& [name, settings] : fresh.resources)
     if (!to->resources.emplace(name, settings).second)
-      return fail(ErrorCode::already_exists, "there is a resource '" + name + "' already", 0,
-                  "choose another name for the group");
+      return fail(ErrorCode::already_exists,
+                  fmt::format("Cannot create resource '{}': the resource already exists", name), 0,
+                  "Choose another name for the group");
   return {};
 }
 
@@ -46,8 +49,8 @@ Status add(const core::Configuration& fresh, core::Configuration* to) {
 int group_from_template(Context& c, const ChangeOptions& o) {
   if (!o.from_file.empty())
     return report(c,
-                  {ErrorCode::invalid_argument, 0, "--from-file does not go with --template",
-                   "set that property when the group is there"},
+                  {ErrorCode::invalid_argument, 0, "Cannot combine --from-file with --template",
+                   "Set the property after you have created the group"},
                   exit_usage);
   const auto from = find_template(o.from_template);
   if (!from) return report(c, from.error(), exit_usage);
@@ -65,10 +68,12 @@ int group_from_template(Context& c, const ChangeOptions& o) {
     return entry.second.contains(std::string(core::filesystem::MountPoint.name));
   });
   if (exit_code == exit_ok && !c.json && has_disk)
-    c.out << "  If the disk is empty, first run: holdfast group prepare " << in_one_line(o.object) << "\n";
+    c.out << fmt::format("  If the disk is empty, first run: holdfast group prepare {}\n",
+                         in_one_line(o.object));
   if (exit_code == exit_ok && !c.json)
-    c.out << "  next: 'holdfast group drill " << in_one_line(o.object) << "', then 'holdfast group online "
-          << in_one_line(o.object) << "'\n";
+    c.out << fmt::format(
+        "  next: Check the nodes with 'holdfast group drill {}', then run: holdfast group online {}\n",
+        in_one_line(o.object), shell_word(in_one_line(o.object)));
   return exit_code;
 }
 
@@ -88,7 +93,7 @@ int group_templates(Context& c, const ShowOptions& o) {
     return exit_ok;
   }
   for (const auto& one : chosen) print(c.out, one);
-  if (chosen.empty()) c.out << "no templates are installed\n";
+  if (chosen.empty()) c.out << "No templates are installed\n";
   return exit_ok;
 }
 

@@ -47,9 +47,10 @@ int resource_type_list(Context& c, const NoOptions&) {
       const size_t tab = probe.output.find('\t');
       const bool good = probe.exit_code == 0 && tab != std::string::npos;
       const std::string description = good ? probe.output.substr(tab + 1) : "",
-                        error = good ? ""
-                                     : in_one_line(probe.output.empty() ? "it crashes when it is loaded"
-                                                                        : probe.output);
+                        error =
+                            good ? ""
+                                 : in_one_line(probe.output.empty() ? "the plug-in crashes when it is loaded"
+                                                                    : probe.output);
       types.push_back({{"type", type}, {"description", description}, {"file", file}, {"error", error}});
       table.row({type, good ? description : "UNUSABLE: " + error, file});
     }
@@ -67,10 +68,10 @@ int resource_type_show(Context& c, const TypeShowOptions& o) {
     const std::string_view like = core::nearest_name(o.type, known);
     return report(
         c, {ErrorCode::not_found, 0,
-            "nothing is known of the properties of a type '" + in_one_line(o.type) + "'",
-            like.empty() ? "'holdfast resource-type list' shows the types; a plug-in of your own checks "
-                           "its properties itself"
-                         : "did you mean '" + std::string(like) + "'?"});
+            fmt::format("Cannot show resource type '{}': the type is not built in", in_one_line(o.type)),
+            like.empty() ? "A custom plug-in validates its own properties. List the types with: holdfast "
+                           "resource-type list"
+                         : fmt::format("Did you mean '{}'?", std::string(like))});
   }
   Json all = Json::array();
   Table table({"PROPERTY", "KIND", "DEFAULT", "UNIT", "MEANING"});
@@ -100,7 +101,8 @@ int resource_type_show(Context& c, const TypeShowOptions& o) {
   }
   table.print(c.out);
   if (!o.all)
-    c.out << "What every resource has besides: 'holdfast resource-type show " << o.type << " --all'\n";
+    c.out << fmt::format(
+        "Show the properties that all resources share with: holdfast resource-type show {} --all\n", o.type);
   return exit_ok;
 }
 
@@ -110,7 +112,9 @@ int resource_type_test(Context& c, const TypeTestOptions& o) {
                                       std::to_string(o.patience_seconds * 1000)};
   for (const auto& parameter : o.parameters) {
     if (parameter.find('=') == std::string::npos)
-      return report(c, {ErrorCode::invalid_argument, 0, "'" + parameter + "' is no NAME=VALUE", ""},
+      return report(c,
+                    {ErrorCode::invalid_argument, 0,
+                     fmt::format("Cannot parse '{}': expected NAME=VALUE", parameter), ""},
                     exit_usage);
     const size_t equals = parameter.find('=');
     const std::string name = parameter.substr(0, equals);
@@ -134,14 +138,15 @@ int resource_type_test(Context& c, const TypeTestOptions& o) {
     table.row({one["check"], one["result"], one["text"]});
   }
   if (checks.empty())
-    return report(c, {ErrorCode::not_found, 0,
-                      fmt::format("{} could not try it: {}", command[0], in_one_line(run.output)),
-                      "is the package complete?"});
+    return report(c,
+                  {ErrorCode::not_found, 0,
+                   fmt::format("Cannot test the plug-in: {} failed: {}", command[0], in_one_line(run.output)),
+                   "Check that the holdfast package is completely installed"});
   // The last check is always the same one; without it the process ended without a word.
   const bool whole = checks.back()["check"] == "terminate within 1 s" || !passed;
   if (run.exit_code != 0 ? passed : !whole) {
     passed = false;
-    const std::string how = fmt::format("the process ended with status {} after this", run.exit_code);
+    const std::string how = fmt::format("the process then exited with status {}", run.exit_code);
     checks.push_back({{"check", "end"}, {"result", "failed"}, {"text", how}});
     table.row({"end", "failed", how});
   }

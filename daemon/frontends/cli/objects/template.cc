@@ -8,6 +8,7 @@
 #include <sstream>
 
 #include "base/io/read_file.h"
+#include "base/text/shell_word.h"
 #include "build_config.h"
 #include "config/toml.h"
 #include "config/toml_text.h"
@@ -37,7 +38,7 @@ std::string comment_at_the_head(const std::string& text) {
   return out;
 }
 
-// Their lines stay, empty, so that errors name the lines of the file.
+// Leaves empty lines, so that errors show the right line numbers.
 std::string without_parameters(const std::string& text) {
   std::string out;
   bool within = false;
@@ -56,15 +57,14 @@ Result<Template::Parameter> parameter_of(const std::string& file, const std::str
   const auto* standard = table == nullptr ? nullptr : table->get_as<std::string>("default");
   if (help == nullptr || standard == nullptr)
     return fail(ErrorCode::invalid_argument,
-                fmt::format("{}: parameter '{}' is neither a text nor {{ help = \"…\", default = \"…\" }}",
+                fmt::format("{}: parameter '{}' must be a string or {{ help = \"…\", default = \"…\" }}",
                             file, name));
   return Template::Parameter{name, help->get(), standard->get()};
 }
 
 using Values = std::map<std::string, std::string>;
 
-// `quoted`: each value as it stands within quotes in a file of TOML. Braces around anything but a name are
-// none of ours.
+// With `quoted`, values are escaped for a TOML string. Braces around anything except a name are kept.
 Result<std::string> replace(const std::string& text, const Values& values, bool quoted,
                             const std::string& file) {
   std::string out;
@@ -79,7 +79,7 @@ Result<std::string> replace(const std::string& text, const Values& values, bool 
     const auto value = values.find(name);
     if (value == values.end())
       return fail(ErrorCode::invalid_argument,
-                  fmt::format("{}: {{{}}} is no parameter of this template", file, name));
+                  fmt::format("{}: {{{}}} is not a parameter of this template", file, name));
     const std::string inside = quoted ? toml_text::quoted(value->second) : "";
     out += quoted ? inside.substr(1, inside.size() - 2) : value->second;
     at = end + 1;
@@ -88,13 +88,14 @@ Result<std::string> replace(const std::string& text, const Values& values, bool 
 }
 
 Error not_given(const Template& from, const Template::Parameter& parameter) {
-  return {
-      ErrorCode::invalid_argument, 0,
-      fmt::format("template '{}' needs {} ({})", from.name, parameter.name, parameter.help),
-      fmt::format("add {}=…; 'holdfast group templates {}' lists all of them", parameter.name, from.name)};
+  return {ErrorCode::invalid_argument, 0,
+          fmt::format("Cannot create the group: template '{}' needs {} ({})", from.name, parameter.name,
+                      parameter.help),
+          fmt::format("Add {}=VALUE. List all parameters with: holdfast group templates {}", parameter.name,
+                      shell_word(from.name))};
 }
 
-// Of the group: what is no parameter. It does not start by itself, so that nodes can be asked before.
+// The group starts offline, so that the administrator can run a drill first.
 Result<core::Settings> settings_of_group(const Template& from, Values rest) {
   rest.emplace("PersistentState", "0");
   core::Settings out;
@@ -103,10 +104,12 @@ Result<core::Settings> settings_of_group(const Template& from, Values rest) {
     input.text = value;
     auto read = core::read_setting(core::Scope::group, "", name, input);
     if (!read)
-      return fail(ErrorCode::invalid_argument,
-                  fmt::format("'{}' is no parameter of template '{}', and as a property of the group: {}",
-                              name, from.name, read.error().message),
-                  0, "'holdfast group templates " + from.name + "' lists its parameters");
+      return fail(
+          ErrorCode::invalid_argument,
+          fmt::format(
+              "Cannot use '{}': it is neither a parameter of template '{}' nor a valid group property: {}",
+              name, from.name, read.error().message),
+          0, fmt::format("List the parameters with: holdfast group templates {}", shell_word(from.name)));
     if (read->kind_case() != tree::Value::KIND_NOT_SET) out[name] = std::move(*read);
   }
   return out;
@@ -122,8 +125,9 @@ Result<Template> parse_template(const std::string& text, const std::string& file
   Template out{files::path(file).stem(), file, comment_at_the_head(text), {}, without_parameters(text)};
   const auto* parameters = parsed.table().get_as<toml::table>("parameters");
   if (parameters == nullptr)
-    return fail(ErrorCode::invalid_argument,
-                fmt::format("{} is no template: it has no table {}", file, table_of_parameters));
+    return fail(
+        ErrorCode::invalid_argument,
+        fmt::format("Cannot use {} as a template: the table {} is missing", file, table_of_parameters));
   for (const auto& [name, node] : *parameters) {
     HOLDFAST_TRY(auto parameter, parameter_of(file, std::string(name.str()), node));
     out.parameters.push_back(std::move(parameter));
@@ -149,7 +153,7 @@ std::vector<Template> all_templates() {
 Result<Template> find_template(const std::string& name) {
   if (name.find('/') != std::string::npos) {
     const auto text = read_file(name);
-    if (!text) return fail(ErrorCode::not_found, "the template " + name + " cannot be read");
+    if (!text) return fail(ErrorCode::not_found, fmt::format("Cannot read the template {}", name));
     return parse_template(*text, name);
   }
   for (const auto& folder : folders())
@@ -157,8 +161,9 @@ Result<Template> find_template(const std::string& name) {
       return parse_template(*text, folder / (name + ".toml"));
   std::string known;
   for (const auto& one : all_templates()) append_item(known, ", ", one.name);
-  return fail(ErrorCode::not_found, "there is no template '" + name + "'", 0,
-              known.empty() ? "give the path of one" : "there are " + known + "; or give the path of one");
+  return fail(ErrorCode::not_found, fmt::format("Cannot find the template '{}'", name), 0,
+              known.empty() ? "Specify the path of a template file"
+                            : fmt::format("Specify a path, or one of: {}", known));
 }
 
 Result<core::Configuration> fill_in(const Template& from, const std::string& group,
@@ -167,7 +172,7 @@ Result<core::Configuration> fill_in(const Template& from, const std::string& gro
   for (const auto& pair : given) {
     const size_t equals = pair.find('=');
     if (equals == std::string::npos || equals == 0)
-      return fail(ErrorCode::invalid_argument, "'" + pair + "' is not Name=Value");
+      return fail(ErrorCode::invalid_argument, fmt::format("Cannot parse '{}': expected Name=Value", pair));
     rest[pair.substr(0, equals)] = pair.substr(equals + 1);
   }
   Values values = {{"group", group}};
@@ -183,8 +188,9 @@ Result<core::Configuration> fill_in(const Template& from, const std::string& gro
   HOLDFAST_TRY(const std::string text, replace(from.text, values, true, from.file));
   HOLDFAST_TRY(auto out, parse_configuration(text, from.file));
   if (out.groups.size() != 1 || out.groups.count(group) == 0 || !out.cluster.empty() || !out.types.empty())
-    return fail(ErrorCode::invalid_argument,
-                from.file + " makes something else than one group [groups.\"{group}\"] and its resources");
+    return fail(ErrorCode::invalid_argument, fmt::format("Cannot use the template {}: it must define only "
+                                                         "the group [groups.\"{{group}}\"] and its resources",
+                                                         from.file));
   HOLDFAST_TRY(const auto more, settings_of_group(from, std::move(rest)));
   for (const auto& [name, value] : more) out.groups[group][name] = value;
   return out;

@@ -1,5 +1,5 @@
-// Templates: groups that many people need, as files with places to fill in (packaging/templates). A template
-// is a configuration file with the additional table `parameters` (docs/formats/configuration.md).
+// A template is a configuration file with placeholders and an additional table `parameters`. See
+// packaging/templates and docs/reference/configuration.md.
 #pragma once
 
 #include <optional>
@@ -13,22 +13,21 @@ namespace holdfast::cli {
 struct Template {
   struct Parameter {
     std::string name, help;
-    std::optional<std::string> standard;  // none: it has to be given
+    std::optional<std::string> standard;  // Absent if the parameter is required.
   };
   std::string name, file;
-  std::string about;  // the comment at its head
+  std::string about;  // The comment at the top of the file.
   std::vector<Parameter> parameters;
-  std::string text;  // without the table of parameters, its lines where they were
+  std::string text;  // The parameter table is blanked, so line numbers are kept.
 };
 
-// By its name, or by a path. not_found names those that there are.
+// Accepts a name or a path. The not_found error lists the available templates.
 Result<Template> find_template(const std::string& name);
-// Those of administrators (/etc/holdfast/templates), then those of the package.
+// Returns the templates in /etc/holdfast/templates, followed by those of the package.
 std::vector<Template> all_templates();
-// `text`: of the file.
 Result<Template> parse_template(const std::string& text, const std::string& file);
-// What it makes: one group with its resources. `given`: "Name=Value"; what is no parameter of the template is
-// a property of the group.
+// Returns one group with its resources. Each "Name=Value" in `given` is a template parameter, or else a
+// property of the group.
 Result<core::Configuration> fill_in(const Template& from, const std::string& group,
                                     const std::vector<std::string>& given);
 

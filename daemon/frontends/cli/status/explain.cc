@@ -37,7 +37,8 @@ Result<uint64_t> time_from(const std::string& text, int64_t now) {
   date.tm_isdst = -1;
   end = strptime(text.c_str(), "%Y-%m-%d %H:%M", &date);
   if (end == nullptr || *end != '\0')
-    return fail(ErrorCode::invalid_argument, "'" + text + "' is no time", 0, "03:00, or '2026-12-24 03:00'");
+    return fail(ErrorCode::invalid_argument, fmt::format("Cannot parse the time '{}'", text), 0,
+                "03:00, or '2026-12-24 03:00'");
   return static_cast<uint64_t>(mktime(&date)) * 1000;
 }
 
@@ -51,8 +52,8 @@ Result<api::Command> setting(const std::string& text) {
   if (kind != "cluster") {
     const size_t colon = rest.rfind(':');
     if (colon == std::string::npos || (kind != "group" && kind != "resource"))
-      return fail(ErrorCode::invalid_argument, "'" + text + "' is no setting", 0,
-                  "group:NAME:Property=Value, resource:NAME:Property=Value or cluster:Property=Value");
+      return fail(ErrorCode::invalid_argument, fmt::format("Cannot parse the setting '{}'", text), 0,
+                  "Use group:NAME:Property=Value, resource:NAME:Property=Value or cluster:Property=Value");
     command.set_object(rest.substr(0, colon));
     name = rest.substr(colon + 1);
   }
@@ -91,7 +92,7 @@ Result<api::WhatIf> supposed_by(const WhatIfOptions& o, int64_t now) {
     out.set_wall_time_ms(at);
   }
   if (out.fail().empty() && out.start().empty() && out.commands().empty() && o.at.empty())
-    return fail(ErrorCode::invalid_argument, "nothing is supposed", 0,
+    return fail(ErrorCode::invalid_argument, "Cannot show a preview: no event or change was specified", 0,
                 "--fail NODE, --drain NODE, --start NODE, --move GROUP=NODE, --set …, --at TIME");
   return out;
 }

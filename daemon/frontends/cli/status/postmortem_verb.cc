@@ -16,14 +16,11 @@ std::string after(int64_t begun_us, int64_t time_us) {
 }
 
 void print(std::ostream& out, const Failover& f) {
-  out << "Group '" << f.group << "' went from " << f.from << " to " << f.to << ", "
-      << wall_time(static_cast<uint64_t>(f.begun_us / 1000)) << "\n"
-      << "First cause:  " << f.first_cause << "\n"
-      << "Online after: "
-      << (f.ended_us
-              ? fmt::format("{} s, counted from {}", after(f.begun_us, f.ended_us).substr(1), f.counted_from)
-              : std::string("nothing came online there"))
-      << "\n\n";
+  out << fmt::format("Group '{}' moved from {} to {}, {}\nFirst cause:  {}\nOnline after: {}\n\n", f.group,
+                     f.from, f.to, wall_time(static_cast<uint64_t>(f.begun_us / 1000)), f.first_cause,
+                     (f.ended_us ? fmt::format("{} s, counted from {}",
+                                               after(f.begun_us, f.ended_us).substr(1), f.counted_from)
+                                 : std::string("nothing came online there")));
   Table steps({"AT", "TOOK", "STEP", "WHAT"});
   for (const auto& s : f.steps)
     steps.row({after(f.begun_us, s.begun_us), after(s.begun_us, s.ended_us).substr(1), s.name, s.text});

@@ -32,8 +32,9 @@ int show_one(Context& context, const Objects& objects, const char* kind, const s
     }
     append_item(known, ", ", object.name());
   }
-  return report(context, {ErrorCode::not_found, 0, fmt::format("there is no {} '{}'", kind, name),
-                          known.empty() ? "there are none" : "there are: " + known});
+  return report(context, {ErrorCode::not_found, 0, fmt::format("Cannot find {} '{}'", kind, name),
+                          known.empty() ? "Show the cluster with: holdfast cluster status"
+                                        : fmt::format("Use one of: {}", known)});
 }
 
 }  // namespace

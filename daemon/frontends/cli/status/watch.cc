@@ -1,4 +1,4 @@
-// `holdfast watch`: the cluster live, and the means to act on it.
+// Implements `holdfast watch`, the interactive live view.
 #include <ncurses.h>
 #include <poll.h>
 #include <unistd.h>
@@ -19,11 +19,11 @@ namespace {
 
 using Look = WatchLine::Look;
 
-// Often enough for seconds that run, and while nothing happens only in case that an event was lost.
+// The short interval keeps timers moving. The long interval covers a lost event.
 constexpr Duration while_busy = Duration::milliseconds(100), while_quiet = Duration::seconds(3);
 constexpr const char* help =
-    "arrows: choose a group   Enter: why it is there   m: move it   o: take it offline   s: start it\n"
-    "d: drain its node   q: quit\n\nMoves and drains are foretold first, and ask.\n";
+    "arrows: choose a group   Enter: explain its placement   m: move   o: take offline   s: start\nd: drain "
+    "its node   q: quit\n\nMove and drain show a preview and ask for confirmation.\n";
 
 class Terminal {
  public:
@@ -58,7 +58,7 @@ class Terminal {
     mvaddstr(LINES - 1, 0, cut(in_one_line(foot), static_cast<size_t>(COLS - 1)).c_str());
     refresh();
   }
-  // A page of text, until a key is pressed that is no arrow. Returns it.
+  // Shows scrollable text, and returns the first key that is not an arrow.
   static int page(const std::string& text, const std::string& foot) {
     std::vector<WatchLine> all;
     std::istringstream lines(text);
@@ -135,7 +135,7 @@ class Watch {
   }
 
  private:
-  // True when something may be different now.
+  // Returns true if the status may have changed.
   bool heard() {
     const auto event = events_->next_event(Duration{});
     if (!event && event.error().code != ErrorCode::timeout) events_.reset();
@@ -167,16 +167,17 @@ class Watch {
     if (group.empty()) return false;
     if (key == '\n' || key == KEY_ENTER) return why(group);
     if (key == 's') return order(C::GROUP_ONLINE, group, "");
-    if (key == 'o') return foretell(C::GROUP_OFFLINE, group, "", "take group " + group + " offline");
+    if (key == 'o') return foretell(C::GROUP_OFFLINE, group, "", fmt::format("take group {} offline", group));
     if (key == 'm') {
-      const std::string node = Terminal::ask("move " + group + " to node (nothing: the best): ");
+      const std::string node =
+          Terminal::ask(fmt::format("move {} to node (empty for the best node): ", group));
       return foretell(C::GROUP_MOVE, group, node,
                       fmt::format("move group {}{}", group, node.empty() ? "" : " to " + node));
     }
     if (key != 'd') return false;
     for (const auto& g : view_.status().groups())
       if (g.name() == group && !g.owner().empty())
-        return foretell(C::NODE_PAUSE, g.owner(), "", "move all groups off node " + g.owner());
+        return foretell(C::NODE_PAUSE, g.owner(), "", fmt::format("move all groups off node {}", g.owner()));
     return false;
   }
 
@@ -205,7 +206,7 @@ class Watch {
     return out;
   }
 
-  // Shows what would come of it, and does it when told so.
+  // Shows a preview, and runs the command after confirmation.
   bool foretell(api::Command::Verb verb, const std::string& object, const std::string& target,
                 const std::string& what) {
     api::WhatIf supposed;
@@ -217,7 +218,7 @@ class Watch {
     }
     std::ostringstream text;
     print_forecast(text, *forecast);
-    if (Terminal::page(text.str(), "y: " + what + "   any other key: back") == 'y')
+    if (Terminal::page(text.str(), fmt::format("y: {}   any other key: back", what)) == 'y')
       order(verb, object, target);
     return true;
   }
@@ -232,13 +233,13 @@ class Watch {
   client::Client client_;
   std::optional<client::Client> events_;
   WatchView view_;
-  std::string said_;  // about the last key
+  std::string said_;  // The response to the last key.
 };
 
 }  // namespace
 
 int watch(Context& c, const NoOptions& o) {
-  // Into a file or a pipe: once.
+  // In a file or pipe, print the status once.
   if (isatty(STDIN_FILENO) == 0 || isatty(STDOUT_FILENO) == 0 || c.json) return cluster_status(c, o);
   auto client = connect(c, Whom::anybody);
   if (!client) return report_service(c, client.error());

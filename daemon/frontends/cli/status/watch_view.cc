@@ -16,7 +16,7 @@ using Look = WatchLine::Look;
 constexpr size_t news_kept = 50, news_shown = 5, warnings_shown = 4;
 constexpr size_t name_width = 18, state_width = 14;
 
-// As wide as asked for, whatever characters it has.
+// Pads or cuts the text to `width` characters.
 std::string column(const std::string& text, size_t width) {
   std::string out = cut(in_one_line(text), width);
   const auto letters = std::count_if(out.begin(), out.end(),
@@ -60,7 +60,7 @@ void WatchView::take(api::Status status, Instant now, time_t clock) {
   for (const auto& r : status.resources()) {
     const auto known = since_.find(r.name());
     const bool same = known != since_.end() && known->second.first == r.state_text();
-    // The owner tells of a step only when it has lasted for a moment.
+    // The owner reports a pending state only after a short delay.
     since[r.name()] = same ? known->second : std::pair(r.state_text(), now - core::publish_after);
   }
   since_ = std::move(since);
@@ -88,13 +88,13 @@ bool WatchView::busy() const {
                      [](const auto& g) { return g.state_text() == "Pending"; });
 }
 
-// What the group does at present, and for how long.
+// Returns the current step of the group and its duration.
 std::string WatchView::step_of(const api::GroupStatus& group, Instant now) const {
   for (const auto& name : group.resources()) {
     const auto state = since_.find(name);
     const auto* resource = find_named(status_.resources(), name);
     if (state == since_.end() || !resource || !state->second.first.ends_with("Pending")) continue;
-    // The seconds first: a narrow terminal cuts the end off.
+    // The seconds come first, because a narrow terminal cuts off the end.
     return format_seconds((now - state->second.second).ms()) +
            (state->second.first == "OnlinePending" ? " starting " : " stopping ") + name + " (" +
            resource->type() + ")";
@@ -126,13 +126,13 @@ std::vector<WatchLine> WatchView::lines(size_t width, size_t height, Instant now
   };
   if (trouble_.empty())
     add(s.cluster_name() + "   " + s.node_name() + ": " + s.phase() +
-            "   quorum: " + (owner ? owner->name() : "nobody") +
+            "   quorum: " + (owner ? owner->name() : "no owner") +
             (quorum.paths_size() > 1 ? fmt::format(", {} of {} paths", works, quorum.paths_size()) : ""),
         s.phase() == "member" ? Look::head : Look::bad);
   else
     add(trouble_, Look::bad);
 
-  // The groups get what the rest leaves.
+  // The groups get the remaining lines.
   const size_t warnings = std::min<size_t>(warnings_shown, static_cast<size_t>(s.warnings_size()));
   const size_t news = std::min(news_shown, news_.size());
   const size_t around =
@@ -149,7 +149,7 @@ std::vector<WatchLine> WatchView::lines(size_t width, size_t height, Instant now
                             : Look::busy);
   }
   add("");
-  add(fmt::format("{}{}{}WHY, OR WHAT IT DOES", column("GROUP", name_width), column("STATE", state_width),
+  add(fmt::format("{}{}{}DETAILS", column("GROUP", name_width), column("STATE", state_width),
                   column("NODE", 10)),
       Look::head);
   const auto all = static_cast<size_t>(s.groups_size());

@@ -1,4 +1,4 @@
-// WatchView: what `holdfast watch` shows, as lines of text. Pure: the terminal is watch.cc's.
+// Renders `holdfast watch` as lines of text. It does not access the terminal.
 #pragma once
 
 #include <ctime>
@@ -20,14 +20,14 @@ struct WatchLine {
 
 class WatchView {
  public:
-  // The next status. What differs from the one before is news.
+  // Stores the next status, and logs its differences from the previous status.
   void take(api::Status status, Instant now, time_t clock);
-  // The service does not answer; what was known stays.
+  // Reports that holdfastd does not answer. The last status stays visible.
   void lose(const std::string& why) { trouble_ = why; }
-  // By so many groups further down.
+  // Moves the selection down by this number of groups.
   void choose(int by);
   std::string chosen() const;
-  // Something is under way, whose seconds are counted.
+  // Returns true while a running timer is shown.
   bool busy() const;
   const api::Status& status() const { return status_; }
 
@@ -40,8 +40,9 @@ class WatchView {
 
   api::Status status_;
   std::string trouble_;
-  std::map<std::string, std::pair<std::string, Instant>> since_;  // state of each resource, and from when on
-  std::deque<std::string> news_;                                  // newest first
+  std::map<std::string, std::pair<std::string, Instant>>
+      since_;                     // The state of each resource and its start time.
+  std::deque<std::string> news_;  // newest first
   size_t chosen_ = 0;
 };
 

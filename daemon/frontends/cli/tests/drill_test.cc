@@ -1,4 +1,4 @@
-// The fire drill that a timer starts, and how long a takeover would take.
+// Tests the scheduled drill and the estimate of the failover time.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -16,7 +16,7 @@ using client::testing::FakeService;
 using testing::CliRun;
 using ::testing::HasSubstr;
 
-// Two nodes, of which the other one cannot be asked.
+// Two nodes, of which the standby is unreachable.
 struct DrillCluster {
   DrillCluster() {
     EXPECT_EQ(cli.create(), exit_ok) << cli.err.str();
@@ -76,7 +76,7 @@ TEST(ScheduledDrill, OnlyTheOwnerOfTheQuorumSpeaks) {
   EXPECT_EQ(c.cli(line), exit_ok) << c.cli.err.str();
   EXPECT_THAT(c.cli.out.str(), HasSubstr("<4>node n2 could not take group 'web': "));
   EXPECT_THAT(c.cli.out.str(), HasSubstr("<4>no other node could take group 'web' now"));
-  EXPECT_EQ(c.cli.out.str().find("'old'"), std::string::npos) << "nobody wants that one";
+  EXPECT_EQ(c.cli.out.str().find("'old'"), std::string::npos) << "the group is offline on purpose";
   const std::string told = c.told();
   EXPECT_THAT(told, HasSubstr("prod: the fire drill found that node n2 could not take group 'web'"));
   EXPECT_EQ(told.find("the fire drill"), told.rfind("the fire drill")) << "one wants to hear of errors only";

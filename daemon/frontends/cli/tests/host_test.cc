@@ -57,7 +57,7 @@ TEST(Create, ChecksBeforeItChangesAnything) {
   };
   refused("203.0.113.9 is not on this host", {"--address", "san=203.0.113.9"});
   refused("'lan' is given twice", {"--address", "lan=198.51.100.11"});
-  refused("is no iSCSI initiator name", {"--initiator", "me"});
+  refused("not a valid iSCSI initiator name", {"--initiator", "me"});
   cli.context.environment.is_root = [] { return false; };
   refused("changes the host");
   cli.context.environment.is_root = [] { return true; };

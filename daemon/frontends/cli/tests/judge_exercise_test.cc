@@ -1,4 +1,4 @@
-// What a report makes of the two parts of an exercise.
+// Tests how a report combines the two roles of a fencing test.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -58,7 +58,7 @@ TEST(JudgeExercise, ADiskThatIsUsedIsOnlyRead) {
   unseen.mutable_disk()->set_error("no disk with that identity");
   CheckReport report;
   EXPECT_FALSE(judge_spare_disk("/dev/sdx", {{"n1", used}, {"n2", used}, {"n3", unseen}}, &report));
-  ASSERT_EQ(report.findings.size(), 2u) << "what all say alike is told once";
+  ASSERT_EQ(report.findings.size(), 2u) << "equal findings are merged";
   EXPECT_THAT(report.findings[0].text, HasSubstr("was only read: it holds data"));
   EXPECT_EQ(report.findings[1].node, "n3");
   CheckReport free;

@@ -1,4 +1,4 @@
-// `cluster check --ssh` and `host check`: what machines say before they are a cluster, and how it gets here.
+// Tests `cluster check --ssh` and `host check`.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <netinet/in.h>
@@ -34,7 +34,7 @@ HostFacts facts_of(int number) {
   out.networks = {{"eth0", "10.0.1." + end, 24, 1500},
                   {"eth1", "10.0.2." + end, 24, 9000},
                   {"docker0", "172.17.0.1", 16, 1500}};
-  // The second one is the machine's own, though it is called alike in each.
+  // The second disk is local, although it has the same name on each machine.
   out.disks = {{"/dev/sdb", number == 3 ? "naa.6001AA" : "naa.6001aa", 20 * gib, 2, 2, true, ""},
                {"/dev/sda", "t10.ATA QEMU HARDDISK QM00001", 10 * gib, 1, 1, false, "mounted"}};
   for (int other = 1; other <= 3; ++other)
@@ -158,7 +158,7 @@ TEST(Ssh, AsksEachMachineAndLetsThemMeet) {
     if (host == "n3") return {127, "bash: line 1: holdfast: command not found"};
     HostFacts facts = facts_of(host == "n1" ? 1 : 2);
     facts.time_ms = 1'790'000'000'000;
-    if (host == "n2") facts.name = "n2; reboot";  // a shell must not get that
+    if (host == "n2") facts.name = "n2; reboot";  // This name must not reach a shell.
     if (argv.back().find("--peer") == std::string::npos) facts.peers.clear();
     return {0, to_json(facts).dump(1)};
   };
@@ -167,7 +167,7 @@ TEST(Ssh, AsksEachMachineAndLetsThemMeet) {
   ASSERT_EQ(report["findings"].size(), 1u) << cli.out.str();
   EXPECT_EQ(report["findings"][0]["node"], "n3");
   EXPECT_THAT(report["findings"][0]["remedy"].get<std::string>(), HasSubstr("apt install"));
-  ASSERT_EQ(asked.size(), 4u) << "n1 has nobody to meet whose name is one";
+  ASSERT_EQ(asked.size(), 4u) << "n1 has no peer with a valid name";
   EXPECT_THAT(asked[0], ::testing::Contains("BatchMode=yes"));
   EXPECT_THAT(asked[3].back(), HasSubstr("--peer n1=10.0.1.1 --peer n1=10.0.2.1"));
   for (const auto& argv : asked) EXPECT_THAT(argv.back(), Not(HasSubstr(";")));

@@ -1,4 +1,4 @@
-// Whether a validation report names what is wrong, and only that: on made-up answers of the nodes.
+// Tests with synthetic answers that a report names exactly the planted faults.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -36,7 +36,7 @@ void add_link(CheckedNode* node, const std::string& network, const std::string& 
   link->set_round_trip_us(200);
 }
 
-// Three nodes on two networks that share a quorum LUN and the disk of 'db', and nothing is wrong.
+// Three healthy nodes on two networks, with a shared quorum LUN and the disk of 'db'.
 Nodes sound() {
   Nodes out;
   for (uint32_t id = 1; id <= 3; ++id) {
@@ -66,7 +66,7 @@ Nodes sound() {
     add_disk(&node.foresight, "", "naa.6001405aaaa");
     add_disk(&node.foresight, "db", "naa.6001405BBBB");
   }
-  out[2].foresight.mutable_disks(1)->set_identity("naa.6001405bbbb");  // as another kernel writes it
+  out[2].foresight.mutable_disks(1)->set_identity("naa.6001405bbbb");  // Another kernel uses this spelling.
   return out;
 }
 
@@ -155,7 +155,7 @@ const std::vector<Fault> faults = {
        it.set_why("/usr/bin/app is not installed");
      },
      "takeover", "'app': /usr/bin/app is not installed", "holdfast group drill"},
-    {"AnObstacleWithItsMend",
+    {"ReadinessProblemWithHint",
      [](auto& n) { obstacle(n).set_why("/opt/app is not executable (chmod +x /opt/app)"); }, "takeover",
      "/opt/app is not executable", "on that node: chmod +x /opt/app"},
     {"ParenthesesInAName",
@@ -192,7 +192,7 @@ INSTANTIATE_TEST_SUITE_P(Judge, Planted, ::testing::ValuesIn(faults),
                          [](const auto& fault) { return std::string(fault.param.name); });
 
 TEST(Judge, OneReasonIsToldOnce) {
-  // n2 drops what n3 sends on network b: neither TCP nor pings get through there either.
+  // n2 drops all packets from n3 on network b, including TCP and pings.
   Nodes nodes = sound();
   nodes[1].status.mutable_networks(1)->mutable_reachable_nodes()->RemoveLast();
   for (auto* node : {&nodes[1], &nodes[2]})
@@ -210,7 +210,7 @@ TEST(Judge, WhatANodeCannotTellIsNotLookedAt) {
   Nodes nodes = sound();
   nodes[0].foresight.Clear();  // an earlier release
   nodes[1].trouble = "away";
-  for (auto& link : *nodes[2].foresight.mutable_links()) {  // its packet filter drops pings
+  for (auto& link : *nodes[2].foresight.mutable_links()) {  // Its firewall drops pings.
     link.set_answers(0);
     link.set_path_mtu(0);
     link.set_round_trip_us(0);

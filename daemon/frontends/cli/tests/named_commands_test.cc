@@ -199,7 +199,7 @@ TEST(NamedCommands, NoOptionTakesTheWordsBehindItsValue) {
 }
 
 TEST(NamedCommands, ThePageOfTheCommandHasEveryVerb) {
-  const std::string page = content(root / "docs/cli.md");
+  const std::string page = content(root / "docs/reference/cli.md");
   const Parser parser;
   for (const CLI::App* noun : parser.app.get_subcommands([](const CLI::App*) { return true; })) {
     const size_t row = page.find("\n| `" + noun->get_name() + "` |");

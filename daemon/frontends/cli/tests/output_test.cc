@@ -105,7 +105,7 @@ TEST(Output, WhatGoesIntoAPipeIsWhole) {
 
 TEST(Output, StatusAsJsonHasEverythingOfTheApi) {
   Json j = to_json(sample());
-  // Stable names: taking one away or renaming it breaks scripts (docs/cli.md).
+  // Stable names: taking one away or renaming it breaks scripts (docs/reference/cli.md).
   std::vector<std::string> names;
   for (const auto& item : j.items()) names.push_back(item.key());
   EXPECT_EQ(names, (std::vector<std::string>{"cluster_name",

@@ -1,4 +1,4 @@
-// `holdfast cluster patch`: what it refuses, in which order it goes, and what is left to a person.
+// Tests the refusals, the order and the manual steps of `holdfast cluster patch`.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -21,7 +21,7 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using C = api::Command;
 
-// A cluster with three nodes, of which n1 answers, as far as this command sees it.
+// A fake cluster of three nodes, in which n1 answers.
 struct PlayedCluster {
   PlayedCluster() {
     EXPECT_EQ(cli.create(), exit_ok) << cli.err.str();
@@ -89,11 +89,11 @@ struct PlayedCluster {
     }
     return {r};
   }
-  // One that was begun elsewhere.
+  // Stores a run that another node has started.
   void begin(const std::function<void(PatchRecord&)>& as) {
     auto client = client::Client::connect(service.path(), Duration::seconds(5), "test");
     ASSERT_TRUE(client);
-    // What it does can be seen in a file, and another says how it ends.
+    // The command logs to one file, and reads its exit status from another file.
     const std::string command = "echo ran >>" + cli.folder +
                                 "/ran; printf 'Unpacking \\033[2J\\n'; exit $(cat " + cli.folder +
                                 "/code 2>/dev/null || echo 0)";
@@ -107,7 +107,7 @@ struct PlayedCluster {
 
   std::map<std::string, int32_t> states;
   std::string needed, boot_id = "boot-1", due = "fine";
-  bool taken_over = false;  // while the node is emptied
+  bool taken_over = false;  // Happens during the drain.
   core::Tree tree;
   uint64_t sequence = 0;
   std::vector<std::string> orders;
@@ -200,7 +200,7 @@ TEST(Patch, TheRebootOfThisNodeIsLeftToThePerson) {
   PlayedCluster c;
   c.due = "due";
   c.begin([](PatchRecord& r) { r.done = {"n2", "n3"}; });
-  for (int i = 0; i < 2; ++i) {  // also when it is asked again before that
+  for (int i = 0; i < 2; ++i) {  // A repetition before the reboot gives the same result.
     ASSERT_EQ(c.run({"--resume"}), exit_ok) << c.cli.err.str();
     EXPECT_THAT(c.cli.out.str(),
                 HasSubstr("'systemctl reboot', and when it is back: 'holdfast cluster patch --resume'"));
@@ -232,7 +232,7 @@ TEST(Remote, EveryWordArrivesAsItWasTyped) {
   const auto argv = remote.command("n2", words);
   EXPECT_THAT(argv, ::testing::Contains("User=root"));
   EXPECT_EQ(argv[argv.size() - 2], "n2");
-  // What sshd does with it.
+  // Run the command as sshd would.
   const auto said = real_environment().run({"sh", "-c", argv.back()}, Duration::seconds(10));
   EXPECT_EQ(said.output, "it's|$(touch made) `x`; \"y\"||a\nb|--|");
 }
@@ -244,7 +244,7 @@ TEST(Follow, LinesAreToldAsTheyComeAndAnEndIsMade) {
   EXPECT_THAT(lines, ElementsAre("one", "two"));
   EXPECT_TRUE(follow({"sleep", "60"}, Duration::milliseconds(50), tell).late);
   EXPECT_EQ(follow({"holdfast-no-such-program"}, Duration::seconds(5), tell).exit_code, 127);
-  // What it leaves running holds nobody up.
+  // A background process does not delay the result.
   const auto left = follow({"sh", "-c", "sleep 5 & echo left"}, Duration::seconds(60), tell);
   EXPECT_EQ(left.exit_code, 0);
   EXPECT_FALSE(left.late);

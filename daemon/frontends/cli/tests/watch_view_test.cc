@@ -63,7 +63,7 @@ TEST(WatchView, CountsTheSecondsOfTheStepThatIsUnderWay) {
 TEST(WatchView, FitsIntoAnyScreenAndKeepsTheChosenGroupInSight) {
   WatchView view;
   auto s = cluster(200);
-  s.mutable_groups(150)->set_name("a very long name of a group \x1b[2J that goes on and on");
+  s.mutable_groups(150)->set_name("a very long name of a group \x1b[2J that is far too long");
   for (int i = 0; i < 9; ++i) s.add_warnings("something is wrong " + std::string(200, 'x'));
   view.take(s, at(0), 0);
   for (int i = 0; i < 500; ++i) {
@@ -87,8 +87,8 @@ TEST(WatchView, FitsIntoAnyScreenAndKeepsTheChosenGroupInSight) {
   EXPECT_EQ(view.chosen(), "g0");
   view.take(api::Status(), at(2), 0);
   EXPECT_EQ(view.chosen(), "");
-  view.lose("nobody answers");
-  EXPECT_THAT(text(view, 80, 24, at(2)), HasSubstr("nobody answers"));
+  view.lose("no node responds");
+  EXPECT_THAT(text(view, 80, 24, at(2)), HasSubstr("no node responds"));
 }
 
 }  // namespace

@@ -1,5 +1,5 @@
 // The cluster as this page knows it: its state, its last events, and a way to ask and to change it.
-// Speaks with org.holdfast.Cluster1 (docs/api.md) as the user who is logged in.
+// Speaks with org.holdfast.Cluster1 (docs/reference/api.md) as the user who is logged in.
 import { errorText } from "./words.js";
 
 const cockpit = window.cockpit;

@@ -239,7 +239,7 @@ TEST(Configuration, AFileMeansTheDiskThatItMeantAtFirst) {
     keep_given_disks(tree, &wanted);
     return difference(configuration_of(tree), wanted);
   };
-  EXPECT_EQ(apply_here().size(), 1u) << "nobody knows yet what it means";
+  EXPECT_EQ(apply_here().size(), 1u) << "the name is not resolved yet";
   ASSERT_TRUE(
       run(tree, Asked(api::Command::RESOURCE_SET, "disk").with("Device", "/dev/sdb").found("naa.6000")));
   EXPECT_TRUE(apply_here().empty());

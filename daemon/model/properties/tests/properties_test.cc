@@ -72,7 +72,7 @@ TEST(Properties, RefusalsNameTheWayOut) {
       {Scope::group, "", "AutoFailbackType", in("2"),
        "'2' does not suit AutoFailbackType: it takes 0 to 1 (0=Prevent,1=Allow)"},
       {Scope::group, "", "Zzzzz", in("2"),
-       "a group has no property 'Zzzzz' (/usr/share/doc/holdfast/properties.md lists all)"},
+       "a group has no property 'Zzzzz' (/usr/share/doc/holdfast/reference/properties.md lists all)"},
       {Scope::resource, "ip-address", "Zzzzz", in("2"),
        "a resource of type 'ip-address' has no property 'Zzzzz' ('holdfast resource-type show ip-address "
        "--all' lists all)"},

@@ -191,7 +191,7 @@ TEST(Timing, FormulasSayWhatTheCodeComputes) {
   });
 }
 
-// I3 for what no reservation guards: whoever waits by its own clock ends after the lease does by the owner's.
+// I3 for resources without disk fencing: the wait outlasts the lease, whichever clock is faster.
 TEST(Timing, ATakeoverWaitsForTheLeaseByAnyClock) {
   Random random;
   each_setting([&](const Timing& t) {
@@ -323,8 +323,8 @@ bool mentions(const std::string& text, const std::string& name) {
   return false;
 }
 
-// What docs/TIMING.md says of where a bound is used stays true, and what is used nowhere takes part in a
-// relation at least.
+// What docs/reference/TIMING.md says of where a bound is used stays true, and what is used nowhere takes part
+// in a relation at least.
 TEST(Timing, BoundsAreUsedWhereTheCatalogSays) {
   std::string related;
   for (auto list : {timing_relations(), fixed_relations(), timing_cautions()})

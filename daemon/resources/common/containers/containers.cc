@@ -111,7 +111,8 @@ Result<Inspected> inspect(const std::string& client, const std::vector<Container
       if (line.find("o such ") != std::string::npos && line.find(known.id) != std::string::npos)
         out.emplace(known.id, std::nullopt);
   if (out.empty())
-    return fail(ErrorCode::io, fmt::format("{} inspect failed: {}", client, done.output.substr(0, 300)));
+    return fail(ErrorCode::io, fmt::format("Cannot inspect the container: {} inspect failed: {}", client,
+                                           done.output.substr(0, 300)));
   return out;
 }
 

@@ -55,9 +55,11 @@ bool ControlGroup::exists() const {
 }
 
 Status ControlGroup::freeze(bool frozen) const {
-  if (!exists()) return fail(ErrorCode::not_found, "it has no control group of version 2");
+  if (!exists())
+    return fail(ErrorCode::not_found,
+                "Cannot suspend the processes: they are not in a version 2 control group");
   if (int error = write_file(path_ + "/cgroup.freeze", frozen ? "1" : "0"); error != 0)
-    return fail(ErrorCode::io, "cannot write " + path_ + "/cgroup.freeze", error);
+    return fail(ErrorCode::io, fmt::format("Cannot write {}/cgroup.freeze", path_), error);
   return {};
 }
 

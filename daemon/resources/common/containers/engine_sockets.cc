@@ -31,7 +31,7 @@ std::string name_in(const rtattr& attribute) {
 
 using Clients = std::map<uint32_t, std::string>;
 
-// The inode of each socket that is connected to an engine: the engine's end has its name, and names its peer.
+// Returns the inodes of the client sockets. The engine's end of a connection has the path and names its peer.
 Clients engine_clients(const EngineSockets& engines) {
   Clients out;
   const int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
@@ -41,14 +41,14 @@ Clients engine_clients(const EngineSockets& engines) {
   question.what.sdiag_family = AF_UNIX;
   question.what.udiag_states = established;
   question.what.udiag_show = UDIAG_SHOW_NAME | UDIAG_SHOW_PEER;
-  std::vector<char> answer(8192);  // enough for any part of a dump: netlink(7)
+  std::vector<char> answer(8192);  // See netlink(7).
   for (bool more = send(fd, &question, sizeof question, 0) > 0; more;) {
     const ssize_t size = recv(fd, answer.data(), answer.size(), 0);
     auto left = static_cast<uint32_t>(std::max<ssize_t>(size, 0));
     more = left > 0;
     for (auto* message = reinterpret_cast<nlmsghdr*>(answer.data()); NLMSG_OK(message, left);
          message = NLMSG_NEXT(message, left)) {
-      if (message->nlmsg_type != SOCK_DIAG_BY_FAMILY) {  // the end, or an error
+      if (message->nlmsg_type != SOCK_DIAG_BY_FAMILY) {  // The end of the dump, or an error.
         more = false;
         break;
       }
@@ -68,7 +68,7 @@ Clients engine_clients(const EngineSockets& engines) {
   return out;
 }
 
-// The kernel lists all sockets of the machine for it, and all resources ask at the same moments.
+// The result is cached, because the kernel lists all sockets, and all resources ask at the same time.
 Clients recent_clients(const EngineSockets& engines, Duration age) {
   if (age.ns == 0) return engine_clients(engines);
   static struct Recent {
@@ -76,7 +76,7 @@ Clients recent_clients(const EngineSockets& engines, Duration age) {
     const EngineSockets* of = nullptr;
     Instant at;
     Clients clients;
-  }* const recent = new Recent;  // threads may ask until the process has ended
+  }* const recent = new Recent;  // Never freed, because threads may use it until exit.
   const std::lock_guard lock(recent->mutex);
   if (recent->of != &engines || boottime_now() - recent->at > age) {
     recent->of = &engines;

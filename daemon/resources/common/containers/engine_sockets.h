@@ -1,5 +1,5 @@
-// Who talks to an engine of containers or virtual machines by its socket, as a program that uses a library
-// for it does. What it has the engine start cannot be told from what others start.
+// Finds processes that use the socket of a container or virtual machine engine. The workloads that they start
+// cannot be attributed to them.
 #pragma once
 
 #include <sys/types.h>
@@ -12,12 +12,12 @@
 
 namespace holdfast::units {
 
-// Paths of sockets, and the name of the engine for people.
+// Maps each socket path to the name of its engine.
 using EngineSockets = std::map<std::string, std::string>;
 const EngineSockets& usual_engine_sockets();
 
-// Of these processes, which talks to which engine now. Without unix_diag in the kernel nobody can tell.
-// What the kernel told a caller within `age`, of the same engines, will do.
+// Returns the engine of each connected process. It needs unix_diag in the kernel, and may reuse a result up
+// to `age` old.
 std::map<pid_t, std::string> talk_to_engines(const std::vector<pid_t>& processes,
                                              const EngineSockets& engines = usual_engine_sockets(),
                                              Duration age = {});

@@ -32,14 +32,14 @@
 namespace holdfast::units {
 namespace {
 
-// `systemd-run` has done its work within some milliseconds.
+// `systemd-run` finishes within a few milliseconds.
 constexpr Duration look_often = Duration::milliseconds(5), look_seldom = Duration::milliseconds(250);
 
-// By their numbers: the scope of their names differs between the headers of kernels.
+// The scope of these names differs between kernel headers, so numbers are used.
 constexpr uint32_t event_answer = 0, event_exec = 2;
 constexpr uint32_t payload_at = sizeof(nlmsghdr) + sizeof(cn_msg);
 
-// Forks and exits, of threads too, are most of what the kernel has to tell.
+// Filters out forks and exits, which are most of the events.
 bool hear_only_execs(int fd) {
   std::array<sock_filter, 5> program{{BPF_STMT(BPF_LD | BPF_W | BPF_ABS, payload_at),
                                       BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, htonl(event_exec), 2, 0),
@@ -59,7 +59,7 @@ bool ask(int fd, proc_cn_mcast_op operation) {
   return send(fd, bytes.data(), bytes.size(), 0) == static_cast<ssize_t>(bytes.size());
 }
 
-// None: errno says why.
+// Sets errno if it returns nothing.
 std::optional<proc_event> next_event(int fd) {
   std::array<char, payload_at + sizeof(proc_event)> bytes{};
   if (recv(fd, bytes.data(), bytes.size(), MSG_DONTWAIT) < 0) return std::nullopt;
@@ -140,7 +140,7 @@ class ExecWatch::Listener {
     while (rest())
       for (const auto& process : newborn.changed(boottime_now())) tell(process);
   }
-  // False: it is to end.
+  // Returns false when the thread must exit.
   bool rest() {
     std::unique_lock lock(mutex_);
     if (!stopping_) changed_.wait_for(lock, std::chrono::nanoseconds(pause().ns));
@@ -155,7 +155,7 @@ class ExecWatch::Listener {
       for (const ExecWatch* watch : of_group.second) watch->told_(process);
     };
     if (process.pid == 0) return (void)std::for_each(watches_.begin(), watches_.end(), tell_all);
-    // Its own group and each above it. The path is absolute, so the last one is "", the machine.
+    // Visit the group and each ancestor. The last path is "", which stands for the machine.
     for (std::string_view above = group;; above = above.substr(0, above.rfind('/'))) {
       if (const auto found = watches_.find(above); found != watches_.end()) tell_all(*found);
       if (!above.starts_with('/')) return;

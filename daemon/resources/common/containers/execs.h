@@ -1,6 +1,5 @@
-// Tells when a process of a control group executes a program: some have done their work, and are gone, after
-// a few milliseconds. One thread hears it of the whole machine, from the kernel's process connector; where
-// that says nothing (in namespaces of networks, processes or users) it looks at new processes (newborn.h).
+// Reports each exec in a control group, because some programs exit within milliseconds. One thread listens to
+// the kernel's process connector. In a namespace, where the connector is silent, it polls for new processes.
 #pragma once
 
 #include <sys/types.h>
@@ -16,13 +15,13 @@ namespace holdfast::units {
 
 class ExecWatch {
  public:
-  // So long a group starts most of what it has. Without the kernel's help it is looked at often meanwhile.
+  // A group starts most of its processes in this period, so polling is faster then.
   static constexpr Duration young = Duration::seconds(60);
-  // On another thread, which it must not keep. Pid 0: events were lost, it may have been anybody.
+  // Runs on another thread and must not block. Pid 0 means that events were lost.
   using Told = std::function<void(const ProcessInfo&)>;
-  // Of the control group in this directory and those below it; empty: of the machine.
+  // Watches this control group and its descendants. An empty path watches the machine.
   ExecWatch(std::string group, Told told);
-  ~ExecWatch();  // nothing is told afterwards
+  ~ExecWatch();  // No callback runs afterwards.
   ExecWatch(const ExecWatch&) = delete;
   ExecWatch& operator=(const ExecWatch&) = delete;
 

@@ -14,15 +14,15 @@ namespace holdfast::units {
 namespace {
 
 constexpr pid_t born_max = 4096;  // between two calls
-constexpr size_t in_a_turn = 4;   // of the young, when there are many
+constexpr size_t in_a_turn = 4;   // The young processes checked per call.
 
-// The last word of the file.
+// Reads the last field of the file.
 pid_t last_pid() {
   const std::string load = read_file("/proc/loadavg").value_or("");
   return atoi(load.c_str() + (load.rfind(' ') + 1));
 }
 
-// Threads take their numbers from the same row.
+// Threads share the sequence of pids.
 bool is_process(pid_t pid) {
   return tgkill(pid, pid, 0) == 0 || errno == EPERM;
 }
@@ -54,7 +54,7 @@ std::vector<ProcessInfo> Newborn::changed(Instant now) {
   for (const pid_t pid : std::exchange(unborn_, {}))
     if (is_process(pid)) meet(pid, now, out);
   const pid_t last = last_pid(), before = std::exchange(last_, last);
-  // The numbers have begun anew, or the kernel does not tell.
+  // The pids have wrapped around, or the kernel does not report them.
   if (last < before || last - before > born_max || last == 0) return {ProcessInfo{}};
   for (pid_t pid = before + 1; pid <= last; ++pid)
     if (is_process(pid))

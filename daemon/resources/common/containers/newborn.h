@@ -1,5 +1,5 @@
-// Finds processes that are new, or have become another program in their first moments, without a look at all
-// of them: the kernel hands out their numbers in order.
+// Finds new processes and their early execs without a full scan. It relies on the kernel assigning pids in
+// order.
 #pragma once
 
 #include <sys/types.h>
@@ -12,13 +12,13 @@
 
 namespace holdfast::units {
 
-// A process that has run for so long does not become another program any more.
+// A process of this age is no longer expected to exec.
 inline constexpr Duration settled_after = Duration::seconds(2);
 
 class Newborn {
  public:
   Newborn();
-  // Since the last call. One with pid 0: some may have been missed.
+  // Returns the changes since the last call. Pid 0 means that some may be missing.
   std::vector<ProcessInfo> changed(Instant now);
 
  private:
@@ -29,7 +29,7 @@ class Newborn {
   void meet(pid_t pid, Instant now, std::vector<ProcessInfo>& out);
 
   pid_t last_;
-  std::vector<pid_t> unborn_;  // a number is taken before its process can be seen
+  std::vector<pid_t> unborn_;  // Pids that are assigned but not yet visible.
   std::deque<Young> young_;
 };
 

@@ -84,7 +84,8 @@ Result<std::unique_ptr<Outside>> Outside::of_request(const std::string& note) {
       text.is_array() && text.size() > 3 && text[2].is_number_unsigned() &&
       std::all_of(text.begin() + 3, text.end(), [](const auto& word) { return word.is_string(); });
   if (!whole || !text[0].is_string() || !text[1].is_string())
-    return fail(ErrorCode::corrupt, "the sweep file has a request that cannot be read");
+    return fail(ErrorCode::corrupt,
+                "Cannot clean up: the cleanup record has an unreadable container request");
   Asked asked;
   asked.client = text[0].get<std::string>();
   asked.process.command = text[1].get<std::string>();
@@ -156,7 +157,8 @@ void Outside::answer_containers() {
       found.end_command = end_command(asked.client, container);
       if (!container.restarts.empty() && container.restarts != "no")
         found.warning = fmt::format(
-            "Its {} is restarted by its engine, when this node boots, too: '{} update --restart=no {}'.",
+            "The engine restarts {} at every boot, outside the cluster. Turn that off with: {} update "
+            "--restart=no {}",
             found.what, asked.process.command, container.name);
       add(container.group, std::move(found));
     }

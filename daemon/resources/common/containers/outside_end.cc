@@ -166,7 +166,7 @@ std::string Outside::kill(Duration limit) {
       forget_all();
       return left;
     }
-    if (boottime_now() >= until) return left.empty() ? "what an engine was asked to start" : left;
+    if (boottime_now() >= until) return left.empty() ? "a pending request to a container engine" : left;
     sleep_for(pause);
   }
 }
@@ -253,19 +253,22 @@ void Outside::say_unclear() {
   std::string text;
   for (const auto& asked : asked_)
     if (asked.unclear || (asked.missed && boottime_now() > asked.since + unclear_after))
-      append_item(text, " ",
-                  fmt::format("{}To have it held and ended, {}.",
-                              "What '" + abbreviated(asked.command_line) +
-                                  "' started cannot be told from what others start: it would run on when "
-                                  "this node is cut off. ",
-                              asked.request.advice));
+      append_item(
+          text, " ",
+          fmt::format(
+              "{}To let Holdfast suspend and stop them, {}.",
+              fmt::format(
+                  "Workloads started by '{}' are not tracked, and keep running if this node is isolated. ",
+                  abbreviated(asked.command_line)),
+              asked.request.advice));
   for (const auto& [program, engine] : talkers_)
-    append_item(text, " ",
-                (fmt::format("'{}' talks to {} by its socket: what it may have that start would run on when "
-                             "this node is cut off. ",
-                             program, engine)) +
-                    "To have it held and ended, let 'docker run --name', 'podman run --name' or 'virsh "
-                    "start' start it.");
+    append_item(
+        text, " ",
+        fmt::format(
+            "{}To track them, start them with 'docker run --name', 'podman run --name' or 'virsh start'.",
+            (fmt::format("'{}' uses the socket of {}. Workloads started through this socket are not tracked, "
+                         "and keep running if this node is isolated. ",
+                         program, engine))));
   std::lock_guard lock(mutex_);
   for (const auto& [path, group] : groups_)
     if (!group.warning.empty()) append_item(text, " ", group.warning);

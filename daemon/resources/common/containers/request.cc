@@ -102,7 +102,7 @@ std::optional<Request> read_engine(const std::string& program, const Words& argv
       return word == "up" || word == "start" || word == "play" || word == "deploy" || word == "create";
     });
     if (!starts) return std::nullopt;
-    out.advice = "start each container by '" + program + " run --name NAME'";
+    out.advice = fmt::format("start each container with '{} run --name NAME'", program);
     return out;
   }
   if (verb != "run") return std::nullopt;

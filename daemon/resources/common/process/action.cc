@@ -62,10 +62,10 @@ Result<ActionEnd> run_action(ProgramSettings settings, Output& output, Duration 
   }
   end.said = output.last_lines();
   const bool dead = ProcessTree{pid, mark, {}}.kill_and_wait(kill_limit);
-  std::string text =
-      what + (wanted ? fmt::format(" did not end within {} ms", limit.ms()) : std::string(" was cancelled"));
+  std::string text = what + (wanted ? fmt::format(" did not finish within {} ms", limit.ms())
+                                    : std::string(" was cancelled"));
   if (!dead) text += fmt::format(", and cannot be killed: pid {} hangs in the kernel", pid);
-  if (wanted && !end.said.empty()) text += "; its last words: " + end.text();
+  if (wanted && !end.said.empty()) text += fmt::format("; last output: {}", end.text());
   return fail(wanted ? ErrorCode::timeout : ErrorCode::cancelled, text);
 }
 

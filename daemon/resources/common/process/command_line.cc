@@ -17,7 +17,8 @@ Result<std::vector<std::string>> split_command_line(const std::string& line) {
     char c = line[i];
     if (c == '\\' && quote != '\'') {
       if (++i == line.size())
-        return fail(ErrorCode::invalid_argument, "the command line ends with a backslash: " + line);
+        return fail(ErrorCode::invalid_argument,
+                    fmt::format("Cannot parse the command line: it ends with a backslash: {}", line));
       word += line[i];
       in_word = true;
     } else if (quote != 0) {
@@ -38,9 +39,11 @@ Result<std::vector<std::string>> split_command_line(const std::string& line) {
     }
   }
   if (quote != 0)
-    return fail(ErrorCode::invalid_argument, "a quote is not closed in the command line: " + line);
+    return fail(ErrorCode::invalid_argument,
+                fmt::format("Cannot parse the command line: a quote is not closed: {}", line));
   if (in_word) words.push_back(word);
-  if (words.empty()) return fail(ErrorCode::invalid_argument, "the command line is empty");
+  if (words.empty())
+    return fail(ErrorCode::invalid_argument, "Cannot start the program: the command line is empty");
   return words;
 }
 
@@ -52,7 +55,7 @@ Result<int> parse_signal(const std::string& text) {
   long number = strtol(text.c_str(), &end, 10);
   if (*end == 0 && number > 0 && number <= SIGRTMAX) return static_cast<int>(number);
   return fail(ErrorCode::invalid_argument,
-              "'" + text + "' is not a signal (use TERM, INT, QUIT, HUP or a number)");
+              fmt::format("Cannot use '{}' as a signal: expected TERM, INT, QUIT, HUP or a number", text));
 }
 
 }  // namespace holdfast::program

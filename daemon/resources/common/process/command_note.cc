@@ -18,11 +18,11 @@ Result<CommandNote> CommandNote::parse(const std::string& text) {
   for (auto& line : split(text, '\n')) {
     const char kind = line.empty() ? '\0' : line[0];
     if (kind != 'a' && kind != 'e')
-      return fail(ErrorCode::corrupt, "the sweep file has a command that cannot be read");
+      return fail(ErrorCode::corrupt, "Cannot clean up: the cleanup record has an unreadable command");
     (kind == 'a' ? out.argv : out.environment).push_back(line.substr(1));
   }
   if (out.argv.empty() || !out.argv.front().starts_with("/"))
-    return fail(ErrorCode::corrupt, "the sweep file has a command without a program");
+    return fail(ErrorCode::corrupt, "Cannot clean up: the cleanup record has a command without a program");
   return out;
 }
 

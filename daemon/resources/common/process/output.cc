@@ -28,8 +28,8 @@ constexpr Duration told_period = Duration::seconds(10);
 constexpr int told_max = 1000;
 
 std::string missing(uint64_t lines) {
-  return fmt::format("{} lines are missing here: more than {} in {} s", lines, told_max,
-                     told_period.ms() / 1000);
+  return fmt::format("Dropped {} lines of output, because the program wrote more than {} in {} s", lines,
+                     told_max, told_period.ms() / 1000);
 }
 
 }  // namespace
@@ -47,9 +47,9 @@ class Output::Reader {
     if (events_ < 0) events_ = epoll_create1(EPOLL_CLOEXEC);
     epoll_event event{EPOLLIN, {.ptr = output}};
     if (events_ < 0 || epoll_ctl(events_, EPOLL_CTL_ADD, output->read_end_, &event) != 0)
-      return fail(ErrorCode::internal, "cannot wait for the output of a program", errno);
+      return fail(ErrorCode::internal, "Cannot wait for the output of a program", errno);
     runs_ = runs_ || start_thread("output", false, [this] { run(); });
-    if (!runs_) return fail(ErrorCode::internal, "cannot start a thread for the output of programs");
+    if (!runs_) return fail(ErrorCode::internal, "Cannot start a thread for the output of programs");
     all_.insert(output);
     return {};
   }
@@ -98,7 +98,8 @@ class Output::Reader {
 
 Result<std::unique_ptr<Output>> Output::make(std::function<void(std::string)> line, size_t line_max) {
   int ends[2];
-  if (pipe2(ends, O_CLOEXEC) != 0) return fail(ErrorCode::internal, "cannot make a pipe", errno);
+  if (pipe2(ends, O_CLOEXEC) != 0)
+    return fail(ErrorCode::internal, "Cannot create a pipe for the output of a program", errno);
   fcntl(ends[0], F_SETFL, O_NONBLOCK);
   std::unique_ptr<Output> made(new Output(ends[0], ends[1], std::move(line), line_max));
   RETURN_IF_ERROR(Reader::shared().add(made.get()));

@@ -1,5 +1,5 @@
-// Says what a resource runs outside of its control group and cannot be found, and publishes that, whenever it
-// is something new. Programs may have others start more at any time, so each check tells.
+// Logs and publishes each new warning about untracked external workloads. Call it at every check, because a
+// program can start more at any time.
 #pragma once
 
 #include <string>
@@ -11,7 +11,7 @@ namespace holdfast::program {
 
 class OutsideWarning {
  public:
-  // Nothing is published any more when a resource comes online again.
+  // Call at each start, which clears the published values.
   void start_anew() { said_.clear(); }
   void tell(const sdk::Host& host, const units::Outside& outside) {
     const std::string warning = outside.warning();

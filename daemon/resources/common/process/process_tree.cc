@@ -114,7 +114,7 @@ Status ProcessTree::freeze(bool frozen) const {
   if (empty()) return {};
   const bool grouped = !control_group.path().empty() && control_group.freeze(frozen);
   if (!grouped && leader != 0 && kill(-leader, frozen ? SIGSTOP : SIGCONT) != 0 && errno != ESRCH)
-    return fail(ErrorCode::io, fmt::format("cannot signal process group {}", leader), errno);
+    return fail(ErrorCode::io, fmt::format("Cannot signal process group {}", leader), errno);
   if (!mark.empty()) stop_marked(frozen);
   return {};
 }

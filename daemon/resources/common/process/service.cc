@@ -32,18 +32,18 @@ Result<OnLapse> parse_on_lapse(const std::string& text) {
   for (const auto& [name, value] : known)
     if (text == name) return value;
   return fail(ErrorCode::invalid_argument,
-              "the property OnLeaseLapse = '" + text + "' is none of auto, freeze, stop, keep");
+              fmt::format("Cannot use OnLeaseLapse '{}': expected auto, freeze, stop or keep", text));
 }
 
 Result<std::string> Service::online(const sdk::Context& context, int*) {
   HOLDFAST_TRY(Plan made, plan(context));
   Lock actions = wait_for_action();
-  if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
+  if (host_.cancelled()) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
   RETURN_IF_ERROR(prepare(context, std::move(made)));
   RETURN_IF_ERROR(end_earlier());
   RETURN_IF_ERROR(start());
   settle_outside(host_, *outside_, warning_);
-  if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
+  if (host_.cancelled()) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
   begin_watch();
   return plan_->what + " runs.";
 }
@@ -73,7 +73,7 @@ Status Service::prepare(const sdk::Context& context, Plan made) {
 // What runs already was started by somebody else: it could neither be frozen nor killed exactly.
 Status Service::end_earlier() {
   const Status probed =
-      check(plan_->probe, host_.pending("Looking whether " + plan_->what + " runs already."));
+      check(plan_->probe, host_.pending(fmt::format("Checking whether {} is already running.", plan_->what)));
   if (!probed) switch (probed.error().code) {
       case ErrorCode::not_found:
         return {};
@@ -86,10 +86,12 @@ Status Service::end_earlier() {
       default:
         break;
     }
-  host_.warn(fmt::format("{}{}: it is stopped, then started", plan_->what,
-                         probed ? " runs already, and was not started by the cluster"
-                                : " is neither running nor stopped (" + probed.error().text() + ")"));
-  return stop(plan_->stop.limit, host_.pending("Stopping what ran already of " + plan_->what + "."));
+  host_.warn(fmt::format("{}{}. Restarting it under the control of the cluster", plan_->what,
+                         probed
+                             ? " is already running, but was not started by the cluster"
+                             : fmt::format(" is neither running nor stopped ({})", probed.error().text())));
+  return stop(plan_->stop.limit,
+              host_.pending(fmt::format("Stopping the existing instance of {}.", plan_->what)));
 }
 
 Status Service::start() {
@@ -107,7 +109,7 @@ Status Service::start() {
 
 // Some return from "start" before the service answers.
 Status Service::await_running(Instant until) {
-  const GoOn go_on = host_.pending("Waiting until " + plan_->what + " runs.");
+  const GoOn go_on = host_.pending(fmt::format("Waiting until {} runs.", plan_->what));
   for (const Instant begun = boottime_now(); go_on();) {
     const Status alive = check(plan_->checks.front(), go_on);
     if (alive || alive.error().code != ErrorCode::not_found) return alive;
@@ -115,10 +117,10 @@ Status Service::await_running(Instant until) {
     if (now >= until || (now - begun > settle_max && !has_daemons()))
       return fail(ErrorCode::io,
                   fmt::format("{} was started, but does not run: {}", plan_->what, alive.error().text()), 0,
-                  "see the journal of this node");
+                  "Read the log on this node with: journalctl -u holdfastd");
     host_.sleep(between_looks);
   }
-  return fail(ErrorCode::cancelled, "terminate overtook online");
+  return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
 }
 
 Result<ActionEnd> Service::run(Verb verb, const Call& call, Output& output, const GoOn& go_on) {
@@ -158,7 +160,7 @@ Status Service::stop(Duration limit, const GoOn& go_on) {
 Result<sdk::Ended> Service::offline() {
   watching_ = false;
   Lock actions = wait_for_action();
-  if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook offline");
+  if (host_.cancelled()) return fail(ErrorCode::cancelled, "The orderly stop was replaced by a forced stop");
   end_watch();
   if (!plan_) return sdk::Ended{};
   if (const Status stopped = stop(plan_->stop.limit, host_.pending("Stopping " + plan_->what + "."));
@@ -173,8 +175,8 @@ Result<sdk::Ended> Service::offline() {
 
 Status Service::is_alive() {
   Lock actions = wait_for_action();
-  if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook the check");
-  if (!plan_) return fail(ErrorCode::not_found, "It does not run.");
+  if (host_.cancelled()) return fail(ErrorCode::cancelled, "The health check was cancelled by a forced stop");
+  if (!plan_) return fail(ErrorCode::not_found, "The service is not running.");
   warning_.tell(host_, *outside_);
   return check(due_check(), [this] { return !host_.cancelled(); });
 }

@@ -27,7 +27,7 @@ Result<sdk::Ended> Service::terminate() {
   Lock actions(actions_, std::defer_lock);
   if (!actions.try_lock_for(std::chrono::milliseconds(action_limit.ms())))
     return fail(ErrorCode::busy,
-                "a verb of its executable was killed but does not end (it waits for a device)");
+                "Cannot stop the resource: one of its actions was killed, but is blocked on a device");
   end_watch();
   if (!plan_) {
     held_ = false;
@@ -51,10 +51,10 @@ Result<sdk::Ended> Service::stop_by_force() {
   if (!stopped) {
     if (const Status alive = check(plan_->probe, {}); alive || alive.error().code != ErrorCode::not_found)
       return fail(ErrorCode::busy,
-                  fmt::format("{} cannot be stopped: {}; {}", plan_->what, stopped.error().text(),
-                              alive ? "it still runs" : alive.error().text()),
-                  0, "stop it by hand on this node");
-    text = "It was ended by force: " + stopped.error().text();
+                  fmt::format("Cannot stop {}: {}; {}", plan_->what, stopped.error().text(),
+                              alive ? "the service is still running" : alive.error().text()),
+                  0, "Stop the service by hand on this node");
+    text = fmt::format("The resource was stopped by force: {}", stopped.error().text());
   }
   forget();
   return sdk::Ended{text, false};
@@ -69,9 +69,9 @@ Status Service::kill_all() {
   std::string who = outside_->kill(final_kill_limit);
   if (dead && who.empty()) return {};
   for (const auto& process : tree_.processes()) append_item(who, ", ", describe(process));
-  return fail(ErrorCode::busy,
-              fmt::format("processes of {} were killed but do not end (they wait for a device): {}",
-                          plan_->what, who));
+  return fail(
+      ErrorCode::busy,
+      fmt::format("Cannot stop {}: these killed processes are blocked on a device: {}", plan_->what, who));
 }
 
 // Between fork and exec.
@@ -109,17 +109,21 @@ Status Service::hold() {
     case OnLapse::keep:
       return {};
     case OnLapse::stop:
-      if (begun) return fail(ErrorCode::unsupported, plan_->what + " is stopped then (OnLeaseLapse)");
+      if (begun)
+        return fail(ErrorCode::unsupported, fmt::format("OnLeaseLapse is set to stop {}", plan_->what));
       break;
     case OnLapse::automatic:
       if (begun && !running_)
-        return fail(ErrorCode::unsupported, plan_->what + " was being started: what it has is not known");
+        return fail(ErrorCode::unsupported,
+                    fmt::format("{} was still starting, so its processes are unknown", plan_->what));
       if (begun && !has_daemons())
-        return fail(ErrorCode::unsupported, plan_->what + " has no daemon that could be frozen");
+        return fail(ErrorCode::unsupported,
+                    fmt::format("{} has no daemon that could be frozen", plan_->what));
       break;
     case OnLapse::freeze:
       if (running_ && had_daemons_ && !has_daemons())
-        return fail(ErrorCode::unsupported, plan_->what + " may have been restarted outside the cluster");
+        return fail(ErrorCode::unsupported,
+                    fmt::format("{} may have been restarted outside the cluster", plan_->what));
       break;
   }
   return freeze(true);

@@ -107,7 +107,7 @@ void take_ordinary_limits() {
 // meanwhile, 20 ms for each packet socket; and while it is frozen, nobody would notice that the monitor died.
 void keep_own_descriptors(Birth& birth) {
   if (close_range(std::max(birth.output_fd, birth.ends[1]) + 1, ~0U, CLOSE_RANGE_UNSHARE) != 0)
-    complain(birth, "cannot close the monitor's descriptors for", birth.argv[0]);
+    complain(birth, "Cannot close the monitor's descriptors for", birth.argv[0]);
   dup2(birth.output_fd, STDOUT_FILENO);
   dup2(birth.output_fd, STDERR_FILENO);
   dup2(birth.ends[1], STDIN_FILENO);
@@ -129,16 +129,16 @@ int become(Birth& birth) {
   dup2(open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO);
   if (birth.host_name != nullptr &&
       (unshare(CLONE_NEWUTS) != 0 || sethostname(birth.host_name, strlen(birth.host_name)) != 0))
-    complain(birth, "cannot take the host name", birth.host_name);
+    complain(birth, "Cannot set the host name", birth.host_name);
   if (const User* account = birth.account;
       account != nullptr &&
       (syscall(SYS_setgroups, account->groups.size(), account->groups.data()) != 0 ||
        syscall(SYS_setgid, account->gid) != 0 || syscall(SYS_setuid, account->uid) != 0))
-    complain(birth, "cannot become the user", account->name.c_str());
-  if (chdir(birth.directory) != 0) complain(birth, "cannot enter the directory", birth.directory);
+    complain(birth, "Cannot switch to the user", account->name.c_str());
+  if (chdir(birth.directory) != 0) complain(birth, "Cannot enter the directory", birth.directory);
   reset_signals();
   execvpe(birth.argv[0], birth.argv, birth.environment);
-  complain(birth, "cannot execute", birth.argv[0]);
+  complain(birth, "Cannot execute", birth.argv[0]);
 }
 
 }  // namespace
@@ -160,7 +160,7 @@ Result<pid_t> spawn(const ProgramSettings& settings, int output_fd,
               output_fd,
               {}};
   if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, birth.ends) != 0)
-    return fail(ErrorCode::internal, "cannot make a socket", errno);
+    return fail(ErrorCode::internal, "Cannot create a socket to start the program", errno);
   Status prepared;
   std::thread midwife([&, own = birth.ends[0]] {
     pid_t child = 0;
@@ -179,7 +179,8 @@ Result<pid_t> spawn(const ProgramSettings& settings, int output_fd,
   close(birth.ends[1]);
   midwife.join();
   close(birth.ends[0]);
-  if (pid < 0) return fail(ErrorCode::internal, "cannot start " + settings.argv[0], clone_error);
+  if (pid < 0)
+    return fail(ErrorCode::internal, fmt::format("Cannot start {}", settings.argv[0]), clone_error);
   if (prepared && birth.complaint == nullptr) return pid;
   waitpid(pid, nullptr, 0);
   if (!prepared) return fail(prepared.error());

@@ -19,7 +19,7 @@ namespace {
 constexpr Duration kill_patience = Duration::milliseconds(1000);
 constexpr Duration look_every = Duration::milliseconds(5);
 
-// 0: it is gone, and its number may be another's.
+// Returns 0 if the leader has exited, because its pid may be reused.
 pid_t leader_of(const LedgerEntry& entry) {
   std::stringstream fields(entry.key);
   pid_t leader = 0;
@@ -38,8 +38,8 @@ ProcessSweep::ProcessSweep(const std::vector<LedgerEntry>& entries) {
   }
 }
 
-// Every process that is surely a resource's: the members of a leader's group while that lives, and whatever
-// carries a mark. A plug-in may have chosen any entry of the environment for that.
+// Finds the members of each live leader's process group, and all processes with a resource's environment
+// marker. A plug-in can choose any variable as its marker.
 std::vector<ProcessSweep::Found> ProcessSweep::find_all() const {
   std::multimap<pid_t, const LedgerEntry*> by_leader;
   std::multimap<std::string_view, const LedgerEntry*> by_mark;
@@ -64,11 +64,11 @@ std::vector<ProcessSweep::Found> ProcessSweep::find_all() const {
 void ProcessSweep::kill_all() {
   if (std::exchange(killed_, true)) return;
   const auto kill_left = [this] {
-    // The leader last: while it exists its group cannot be another's.
+    // Kill the leader last, because its group id cannot be reused while it exists.
     std::sort(left_.begin(), left_.end(), [](auto& a, auto& b) { return a.process.pid > b.process.pid; });
     for (const auto& found : left_) kill(found.process.pid, SIGKILL);
   };
-  left_ = find_all();  // while the leaders live
+  left_ = find_all();  // The leaders are still alive here.
   kill_left();
   for (const auto& path : control_groups_) units::ControlGroup::at(path).kill_all();
   for (const Instant until = boottime_now() + kill_patience; !left_.empty() && boottime_now() < until;) {
@@ -80,25 +80,27 @@ void ProcessSweep::kill_all() {
 
 Status ProcessSweep::end_processes(const LedgerEntry& entry) {
   kill_all();
-  // One that was killed and waits in the kernel for its disk runs no code any more.
+  // A killed process that is blocked on its disk runs no more user code.
   for (const auto& found : left_)
     if (same_thing(*found.entry, entry) && can_act(found.process.pid))
-      return fail(ErrorCode::busy,
-                  fmt::format("{} of '{}' does not die", describe(found.process), entry.resource));
+      return fail(ErrorCode::busy, fmt::format("Cannot clean up: {} of resource '{}' has survived SIGKILL",
+                                               describe(found.process), entry.resource));
   return {};
 }
 
 Status ProcessSweep::end_control_group(const LedgerEntry& entry) {
   kill_all();
   const auto group = units::ControlGroup::at(entry.key);
-  group.kill_all();           // before Linux 5.14 a fork may escape one kill
-  (void)group.freeze(false);  // it may be gone; what counts is who is left
+  group.kill_all();           // Before Linux 5.14, a fork can escape one kill.
+  (void)group.freeze(false);  // The group may be gone. Only its remaining members matter.
   const Instant until = boottime_now() + kill_patience;
   while (rmdir(entry.key.c_str()) != 0 && errno == EBUSY && boottime_now() < until) sleep_for(look_every);
   for (const pid_t pid : group.members())
     if (can_act(pid))
-      return fail(ErrorCode::busy, fmt::format("pid {} of '{}' in control group {} does not die", pid,
-                                               entry.resource, entry.key));
+      return fail(
+          ErrorCode::busy,
+          fmt::format("Cannot clean up: pid {} of resource '{}' in control group {} has survived SIGKILL",
+                      pid, entry.resource, entry.key));
   return {};
 }
 

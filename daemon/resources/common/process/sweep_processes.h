@@ -1,5 +1,5 @@
-// The sweep's end of programs: all together, since other nodes start them when this one's lease is over,
-// however many there are.
+// Kills the programs of all resources together. Other nodes start them when the lease expires, so the time
+// must not depend on their number.
 #pragma once
 
 #include <string>
@@ -13,7 +13,7 @@ namespace holdfast::program {
 class ProcessSweep {
  public:
   explicit ProcessSweep(const std::vector<LedgerEntry>& entries);
-  // Of an entry "process" and "cgroup". The first call of either kills those of all entries.
+  // These handle "process" and "cgroup" records. The first call kills the processes of all records.
   Status end_processes(const LedgerEntry& entry);
   Status end_control_group(const LedgerEntry& entry);
 

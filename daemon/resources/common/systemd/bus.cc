@@ -225,7 +225,8 @@ void Bus::send_requests() {
     if (r >= 0) r = sd_bus_call_async(bus_, &request.slot, m, on_answer, &request, UINT64_MAX);
     sd_bus_message_unref(m);
     if (r < 0 && r != -ENOTCONN && r != -ECONNRESET && r != -EPIPE) {
-      request.result = fail(ErrorCode::internal, "cannot ask systemd for " + std::string(request.method), -r);
+      request.result = fail(ErrorCode::internal,
+                            fmt::format("Cannot ask systemd for {}", std::string(request.method)), -r);
       changed_.notify_all();
     }
   }
@@ -248,8 +249,9 @@ int Bus::on_answer(sd_bus_message* m, void* data, sd_bus_error*) {
   } else {
     int r = request.read ? request.read(m) : 0;
     request.result =
-        r < 0 ? Status(fail(ErrorCode::corrupt,
-                            "systemd's answer to " + std::string(request.method) + " is not as expected", -r))
+        r < 0 ? Status(fail(
+                    ErrorCode::corrupt,
+                    fmt::format("Cannot parse the answer of systemd to {}", std::string(request.method)), -r))
               : Status();
   }
   bus.changed_.notify_all();
@@ -288,7 +290,7 @@ Status Bus::await(const std::vector<std::shared_ptr<Request>>& requests, Duratio
     eventfd_write(wake_fd_, 1);
     const std::string method = requests.front()->method;
     if (!wanted)
-      return fail(ErrorCode::cancelled, "systemd's answer to " + method + " is not awaited any more");
+      return fail(ErrorCode::cancelled, fmt::format("The request {} to systemd was cancelled", method));
     return fail(ErrorCode::timeout,
                 fmt::format("systemd has not answered {} within {} ms", method, limit.ms()));
   }

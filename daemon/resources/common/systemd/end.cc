@@ -51,12 +51,12 @@ Status end_at_once(const std::string& name, const std::string& control_group, Du
     }
     if (unit) stop_now(*unit, patience);
     if (boottime_now() >= until)
-      return fail(
-          ErrorCode::busy,
-          unit ? fmt::format("{} was killed and is still {} ({}): one of its processes waits for a device",
-                             name, unit->active, unit->sub)
-               : fmt::format("the processes of {} were killed, but systemd does not answer: {}", name,
-                             unit.error().text()));
+      return fail(ErrorCode::busy, unit ? fmt::format("Cannot stop {}: the unit was killed but is still "
+                                                      "{}/{}, because a process is blocked on a device",
+                                                      name, unit->active, unit->sub)
+                                        : fmt::format("Cannot confirm the stop of {}: its processes were "
+                                                      "killed, but systemd does not answer: {}",
+                                                      name, unit.error().text()));
     usleep(5000);
   }
 }

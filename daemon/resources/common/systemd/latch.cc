@@ -28,9 +28,9 @@ int add_order(sd_bus_message* m, const char* property, const std::string& unit) 
 
 int add_shutdown_properties(sd_bus_message* m) {
   int r = sd_bus_message_append(m, "(sv)(sv)(sv)(sv)(sv)(sv)", "IgnoreOnIsolate", "b", 1, "Description", "s",
-                                "Holdfast moves its groups before a shutdown stops what they need", "Type",
-                                "s", "oneshot", "RemainAfterExit", "b", 1, "RefuseManualStop", "b", 1,
-                                "TimeoutStopUSec", "t", UINT64_MAX);
+                                "Move Holdfast groups away before the shutdown", "Type", "s", "oneshot",
+                                "RemainAfterExit", "b", 1, "RefuseManualStop", "b", 1, "TimeoutStopUSec", "t",
+                                UINT64_MAX);
   return r < 0 ? r
                : sd_bus_message_append(m, "(sv)", "ExecStop", "a(sasb)", 1, "/bin/sh", 3, "sh", "-c",
                                        end_service, 0);
@@ -69,7 +69,7 @@ std::string latch_name(const std::string& unit) {
 
 Status set_latch(const std::string& unit, Duration limit) {
   RETURN_IF_ERROR(follow_shutdowns(limit));
-  const std::string what = "Holdfast, not the shutdown, stops " + unit;
+  const std::string what = fmt::format("Delay the shutdown of {} until Holdfast stops it", unit);
   auto made = start_transient(
       latch_name(unit),
       [&](sd_bus_message* m) {

@@ -25,12 +25,12 @@ constexpr size_t config_files_max = 200;
 // Every user can read a fingerprint. Twelve bits show a difference, but cannot confirm a guessed password.
 constexpr uint32_t private_checksums = 4096;
 
-// systemd needs no entry for a user or group that is given as one.
+// systemd needs no database entry for a numeric user or group.
 std::string unless_number(const std::string& text) {
   return text.find_first_not_of("0123456789") == std::string::npos ? "" : text;
 }
 
-// A secret is often kept by its folder alone.
+// A secret is often protected only by its directory.
 bool all_may_reach(int file) {
   std::error_code error;
   auto path = std::filesystem::read_symlink("/proc/self/fd/" + std::to_string(file), error);
@@ -41,8 +41,8 @@ bool all_may_reach(int file) {
   return !error;
 }
 
-// Empty: it is not there, or not of the installed system. No mount is entered: it may be the group's, and
-// hang.
+// Returns an empty string for a missing file or one outside the installed system. It enters no mount, which
+// could hang.
 std::string checksum_of(const std::string& path, bool include_private = false) {
   const std::string top = path.substr(0, 5);
   if (top != "/etc/" && top != "/usr/") return {};
@@ -106,7 +106,7 @@ Result<std::string> fingerprint(const std::string& name, Duration limit) {
   std::string out;
   for (std::string& path : paths) {
     if (path.starts_with("-")) path.erase(0, 1);
-    if (path.starts_with("/lib/")) path.insert(0, "/usr");  // as newer releases of systemd call the same file
+    if (path.starts_with("/lib/")) path.insert(0, "/usr");  // Newer releases of systemd use this path.
     const std::string checksum = checksum_of(path);
     if (!checksum.empty() && out.size() < fingerprint_bytes_max)
       out.append(out.empty() ? "" : " ").append(checksum).append(":").append(path);
@@ -142,10 +142,10 @@ std::string difference(const std::string& owners, const std::string& here) {
   for (const auto& [path, checksum] : checksums_in(owners)) {
     const auto found = own.extract(path);
     if (checksum == elsewhere) continue;
-    if (!found) return "the owner has " + path + ", and this node does not";
-    if (found.mapped() != checksum) return path + " differs from the owner's";
+    if (!found) return fmt::format("the owner has {}, and this node does not", path);
+    if (found.mapped() != checksum) return fmt::format("{} differs from the owner's", path);
   }
-  return own.empty() ? "" : "this node has " + own.begin()->first + ", and the owner does not";
+  return own.empty() ? "" : fmt::format("this node has {}, and the owner does not", own.begin()->first);
 }
 
 }  // namespace holdfast::units

@@ -1,4 +1,4 @@
-// What a service needs of the machine that starts it, and whether two machines have the same files for it.
+// Finds the requirements of a service, and compares its files between nodes.
 #pragma once
 
 #include <string>
@@ -16,12 +16,12 @@ struct Needs {
 };
 Result<Needs> read_needs(const std::string& name, Duration limit);
 
-// "CHECKSUM:PATH ..." of its unit file, drop-ins and environment files. Everybody may read the result, so a
-// file that not everybody may read is only named.
+// Returns "CHECKSUM:PATH ..." for the unit file, drop-ins and environment files. The result is public, so it
+// only names a file with restricted access.
 Result<std::string> fingerprint(const std::string& name, Duration limit);
 // The same for up to 200 files and directories. Files that only some users can read get a short checksum.
 Result<std::string> fingerprint_of_files(std::vector<std::string> paths);
-// Of two fingerprints, for people; empty: none.
+// Describes how two fingerprints differ, or returns an empty string.
 std::string difference(const std::string& owners, const std::string& here);
 
 }  // namespace holdfast::units

@@ -57,8 +57,7 @@ Result<std::string> run_job(const char* method, const std::string& name, const G
   while (true) {
     if (auto result = bus.await(*job, ask_every)) return *result;
     if (!go_on())
-      return fail(ErrorCode::cancelled,
-                  fmt::format("{} of {} is not awaited any more", std::string(method), name));
+      return fail(ErrorCode::cancelled, fmt::format("{} of {} was cancelled", std::string(method), name));
     if (boottime_now() < look_at) continue;
     // Its end is told once, and not to a connection that was just being made again.
     auto unit = read_state(name, answer_patience);

@@ -1,4 +1,4 @@
-// A target in a folder that stands for the kernel's configuration file system, in a mount namespace.
+// Tests a target in a directory that imitates configfs, in a mount namespace.
 #include "resources/iscsi-target/lio.h"
 
 #include <gtest/gtest.h>
@@ -29,13 +29,13 @@ class Lio : public ::testing::Test {
     if (geteuid() != 0 || unshare(CLONE_NEWNS) != 0) GTEST_SKIP() << "needs root to mount";
     mount(nullptr, "/", nullptr, MS_REC | MS_PRIVATE, nullptr);
     for (const char* folder : {"/sys/kernel", root}) {
-      mkdir(folder, 0755);  // not every kernel has it
+      mkdir(folder, 0755);  // Some kernels lack this directory.
       ASSERT_EQ(mount("played", folder, "tmpfs", 0, nullptr), 0) << folder;
     }
     char name[] = "/tmp/holdfast-lio-XXXXXX";
     folder_ = mkdtemp(name);
     write_file(folder_ + "/modprobe", "#!/bin/sh\n", 0755);
-    // The kernel makes these in each new folder.
+    // The kernel creates these entries in each new directory.
     write_file(folder_ + "/mkdir",
                "#!/bin/sh\nexec /bin/mkdir -p \"$2\" \"$2/attrib\" \"$2/auth\" \"$2/wwn\"\n", 0755);
     setenv("PATH", (folder_ + ":" + getenv("PATH")).c_str(), 1);

@@ -9,7 +9,7 @@ namespace {
 
 constexpr Duration one_second = Duration::seconds(1);
 
-// A path of which every command ends in the same way.
+// A path on which every command has the same result.
 class BrokenPath : public scsi::Transport {
  public:
   explicit BrokenPath(Status opened) : opened_(std::move(opened)) {}

@@ -1,4 +1,4 @@
-// Two nodes exercise the reservations of a real target (tgtd).
+// Two nodes run the fencing test on a real target (tgtd).
 #include "resources/physical-disk/exercise.h"
 
 #include <gtest/gtest.h>
@@ -98,7 +98,7 @@ TEST_F(ExerciseTest, OneWhoseOtherNodeNeverComesCleansUp) {
   expect_free();
 }
 
-// Its writes may be on their way: until it says that they have ended, nobody else gets the disk.
+// The old owner may have writes in flight, so the disk stays reserved until it confirms their end.
 TEST_F(ExerciseTest, TheDiskStaysReservedWhenTheOldOwnerFallsSilent) {
   auto silent = lun(1);
   ASSERT_TRUE(silent->open(limit));
@@ -120,7 +120,7 @@ TEST_F(ExerciseTest, ADiskThatSomebodyUsesIsLeftAlone) {
   ASSERT_TRUE(owner->reserve(real, type5, limit));
   EXPECT_NE(why_not_free(*watcher_, tag, limit)->find("node 3, ownership generation 7"), std::string::npos);
   EXPECT_NE(failure(begin(n1, n2, hold_and_lose).get()), "");
-  // Also one that comes online on the very node that exercises, by the same session.
+  // This includes a resource that starts on the testing node, in the same session.
   auto same = lun(1);
   ASSERT_TRUE(same->open(limit));
   ASSERT_TRUE(same->register_ignore(ReservationKey::make(tag, 7, n1), limit));

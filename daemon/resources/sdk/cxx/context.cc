@@ -22,7 +22,7 @@ Result<std::string> Context::required(const char* name) const {
   std::string value = text(name);
   if (value.empty())
     return fail(ErrorCode::invalid_argument,
-                fmt::format("the property {} of resource '{}' is not set", std::string(name), resource()));
+                fmt::format("Cannot start '{}': the property {} is not set", resource(), std::string(name)));
   return value;
 }
 
@@ -34,7 +34,7 @@ Result<int64_t> Context::number(const char* name, int64_t otherwise, int64_t min
   long long n = strtoll(value.c_str(), &end, 10);
   if (*end != 0 || errno != 0 || n < min || n > max)
     return fail(ErrorCode::invalid_argument,
-                fmt::format("the property {} = '{}' is not a number from {} to {}", std::string(name), value,
+                fmt::format("Cannot use {} '{}': expected a number from {} to {}", std::string(name), value,
                             min, max));
   return n;
 }
@@ -53,7 +53,7 @@ Result<bool> Context::boolean(const char* name, bool otherwise) const {
   for (const char* no : {"0", "false", "no", "off"})
     if (strcasecmp(value.c_str(), no) == 0) return false;
   return fail(ErrorCode::invalid_argument,
-              fmt::format("the property {} = '{}' is neither 0 nor 1", std::string(name), value));
+              fmt::format("Cannot use {} '{}': expected 0 or 1", std::string(name), value));
 }
 
 std::vector<std::string> Context::list(const char* name) const {

@@ -14,7 +14,7 @@ constexpr Duration progress_every = Duration::milliseconds(1000);
 Status Host::record(const char* kind, const std::string& key, const std::string& detail) const {
   int error = h_->record(h_, kind, key.c_str(), detail.c_str());
   if (error != 0)
-    return fail(ErrorCode::io, fmt::format("cannot note {} {} in the sweep file", std::string(kind), key),
+    return fail(ErrorCode::io, fmt::format("Cannot add {} {} to the cleanup record", std::string(kind), key),
                 error);
   return {};
 }

@@ -45,21 +45,24 @@ std::string interpreter_of(const std::string& program) {
 }  // namespace
 
 std::string how_to_copy(const std::string& path) {
-  return fmt::format("copy it from a node that has it: scp -rp NODE:{} {}", shell_word(path),
-                     shell_word(path));
+  return fmt::format("Copy it from another node: scp -rp NODE:{} {}", shell_word(path), shell_word(path));
 }
 
 Status installed(const Context& context, const std::string& program, const std::string& package) {
   const bool named = program.find('/') == std::string::npos;
   if (named ? is_in_path(program) : may_come_with_group(context, program)) return {};
   if (named || access(program.c_str(), F_OK) != 0)
-    return fail(ErrorCode::not_found, program + " is not installed", 0,
-                !package.empty() ? "apt install " + package
-                : named          ? "install its package, which a node that has it names: dpkg -S " +
-                              shell_word("bin/" + program)
-                        : how_to_copy(program));
+    return fail(
+        ErrorCode::not_found, fmt::format("{} is not installed", program), 0,
+        !package.empty() ? fmt::format("Run: apt install {}", package)
+        : named
+            ? fmt::format(
+                  "Install its package. On a node that has the program, find the package with: dpkg -S {}",
+                  shell_word("bin/" + program))
+            : how_to_copy(program));
   if (access(program.c_str(), X_OK) != 0)
-    return fail(ErrorCode::permission, program + " is not executable", 0, "chmod +x " + shell_word(program));
+    return fail(ErrorCode::permission, fmt::format("{} is not executable", program), 0,
+                "Make it executable: chmod +x " + shell_word(program));
   return present(context, interpreter_of(program));
 }
 
@@ -78,14 +81,16 @@ Status present_on_owner(const Context& context, const std::string& path, int mod
 Status user_known(const std::string& name) {
   if (name.empty() || getpwnam(name.c_str()) != nullptr) return {};
   return fail(
-      ErrorCode::not_found, "there is no user '" + name + "'", 0,
-      "with the number that it has on the other nodes: useradd --system --uid UID " + shell_word(name));
+      ErrorCode::not_found, fmt::format("there is no user '{}'", name), 0,
+      fmt::format("Create the user with the same id as on the other nodes: useradd --system --uid UID {}",
+                  shell_word(name)));
 }
 
 Status group_known(const std::string& name) {
   if (name.empty() || getgrnam(name.c_str()) != nullptr) return {};
-  return fail(ErrorCode::not_found, "there is no group '" + name + "' of users", 0,
-              "with the number that it has on the other nodes: groupadd --gid GID " + shell_word(name));
+  return fail(ErrorCode::not_found, fmt::format("there is no user group '{}'", name), 0,
+              fmt::format("Create the group with the same id as on the other nodes: groupadd --gid GID {}",
+                          shell_word(name)));
 }
 
 }  // namespace holdfast::sdk

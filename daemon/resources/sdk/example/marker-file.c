@@ -4,7 +4,7 @@
  * example/marker-file.so \
  *       --set Path=/tmp/marker
  *
- * docs/plugin-sdk.md explains each entry point. */
+ * docs/reference/plugin-sdk.md explains each entry point. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -35,7 +35,7 @@ static int open_marker(const struct holdfast_host* host, const struct holdfast_c
     return HOLDFAST_INVALID_ARGUMENT;
   }
   struct marker* m = calloc(1, sizeof *m);
-  if (m == NULL) return say(answer, HOLDFAST_INTERNAL, "no memory for", path, ENOMEM);
+  if (m == NULL) return say(answer, HOLDFAST_INTERNAL, "Cannot allocate memory for", path, ENOMEM);
   m->host = host;
   strcpy(m->path, path);
   unlink(m->path); /* what an earlier life left */
@@ -51,7 +51,7 @@ static void close_marker(void* instance) {
 static int terminate_marker(void* instance, struct holdfast_answer* answer) {
   const struct marker* m = instance;
   if (unlink(m->path) != 0 && errno != ENOENT)
-    return say(answer, HOLDFAST_IO, "cannot remove", m->path, errno);
+    return say(answer, HOLDFAST_IO, "Cannot remove", m->path, errno);
   return HOLDFAST_OK;
 }
 
@@ -61,7 +61,7 @@ static int online_marker(void* instance, const struct holdfast_context* context,
   (void)context;
   (void)event_fd; /* none: looks_alive is polled */
   const int fd = open(m->path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-  if (fd < 0) return say(answer, HOLDFAST_IO, "cannot make", m->path, errno);
+  if (fd < 0) return say(answer, HOLDFAST_IO, "Cannot create", m->path, errno);
   close(fd);
   m->host->publish(m->host, "Path", m->path);
   return HOLDFAST_OK;
@@ -69,7 +69,7 @@ static int online_marker(void* instance, const struct holdfast_context* context,
 
 static int is_alive_marker(void* instance, struct holdfast_answer* answer) {
   const struct marker* m = instance;
-  if (access(m->path, F_OK) != 0) return say(answer, HOLDFAST_IO, "somebody removed", m->path, errno);
+  if (access(m->path, F_OK) != 0) return say(answer, HOLDFAST_IO, "Cannot find", m->path, errno);
   return HOLDFAST_OK;
 }
 
@@ -78,7 +78,7 @@ const struct holdfast_plugin holdfast_resource_plugin = {
     .abi = HOLDFAST_RESOURCE_ABI,
     .size = sizeof(struct holdfast_plugin),
     .type = "marker-file",
-    .description = "a file that exists while the resource is online",
+    .description = "Keeps a file while the resource is online",
     .open = open_marker,
     .close = close_marker,
     .online = online_marker,

@@ -21,8 +21,8 @@ DatagramHeader sample() {
   return header;
 }
 
-// The example of docs/protocols/transport.md: key 00 01 .. 1f, id 0x11223344, the first datagram, payload
-// "hello".
+// The example of docs/internals/protocols/transport.md: key 00 01 .. 1f, id 0x11223344, the first datagram,
+// payload "hello".
 TEST(Datagram, MatchesTheExampleInTheDocument) {
   uint8_t key[32];
   for (int i = 0; i < 32; ++i) key[i] = static_cast<uint8_t>(i);

@@ -1,5 +1,5 @@
-// Heartbeat datagrams: header, AES-256-GCM sealing, replay window. docs/protocols/transport.md, "Datagrams".
-// Pure but for OpenSSL; every byte from outside is checked, none is trusted before the tag was.
+// Heartbeat datagrams: header, AES-256-GCM sealing, replay window. docs/internals/protocols/transport.md,
+// "Datagrams". Pure but for OpenSSL; every byte from outside is checked, none is trusted before the tag was.
 #pragma once
 
 #include <openssl/evp.h>

@@ -1,4 +1,5 @@
-// Frames of a TLS session: a fixed header of 32 bytes and a body. docs/protocols/transport.md, "Frames".
+// Frames of a TLS session: a fixed header of 32 bytes and a body. docs/internals/protocols/transport.md,
+// "Frames".
 #pragma once
 
 #include <cstdint>

@@ -23,7 +23,7 @@ void expect_to_be_told() {
                         [&](const ProcessInfo& p) { own = p.command == "sleep" ? p.pid : +own; });
   const ExecWatch other_watch(name, [&](const ProcessInfo& p) { other += p.pid; });
   const ExecWatch machine("", [&](const ProcessInfo& p) { anywhere = anywhere || p.command == "sleep"; });
-  // It is ended as soon as it was told of. Once in a while the numbers of processes begin anew.
+  // The process is killed once it is reported. Retry, because the pids can wrap around.
   for (int attempt = 0; attempt < 3 && own == 0; ++attempt)
     (void)run_program({"sh", "-c", "echo $$ >$0/cgroup.procs && exec sleep 30", group.path()},
                       Duration::seconds(10), [&] { return own == 0 || !anywhere; });

@@ -41,7 +41,7 @@ struct Cleaner {
 using Cleaners = std::map<std::string, Cleaner>;  // by kind of record
 
 struct CleanupContext {
-  std::vector<LedgerEntry> entries;  // of all monitors
+  std::vector<LedgerEntry> entries;  // The records of all monitors.
   Duration command_timeout;
 };
 

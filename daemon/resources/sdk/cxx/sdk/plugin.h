@@ -33,7 +33,8 @@ class Instance {
   // Called after a failed check. True if an orderly stop has begun, which offline() should complete.
   virtual bool is_stopping() { return false; }
   virtual Result<std::string> control(const std::string& verb) {
-    return fail(ErrorCode::unsupported, "there is no control verb '" + verb + "'");
+    return fail(ErrorCode::unsupported,
+                fmt::format("Cannot run the control verb '{}': the resource type does not support it", verb));
   }
   virtual Status hold() { return {}; }
   virtual Status release() { return {}; }

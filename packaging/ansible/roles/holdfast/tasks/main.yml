@@ -8,7 +8,7 @@
       - holdfast_quorum | length > 0
     fail_msg: >-
       holdfast_first_node (a host of the inventory), holdfast_cluster_name, holdfast_addresses and holdfast_quorum have to be set:
-      /usr/share/doc/holdfast/ansible.md
+      /usr/share/doc/holdfast/guides/ansible.md
     quiet: true
 
 - name: Install the package
