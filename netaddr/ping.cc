@@ -26,7 +26,7 @@ constexpr unsigned small_pings = 20, small_bytes = 84;  // The size that `ping` 
 constexpr unsigned largest_pings = 3;
 // Common smaller MTUs, such as those of tunnels and virtual networks.
 constexpr unsigned usual_sizes[] = {8900, 4000, 1500, 1492, 1450, 1400, 1280};
-constexpr Duration pace = Duration::milliseconds(20), patience = Duration::milliseconds(400);
+constexpr Duration pace = Duration::milliseconds(20), time_limit = Duration::milliseconds(400);
 constexpr size_t icmp_bytes = 8, packet_bytes_max = 65535;
 
 int64_t arrival_ns(msghdr& message) {
@@ -175,7 +175,7 @@ Result<std::vector<Ping>> ping(const Address& source, unsigned mtu, const std::v
   for (unsigned i = 0; i < largest_pings; ++i) pinger.round(mtu, pace);
   for (const unsigned size : usual_sizes)
     if (size < mtu) pinger.round(size, pace);
-  pinger.round(small_bytes, patience);
+  pinger.round(small_bytes, time_limit);
   return pinger.result();
 }
 

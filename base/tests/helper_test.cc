@@ -12,15 +12,15 @@
 namespace holdfast {
 namespace {
 
-constexpr Duration patience = Duration::seconds(60);
+constexpr Duration time_limit = Duration::seconds(60);
 
 TEST(Helper, IsAProcessOfItsOwnAndNoCopy) {
   pid_t wrote = 0;
-  EXPECT_EQ(run_in_helper([&] { return wrote = getpid(), 7; }, patience, "it").value(), 7);
+  EXPECT_EQ(run_in_helper([&] { return wrote = getpid(), 7; }, time_limit, "it").value(), 7);
   EXPECT_NE(wrote, 0);
   EXPECT_NE(wrote, getpid());
   wrote = 0;
-  EXPECT_EQ(run_in_copy([&] { return wrote = getpid(), 8; }, patience, "it").value(), 8);
+  EXPECT_EQ(run_in_copy([&] { return wrote = getpid(), 8; }, time_limit, "it").value(), 8);
   EXPECT_EQ(wrote, 0);
 }
 
@@ -38,15 +38,15 @@ TEST(Helper, HasAnErrnoThatItsCallerDoesNotTouch) {
     if (failed_there) step = 2;
     return true;
   };
-  EXPECT_EQ(run_in_helper(work, patience, "it", meddle).value(), EBADF);
+  EXPECT_EQ(run_in_helper(work, time_limit, "it", meddle).value(), EBADF);
 }
 
 TEST(Helper, ThatHangsOrCrashesHarmsNobody) {
   EXPECT_EQ(run_in_helper(pause, Duration::milliseconds(20), "it").error().code, ErrorCode::timeout);
-  EXPECT_EQ(run_in_helper(pause, patience, "it", [] { return false; }).error().code, ErrorCode::cancelled);
+  EXPECT_EQ(run_in_helper(pause, time_limit, "it", [] { return false; }).error().code, ErrorCode::cancelled);
   static std::atomic<bool> handled = false;
   const auto before = signal(SIGUSR1, [](int) { handled = true; });
-  const auto ended = run_in_helper([] { return kill(getpid(), SIGUSR1); }, patience, "it");
+  const auto ended = run_in_helper([] { return kill(getpid(), SIGUSR1); }, time_limit, "it");
   signal(SIGUSR1, before);
   ASSERT_FALSE(ended);
   EXPECT_NE(ended.error().message.find("killed by signal " + std::to_string(SIGUSR1)), std::string::npos);
@@ -57,13 +57,13 @@ TEST(Helper, ProgramsRunSideBySide) {
   std::vector<std::thread> callers;
   for (int i = 0; i < 16; ++i)
     callers.emplace_back([word = std::to_string(i), i] {
-      const auto ran = run_program({"sh", "-c", "echo $0; exit $0", word}, patience);
+      const auto ran = run_program({"sh", "-c", "echo $0; exit $0", word}, time_limit);
       ASSERT_TRUE(ran);
       EXPECT_EQ(ran->output, word + "\n");
       EXPECT_EQ(ran->exit_code, i);
     });
   for (auto& caller : callers) caller.join();
-  EXPECT_EQ(run_program({"no-such-program"}, patience).error().code, ErrorCode::not_found);
+  EXPECT_EQ(run_program({"no-such-program"}, time_limit).error().code, ErrorCode::not_found);
 }
 
 }  // namespace

@@ -88,7 +88,7 @@ Cleaners told(Cleaners ends) {
 
 }  // namespace
 
-int sweep_folders(const std::vector<std::string>& state_dirs, Duration command_patience) {
+int sweep_folders(const std::vector<std::string>& state_dirs, Duration command_time_limit) {
   setvbuf(stdout, nullptr, _IOLBF, 0);  // whoever started it may end it by force
   const Instant until = boottime_now() + sweep_wait_max;
   int status = exit_orderly;
@@ -96,7 +96,7 @@ int sweep_folders(const std::vector<std::string>& state_dirs, Duration command_p
   for (size_t i = 0; i < state_dirs.size(); ++i)
     if (const int why = take(state_dirs[i], until, &ledgers[i]); why != exit_orderly && status != exit_usage)
       status = why;  // that nobody knows what ran is the worst
-  CleanupContext context{{}, command_patience};
+  CleanupContext context{{}, command_time_limit};
   for (const auto& ledger : ledgers)
     context.entries.insert(context.entries.end(), ledger.entries.begin(), ledger.entries.end());
   Cleaners cleaners;

@@ -123,11 +123,11 @@ void IscsiTransport::close() {
 }
 
 IscsiTransport::Wait IscsiTransport::wait(const Pending& pending, const Deadline& deadline) {
-  const Deadline patience(ping_after);
+  const Deadline time_limit(ping_after);
   bool pings = attachment_.is_one_of_several && logged_in_;
   while (!pending.done) {
     if (deadline.passed()) return Wait::timeout;
-    if (pings && patience.passed()) {
+    if (pings && time_limit.passed()) {
       pings = false;
       iscsi_nop_out_async(
           context_, [](iscsi_context*, int, void*, void*) {}, nullptr, 0, nullptr);
@@ -135,7 +135,7 @@ IscsiTransport::Wait IscsiTransport::wait(const Pending& pending, const Deadline
     pollfd p{iscsi_get_fd(context_), static_cast<short>(iscsi_which_events(context_)), 0};
     if (p.fd < 0) return Wait::broken;
     timespec limit =
-        pings && patience.left() < deadline.left() ? patience.left_timespec() : deadline.left_timespec();
+        pings && time_limit.left() < deadline.left() ? time_limit.left_timespec() : deadline.left_timespec();
     bool idle = p.events == 0;
     if (idle && (limit.tv_sec > 0 || limit.tv_nsec > idle_poll_ns)) limit = {0, idle_poll_ns};
     int ready = ppoll(&p, 1, &limit, nullptr);

@@ -13,7 +13,7 @@ namespace {
 using namespace holdfast;
 using namespace holdfast::scsi;
 
-constexpr Duration patience = Duration::seconds(5);
+constexpr Duration time_limit = Duration::seconds(5);
 constexpr int commands_max = 4000;
 
 // Answers come from the input; when it is used up, zeros with GOOD.
@@ -68,13 +68,13 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   attachment.persist_through_power_loss = in.flag();
   const bool exercise = in.flag();
   ScsiLun lun(attachment, std::make_unique<AnyTarget>(in));
-  auto opened = lun.open(patience);
+  auto opened = lun.open(time_limit);
   if (!opened) {
     HOLDFAST_ASSERT(!lun.is_open() && !opened.error().uncertain());  // S6
     HOLDFAST_ASSERT(opened.error().code != ErrorCode::internal);
     return 0;
   }
-  const ProbeReport report = probe(lun, {patience, exercise});
+  const ProbeReport report = probe(lun, {time_limit, exercise});
   HOLDFAST_ASSERT(!report.error || (!report.quorum.suitable && !report.data_disk.suitable));
   HOLDFAST_ASSERT(nlohmann::json::parse(to_json(report), nullptr, false).is_object());
   HOLDFAST_ASSERT(!to_text(report).empty());
@@ -84,9 +84,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const uint64_t offset = in.any();
   const bool inside =
       offset % 4096 == 0 && offset <= lun.size_bytes() && lun.size_bytes() - offset >= buffer.size();
-  auto got = lun.read(offset, buffer.data(), buffer.size(), patience);
+  auto got = lun.read(offset, buffer.data(), buffer.size(), time_limit);
   HOLDFAST_ASSERT(inside || !got);
-  if (lun.is_open()) (void)lun.write(offset, buffer.data(), buffer.size(), patience);
+  if (lun.is_open()) (void)lun.write(offset, buffer.data(), buffer.size(), time_limit);
   return 0;
 }
 

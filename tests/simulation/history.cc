@@ -34,10 +34,10 @@ std::string settle(World& world) {
   while (world.failure().empty()) {  // after one nothing goes on
     const Duration left = end - world.time().now();
     // What was asked for before the end, such as a failure that is played, may still be done now.
-    const Duration patience = Duration::seconds(30);
+    const Duration time_limit = Duration::seconds(30);
     bool online =
-        world.run_until([&] { return revived() && world.groups_online(); }, std::min(left, patience));
-    if (!online && left > patience) {
+        world.run_until([&] { return revived() && world.groups_online(); }, std::min(left, time_limit));
+    if (!online && left > time_limit) {
       if (world.any_member() != 0) want_everything_online(world);
       continue;
     }

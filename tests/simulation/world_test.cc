@@ -8,7 +8,7 @@
 namespace holdfast::sim {
 namespace {
 
-constexpr Duration patience = Duration::seconds(60);
+constexpr Duration time_limit = Duration::seconds(60);
 
 WorldConfig config(int nodes, uint64_t seed) {
   WorldConfig out;
@@ -27,7 +27,7 @@ void start_all(World& world) {
 
 void form(World& world) {
   start_all(world);
-  ASSERT_TRUE(world.run_until([&] { return world.together(); }, patience)) << world.describe();
+  ASSERT_TRUE(world.run_until([&] { return world.together(); }, time_limit)) << world.describe();
 }
 
 bool member(World& world, int id) {
@@ -54,7 +54,7 @@ void make_group(World& world, int programs) {
                        " - Group=g Type=generic-program CommandLine=/bin/x" +
                        " Dependencies=" + (i == 1 ? "ip" : "app" + std::to_string(i - 1)));
   command(world, "GROUP_ONLINE g -");
-  ASSERT_TRUE(world.run_until([&] { return world.groups_online(); }, patience)) << world.describe();
+  ASSERT_TRUE(world.run_until([&] { return world.groups_online(); }, time_limit)) << world.describe();
 }
 
 TEST(World, AGroupIsTakenWhenTheLeaseHasRunOutAndNotBefore) {
@@ -64,7 +64,7 @@ TEST(World, AGroupIsTakenWhenTheLeaseHasRunOutAndNotBefore) {
   const int first = owner(world, "g");
   const Instant begun = world.time().now();
   world.act("power-off " + std::to_string(first));
-  ASSERT_TRUE(world.run_until([&] { return owner(world, "g") != first && world.groups_online(); }, patience))
+  ASSERT_TRUE(world.run_until([&] { return owner(world, "g") != first && world.groups_online(); }, time_limit))
       << world.describe();
   const int64_t took = (world.time().now() - begun).ms();
   EXPECT_GE(took, 1190) << "timeout 1000, lease margin 300, last sign of life up to 100 ms before";
@@ -79,9 +79,9 @@ TEST(World, ANodeWithAnOldListOfNodesJoins) {
     World world(c);
     for (int id : {1, 3, 2, 4}) {
       world.act("start " + std::to_string(id));
-      ASSERT_TRUE(world.run_until([&] { return member(world, id); }, patience)) << world.describe();
+      ASSERT_TRUE(world.run_until([&] { return member(world, id); }, time_limit)) << world.describe();
     }
-    EXPECT_TRUE(world.run_until([&] { return world.together(); }, patience)) << world.describe();
+    EXPECT_TRUE(world.run_until([&] { return world.together(); }, time_limit)) << world.describe();
     EXPECT_EQ(world.failure(), "");
   }
 }
@@ -104,7 +104,7 @@ TEST(World, AnOrderlyStopIsForcedAfterItsLimit) {
   EXPECT_TRUE(world.run_until([&] { return !world.service(stops).running(); }, Duration::seconds(15)))
       << world.describe();
   world.act("resources 0 0 0 0");
-  EXPECT_TRUE(world.run_until([&] { return owner(world, "g") == stays && world.groups_online(); }, patience))
+  EXPECT_TRUE(world.run_until([&] { return owner(world, "g") == stays && world.groups_online(); }, time_limit))
       << world.describe();
 }
 
@@ -144,11 +144,11 @@ TEST(World, ANodeThatWasAwayAndStartsAloneHasEverything) {
     world.act("update 1");
     world.run(Duration::milliseconds(3));
   }
-  ASSERT_TRUE(world.run_until([&] { return world.acknowledged() == 1000; }, patience)) << world.describe();
+  ASSERT_TRUE(world.run_until([&] { return world.acknowledged() == 1000; }, time_limit)) << world.describe();
   world.act("power-off 1");
   world.act("power-on 2");
   world.act("start 2");
-  ASSERT_TRUE(world.run_until([&] { return member(world, 2); }, patience)) << world.describe();
+  ASSERT_TRUE(world.run_until([&] { return member(world, 2); }, time_limit)) << world.describe();
   EXPECT_EQ(world.missing_updates(true), "");
 }
 
@@ -162,7 +162,7 @@ TEST(World, ALogThatLostCommittedUpdatesIsMended) {
       world.act("update 1");
       world.run(Duration::milliseconds(20));
     }
-    ASSERT_TRUE(world.run_until([&] { return world.acknowledged() == 20; }, patience));
+    ASSERT_TRUE(world.run_until([&] { return world.acknowledged() == 20; }, time_limit));
     world.target("quorum")->lun.poke(core::log_offset_bytes + (10 + seed % 5) * core::block_bytes,
                                      std::string(core::block_bytes, 'x'));
     const auto view = world.service(world.any_member()).core()->membership().view();

@@ -19,7 +19,7 @@ namespace {
 constexpr Duration try_again = Duration::seconds(1);
 constexpr Duration send_again = Duration::seconds(5);
 // An unresponsive quorum LUN must not block a move forever. After this time, the newest changes stay behind.
-constexpr Duration patience = Duration::seconds(20);
+constexpr Duration time_limit = Duration::seconds(20);
 constexpr Duration overdue_after = Duration::seconds(8);
 
 // The number alone can repeat after the database was restored.
@@ -94,8 +94,8 @@ void CheckpointManager::used(const std::string& resource, bool runs, Instant now
   local.stopping = local.capturing = !runs && !paths.empty();
   local.paths = paths;
   if (local.capturing) {
-    local.patience = now + patience;
-    wake(local.patience);
+    local.time_limit = now + time_limit;
+    wake(local.time_limit);
   }
   if (runs) return watch(resource, local);
   host_.order_files({FileOrder::Kind::end, resource, local.token, paths, {}});
@@ -149,8 +149,8 @@ void CheckpointManager::on_captured(FilesCaptured captured, Instant now) {
     *put.mutable_paths() = {captured.covered.begin(), captured.covered.end()};
     if (!local.unstored) local.overdue_at = now + overdue_after;
     local.unstored = std::move(put);
-    local.patience = now + patience;
-    wake(local.patience);
+    local.time_limit = now + time_limit;
+    wake(local.time_limit);
     send(*local.unstored, &local.send_at, now);
   }
   follow_capture(captured.resource, local, now);
@@ -185,7 +185,7 @@ void CheckpointManager::follow_capture(const std::string& resource, Local& local
   if (refused || (local.unstored && now >= local.overdue_at))
     local.store_problem = can_fit(*local.unstored) ? "the quorum LUN is full or does not respond" : no_room;
   const bool settled = !local.capturing && (!local.unstored || refused);
-  if (local.stopping && (settled || now >= local.patience)) {
+  if (local.stopping && (settled || now >= local.time_limit)) {
     if (local.capturing) local.capture_problem = "the last capture did not finish within 20 s";
     if (local.unstored || !local.capture_problem.value_or("").empty()) {
       complain(resource, local,
@@ -197,7 +197,7 @@ void CheckpointManager::follow_capture(const std::string& resource, Local& local
     local.stopping = local.capturing = false;
     host_.files_changed();
   }
-  if (local.stopping) wake(local.patience);
+  if (local.stopping) wake(local.time_limit);
   if (local.unstored) {
     if (now >= local.send_at) send(*local.unstored, &local.send_at, now);
     wake(now < local.overdue_at ? std::min(local.overdue_at, local.send_at) : local.send_at);
@@ -271,7 +271,7 @@ void CheckpointManager::give(wire::CheckpointPut put, Instant now, std::function
                      fmt::format("Cannot store the files of {}: the quorum LUN has no room", name), 0,
                      "Enlarge the quorum LUN, or checkpoint fewer files"));
   put.set_token(++next_token_);
-  given_.push_back({std::move(put), now + patience, {}, std::move(done)});
+  given_.push_back({std::move(put), now + time_limit, {}, std::move(done)});
   follow_gifts(now);
 }
 
@@ -279,9 +279,9 @@ void CheckpointManager::follow_gifts(Instant now) {
   for (size_t i = 0; i < given_.size();) {
     Given& given = given_[i];
     const bool named = is_named(given.put);
-    if (!named && now < given.patience) {
+    if (!named && now < given.time_limit) {
       if (now >= given.send_at) send(given.put, &given.send_at, now);
-      wake(std::min(given.send_at, given.patience));
+      wake(std::min(given.send_at, given.time_limit));
       ++i;
       continue;
     }

@@ -88,7 +88,7 @@ class CheckpointManager {
     std::vector<std::string> paths;  // As of the last start or stop on this node.
     uint64_t generation = 0;         // As of the last start or stop on this node.
     bool capturing = false;          // The final capture is pending.
-    Instant patience;                // The deadline for storing the final capture.
+    Instant time_limit;                // The deadline for storing the final capture.
     std::optional<wire::CheckpointPut> unstored;
     Instant send_at;
     Instant read_at;       // When to retry a failed restore.
@@ -108,7 +108,7 @@ class CheckpointManager {
   };
   struct Given {
     wire::CheckpointPut put;
-    Instant patience, send_at;
+    Instant time_limit, send_at;
     std::function<void(const Status&)> done;
   };
   struct Reading {

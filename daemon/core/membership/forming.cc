@@ -181,7 +181,7 @@ void Membership::tick_joining(Instant now) {
   if (!superblock.orderly_shutdown() && !mutant(Mutant::forms_at_once))
     request.still_since = quorum_.observation()->changed_at;
   request.configured = NodeSet(superblock.configured_nodes()) | NodeSet::of(self_);
-  request.patience = forming_patience;
+  request.time_limit = forming_timeout;
   highest_promise_ = view.epoch.value;
   events_.trace("forms " + view.text());
   quorum_.arbitrate(std::move(request));

@@ -123,7 +123,7 @@ void Membership::settle(Instant now) {
     auto peer = peers_.find(id);
     if (!regroup_->guest && !joiner && peer != peers_.end() && !view_.contains(id, peer->second.incarnation))
       silent = true;
-    if (joiner && !heard.contains(id) && now - regroup_->begun > joiner_patience) silent = true;
+    if (joiner && !heard.contains(id) && now - regroup_->begun > joiner_timeout) silent = true;
     if (silent || regroup_->given_up.contains(id)) {
       heard.remove(id);
       regroup_->given_up.add(id);
@@ -189,7 +189,7 @@ Duration Membership::regroup_pace(Instant now) const {
 
 // A joining node that does not accept in time is left out, so that it cannot delay the members.
 void Membership::note_reluctant(Instant now) {
-  if (!regroup_->nomination || now - regroup_->nominated_at <= joiner_patience) return;
+  if (!regroup_->nomination || now - regroup_->nominated_at <= joiner_timeout) return;
   const auto& view = regroup_->nomination->view();
   if (regroup_->nomination->coordinator() != self_.value) return;
   for (const auto& m : view.members()) {
@@ -258,7 +258,7 @@ void Membership::close_and_nominate(Instant now) {
       same = same && regroup_->rows[NodeId{m.node()}].incarnation.value == m.incarnation();
     }
     const bool nominee_useless = !fit.contains(NodeId{current.owner()}) && !fit.empty() &&
-                                 now - regroup_->nominated_at > nominee_patience;
+                                 now - regroup_->nominated_at > nominee_timeout;
     if (same && named == set && current.epoch() >= promised && !nominee_useless) return;
   }
   wire::Nomination n;
@@ -336,7 +336,7 @@ void Membership::contest_if_all_accepted(Instant now) {
     request.predecessors.push_back({Epoch{p.epoch()}, NodeId{p.owner()}});
   request.configured = events_.configured();
   request.manners = manners(view.set());
-  request.patience = arbitration_patience;
+  request.time_limit = arbitration_timeout;
   events_.trace(fmt::format("contests the quorum for {}{}", view.text(),
                             request.manners.ns ? fmt::format(" after {} ms", request.manners.ms()) : ""));
   (void)now;

@@ -92,7 +92,7 @@ Task<void> QuorumManager::arbitration_job(ArbitrationRequest request) {
       }
       ++rounds;
     }
-    if (lane_.now() - begun > request.patience) {
+    if (lane_.now() - begun > request.time_limit) {
       result.outcome = ArbitrationResult::Outcome::unreachable;
       result.reason = lane_.last_error.empty() ? "the quorum LUN does not answer" : lane_.last_error;
       break;

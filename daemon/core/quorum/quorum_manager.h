@@ -36,7 +36,7 @@ struct ArbitrationRequest {
   Instant still_since;
   NodeSet configured;  // for the superblock
   Duration manners;    // Applies while the owner's disk heartbeat is fresh.
-  Duration patience;   // After this time, the LUN counts as unreachable.
+  Duration time_limit;   // After this time, the LUN counts as unreachable.
   bool orderly_shutdown = false;
 };
 

@@ -11,9 +11,9 @@ namespace holdfast::alerts {
 namespace {
 
 // After this time, the alert lists the groups that are still down.
-constexpr Duration failover_patience = Duration::seconds(60);
+constexpr Duration failover_timeout = Duration::seconds(60);
 // What passes by itself is no news.
-constexpr Duration warning_patience = Duration::seconds(120);
+constexpr Duration warning_delay = Duration::seconds(120);
 constexpr int32_t state_down = 1;
 
 using client::find_named;
@@ -91,7 +91,7 @@ void Story::look_at_nodes(const api::Status& status, Instant now, std::vector<Al
       all = all && (state == "Online" || state == "Failed");
     }
     const auto* node = find_named(status.nodes(), name);
-    if (node && (all || now - loss.since >= failover_patience)) {
+    if (node && (all || now - loss.since >= failover_timeout)) {
       out->push_back(tell_loss(status, *node, loss, now));
       down_.insert(name);
       it = lost_.erase(it);
@@ -165,7 +165,7 @@ void Story::look_at_warnings(const api::Status& status, Instant now, std::vector
     const auto known = warned_.find(warning);
     const Instant since = known == warned_.end() ? now : known->second;
     present[warning] = since;
-    const bool lasts = coded.code() == core::warning::new_resource_failed || now - since >= warning_patience;
+    const bool lasts = coded.code() == core::warning::new_resource_failed || now - since >= warning_delay;
     if (!lasts || !told_.insert(warning).second) continue;
     out->push_back({id_of_warning(warning), Level::warning, "warning", object_of(warning),
                     status.cluster_name() + ": " + warning, "holdfast cluster status\n", false, true});

@@ -82,13 +82,13 @@ inline constexpr Duration regroup_tick = Duration::milliseconds(10);
 // seconds, and its threads have lower priority than the heartbeats.
 inline constexpr Duration regroup_slow_tick = Duration::milliseconds(100);
 // How long a joining node is waited for in a regroup: it must not hold up the members.
-inline constexpr Duration joiner_patience = Duration::milliseconds(200);
+inline constexpr Duration joiner_timeout = Duration::milliseconds(200);
 // Delay before the next attempt after a view has excluded a joining node.
 inline constexpr Duration join_pause = Duration::seconds(1);
 // The scheduler waits this long for the first update of a node that has joined.
 inline constexpr Duration arrival_max = Duration::seconds(1);
 // A nominee that does not reach the quorum LUN, while another member does, is replaced after this time ...
-inline constexpr Duration nominee_patience = Duration::seconds(3);
+inline constexpr Duration nominee_timeout = Duration::seconds(3);
 // ... and so is an owner outside a regroup.
 inline constexpr Duration owner_degraded_max = Duration::seconds(3);
 // Time allowed for arbitration on a responsive LUN, including the arbitration delay.
@@ -128,8 +128,8 @@ inline constexpr Duration beacon_stale_after = beacon_interval * 2;
 inline constexpr Duration manners_step = Duration::milliseconds(150);
 inline constexpr Duration manners_max = manners_step * 3;
 // A LUN counts as unreachable if arbitration gets no response for this time: in a regroup, and when forming.
-inline constexpr Duration arbitration_patience = Duration::seconds(2);
-inline constexpr Duration forming_patience = Duration::seconds(5);
+inline constexpr Duration arbitration_timeout = Duration::seconds(2);
+inline constexpr Duration forming_timeout = Duration::seconds(5);
 // Pause between two rounds of a contest: at once a few times, since something changed meanwhile; then slowly.
 inline constexpr int arbitration_quick_rounds = 10;
 inline constexpr Duration arbitration_pause_quick = Duration::milliseconds(1);

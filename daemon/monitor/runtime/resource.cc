@@ -364,7 +364,7 @@ void Resource::call(Step step, Instant now, Work work) {
   const uint64_t number = ++calls_;
   call_ = Call{step, number, now + pending_timeout_, {}};
   // Online and offline may take long as long as they report progress: PendingTimeout ends them first.
-  call_->patience.begin(takes_long(step) ? Instant::infinite() : now + deadlock_timeout_);
+  call_->time_limit.begin(takes_long(step) ? Instant::infinite() : now + deadlock_timeout_);
   LoopQueue& inbox = around_.inbox;
   worker_->post([self = shared_from_this(), number, step, glue = glue_, work = std::move(work), &inbox] {
     CallMark mark(self->name_, name_of(step));

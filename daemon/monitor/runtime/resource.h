@@ -157,7 +157,7 @@ class Resource : private ResourceLife, public std::enable_shared_from_this<Resou
     Step step;
     uint64_t number;
     Instant deadline;  // PendingTimeout
-    Patience patience;
+    Patience time_limit;
     bool given_up = false;  // it belongs to an operation that was terminated
   };
   std::variant<Down, ComingUp, Up, GoingDown, Ending, Closed> life_;

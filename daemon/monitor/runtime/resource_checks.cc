@@ -84,7 +84,7 @@ void Resource::review(Instant now) {
          return Outcome{.code = code, .text = answer.text};
        });
   // A slow review must not end the monitor because of a short DeadlockTimeout.
-  call_->patience.begin(now + std::max(deadlock_timeout_, deadlock_timeout_default));
+  call_->time_limit.begin(now + std::max(deadlock_timeout_, deadlock_timeout_default));
 }
 
 void Resource::finished_review(const Outcome& outcome) {

@@ -25,7 +25,7 @@ void Resource::terminate(Verdict verdict, Instant now) {
     // It was told to stop, and gets time for that.
     if (!call_->given_up && takes_long(call_->step)) {
       const Instant last_sign = call_->deadline - pending_timeout_;
-      call_->patience.begin(
+      call_->time_limit.begin(
           std::max(last_sign + deadlock_timeout_, now + std::min(deadlock_timeout_, terminate_max)));
     }
     call_->given_up = true;
@@ -87,7 +87,7 @@ bool Resource::Patience::over(Instant now) {
 
 const char* Resource::hanging_call(Instant now) {
   if (urgent_calls_ > 0 && urgent_patience_.over(now)) return urgent_call_;
-  return call_ && call_->patience.over(now) ? name_of(call_->step) : nullptr;
+  return call_ && call_->time_limit.over(now) ? name_of(call_->step) : nullptr;
 }
 
 void Resource::terminated(const Outcome& outcome, Instant now) {
@@ -193,7 +193,7 @@ Instant Resource::next_deadline() const {
     if (o.expires_boottime_ns() != 0) consider({static_cast<int64_t>(o.expires_boottime_ns()) + 1});
   if (ending() != nullptr && ending()->stage != Ending::Stage::late) consider(ending()->deadline);
   if (call_ && !call_->given_up) consider(call_->deadline);
-  if (call_) consider(call_->patience.until);
+  if (call_) consider(call_->time_limit.until);
   if (urgent_calls_ > 0) consider(urgent_patience_.until);
   if (const auto* up = std::get_if<Up>(&life_)) {
     if (up->event == Up::Event::fired) consider(up->event_deadline);

@@ -8,7 +8,7 @@ namespace {
 
 constexpr int deadlock_status = 21;
 
-std::function<void(Order&)> patience(uint32_t deadlock_ms, uint32_t pending_ms = 20000) {
+std::function<void(Order&)> time_limit(uint32_t deadlock_ms, uint32_t pending_ms = 20000) {
   return [=](Order& order) {
     order.set_deadlock_timeout_ms(deadlock_ms);
     order.set_pending_timeout_ms(pending_ms);
@@ -21,8 +21,8 @@ TEST(Deadlock, AHangingCheckEndsTheMonitorAfterTheOthers) {
   MonitorProcess m({});
   m.bring_up("other", "actor", {{"Trace", dir.file("trace")}});
   Parameters p = {{"IsAlive", "hang"}};
-  m.run(Order::OPEN, "r", "actor", p, patience(300));
-  ASSERT_EQ(m.run(Order::ONLINE, "r", "", p, patience(300)).state(), State::ONLINE);
+  m.run(Order::OPEN, "r", "actor", p, time_limit(300));
+  ASSERT_EQ(m.run(Order::ONLINE, "r", "", p, time_limit(300)).state(), State::ONLINE);
   EXPECT_EQ(m.wait_exit(), deadlock_status);
   EXPECT_EQ(m.culprit(), "r.is_alive hangs");
   EXPECT_EQ(read_lines(dir.file("trace")).back(), "terminate other");
@@ -39,12 +39,12 @@ TEST(Deadlock, EveryCallIsJudged) {
         Case{"Control", Order::CONTROL, "r.control hangs"}, Case{"Close", Order::CLOSE, "r.close hangs"}}) {
     MonitorProcess m({});
     Parameters p = {{c.parameter, "hang"}};
-    m.order(Order::OPEN, "r", "actor", p, patience(300));
-    if (c.action != Order::OPEN) m.order(Order::ONLINE, "r", "", p, patience(300));
+    m.order(Order::OPEN, "r", "actor", p, time_limit(300));
+    if (c.action != Order::OPEN) m.order(Order::ONLINE, "r", "", p, time_limit(300));
     if (c.action == Order::TERMINATE) {
       ASSERT_TRUE(m.wait_state("r", State::ONLINE));
     }
-    m.order(c.action, "r", "", p, patience(300));
+    m.order(c.action, "r", "", p, time_limit(300));
     EXPECT_EQ(m.wait_exit(), deadlock_status) << c.parameter;
     EXPECT_EQ(m.culprit(), c.says);
   }
@@ -54,9 +54,9 @@ TEST(Deadlock, EveryCallIsJudged) {
 TEST(Deadlock, AnOfflineThatNeverReturnsIsTerminatedFirst) {
   MonitorProcess m({});
   Parameters p = {{"Offline", "hang"}};
-  m.run(Order::OPEN, "r", "actor", p, patience(300, 100));
-  m.run(Order::ONLINE, "r", "", p, patience(300, 100));
-  auto offline = m.run(Order::OFFLINE, "r", "", p, patience(300, 100));
+  m.run(Order::OPEN, "r", "actor", p, time_limit(300, 100));
+  m.run(Order::ONLINE, "r", "", p, time_limit(300, 100));
+  auto offline = m.run(Order::OFFLINE, "r", "", p, time_limit(300, 100));
   EXPECT_EQ(offline.state(), State::OFFLINE);
   EXPECT_TRUE(offline.dirty());
   EXPECT_EQ(m.wait_exit(30000), deadlock_status);
@@ -65,15 +65,15 @@ TEST(Deadlock, AnOfflineThatNeverReturnsIsTerminatedFirst) {
 
 TEST(Deadlock, ProgressIsNoDeadlock) {
   MonitorProcess m({});
-  m.run(Order::OPEN, "r", "actor", {}, patience(200));
-  auto online = m.run(Order::ONLINE, "r", "", {{"Online", "slow"}, {"Delay", "1800"}}, patience(200, 1000));
+  m.run(Order::OPEN, "r", "actor", {}, time_limit(200));
+  auto online = m.run(Order::ONLINE, "r", "", {{"Online", "slow"}, {"Delay", "1800"}}, time_limit(200, 1000));
   EXPECT_EQ(online.state(), State::ONLINE) << online.message();
 }
 
 // The call was not slow, the whole process was.
 TEST(Deadlock, AStoppedProcessIsNone) {
   MonitorProcess m({});
-  m.run(Order::OPEN, "r", "actor", {}, patience(400));
+  m.run(Order::OPEN, "r", "actor", {}, time_limit(400));
   uint64_t control = m.order(Order::CONTROL, "r", "", {}, [](Order& o) { o.set_control("nap-300"); });
   m.pump_until([] { return false; }, 100);
   m.signal(SIGSTOP);

@@ -19,7 +19,7 @@ namespace {
 
 constexpr Duration look_every = Duration::seconds(2), ask_limit = Duration::seconds(30);
 // A node that joins or leaves causes a regroup of a few milliseconds.
-constexpr Duration regroup_patience = Duration::seconds(20);
+constexpr Duration regroup_timeout = Duration::seconds(20);
 // The local command has no timeout, because killing it could leave an installation half done.
 constexpr Duration without_end = Duration::seconds(int64_t{365} * 86400);
 constexpr int killed_late = 137;  // The exit status after a timeout.
@@ -66,7 +66,7 @@ void Patch::tell(const std::string& node, const char* step, const std::string& t
 }
 
 Result<api::Status> settled_status(Context& c) {
-  for (const Instant end = boottime_now() + regroup_patience;;) {
+  for (const Instant end = boottime_now() + regroup_timeout;;) {
     HOLDFAST_TRY(auto client, connect(c));
     HOLDFAST_TRY(auto status, client.overview(service_timeout));
     if (status.phase() != "regroup" || boottime_now() >= end) return status;

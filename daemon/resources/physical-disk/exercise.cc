@@ -66,7 +66,7 @@ class Exercise {
   // sessions.
   template <typename Ask>
   Status wait_until(const Ask& is_so, const Error& otherwise) {
-    const Instant until = boottime_now() + order_.patience;
+    const Instant until = boottime_now() + order_.time_limit;
     for (; boottime_now() < until; sleep_for(poll)) {
       if (!opened(serving())) continue;
       if (const Result<bool> so = is_so(serving()); so && *so) return {};
@@ -128,7 +128,7 @@ class Exercise {
       *answered = *claim.answered;
       return done;
     };
-    return take_patiently(attempt, order_.patience, [] { return true; });
+    return take_patiently(attempt, order_.time_limit, [] { return true; });
   }
 
   Status read_zeros() {
@@ -145,7 +145,7 @@ class Exercise {
   // Returns conflict if the write was refused. Any other error leaves the outcome unknown.
   Status write_by(scsi::Lun& lun) {
     Status done = fail(ErrorCode::unreachable, "the disk does not answer");
-    const Instant until = boottime_now() + order_.patience;
+    const Instant until = boottime_now() + order_.time_limit;
     while (boottime_now() < until) {
       if (const Status open = opened(lun); !open) {
         done = open;
@@ -161,7 +161,7 @@ class Exercise {
   }
 
   Status write_until_refused() {
-    const Instant until = boottime_now() + order_.patience;
+    const Instant until = boottime_now() + order_.time_limit;
     for (Instant sign; boottime_now() < until; ++written_) {
       if (const Status done = write_by(serving()); !done) {
         if (done.error().code != ErrorCode::conflict) return done;

@@ -10,16 +10,16 @@
 namespace holdfast {
 namespace {
 
-constexpr Duration patience = Duration::seconds(3);
+constexpr Duration time_limit = Duration::seconds(3);
 
 Status has_its_needs(const sdk::Context& context, const std::string& name) {
-  HOLDFAST_TRY(const units::Needs needs, units::read_needs(name, patience));
+  HOLDFAST_TRY(const units::Needs needs, units::read_needs(name, time_limit));
   RETURN_IF_ERROR(sdk::user_known(needs.user));
   RETURN_IF_ERROR(sdk::group_known(needs.group));
   for (const auto& program : needs.programs) RETURN_IF_ERROR(sdk::installed(context, program));
   for (const auto& path : needs.paths) RETURN_IF_ERROR(sdk::present(context, path));
   for (const auto& required : needs.units) {
-    HOLDFAST_TRY(const units::Unit unit, units::read_unit(required, patience));
+    HOLDFAST_TRY(const units::Unit unit, units::read_unit(required, time_limit));
     if (unit.load != "loaded")
       return fail(ErrorCode::not_found, fmt::format("{} requires {}, which is {}", name, required, unit.load),
                   0, units::usable(unit).error().hint);
@@ -65,9 +65,9 @@ Status check_data_directory(const sdk::Context& context, const GoOn& go_on) {
 Result<std::string> unit_preflight(const sdk::Context& context) {
   HOLDFAST_TRY(const std::string text, context.required("Unit"));
   HOLDFAST_TRY(const std::string name, units::service_name(text));
-  HOLDFAST_TRY(const units::Unit unit, units::read_unit(name, patience));
+  HOLDFAST_TRY(const units::Unit unit, units::read_unit(name, time_limit));
   RETURN_IF_ERROR(units::usable(unit));
-  HOLDFAST_TRY(const auto boot, units::started_at_boot(unit, patience));
+  HOLDFAST_TRY(const auto boot, units::started_at_boot(unit, time_limit));
   RETURN_IF_ERROR(units::not_at_boot(unit, boot));
   if (!units::has_ended(unit))
     return fail(ErrorCode::busy, fmt::format("{} is already running outside the cluster", name), 0,
@@ -84,7 +84,7 @@ Result<std::string> unit_preflight(const sdk::Context& context) {
   HOLDFAST_TRY(const bool compares, context.boolean("CompareFiles", true));
   const std::string owners = context.of_owner(unit_files);
   if (!compares || owners.empty()) return "";
-  const auto here = units::fingerprint(unit.name, patience);
+  const auto here = units::fingerprint(unit.name, time_limit);
   if (!here) return here.error().text();
   const std::string difference = units::difference(owners, *here);
   return difference.empty() ? ""

@@ -60,12 +60,12 @@ class SystemdUnit : public sdk::Instance {
       host_.warn(fmt::format(
           "{} is already running outside the cluster. Restarting it under the control of the cluster.",
           name_));
-      RETURN_IF_ERROR(units::stop_unit(name_, patience(stop_timeout_, "Stopping the running unit.")));
+      RETURN_IF_ERROR(units::stop_unit(name_, time_limit(stop_timeout_, "Stopping the running unit.")));
     }
     RETURN_IF_ERROR(begin());
     // Forgets failures of before, which count towards the unit's StartLimitBurst=.
     RETURN_IF_ERROR(units::reset_failed(name_, order_patience));
-    auto started = units::start_unit(name_, patience(start_timeout_, "systemd is starting the unit."));
+    auto started = units::start_unit(name_, time_limit(start_timeout_, "systemd is starting the unit."));
     if (!started && started.error().code == ErrorCode::cancelled && !host_.cancelled())
       return fail(ErrorCode::timeout,
                   fmt::format("{} has not started within {} ms (StartTimeout). See: journalctl -u {}", name_,
@@ -113,7 +113,7 @@ class SystemdUnit : public sdk::Instance {
     for (const auto& trigger : unit.triggered_by)
       RETURN_IF_ERROR(
           units::Bus::shared().begin_job("StopUnit", trigger, "replace", order_patience).map([](auto&&) {}));
-    auto stopped = units::stop_unit(name_, patience(stop_timeout_, "systemd is stopping the unit."));
+    auto stopped = units::stop_unit(name_, time_limit(stop_timeout_, "systemd is stopping the unit."));
     if (!stopped && host_.cancelled())
       return fail(ErrorCode::cancelled, "The orderly stop was replaced by a forced stop");
     if (!stopped && stopped.error().code != ErrorCode::cancelled) return fail(stopped.error());
@@ -353,7 +353,7 @@ class SystemdUnit : public sdk::Instance {
 
   // Goes on until terminate comes or the limit is over (0: none but the unit's own), and reports progress
   // meanwhile.
-  units::GoOn patience(Duration limit, std::string doing) const {
+  units::GoOn time_limit(Duration limit, std::string doing) const {
     Instant until = limit.ns == 0 ? Instant::infinite() : boottime_now() + limit;
     return [this, until, doing = std::move(doing), next = boottime_now() + progress_every]() mutable {
       Instant now = boottime_now();

@@ -258,15 +258,15 @@ Pending MonitorProcesses::clear(const MonitorLinkConfig& config,
       std::move(done));
 }
 
-Pending MonitorProcesses::sweep(const std::vector<std::string>& folders, Duration patience,
+Pending MonitorProcesses::sweep(const std::vector<std::string>& folders, Duration time_limit,
                                 std::function<void(const Result<LeftByFolder>&)> done) {
   auto sweep = std::make_shared<Sweep>();
   const auto answer = [done = std::move(done),
                        weak = std::weak_ptr(sweep)](const Result<LeftByFolder>& left) {
     if (const auto wanted = weak.lock()) done(left);
   };
-  sweep->begin([this, folders, patience, answer, &sweep = *sweep](const std::function<void(pid_t)>& begun) {
-    auto left = sweep_again(program_, folders, patience, begun);
+  sweep->begin([this, folders, time_limit, answer, &sweep = *sweep](const std::function<void(pid_t)>& begun) {
+    auto left = sweep_again(program_, folders, time_limit, begun);
     sweep.ended();
     asio::post(io_, [answer, left = std::move(left)] { answer(left); });
   });

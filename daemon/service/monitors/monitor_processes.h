@@ -31,7 +31,7 @@ class MonitorProcesses final : public MonitorHost {
                std::function<void(const Burial&)> done) override;
   Pending clear(const MonitorLinkConfig& config,
                 std::function<void(const Result<LeftByFolder>&)> done) override;
-  Pending sweep(const std::vector<std::string>& folders, Duration patience,
+  Pending sweep(const std::vector<std::string>& folders, Duration time_limit,
                 std::function<void(const Result<LeftByFolder>&)> done) override;
   void forget(const std::string& folder) override;
 

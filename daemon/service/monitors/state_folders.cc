@@ -21,7 +21,7 @@ namespace {
 
 constexpr int status_damaged = 2;  // an exit status of the cleanup process
 constexpr const char* left_prefix = "/left.";
-constexpr Duration command_patience_min = Duration::seconds(5);
+constexpr Duration command_time_limit_min = Duration::seconds(5);
 // Resources wait for the first cleanup, so it is short. A resource that it does not reach has failed to stop.
 constexpr Duration quick_sweep_max = Duration::seconds(20), slow_sweep_max = Duration::seconds(600);
 
@@ -54,10 +54,10 @@ Result<std::vector<core::Left>> read_left(const std::string& folder) {
 }
 
 Result<LeftByFolder> run_sweep(const std::string& program, const std::vector<std::string>& folders,
-                               Duration command_patience, Duration limit,
+                               Duration command_time_limit, Duration limit,
                                const std::function<void(pid_t)>& begun) {
   std::vector<std::string> command = {program, "--sweep", "--patience",
-                                      std::to_string(command_patience.ms() / 1000)};
+                                      std::to_string(command_time_limit.ms() / 1000)};
   command.insert(command.end(), folders.begin(), folders.end());
   HOLDFAST_TRY(const pid_t pid, start_program(program, command, {0, 1, 2}));
   if (begun) begun(pid);
@@ -98,7 +98,7 @@ void renew_lock(const std::string& state_dir) {
 
 Result<LeftByFolder> clear_folders(const std::string& program, const std::vector<std::string>& folders,
                                    const std::string& root) {
-  HOLDFAST_TRY(auto found, run_sweep(program, folders, command_patience_min, quick_sweep_max, {}));
+  HOLDFAST_TRY(auto found, run_sweep(program, folders, command_time_limit_min, quick_sweep_max, {}));
   LeftByFolder out;
   for (const auto& folder : folders) {
     auto left = found.find(folder);
@@ -140,8 +140,8 @@ Result<LeftByFolder> clear_folder(const std::string& program, const std::string&
 }
 
 Result<LeftByFolder> sweep_again(const std::string& program, const std::vector<std::string>& folders,
-                                 Duration patience, const std::function<void(pid_t)>& begun) {
-  return run_sweep(program, folders, patience, slow_sweep_max, begun);
+                                 Duration time_limit, const std::function<void(pid_t)>& begun) {
+  return run_sweep(program, folders, time_limit, slow_sweep_max, begun);
 }
 
 Result<LeftByFolder> clear_all(const std::string& program, const std::string& state_dir,

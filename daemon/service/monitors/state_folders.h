@@ -27,6 +27,6 @@ Result<LeftByFolder> clear_all(const std::string& program, const std::string& st
 // Retries the resources that failed to stop. Blocks for at most 10 minutes. `begun` receives the pid of the
 // cleanup process.
 Result<LeftByFolder> sweep_again(const std::string& program, const std::vector<std::string>& folders,
-                                 Duration patience, const std::function<void(pid_t)>& begun);
+                                 Duration time_limit, const std::function<void(pid_t)>& begun);
 
 }  // namespace holdfast

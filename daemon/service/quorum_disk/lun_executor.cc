@@ -134,7 +134,7 @@ LunResult LunExecutor::run(const LunOp& op) {
     // A node that cannot write cannot own the quorum. Some targets show the protection only by refusing a
     // write, so the LUN stays closed until another node has had time to take the quorum.
     lun_->close();
-    read_only_until_ = boottime_now() + core::forming_patience * 2;
+    read_only_until_ = boottime_now() + core::forming_timeout * 2;
   }
   if (status) status = fail(ErrorCode::unreachable, "the LUN is write protected");
   LunResult result;

@@ -79,7 +79,7 @@ struct Node : QuorumEvents {
       m->set_incarnation(member == static_cast<uint64_t>(id) ? incarnation : member);
     }
     r.predecessors = std::move(predecessors);
-    r.patience = Duration::seconds(3);
+    r.time_limit = Duration::seconds(3);
     quorum.arbitrate(r);
   }
   void on_arbitrated(const ArbitrationResult& r) override { result = r; }

@@ -19,16 +19,16 @@ constexpr Duration most_patience = Duration::milliseconds(2000);
 
 // Now, whoever it has an order with; it takes back a start that waits, and a restart by systemd's own
 // Restart=.
-void stop_now(const Unit& unit, Duration patience) {
-  if (!has_ended(unit)) (void)Bus::shared().begin_job("StopUnit", unit.name, "ignore-dependencies", patience);
+void stop_now(const Unit& unit, Duration time_limit) {
+  if (!has_ended(unit)) (void)Bus::shared().begin_job("StopUnit", unit.name, "ignore-dependencies", time_limit);
 }
 
 // True when none of them can start the unit again.
-bool triggers_ended(const Unit& unit, Duration patience) {
+bool triggers_ended(const Unit& unit, Duration time_limit) {
   bool ended = true;
   for (const auto& name : unit.triggered_by) {
-    auto trigger = read_state(name, patience);
-    if (trigger) stop_now(*trigger, patience);
+    auto trigger = read_state(name, time_limit);
+    if (trigger) stop_now(*trigger, time_limit);
     ended = ended && trigger && has_ended(*trigger);
   }
   return ended;
@@ -39,17 +39,17 @@ bool triggers_ended(const Unit& unit, Duration patience) {
 Status end_at_once(const std::string& name, const std::string& control_group, Duration limit) {
   const Instant until = boottime_now() + limit;
   std::string known = control_group;
-  for (Duration patience = first_patience;; patience = std::min(patience * 2, most_patience)) {
+  for (Duration time_limit = first_patience;; time_limit = std::min(time_limit * 2, most_patience)) {
     ControlGroup group(known);
     group.kill_all();
     (void)group.freeze(false);  // only now: what is held must not run again on its way out
-    auto unit = read_state(name, patience);
+    auto unit = read_state(name, time_limit);
     if (unit && !unit->control_group.empty()) known = unit->control_group;
-    if (unit && triggers_ended(*unit, patience) && has_ended(*unit) && !ControlGroup(known).populated()) {
-      if (unit->active == "failed") (void)reset_failed(name, patience);
-      return lift_latch(name, std::max(until - boottime_now(), patience));
+    if (unit && triggers_ended(*unit, time_limit) && has_ended(*unit) && !ControlGroup(known).populated()) {
+      if (unit->active == "failed") (void)reset_failed(name, time_limit);
+      return lift_latch(name, std::max(until - boottime_now(), time_limit));
     }
-    if (unit) stop_now(*unit, patience);
+    if (unit) stop_now(*unit, time_limit);
     if (boottime_now() >= until)
       return fail(ErrorCode::busy, unit ? fmt::format("Cannot stop {}: the unit was killed but is still "
                                                       "{}/{}, because a process is blocked on a device",

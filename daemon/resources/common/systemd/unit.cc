@@ -31,11 +31,11 @@ Result<bool> is_loaded(const std::string& name, Duration limit) {
 // the service waits for the unit.
 bool waits_for_the_service(const std::string& name) {
   constexpr const char* own = "holdfastd.service";
-  constexpr Duration patience = Duration::seconds(2);
-  if (const auto state = read_state(own, patience); !state || state->job == 0) return false;
+  constexpr Duration time_limit = Duration::seconds(2);
+  if (const auto state = read_state(own, time_limit); !state || state->job == 0) return false;
   std::vector<std::string> later{name};
   for (size_t i = 0; i < later.size(); ++i) {
-    auto of = Bus::shared().properties(object_of(later[i]), {{any, "Job"}, {any, "Before"}}, patience);
+    auto of = Bus::shared().properties(object_of(later[i]), {{any, "Job"}, {any, "Before"}}, time_limit);
     if (!of) return false;  // asked again
     if ((*of)["Job"].number == 0) continue;
     for (const auto& other : (*of)["Before"].list) {

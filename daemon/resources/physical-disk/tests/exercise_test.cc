@@ -32,15 +32,15 @@ class ExerciseTest : public ::testing::Test {
     return scsi::make_lun(attachment);
   }
   std::future<ExerciseSteps> begin(NodeId self, NodeId other, decltype(&hold_and_lose) part,
-                                   Duration patience = Duration::seconds(15)) {
-    return std::async(std::launch::async, [this, self, other, part, patience] {
+                                   Duration time_limit = Duration::seconds(15)) {
+    return std::async(std::launch::async, [this, self, other, part, time_limit] {
       Luns luns;
       luns.push_back(lun(self.value));
       ExerciseOrder order;
       order.tag = tag;
       order.self = self;
       order.other = other;
-      order.patience = patience;
+      order.time_limit = time_limit;
       return part(luns, order);
     });
   }
@@ -89,11 +89,11 @@ TEST_F(ExerciseTest, WhatWasCutOffIsClearedByTheNextOne) {
 }
 
 TEST_F(ExerciseTest, OneWhoseOtherNodeNeverComesCleansUp) {
-  const auto patience = Duration::seconds(2);
-  EXPECT_NE(failure(begin(n1, n2, hold_and_lose, patience).get()).find("no other node took the disk"),
+  const auto time_limit = Duration::seconds(2);
+  EXPECT_NE(failure(begin(n1, n2, hold_and_lose, time_limit).get()).find("no other node took the disk"),
             std::string::npos);
   expect_free();
-  EXPECT_NE(failure(begin(n2, n1, take_from_other, patience).get()).find("did not begin to write"),
+  EXPECT_NE(failure(begin(n2, n1, take_from_other, time_limit).get()).find("did not begin to write"),
             std::string::npos);
   expect_free();
 }

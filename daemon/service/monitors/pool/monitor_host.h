@@ -79,7 +79,7 @@ class MonitorHost {
                         std::function<void(const Result<LeftByFolder>&)> done) = 0;
   // Retries the cleanup of directories that clear() returned. `timeout` applies to each stop command.
   // Releasing the handle aborts the cleanup.
-  virtual Pending sweep(const std::vector<std::string>& folders, Duration patience,
+  virtual Pending sweep(const std::vector<std::string>& folders, Duration time_limit,
                         std::function<void(const Result<LeftByFolder>&)> done) = 0;
   virtual void forget(const std::string& folder) = 0;
 };

@@ -37,7 +37,7 @@ void MonitorLink::start() {
       config_, [this](const monitor::FromMonitor& message) { heard(message); }, [this] { died(); });
   if (process) {
     state_ = Running{std::move(*process), {}, {}, -1, {}, {}};
-    std::get<Running>(state_).patience = host_.after(greeting_patience, [this] {
+    std::get<Running>(state_).time_limit = host_.after(greeting_patience, [this] {
       auto& running = std::get<Running>(state_);
       running.story.hung = "the monitor process did not answer at startup and was killed";
       kill(running);
@@ -85,7 +85,7 @@ void MonitorLink::heard(const monitor::FromMonitor& m) {
       return kill(running);
     }
     running.story.greeted_at = host_.now();
-    if (!shutdown_done_) running.patience.reset();
+    if (!shutdown_done_) running.time_limit.reset();
     return handlers_.tell(core::MonitorStarted{config_.name, m.hello().pid()});
   }
   if (m.all_terminated()) return;  // its exit is what counts
@@ -209,7 +209,7 @@ void MonitorLink::shutdown(std::function<void(const std::vector<core::Left>&)> d
     monitor::ToMonitor m;
     m.set_shutdown(true);
     running->process->send(m);
-    running->patience = host_.after(shutdown_patience, [this] {
+    running->time_limit = host_.after(shutdown_patience, [this] {
       handlers_.trace(
           "The resource monitor did not exit in time; killing it and force-stopping its resources");
       kill(std::get<Running>(state_));

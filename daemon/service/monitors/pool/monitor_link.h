@@ -55,7 +55,7 @@ class MonitorLink {
     Story story;
     Instant asked_at;     // whether it runs
     int unanswered = -1;  // grants since then; -1: it has answered
-    Pending look, patience;
+    Pending look, time_limit;
   };
   struct Burying {
     Story story;

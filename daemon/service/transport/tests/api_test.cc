@@ -16,7 +16,7 @@
 namespace holdfast::testing {
 namespace {
 
-constexpr Duration patience = Duration::seconds(20);
+constexpr Duration time_limit = Duration::seconds(20);
 
 // Node 1 has a certificate and no service; its programs ask nodes 2 and 3.
 struct Elsewhere : Cluster {
@@ -92,10 +92,10 @@ struct Elsewhere : Cluster {
     return std::move(*result);
   }
   Result<client::Client> ask(const std::string& node) {
-    return beside([&] { return client::connect_node(config, node, patience, "test"); });
+    return beside([&] { return client::connect_node(config, node, time_limit, "test"); });
   }
   Result<client::Client> ask_any() {
-    return beside([&] { return client::connect_elsewhere(config, patience, "test"); });
+    return beside([&] { return client::connect_elsewhere(config, time_limit, "test"); });
   }
   std::vector<PeerConfig> all_but(uint64_t number) {
     auto list = peer_list();
@@ -114,7 +114,7 @@ TEST(Api, RootOfAnotherNodeIsServedAsAnAdministrator) {
   auto client = net.ask("n2");
   ASSERT_TRUE(client) << client.error().text();
   EXPECT_EQ(client->node(), "n2");
-  auto status = net.beside([&] { return client->status(patience); });
+  auto status = net.beside([&] { return client->status(time_limit); });
   ASSERT_TRUE(status) << status.error().text();
   EXPECT_EQ(status->node_name(), "n2");
   ASSERT_EQ(net.servers[0].asked_by.size(), 2u);
@@ -158,7 +158,7 @@ TEST(Api, ARevokedCertificateEndsWhatRunsAndIsRefused) {
   ASSERT_TRUE(client) << client.error().text();
   net.servers[0].node->transport->set_revoked({pki::fingerprint(net.n1.config.certificate_pem)});
   ASSERT_SOON(net, net.servers[0].closed == 1);
-  auto event = net.beside([&] { return client->next_event(patience); });
+  auto event = net.beside([&] { return client->next_event(time_limit); });
   ASSERT_FALSE(event);
   EXPECT_EQ(event.error().code, ErrorCode::connection_lost) << event.error().text();
   auto again = net.ask("n2");
@@ -226,7 +226,7 @@ TEST(Api, GarbageEndsItsOwnConnectionOnly) {
   const std::string address = "127.0.0.1:" + std::to_string(net.config.peers[0].port);
   for (std::string bytes : {std::string("\xff\xff\xff\xff"), std::string("\x03\0\0\0\xff\xff\xff", 7)}) {
     auto answer = net.beside([&]() -> Result<size_t> {
-      const Instant end = boottime_now() + patience;
+      const Instant end = boottime_now() + time_limit;
       HOLDFAST_TRY(auto raw, pki::TlsClient::connect(address, pki::api_alpn, &own, end));
       RETURN_IF_ERROR(raw.write(bytes, end));
       char byte = 0;
@@ -235,7 +235,7 @@ TEST(Api, GarbageEndsItsOwnConnectionOnly) {
     ASSERT_FALSE(answer);
     EXPECT_EQ(answer.error().code, ErrorCode::connection_lost) << answer.error().text();
   }
-  EXPECT_TRUE(net.beside([&] { return good->status(patience); }));
+  EXPECT_TRUE(net.beside([&] { return good->status(time_limit); }));
 }
 
 TEST(Api, ASlowReaderLearnsWhatItMissedAndDelaysNobody) {
@@ -243,7 +243,7 @@ TEST(Api, ASlowReaderLearnsWhatItMissedAndDelaysNobody) {
   auto& server = net.servers[0];
   auto slow = net.ask("n2");
   ASSERT_TRUE(slow) << slow.error().text();
-  ASSERT_TRUE(slow->subscribe(false, patience));
+  ASSERT_TRUE(slow->subscribe(false, time_limit));
   ASSERT_SOON(net, server.clients.size() == 2);
   api::Response event;
   event.mutable_event()->set_cause(std::string(64 << 10, 'x'));
