@@ -253,7 +253,7 @@ class Membership {
   Row& own_row() { return regroup_->rows[self_]; }
   NodeSet participants() const;
   NodeSet reaching() const;
-  Duration manners(NodeSet set) const;
+  Duration arbitration_delay(NodeSet set) const;
 
   // forming.cc
   void tick_joining(Instant now);

@@ -305,7 +305,7 @@ void Membership::accept(const wire::Nomination& n, Instant now) {
   broadcast(now);
 }
 
-Duration Membership::manners(NodeSet set) const {
+Duration Membership::arbitration_delay(NodeSet set) const {
   const int before = static_cast<int>(view_.members.size());
   int steps = 2 * set.size() < before ? 2 : 0;
   // A minority waits, so that the majority wins.
@@ -318,7 +318,7 @@ Duration Membership::manners(NodeSet set) const {
     const bool stale = !seen || seen->read_at - seen->changed_at > beacon_stale_after;
     if (!gone && !in_set && !stale) ++steps;
   }
-  return manners_step * steps;
+  return arbitration_delay_step * steps;
 }
 
 void Membership::contest_if_all_accepted(Instant now) {
@@ -335,10 +335,10 @@ void Membership::contest_if_all_accepted(Instant now) {
   for (const auto& p : regroup_->nomination->predecessors())
     request.predecessors.push_back({Epoch{p.epoch()}, NodeId{p.owner()}});
   request.configured = events_.configured();
-  request.manners = manners(view.set());
+  request.arbitration_delay = arbitration_delay(view.set());
   request.time_limit = arbitration_timeout;
   events_.trace(fmt::format("contests the quorum for {}{}", view.text(),
-                            request.manners.ns ? fmt::format(" after {} ms", request.manners.ms()) : ""));
+                            request.arbitration_delay.ns ? fmt::format(" after {} ms", request.arbitration_delay.ms()) : ""));
   (void)now;
   quorum_.arbitrate(std::move(request));
 }

@@ -68,9 +68,9 @@ Task<void> QuorumManager::arbitration_job(ArbitrationRequest request) {
   const Instant begun = lane_.now();
   ArbitrationResult result;
   result.epoch = Epoch{request.view.epoch()};
-  if (request.manners.ns > 0) {
+  if (request.arbitration_delay.ns > 0) {
     // Safety does not depend on this delay. While the owner is alive, it lets the better set win.
-    co_await lane_.sleep(request.manners);
+    co_await lane_.sleep(request.arbitration_delay);
   }
   const Instant contest = lane_.now();
 

@@ -35,7 +35,7 @@ struct ArbitrationRequest {
   // changes before the reservation is ours, the arbitration is lost. Never disables this check.
   Instant still_since;
   NodeSet configured;  // for the superblock
-  Duration manners;    // Applies while the owner's disk heartbeat is fresh.
+  Duration arbitration_delay;    // Applies while the owner's disk heartbeat is fresh.
   Duration time_limit;   // After this time, the LUN counts as unreachable.
   bool orderly_shutdown = false;
 };

@@ -125,8 +125,8 @@ inline constexpr Duration watch_interval = Duration::milliseconds(500);
 inline constexpr Duration beacon_stale_after = beacon_interval * 2;
 // A worse set lets the better one win: one step for lacking the holder without being a majority, two for
 // being a minority.
-inline constexpr Duration manners_step = Duration::milliseconds(150);
-inline constexpr Duration manners_max = manners_step * 3;
+inline constexpr Duration arbitration_delay_step = Duration::milliseconds(150);
+inline constexpr Duration arbitration_delay_max = arbitration_delay_step * 3;
 // A LUN counts as unreachable if arbitration gets no response for this time: in a regroup, and when forming.
 inline constexpr Duration arbitration_timeout = Duration::seconds(2);
 inline constexpr Duration forming_timeout = Duration::seconds(5);

@@ -95,8 +95,8 @@ constexpr FixedTime fixed[] = {
   {"contest_known_within", contest_known_within, "How long a preempted quorum owner waits for the next view", "daemon/core/quorum/quorum_manager.cc"},
   {"watch_interval", watch_interval, "Time between reads of the disk heartbeat by other nodes", "daemon/core/quorum/quorum_manager.h"},
   {"beacon_stale_after", beacon_stale_after, "Age of the disk heartbeat at which the arbitration delay is skipped", "daemon/core/membership/regroup.cc"},
-  {"manners_step", manners_step, "Arbitration delay that favors the better partition; safety does not depend on it", "daemon/core/membership/regroup.cc"},
-  {"manners_max", manners_max, "Arbitration delay of a minority without the quorum owner", ""},
+  {"arbitration_delay_step", arbitration_delay_step, "Arbitration delay that favors the better partition; safety does not depend on it", "daemon/core/membership/regroup.cc"},
+  {"arbitration_delay_max", arbitration_delay_max, "Arbitration delay of a minority without the quorum owner", ""},
   {"arbitration_timeout", arbitration_timeout, "Time until arbitration reports the LUN as unreachable and is retried", "daemon/core/membership/regroup.cc"},
   {"arbitration_pause_quick", arbitration_pause_quick, "Delay between the first arbitration rounds", "daemon/core/quorum/arbitration.cc"},
   {"arbitration_pause", arbitration_pause, "Delay between later arbitration rounds", "daemon/core/quorum/arbitration.cc"},
@@ -192,8 +192,8 @@ constexpr Relation relations[] = {
 };
 
 constexpr Relation between_fixed[] = {
-  {"manners_max + 10 × regroup_tick + regroup_slow_tick < arbitration_allowance", "the delays leave time for arbitration",
-   [](const Timing&) { return manners_max + regroup_tick * 10 + regroup_slow_tick < arbitration_allowance; }},
+  {"arbitration_delay_max + 10 × regroup_tick + regroup_slow_tick < arbitration_allowance", "the delays leave time for arbitration",
+   [](const Timing&) { return arbitration_delay_max + regroup_tick * 10 + regroup_slow_tick < arbitration_allowance; }},
   {"beacon_stale_after > beacon_interval", "a current disk heartbeat does not appear stale",
    [](const Timing&) { return beacon_stale_after > beacon_interval; }},
   {"watch_interval > beacon_interval", "two reads show a change of the disk heartbeat",
