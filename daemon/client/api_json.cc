@@ -108,8 +108,8 @@ Json to_json(const google::protobuf::RepeatedPtrField<api::Property>& properties
 }
 
 Json to_json(const api::NodeStatus& n) {
-  Json obstacles = Json::array();
-  for (const auto& o : n.obstacles()) obstacles.push_back({{"resource", o.resource()}, {"why", o.why()}});
+  Json readiness_problems = Json::array();
+  for (const auto& o : n.readiness_problems()) readiness_problems.push_back({{"resource", o.resource()}, {"why", o.why()}});
   return {{"id", n.id()},
           {"name", n.name()},
           {"state", n.state()},
@@ -123,7 +123,7 @@ Json to_json(const api::NodeStatus& n) {
           {"software", n.software()},
           {"protection", n.protection()},
           {"protection_codes", core::protection_of(n)},
-          {"obstacles", obstacles},
+          {"obstacles", readiness_problems},
           {"maintenance_until_ms", n.maintenance_until_ms()},
           {"backup_time_ms", n.backup_time_ms()}};
 }

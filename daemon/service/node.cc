@@ -12,7 +12,7 @@ namespace {
 
 struct Sample {
   core::Load load;
-  Foresight::Obstacles unreachable;
+  Foresight::ReadinessProblems unreachable;
   uint64_t fingerprint;
   ApiService::Snapshot tree;
 };
@@ -162,7 +162,7 @@ void Node::sample(ApiService::Snapshot tree) {
   sampler_.run(std::move(measure), [this](Sample sample) {
     runtime_.deliver(core::LoadSampled{sample.load});
     if (runtime_.core().takes_part())
-      runtime_.deliver(core::ObstaclesSeen{
+      runtime_.deliver(core::ReadinessChecked{
           preflight_.with(std::move(sample.unreachable), sample.tree, sample.fingerprint, boottime_now())});
     next_poll_ = monitors_.after(Duration::seconds(2), [this] { poll(); });
     sampler_.run([freed_there = std::move(sample.tree)] {});  // freeing a large tree takes long

@@ -341,8 +341,8 @@ void one_event(Input& in, CoreWorld& w) {
       if (in.flag())
         w.step(NetworkChanged{static_cast<int>(in.below(networks_max)), in.flag()});
       else if (in.flag())
-        w.step(ObstaclesSeen{in.flag() ? std::vector<Obstacle>{{"", "odd"}, {"disk", "is away"}}
-                                       : std::vector<Obstacle>{}});
+        w.step(ReadinessChecked{in.flag() ? std::vector<ReadinessProblem>{{"", "odd"}, {"disk", "is away"}}
+                                       : std::vector<ReadinessProblem>{}});
       else
         w.step(LoadSampled{static_cast<uint32_t>(in.any()), static_cast<uint32_t>(in.any())});
       break;

@@ -693,9 +693,9 @@ void World::try_something(int node, Random& random) {
                                             static_cast<uint32_t>(random.below(101))});
   // Twice, or it is taken for a flicker.
   if (random.chance(5) && service(node).core()) {
-    core::ObstaclesSeen seen;
+    core::ReadinessChecked seen;
     for (const auto& name : service(node).core()->tree().children("resources"))
-      if (random.chance(20)) seen.obstacles.push_back({name, "lacks it"});
+      if (random.chance(20)) seen.readiness_problems.push_back({name, "lacks it"});
     service(node).deliver(seen);
     service(node).deliver(seen);
   }

@@ -31,7 +31,7 @@ CheckedNode ask_node(const Context& c, const std::string& name) {
   if (!out.takes_part() || quorum == "unreachable" || quorum == "degraded") return out;
   const auto with_files = resources_with_files(*client);
   if (!with_files) return give_up(with_files.error());
-  for (auto& obstacle : try_files(*client, *with_files)) *out.foresight.add_obstacles() = std::move(obstacle);
+  for (auto& readiness_problem : try_files(*client, *with_files)) *out.foresight.add_readiness_problems() = std::move(readiness_problem);
   return out;
 }
 

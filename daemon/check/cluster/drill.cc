@@ -27,8 +27,8 @@ Verdict judge(const Context& c, const std::string& group, const std::vector<std:
   // One that is down says so already.
   if (!found && out.why.empty()) out.why.push_back(found.error().text());
   if (!found) return out;
-  for (const auto& obstacle : found->obstacles()) out.why.push_back(text_of(obstacle));
-  for (const auto& obstacle : try_files(*client, with_files)) out.why.push_back(text_of(obstacle));
+  for (const auto& readiness_problem : found->readiness_problems()) out.why.push_back(text_of(readiness_problem));
+  for (const auto& readiness_problem : try_files(*client, with_files)) out.why.push_back(text_of(readiness_problem));
   out.ready = out.why.empty();
   return out;
 }

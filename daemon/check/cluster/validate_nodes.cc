@@ -71,13 +71,13 @@ void judge_protection(const CheckedNode& node, const Others& others, CheckReport
                  "No watchdog resets the node if it hangs. Set [watchdog] in /etc/holdfast/holdfast.toml");
 }
 
-void judge_obstacle(const CheckedNode& node, api::Obstacle obstacle, CheckReport* report) {
-  const auto [why, hint] = core::split_hint(obstacle.why());
-  obstacle.set_why(why);
-  std::string remedy = obstacle.resource().empty() ? "Read the log on that node: journalctl -u holdfastd"
+void report_readiness_problem(const CheckedNode& node, api::ReadinessProblem readiness_problem, CheckReport* report) {
+  const auto [why, hint] = core::split_hint(readiness_problem.why());
+  readiness_problem.set_why(why);
+  std::string remedy = readiness_problem.resource().empty() ? "Read the log on that node: journalctl -u holdfastd"
                                                    : "Fix this on that node, then run: holdfast group drill";
   if (!hint.empty()) remedy = fmt::format("Run on that node: {}", hint);
-  report->add(node.name, "takeover", text_of(obstacle), remedy);
+  report->add(node.name, "takeover", text_of(readiness_problem), remedy);
 }
 
 void judge_one(const CheckedNode& node, const Others& others, CheckReport* report) {
@@ -90,7 +90,7 @@ void judge_one(const CheckedNode& node, const Others& others, CheckReport* repor
                  !node.foresight.clock_unsynchronized(), report);
   judge_quorum(node, report);
   judge_protection(node, others, report);
-  for (const auto& obstacle : node.foresight.obstacles()) judge_obstacle(node, obstacle, report);
+  for (const auto& readiness_problem : node.foresight.readiness_problems()) report_readiness_problem(node, readiness_problem, report);
   for (const char* item : {"service", "release", "clock", "quorum", "protection", "takeover"})
     report->looked(node.name, item);
   for (const auto& path : node.foresight.file_copies())

@@ -11,7 +11,7 @@
 #include "model/state/disks.h"
 #include "model/state/group_state.h"
 #include "model/state/nodes.h"
-#include "model/state/obstacles.h"
+#include "model/state/readiness.h"
 #include "storage/files/file_seal.h"
 #include "storage/files/saved_files.h"
 

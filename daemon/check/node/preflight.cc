@@ -24,12 +24,12 @@ constexpr Duration preflight_timeout = Duration::seconds(60);
 constexpr Duration both_limit = Duration::seconds(65), close_limit = Duration::seconds(30),
                    close_limit_min = Duration::seconds(5);
 
-Result<Foresight::Obstacles> ask(const std::string& program, const monitor::Preflight& question) {
+Result<Foresight::ReadinessProblems> ask(const std::string& program, const monitor::Preflight& question) {
   const auto answer = ask_monitor(program, "--preflight", question, preflight_timeout);
   RETURN_IF_ERROR(answer.ended);
   std::vector<std::string> reasons;
   for (auto& line : split(answer.text, '\n')) reasons.push_back(line);
-  return core::parse_obstacles(reasons);
+  return core::parse_readiness_problems(reasons);
 }
 
 }  // namespace
@@ -56,7 +56,7 @@ void Foresight::notice(const std::string& topic, const std::string& why) {
 }
 
 void Foresight::ask_plugins(std::shared_ptr<const core::Tree> tree, const std::string& group,
-                            const Look& beside, const std::function<void(Result<Obstacles>)>& done) {
+                            const Look& beside, const std::function<void(Result<ReadinessProblems>)>& done) {
   lane_.post([program = config_.monitor_program, hello = hello_, results = results_, tree = std::move(tree),
               group, beside, done] {
     monitor::Preflight question;
@@ -73,7 +73,7 @@ void Foresight::look(std::shared_ptr<const core::Tree> tree, const api::Foresigh
                      const Done& done) {
   auto seen = std::make_shared<api::Foresight>();
   const auto beside = [config = config_, group = wanted.group(), closely = wanted.closely(), seen,
-                       until = boottime_now() + both_limit](const core::Tree& all, Obstacles* out) {
+                       until = boottime_now() + both_limit](const core::Tree& all, ReadinessProblems* out) {
     for (auto& missing : out_of_reach(all))
       if (group.empty() || all.get(core::resource_path(missing.resource), core::resource::Group) == group)
         out->push_back(std::move(missing));
@@ -81,7 +81,7 @@ void Foresight::look(std::shared_ptr<const core::Tree> tree, const api::Foresigh
     const Duration left = std::min(until - boottime_now(), close_limit);
     if (closely && left >= close_limit_min) *seen = look_closely(all, config, left);
   };
-  ask_plugins(std::move(tree), wanted.group(), beside, [this, done, seen](Result<Obstacles> found) {
+  ask_plugins(std::move(tree), wanted.group(), beside, [this, done, seen](Result<ReadinessProblems> found) {
     next_ = {};  // the status is to say the same
     if (!found) return done(fail(found.error()));
     for (const auto& [topic, why] : noticed_) found->push_back({"", why});
@@ -89,22 +89,22 @@ void Foresight::look(std::shared_ptr<const core::Tree> tree, const api::Foresigh
     seen->set_wall_time_ms(wall_clock_ms());
     seen->set_clock_unsynchronized(!wall_clock_is_synchronized());
     for (const auto& [resource, why] : *found) {
-      auto* obstacle = seen->add_obstacles();
-      obstacle->set_resource(resource);
-      obstacle->set_why(why);
+      auto* readiness_problem = seen->add_readiness_problems();
+      readiness_problem->set_resource(resource);
+      readiness_problem->set_why(why);
     }
     done(std::move(*seen));
   });
 }
 
-Foresight::Obstacles Foresight::with(Obstacles known, const std::shared_ptr<const core::Tree>& tree,
+Foresight::ReadinessProblems Foresight::with(ReadinessProblems known, const std::shared_ptr<const core::Tree>& tree,
                                      uint64_t fingerprint, Instant now) {
   const bool other = fingerprint != fingerprint_ && now >= looked_at_ + preflight_pause_min;
   if (!looking_ && (now >= next_ || other)) {
     looking_ = true;
     looked_at_ = now;
     fingerprint_ = fingerprint;
-    ask_plugins(tree, "", {}, [this](Result<Obstacles> found) {
+    ask_plugins(tree, "", {}, [this](Result<ReadinessProblems> found) {
       looking_ = false;
       if (found) found_ = std::move(*found);
       const std::string trouble = found ? "" : found.error().text();

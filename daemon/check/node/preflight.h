@@ -15,7 +15,7 @@
 #include "base/time/time.h"
 #include "config/node_config.h"
 #include "model/database/tree.h"
-#include "model/state/obstacles.h"
+#include "model/state/readiness.h"
 #include "proto/api.pb.h"
 #include "proto/monitor.pb.h"
 
@@ -23,14 +23,14 @@ namespace holdfast {
 
 class Foresight {
  public:
-  using Obstacles = std::vector<core::Obstacle>;
+  using ReadinessProblems = std::vector<core::ReadinessProblem>;
   // `hello`: as monitors get it.
   Foresight(asio::io_context& io, NodeConfig config, monitor::Hello hello);
   ~Foresight() { results_.close(); }
 
   // Of the last look, and `known` beside it; sorted. Begins another look when it is time to, or other
   // resources are there.
-  Obstacles with(Obstacles known, const std::shared_ptr<const core::Tree>& tree, uint64_t fingerprint,
+  ReadinessProblems with(ReadinessProblems known, const std::shared_ptr<const core::Tree>& tree, uint64_t fingerprint,
                  Instant now);
   // Another one when there is reason for another look. It reads all groups: for any thread.
   static uint64_t fingerprint_of(const core::Tree& tree);
@@ -42,14 +42,14 @@ class Foresight {
 
  private:
   // `beside`: looks at more, on the same thread.
-  using Look = std::function<void(const core::Tree&, Obstacles*)>;
+  using Look = std::function<void(const core::Tree&, ReadinessProblems*)>;
   void ask_plugins(std::shared_ptr<const core::Tree> tree, const std::string& group, const Look& beside,
-                   const std::function<void(Result<Obstacles>)>& done);
+                   const std::function<void(Result<ReadinessProblems>)>& done);
 
   LoopQueue results_;
   const NodeConfig config_;
   monitor::Hello hello_;
-  Obstacles found_;
+  ReadinessProblems found_;
   std::map<std::string, std::string> noticed_;
   Instant looked_at_, next_;
   uint64_t fingerprint_ = 0;  // of the cluster's structure and its failures, when it was looked at

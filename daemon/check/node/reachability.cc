@@ -100,9 +100,9 @@ class Reach {
 
 }  // namespace
 
-std::vector<core::Obstacle> out_of_reach(const core::Tree& tree) {
+std::vector<core::ReadinessProblem> out_of_reach(const core::Tree& tree) {
   Reach reach;
-  std::vector<core::Obstacle> out;
+  std::vector<core::ReadinessProblem> out;
   for (const auto& name : tree.children("resources")) {
     const std::string type = tree.get(core::resource_path(name), core::resource::Type),
                       parameters = core::parameters_path(name);
@@ -119,9 +119,9 @@ std::vector<core::Obstacle> out_of_reach(const core::Tree& tree) {
   return out;
 }
 
-std::vector<core::Obstacle> addresses_in_use(const core::Tree& tree, const std::string& group) {
+std::vector<core::ReadinessProblem> addresses_in_use(const core::Tree& tree, const std::string& group) {
   Reach reach;
-  std::vector<core::Obstacle> out;
+  std::vector<core::ReadinessProblem> out;
   for (const auto& name : tree.resources_of(group)) {
     if (tree.get(core::resource_path(name), core::resource::Type) != core::ip_address::type_name ||
         core::resource_state(tree, name) != core::ResourceState::offline)

@@ -4,13 +4,13 @@
 #include <vector>
 
 #include "model/database/tree.h"
-#include "model/state/obstacles.h"
+#include "model/state/readiness.h"
 
 namespace holdfast {
 
 // Of the resources whose disk or network is missing here, sorted. Reads the kernel's tables, no disk.
-std::vector<core::Obstacle> out_of_reach(const core::Tree& tree);
+std::vector<core::ReadinessProblem> out_of_reach(const core::Tree& tree);
 // Addresses of the group that are offline, and that some machine answers for. Asks the network.
-std::vector<core::Obstacle> addresses_in_use(const core::Tree& tree, const std::string& group);
+std::vector<core::ReadinessProblem> addresses_in_use(const core::Tree& tree, const std::string& group);
 
 }  // namespace holdfast

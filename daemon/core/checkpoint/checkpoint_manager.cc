@@ -45,13 +45,13 @@ void CheckpointManager::cannot_restore(const std::string& resource, Local& local
   local.files = Files::unknown;
   local.read_at = now + try_again;
   wake(local.read_at);
-  local.obstacle = "Cannot restore the checkpointed files: " + to_utf8(why);
-  complain(resource, local, local.obstacle);
+  local.readiness_problem = "Cannot restore the checkpointed files: " + to_utf8(why);
+  complain(resource, local, local.readiness_problem);
 }
 
-std::string CheckpointManager::obstacle(const std::string& resource) const {
+std::string CheckpointManager::readiness_problem(const std::string& resource) const {
   auto it = locals_.find(resource);
-  return it == locals_.end() ? std::string() : it->second.obstacle;
+  return it == locals_.end() ? std::string() : it->second.readiness_problem;
 }
 
 bool CheckpointManager::take_start_failure(const std::string& resource) {
@@ -382,7 +382,7 @@ void CheckpointManager::on_damaged(const Reading& reading, const std::string& pr
   if (reading.version.node == host_.self() && !reading.version.restored) {
     host_.order_files({FileOrder::Kind::forget, reading.resource, reading.token, {}, {}});
     local->files = Files::right;
-    local->obstacle.clear();
+    local->readiness_problem.clear();
     complain(reading.resource, *local,
              fmt::format("{}. Starting with the local files, from which that version was made", problem));
   } else {
@@ -424,7 +424,7 @@ void CheckpointManager::on_restored(const FilesRestored& restored, Instant now) 
   if (restored.error.empty()) {
     local.files = Files::right;
     local.problem.clear();
-    local.obstacle.clear();
+    local.readiness_problem.clear();
     local.start_failed = false;
     if (!restored.remark.empty())
       host_.event("CHECKPOINT", restored.resource, "", "restored", to_utf8(restored.remark));

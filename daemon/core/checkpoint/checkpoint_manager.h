@@ -50,7 +50,7 @@ class CheckpointManager {
   // Returns true if the files are ready. Otherwise it starts the restore.
   bool may_start(const std::string& resource, Instant now);
   // Returns a lasting reason why the resource cannot start, or an empty string.
-  std::string obstacle(const std::string& resource) const;
+  std::string readiness_problem(const std::string& resource) const;
   // Returns true once after a restore has failed in a way that counts as a failed start.
   bool take_start_failure(const std::string& resource);
   bool may_leave(const std::string& resource) const;
@@ -93,7 +93,7 @@ class CheckpointManager {
     Instant send_at;
     Instant read_at;       // When to retry a failed restore.
     std::string problem;   // The last reported problem.
-    std::string obstacle;  // Why the restore failed.
+    std::string readiness_problem;  // Why the restore failed.
     bool start_failed = false;
     std::optional<std::string> capture_problem;  // of the last capture; none before the first capture
     std::string store_problem;                   // why the last capture is not stored

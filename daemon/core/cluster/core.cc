@@ -203,7 +203,7 @@ void Core::learn_roster(NodeId from, const wire::Roster& roster) {
     return;
   }
   roster_sequence_ = roster.sequence();
-  membership_.set_obstacle(
+  membership_.set_readiness_problem(
       roster.functional_level() > functional_level_max ? too_old(roster.functional_level()) : "");
   config_.peers.clear();
   for (const auto& node : all_nodes(known)) config_.peers[node.id] = node.name;
@@ -268,17 +268,17 @@ void Core::handle(const LoadSampled& e) {
 
 // Placement uses these problems. They are published only after two equal samples, so a flapping link causes
 // no updates.
-void Core::handle(const ObstaclesSeen& e) {
-  auto seen = e.obstacles;
+void Core::handle(const ReadinessChecked& e) {
+  auto seen = e.readiness_problems;
   for (auto& [resource, why] : seen) why = without_secrets_of(tree(), resource, why);
-  const bool settled = seen == obstacles_;
-  obstacles_ = std::move(seen);
+  const bool settled = seen == readiness_problems_;
+  readiness_problems_ = std::move(seen);
   const std::string own = node_path(config_.self);
   const bool member = membership_.phase() == Phase::member && updates_.ready() && !leaving();
-  if (!settled || telling_obstacles_ || !member || !tree().exists(own)) return;
-  const auto names = names_of(obstacles_), reasons = reasons_of(obstacles_);
-  if (tree().get(own, node::Unreachable) == names && tree().get(own, node::Obstacles) == reasons) return;
-  telling_obstacles_ = true;
+  if (!settled || publishing_readiness_ || !member || !tree().exists(own)) return;
+  const auto names = names_of(readiness_problems_), reasons = reasons_of(readiness_problems_);
+  if (tree().get(own, node::Unreachable) == names && tree().get(own, node::ReadinessProblems) == reasons) return;
+  publishing_readiness_ = true;
   Edit edit;
   const auto tell = [&](ListField field, const std::vector<std::string>& items) {
     if (items.empty())
@@ -287,11 +287,11 @@ void Core::handle(const ObstaclesSeen& e) {
       edit.set(own, field, items);
   };
   tell(node::Unreachable, names);
-  tell(node::Obstacles, reasons);
+  tell(node::ReadinessProblems, reasons);
   propose(edit.require_key(own).done(),
           "node " + config_.node_name +
               (names.empty() ? " is ready for all resources" : " is not ready for a resource"),
-          [this](const Status&) { telling_obstacles_ = false; });
+          [this](const Status&) { publishing_readiness_ = false; });
 }
 
 void Core::handle(const StopRequested& e) {

@@ -102,7 +102,7 @@ class Core : private QuorumEvents,
   void handle(const ApiRequested& e) { desk_.on_request(e); }
   void handle(const ApiClosed& e) { desk_.on_closed(e.client); }
   void handle(const LoadSampled& e);
-  void handle(const ObstaclesSeen& e);
+  void handle(const ReadinessChecked& e);
   void handle(const TransactionAsked& e);
   void handle(const StopRequested& e);
   void handle(const FilesCaptured& e) { checkpoints_.on_captured(e, now_); }
@@ -186,7 +186,7 @@ class Core : private QuorumEvents,
                std::function<void(const Status&)> done) override;
   void order(monitor::Order order) override;
   bool files_ready(const std::string& resource) override { return checkpoints_.may_start(resource, now_); }
-  std::string files_obstacle(const std::string& resource) override { return checkpoints_.obstacle(resource); }
+  std::string files_start_problem(const std::string& resource) override { return checkpoints_.readiness_problem(resource); }
   bool take_files_failure(const std::string& resource) override {
     return checkpoints_.take_start_failure(resource);
   }
@@ -232,8 +232,8 @@ class Core : private QuorumEvents,
   std::map<int, bool> network_up_;
   std::set<std::string> monitors_wanted_;  // The separate monitors, as last requested.
   Load load_;
-  std::vector<Obstacle> obstacles_;  // From the last sample.
-  bool telling_obstacles_ = false;
+  std::vector<ReadinessProblem> readiness_problems_;  // From the last sample.
+  bool publishing_readiness_ = false;
   struct Heartbeat {
     Incarnation incarnation;
     std::string payload;

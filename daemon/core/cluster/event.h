@@ -15,7 +15,7 @@
 #include "model/database/access.h"
 #include "model/lun/files.h"
 #include "model/state/load.h"
-#include "model/state/obstacles.h"
+#include "model/state/readiness.h"
 #include "proto/api.pb.h"
 #include "proto/monitor.pb.h"
 #include "proto/tree.pb.h"
@@ -82,8 +82,8 @@ struct ApiClosed {
 struct LoadSampled {
   Load load;
 };
-struct ObstaclesSeen {
-  std::vector<Obstacle> obstacles;  // Sorted by resource.
+struct ReadinessChecked {
+  std::vector<ReadinessProblem> readiness_problems;  // Sorted by resource.
 };
 // An adapter (the enrollment of a node) needs a change of the database. `done` is called once, within a step.
 struct TransactionAsked {
@@ -100,7 +100,7 @@ struct StopRequested {
 using Event =
     std::variant<Started, TimeReached, DatagramReceived, MessageReceived, PeerConnected, PeerDisconnected,
                  NetworkChanged, LunCompleted, QuorumPathsSeen, MonitorStarted, MonitorDied, LeftSwept,
-                 MonitorSaid, ApiRequested, ApiClosed, LoadSampled, ObstaclesSeen, TransactionAsked,
+                 MonitorSaid, ApiRequested, ApiClosed, LoadSampled, ReadinessChecked, TransactionAsked,
                  StopRequested, FilesCaptured, FilesRestored, Planned>;
 
 }  // namespace holdfast::core

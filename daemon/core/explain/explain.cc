@@ -15,7 +15,7 @@
 #include "model/state/group_state.h"
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
-#include "model/state/obstacles.h"
+#include "model/state/readiness.h"
 
 namespace holdfast::core {
 namespace {
@@ -39,14 +39,14 @@ tl::unexpected<Error> no_such(const Tree& tree, const char* kind, const std::str
 std::string lacked_by_members(const Surroundings& around, const std::string& group) {
   std::string out;
   for (const NodeId node : around.members)
-    for (const auto& [resource, why] : read_obstacles(around.tree, node_path(node)))
+    for (const auto& [resource, why] : read_readiness_problems(around.tree, node_path(node)))
       if (around.tree.get(resource_path(resource), resource::Group) == group)
         out += fmt::format("; node '{}' is not ready: {}", node_name(around.tree, node), why);
   return out;
 }
 
 // Returns why the whole group may not run now, or an empty string.
-std::string group_obstacle(const Surroundings& around, const std::string& group) {
+std::string group_start_problem(const Surroundings& around, const std::string& group) {
   const Tree& tree = around.tree;
   const Tree::Key& key = tree.key(group_path(group));
   const NodeId owner{key.get(group::Owner)};
@@ -238,7 +238,7 @@ Result<api::Explanation> explain(const Surroundings& around, const api::WhyReque
     for (const auto& note : failover::read_left(tree, name))
       out.add_because(failover::left_text(tree, around.members, name, note));
   if (!online) {
-    if (const auto obstacle = group_obstacle(around, group); !obstacle.empty()) out.add_because(obstacle);
+    if (const auto readiness_problem = group_start_problem(around, group); !readiness_problem.empty()) out.add_because(readiness_problem);
     if (resources.empty()) out.add_because("the group has no resources");
     for (const auto& name : resource.empty() ? resources : std::vector<std::string>{resource})
       say_why_not_online(around, name, out.mutable_because());

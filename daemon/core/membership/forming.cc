@@ -104,7 +104,7 @@ std::string Membership::why_lun_may_be_a_copy(Instant now) const {
 }
 
 std::string Membership::why_not_form(Instant now, Instant* silent_since) const {
-  if (!obstacle_.empty()) return obstacle_;
+  if (!readiness_problem_.empty()) return readiness_problem_;
   const auto& seen = quorum_.observation();
   const bool ended = seen && seen->head.valid && seen->head.superblock.orderly_shutdown();
   if (now - started_at_ < (ended ? gathering_time(timing_) : forming_grace(timing_)))

@@ -134,7 +134,7 @@ class Membership {
   void resources_ended(Instant now);
   void set_timing(const Timing& timing, Instant now);
   // While `why` is not empty, the node neither forms nor joins.
-  void set_obstacle(std::string why) { obstacle_ = std::move(why); }
+  void set_readiness_problem(std::string why) { readiness_problem_ = std::move(why); }
   void set_load(wire::Load load) { load_ = load; }
   // Announces the resources that an earlier incarnation failed to stop, so that the restart is not taken as
   // proof of their stop.
@@ -274,7 +274,7 @@ class Membership {
   MembershipEvents& events_;
   Phase phase_ = Phase::joining;
   std::string phase_reason_;
-  std::string obstacle_;
+  std::string readiness_problem_;
   View view_;
   std::map<NodeId, PeerInfo> peers_;
   std::optional<Regroup> regroup_;

@@ -17,7 +17,7 @@
 #include "model/state/facts.h"
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
-#include "model/state/obstacles.h"
+#include "model/state/readiness.h"
 #include "model/state/storage_stack.h"
 #include "model/state/supervised.h"
 #include "proto/published.h"
@@ -134,14 +134,14 @@ void fill_nodes(const Tree& tree, NodeSet members, NodeId quorum_owner, api::Sta
            fmt::format("node '{}' has no watchdog: the device set in /etc/holdfast/holdfast.toml does not "
                        "exist. Load its driver, and restart holdfastd",
                        node.name));
-    const auto obstacles = read_obstacles(tree, node.key);
-    for (const auto& [resource, why] : obstacles) {
-      auto* obstacle = out->add_obstacles();
-      obstacle->set_resource(resource);
-      obstacle->set_why(why);
+    const auto readiness_problems = read_readiness_problems(tree, node.key);
+    for (const auto& [resource, why] : readiness_problems) {
+      auto* readiness_problem = out->add_readiness_problems();
+      readiness_problem->set_resource(resource);
+      readiness_problem->set_why(why);
     }
     if (state != 1)
-      for (auto& text : obstacle_warnings(tree, node.key, obstacles))
+      for (auto& text : readiness_warnings(tree, node.key, readiness_problems))
         warn(status, warning::node_not_ready, {.node = node.name}, std::move(text));
     if (!enrolled)
       warn(status, warning::node_not_joined, {.node = node.name},

@@ -14,7 +14,7 @@ void add_nodes(const api::Status& s, Exposition& out) {
     out.add_state({{"node", n.name()}}, {"Up", "Down", "Paused", "Joining"}, n.state_text());
   out.gauge("holdfast_node_obstacles",
             "Number of readiness problems that would keep the node from starting resources.");
-  for (const auto& n : s.nodes()) out.add({{"node", n.name()}}, n.obstacles_size());
+  for (const auto& n : s.nodes()) out.add({{"node", n.name()}}, n.readiness_problems_size());
   out.gauge("holdfast_node_maintenance",
             "1 if the node is in maintenance, so that its groups do not fail over.");
   for (const auto& n : s.nodes()) out.add({{"node", n.name()}}, n.maintenance_until_ms() != 0 ? 1 : 0);

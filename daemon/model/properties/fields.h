@@ -55,7 +55,7 @@ inline constexpr FlagField Draining{"Draining"}, Stopping{"Stopping"}, HasAuthor
 inline constexpr TextField EnrollmentRepeat{"EnrollmentRepeat"};
 inline constexpr TextField EnrollmentHash{"EnrollmentHash"}, CertificateRequest{"CertificateRequest"},
     Certificate{"Certificate"};
-inline constexpr ListField Unreachable{"Unreachable"}, Obstacles{"Obstacles"},
+inline constexpr ListField Unreachable{"Unreachable"}, ReadinessProblems{"Obstacles"},
     FormerFingerprints{"FormerFingerprints"}, ProtectionCodes{"ProtectionCodes"};
 }  // namespace node
 

@@ -43,7 +43,7 @@ bool is_node_state(std::string_view name) {
                           Protection,
                           ProtectionCodes,
                           Unreachable,
-                          Obstacles,
+                          ReadinessProblems,
                           Fingerprint,
                           FormerFingerprints,
                           Certificate,

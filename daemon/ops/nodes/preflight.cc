@@ -39,8 +39,8 @@ Result<std::vector<std::string>> resources_with_files(client::Client& client) {
   return names;
 }
 
-std::vector<api::Obstacle> try_files(client::Client& client, const std::vector<std::string>& resources) {
-  std::vector<api::Obstacle> out;
+std::vector<api::ReadinessProblem> try_files(client::Client& client, const std::vector<std::string>& resources) {
+  std::vector<api::ReadinessProblem> out;
   for (const auto& resource : resources)
     if (const auto files = read_version(client, resource, 0); !files) {
       out.emplace_back().set_resource(resource);
@@ -49,8 +49,8 @@ std::vector<api::Obstacle> try_files(client::Client& client, const std::vector<s
   return out;
 }
 
-std::string text_of(const api::Obstacle& obstacle) {
-  return (obstacle.resource().empty() ? "" : "'" + obstacle.resource() + "': ") + obstacle.why();
+std::string text_of(const api::ReadinessProblem& readiness_problem) {
+  return (readiness_problem.resource().empty() ? "" : "'" + readiness_problem.resource() + "': ") + readiness_problem.why();
 }
 
 }  // namespace holdfast::ops

@@ -14,8 +14,8 @@ Result<api::Foresight> foresee(client::Client& client, const std::string& node, 
 // Returns the resources that have a version on the quorum LUN.
 Result<std::vector<std::string>> resources_with_files(client::Client& client);
 // Has the node read the newest files of each, by its own paths and key.
-std::vector<api::Obstacle> try_files(client::Client& client, const std::vector<std::string>& resources);
+std::vector<api::ReadinessProblem> try_files(client::Client& client, const std::vector<std::string>& resources);
 // What is in the way, with the resource that it is about.
-std::string text_of(const api::Obstacle& obstacle);
+std::string text_of(const api::ReadinessProblem& readiness_problem);
 
 }  // namespace holdfast::ops

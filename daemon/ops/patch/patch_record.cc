@@ -23,7 +23,7 @@ void put(core::Edit& edit, const PatchRecord& r) {
   edit.set(key, run_name, r.run).set(key, "Begun", r.begun);
   edit.set(key, "Command", r.command).set(key, "Ssh", r.ssh).set(key, "Reboot", r.reboot);
   edit.set(key, "Limit", r.limit_s).set(key, "Done", r.done);
-  edit.set(key, "Away", r.away).set(key, "BootId", r.boot_id).set(key, "Obstacles", r.obstacles);
+  edit.set(key, "Away", r.away).set(key, "BootId", r.boot_id).set(key, "Obstacles", r.readiness_problems);
 }
 
 }  // namespace
@@ -44,7 +44,7 @@ Result<std::optional<PatchRecord>> read_patch(client::Client& client) {
   r.done = found.list("Done");
   r.away = found.text("Away");
   r.boot_id = found.text("BootId");
-  r.obstacles = found.list("Obstacles");
+  r.readiness_problems = found.list("Obstacles");
   return r;
 }
 

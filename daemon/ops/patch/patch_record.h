@@ -22,7 +22,7 @@ struct PatchRecord {
   std::vector<std::string> done;     // nodes
   std::string away;                  // The node that is being patched, if any.
   std::string boot_id;  // The boot that must end before the run continues. Empty until the command is done.
-  std::vector<std::string> obstacles;  // The problems that the node had before the patch.
+  std::vector<std::string> readiness_problems;  // The problems that the node had before the patch.
 };
 
 Result<std::optional<PatchRecord>> read_patch(client::Client& client);

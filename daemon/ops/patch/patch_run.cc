@@ -153,11 +153,11 @@ Status Patch::can_be_spared(const std::string& node, std::vector<std::string>* m
   return {};
 }
 
-Result<std::vector<std::string>> Patch::obstacles_of(const std::string& node) const {
+Result<std::vector<std::string>> Patch::readiness_problems_of(const std::string& node) const {
   HOLDFAST_TRY(auto client, connect_to(c_, node));
   HOLDFAST_TRY(const auto found, foresee(client, node, ""));
   std::vector<std::string> out;
-  for (const auto& obstacle : found.obstacles()) out.push_back(text_of(obstacle));
+  for (const auto& readiness_problem : found.readiness_problems()) out.push_back(text_of(readiness_problem));
   return out;
 }
 
@@ -286,11 +286,11 @@ Status Patch::bring_back(const std::string& node) const {
     if (!state) return state.error().text();
     if (state->state() == node_down || state->state() == node_joining)
       return fmt::format("the node is {}", state->state_text());
-    const auto found = obstacles_of(node);
+    const auto found = readiness_problems_of(node);
     if (!found) return found.error().text();
-    for (const auto& obstacle : *found)
-      if (!is_in(obstacle, record_.obstacles))
-        return fmt::format("the node could not take every group: {}", obstacle);
+    for (const auto& readiness_problem : *found)
+      if (!is_in(readiness_problem, record_.readiness_problems))
+        return fmt::format("the node could not take every group: {}", readiness_problem);
     return "";
   }));
   RETURN_IF_ERROR(send(order(api::Command::NODE_RESUME, node)));
@@ -306,7 +306,7 @@ Status Patch::bring_back(const std::string& node) const {
 Result<Patch::Outcome> Patch::treat(const std::string& node, bool skip) {
   if (record_.away != node) {
     RETURN_IF_ERROR(can_be_spared(node, nullptr));
-    HOLDFAST_TRY(record_.obstacles, obstacles_of(node));
+    HOLDFAST_TRY(record_.readiness_problems, readiness_problems_of(node));
     record_.away = node;
     if (auto saved = save(); !saved) {
       record_.away.clear();  // The node is still unchanged.
@@ -328,7 +328,7 @@ Result<Patch::Outcome> Patch::treat(const std::string& node, bool skip) {
   record_.done.push_back(node);
   record_.away.clear();
   record_.boot_id.clear();
-  record_.obstacles.clear();
+  record_.readiness_problems.clear();
   RETURN_IF_ERROR(save());
   return Outcome::done;
 }

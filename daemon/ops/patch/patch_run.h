@@ -38,7 +38,7 @@ class Patch {
 
   Status others_are_up(const api::Status& status, const std::string& node) const;
   Status can_be_spared(const std::string& node, std::vector<std::string>* moves) const;
-  Result<std::vector<std::string>> obstacles_of(const std::string& node) const;
+  Result<std::vector<std::string>> readiness_problems_of(const std::string& node) const;
 
   // After an error, each step leaves the node in its current state.
   Result<Outcome> treat(const std::string& node, bool skip);

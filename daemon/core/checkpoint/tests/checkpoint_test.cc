@@ -207,20 +207,20 @@ TEST_F(Checkpoints, ALunThatDoesNotAnswerHoldsNobodyForEver) {
 TEST_F(Checkpoints, WhatCannotBeRestoredSaysWhyUntilItIs) {
   run_once("sealed");
   EXPECT_FALSE(manager.may_start("app", now));
-  EXPECT_EQ(manager.obstacle("app"), "") << "it is being read";
+  EXPECT_EQ(manager.readiness_problem("app"), "") << "it is being read";
   host.work();
   manager.on_restored({"app", host.orders.back().token, "the key is missing", ""}, now);
   const size_t orders = host.orders.size();
   EXPECT_FALSE(manager.may_start("app", now));
-  EXPECT_NE(manager.obstacle("app").find("the key is missing"), std::string::npos);
+  EXPECT_NE(manager.readiness_problem("app").find("the key is missing"), std::string::npos);
   now = now + Duration::seconds(2);
   EXPECT_FALSE(manager.may_start("app", now));
   host.work();
   ASSERT_EQ(host.orders.size(), orders + 1) << "it is tried again";
-  EXPECT_NE(manager.obstacle("app"), "");
+  EXPECT_NE(manager.readiness_problem("app"), "");
   manager.on_restored({"app", host.orders.back().token, "", ""}, now);
   EXPECT_TRUE(manager.may_start("app", now));
-  EXPECT_EQ(manager.obstacle("app"), "");
+  EXPECT_EQ(manager.readiness_problem("app"), "");
   EXPECT_EQ(host.trouble.size(), 1u);
 }
 

@@ -320,13 +320,13 @@ bool Executor::may_start(const GroupRun& run, const ResourceFacts& resource, Loc
     }
   }
   if (host_.take_files_failure(resource.name)) {
-    fail_resource(resource.name, local, host_.files_obstacle(resource.name), now);
+    fail_resource(resource.name, local, host_.files_start_problem(resource.name), now);
     wake(now + resource.restart_delay);
     return false;
   }
   if (host_.files_ready(resource.name)) return true;
-  if (auto obstacle = host_.files_obstacle(resource.name); !obstacle.empty())
-    local.message = std::move(obstacle);
+  if (auto readiness_problem = host_.files_start_problem(resource.name); !readiness_problem.empty())
+    local.message = std::move(readiness_problem);
   return false;
 }
 

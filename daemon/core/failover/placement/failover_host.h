@@ -46,7 +46,7 @@ class FailoverHost {
                        std::function<void(const Status&)> done) = 0;
   // These connect a resource to its checkpointed files (core/checkpoint).
   virtual bool files_ready(const std::string&) { return true; }
-  virtual std::string files_obstacle(const std::string&) {
+  virtual std::string files_start_problem(const std::string&) {
     return {};
   }  // A lasting reason why the files are not ready.
   virtual bool take_files_failure(const std::string&) { return false; }  // true once for each failed restore

@@ -297,9 +297,9 @@ void Director::evaluate_without_owner(const GroupFacts& group, const Resources& 
                     : group.owner.is_none()
                         ? "its node was evicted; "
                         : fmt::format("node '{}' left the cluster; ", node_name(tree, group.owner));
-  if (const std::string obstacle = may_still_run(group, resources); !obstacle.empty()) {
+  if (const std::string readiness_problem = may_still_run(group, resources); !readiness_problem.empty()) {
     wake(now + terminate_again_after);  // The node's heartbeats may have changed by then.
-    return remark(group, why + obstacle);
+    return remark(group, why + readiness_problem);
   }
   if (!group.move_to.is_none() && survey().fitness(group.move_to, resources).ok()) {
     take_over(group, group.move_to,

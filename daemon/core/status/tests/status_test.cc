@@ -8,7 +8,7 @@
 #include "model/properties/timing.h"
 #include "model/schema/initial_database.h"
 #include "model/state/node_maintenance.h"
-#include "model/state/obstacles.h"
+#include "model/state/readiness.h"
 
 namespace holdfast::core {
 namespace {
@@ -126,10 +126,10 @@ TEST(Status, SaysWhatTheDatabaseSays) {
 
 TEST(Status, NamesWhatWouldKeepANodeFromAGroup) {
   Tree tree = cluster();
-  const std::vector<Obstacle> obstacles{{"", "its disk is full"}, {"ip", "no carrier"}, {"ip", "no route"}};
+  const std::vector<ReadinessProblem> readiness_problems{{"", "its disk is full"}, {"ip", "no carrier"}, {"ip", "no route"}};
   tree.apply(Edit()
-                 .set("nodes/2", "Unreachable", names_of(obstacles))
-                 .set("nodes/2", "Obstacles", reasons_of(obstacles))
+                 .set("nodes/2", "Unreachable", names_of(readiness_problems))
+                 .set("nodes/2", "Obstacles", reasons_of(readiness_problems))
                  .done(),
              Sequence{3});
   EXPECT_THAT(tree.get("nodes/2", node::Unreachable), ElementsAre("ip"));

@@ -143,7 +143,7 @@ std::vector<WatchLine> WatchView::lines(size_t width, size_t height, Instant now
                                       [&](const auto& g) { return g.owner() == node.name(); });
     add(column(node.name(), name_width) + column(node.state_text(), state_width) + std::to_string(groups) +
             (groups == 1 ? " group" : " groups") +
-            (node.obstacles_size() ? ", could not take every group" : ""),
+            (node.readiness_problems_size() ? ", could not take every group" : ""),
         node.state() == 1   ? Look::bad
         : node.state() == 0 ? Look::good
                             : Look::busy);

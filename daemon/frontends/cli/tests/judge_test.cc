@@ -82,8 +82,8 @@ api::LinkSight& to_n3(CheckedNode& node) {
 api::DiskSight& db(CheckedNode& node) {
   return *node.foresight.mutable_disks(1);
 }
-api::Obstacle& obstacle(CheckedNode& node) {
-  return *node.foresight.add_obstacles();
+api::ReadinessProblem& readiness_problem(CheckedNode& node) {
+  return *node.foresight.add_readiness_problems();
 }
 
 const std::vector<Fault> faults = {
@@ -150,18 +150,18 @@ const std::vector<Fault> faults = {
      "protection", "no such watchdog", "holdfast.toml"},
     {"CannotTakeAResource",
      [](auto& n) {
-       auto& it = obstacle(n);
+       auto& it = readiness_problem(n);
        it.set_resource("app");
        it.set_why("/usr/bin/app is not installed");
      },
      "takeover", "'app': /usr/bin/app is not installed", "holdfast group drill"},
     {"ReadinessProblemWithHint",
-     [](auto& n) { obstacle(n).set_why("/opt/app is not executable (chmod +x /opt/app)"); }, "takeover",
+     [](auto& n) { readiness_problem(n).set_why("/opt/app is not executable (chmod +x /opt/app)"); }, "takeover",
      "/opt/app is not executable", "on that node: chmod +x /opt/app"},
     {"ParenthesesInAName",
-     [](auto& n) { obstacle(n).set_why("/opt/a (b is not executable (chmod +x '/opt/a (b')"); }, "takeover",
+     [](auto& n) { readiness_problem(n).set_why("/opt/a (b is not executable (chmod +x '/opt/a (b')"); }, "takeover",
      "(chmod +x '/opt/a (b')", "journalctl -u holdfastd"},
-    {"SomethingOfTheNodeItself", [](auto& n) { obstacle(n).set_why("its certificate ends"); }, "takeover",
+    {"SomethingOfTheNodeItself", [](auto& n) { readiness_problem(n).set_why("its certificate ends"); }, "takeover",
      "its certificate ends", "on that node"},
 };
 

@@ -10,23 +10,23 @@
 
 namespace holdfast::core {
 
-struct Obstacle {
+struct ReadinessProblem {
   std::string resource;  // empty: it concerns the node as a whole, and no placement
   std::string why;       // without numbers that change all the time: each new text is an update
-  bool operator==(const Obstacle&) const = default;
+  bool operator==(const ReadinessProblem&) const = default;
 };
 
 // As the database keeps them (node::Unreachable, node::Obstacles): names for placement, reasons for people.
-std::vector<std::string> names_of(const std::vector<Obstacle>& obstacles);
-std::vector<std::string> reasons_of(const std::vector<Obstacle>& obstacles);
+std::vector<std::string> names_of(const std::vector<ReadinessProblem>& readiness_problems);
+std::vector<std::string> reasons_of(const std::vector<ReadinessProblem>& readiness_problems);
 
-std::vector<Obstacle> read_obstacles(const Tree& tree, const std::string& node_key);
+std::vector<ReadinessProblem> read_readiness_problems(const Tree& tree, const std::string& node_key);
 // Texts as reasons_of() and `holdfast-monitor --preflight` write them; others are left out.
-std::vector<Obstacle> parse_obstacles(const std::vector<std::string>& reasons);
+std::vector<ReadinessProblem> parse_readiness_problems(const std::vector<std::string>& reasons);
 
 // What a status says of a node that is up: one sentence for each reason, with the groups that it concerns.
-std::vector<std::string> obstacle_warnings(const Tree& tree, const std::string& node_key,
-                                           const std::vector<Obstacle>& obstacles);
+std::vector<std::string> readiness_warnings(const Tree& tree, const std::string& node_key,
+                                           const std::vector<ReadinessProblem>& readiness_problems);
 
 // Whether the node named so is among the possible owners of the resource.
 bool may_own(const Tree& tree, const std::string& resource, const std::string& node);

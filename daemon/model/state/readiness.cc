@@ -1,4 +1,4 @@
-#include "model/state/obstacles.h"
+#include "model/state/readiness.h"
 
 #include <algorithm>
 #include <map>
@@ -53,44 +53,44 @@ bool may_own(const Tree& tree, const std::string& resource, const std::string& n
   return possible.empty() || is_in(node, possible);
 }
 
-std::vector<std::string> names_of(const std::vector<Obstacle>& obstacles) {
+std::vector<std::string> names_of(const std::vector<ReadinessProblem>& readiness_problems) {
   std::vector<std::string> out;
   size_t bytes = 0;
-  for (const auto& obstacle : obstacles) {
-    if (obstacle.resource.empty() || (!out.empty() && out.back() == obstacle.resource)) continue;
-    bytes += obstacle.resource.size();
+  for (const auto& readiness_problem : readiness_problems) {
+    if (readiness_problem.resource.empty() || (!out.empty() && out.back() == readiness_problem.resource)) continue;
+    bytes += readiness_problem.resource.size();
     if (bytes > names_bytes_max) break;
-    out.push_back(obstacle.resource);
+    out.push_back(readiness_problem.resource);
   }
   return out;
 }
 
 // "RESOURCE/WHY": names have no slash.
-std::vector<std::string> reasons_of(const std::vector<Obstacle>& obstacles) {
+std::vector<std::string> reasons_of(const std::vector<ReadinessProblem>& readiness_problems) {
   std::vector<std::string> out;
-  for (size_t i = 0; i < std::min(obstacles.size(), reasons_kept); ++i)
-    out.push_back(obstacles[i].resource + "/" + obstacles[i].why);
+  for (size_t i = 0; i < std::min(readiness_problems.size(), reasons_kept); ++i)
+    out.push_back(readiness_problems[i].resource + "/" + readiness_problems[i].why);
   return out;
 }
 
-std::vector<Obstacle> read_obstacles(const Tree& tree, const std::string& node_key) {
-  return parse_obstacles(tree.get(node_key, node::Obstacles));
+std::vector<ReadinessProblem> read_readiness_problems(const Tree& tree, const std::string& node_key) {
+  return parse_readiness_problems(tree.get(node_key, node::ReadinessProblems));
 }
 
-std::vector<Obstacle> parse_obstacles(const std::vector<std::string>& reasons) {
-  std::vector<Obstacle> out;
+std::vector<ReadinessProblem> parse_readiness_problems(const std::vector<std::string>& reasons) {
+  std::vector<ReadinessProblem> out;
   for (const auto& text : reasons)
     if (const size_t slash = text.find('/'); slash != std::string::npos)
       out.push_back({text.substr(0, slash), text.substr(slash + 1)});
   return out;
 }
 
-std::vector<std::string> obstacle_warnings(const Tree& tree, const std::string& node_key,
-                                           const std::vector<Obstacle>& obstacles) {
+std::vector<std::string> readiness_warnings(const Tree& tree, const std::string& node_key,
+                                           const std::vector<ReadinessProblem>& readiness_problems) {
   const std::string name = tree.get(node_key, node::Name);
   std::vector<std::string> out;
   std::map<std::string, std::vector<std::string>> groups;  // by what keeps them away
-  for (const auto& [resource, why] : obstacles) {
+  for (const auto& [resource, why] : readiness_problems) {
     if (resource.empty()) {
       out.push_back("node '" + name + "': " + why);
       continue;
