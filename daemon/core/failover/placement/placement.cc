@@ -28,7 +28,7 @@ std::vector<const CandidateNode*> walk(const PlacementQuestion& q) {
   return order;
 }
 
-std::string objection_text(const CandidateNode& node) {
+std::string penalty_text(const CandidateNode& node) {
   if (!node.out_of_reach.empty()) return fmt::format("is not ready for resource '{}'", node.out_of_reach);
   if (node.quarantined) return "is quarantined after repeated failures";
   if (node.neighbour) return "runs a group of the same anti-affinity class";
@@ -53,7 +53,7 @@ bool lighter(const CandidateNode* a, const CandidateNode* b) {
 
 }  // namespace
 
-int CandidateNode::objections() const {
+int CandidateNode::penalties() const {
   return (out_of_reach.empty() ? 0 : 8) + (quarantined ? 4 : 0) + (neighbour ? 2 : 0) +
          (score < score_good ? 1 : 0);
 }
@@ -88,9 +88,9 @@ Placement place(const PlacementQuestion& q) {
   int least = INT32_MAX;
   for (const auto* node : order) {
     if (!node->can_take(q.enforced)) continue;
-    if (node->objections() < least) candidates.clear();
-    least = std::min(least, node->objections());
-    if (node->objections() == least) candidates.push_back(node);
+    if (node->penalties() < least) candidates.clear();
+    least = std::min(least, node->penalties());
+    if (node->penalties() == least) candidates.push_back(node);
   }
 
   const CandidateNode* chosen = nullptr;
@@ -128,11 +128,11 @@ Placement place(const PlacementQuestion& q) {
     verdict.candidate = node->can_take(q.enforced);
     if (node == chosen) {
       verdict.why = why;
-      if (node->objections() != 0) verdict.why += fmt::format(", though it {}", objection_text(*node));
+      if (node->penalties() != 0) verdict.why += fmt::format(", though it {}", penalty_text(*node));
     } else if (!node->fitness.ok()) {
       verdict.why = node->fitness.text();
-    } else if (node->objections() != 0) {
-      verdict.why = objection_text(*node);
+    } else if (node->penalties() != 0) {
+      verdict.why = penalty_text(*node);
     } else {
       verdict.why = by_load ? "has " + load_text(*node) : "is ranked lower";
     }

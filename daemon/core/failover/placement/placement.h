@@ -58,11 +58,11 @@ struct CandidateNode {
   std::string score_text;       // "resource 'pg': replica is 3 min behind"
 
   // Each penalty outweighs all lighter penalties together. Returns 0 without any.
-  int objections() const;
+  int penalties() const;
   bool can_take(bool enforced_anti_affinity) const {
     return fitness.ok() && !(neighbour && enforced_anti_affinity);
   }
-  bool welcome() const { return fitness.ok() && objections() == 0; }
+  bool welcome() const { return fitness.ok() && penalties() == 0; }
 };
 
 struct PlacementQuestion {

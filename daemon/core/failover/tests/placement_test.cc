@@ -133,14 +133,14 @@ TEST(Placement, HoldsItsRulesForAnyQuestion) {
     const Placement placement = place(q);
     int least = INT32_MAX;
     for (const auto& n : q.nodes)
-      if (n.fitness.ok() && !(n.neighbour && q.enforced)) least = std::min(least, n.objections());
+      if (n.fitness.ok() && !(n.neighbour && q.enforced)) least = std::min(least, n.penalties());
     EXPECT_EQ(placement.chosen.is_none(), least == INT32_MAX) << to_text(q);
     ASSERT_EQ(placement.verdicts.size(), q.nodes.size());
     for (const auto& v : placement.verdicts) {
       EXPECT_FALSE(v.why.empty()) << to_text(q);
       const auto& n = q.nodes[v.node.value - 1];
       if (v.node != placement.chosen) continue;
-      EXPECT_TRUE(v.candidate && n.fitness.ok() && n.objections() == least) << to_text(q);
+      EXPECT_TRUE(v.candidate && n.fitness.ok() && n.penalties() == least) << to_text(q);
     }
     auto again = parse_question(to_text(q));
     ASSERT_TRUE(again) << to_text(q) << again.error().text();
