@@ -12,7 +12,7 @@ namespace {
 
 struct Sample {
   core::Load load;
-  Foresight::ReadinessProblems unreachable;
+  NodePreflight::ReadinessProblems unreachable;
   uint64_t fingerprint;
   ApiService::Snapshot tree;
 };
@@ -157,7 +157,7 @@ void Node::poll() {
 
 void Node::sample(ApiService::Snapshot tree) {
   auto measure = [load = load_, tree = std::move(tree)]() mutable {
-    return Sample{load->sample(), out_of_reach(*tree), Foresight::fingerprint_of(*tree), std::move(tree)};
+    return Sample{load->sample(), out_of_reach(*tree), NodePreflight::fingerprint_of(*tree), std::move(tree)};
   };
   sampler_.run(std::move(measure), [this](Sample sample) {
     runtime_.deliver(core::LoadSampled{sample.load});

@@ -48,7 +48,7 @@ class Node final : private MachinePort, private StepObserver {
   QuorumDisks disks_;
   FileKeeper files_;
   BoundarySeal seal_;
-  Foresight preflight_;
+  NodePreflight preflight_;
   PeerNetwork network_;
   Certificates certificates_;
   ApiService api_;

@@ -16,13 +16,13 @@ struct CheckedNode {
   std::string trouble, remedy;  // Set if the machine gave no answer.
   bool refused = false;         // The user lacks permission to ask.
   api::Status status;
-  api::Foresight foresight;
+  api::NodePreflight node_preflight;
   int64_t clock_ahead_ms = 0;  // Relative to the local clock.
 
   bool takes_part() const { return trouble.empty() && status.phase() == "member"; }
   // An earlier release does not inspect disks, space and links.
   bool looked_closely() const {
-    return foresight.free_bytes() > 0 || foresight.disks_size() > 0 || foresight.links_size() > 0;
+    return node_preflight.free_bytes() > 0 || node_preflight.disks_size() > 0 || node_preflight.links_size() > 0;
   }
 };
 

@@ -23,7 +23,7 @@ Verdict judge(const Context& c, const std::string& group, const std::vector<std:
   out.barred = !reason.can();
   if (out.barred) out.why.push_back(reason.why());
   auto client = connect_to(c, reason.node());
-  const auto found = client ? foresee(*client, reason.node(), group) : fail(client.error());
+  const auto found = client ? run_node_preflight(*client, reason.node(), group) : fail(client.error());
   // One that is down says so already.
   if (!found && out.why.empty()) out.why.push_back(found.error().text());
   if (!found) return out;

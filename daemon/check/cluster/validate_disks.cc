@@ -85,7 +85,7 @@ void judge_disks(const std::vector<CheckedNode>& nodes, CheckReport* report) {
   for (const CheckedNode& node : nodes) {
     if (!node.takes_part() || !node.looked_closely()) continue;
     report->looked(node.name, "disks");
-    for (const auto& disk : node.foresight.disks())
+    for (const auto& disk : node.node_preflight.disks())
       by_resource[disk.resource()].push_back({node.name, &disk});
   }
   for (const auto& [resource, all] : by_resource)

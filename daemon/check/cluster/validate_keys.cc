@@ -35,19 +35,19 @@ std::vector<std::string> key_warnings(client::Client& client, const std::vector<
   std::vector<std::string> warnings;
   const CheckedNode* first = nullptr;
   for (const CheckedNode& node : nodes) {
-    if (!node.foresight.has_keys()) {
+    if (!node.node_preflight.has_keys()) {
       warnings.push_back("Cannot ask node '" + node.name + "' whether it needs an old key");
       continue;
     }
     if (first == nullptr) first = &node;
-    if (node.foresight.keys().current() != first->foresight.keys().current())
+    if (node.node_preflight.keys().current() != first->node_preflight.keys().current())
       warnings.push_back(fmt::format(
           "Nodes '{}' and '{}' have different first lines in checkpoint.key, so one still uses an old key",
           first->name, node.name));
-    for (const auto& path : node.foresight.keys().needing_old_keys())
+    for (const auto& path : node.node_preflight.keys().needing_old_keys())
       warnings.push_back(fmt::format("{} on node '{}' needs an old key", path, node.name));
   }
-  if (first != nullptr) check_stored_versions(client, first->foresight.keys().current(), &warnings);
+  if (first != nullptr) check_stored_versions(client, first->node_preflight.keys().current(), &warnings);
   return warnings;
 }
 

@@ -77,7 +77,7 @@ void judge_networks(const std::vector<CheckedNode>& nodes, CheckReport* report) 
   }
   const std::set<Pair> deaf = judge_heartbeats(members, report);
   for (const CheckedNode& node : members)
-    for (const auto& link : node.foresight.links())
+    for (const auto& link : node.node_preflight.links())
       if (names.contains(link.node()) && !deaf.contains(pair_of(node.name, link.node(), link.network())))
         judge_link(node, link, report);
 }

@@ -87,21 +87,21 @@ void judge_one(const CheckedNode& node, const Others& others, CheckReport* repor
         fmt::format("The node runs {}, but most nodes run {}", node.status.software(), others.software),
         fmt::format("{}; see " HOLDFAST_DOC_DIR "/guides/upgrade.md", std::string(mend_release)));
   validate_clock(node.name, node.clock_ahead_ms - others.clock_ahead_ms,
-                 !node.foresight.clock_unsynchronized(), report);
+                 !node.node_preflight.clock_unsynchronized(), report);
   judge_quorum(node, report);
   judge_protection(node, others, report);
-  for (const auto& readiness_problem : node.foresight.readiness_problems()) report_readiness_problem(node, readiness_problem, report);
+  for (const auto& readiness_problem : node.node_preflight.readiness_problems()) report_readiness_problem(node, readiness_problem, report);
   for (const char* item : {"service", "release", "clock", "quorum", "protection", "takeover"})
     report->looked(node.name, item);
-  for (const auto& path : node.foresight.file_copies())
+  for (const auto& path : node.node_preflight.file_copies())
     report->remarks.push_back(
         fmt::format("{} has a copy from before a restore: {}", node.name, in_one_line(path)));
   if (!node.looked_closely()) return;
   report->looked(node.name, "space");
-  if (node.foresight.free_bytes() < free_bytes_min)
+  if (node.node_preflight.free_bytes() < free_bytes_min)
     report->add(node.name, "space",
                 fmt::format("Only {} MiB are free for the replica of the database",
-                            node.foresight.free_bytes() >> 20),
+                            node.node_preflight.free_bytes() >> 20),
                 "Free some space on that node: df -h /var/lib/holdfast; journalctl --vacuum-size=200M");
 }
 

@@ -53,7 +53,7 @@ void add_links(const core::Tree& tree, const NodeConfig& config, monitor::Look* 
   }
 }
 
-void add_key_use(const NodeConfig& config, api::Foresight* out) {
+void add_key_use(const NodeConfig& config, api::NodePreflight* out) {
   FileSeal seal(config.tls_dir);
   if (const Status read = seal.refresh(); !read) return log(Priority::warning, read.error().text());
   out->mutable_keys()->set_current(seal.key_name());
@@ -63,7 +63,7 @@ void add_key_use(const NodeConfig& config, api::Foresight* out) {
     out->mutable_keys()->add_needing_old_keys(to_utf8(path));
 }
 
-void add_file_copies(const core::Tree& tree, const NodeConfig& config, api::Foresight* out) {
+void add_file_copies(const core::Tree& tree, const NodeConfig& config, api::NodePreflight* out) {
   constexpr int listed_max = 1000;
   const auto add = [&](const std::string& path) {
     if (out->file_copies_size() < listed_max) out->add_file_copies(to_utf8(path));
@@ -105,9 +105,9 @@ monitor::Look what_to_look_at(const core::Tree& tree, const NodeConfig& config) 
   return out;
 }
 
-api::Foresight look_closely(const core::Tree& tree, const NodeConfig& config, Duration limit) {
+api::NodePreflight look_closely(const core::Tree& tree, const NodeConfig& config, Duration limit) {
   const auto answer = ask_monitor(config.monitor_program, "--look", what_to_look_at(tree, config), limit);
-  api::Foresight seen;
+  api::NodePreflight seen;
   if (!answer.ended)
     log(Priority::warning, fmt::format("Cannot finish the inspection of disks and networks, ignoring: {}",
                                        answer.ended.error().text()));

@@ -20,6 +20,6 @@ std::optional<monitor::Look::Disk> quorum_disk(const core::Tree& tree, const Nod
 monitor::Look what_to_look_at(const core::Tree& tree, const NodeConfig& config);
 
 // Blocks for at most `limit`. The result omits unfinished checks.
-api::Foresight look_closely(const core::Tree& tree, const NodeConfig& config, Duration limit);
+api::NodePreflight look_closely(const core::Tree& tree, const NodeConfig& config, Duration limit);
 
 }  // namespace holdfast

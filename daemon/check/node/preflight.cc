@@ -24,7 +24,7 @@ constexpr Duration preflight_timeout = Duration::seconds(60);
 constexpr Duration both_limit = Duration::seconds(65), close_limit = Duration::seconds(30),
                    close_limit_min = Duration::seconds(5);
 
-Result<Foresight::ReadinessProblems> ask(const std::string& program, const monitor::Preflight& question) {
+Result<NodePreflight::ReadinessProblems> ask(const std::string& program, const monitor::Preflight& question) {
   const auto answer = ask_monitor(program, "--preflight", question, preflight_timeout);
   RETURN_IF_ERROR(answer.ended);
   std::vector<std::string> reasons;
@@ -34,7 +34,7 @@ Result<Foresight::ReadinessProblems> ask(const std::string& program, const monit
 
 }  // namespace
 
-uint64_t Foresight::fingerprint_of(const core::Tree& tree) {
+uint64_t NodePreflight::fingerprint_of(const core::Tree& tree) {
   uint64_t sum = tree.get("cluster", core::cluster::Structure);
   // A group that has just failed is tried again when what it lacks is back: that has to be missed first.
   tree.visit_children("groups", [&](std::string_view, const core::Tree::Key& group) {
@@ -43,25 +43,25 @@ uint64_t Foresight::fingerprint_of(const core::Tree& tree) {
   return sum;
 }
 
-Foresight::Foresight(asio::io_context& io, NodeConfig config, monitor::Hello hello)
+NodePreflight::NodePreflight(asio::io_context& io, NodeConfig config, monitor::Hello hello)
     : results_(io), config_(std::move(config)), hello_(std::move(hello)) {
   hello_.set_state_dir(config_.state_dir);
 }
 
-void Foresight::notice(const std::string& topic, const std::string& why) {
+void NodePreflight::notice(const std::string& topic, const std::string& why) {
   if (why.empty())
     noticed_.erase(topic);
   else
     noticed_[topic] = why;
 }
 
-void Foresight::ask_plugins(std::shared_ptr<const core::Tree> tree, const std::string& group,
+void NodePreflight::ask_plugins(std::shared_ptr<const core::Tree> tree, const std::string& group,
                             const Look& beside, const std::function<void(Result<ReadinessProblems>)>& done) {
   lane_.post([program = config_.monitor_program, hello = hello_, results = results_, tree = std::move(tree),
               group, beside, done] {
     monitor::Preflight question;
     *question.mutable_hello() = hello;
-    for (auto& order : core::orders_to_foresee(*tree, NodeId{hello.node_id()}, group))
+    for (auto& order : core::preflight_orders(*tree, NodeId{hello.node_id()}, group))
       *question.add_orders() = std::move(order);
     auto found = ask(program, question);
     if (found && beside) beside(*tree, &*found);
@@ -69,9 +69,9 @@ void Foresight::ask_plugins(std::shared_ptr<const core::Tree> tree, const std::s
   });
 }
 
-void Foresight::look(std::shared_ptr<const core::Tree> tree, const api::ForesightRequest& wanted,
+void NodePreflight::look(std::shared_ptr<const core::Tree> tree, const api::ForesightRequest& wanted,
                      const Done& done) {
-  auto seen = std::make_shared<api::Foresight>();
+  auto seen = std::make_shared<api::NodePreflight>();
   const auto beside = [config = config_, group = wanted.group(), closely = wanted.closely(), seen,
                        until = boottime_now() + both_limit](const core::Tree& all, ReadinessProblems* out) {
     for (auto& missing : out_of_reach(all))
@@ -97,7 +97,7 @@ void Foresight::look(std::shared_ptr<const core::Tree> tree, const api::Foresigh
   });
 }
 
-Foresight::ReadinessProblems Foresight::with(ReadinessProblems known, const std::shared_ptr<const core::Tree>& tree,
+NodePreflight::ReadinessProblems NodePreflight::with(ReadinessProblems known, const std::shared_ptr<const core::Tree>& tree,
                                      uint64_t fingerprint, Instant now) {
   const bool other = fingerprint != fingerprint_ && now >= looked_at_ + preflight_pause_min;
   if (!looking_ && (now >= next_ || other)) {

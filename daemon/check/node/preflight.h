@@ -21,12 +21,12 @@
 
 namespace holdfast {
 
-class Foresight {
+class NodePreflight {
  public:
   using ReadinessProblems = std::vector<core::ReadinessProblem>;
   // `hello`: as monitors get it.
-  Foresight(asio::io_context& io, NodeConfig config, monitor::Hello hello);
-  ~Foresight() { results_.close(); }
+  NodePreflight(asio::io_context& io, NodeConfig config, monitor::Hello hello);
+  ~NodePreflight() { results_.close(); }
 
   // Of the last look, and `known` beside it; sorted. Begins another look when it is time to, or other
   // resources are there.
@@ -37,7 +37,7 @@ class Foresight {
   // What the service itself has noticed of this node; empty: it is over.
   void notice(const std::string& topic, const std::string& why);
   // Looks now, at what is wanted.
-  using Done = std::function<void(Result<api::Foresight>)>;
+  using Done = std::function<void(Result<api::NodePreflight>)>;
   void look(std::shared_ptr<const core::Tree> tree, const api::ForesightRequest& wanted, const Done& done);
 
  private:

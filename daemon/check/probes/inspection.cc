@@ -53,8 +53,8 @@ void try_paths(const Look::Disk& asked, const std::vector<std::string>& paths, a
   if (working == 0) out->set_error(trouble.empty() ? "no path to the disk works" : trouble);
 }
 
-api::Foresight look_at_disk(const Look::Disk& asked) {
-  api::Foresight seen;
+api::NodePreflight look_at_disk(const Look::Disk& asked) {
+  api::NodePreflight seen;
   const auto device = disk::find_device(asked.disk());
   // A disk in use may have active volumes.
   if (!device && asked.held()) return seen;
@@ -90,8 +90,8 @@ Result<unsigned> find_interface_of(const netaddr::Address& address, std::string*
   return fail(ErrorCode::not_found, fmt::format("no interface has the address {}", address.to_string()));
 }
 
-api::Foresight look_at_network(const std::vector<const Look::Link*>& links) {
-  api::Foresight seen;
+api::NodePreflight look_at_network(const std::vector<const Look::Link*>& links) {
+  api::NodePreflight seen;
   const auto from = netaddr::Address::parse(links.front()->from());
   std::vector<netaddr::Address> addresses;
   std::vector<netaddr::Port> ports;
@@ -132,7 +132,7 @@ int look_main(const std::string& question, const std::string& answer) {
   if (!read_question(question, &asked)) return exit_usage;
   // This process has one thread, so a forked child can run any code.
   const auto look = [&](const std::string& what, Duration limit,
-                        const std::function<api::Foresight()>& work) {
+                        const std::function<api::NodePreflight()>& work) {
     return run_in_copy(
                [&] {
                  add_answer(answer, work());
@@ -142,7 +142,7 @@ int look_main(const std::string& question, const std::string& answer) {
         .map([](int) {});
   };
   struct statvfs space {};
-  api::Foresight here;
+  api::NodePreflight here;
   if (statvfs(asked.state_dir().c_str(), &space) == 0) here.set_free_bytes(space.f_bavail * space.f_frsize);
   add_answer(answer, here);
   std::map<std::string, std::vector<const Look::Link*>> networks;
@@ -155,7 +155,7 @@ int look_main(const std::string& question, const std::string& answer) {
   for (const auto& disk : asked.disks())
     if (const Status done = look("checking the disk", disk_limit, [&] { return look_at_disk(disk); });
         !done) {
-      api::Foresight hangs;
+      api::NodePreflight hangs;
       hangs.add_disks()->set_resource(disk.resource());
       hangs.mutable_disks(0)->set_error(done.error().text());
       add_answer(answer, hangs);

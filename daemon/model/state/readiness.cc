@@ -106,7 +106,7 @@ std::vector<std::string> readiness_warnings(const Tree& tree, const std::string&
   return out;
 }
 
-std::vector<monitor::Order> orders_to_foresee(const Tree& tree, NodeId node, const std::string& group) {
+std::vector<monitor::Order> preflight_orders(const Tree& tree, NodeId node, const std::string& group) {
   std::vector<monitor::Order> out;
   const std::string node_here = node_name(tree, node);
   const auto groups = failover::index_groups(tree);

@@ -33,6 +33,6 @@ bool may_own(const Tree& tree, const std::string& resource, const std::string& n
 
 // Returns the resources that the node may have to start, for `holdfast-monitor --preflight`. A non-empty
 // `group` limits the result.
-std::vector<monitor::Order> orders_to_foresee(const Tree& tree, NodeId node, const std::string& group = {});
+std::vector<monitor::Order> preflight_orders(const Tree& tree, NodeId node, const std::string& group = {});
 
 }  // namespace holdfast::core

@@ -18,17 +18,17 @@ Result<client::Client> connect_to(const Context& context, const std::string& nod
   return client::connect_anywhere({context.config_path, node}, service_timeout, "holdfast", &ignored);
 }
 
-Result<api::Foresight> foresee(client::Client& client, const std::string& node, const std::string& group,
+Result<api::NodePreflight> run_node_preflight(client::Client& client, const std::string& node, const std::string& group,
                                bool closely) {
   api::Request request;
-  request.mutable_foresight()->set_group(group);
-  request.mutable_foresight()->set_closely(closely);
+  request.mutable_node_preflight()->set_group(group);
+  request.mutable_node_preflight()->set_closely(closely);
   HOLDFAST_TRY(auto response, client.call(std::move(request), look_timeout));
-  if (!response.has_foresight())
+  if (!response.has_node_preflight())
     return fail(ErrorCode::version,
                 fmt::format("Cannot check node {}: its release does not support readiness checks", node), 0,
                 "Upgrade that node first");
-  return std::move(*response.mutable_foresight());
+  return std::move(*response.mutable_node_preflight());
 }
 
 Result<std::vector<std::string>> resources_with_files(client::Client& client) {

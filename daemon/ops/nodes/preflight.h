@@ -9,7 +9,7 @@ namespace holdfast::ops {
 // A connection to the service of this node, whichever it is.
 Result<client::Client> connect_to(const Context& context, const std::string& node);
 // `group`: only what belongs to it; empty: everything. `closely`: its shared disks and networks too.
-Result<api::Foresight> foresee(client::Client& client, const std::string& node, const std::string& group,
+Result<api::NodePreflight> run_node_preflight(client::Client& client, const std::string& node, const std::string& group,
                                bool closely = false);
 // Returns the resources that have a version on the quorum LUN.
 Result<std::vector<std::string>> resources_with_files(client::Client& client);

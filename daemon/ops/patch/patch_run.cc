@@ -155,7 +155,7 @@ Status Patch::can_be_spared(const std::string& node, std::vector<std::string>* m
 
 Result<std::vector<std::string>> Patch::readiness_problems_of(const std::string& node) const {
   HOLDFAST_TRY(auto client, connect_to(c_, node));
-  HOLDFAST_TRY(const auto found, foresee(client, node, ""));
+  HOLDFAST_TRY(const auto found, run_node_preflight(client, node, ""));
   std::vector<std::string> out;
   for (const auto& readiness_problem : found.readiness_problems()) out.push_back(text_of(readiness_problem));
   return out;

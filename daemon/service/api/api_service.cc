@@ -19,7 +19,7 @@ void add_counters(const ApiService::Counters& counters, api::Response* response)
 
 }  // namespace
 
-ApiService::ApiService(asio::io_context& io, NodeRuntime& runtime, BoundarySeal& seal, Foresight& preflight,
+ApiService::ApiService(asio::io_context& io, NodeRuntime& runtime, BoundarySeal& seal, NodePreflight& preflight,
                        std::function<Counters()> counters)
     : runtime_(runtime),
       seal_(seal),
@@ -71,10 +71,10 @@ void ApiService::route(core::ApiRequested asked) {
   if (request.has_give_files()) return seal_files(std::move(asked));
   if (request.has_history())
     return replica_->read_history(request.history(), replier(asked, &api::Response::mutable_history));
-  if (request.has_foresight()) {
-    const auto reply = replier(asked, &api::Response::mutable_foresight);
+  if (request.has_node_preflight()) {
+    const auto reply = replier(asked, &api::Response::mutable_node_preflight);
     return with_snapshot([this, request, reply](Snapshot tree) {
-      preflight_.look(std::move(tree), request.foresight(), reply);
+      preflight_.look(std::move(tree), request.node_preflight(), reply);
     });
   }
   if (request.has_exercise()) {

@@ -14,7 +14,7 @@ class ApiService final : public ClientPort {
  public:
   // Figures for the status that only the transport and the certificates know.
   using Counters = std::map<std::string, uint64_t>;
-  ApiService(asio::io_context& io, NodeRuntime& runtime, BoundarySeal& seal, Foresight& preflight,
+  ApiService(asio::io_context& io, NodeRuntime& runtime, BoundarySeal& seal, NodePreflight& preflight,
              std::function<Counters()> counters);
   ~ApiService() override { loop_.close(); }
 
@@ -43,7 +43,7 @@ class ApiService final : public ClientPort {
 
   NodeRuntime& runtime_;
   BoundarySeal& seal_;
-  Foresight& preflight_;
+  NodePreflight& preflight_;
   const std::function<Counters()> counters_;
   LoopQueue loop_;
   WorkerThread fencing_tests_{"fencing test"};

@@ -14,7 +14,7 @@ auto proposer(NodeRuntime& runtime) {
 }  // namespace
 
 Certificates::Certificates(asio::io_context& io, NodeRuntime& runtime, const pki::Credentials& credentials,
-                           Transport& transport, BoundarySeal& seal, Foresight& preflight)
+                           Transport& transport, BoundarySeal& seal, NodePreflight& preflight)
     : runtime_(runtime),
       transport_(transport),
       seal_(seal),

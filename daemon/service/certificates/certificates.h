@@ -13,7 +13,7 @@ class Certificates {
  public:
   // All references must outlive this object. Problems are reported through `preflight`.
   Certificates(asio::io_context& io, NodeRuntime& runtime, const pki::Credentials& credentials,
-               Transport& transport, BoundarySeal& seal, Foresight& preflight);
+               Transport& transport, BoundarySeal& seal, NodePreflight& preflight);
 
   // Call regularly while the node is a member.
   void poll();

@@ -167,17 +167,17 @@ class Watch {
     if (group.empty()) return false;
     if (key == '\n' || key == KEY_ENTER) return why(group);
     if (key == 's') return order(C::GROUP_ONLINE, group, "");
-    if (key == 'o') return foretell(C::GROUP_OFFLINE, group, "", fmt::format("take group {} offline", group));
+    if (key == 'o') return show_preview(C::GROUP_OFFLINE, group, "", fmt::format("take group {} offline", group));
     if (key == 'm') {
       const std::string node =
           Terminal::ask(fmt::format("move {} to node (empty for the best node): ", group));
-      return foretell(C::GROUP_MOVE, group, node,
+      return show_preview(C::GROUP_MOVE, group, node,
                       fmt::format("move group {}{}", group, node.empty() ? "" : " to " + node));
     }
     if (key != 'd') return false;
     for (const auto& g : view_.status().groups())
       if (g.name() == group && !g.owner().empty())
-        return foretell(C::NODE_PAUSE, g.owner(), "", fmt::format("move all groups off node {}", g.owner()));
+        return show_preview(C::NODE_PAUSE, g.owner(), "", fmt::format("move all groups off node {}", g.owner()));
     return false;
   }
 
@@ -207,7 +207,7 @@ class Watch {
   }
 
   // Shows a preview, and runs the command after confirmation.
-  bool foretell(api::Command::Verb verb, const std::string& object, const std::string& target,
+  bool show_preview(api::Command::Verb verb, const std::string& object, const std::string& target,
                 const std::string& what) {
     api::WhatIf supposed;
     *supposed.add_commands() = command(verb, object, target);

@@ -15,7 +15,7 @@ namespace {
 using ::testing::HasSubstr;
 using Nodes = std::vector<CheckedNode>;
 
-void add_disk(api::Foresight* seen, const std::string& resource, const std::string& identity) {
+void add_disk(api::NodePreflight* seen, const std::string& resource, const std::string& identity) {
   auto* disk = seen->add_disks();
   disk->set_resource(resource);
   disk->set_identity(identity);
@@ -25,7 +25,7 @@ void add_disk(api::Foresight* seen, const std::string& resource, const std::stri
 }
 
 void add_link(CheckedNode* node, const std::string& network, const std::string& other) {
-  auto* link = node->foresight.add_links();
+  auto* link = node->node_preflight.add_links();
   link->set_network(network);
   link->set_node(other);
   link->set_interface("eth-" + network);
@@ -62,11 +62,11 @@ Nodes sound() {
         add_link(&node, name, "n" + std::to_string(other));
       }
     }
-    node.foresight.set_free_bytes(uint64_t{1} << 30);
-    add_disk(&node.foresight, "", "naa.6001405aaaa");
-    add_disk(&node.foresight, "db", "naa.6001405BBBB");
+    node.node_preflight.set_free_bytes(uint64_t{1} << 30);
+    add_disk(&node.node_preflight, "", "naa.6001405aaaa");
+    add_disk(&node.node_preflight, "db", "naa.6001405BBBB");
   }
-  out[2].foresight.mutable_disks(1)->set_identity("naa.6001405bbbb");  // Another kernel uses this spelling.
+  out[2].node_preflight.mutable_disks(1)->set_identity("naa.6001405bbbb");  // Another kernel uses this spelling.
   return out;
 }
 
@@ -77,13 +77,13 @@ struct Fault {
 };
 
 api::LinkSight& to_n3(CheckedNode& node) {
-  return *node.foresight.mutable_links(1);  // on network a
+  return *node.node_preflight.mutable_links(1);  // on network a
 }
 api::DiskSight& db(CheckedNode& node) {
-  return *node.foresight.mutable_disks(1);
+  return *node.node_preflight.mutable_disks(1);
 }
 api::ReadinessProblem& readiness_problem(CheckedNode& node) {
-  return *node.foresight.add_readiness_problems();
+  return *node.node_preflight.add_readiness_problems();
 }
 
 const std::vector<Fault> faults = {
@@ -126,9 +126,9 @@ const std::vector<Fault> faults = {
        path->set_error("timed out");
      },
      "quorum", "10.0.3.9:3260 does not work", "cable"},
-    {"QuorumOfAnotherSize", [](auto& n) { n.foresight.mutable_disks(0)->set_size_bytes(64 << 20); }, "disks",
+    {"QuorumOfAnotherSize", [](auto& n) { n.node_preflight.mutable_disks(0)->set_size_bytes(64 << 20); }, "disks",
      "the quorum LUN has 64 MiB there, and 20480 MiB", "--rescan"},
-    {"AnotherQuorum", [](auto& n) { n.foresight.mutable_disks(0)->set_identity("naa.6001405cccc"); }, "disks",
+    {"AnotherQuorum", [](auto& n) { n.node_preflight.mutable_disks(0)->set_identity("naa.6001405cccc"); }, "disks",
      "the quorum LUN is naa.6001405cccc there", "same LUN"},
     {"DiskIsNotThere", [](auto& n) { db(n).set_error("no disk with identity naa.6001405bbbb"); }, "disks",
      "does not get at the disk of 'db'", "iscsiadm -m node --login"},
@@ -143,7 +143,7 @@ const std::vector<Fault> faults = {
        db(n).set_working_paths(1);
      },
      "disks", "1 of the 2 paths", "iscsiadm -m discovery"},
-    {"NoRoom", [](auto& n) { n.foresight.set_free_bytes(5 << 20); }, "space", "5 MiB are free", "df -h"},
+    {"NoRoom", [](auto& n) { n.node_preflight.set_free_bytes(5 << 20); }, "space", "5 MiB are free", "df -h"},
     {"NoKernelModule", [](auto& n) { n.status.mutable_nodes(0)->set_protection("watchdog"); }, "protection",
      "no kernel module", "kernel-module.md"},
     {"NoWatchdog", [](auto& n) { n.status.mutable_nodes(0)->set_protection("write gate, watchdog missing"); },
@@ -196,7 +196,7 @@ TEST(Judge, OneReasonIsToldOnce) {
   Nodes nodes = sound();
   nodes[1].status.mutable_networks(1)->mutable_reachable_nodes()->RemoveLast();
   for (auto* node : {&nodes[1], &nodes[2]})
-    for (auto& link : *node->foresight.mutable_links())
+    for (auto& link : *node->node_preflight.mutable_links())
       if (link.network() == "b" && link.node() != "n1") {
         link.set_tcp_error("no connection");
         link.set_answers(0);
@@ -208,9 +208,9 @@ TEST(Judge, OneReasonIsToldOnce) {
 
 TEST(Judge, WhatANodeCannotTellIsNotLookedAt) {
   Nodes nodes = sound();
-  nodes[0].foresight.Clear();  // an earlier release
+  nodes[0].node_preflight.Clear();  // an earlier release
   nodes[1].trouble = "away";
-  for (auto& link : *nodes[2].foresight.mutable_links()) {  // Its firewall drops pings.
+  for (auto& link : *nodes[2].node_preflight.mutable_links()) {  // Its firewall drops pings.
     link.set_answers(0);
     link.set_path_mtu(0);
     link.set_round_trip_us(0);

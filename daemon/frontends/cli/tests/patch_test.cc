@@ -62,7 +62,7 @@ struct PlayedCluster {
     api::Response r;
     if (request.has_status()) *r.mutable_status() = status();
     if (request.has_read_tree()) *r.mutable_tree() = tree.to_proto("patch");
-    if (request.has_foresight()) r.mutable_foresight()->set_node("n1");
+    if (request.has_node_preflight()) r.mutable_node_preflight()->set_node("n1");
     if (request.has_what_if() && request.what_if().commands(0).object() == needed) {
       r.set_error(static_cast<uint32_t>(ErrorCode::busy));
       r.set_message("group 'db' has no other node to go to");
