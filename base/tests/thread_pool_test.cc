@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/io/read_file.h"
-#include "base/threads/chore.h"
+#include "base/threads/periodic_task.h"
 #include "base/time/clock.h"
 
 namespace holdfast {
@@ -57,12 +57,12 @@ TEST(ThreadPool, ALaneKeepsItsOrderAndFinishesWhenItIsGone) {
   EXPECT_EQ(done, wanted);
 }
 
-TEST(Chore, ComesAgainWhenItSaidSoThoughAnotherOneBlocks) {
+TEST(PeriodicTask, ComesAgainWhenItSaidSoThoughAnotherOneBlocks) {
   std::promise<void> let_go;
-  Chore blocks([gate = let_go.get_future().share()] { return gate.wait(), Instant::infinite(); });
+  PeriodicTask blocks([gate = let_go.get_future().share()] { return gate.wait(), Instant::infinite(); });
   std::atomic<int> steps = 0;
   Instant not_before;
-  Chore counts([&] {
+  PeriodicTask counts([&] {
     EXPECT_GE(boottime_now(), not_before);
     return not_before = ++steps < 5 ? boottime_now() + Duration::milliseconds(2) : Instant::infinite();
   });
@@ -72,41 +72,41 @@ TEST(Chore, ComesAgainWhenItSaidSoThoughAnotherOneBlocks) {
   let_go.set_value();
 }
 
-TEST(Chore, OfManyThatAreDueTogetherNoneWaitsForThoseThatBlock) {
+TEST(PeriodicTask, OfManyThatAreDueTogetherNoneWaitsForThoseThatBlock) {
   std::promise<void> let_go;
   const auto gate = let_go.get_future().share();
   std::atomic<int> begun = 0;
-  std::list<Chore> chores;
+  std::list<PeriodicTask> tasks;
   for (int i = 0; i < 200; ++i)
-    chores.emplace_back([&begun, gate, blocks = i % 10 == 3] {
+    tasks.emplace_back([&begun, gate, blocks = i % 10 == 3] {
       ++begun;
       if (blocks) gate.wait();
       return Instant::infinite();
     });
   const Instant due = boottime_now() + Duration::milliseconds(20);
-  for (Chore& chore : chores) chore.wake(due);
+  for (PeriodicTask& task : tasks) task.wake(due);
   EXPECT_TRUE(comes_true([&] { return begun == 200; }));
   let_go.set_value();
-  chores.clear();
+  tasks.clear();
   EXPECT_EQ(begun, 200);
 }
 
-TEST(Chore, MissesNoWakeDuringAStepAndIsWaitedFor) {
+TEST(PeriodicTask, MissesNoWakeDuringAStepAndIsWaitedFor) {
   std::atomic<int> begun = 0, allowed = 0, ended = 0;
-  Chore chore([&] {
+  PeriodicTask task([&] {
     const int mine = ++begun;
     EXPECT_TRUE(comes_true([&] { return allowed >= mine; }));
     sleep_for(Duration::milliseconds(5));
     ++ended;
     return Instant::infinite();
   });
-  chore.wake();
+  task.wake();
   ASSERT_TRUE(comes_true([&] { return begun == 1; }));
-  chore.wake();
+  task.wake();
   allowed = 1;
   ASSERT_TRUE(comes_true([&] { return begun == 2; }));
   allowed = 2;
-  chore.stop();
+  task.stop();
   EXPECT_EQ(ended, 2);
 }
 

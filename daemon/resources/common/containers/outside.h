@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "base/process/process_table.h"
-#include "base/threads/chore.h"
+#include "base/threads/periodic_task.h"
 #include "base/time/time.h"
 #include "resources/common/containers/containers.h"
 #include "resources/common/containers/execs.h"
@@ -160,7 +160,7 @@ class Outside {
   Instant ask_at_;  // an engine that does not answer is not asked all the time
   Instant looked_;
   Duration patience_, again_;  // between two looks: when nothing is expected, and when something is
-  Chore tending_;
+  PeriodicTask tending_;
   ExecWatch execs_;
 };
 

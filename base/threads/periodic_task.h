@@ -8,13 +8,13 @@
 
 namespace holdfast {
 
-class Chore {
+class PeriodicTask {
  public:
   // `step` returns when it is due next, and never runs beside itself. The first one waits for wake().
-  explicit Chore(std::function<Instant()> step) : step_(std::move(step)) {}
-  ~Chore() { stop(); }
-  Chore(const Chore&) = delete;
-  Chore& operator=(const Chore&) = delete;
+  explicit PeriodicTask(std::function<Instant()> step) : step_(std::move(step)) {}
+  ~PeriodicTask() { stop(); }
+  PeriodicTask(const PeriodicTask&) = delete;
+  PeriodicTask& operator=(const PeriodicTask&) = delete;
 
   // A step begins by then at the latest, or when the present one has ended. From any thread.
   void wake(Instant at = {});

@@ -1,4 +1,4 @@
-#include "base/threads/chore.h"
+#include "base/threads/periodic_task.h"
 
 #include <algorithm>
 #include <chrono>
@@ -13,23 +13,23 @@
 
 namespace holdfast {
 
-class Chore::Schedule {
+class PeriodicTask::Schedule {
  public:
   static Schedule& shared() {
     static auto* one = new Schedule;  // its threads end with the process
     return *one;
   }
 
-  void wake(Chore* chore, Instant at) {
+  void wake(PeriodicTask* task, Instant at) {
     const std::lock_guard lock(mutex_);
-    plan(chore, at);
+    plan(task, at);
   }
 
-  void stop(Chore* chore) {
+  void stop(PeriodicTask* task) {
     std::unique_lock lock(mutex_);
-    chore->stopped_ = true;
-    waiting_.erase({chore->due_, chore});
-    stepped_.wait(lock, [&] { return !chore->runs_; });
+    task->stopped_ = true;
+    waiting_.erase({task->due_, task});
+    stepped_.wait(lock, [&] { return !task->runs_; });
   }
 
  private:
@@ -43,24 +43,24 @@ class Chore::Schedule {
     HOLDFAST_ASSERT(started);
   }
 
-  void plan(Chore* chore, Instant at) {
-    if (chore->stopped_) return;
-    waiting_.erase({chore->due_, chore});
-    chore->due_ = std::min(chore->due_, at);
-    if (chore->runs_ || chore->due_ >= Instant::infinite()) return;
-    if (chore->due_ <= boottime_now()) return begin(take(chore));
-    const auto place = waiting_.emplace(chore->due_, chore).first;
+  void plan(PeriodicTask* task, Instant at) {
+    if (task->stopped_) return;
+    waiting_.erase({task->due_, task});
+    task->due_ = std::min(task->due_, at);
+    if (task->runs_ || task->due_ >= Instant::infinite()) return;
+    if (task->due_ <= boottime_now()) return begin(take(task));
+    const auto place = waiting_.emplace(task->due_, task).first;
     if (place == waiting_.begin()) earlier_.notify_one();
   }
 
-  static Chore* take(Chore* chore) {
-    chore->due_ = Instant::infinite();
-    chore->runs_ = true;
-    return chore;
+  static PeriodicTask* take(PeriodicTask* task) {
+    task->due_ = Instant::infinite();
+    task->runs_ = true;
+    return task;
   }
 
   // Null: none is due.
-  Chore* take_due() {
+  PeriodicTask* take_due() {
     const Instant now = boottime_now();
     if (waiting_.empty() || waiting_.begin()->first > now) return nullptr;
     taken_at_ = now;
@@ -68,15 +68,15 @@ class Chore::Schedule {
   }
 
   // A thread continues with the next due task, because waking another thread costs more than most steps.
-  void begin(Chore* first) {
+  void begin(PeriodicTask* first) {
     pool_.post([this, first] {
-      for (Chore* chore = first; chore != nullptr;) {
-        const Instant next = chore->step_();
+      for (PeriodicTask* task = first; task != nullptr;) {
+        const Instant next = task->step_();
         const std::lock_guard lock(mutex_);
-        chore->runs_ = false;
-        plan(chore, next);
+        task->runs_ = false;
+        plan(task, next);
         stepped_.notify_all();
-        chore = take_due();
+        task = take_due();
       }
     });
   }
@@ -96,15 +96,15 @@ class Chore::Schedule {
   ThreadPool pool_{"periodic", {.threads = spare_threads, .grows = true}};
   std::mutex mutex_;
   std::condition_variable earlier_, stepped_;
-  std::set<std::pair<Instant, Chore*>> waiting_;
+  std::set<std::pair<Instant, PeriodicTask*>> waiting_;
   Instant taken_at_;  // the last one of those
 };
 
-void Chore::wake(Instant at) {
+void PeriodicTask::wake(Instant at) {
   Schedule::shared().wake(this, at);
 }
 
-void Chore::stop() {
+void PeriodicTask::stop() {
   Schedule::shared().stop(this);
 }
 
