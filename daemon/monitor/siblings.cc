@@ -6,7 +6,7 @@
 #include <algorithm>
 
 #include "base/io/read_file.h"
-#include "base/process/doomed.h"
+#include "base/process/unkillable.h"
 #include "monitor/cleanup/sweep_file.h"
 
 namespace holdfast::monitor {

@@ -10,7 +10,7 @@
 #include <cstdlib>
 #include <vector>
 
-#include "base/process/doomed.h"
+#include "base/process/unkillable.h"
 #include "base/time/clock.h"
 #include "base/time/lifetimes.h"
 #include "monitor/cleanup/sweep.h"

@@ -19,7 +19,7 @@
 #include "base/io/file_io.h"
 #include "base/io/frame.h"
 #include "base/process/child.h"
-#include "base/process/doomed.h"
+#include "base/process/unkillable.h"
 #include "base/time/clock.h"
 #include "service/monitors/state_folders.h"
 

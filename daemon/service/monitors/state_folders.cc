@@ -14,7 +14,7 @@
 #include "base/io/file_io.h"
 #include "base/io/read_file.h"
 #include "base/process/child.h"
-#include "base/process/doomed.h"
+#include "base/process/unkillable.h"
 
 namespace holdfast {
 namespace {

@@ -8,7 +8,7 @@
 #include <ostream>
 
 #include "base/io/read_file.h"
-#include "base/process/doomed.h"
+#include "base/process/unkillable.h"
 #include "frontends/cli/cluster/new_node.h"
 #include "frontends/cli/common/actions.h"
 #include "model/codes/released_text.h"

@@ -9,7 +9,7 @@
 #include <sstream>
 #include <utility>
 
-#include "base/process/doomed.h"
+#include "base/process/unkillable.h"
 #include "base/time/clock.h"
 #include "resources/common/containers/control_group.h"
 

@@ -1,4 +1,4 @@
-#include "base/process/doomed.h"
+#include "base/process/unkillable.h"
 
 #include <signal.h>
 #include <sys/stat.h>
@@ -22,7 +22,7 @@ namespace {
 
 constexpr Duration look_every = Duration::milliseconds(5);
 // A killed process that is not blocked in the kernel exits within this time, even on a busy machine.
-constexpr Duration doomed_after = Duration::seconds(1);
+constexpr Duration unkillable_after = Duration::seconds(1);
 
 // One thread, by /proc/PID/task/TID/status.
 bool can_run(const std::string& status_path) {
@@ -97,14 +97,14 @@ bool end_child(pid_t pid, Duration limit, int* status) {
   bool killed = false;
   // A child that exits by itself can also leave a thread in the kernel. Any exiting process looks like that
   // briefly.
-  Instant look_at = boottime_now() + doomed_after, acted_at = boottime_now();
+  Instant look_at = boottime_now() + unkillable_after, acted_at = boottime_now();
   while (waitpid(pid, status, WNOHANG) == 0) {
     const Instant now = boottime_now();
     if (now >= until && !std::exchange(killed, true)) kill(pid, SIGKILL);
     if (now >= look_at) {
-      look_at = now + doomed_after / 5;
+      look_at = now + unkillable_after / 5;
       if (can_act(pid)) acted_at = now;
-      if (now >= acted_at + doomed_after) {
+      if (now >= acted_at + unkillable_after) {
         *status = 0;
         std::thread([pid] { waitpid(pid, nullptr, 0); }).detach();
         return false;
