@@ -26,7 +26,7 @@
 #include "base/io/local_socket.h"
 #include "base/time/clock.h"
 #include "resources/common/containers/control_group.h"
-#include "resources/common/containers/newborn.h"
+#include "resources/common/containers/new_processes.h"
 #include "resources/common/containers/who.h"
 
 namespace holdfast::units {
@@ -96,7 +96,7 @@ class ExecWatch::Listener {
     if (connector_.get() >= 0 && stop_.get() >= 0 && subscribe(connector_.get()))
       thread_ = std::thread([this] { listen(); });
     else
-      thread_ = std::thread([this, newborn = Newborn()]() mutable { look(newborn); });
+      thread_ = std::thread([this, new_processes = NewProcesses()]() mutable { look(new_processes); });
   }
   ~Listener() {
     {
@@ -136,9 +136,9 @@ class ExecWatch::Listener {
     ask(connector_.get(), PROC_CN_MCAST_IGNORE);
   }
 
-  void look(Newborn& newborn) {
+  void look(NewProcesses& new_processes) {
     while (rest())
-      for (const auto& process : newborn.changed(boottime_now())) tell(process);
+      for (const auto& process : new_processes.changed(boottime_now())) tell(process);
   }
   // Returns false when the thread must exit.
   bool rest() {

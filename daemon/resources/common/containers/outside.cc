@@ -9,7 +9,7 @@
 
 #include "base/io/read_file.h"
 #include "base/time/clock.h"
-#include "resources/common/containers/newborn.h"
+#include "resources/common/containers/new_processes.h"
 #include "resources/common/containers/starting.h"
 #include "resources/common/containers/who.h"
 

@@ -15,9 +15,9 @@ namespace holdfast::units {
 // A process of this age is no longer expected to exec.
 inline constexpr Duration settled_after = Duration::seconds(2);
 
-class Newborn {
+class NewProcesses {
  public:
-  Newborn();
+  NewProcesses();
   // Returns the changes since the last call. Pid 0 means that some may be missing.
   std::vector<ProcessInfo> changed(Instant now);
 

@@ -1,4 +1,4 @@
-#include "resources/common/containers/newborn.h"
+#include "resources/common/containers/new_processes.h"
 
 #include <signal.h>
 #include <unistd.h>
@@ -29,16 +29,16 @@ bool is_process(pid_t pid) {
 
 }  // namespace
 
-Newborn::Newborn() : last_(last_pid()) {}
+NewProcesses::NewProcesses() : last_(last_pid()) {}
 
-void Newborn::meet(pid_t pid, Instant now, std::vector<ProcessInfo>& out) {
+void NewProcesses::meet(pid_t pid, Instant now, std::vector<ProcessInfo>& out) {
   const auto process = read_process(pid);
   if (!process) return;
   young_.push_back({*process, now});
   out.push_back(*process);
 }
 
-std::vector<ProcessInfo> Newborn::changed(Instant now) {
+std::vector<ProcessInfo> NewProcesses::changed(Instant now) {
   std::vector<ProcessInfo> out;
   std::erase_if(young_, [&](const Young& young) { return now > young.since + settled_after; });
   for (size_t left = std::min(young_.size(), in_a_turn); left > 0; --left) {
