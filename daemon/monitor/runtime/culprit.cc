@@ -44,8 +44,8 @@ void on_crash(int signal) {
 
 std::string frame_of(const std::string& resource, const std::string& call) {
   FromMonitor message;
-  message.mutable_culprit()->set_resource(to_utf8(resource));
-  message.mutable_culprit()->set_call(call);
+  message.mutable_faulting_plugin()->set_resource(to_utf8(resource));
+  message.mutable_faulting_plugin()->set_call(call);
   return make_frame(message.SerializeAsString());
 }
 

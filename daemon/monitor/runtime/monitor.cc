@@ -245,9 +245,9 @@ void Monitor::look_for_deadlock(Resource& resource, Instant now) {
   const char* call = resource.hanging_call(now);
   if (call == nullptr) return;
   FromMonitor out;
-  out.mutable_culprit()->set_resource(resource.name());
-  out.mutable_culprit()->set_call(call);
-  out.mutable_culprit()->set_hangs(true);
+  out.mutable_faulting_plugin()->set_resource(resource.name());
+  out.mutable_faulting_plugin()->set_call(call);
+  out.mutable_faulting_plugin()->set_hangs(true);
   ports_.send(out);
   end(exit_deadlock,
       fmt::format("The plug-in of '{}' does not return from {} (DeadlockTimeout).", resource.name(), call),

@@ -24,7 +24,7 @@ TEST(Deadlock, AHangingCheckEndsTheMonitorAfterTheOthers) {
   m.run(Order::OPEN, "r", "actor", p, time_limit(300));
   ASSERT_EQ(m.run(Order::ONLINE, "r", "", p, time_limit(300)).state(), State::ONLINE);
   EXPECT_EQ(m.wait_exit(), deadlock_status);
-  EXPECT_EQ(m.culprit(), "r.is_alive hangs");
+  EXPECT_EQ(m.faulting_plugin(), "r.is_alive hangs");
   EXPECT_EQ(read_lines(dir.file("trace")).back(), "terminate other");
 }
 
@@ -46,7 +46,7 @@ TEST(Deadlock, EveryCallIsJudged) {
     }
     m.order(c.action, "r", "", p, time_limit(300));
     EXPECT_EQ(m.wait_exit(), deadlock_status) << c.parameter;
-    EXPECT_EQ(m.culprit(), c.says);
+    EXPECT_EQ(m.faulting_plugin(), c.says);
   }
 }
 
@@ -60,7 +60,7 @@ TEST(Deadlock, AnOfflineThatNeverReturnsIsTerminatedFirst) {
   EXPECT_EQ(offline.state(), State::OFFLINE);
   EXPECT_TRUE(offline.dirty());
   EXPECT_EQ(m.wait_exit(30000), deadlock_status);
-  EXPECT_EQ(m.culprit(), "r.offline hangs");
+  EXPECT_EQ(m.faulting_plugin(), "r.offline hangs");
 }
 
 TEST(Deadlock, ProgressIsNoDeadlock) {
@@ -81,23 +81,23 @@ TEST(Deadlock, AStoppedProcessIsNone) {
   m.signal(SIGCONT);
   EXPECT_TRUE(m.result_of(control));
   EXPECT_FALSE(m.wait_exit(1500));
-  EXPECT_EQ(m.culprit(), "");
+  EXPECT_EQ(m.faulting_plugin(), "");
 }
 
-TEST(Culprit, ACrashNamesItsResource) {
+TEST(FaultingPlugin, ACrashNamesItsResource) {
   for (const char* how : {"crash", "overflow"}) {
     MonitorProcess m({});
     m.bring_up("innocent", "actor", {});
     m.run(Order::OPEN, "guilty", "actor");
     m.order(Order::ONLINE, "guilty", "", {{"Online", how}});
     EXPECT_EQ(m.wait_exit(), 128 + (how == std::string("crash") ? SIGABRT : SIGSEGV));
-    EXPECT_EQ(m.culprit(), "guilty.online crashes") << how;
+    EXPECT_EQ(m.faulting_plugin(), "guilty.online crashes") << how;
   }
   MonitorProcess m({});
   m.bring_up("r", "actor", {{"Terminate", "crash"}});
   m.order(Order::TERMINATE, "r");
   EXPECT_EQ(m.wait_exit(), 128 + SIGABRT);
-  EXPECT_EQ(m.culprit(), "r.terminate crashes");
+  EXPECT_EQ(m.faulting_plugin(), "r.terminate crashes");
 }
 
 TEST(Monitor, AnswersWhetherItRuns) {

@@ -166,9 +166,9 @@ void MonitorProcess::receive(int wait_ms) {
     if (message.has_report()) reports_.push_back(message.report());
     if (message.has_log()) log_.push_back(message.log().resource() + ": " + message.log().text());
     if (message.all_terminated()) all_terminated_ = true;
-    if (message.has_culprit())
-      culprit_ = message.culprit().resource() + "." + message.culprit().call() +
-                 (message.culprit().hangs() ? " hangs" : " crashes");
+    if (message.has_faulting_plugin())
+      culprit_ = message.faulting_plugin().resource() + "." + message.faulting_plugin().call() +
+                 (message.faulting_plugin().hangs() ? " hangs" : " crashes");
     if (message.body_case() == FromMonitor::kUnwatched) unwatched_ = message.unwatched();
     if (message.body_case() == FromMonitor::kPong) pong_ = message.pong();
   }

@@ -82,7 +82,7 @@ class MonitorProcess {
   bool all_terminated() const { return all_terminated_; }
   const std::vector<std::string>& log() const { return log_; }
   // "web.is_alive hangs": what it named before it died; empty: nothing.
-  const std::string& culprit() const { return culprit_; }
+  const std::string& faulting_plugin() const { return culprit_; }
   uint64_t pong() const { return pong_; }
   // Why it could not arm its watchdog; empty: it could, or did not try.
   const std::string& unwatched() const { return unwatched_; }

@@ -71,7 +71,7 @@ void Executor::monitor_died(const MonitorDied& death, Instant now) {
     local.published.clear();
     if (!counts) continue;
     const bool own = death.monitor == "resource/" + name;
-    if (name == death.culprit || own) {
+    if (name == death.faulting_plugin || own) {
       local.alone = local.alone || !own;
       fail_resource(name, local, fmt::format("the resource monitor died: {}", death.why), now);
       continue;

@@ -29,7 +29,7 @@ struct Left {
 struct MonitorDied {
   std::string why;
   std::string monitor;
-  std::string culprit;  // The resource whose plug-in crashed or hung, if known.
+  std::string faulting_plugin;  // The resource whose plug-in crashed or hung, if known.
   bool asked = false;   // The exit was requested.
   std::vector<Left> left;
   bool unswept = false;  // The cleanup failed (`why`), so all resources may still run.

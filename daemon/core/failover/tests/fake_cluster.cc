@@ -400,7 +400,7 @@ void FakeCluster::fail(const std::string& name) {
   }
 }
 
-void FakeCluster::kill_monitor(int id, const std::string& monitor, const std::string& culprit) {
+void FakeCluster::kill_monitor(int id, const std::string& monitor, const std::string& faulting_plugin) {
   FakeNode& n = nodes.at(id);
   if (!n.manager || n.lost || !n.running.count(monitor)) return;
   note("monitor " + monitor + " of n" + std::to_string(id) + " dies");
@@ -412,10 +412,10 @@ void FakeCluster::kill_monitor(int id, const std::string& monitor, const std::st
     }
   n.end_monitor(monitor);
   if (sweeps_fail) {
-    n.manager->on_monitor_died({"it was killed", monitor, culprit, false, {}, true}, now);
+    n.manager->on_monitor_died({"it was killed", monitor, faulting_plugin, false, {}, true}, now);
     return sweep_at_last(n, monitor);
   }
-  n.manager->on_monitor_died({"it was killed", monitor, culprit, false, left}, now);
+  n.manager->on_monitor_died({"it was killed", monitor, faulting_plugin, false, left}, now);
   if (!left.empty()) after(Duration::seconds(1), [this, &n] { sweep(n); });
   start_monitor(n, monitor, Duration::milliseconds(20));
 }

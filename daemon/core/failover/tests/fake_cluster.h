@@ -113,7 +113,7 @@ class FakeCluster {
   void cut_off(int id);
   void regroup();  // Keeps the members, but may change the locker.
   // An empty name selects the shared monitor.
-  void kill_monitor(int id, const std::string& monitor = {}, const std::string& culprit = {});
+  void kill_monitor(int id, const std::string& monitor = {}, const std::string& faulting_plugin = {});
   void fail(const std::string& resource);
   void command(Edit edit);  // Commits an edit as an administrator.
 

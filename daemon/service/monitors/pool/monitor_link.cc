@@ -91,13 +91,13 @@ void MonitorLink::heard(const monitor::FromMonitor& m) {
   if (m.all_terminated()) return;  // its exit is what counts
   if (m.body_case() == monitor::FromMonitor::kPong) {
     running.unanswered = -1;
-    if (running.story.hung.empty() && !running.story.culprit.hangs()) running.look.reset();
+    if (running.story.hung.empty() && !running.story.faulting_plugin.hangs()) running.look.reset();
     return;
   }
   if (m.body_case() == monitor::FromMonitor::kUnwatched) return handlers_.unwatched(m.unwatched());
-  if (m.has_culprit()) {
-    running.story.culprit = m.culprit();
-    if (m.culprit().hangs()) look_for_its_end(running);  // it ends for that
+  if (m.has_faulting_plugin()) {
+    running.story.faulting_plugin = m.faulting_plugin();
+    if (m.faulting_plugin().hangs()) look_for_its_end(running);  // it ends for that
     return;
   }
   handlers_.tell(core::MonitorSaid{m, config_.name});
@@ -167,11 +167,11 @@ core::MonitorDied MonitorLink::death(const Story& story, const MonitorHost::Buri
   std::string why = burial.how;
   if (!burial.left) why += "; " + burial.left.error().text();
   if (!story.hung.empty()) why = story.hung;
-  const std::string& culprit = story.culprit.resource();
-  if (!culprit.empty())
-    why = fmt::format("the plug-in of '{}' {} in {}; {}", culprit, story.culprit.hangs() ? "hung" : "crashed",
-                      story.culprit.call(), why);
-  return {why, config_.name, culprit, false, left_, !burial.left};
+  const std::string& faulting_plugin = story.faulting_plugin.resource();
+  if (!faulting_plugin.empty())
+    why = fmt::format("the plug-in of '{}' {} in {}; {}", faulting_plugin, story.faulting_plugin.hangs() ? "hung" : "crashed",
+                      story.faulting_plugin.call(), why);
+  return {why, config_.name, faulting_plugin, false, left_, !burial.left};
 }
 
 void MonitorLink::keep(const LeftByFolder& found) {

@@ -47,7 +47,7 @@ class MonitorLink {
   // What is known of one life.
   struct Story {
     Instant greeted_at;
-    monitor::Culprit culprit;  // the call in which a plug-in crashed or hung
+    monitor::FaultingPlugin faulting_plugin;  // the call in which a plug-in crashed or hung
     std::string hung;          // why it was killed
   };
   struct Running {
