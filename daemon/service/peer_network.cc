@@ -75,8 +75,8 @@ void PeerNetwork::save_peers(std::vector<NodeConfig::Peer> peers) {
   });
 }
 
-void PeerNetwork::on_stranger(const PeerConfig& stranger) {
-  runtime_.on_unknown_peer({stranger.name, stranger.id, stranger.addresses, stranger.port});
+void PeerNetwork::on_unknown_peer(const PeerConfig& peer) {
+  runtime_.on_unknown_peer({peer.name, peer.id, peer.addresses, peer.port});
 }
 
 void PeerNetwork::on_datagram(NodeId from, Incarnation incarnation, int network, const std::string& payload,

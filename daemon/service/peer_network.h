@@ -37,7 +37,7 @@ class PeerNetwork final : public NetworkPort, private TransportEvents {
                          const std::string& software) override;
   void on_peer_disconnected(NodeId peer, const std::string& why) override;
   void on_peer_refused(const std::string& who, const std::string& why) override;
-  void on_stranger(const PeerConfig& stranger) override;
+  void on_unknown_peer(const PeerConfig& peer) override;
   void on_network_state(int network, bool carrier_up) override;
 
   NodeRuntime& runtime_;

@@ -144,8 +144,8 @@ void Network::tick_pair(int low, int high, Pair& p) {
     const bool first = p.next_knock.is_never();
     p.next_knock = time_.now() + knock_interval;
     if (first || !a.endpoint->responsive() || !b.endpoint->responsive() || way(low, high) < 0) return;
-    if (a.knows(high)) b.endpoint->on_stranger(low);
-    if (b.knows(low)) a.endpoint->on_stranger(high);
+    if (a.knows(high)) b.endpoint->on_unknown_peer(low);
+    if (b.knows(low)) a.endpoint->on_unknown_peer(high);
     return;
   }
   if (network < 0 || time_.now() < p.next_try) return;

@@ -27,7 +27,7 @@ class Endpoint {
   virtual void on_disconnected(int peer, const std::string& why) = 0;
   virtual void on_message(int from, uint64_t incarnation, const std::string& payload) = 0;
   // One that is not in its list has knocked.
-  virtual void on_stranger(int peer) = 0;
+  virtual void on_unknown_peer(int peer) = 0;
   virtual bool responsive() const = 0;  // neither stopped nor starved
 };
 

@@ -150,7 +150,7 @@ void NodeHost::destroy_incarnation() {
   grant_.reset();
 }
 
-void NodeHost::on_stranger(int peer) {
+void NodeHost::on_unknown_peer(int peer) {
   if (runtime_ && !runtime_->over() && !revoked_.contains("f" + std::to_string(peer)))
     runtime_->on_unknown_peer({"n" + std::to_string(peer), NodeId{static_cast<uint64_t>(peer)}});
 }

@@ -102,7 +102,7 @@ class NodeHost final : public Endpoint,
   void on_connected(int peer, uint64_t incarnation) override;
   void on_disconnected(int peer, const std::string& why) override;
   void on_message(int from, uint64_t incarnation, const std::string& payload) override;
-  void on_stranger(int peer) override;
+  void on_unknown_peer(int peer) override;
   bool responsive() const override;
 
  private:

@@ -146,7 +146,7 @@ void Session::tell_stranger() {
   stranger.addresses.resize(context_.config.networks.size());
   stranger.addresses[static_cast<size_t>(network_)] = remote.address().to_string();
   stranger.port = context_.config.networks[static_cast<size_t>(network_)].port;
-  context_.events.on_stranger(stranger);
+  context_.events.on_unknown_peer(stranger);
 }
 
 Verdict judge_node(const Context& context, const pki::NodeIdentity& identity) {

@@ -94,7 +94,7 @@ class TransportEvents {
   virtual void on_peer_refused(const std::string& who, const std::string& why) = 0;
   // Somebody was turned away who is not in the list, though its certificate says that it belongs to the
   // cluster. It is known by the address from which it came; its port is taken to be this node's.
-  virtual void on_stranger(const PeerConfig& stranger) = 0;
+  virtual void on_unknown_peer(const PeerConfig& stranger) = 0;
   // Once for every network after start(), then at each change of its interface or address.
   virtual void on_network_state(int network, bool carrier_up) = 0;
 };

@@ -50,7 +50,7 @@ class Recorder : public TransportEvents {
   void on_peer_refused(const std::string& who, const std::string& why) override {
     refusals.push_back(who + ": " + why);
   }
-  void on_stranger(const PeerConfig& stranger) override { strangers[stranger.id] = stranger; }
+  void on_unknown_peer(const PeerConfig& stranger) override { strangers[stranger.id] = stranger; }
   void on_network_state(int network, bool up) override { network_up[network] = up; }
   bool refused_with(const std::string& part) const {
     for (auto& text : refusals)
