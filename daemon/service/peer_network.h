@@ -6,7 +6,7 @@
 #include "base/threads/loop_queue.h"
 #include "journal/journal_exchange.h"
 #include "pki/pki.h"
-#include "service/host/last_gasp.h"
+#include "service/host/panic_notification.h"
 #include "service/runtime/node_runtime.h"
 #include "service/transport/transport.h"
 
@@ -45,7 +45,7 @@ class PeerNetwork final : public NetworkPort, private TransportEvents {
   LoopQueue loop_;
   JournalExchange journals_;
   Transport transport_;
-  std::optional<LastGasp> panic_notification_;
+  std::optional<PanicNotification> panic_notification_;
   std::string saved_peers_;
   WorkerThread saver_{"peer-file"};
 };

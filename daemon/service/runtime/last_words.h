@@ -1,4 +1,4 @@
-// What the kernel says for a node when it panics or restarts (service/host/last_gasp.h).
+// What the kernel says for a node when it panics or restarts (service/host/panic_notification.h).
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-#include "service/host/last_gasp.h"
+#include "service/host/panic_notification.h"
 
 #include <utility>
 
@@ -32,7 +32,7 @@ Result<netaddr::Endpoint> endpoint(const std::string& address, uint16_t port) {
 
 }  // namespace
 
-struct LastGasp::Kernel {
+struct PanicNotification::Kernel {
   std::shared_ptr<gates::Grant> grant;
   std::map<int, std::string> told;  // of each network, what was wrong last
 
@@ -53,7 +53,7 @@ struct LastGasp::Kernel {
   }
 };
 
-LastGasp::LastGasp(std::shared_ptr<gates::Grant> grant, Transport& transport, int networks)
+PanicNotification::PanicNotification(std::shared_ptr<gates::Grant> grant, Transport& transport, int networks)
     : kernel_(std::make_shared<Kernel>()), transport_(transport), networks_(networks), lane_("last-gasp") {
   kernel_->grant = std::move(grant);
   if (!restarts_after_panic())
@@ -62,7 +62,7 @@ LastGasp::LastGasp(std::shared_ptr<gates::Grant> grant, Transport& transport, in
         "Enable the reboot with: sysctl kernel.panic=10");
 }
 
-void LastGasp::on_heartbeat(NodeId to, const std::string& payload, Instant now) {
+void PanicNotification::on_heartbeat(NodeId to, const std::string& payload, Instant now) {
   const uint32_t key = transport_.datagram_key(to);
   Sealed& sealed = sealed_[to];
   if (key == 0 || (key == sealed.key && now < sealed.until)) return;

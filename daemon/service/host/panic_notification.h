@@ -1,4 +1,4 @@
-// LastGasp: what the kernel says for this node when it panics or restarts, so that the others need not miss
+// PanicNotification: what the kernel says for this node when it panics or restarts, so that the others need not miss
 // it first: a heartbeat that was sealed beforehand (docs/internals/protocols/membership.md, "The last gasp").
 #pragma once
 
@@ -14,9 +14,9 @@
 
 namespace holdfast {
 
-class LastGasp {
+class PanicNotification {
  public:
-  LastGasp(std::shared_ptr<gates::Grant> grant, Transport& transport, int networks);
+  PanicNotification(std::shared_ptr<gates::Grant> grant, Transport& transport, int networks);
 
   // Of each heartbeat that goes out. Never blocks: the kernel is told on a thread of its own.
   void on_heartbeat(NodeId to, const std::string& payload, Instant now);
