@@ -31,7 +31,7 @@ void Monitor::turn(What what) {
   });
 }
 
-Monitor::Monitor(Scheduler& time, Machine& machine, Surroundings& around, const ResourceFaults& faults,
+Monitor::Monitor(Scheduler& time, Machine& machine, Dependencies& around, const ResourceFaults& faults,
                  std::shared_ptr<GrantDescriptor> grant, std::shared_ptr<LedgerFile> file,
                  const monitor::Hello& hello, std::function<void(monitor::FromMonitor)> say,
                  std::function<void()> ended)

@@ -26,9 +26,9 @@ struct ResourceFaults {
 };
 
 // What a resource needs to know of the world.
-class Surroundings {
+class Dependencies {
  public:
-  virtual ~Surroundings() = default;
+  virtual ~Dependencies() = default;
   // By its identity, or as this node calls it; null: there is none.
   virtual Target* find_disk(const std::string& device, int node) = 0;
   virtual bool somebody_answers_for(const std::string& address, int asking) = 0;
@@ -43,7 +43,7 @@ using LedgerFile = std::vector<LedgerEntry>;
 class Monitor final : public Process, private monitor::MonitorPorts {
  public:
   // `grant`: the gates of its disks are made with it; null: the kernel has none.
-  Monitor(Scheduler& time, Machine& machine, Surroundings& around, const ResourceFaults& faults,
+  Monitor(Scheduler& time, Machine& machine, Dependencies& around, const ResourceFaults& faults,
           std::shared_ptr<GrantDescriptor> grant, std::shared_ptr<LedgerFile> file,
           const monitor::Hello& hello, std::function<void(monitor::FromMonitor)> say,
           std::function<void()> ended);
@@ -62,7 +62,7 @@ class Monitor final : public Process, private monitor::MonitorPorts {
   bool break_one(uint64_t which);
 
   // For its resources.
-  Surroundings& around() { return around_; }
+  Dependencies& around() { return around_; }
   const ResourceFaults& faults() const { return faults_; }
   const std::shared_ptr<GrantDescriptor>& grant() const { return grant_; }
   // They hear of it when somebody breaks them.
@@ -89,7 +89,7 @@ class Monitor final : public Process, private monitor::MonitorPorts {
   void turn(What what);
   void arm();
 
-  Surroundings& around_;
+  Dependencies& around_;
   const ResourceFaults& faults_;
   std::shared_ptr<GrantDescriptor> grant_;
   std::function<void(monitor::FromMonitor)> say_;

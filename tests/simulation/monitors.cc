@@ -49,7 +49,7 @@ class Monitors::Child final : public MonitorProcess {
   std::shared_ptr<Socket> socket_;
 };
 
-Monitors::Monitors(Scheduler& time, Machine& machine, Surroundings& around, const ResourceFaults& faults,
+Monitors::Monitors(Scheduler& time, Machine& machine, Dependencies& around, const ResourceFaults& faults,
                    std::function<void(bool)> unattended)
     : time_(time), machine_(machine), around_(around), faults_(faults), unattended_(std::move(unattended)) {}
 

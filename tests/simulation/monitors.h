@@ -19,7 +19,7 @@ class Monitors final : public MonitorHost {
   static constexpr const char* shared_folder = "/run/monitor";
   // `unattended` is called when resources lose their supervision. Its argument is true if the monitors are
   // dead and a cleanup follows.
-  Monitors(Scheduler& time, Machine& machine, Surroundings& around, const ResourceFaults& faults,
+  Monitors(Scheduler& time, Machine& machine, Dependencies& around, const ResourceFaults& faults,
            std::function<void(bool swept)> unattended);
 
   // Connects a new incarnation, or none if null.
@@ -90,7 +90,7 @@ class Monitors final : public MonitorHost {
 
   Scheduler& time_;
   Machine& machine_;
-  Surroundings& around_;
+  Dependencies& around_;
   const ResourceFaults& faults_;
   const std::function<void(bool)> unattended_;
   Process* program_ = nullptr;

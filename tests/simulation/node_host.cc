@@ -15,7 +15,7 @@
 namespace holdfast::sim {
 
 NodeHost::NodeHost(Scheduler& time, Machine& machine, Network& network, FindQuorum quorum,
-                   Surroundings& around, ServiceObserver& observer, const ResourceFaults& faults,
+                   Dependencies& around, ServiceObserver& observer, const ResourceFaults& faults,
                    const std::set<int>& known)
     : time_(time),
       machine_(machine),

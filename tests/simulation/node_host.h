@@ -46,7 +46,7 @@ class NodeHost final : public Endpoint,
  public:
   // `quorum`: the LUN with this name.
   using FindQuorum = std::function<Target&(const std::string& device)>;
-  NodeHost(Scheduler& time, Machine& machine, Network& network, FindQuorum quorum, Surroundings& around,
+  NodeHost(Scheduler& time, Machine& machine, Network& network, FindQuorum quorum, Dependencies& around,
            ServiceObserver& observer, const ResourceFaults& faults, const std::set<int>& known);
   ~NodeHost() override;
 

@@ -81,7 +81,7 @@ World::World(const WorldConfig& config)
           if (device == "/dev/spare") return *spare_;
           return device == second_quorum_device ? *second_quorum_.target : *quorum_.target;
         },
-        static_cast<Surroundings&>(*this), static_cast<ServiceObserver&>(*this), resource_faults_,
+        static_cast<Dependencies&>(*this), static_cast<ServiceObserver&>(*this), resource_faults_,
         config.known.count(id) ? config.known.at(id) : known));
     services_.back()->use_gates(config.gates);
     services_.back()->set_bulk_items(config.bulk_items);

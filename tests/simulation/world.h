@@ -39,7 +39,7 @@ struct WorldConfig {
   ConformanceConfig conformance;
 };
 
-class World final : private Witness, private Surroundings, private ServiceObserver {
+class World final : private Witness, private Dependencies, private ServiceObserver {
  public:
   explicit World(const WorldConfig& config);
   ~World() override;

@@ -213,7 +213,7 @@ void Desk::explain_or_forecast(const ApiRequested& e) {
                    [request = e.request, who = e.who, members = around_.core.membership().view().set(),
                     wall_ms = wall_ms_, loads = loads_now()](
                        const Tree& tree, const std::deque<api::Event>& remembered) -> Result<api::Response> {
-                     const Surroundings around{tree, members, wall_ms, loads};
+                     const ClusterContext around{tree, members, wall_ms, loads};
                      api::Response r;
                      if (request.has_why()) {
                        HOLDFAST_TRY(*r.mutable_explanation(), explain(around, request.why(), remembered));

@@ -36,7 +36,7 @@ tl::unexpected<Error> no_such(const Tree& tree, const char* kind, const std::str
 }
 
 // Lists the known readiness problems of the members for this group.
-std::string lacked_by_members(const Surroundings& around, const std::string& group) {
+std::string lacked_by_members(const ClusterContext& around, const std::string& group) {
   std::string out;
   for (const NodeId node : around.members)
     for (const auto& [resource, why] : read_readiness_problems(around.tree, node_path(node)))
@@ -46,7 +46,7 @@ std::string lacked_by_members(const Surroundings& around, const std::string& gro
 }
 
 // Returns why the whole group may not run now, or an empty string.
-std::string group_start_problem(const Surroundings& around, const std::string& group) {
+std::string group_start_problem(const ClusterContext& around, const std::string& group) {
   const Tree& tree = around.tree;
   const Tree::Key& key = tree.key(group_path(group));
   const NodeId owner{key.get(group::Owner)};
@@ -85,7 +85,7 @@ std::string group_start_problem(const Surroundings& around, const std::string& g
   return {};
 }
 
-void say_why_not_online(const Surroundings& around, const std::string& resource,
+void say_why_not_online(const ClusterContext& around, const std::string& resource,
                         google::protobuf::RepeatedPtrField<std::string>* because) {
   const Tree& tree = around.tree;
   const Tree::Key& key = tree.key(resource_path(resource));
@@ -125,7 +125,7 @@ void say_why_not_online(const Surroundings& around, const std::string& resource,
 }
 
 // Returns why a group has not failed back yet, or an empty string if no failback is due.
-std::string failback_wait(const Surroundings& around, const std::string& group) {
+std::string failback_wait(const ClusterContext& around, const std::string& group) {
   const Tree::Key& key = around.tree.key(group_path(group));
   const NodeId to{key.get(group::FailbackTo)};
   if (to.is_none() || to.value == key.get(group::Owner)) return {};
@@ -143,7 +143,7 @@ std::string failback_wait(const Surroundings& around, const std::string& group) 
   return fmt::format("a failback to '{}' is waiting: {}", node_name(around.tree, to), cause);
 }
 
-void fill_nodes(const Surroundings& around, const std::string& group, api::Explanation* out) {
+void fill_nodes(const ClusterContext& around, const std::string& group, api::Explanation* out) {
   const NodeId owner{around.tree.get(group_path(group), group::Owner)};
   const bool up = around.members.contains(owner);
   const Survey survey(around.tree, around.members, around.wall_ms, around.load_of);
@@ -204,7 +204,7 @@ void fill_happened(const std::string& group, const std::vector<std::string>& res
 
 }  // namespace
 
-Result<api::Explanation> explain(const Surroundings& around, const api::WhyRequest& request,
+Result<api::Explanation> explain(const ClusterContext& around, const api::WhyRequest& request,
                                  const std::deque<api::Event>& remembered) {
   const Tree& tree = around.tree;
   const std::string& resource = request.resource();

@@ -12,7 +12,7 @@
 
 namespace holdfast::core {
 
-struct Surroundings {
+struct ClusterContext {
   const Tree& tree;
   NodeSet members;
   uint64_t wall_ms = 0;
@@ -20,7 +20,7 @@ struct Surroundings {
 };
 
 // Returns not_found, with the most similar name, for an unknown object.
-Result<api::Explanation> explain(const Surroundings& around, const api::WhyRequest& request,
+Result<api::Explanation> explain(const ClusterContext& around, const api::WhyRequest& request,
                                  const std::deque<api::Event>& remembered);
 
 }  // namespace holdfast::core

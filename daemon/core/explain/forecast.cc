@@ -23,7 +23,7 @@ constexpr int turns_max = 200;               // A scheduler bug must not cause a
 // The simulated cluster. It commits updates at once, and its owners always release and start their groups.
 class ImaginedCluster : public FailoverHost {
  public:
-  ImaginedCluster(const Surroundings& around, uint64_t wall_ms)
+  ImaginedCluster(const ClusterContext& around, uint64_t wall_ms)
       : around_(around), wall_ms_(wall_ms), tree_(around.tree) {}
 
   Status command(const api::Command& command, const std::string& who) {
@@ -101,7 +101,7 @@ class ImaginedCluster : public FailoverHost {
   void order(monitor::Order) override {}
   void event(std::string, std::string, std::string, std::string, std::string) override {}
 
-  const Surroundings& around_;
+  const ClusterContext& around_;
   uint64_t wall_ms_;
   Tree tree_;
   NodeSet members_;
@@ -124,7 +124,7 @@ Result<NodeSet> named(const Tree& tree, const google::protobuf::RepeatedPtrField
 
 }  // namespace
 
-Result<api::Forecast> forecast(const Surroundings& around, const api::WhatIf& supposed,
+Result<api::Forecast> forecast(const ClusterContext& around, const api::WhatIf& supposed,
                                const std::string& who) {
   HOLDFAST_TRY(const NodeSet gone, named(around.tree, supposed.fail()));
   HOLDFAST_TRY(const NodeSet back, named(around.tree, supposed.start()));

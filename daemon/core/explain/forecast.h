@@ -10,7 +10,7 @@ namespace holdfast::core {
 
 // Simulates several minutes, so that delayed moves such as failbacks are included. Returns the same errors as
 // the real commands.
-Result<api::Forecast> forecast(const Surroundings& around, const api::WhatIf& supposed,
+Result<api::Forecast> forecast(const ClusterContext& around, const api::WhatIf& supposed,
                                const std::string& who);
 
 }  // namespace holdfast::core

@@ -94,7 +94,7 @@ class Monitor {
   const bool steered_clock_;  // of the service, which is of an older release
   Duration silence_;
   Lease lease_;
-  Surroundings around_;
+  Dependencies around_;
   std::map<std::string, std::shared_ptr<Resource>> resources_;
   // Orders of resources whose plug-in is being loaded: a plug-in that hangs then must not stop this loop.
   std::map<std::string, std::vector<Order>> loading_;

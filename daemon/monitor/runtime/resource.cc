@@ -25,7 +25,7 @@ uint64_t next_online_number() {
 
 }  // namespace
 
-Resource::Resource(Surroundings& around, std::string name, std::string type, const Plugin& plugin)
+Resource::Resource(Dependencies& around, std::string name, std::string type, const Plugin& plugin)
     : around_(around), name_(std::move(name)), type_(std::move(type)), plugin_(plugin) {}
 
 Resource::~Resource() = default;

@@ -38,7 +38,7 @@ struct Identity {  // from Hello
 };
 
 // What all resources of a monitor share.
-struct Surroundings {
+struct Dependencies {
   LoopQueue& inbox;
   Lease& lease;
   Ledger& ledger;
@@ -93,7 +93,7 @@ struct ResourceLife {
 
 class Resource : private ResourceLife, public std::enable_shared_from_this<Resource> {
  public:
-  Resource(Surroundings& around, std::string name, std::string type, const Plugin& plugin);
+  Resource(Dependencies& around, std::string name, std::string type, const Plugin& plugin);
   ~Resource();
 
   // Any action except OPEN of a new resource's plug-in, which the caller has found.
@@ -212,7 +212,7 @@ class Resource : private ResourceLife, public std::enable_shared_from_this<Resou
   void call_urgently(const char* name, int (*function)(void*, holdfast_answer*), Instant now,
                      std::function<void(const Outcome&)> done);
 
-  Surroundings& around_;
+  Dependencies& around_;
   const std::string name_;
   const std::string type_;
   const Plugin& plugin_;
