@@ -78,7 +78,7 @@ class Helper {
 enum class Waited { ended, late, cancelled };
 
 // Waits until the child ended (`status` is set) or the deadline passed; reads `pipe_fd` meanwhile.
-Waited wait_until(pid_t pid, int pipe_fd, Instant deadline, const GoOn& go_on, const OutputSink& output,
+Waited wait_until(pid_t pid, int pipe_fd, Instant deadline, const KeepWaiting& keep_waiting, const OutputSink& output,
                   int* status) {
   bool open_pipe = pipe_fd >= 0;
   int nap_ms = 1;  // without a pipe (its end may be kept by grandchildren) the child is polled
@@ -86,7 +86,7 @@ Waited wait_until(pid_t pid, int pipe_fd, Instant deadline, const GoOn& go_on, c
     if (waitpid(pid, status, WNOHANG) == pid) return Waited::ended;
     int64_t left_ms = (deadline - boottime_now()).ms();
     if (left_ms <= 0) return Waited::late;
-    if (go_on && !go_on()) return Waited::cancelled;
+    if (keep_waiting && !keep_waiting()) return Waited::cancelled;
     pollfd p{open_pipe ? pipe_fd : -1, POLLIN, 0};
     poll(&p, 1, static_cast<int>(std::min<int64_t>(left_ms, open_pipe ? 20 : nap_ms)));
     nap_ms = std::min(nap_ms * 2, 20);
@@ -120,9 +120,9 @@ tl::unexpected<Error> not_ended(Waited how, pid_t pid, Duration limit, const std
   return fail(cancelled ? ErrorCode::cancelled : ErrorCode::timeout, text);
 }
 
-Result<int> await_helper(pid_t pid, Duration limit, const std::string& what, const GoOn& go_on) {
+Result<int> await_helper(pid_t pid, Duration limit, const std::string& what, const KeepWaiting& keep_waiting) {
   int status = 0;
-  if (auto how = wait_until(pid, -1, boottime_now() + limit, go_on, nullptr, &status); how != Waited::ended)
+  if (auto how = wait_until(pid, -1, boottime_now() + limit, keep_waiting, nullptr, &status); how != Waited::ended)
     return not_ended(how, pid, limit, what);
   if (!WIFEXITED(status))
     return fail(ErrorCode::internal,
@@ -171,7 +171,7 @@ uint64_t helpers_left_behind() {
 }
 
 Result<int> run_in_helper(const std::function<int()>& work, Duration limit, const std::string& what,
-                          const GoOn& go_on) {
+                          const KeepWaiting& keep_waiting) {
   const Helper helper([&work] {
     close_inherited();
     return work();
@@ -179,7 +179,7 @@ Result<int> run_in_helper(const std::function<int()>& work, Duration limit, cons
   if (helper.pid() < 0)
     return fail(ErrorCode::internal, fmt::format("Cannot start a helper process for {}", what),
                 helper.error());
-  return await_helper(helper.pid(), limit, what, go_on);
+  return await_helper(helper.pid(), limit, what, keep_waiting);
 }
 
 Result<int> run_in_copy(const std::function<int()>& work, Duration limit, const std::string& what) {
@@ -193,7 +193,7 @@ Result<int> run_in_copy(const std::function<int()>& work, Duration limit, const 
   return await_helper(pid, limit, what, {});
 }
 
-Result<ProgramOutcome> run_program(const std::vector<std::string>& argv, Duration limit, const GoOn& go_on,
+Result<ProgramOutcome> run_program(const std::vector<std::string>& argv, Duration limit, const KeepWaiting& keep_waiting,
                                    const ProgramOptions& options) {
   HOLDFAST_TRY(const Descriptor input, open_input(options.input));
   std::array<int, 2> ends{};
@@ -223,7 +223,7 @@ Result<ProgramOutcome> run_program(const std::vector<std::string>& argv, Duratio
     if (options.on_output) options.on_output(part);
   };
   int status = 0;
-  if (auto how = wait_until(helper.pid(), output.get(), boottime_now() + limit, go_on, collect, &status);
+  if (auto how = wait_until(helper.pid(), output.get(), boottime_now() + limit, keep_waiting, collect, &status);
       how != Waited::ended)
     return not_ended(how, helper.pid(), limit, argv[0]);
   // Read only what is in the pipe now: a process that the program left behind may write for ever.

@@ -43,11 +43,11 @@ std::string describe(const ProcessInfo& process);
 // child has this process's memory and may be killed at any moment: `work` makes system calls only (no
 // allocation, no locks), and has the kernel write only to its own variables and to a SharedWithHelper. Its
 // result (0..255) is returned; after `limit` the child is killed and the error is `timeout`; a child that
-// cannot die is left behind and its pid named. `what` completes "... timed out". `go_on` is asked about every
+// cannot die is left behind and its pid named. `what` completes "... timed out". `keep_waiting` is asked about every
 // 20 ms; when it says no the child is killed and the error is `cancelled`.
-using GoOn = std::function<bool()>;
+using KeepWaiting = std::function<bool()>;
 Result<int> run_in_helper(const std::function<int()>& work, Duration limit, const std::string& what,
-                          const GoOn& go_on = {});
+                          const KeepWaiting& keep_waiting = {});
 
 // The same in a forked copy of a process that has one thread: `work` may do anything.
 Result<int> run_in_copy(const std::function<int()>& work, Duration limit, const std::string& what);
@@ -90,6 +90,6 @@ struct ProgramOutcome {
 // Runs a program (argv[0] is looked up in PATH) with a deadline; the error is `not_found` when it cannot be
 // executed.
 Result<ProgramOutcome> run_program(const std::vector<std::string>& argv, Duration limit,
-                                   const GoOn& go_on = {}, const ProgramOptions& options = {});
+                                   const KeepWaiting& keep_waiting = {}, const ProgramOptions& options = {});
 
 }  // namespace holdfast

@@ -39,7 +39,7 @@ void add_holders(std::vector<Holder>& list, const std::vector<Holder>& holders) 
 
 // Returns false after a timeout. Other errors are only reported, because the dismount must continue.
 bool flush_in_time(dev_t device, const DismountSettings& settings) {
-  const Status flushed = sync_file_system(device, settings.flush, settings.go_on);
+  const Status flushed = sync_file_system(device, settings.flush, settings.keep_waiting);
   if (flushed || flushed.error().code == ErrorCode::not_found) return true;
   settings.progress(flushed.error().text());
   return flushed.error().code != ErrorCode::timeout;
@@ -54,7 +54,7 @@ std::string device_node(dev_t device) {
 // Unmounted everywhere, and nobody is left who uses it without a mount: a mapping through an overlay, a mount
 // that a container had just begun. `busy` otherwise.
 Status take_off(dev_t device, const DismountSettings& settings) {
-  RETURN_IF_ERROR(unmount_all(device, 0, settings.flush, settings.go_on));
+  RETURN_IF_ERROR(unmount_all(device, 0, settings.flush, settings.keep_waiting));
   if (wait_until_gone(device, last_moments)) return {};
   return fail(ErrorCode::busy,
               fmt::format("device {} is unmounted, but still in use", device_number_text(device)));
@@ -155,7 +155,7 @@ std::string end_above(dev_t device, const std::vector<Above>& all, DismountSetti
   for (const auto& above : all) {
     settings.progress(fmt::format("Removing the {}", above.text()));
     if (above.kind == Above::Kind::exported) {
-      if (auto ended = end_export({above.name, above.client}, device, settings.flush, settings.go_on); !ended)
+      if (auto ended = end_export({above.name, above.client}, device, settings.flush, settings.keep_waiting); !ended)
         settings.progress(ended.error().text());
       continue;
     }
@@ -167,7 +167,7 @@ std::string end_above(dev_t device, const std::vector<Above>& all, DismountSetti
     const Place place(device);
     const auto error =
         run_in_helper([&] { return swap ? stop_swap(above.name, place) : detach_loop(above.name, device); },
-                      settings.flush, "stopping the " + above.text(), settings.go_on);
+                      settings.flush, "stopping the " + above.text(), settings.keep_waiting);
     if (!error)
       settings.progress(error.error().text());
     else if (*error != 0)
@@ -210,7 +210,7 @@ Result<DismountOutcome> dismount(dev_t device, const DismountSettings& settings)
   auto done = take_off(device, settings);
   auto busy = [&] { return !done && done.error().code == ErrorCode::busy; };
   if (busy()) {
-    const auto dropped = drop_expired_exports(device, settings.flush, settings.go_on);
+    const auto dropped = drop_expired_exports(device, settings.flush, settings.keep_waiting);
     if (!dropped) settings.progress(dropped.error().text());
     if (dropped.value_or(false)) done = take_off(device, settings);
   }

@@ -20,7 +20,7 @@ struct DismountSettings {
   bool detach = false;                           // last rung: shut down, and MNT_DETACH
   std::function<void(const std::string&)> progress = [](const std::string&) {};
   std::function<bool()> cancelled = [] { return false; };
-  GoOn go_on;  // asked during long waits; see run_in_helper
+  KeepWaiting keep_waiting;  // asked during long waits; see run_in_helper
 };
 
 struct DismountOutcome {

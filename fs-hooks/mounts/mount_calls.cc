@@ -29,7 +29,7 @@ std::vector<ForeignMount> mounts_everywhere(dev_t device) {
 
 // Calls `call` with a descriptor that belongs to the device. `call` returns 0, or -1 and sets errno.
 Status call_on_file_system(dev_t device, const std::string& verb, int (*call)(int), Duration limit,
-                           const GoOn& go_on) {
+                           const KeepWaiting& keep_waiting) {
   const std::string action = fmt::format("{} the file system on device {}", verb, device_number_text(device));
   for (const auto& found : mounts_everywhere(device)) {
     const std::string path =
@@ -40,7 +40,7 @@ Status call_on_file_system(dev_t device, const std::string& verb, int (*call)(in
       if (fd < 0 || fstat(fd, &s) != 0 || s.st_dev != device) return wrong_mount;
       return call(fd) == 0 ? 0 : errno;
     };
-    HOLDFAST_TRY(const int error, run_in_helper(verified_call, limit, "the attempt to " + action, go_on));
+    HOLDFAST_TRY(const int error, run_in_helper(verified_call, limit, "the attempt to " + action, keep_waiting));
     if (error == 0) return {};
     if (error != wrong_mount) return fail(ErrorCode::io, "Cannot " + action, error);
   }
@@ -59,7 +59,7 @@ Status detach_covers(pid_t pid, const Mount& covered, Duration limit) {
 
 }  // namespace
 
-Status unmount(pid_t pid, const Mount& mount, int flags, Duration limit, const GoOn& go_on) {
+Status unmount(pid_t pid, const Mount& mount, int flags, Duration limit, const KeepWaiting& keep_waiting) {
   const std::string space = "/proc/" + std::to_string(pid) + "/ns/mnt";
   const std::string name =
       mount.mount_point + (pid == 0 ? "" : fmt::format(" in the mount namespace of pid {}", pid));
@@ -74,7 +74,7 @@ Status unmount(pid_t pid, const Mount& mount, int flags, Duration limit, const G
     close(fd);  // Linux unmounts only by name, and the descriptor would keep the mount busy
     return umount2(mount.mount_point.c_str(), flags | UMOUNT_NOFOLLOW) == 0 ? 0 : errno;
   };
-  HOLDFAST_TRY(const int error, run_in_helper(verified_unmount, limit, "unmounting " + name, go_on));
+  HOLDFAST_TRY(const int error, run_in_helper(verified_unmount, limit, "unmounting " + name, keep_waiting));
   if (error == 0 || error == EINVAL) return {};
   if (error == EBUSY) return fail(ErrorCode::busy, name + " is busy");
   if (error != wrong_mount) return fail(ErrorCode::io, "Cannot unmount " + name, error);
@@ -84,14 +84,14 @@ Status unmount(pid_t pid, const Mount& mount, int flags, Duration limit, const G
   return {};
 }
 
-Status unmount_all(dev_t device, int flags, Duration limit, const GoOn& go_on) {
+Status unmount_all(dev_t device, int flags, Duration limit, const KeepWaiting& keep_waiting) {
   const auto own = read_mounts();
   for (auto mount = own.rbegin(); mount != own.rend(); ++mount)
-    if (mount->device == device) RETURN_IF_ERROR(unmount(0, *mount, flags, limit, go_on));
+    if (mount->device == device) RETURN_IF_ERROR(unmount(0, *mount, flags, limit, keep_waiting));
   // Most copies in other namespaces have now disappeared through mount propagation.
   const auto others = find_foreign_mounts(device);
   for (auto other = others.rbegin(); other != others.rend(); ++other)
-    RETURN_IF_ERROR(unmount(other->pid, other->mount, flags, limit, go_on));
+    RETURN_IF_ERROR(unmount(other->pid, other->mount, flags, limit, keep_waiting));
   return {};
 }
 
@@ -101,8 +101,8 @@ Status uncover(dev_t device, Duration limit) {
   return {};
 }
 
-Status sync_file_system(dev_t device, Duration limit, const GoOn& go_on) {
-  return call_on_file_system(device, "flush", syncfs, limit, go_on);
+Status sync_file_system(dev_t device, Duration limit, const KeepWaiting& keep_waiting) {
+  return call_on_file_system(device, "flush", syncfs, limit, keep_waiting);
 }
 
 Status shut_down(dev_t device, Duration limit) {

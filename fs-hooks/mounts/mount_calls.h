@@ -10,14 +10,14 @@ namespace holdfast::fs {
 
 // Unmounts one mount in the namespace of `pid` (0: this process). Succeeds if the mount is already gone.
 // Returns `busy` if the mount is in use or hidden by another mount.
-Status unmount(pid_t pid, const Mount& mount, int flags, Duration limit, const GoOn& go_on = {});
+Status unmount(pid_t pid, const Mount& mount, int flags, Duration limit, const KeepWaiting& keep_waiting = {});
 // Unmounts each mount of the device, in every namespace.
-Status unmount_all(dev_t device, int flags, Duration limit, const GoOn& go_on = {});
+Status unmount_all(dev_t device, int flags, Duration limit, const KeepWaiting& keep_waiting = {});
 // Detaches the mounts that are stacked on a mount point of the device. Their file systems keep working.
 Status uncover(dev_t device, Duration limit);
 
 // Writes all dirty data of the file system to its device.
-Status sync_file_system(dev_t device, Duration limit, const GoOn& go_on);
+Status sync_file_system(dev_t device, Duration limit, const KeepWaiting& keep_waiting);
 // Stops an ext4 or XFS file system until it is unmounted. Synced data stays, and each later call gets EIO.
 Status shut_down(dev_t device, Duration limit);
 

@@ -54,8 +54,8 @@ std::optional<std::string> exported_path_on(dev_t device) {
   return std::nullopt;
 }
 
-Status flush(Duration limit, const GoOn& go_on) {
-  HOLDFAST_TRY(const auto flushed, run_program({"exportfs", "-f"}, limit, go_on));
+Status flush(Duration limit, const KeepWaiting& keep_waiting) {
+  HOLDFAST_TRY(const auto flushed, run_program({"exportfs", "-f"}, limit, keep_waiting));
   return flushed.exit_code == 0
              ? Status{}
              : fail(ErrorCode::io, fmt::format("'exportfs -f' failed: {}", flushed.output));
@@ -73,10 +73,10 @@ std::vector<Export> find_exports(dev_t device) {
   return out;
 }
 
-Status end_export(const Export& exported, dev_t device, Duration limit, const GoOn& go_on) {
+Status end_export(const Export& exported, dev_t device, Duration limit, const KeepWaiting& keep_waiting) {
   // Else the server would ask for it again, and get it.
   RETURN_IF_ERROR(withdraw(exported, limit));
-  const Status flushed = flush(limit, go_on);
+  const Status flushed = flush(limit, keep_waiting);
   if (!exported_path_on(device)) release_state(exported.path, device);
   return flushed;
 }
@@ -111,7 +111,7 @@ Status end_exports_of_earlier_boots(Duration limit) {
   return found ? flush(limit, {}) : Status{};
 }
 
-Result<bool> drop_expired_exports(dev_t device, Duration limit, const GoOn& go_on) {
+Result<bool> drop_expired_exports(dev_t device, Duration limit, const KeepWaiting& keep_waiting) {
   const Place place(device);
   const auto is_expired_here = [&](const std::string& line) {
     return line.starts_with("# /") && place.has(unescape(line.substr(2, line.find('\t') - 2)));
@@ -126,9 +126,9 @@ Result<bool> drop_expired_exports(dev_t device, Duration limit, const GoOn& go_o
   };
   const Instant deadline = boottime_now() + limit;
   for (; is_ahead("nfsd.export") || is_ahead("nfsd.fh"); sleep_for(Duration::milliseconds(20)))
-    if (boottime_now() >= deadline || (go_on && !go_on()))
+    if (boottime_now() >= deadline || (keep_waiting && !keep_waiting()))
       return fail(ErrorCode::timeout, "The NFS server still caches an export of the file system");
-  RETURN_IF_ERROR(flush(limit, go_on));
+  RETURN_IF_ERROR(flush(limit, keep_waiting));
   return true;
 }
 

@@ -18,7 +18,7 @@ std::vector<Export> find_exports(dev_t device);
 // Takes the export back, and with the last export of a file system also the locks and open files there.
 // Clients see a stale file handle until it is exported again, here or elsewhere. Kernels before 6.9 can only
 // end a client as a whole: it reopens its files on other exports, but loses its locks there.
-Status end_export(const Export& exported, dev_t device, Duration limit, const GoOn& go_on);
+Status end_export(const Export& exported, dev_t device, Duration limit, const KeepWaiting& keep_waiting);
 
 // For a dismount: drops the locks and open files of the remaining exports on the device. Returns false if
 // the device has no export.
@@ -34,6 +34,6 @@ Status end_exports_of_earlier_boots(Duration limit);
 
 // For a dismount: frees the expired cache entries of the NFS server that keep the device busy. This can take
 // a few seconds. Returns false if there are none.
-Result<bool> drop_expired_exports(dev_t device, Duration limit, const GoOn& go_on);
+Result<bool> drop_expired_exports(dev_t device, Duration limit, const KeepWaiting& keep_waiting);
 
 }  // namespace holdfast::fs

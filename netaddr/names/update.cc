@@ -42,7 +42,7 @@ std::vector<std::string> command_of(const std::string& script, const std::string
 }  // namespace
 
 Status tell_server(const std::string& script, const std::string& key_file, Duration limit,
-                   const std::string& about, const GoOn& go_on) {
+                   const std::string& about, const KeepWaiting& keep_waiting) {
   char path[] = "/tmp/holdfast-nsupdate-XXXXXX";
   const int fd = mkostemp(path, O_CLOEXEC);
   if (fd < 0) return fail(ErrorCode::io, "Cannot create a file in /tmp", errno);
@@ -50,7 +50,7 @@ Status tell_server(const std::string& script, const std::string& key_file, Durat
   close(fd);
   std::vector<std::string> argv = command_of(script, key_file, limit);
   argv.emplace_back(path);
-  auto outcome = written ? run_program(argv, limit, go_on)
+  auto outcome = written ? run_program(argv, limit, keep_waiting)
                          : Result<ProgramOutcome>(fail(ErrorCode::io, "Cannot write to /tmp"));
   unlink(path);
   constexpr int command_not_found = 127;  // exit status of env(1)

@@ -12,6 +12,6 @@ namespace holdfast::names {
 // the name in it, for the error. Errors: not_found (nsupdate is not installed), unreachable (what the server
 // or nsupdate said), timeout, cancelled.
 Status tell_server(const std::string& script, const std::string& key_file, Duration limit,
-                   const std::string& about, const GoOn& go_on = {});
+                   const std::string& about, const KeepWaiting& keep_waiting = {});
 
 }  // namespace holdfast::names

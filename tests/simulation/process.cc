@@ -107,7 +107,7 @@ std::unique_ptr<SerialExecutor> Process::make_executor() {
   return std::make_unique<FibreLane>(*this);
 }
 
-void Process::go_on() {
+void Process::keep_waiting() {
   stopped_ = false;
   if (machine_.paused()) return;
   std::weak_ptr<int> alive = token_;

@@ -445,7 +445,7 @@ bool World::act_on_node(const std::string& verb, std::istream& words) {
     m.power_on();
   } else if (verb == "stop") {
     s.stop();
-    time_.after(time, [&s] { s.go_on(); });
+    time_.after(time, [&s] { s.keep_waiting(); });
   } else if (verb == "stop-monitor") {
     return s.stop_monitor(time);
   } else if (verb == "starve") {
@@ -814,7 +814,7 @@ void World::heal() {
     machine(id).steer(0);
     service(id).die_after(-1);
     service(id).starve({});
-    service(id).go_on();
+    service(id).keep_waiting();
     service(id).start();
   }
 }

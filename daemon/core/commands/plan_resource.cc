@@ -118,7 +118,7 @@ Status Planner::set_disk(const std::string& resource, const std::string& group, 
   const uint64_t counter = key_counter(resource);
   rely_on(group_path(group), group::Generation);
   rely_on("cluster", cluster::GenerationFloor);
-  keys_go_on_above(resource, group, std::max(counter, tree_.get("cluster", cluster::GenerationFloor)));
+  continue_keys_above(resource, group, std::max(counter, tree_.get("cluster", cluster::GenerationFloor)));
   raise_generation_floor(counter);
   return {};
 }
@@ -239,7 +239,7 @@ Status Planner::resource_create() {
   edit_.require_absent(key).require_key(group_path(group));
   edit_.set(key, resource::Group, group).set(key, resource::Type, type);
   rely_on("cluster", cluster::GenerationFloor);
-  keys_go_on_above(object_, group, tree_.get("cluster", cluster::GenerationFloor));
+  continue_keys_above(object_, group, tree_.get("cluster", cluster::GenerationFloor));
   RETURN_IF_ERROR(set_resource_properties(object_, group, type, true));
   for (const auto& p : all_properties())
     if (p.required && p.type == type && !given(p.name))
@@ -355,7 +355,7 @@ uint64_t Planner::key_counter(const std::string& resource) const {
 
 // Makes every future key of the disk in `group` newer than `counter`. A concurrent change of the generation
 // only increases the keys.
-void Planner::keys_go_on_above(const std::string& resource, const std::string& group, uint64_t counter) {
+void Planner::continue_keys_above(const std::string& resource, const std::string& group, uint64_t counter) {
   const std::string key = group_path(group);
   // A group without an owner gets a new generation before it starts.
   const uint64_t next = tree_.get(key, group::Generation) + (tree_.get(key, group::Owner) == 0 ? 1 : 0);
@@ -475,7 +475,7 @@ Status Planner::resource_move() {
     drop(key, resource::RestartRequest);
     if (failover::protects_from_new_resources(tree_, to))
       put(key, resource::Unproven, tree_.get(group_path(to), group::Generation));
-    keys_go_on_above(name, to, key_counter(name));
+    continue_keys_above(name, to, key_counter(name));
     // The resource stays offline in the new group. An old report must not count for the new generation.
     put(key, resource::PersistentState, 0);
     forget_report(name);

@@ -19,11 +19,11 @@ std::optional<Error> slip_in(const PatchOptions& o) {
   };
   if (o.resume + o.skip + o.forget > 1)
     return wrong("Cannot combine --resume, --skip and --forget", "Use only one of these options");
-  const bool goes_on = o.resume || o.skip || o.forget;
-  if (!goes_on && o.command.empty())
+  const bool continues = o.resume || o.skip || o.forget;
+  if (!continues && o.command.empty())
     return wrong("Cannot patch the nodes: no command was given",
                  "Put the command after --, for example: holdfast cluster patch -- apt-get -y upgrade");
-  if (goes_on && (!o.command.empty() || o.dry_run))
+  if (continues && (!o.command.empty() || o.dry_run))
     return wrong("--resume, --skip and --forget take no command and no --dry-run",
                  "Remove the command and --dry-run");
   for (const auto* words : {&o.command, &o.ssh})
@@ -97,12 +97,12 @@ int cluster_patch(Context& c, const PatchOptions& o) {
   const auto now = look(c);
   if (!now) return report_service(c, now.error());
   const auto& [status, known] = *now;
-  const bool goes_on = o.resume || o.skip || o.forget;
-  if (goes_on && !known)
+  const bool continues = o.resume || o.skip || o.forget;
+  if (continues && !known)
     return report(
         c, {ErrorCode::not_found, 0, "Cannot continue or cancel a patch run: no run is in progress", ""});
   if (o.forget) return forget(c, *known);
-  if (!goes_on && known)
+  if (!continues && known)
     return report(c, {ErrorCode::busy, 0, where_it_stands(*known),
                       "If that run has stopped, continue it with 'holdfast cluster patch --resume', or "
                       "cancel it with: holdfast cluster patch --forget"});
@@ -111,7 +111,7 @@ int cluster_patch(Context& c, const PatchOptions& o) {
                       "Cannot skip a node: the patch run stopped between two nodes", "--resume"});
 
   const std::string own = own_name(c, status);
-  PatchRecord record = goes_on ? *known : first_record(c, o, own);
+  PatchRecord record = continues ? *known : first_record(c, o, own);
   const std::string before = record.run;
   record.run = pki::random_uuid();
   if (!o.ssh.empty()) record.ssh = o.ssh;  // This node may need other ssh options.
@@ -127,7 +127,7 @@ int cluster_patch(Context& c, const PatchOptions& o) {
                                  join(nodes, ", "), in_one_line(line_of(record.command)))))
     return no;
   if (const Status mine = take(c, record, before); !mine) return report_service(c, mine.error());
-  return patch.go_on(nodes, o.skip);
+  return patch.continue_patch(nodes, o.skip);
 }
 
 }  // namespace holdfast::ops

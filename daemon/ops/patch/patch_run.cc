@@ -338,17 +338,17 @@ int Patch::stop(const std::string& node, const Error& error) const {
   out.message =
       fmt::format("The patch run stopped at node {}: {}{}", node, error.message,
                   record_.done.empty() ? "; no node is done" : "; done: " + join(record_.done, ", "));
-  const std::string go_on =
+  const std::string continue_patch =
       record_.away == node ? fmt::format(
                                  "Node {} stays paused. Repair it, then retry with 'holdfast cluster patch "
                                  "--resume', or treat it as done with: holdfast cluster patch --skip",
                                  node)
                            : std::string("Continue with: holdfast cluster patch --resume");
-  out.hint = (error.hint.empty() ? "" : error.hint + "; ") + go_on;
+  out.hint = (error.hint.empty() ? "" : error.hint + "; ") + continue_patch;
   return report(c_, out, error.code == ErrorCode::timeout ? exit_timeout : exit_failed);
 }
 
-int Patch::go_on(const std::vector<std::string>& nodes, bool skip) {
+int Patch::continue_patch(const std::vector<std::string>& nodes, bool skip) {
   for (const auto& node : nodes) {
     const auto outcome = treat(node, skip && node == record_.away);
     if (!outcome) return stop(node, outcome.error());

@@ -23,7 +23,7 @@ class Patch {
   Status show_plan(const api::Status& status) const;
 
   // With `skip`, the command on the node in progress counts as done.
-  int go_on(const std::vector<std::string>& nodes, bool skip);
+  int continue_patch(const std::vector<std::string>& nodes, bool skip);
 
  private:
   enum class Outcome { done, reboot_is_yours };

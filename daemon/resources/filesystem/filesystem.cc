@@ -157,7 +157,7 @@ class Filesystem : public sdk::Instance {
     how.kill = settings.kill;
     how.progress = [this](const std::string& text) { host_.progress(text); };
     how.cancelled = [this] { return host_.cancelled(); };
-    how.go_on = host_.pending("Unmounting " + settings.mount_point + ".");
+    how.keep_waiting = host_.pending("Unmounting " + settings.mount_point + ".");
     return end(how, device, settings);
   }
 

@@ -104,16 +104,16 @@ std::string repair_advice(const std::string& type) {
 }
 
 Status check_file_system(const std::string& node, const std::string& type, Duration limit,
-                         const GoOn& go_on) {
+                         const KeepWaiting& keep_waiting) {
   if (type != "ext4") return {};
   HOLDFAST_TRY(auto found, fs::read_superblock(node));
   if (found.needs_recovery) {
     RETURN_IF_ERROR(
-        run_program({"e2fsck", "-p", "-E", "journal_only", node}, limit, go_on).map([](auto&&) {}));
+        run_program({"e2fsck", "-p", "-E", "journal_only", node}, limit, keep_waiting).map([](auto&&) {}));
     HOLDFAST_TRY(found, fs::read_superblock(node));
   }
   if (!found.has_errors && !found.needs_recovery && found.was_unmounted) return {};
-  HOLDFAST_TRY(auto outcome, run_program({"e2fsck", "-p", node}, limit, go_on));
+  HOLDFAST_TRY(auto outcome, run_program({"e2fsck", "-p", node}, limit, keep_waiting));
   // 0 clean, 1 and 2 repaired, 4 errors left, 8 and more: it could not do its work.
   if (outcome.exit_code <= 3) return {};
   std::string said = outcome.output.substr(0, 300);

@@ -138,9 +138,9 @@ class IscsiTarget : public sdk::Instance {
  private:
   explicit IscsiTarget(sdk::Host host) : host_(host) {}
 
-  Result<sdk::Ended> end(const Settings& settings, Duration limit, const GoOn& go_on) {
+  Result<sdk::Ended> end(const Settings& settings, Duration limit, const KeepWaiting& keep_waiting) {
     if (settings.target.name.empty()) return sdk::Ended{};
-    RETURN_IF_ERROR(end_target(settings.target.name, limit, go_on));
+    RETURN_IF_ERROR(end_target(settings.target.name, limit, keep_waiting));
     host_.forget("target", settings.target.name);
     set_current({});
     return sdk::Ended{};

@@ -93,12 +93,12 @@ shift 3
 )sh";
 
 Status run(const char* verb, const std::string& name, const std::vector<std::string>& rest, Duration limit,
-           const GoOn& go_on) {
+           const KeepWaiting& keep_waiting) {
   // Backstores are numbered by whoever makes them; this is nobody else's number.
   const std::string number = std::to_string(crc32c(name.data(), name.size()));
   std::vector<std::string> command = {"sh", "-c", script, "iscsi-target", verb, name, number};
   command.insert(command.end(), rest.begin(), rest.end());
-  HOLDFAST_TRY(auto outcome, run_program(command, limit, go_on));
+  HOLDFAST_TRY(auto outcome, run_program(command, limit, keep_waiting));
   if (outcome.exit_code == 0) return {};
   while (outcome.output.ends_with("\n")) outcome.output.pop_back();
   return fail(ErrorCode::io,
@@ -145,26 +145,26 @@ class PrivateFile {
 
 }  // namespace
 
-Status start_target(const Target& target, Duration limit, const GoOn& go_on) {
+Status start_target(const Target& target, Duration limit, const KeepWaiting& keep_waiting) {
   std::vector<std::string> units;
   units.reserve(target.units.size());
   for (const auto& unit : target.units)
     units.push_back(std::to_string(unit.number) + "=" + unit.serial + "=" + unit.device);
   std::vector<std::string> words = {join(target.portals, " "), join(units, " "), join(target.initiators, " "),
                                     ""};
-  if (target.credentials_file.empty()) return run("start", target.name, words, limit, go_on);
+  if (target.credentials_file.empty()) return run("start", target.name, words, limit, keep_waiting);
   HOLDFAST_TRY(const std::string login, read_login(target.credentials_file));
   const PrivateFile file(login);
   if (!file.good())
     return fail(ErrorCode::full, fmt::format("Cannot allocate memory for the login of {}", target.name),
                 errno);
   words.back() = file.path();
-  return run("start", target.name, words, limit, go_on);
+  return run("start", target.name, words, limit, keep_waiting);
 }
 
-Status end_target(const std::string& name, Duration limit, const GoOn& go_on) {
+Status end_target(const std::string& name, Duration limit, const KeepWaiting& keep_waiting) {
   if (access(root, F_OK) != 0) return {};
-  return run("end", name, {}, limit, go_on);
+  return run("end", name, {}, limit, keep_waiting);
 }
 
 Status check_target(const Target& target) {

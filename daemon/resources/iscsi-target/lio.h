@@ -25,11 +25,11 @@ struct Target {
 };
 
 // Serves it; its portals open last. What is left of an earlier attempt has to be ended before.
-Status start_target(const Target& target, Duration limit, const GoOn& go_on = {});
+Status start_target(const Target& target, Duration limit, const KeepWaiting& keep_waiting = {});
 
 // Closes the portals, ends the sessions and removes all of it; fine when there is no such target. An
 // initiator sees a connection that breaks, and goes on elsewhere.
-Status end_target(const std::string& name, Duration limit, const GoOn& go_on = {});
+Status end_target(const std::string& name, Duration limit, const KeepWaiting& keep_waiting = {});
 
 // Not found: something that initiators need is gone.
 Status check_target(const Target& target);

@@ -121,12 +121,12 @@ class NetworkName : public sdk::Instance {
   Status is_alive() override {
     // One that may not act must not take the name back from its next owner.
     if (boottime_now() < next_look_ || !host_.lease_valid()) return {};
-    const GoOn go_on = [this] { return !host_.cancelled(); };
-    if (problem_.empty() && run(settings_, forward_question(settings_.records), go_on)) {
+    const KeepWaiting keep_waiting = [this] { return !host_.cancelled(); };
+    if (problem_.empty() && run(settings_, forward_question(settings_.records), keep_waiting)) {
       next_look_ = boottime_now() + look_again;
       return {};
     }
-    const Status registered = tell(settings_, go_on);
+    const Status registered = tell(settings_, keep_waiting);
     if (registered)
       host_.warn(fmt::format("Registered {} again, because the DNS server had different records",
                              settings_.records.name));
@@ -153,11 +153,11 @@ class NetworkName : public sdk::Instance {
     }
   }
 
-  Status tell(const Settings& settings, const GoOn& go_on) {
-    RETURN_IF_ERROR(run(settings, forward_update(settings.records), go_on));
+  Status tell(const Settings& settings, const KeepWaiting& keep_waiting) {
+    RETURN_IF_ERROR(run(settings, forward_update(settings.records), keep_waiting));
     if (!settings.records.reverse) return {};
     for (const auto& address : settings.records.addresses)
-      if (auto done = run(settings, reverse_update(settings.records, address), go_on); !done)
+      if (auto done = run(settings, reverse_update(settings.records, address), keep_waiting); !done)
         host_.warn(fmt::format("Cannot update the reverse record of {}, ignoring: {}", address.to_string(),
                                done.error().text()));
     return {};
@@ -180,8 +180,8 @@ class NetworkName : public sdk::Instance {
                             (settings.key_file.empty() ? "" : " -k " + shell_word(settings.key_file))));
   }
 
-  static Status run(const Settings& settings, const std::string& script, const GoOn& go_on) {
-    return tell_server(script, settings.key_file, settings.limit, settings.records.name, go_on);
+  static Status run(const Settings& settings, const std::string& script, const KeepWaiting& keep_waiting) {
+    return tell_server(script, settings.key_file, settings.limit, settings.records.name, keep_waiting);
   }
 
   sdk::Host host_;

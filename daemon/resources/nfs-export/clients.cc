@@ -42,10 +42,10 @@ bool is_host_name(const std::string& client) {
          client.find_first_not_of("0123456789.") != std::string::npos;
 }
 
-bool resolves(const std::string& client, const GoOn& go_on) {
+bool resolves(const std::string& client, const KeepWaiting& keep_waiting) {
   if (!is_host_name(client)) return true;
   // The resolver asks its second name server after 5 s.
-  const auto found = run_program({"getent", "ahosts", "--", client}, Duration::seconds(8), go_on);
+  const auto found = run_program({"getent", "ahosts", "--", client}, Duration::seconds(8), keep_waiting);
   return found && found->exit_code == 0;
 }
 

@@ -9,7 +9,7 @@ namespace holdfast::nfs {
 bool is_host_name(const std::string& client);
 
 // False if the client is a host name that does not resolve in time.
-bool resolves(const std::string& client, const GoOn& go_on = {});
+bool resolves(const std::string& client, const KeepWaiting& keep_waiting = {});
 
 // Returns an entry of `table` that could match a skipped host, and allows more in `directory` than `options`
 // do. Returns an empty string if there is none. `table` has the format of /var/lib/nfs/etab.

@@ -75,7 +75,7 @@ Status write_notify_list(const std::string& folder, const std::string& server, c
 
 // Runs in a helper process, because the disk may hang. A reader sees the old or the new file, even after a
 // power cut.
-Status replace_durably(const std::string& path, const std::string& text, const GoOn& go_on) {
+Status replace_durably(const std::string& path, const std::string& text, const KeepWaiting& keep_waiting) {
   const std::string fresh = path + ".new", folder = files::path(path).parent_path();
   const std::string what = "writing " + path;
   const auto write_it = [&] {
@@ -89,7 +89,7 @@ Status replace_durably(const std::string& path, const std::string& text, const G
     const int directory = open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     return directory >= 0 && fsync(directory) == 0 ? 0 : errno;
   };
-  HOLDFAST_TRY(const int error, run_in_helper(write_it, write_limit, what, go_on));
+  HOLDFAST_TRY(const int error, run_in_helper(write_it, write_limit, what, keep_waiting));
   return error == 0 ? Status{} : fail(ErrorCode::io, what, error);
 }
 
@@ -134,7 +134,7 @@ void LockKeeper::start(std::unique_ptr<Grace> grace) {
   thread_ = std::thread([this] { run(); });
 }
 
-bool LockKeeper::goes_on() {
+bool LockKeeper::continues() {
   pollfd stop{stop_fd_, POLLIN, 0};
   return poll(&stop, 1, 0) == 0;
 }
@@ -145,7 +145,7 @@ void LockKeeper::run() {
   std::set<std::string> to_tell = has_to_tell() ? earlier_.servers : std::set<std::string>{};
   Instant until = boottime_now() + recovery_limit;
   bool recovering = !to_tell.empty();
-  while (goes_on()) {
+  while (continues()) {
     for (auto server = to_tell.begin(); server != to_tell.end();) {
       if (!is_local(*server)) {
         ++server;
@@ -181,9 +181,9 @@ void LockKeeper::run() {
 
 void LockKeeper::keep(const LockHolders& holders) {
   if (holders == kept_) return;
-  const Status done = replace_durably(file_, to_text(holders), [this] { return goes_on(); });
+  const Status done = replace_durably(file_, to_text(holders), [this] { return continues(); });
   if (done) kept_ = holders;
-  if (!done && !warned_ && goes_on())
+  if (!done && !warned_ && continues())
     host_.warn(
         fmt::format("The next owner will not know which NFS clients have locks: {}", done.error().text()));
   warned_ = !done;
@@ -192,8 +192,8 @@ void LockKeeper::keep(const LockHolders& holders) {
 void LockKeeper::tell(const std::string& server) {
   const Status listed = write_notify_list(folder_, server, earlier_);
   const auto told = run_program({"unshare", "--mount", "sh", "-c", notify, "sh", server, folder_}, tell_limit,
-                                [this] { return goes_on(); });
-  if (!goes_on()) return;
+                                [this] { return continues(); });
+  if (!continues()) return;
   // sm-notify removes each client that answers from its list.
   LockHolders silent;
   std::error_code error;

@@ -30,7 +30,7 @@ class LockKeeper {
   void run();
   void keep(const LockHolders& holders);
   void tell(const std::string& server);
-  bool goes_on();
+  bool continues();
 
   sdk::Host host_;
   const std::string file_, folder_;

@@ -335,7 +335,7 @@ class NfsExport : public sdk::Instance {
 
   // Clients find their files where the group goes; what they have open here must not keep the file system.
   // After a crash of the monitor its sweep does the same, before it dismounts.
-  Result<sdk::Ended> end(const Current& now, Duration limit, const GoOn& go_on) {
+  Result<sdk::Ended> end(const Current& now, Duration limit, const KeepWaiting& keep_waiting) {
     std::shared_ptr<LockKeeper> keeper;
     {
       std::lock_guard lock(mutex_);
@@ -343,7 +343,7 @@ class NfsExport : public sdk::Instance {
     }
     keeper.reset();  // before clients lose their locks here: the next owner has to know them
     for (const auto& exported : now.exports)
-      RETURN_IF_ERROR(fs::end_export(exported, now.device, limit, go_on));
+      RETURN_IF_ERROR(fs::end_export(exported, now.device, limit, keep_waiting));
     host_.forget("export", now.settings.directory);
     std::lock_guard lock(mutex_);
     exports_.clear();

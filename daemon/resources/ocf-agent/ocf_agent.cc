@@ -22,7 +22,7 @@ constexpr const char* scratch = "/run/resource-agents";  // HA_RSCTMP
 constexpr const char* storage_agents[] = {"Filesystem", "LVM-activate", "LVM"};
 
 Result<MetaData> ask_meta_data(const Agent& agent, const std::vector<std::string>& environment,
-                               const GoOn& go_on) {
+                               const KeepWaiting& keep_waiting) {
   std::string text;
   {
     HOLDFAST_TRY(auto output, program::Output::make(
@@ -33,7 +33,7 @@ Result<MetaData> ask_meta_data(const Agent& agent, const std::vector<std::string
     const std::string what = "meta-data of " + agent.name();
     HOLDFAST_TRY(auto end,
                  program::run_action({{agent.path, "meta-data"}, environment, "/", "", program::fresh_mark()},
-                                     *output, meta_data_limit, what, {.go_on = go_on}));
+                                     *output, meta_data_limit, what, {.keep_waiting = keep_waiting}));
     RETURN_IF_ERROR(judge(agent.name(), "meta-data", end));
   }
   auto parsed = parse_meta_data(text);
@@ -168,7 +168,7 @@ class OcfAgent : public program::Service {
     const Duration limit = std::max(meta_.timeout("validate-all", action_limit), action_limit);
     auto end = program::run_action(
         {{agent_.path, "validate-all"}, plan.probe.environment, "/", "", program::fresh_mark()}, *output,
-        limit, what, {.go_on = [this] { return !host_.cancelled(); }});
+        limit, what, {.keep_waiting = [this] { return !host_.cancelled(); }});
     if (!end && end.error().code != ErrorCode::timeout) return fail(end.error());
     const Status judged = end ? judge(agent_.name(), "validate-all", *end) : fail(end.error());
     if (judged || (end && end->status == 3)) return {};

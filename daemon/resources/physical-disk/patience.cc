@@ -24,12 +24,12 @@ bool is_likelier_to_pass(const Error& one, const Error& other) {
 }
 
 Status wait_for_earlier_writes(const std::string& disk, const std::function<Status()>& drain,
-                               const GoOn& go_on) {
+                               const KeepWaiting& keep_waiting) {
   if (mutant(Mutant::registers_before_drain)) return {};
   for (const Instant until = boottime_now() + Duration::seconds(10);; sleep_for(between)) {
     const Status drained = drain();
     if (drained) return {};
-    if (!go_on()) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
+    if (!keep_waiting()) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
     if (boottime_now() >= until)
       return fail(ErrorCode::busy,
                   fmt::format("Cannot reserve disk {}: earlier writes of this node may still be pending: {}",
@@ -38,7 +38,7 @@ Status wait_for_earlier_writes(const std::string& disk, const std::function<Stat
   }
 }
 
-Status take_patiently(const Attempt& attempt, Duration limit, const GoOn& go_on) {
+Status take_patiently(const Attempt& attempt, Duration limit, const KeepWaiting& keep_waiting) {
   const Instant until = boottime_now() + limit;
   bool answered = false;
   while (true) {
@@ -47,7 +47,7 @@ Status take_patiently(const Attempt& attempt, Duration limit, const GoOn& go_on)
     const bool asks_to_wait = !taken && taken.error().code == ErrorCode::busy;
     if (taken || (!asks_to_wait && (!answered || !went_silent(taken.error().code)))) return taken;
     if (boottime_now() >= until) return taken;
-    if (!go_on()) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
+    if (!keep_waiting()) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
     sleep_for(between);
   }
 }

@@ -15,14 +15,14 @@ namespace holdfast::disk {
 using Attempt = std::function<Status(Duration limit, bool* answered)>;
 
 // Tries again, for at most `limit`, as long as the disk says that it is busy, or answers and then goes
-// silent. `go_on` is asked between attempts. Any other error is returned at once: a disk that never answers
+// silent. `keep_waiting` is asked between attempts. Any other error is returned at once: a disk that never answers
 // may do so on another node.
-Status take_patiently(const Attempt& attempt, Duration limit, const GoOn& go_on);
+Status take_patiently(const Attempt& attempt, Duration limit, const KeepWaiting& keep_waiting);
 
 // Calls `drain` until it reports that this node has no pending write for the disk, for at most 10 s. The node
 // must not register before this succeeds (invariant W1 of docs/internals/protocols/reservations.md).
 Status wait_for_earlier_writes(const std::string& disk, const std::function<Status()>& drain,
-                               const GoOn& go_on);
+                               const KeepWaiting& keep_waiting);
 
 // Of two paths to one disk that both fail: true when `one` is likelier to pass by itself than `other`.
 // Whoever tells one error for all paths tells the likeliest, or nobody waits for a path that only needs time.

@@ -34,8 +34,8 @@ std::string config_difference(const sdk::Context& context) {
   return owners.empty() || context.list("ConfigFiles").empty() ? "" : units::difference(owners, *here);
 }
 
-Result<std::string> last_line_of(const std::vector<std::string>& command, const GoOn& go_on) {
-  HOLDFAST_TRY(const auto outcome, run_program(command, Duration::seconds(30), go_on));
+Result<std::string> last_line_of(const std::vector<std::string>& command, const KeepWaiting& keep_waiting) {
+  HOLDFAST_TRY(const auto outcome, run_program(command, Duration::seconds(30), keep_waiting));
   const std::string output = trim(outcome.output), line = output.substr(output.rfind('\n') + 1);
   if (outcome.exit_code == 0 && line.starts_with('/')) return line;
   return fail(ErrorCode::io,
@@ -46,13 +46,13 @@ Result<std::string> last_line_of(const std::vector<std::string>& command, const 
 
 }  // namespace
 
-Status check_data_directory(const sdk::Context& context, const GoOn& go_on) {
+Status check_data_directory(const sdk::Context& context, const KeepWaiting& keep_waiting) {
   const std::string line = context.text("DataDirectoryCommand");
   if (line.empty()) return {};
   HOLDFAST_TRY(const auto command, program::split_command_line(line));
-  HOLDFAST_TRY(const auto configured, last_line_of(command, go_on));
+  HOLDFAST_TRY(const auto configured, last_line_of(command, keep_waiting));
   // On a standby, a symbolic link into the shared file system has no target.
-  HOLDFAST_TRY(const auto directory, last_line_of({"realpath", "-m", configured}, go_on));
+  HOLDFAST_TRY(const auto directory, last_line_of({"realpath", "-m", configured}, keep_waiting));
   const auto mount_points = context.all_provided("MountPoint", nullptr);
   for (const auto& point : mount_points)
     if ((directory + "/").starts_with(point + "/")) return {};

@@ -15,6 +15,6 @@ inline constexpr const char* config_files = "ConfigChecksums";
 Result<std::string> unit_preflight(const sdk::Context& context);
 
 // Fails unless DataDirectoryCommand is empty or prints a directory on a file system of the group.
-Status check_data_directory(const sdk::Context& context, const GoOn& go_on);
+Status check_data_directory(const sdk::Context& context, const KeepWaiting& keep_waiting);
 
 }  // namespace holdfast

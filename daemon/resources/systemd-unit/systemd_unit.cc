@@ -353,7 +353,7 @@ class SystemdUnit : public sdk::Instance {
 
   // Goes on until terminate comes or the limit is over (0: none but the unit's own), and reports progress
   // meanwhile.
-  units::GoOn time_limit(Duration limit, std::string doing) const {
+  units::KeepWaiting time_limit(Duration limit, std::string doing) const {
     Instant until = limit.ns == 0 ? Instant::infinite() : boottime_now() + limit;
     return [this, until, doing = std::move(doing), next = boottime_now() + progress_every]() mutable {
       Instant now = boottime_now();

@@ -27,8 +27,8 @@ struct VolumeGroup {
 class Lvm {
  public:
   // `limit`: of each command.
-  Lvm(std::vector<std::string> disks, Duration limit, GoOn go_on)
-      : disks_(std::move(disks)), limit_(limit), go_on_(std::move(go_on)) {}
+  Lvm(std::vector<std::string> disks, Duration limit, KeepWaiting keep_waiting)
+      : disks_(std::move(disks)), limit_(limit), go_on_(std::move(keep_waiting)) {}
   // `command`: "vgchange" and its arguments. The error has LVM's own words.
   Result<std::string> run(std::vector<std::string> command) const;
   // not_found: it is not on these disks.
@@ -37,7 +37,7 @@ class Lvm {
  private:
   std::vector<std::string> disks_;
   Duration limit_;
-  GoOn go_on_;
+  KeepWaiting go_on_;
 };
 
 // What LVM may call a group. It must not be taken for an option or a path.

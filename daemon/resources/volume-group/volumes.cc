@@ -17,7 +17,7 @@ constexpr Duration first_try_max = Duration::milliseconds(1000);
 
 // dmsetup stops at the first that is in use: each gets a call of its own.
 void dmsetup(std::vector<std::string> verb, const std::vector<Volume>& on, Duration limit,
-             const GoOn& go_on) {
+             const KeepWaiting& keep_waiting) {
   verb.insert(verb.begin(), "dmsetup");
   // A hanging udev must not keep anybody.
   verb.emplace_back("--noudevsync");
@@ -26,7 +26,7 @@ void dmsetup(std::vector<std::string> verb, const std::vector<Volume>& on, Durat
     const Duration left = until - boottime_now();
     if (left.ns <= 0) return;
     verb.push_back(volume.name);
-    (void)run_program(verb, left, go_on);  // its effect is looked up afterwards
+    (void)run_program(verb, left, keep_waiting);  // its effect is looked up afterwards
     verb.pop_back();
   }
 }
@@ -63,7 +63,7 @@ std::vector<Volume> active_volumes(const std::string& group_id, const std::strin
   return out;
 }
 
-Status remove_volumes(const std::string& group_id, Duration limit, const GoOn& go_on) {
+Status remove_volumes(const std::string& group_id, Duration limit, const KeepWaiting& keep_waiting) {
   const Instant until = boottime_now() + limit;
   while (true) {
     const auto left = active_volumes(group_id);
@@ -73,12 +73,12 @@ Status remove_volumes(const std::string& group_id, Duration limit, const GoOn& g
       return fail(ErrorCode::busy, fmt::format("volume /dev/mapper/{} is still in use", left.front().name), 0,
                   fmt::format("List its users with: holdfast disk dismount --explain /dev/mapper/{}",
                               left.front().name));
-    if (go_on && !go_on()) return fail(ErrorCode::cancelled, "removing volumes was cancelled");
+    if (keep_waiting && !keep_waiting()) return fail(ErrorCode::cancelled, "removing volumes was cancelled");
     // What lies on top has to go before what it lies on.
     std::vector<Volume> topmost;
     std::copy_if(left.begin(), left.end(), std::back_inserter(topmost),
                  [](const auto& v) { return !v.carries; });
-    dmsetup({"remove"}, topmost, until - now, go_on);
+    dmsetup({"remove"}, topmost, until - now, keep_waiting);
     // Whoever looked at one just now lets go of it at once.
     if (active_volumes(group_id).size() == left.size()) usleep(20'000);
   }

@@ -23,7 +23,7 @@ std::string plain_id(std::string printed);
 std::vector<Volume> active_volumes(const std::string& group_id, const std::string& sys = "/sys");
 
 // Removes them all. busy names one that is in use.
-Status remove_volumes(const std::string& group_id, Duration limit, const GoOn& go_on = {});
+Status remove_volumes(const std::string& group_id, Duration limit, const KeepWaiting& keep_waiting = {});
 
 // As above, by force: whoever still uses one gets errors from now on, and it goes when nobody does any more.
 // The disks below are free at once. busy: even that did not work within `limit`.

@@ -85,7 +85,7 @@ std::vector<Container> read_inspection(const std::string& text, bool podman) {
 }
 
 Result<Inspected> inspect(const std::string& client, const std::vector<Container>& containers, Duration limit,
-                          const GoOn& go_on) {
+                          const KeepWaiting& keep_waiting) {
   const bool podman = client.ends_with("podman");
   std::vector<std::string> argv = {
       client,
@@ -97,7 +97,7 @@ Result<Inspected> inspect(const std::string& client, const std::vector<Container
       "{{.Config.Image}}\t{{json .Config." +
           std::string(podman ? "CreateCommand" : "Cmd") + "}}"};
   for (const auto& container : containers) argv.push_back(container.id);
-  HOLDFAST_TRY(const auto done, run_program(argv, limit, go_on));
+  HOLDFAST_TRY(const auto done, run_program(argv, limit, keep_waiting));
   Inspected out;
   for (auto& told : read_inspection(done.output, podman))
     for (const auto& known : containers) {

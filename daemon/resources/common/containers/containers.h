@@ -37,7 +37,7 @@ bool is_being_made(const std::string& group);
 using Inspected = std::map<std::string, std::optional<Container>>;
 // Asks the engine, by its own client, what it knows of them. Of whom it says nothing nobody knows yet.
 Result<Inspected> inspect(const std::string& client, const std::vector<Container>& containers, Duration limit,
-                          const GoOn& go_on);
+                          const KeepWaiting& keep_waiting);
 // Tells the engine that it has ended and is to stay so, and that its name is free. Docker sees the end by
 // itself, but later; Podman does not when its companion of the container was killed too. Empty: not needed.
 std::vector<std::string> end_command(const std::string& client, const Container& container);

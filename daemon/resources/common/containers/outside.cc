@@ -197,7 +197,7 @@ void Outside::look(Duration age) {
   say_unclear();
 }
 
-void Outside::settle(Duration limit, const GoOn& go_on) {
+void Outside::settle(Duration limit, const KeepWaiting& keep_waiting) {
   const Instant begun = boottime_now(), until = begun + limit;
   auto settled = [this] {
     {
@@ -207,7 +207,7 @@ void Outside::settle(Duration limit, const GoOn& go_on) {
     return !waits();
   };
   // What has taken long will not be there in the next moment either.
-  while (!settled() && boottime_now() < until && go_on())
+  while (!settled() && boottime_now() < until && keep_waiting())
     sleep_for(std::clamp((boottime_now() - begun) / 10, Duration::milliseconds(10), settle_pause_max));
 }
 

@@ -48,7 +48,7 @@ class Outside {
   // Looks thoroughly, now.
   void look();
   // Waits until it is known what came of all that was asked for, or so long.
-  void settle(Duration limit, const GoOn& go_on);
+  void settle(Duration limit, const KeepWaiting& keep_waiting);
   // For people; empty: nothing runs.
   std::string running() const;
   // What of it are units of systemd, such as the scopes of containers.

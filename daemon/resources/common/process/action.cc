@@ -51,7 +51,7 @@ Result<ActionEnd> run_action(ProgramSettings settings, Output& output, Duration 
     if (hooks.paused && hooks.paused()) until = until + (now - last);
     last = now;
     if (hooks.meanwhile) hooks.meanwhile();
-    wanted = !hooks.go_on || hooks.go_on();
+    wanted = !hooks.keep_waiting || hooks.keep_waiting();
   }
   if (pidfd >= 0) close(pidfd);
   if (hooks.leave) hooks.leave();

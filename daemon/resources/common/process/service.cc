@@ -109,9 +109,9 @@ Status Service::start() {
 
 // Some return from "start" before the service answers.
 Status Service::await_running(Instant until) {
-  const GoOn go_on = host_.pending(fmt::format("Waiting until {} runs.", plan_->what));
-  for (const Instant begun = boottime_now(); go_on();) {
-    const Status alive = check(plan_->checks.front(), go_on);
+  const KeepWaiting keep_waiting = host_.pending(fmt::format("Waiting until {} runs.", plan_->what));
+  for (const Instant begun = boottime_now(); keep_waiting();) {
+    const Status alive = check(plan_->checks.front(), keep_waiting);
     if (alive || alive.error().code != ErrorCode::not_found) return alive;
     const Instant now = boottime_now();
     if (now >= until || (now - begun > settle_max && !has_daemons()))
@@ -123,7 +123,7 @@ Status Service::await_running(Instant until) {
   return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
 }
 
-Result<ActionEnd> Service::run(Verb verb, const Call& call, Output& output, const GoOn& go_on) {
+Result<ActionEnd> Service::run(Verb verb, const Call& call, Output& output, const KeepWaiting& keep_waiting) {
   ProgramSettings settings{call.argv, call.environment, "/", "", tree_.mark};
   if (!call.limit_name.empty())
     settings.environment.push_back(call.limit_name + "=" + std::to_string(call.limit.ms()));
@@ -136,24 +136,24 @@ Result<ActionEnd> Service::run(Verb verb, const Call& call, Output& output, cons
     std::lock_guard lock(mutex_);
     action_ = 0;
   };
-  hooks.go_on = go_on;
+  hooks.keep_waiting = keep_waiting;
   hooks.paused = [&] { return frozen(); };
   static constexpr const char* names[] = {"start", "stop", "check"};
   return run_action(std::move(settings), output, call.limit,
                     std::string(names[static_cast<int>(verb)]) + " of " + plan_->what, hooks);
 }
 
-Status Service::check(const Call& call, const GoOn& go_on) {
+Status Service::check(const Call& call, const KeepWaiting& keep_waiting) {
   HOLDFAST_TRY(auto output, Output::make({}));
-  HOLDFAST_TRY(auto end, run(Verb::check, call, *output, go_on));
+  HOLDFAST_TRY(auto end, run(Verb::check, call, *output, keep_waiting));
   return plan_->judge(Verb::check, end);
 }
 
-Status Service::stop(Duration limit, const GoOn& go_on) {
+Status Service::stop(Duration limit, const KeepWaiting& keep_waiting) {
   Call call = plan_->stop;
   call.limit = limit;
   HOLDFAST_TRY(auto output, Output::make([host = host_](const std::string& line) { host.info(line); }));
-  HOLDFAST_TRY(auto end, run(Verb::stop, call, *output, go_on));
+  HOLDFAST_TRY(auto end, run(Verb::stop, call, *output, keep_waiting));
   return plan_->judge(Verb::stop, end);
 }
 

@@ -82,9 +82,9 @@ class Service : public sdk::Instance {
   Status end_earlier();
   Status start();
   Status await_running(Instant until);
-  Result<ActionEnd> run(Verb verb, const Call& call, Output& output, const GoOn& go_on);
-  Status check(const Call& call, const GoOn& go_on);
-  Status stop(Duration limit, const GoOn& go_on);
+  Result<ActionEnd> run(Verb verb, const Call& call, Output& output, const KeepWaiting& keep_waiting);
+  Status check(const Call& call, const KeepWaiting& keep_waiting);
+  Status stop(Duration limit, const KeepWaiting& keep_waiting);
   Result<sdk::Ended> stop_by_force();
   Status kill_all();
   void forget();

@@ -266,7 +266,7 @@ void Bus::add(std::shared_ptr<Request> request) {
   eventfd_write(wake_fd_, 1);
 }
 
-Status Bus::await(const std::vector<std::shared_ptr<Request>>& requests, Duration limit, const GoOn& go_on) {
+Status Bus::await(const std::vector<std::shared_ptr<Request>>& requests, Duration limit, const KeepWaiting& keep_waiting) {
   const Instant until = boottime_now() + limit;
   auto answered = [&] {
     return std::all_of(requests.begin(), requests.end(), [](const auto& r) { return r->result.has_value(); });
@@ -274,15 +274,15 @@ Status Bus::await(const std::vector<std::shared_ptr<Request>>& requests, Duratio
   std::unique_lock lock(mutex_);
   while (true) {
     Instant now = boottime_now();
-    Duration slice = std::min(until - now, go_on ? Duration::milliseconds(50) : until - now);
+    Duration slice = std::min(until - now, keep_waiting ? Duration::milliseconds(50) : until - now);
     if (changed_.wait_for(lock, std::chrono::nanoseconds(slice.ns), answered)) {
       for (const auto& request : requests) RETURN_IF_ERROR(*request->result);
       return {};
     }
     bool wanted = true;
-    if (go_on) {
+    if (keep_waiting) {
       lock.unlock();
-      wanted = go_on();
+      wanted = keep_waiting();
       lock.lock();
     }
     if (wanted && boottime_now() < until) continue;
@@ -336,7 +336,7 @@ Result<Properties> Bus::properties(const std::string& object, const Names& names
 }
 
 Result<std::shared_ptr<Job>> Bus::begin_job(const char* method, const std::string& unit, const char* mode,
-                                            Duration limit, const GoOn& go_on) {
+                                            Duration limit, const KeepWaiting& keep_waiting) {
   auto job = std::make_shared<Job>();
   auto request = std::make_shared<Request>(
       Request{manager, manager_interface, method,
@@ -353,7 +353,7 @@ Result<std::shared_ptr<Job>> Bus::begin_job(const char* method, const std::strin
                 return 0;
               }});
   add(request);
-  RETURN_IF_ERROR(await({request}, limit, go_on));
+  RETURN_IF_ERROR(await({request}, limit, keep_waiting));
   return job;
 }
 

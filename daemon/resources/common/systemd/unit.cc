@@ -17,7 +17,7 @@ constexpr const char* any = "org.freedesktop.systemd1.Unit";
 constexpr const char* service = "org.freedesktop.systemd1.Service";
 constexpr const char* started_by[] = {"WantedBy", "RequiredBy", "UpheldBy", "BoundBy"};
 
-const GoOn always = [] { return true; };
+const KeepWaiting always = [] { return true; };
 
 // systemd forgets a unit that has ended and that nothing refers to. It reads its files anew for each single
 // question about it, and answers nobody else meanwhile.
@@ -46,17 +46,17 @@ bool waits_for_the_service(const std::string& name) {
   return false;
 }
 
-Result<std::string> run_job(const char* method, const std::string& name, const GoOn& go_on) {
+Result<std::string> run_job(const char* method, const std::string& name, const KeepWaiting& keep_waiting) {
   Bus& bus = Bus::shared();
   auto job = bus.begin_job(method, name, "replace", answer_patience);
   // It is busy, with a daemon-reload perhaps. The same job twice is one job.
-  while (!job && job.error().code == ErrorCode::timeout && go_on())
+  while (!job && job.error().code == ErrorCode::timeout && keep_waiting())
     job = bus.begin_job(method, name, "replace", answer_patience);
   if (!job) return fail(job.error());
   Instant look_at = boottime_now() + look_every;
   while (true) {
     if (auto result = bus.await(*job, ask_every)) return *result;
-    if (!go_on())
+    if (!keep_waiting())
       return fail(ErrorCode::cancelled, fmt::format("{} of {} was cancelled", std::string(method), name));
     if (boottime_now() < look_at) continue;
     // Its end is told once, and not to a connection that was just being made again.
@@ -138,12 +138,12 @@ Status reset_failed(const std::string& name, Duration limit) {
   return Bus::shared().manage("ResetFailedUnit", name, limit);
 }
 
-Result<std::string> start_unit(const std::string& name, const GoOn& go_on) {
-  return run_job("StartUnit", name, go_on ? go_on : always);
+Result<std::string> start_unit(const std::string& name, const KeepWaiting& keep_waiting) {
+  return run_job("StartUnit", name, keep_waiting ? keep_waiting : always);
 }
 
-Result<std::string> stop_unit(const std::string& name, const GoOn& go_on) {
-  return run_job("StopUnit", name, go_on ? go_on : always);
+Result<std::string> stop_unit(const std::string& name, const KeepWaiting& keep_waiting) {
+  return run_job("StopUnit", name, keep_waiting ? keep_waiting : always);
 }
 
 std::string control_group_of(const Unit& unit) {

@@ -54,12 +54,12 @@ std::string invocation_of(const std::string& name);
 Status reset_failed(const std::string& name, Duration limit);
 
 // Starts or stops a unit and waits until systemd is done with it: "done", which does not say that a started
-// unit is up, or why not ("failed", "dependency", "timeout", "canceled", ...). `go_on` is asked about every
+// unit is up, or why not ("failed", "dependency", "timeout", "canceled", ...). `keep_waiting` is asked about every
 // 50 ms; when it says no the job goes on without anybody waiting, and the error is `cancelled`. A systemd
 // that does not answer is awaited.
-using GoOn = std::function<bool()>;
-Result<std::string> start_unit(const std::string& name, const GoOn& go_on);
-Result<std::string> stop_unit(const std::string& name, const GoOn& go_on);
+using KeepWaiting = std::function<bool()>;
+Result<std::string> start_unit(const std::string& name, const KeepWaiting& keep_waiting);
+Result<std::string> stop_unit(const std::string& name, const KeepWaiting& keep_waiting);
 
 // The one that the unit has, or will have when it starts, as systemd names it.
 std::string control_group_of(const Unit& unit);

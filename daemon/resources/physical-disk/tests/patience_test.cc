@@ -6,7 +6,7 @@ namespace holdfast::disk {
 namespace {
 
 constexpr Duration second = Duration::seconds(1);
-const GoOn always = [] { return true; };
+const KeepWaiting always = [] { return true; };
 
 TEST(Patience, WithATargetThatWaitsForADeadMachine) {
   int attempts = 0;

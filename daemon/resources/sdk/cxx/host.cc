@@ -27,7 +27,7 @@ bool Host::sleep(Duration time) const {
   return !cancelled();
 }
 
-GoOn Host::pending(const std::string& text) const {
+KeepWaiting Host::pending(const std::string& text) const {
   return [host = *this, text, next = boottime_now() + progress_every]() mutable {
     if (boottime_now() >= next) {
       host.progress(text);

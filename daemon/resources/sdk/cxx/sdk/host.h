@@ -30,7 +30,7 @@ class Host {
   // False when terminate came meanwhile.
   bool sleep(Duration time) const;
   // For long waits: reports progress about every second, and says no when terminate was asked for.
-  GoOn pending(const std::string& text) const;
+  KeepWaiting pending(const std::string& text) const;
 
  private:
   const holdfast_host* h_;
