@@ -13,7 +13,7 @@ class Backoff {
   constexpr Backoff(Duration first, Duration longest) : first_(first), longest_(longest), next_(first) {}
 
   Duration next() { return std::exchange(next_, std::min(next_ * 2, longest_)); }
-  void start_anew() { next_ = first_; }
+  void start_over() { next_ = first_; }
 
  private:
   Duration first_, longest_, next_;

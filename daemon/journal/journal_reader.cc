@@ -65,7 +65,7 @@ Result<journal::Found> JournalReader::ask(const journal::Search& search) {
     return receive_frame(socket_, boottime_now() + answer_timeout);
   });
   if (!answer || !found.ParseFromString(*answer)) {
-    if (boottime_now() - started_at_ > fine_after) pause_.start_anew();
+    if (boottime_now() - started_at_ > fine_after) pause_.start_over();
     return rest(fmt::format("Cannot read the systemd journal for replication: {}", end()),
                 "Find damaged journal files and move them out of the journal directory. List them with: "
                 "journalctl --verify");

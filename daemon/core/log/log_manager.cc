@@ -249,7 +249,7 @@ Task<Status> LogManager::replay(RecoveredLog* out) {
   }
 }
 
-void LogManager::begin_anew(uint64_t epoch, uint64_t sequence) {
+void LogManager::begin_new_log(uint64_t epoch, uint64_t sequence) {
   // No record of an older epoch names this predecessor, so none can follow it.
   cursor_.previous = RecordId{epoch, sequence, 0};
 }

@@ -58,7 +58,7 @@ class LogManager {
   // Restarts the log after update `sequence`, in the new `epoch`. Use it when the log is full or disagrees
   // with the committed history. The log must be ready() and idle(), and a checkpoint of exactly that update
   // must precede the next append.
-  void begin_anew(uint64_t epoch, uint64_t sequence);
+  void begin_new_log(uint64_t epoch, uint64_t sequence);
   // Discards queued work and pending completions after a view change.
   void reset();
 

@@ -139,7 +139,7 @@ void UpdateManager::renew_log(uint64_t base, uint64_t base_epoch) {
   events_.trace_update(
       fmt::format("The log on the quorum LUN is {}. Restarting it with a checkpoint of update {}",
                   recovered_log_->renew ? "damaged" : "full", received_));
-  log_.begin_anew(view_.epoch.value, received_);
+  log_.begin_new_log(view_.epoch.value, received_);
   disk::Checkpoint checkpoint;
   checkpoint.set_sequence(received_);
   checkpoint.set_last_epoch(pending_.empty() ? committed_epoch_ : pending_.back().epoch());
@@ -206,7 +206,7 @@ void UpdateManager::mend_log() {
       fmt::format("The log on the quorum LUN lacks committed updates up to {}. Restarting it with a "
                   "checkpoint of this node",
                   committed_.value));
-  log_.begin_anew(view_.epoch.value, committed_.value);
+  log_.begin_new_log(view_.epoch.value, committed_.value);
   const disk::Checkpoint checkpoint = snapshot();
   log_.checkpoint(checkpoint, [this, checkpoint, epoch = view_.epoch](const Status& status) {
     if (epoch != view_.epoch || !recovering_) return;

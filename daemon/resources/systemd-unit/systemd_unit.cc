@@ -88,7 +88,7 @@ class SystemdUnit : public sdk::Instance {
     *event_fd = watch->fd();
     stop_reported_ = false;
     publish_files();
-    warning_.start_anew();
+    warning_.start_over();
     warning_.tell(host_, *external);
     if (external->warning().empty() && !had_processes_) {
       const std::string warning = fmt::format(

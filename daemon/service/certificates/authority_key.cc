@@ -50,8 +50,8 @@ Result<std::string> read_key(const std::string& tls_dir, const std::string& auth
   if (!key) return fail(fmt::format("Cannot use the CA key {}", path), key.error());
   // Seal the copy with the current checkpoint key, because the older key will be removed eventually.
   if (pki::is_box(stored) && !seal.key_name().empty() && pki::box_key_name(stored) != seal.key_name()) {
-    const auto anew = seal.seal(*key);
-    if (const Status kept = anew ? write_config_file(*anew, path) : fail(anew.error()); !kept)
+    const auto resealed = seal.seal(*key);
+    if (const Status kept = resealed ? write_config_file(*resealed, path) : fail(resealed.error()); !kept)
       log(Priority::warning,
           fmt::format("Cannot encrypt {} with the new checkpoint key, so the old key is still needed: {}",
                       path, kept.error().text()));

@@ -125,7 +125,7 @@ void OwnCertificate::ended(const Status& step) {
   busy_ = false;
   const std::string trouble = step ? "" : step.error().text();
   if (step)
-    pause_.start_anew();
+    pause_.start_over();
   else
     again_at_ = now_ + pause_.next();
   if (trouble != std::exchange(trouble_, trouble) && !trouble.empty())

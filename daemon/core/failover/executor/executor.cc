@@ -166,7 +166,7 @@ void Executor::retire_if_replaced(const std::string& name, Local& local, Instant
     return;
   }
   close_instance(name, local);
-  start_anew(local);
+  start_over(local);
   local.replaced = local.alone = local.started_here = false;
   local.message.clear();
 }
@@ -376,7 +376,7 @@ void Executor::drive(const GroupRun& run, size_t i, Instant now) {
     case Phase::failed:
       if (!goal) {
         // A resource that should not run is Offline, even after a failure.
-        if (!resource.persistent.value_or(group.persistent) || !local.exhausted) start_anew(local);
+        if (!resource.persistent.value_or(group.persistent) || !local.exhausted) start_over(local);
         local.restarting = local.started_here = false;
         return;
       }

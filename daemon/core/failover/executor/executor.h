@@ -167,7 +167,7 @@ class Executor {
   void on_offline(const std::string& name, Local& local, const monitor::Report& report, Instant now);
   void on_failed(const std::string& name, Local& local, const monitor::Report& report, Instant now);
   bool still_hangs(const std::string& name, Local& local, const monitor::Report& report, Instant now);
-  void start_anew(Local& local);
+  void start_over(Local& local);
   bool ready(const Local& local) const { return monitors_.ready(local.monitor); }
   void choose_monitor(const failover::ResourceFacts& resource, Local& local);
   void close_instance(const std::string& name, Local& local);

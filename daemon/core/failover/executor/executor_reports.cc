@@ -223,7 +223,7 @@ std::vector<std::string> Executor::held() const {
   return out;
 }
 
-void Executor::start_anew(Local& local) {
+void Executor::start_over(Local& local) {
   local.failures.clear();
   local.exhausted = false;
   local.restarting = false;
@@ -237,14 +237,14 @@ void Executor::on_committed(const std::vector<ChangeNotice>& notices) {
   using Kind = ChangeNotice::Kind;
   agenda_.add_changed(host_.database(), notices);
   if (locals_.empty()) return;
-  std::map<std::string_view, bool> anew;  // For each group, whether its generation has changed.
+  std::map<std::string_view, bool> new_generation;  // For each group, whether its generation has changed.
   for (const auto& n : notices) {
     if (n.key.rfind("groups/", 0) == 0) {
       // A new generation, or leaving Failed, resets the failure counts.
       const bool generation =
           n.kind == Kind::key_created || (n.name == group::Generation && n.kind == Kind::value_set);
       const bool forgiven = n.name == group::Failed && n.kind == Kind::value_deleted;
-      if (generation || forgiven) anew[std::string_view(n.key).substr(7)] |= generation;
+      if (generation || forgiven) new_generation[std::string_view(n.key).substr(7)] |= generation;
     }
     if (n.key.rfind("resources/", 0) != 0) continue;
     auto it = locals_.find(n.key.substr(10));
@@ -252,7 +252,7 @@ void Executor::on_committed(const std::vector<ChangeNotice>& notices) {
     Local& local = it->second;
     if (n.name == resource::State &&
         n.kind == Kind::value_deleted) {  // An administrator has reset the resource.
-      start_anew(local);
+      start_over(local);
       if (!active(local)) local.message.clear();
     }
     if (n.name == resource::FormerClaims && announced_) local.inherits_object = true;
@@ -266,11 +266,11 @@ void Executor::on_committed(const std::vector<ChangeNotice>& notices) {
         announced_)
       local.play_failure = true;
   }
-  if (anew.empty()) return;
+  if (new_generation.empty()) return;
   for (auto& [name, local] : locals_) {
-    const auto group = anew.find(local.group);
-    if (group == anew.end()) continue;
-    start_anew(local);
+    const auto group = new_generation.find(local.group);
+    if (group == new_generation.end()) continue;
+    start_over(local);
     if (group->second && !active(local)) local.message.clear();
   }
 }

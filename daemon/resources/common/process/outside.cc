@@ -19,7 +19,7 @@ std::shared_ptr<units::Outside> look_outside(const sdk::Host& host, const Proces
 void settle_outside(const sdk::Host& host, units::Outside& outside, OutsideWarning& warning) {
   outside.settle(external_settle_max,
                  host.pending("Waiting for its containers and virtual machines to start."));
-  warning.start_anew();
+  warning.start_over();
   warning.tell(host, outside);
 }
 

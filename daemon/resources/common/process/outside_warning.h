@@ -12,7 +12,7 @@ namespace holdfast::program {
 class OutsideWarning {
  public:
   // Call at each start, which clears the published values.
-  void start_anew() { said_.clear(); }
+  void start_over() { said_.clear(); }
   void tell(const sdk::Host& host, const units::Outside& outside) {
     const std::string warning = outside.warning();
     if (warning.empty() || warning == said_) return;

@@ -22,7 +22,7 @@ Leftovers::Leftovers(MonitorHost& host, LeftByFolder left, std::function<void()>
 
 void Leftovers::add(const std::string& folder, std::vector<core::Left> left) {
   left_[folder] = std::move(left);
-  pause_.start_anew();
+  pause_.start_over();
   sweep_later();
 }
 

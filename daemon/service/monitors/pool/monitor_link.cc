@@ -155,7 +155,7 @@ void MonitorLink::buried(const MonitorHost::Burial& burial) {
   if (burial.left) keep(*burial.left);
   if (shutdown_done_) return finish();
   if (!ended.story.greeted_at.is_never() && host_.now() - ended.story.greeted_at >= sound_life)
-    before_start_.start_anew();
+    before_start_.start_over();
   if (burial.left)
     start_later();
   else
@@ -194,7 +194,7 @@ void MonitorLink::swept(const Result<LeftByFolder>& found) {
     handlers_.trace(found.error().text());
     return sweep_later();
   }
-  before_sweep_.start_anew();
+  before_sweep_.start_over();
   start_later();
   handlers_.swept();
 }
