@@ -85,7 +85,7 @@ void judge_one(const CheckedNode& node, const Others& others, CheckReport* repor
     report->add(
         node.name, "release",
         fmt::format("The node runs {}, but most nodes run {}", node.status.software(), others.software),
-        fmt::format("{}; see " HOLDFAST_DOC_DIR "/guides/upgrade.md", std::string(mend_release)));
+        fmt::format("{}; see " HOLDFAST_DOC_DIR "/guides/upgrade.md", std::string(release_hint)));
   validate_clock(node.name, node.clock_ahead_ms - others.clock_ahead_ms,
                  !node.node_preflight.clock_unsynchronized(), report);
   judge_quorum(node, report);

@@ -38,7 +38,7 @@ void explain(const ProgramResult& result, CheckedHost* host) {
     host->remedy = "Copy the package to the machine, then run: apt install ./holdfast_*.deb";
   } else if (result.exit_code == 2) {
     host->trouble = "The installed release does not support 'holdfast host check'";
-    host->remedy = mend_release;
+    host->remedy = release_hint;
   } else if (result.exit_code == 255) {
     host->trouble = fmt::format("Cannot reach the machine by ssh: {}", said);
     host->remedy =

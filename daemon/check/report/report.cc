@@ -48,19 +48,19 @@ void CheckReport::warn(const std::string& node, const std::string& item, const s
 void validate_clock(const std::string& node, int64_t offset_ms, bool synchronized, CheckReport* report) {
   if (std::abs(offset_ms) > clocks_apart_ms)
     report->add(node, "clock",
-                fmt::format("The clock differs by {} s from the other nodes", offset_ms / 1000), mend_clock);
+                fmt::format("The clock differs by {} s from the other nodes", offset_ms / 1000), clock_hint);
   else if (!synchronized)
-    report->warn(node, "clock", fmt::format("The clock is not synchronized. {}", mend_clock));
+    report->warn(node, "clock", fmt::format("The clock is not synchronized. {}", clock_hint));
 }
 
 void validate_module(const std::string& node, bool present, bool on_other_nodes, CheckReport* report) {
   if (present) return;
   if (on_other_nodes)
     return report->add(node, "protection", "The node has no kernel module, although other nodes have it",
-                       mend_module);
+                       module_hint);
   report->warn(
       node, "protection",
-      fmt::format("The kernel module is missing, so only reservations stop writes. {}", mend_module));
+      fmt::format("The kernel module is missing, so only reservations stop writes. {}", module_hint));
 }
 
 void CheckReport::sort() {

@@ -20,9 +20,9 @@ constexpr int64_t clocks_apart_ms = 5'000;
 constexpr uint64_t free_bytes_min = 64 << 20;
 
 // Remedies shared by both checks.
-constexpr const char* mend_clock = "Install chrony, or run on that node: timedatectl set-ntp true";
-constexpr const char* mend_release = "Install the same package on all nodes: apt install ./holdfast_*.deb";
-constexpr const char* mend_module = "See " HOLDFAST_DOC_DIR
+constexpr const char* clock_hint = "Install chrony, or run on that node: timedatectl set-ntp true";
+constexpr const char* release_hint = "Install the same package on all nodes: apt install ./holdfast_*.deb";
+constexpr const char* module_hint = "See " HOLDFAST_DOC_DIR
                                     "/guides/kernel-module.md, or run on that node: apt install dkms "
                                     "linux-headers-amd64; dpkg-reconfigure holdfast";
 

@@ -24,7 +24,7 @@ void UpdateManager::on_view(const View& view, const disk::Superblock* superblock
   paused_ = true;
   recovering_ = false;
   merged_ = false;
-  mending_ = false;
+  repairing_ = false;
   in_flight_bytes_ = 0;
   held_back_ = false;
   reports_.clear();
@@ -70,7 +70,7 @@ void UpdateManager::on_report(NodeId from, const wire::RecoveryReport& report) {
 }
 
 void UpdateManager::merge_if_complete() {
-  if (!recovered_log_ || merged_ || mending_) return;
+  if (!recovered_log_ || merged_ || repairing_) return;
   for (const auto& [id, incarnation] : view_.members)
     if (!reports_.count(id) && !mutant(Mutant::recovery_without_reports)) return;
 
@@ -93,7 +93,7 @@ void UpdateManager::merge_if_complete() {
     received_ = committed_.value;
     events_.on_tree_replaced();
   }
-  if (!log_agrees()) return mend_log();
+  if (!log_agrees()) return repair_log();
   std::map<uint64_t, const wire::Update*> found;  // in reports_ and recovered_log_
   auto add = [&](const wire::Update& update) {
     if (update.sequence() <= committed_.value) return;
@@ -135,7 +135,7 @@ void UpdateManager::merge_if_complete() {
 // Many short views can fill the log without a checkpoint. The recovered updates then go into a checkpoint
 // instead of the log.
 void UpdateManager::renew_log(uint64_t base, uint64_t base_epoch) {
-  mending_ = true;
+  repairing_ = true;
   events_.trace_update(
       fmt::format("The log on the quorum LUN is {}. Restarting it with a checkpoint of update {}",
                   recovered_log_->renew ? "damaged" : "full", received_));
@@ -145,7 +145,7 @@ void UpdateManager::renew_log(uint64_t base, uint64_t base_epoch) {
   checkpoint.set_last_epoch(pending_.empty() ? committed_epoch_ : pending_.back().epoch());
   const auto written = [this, base, base_epoch, epoch = view_.epoch](const Status& status) {
     if (epoch != view_.epoch || !recovering_) return;
-    mending_ = false;
+    repairing_ = false;
     if (!status) return events_.on_log_trouble(status.error().text());
     disk::LogBatch batch;
     batch.set_epoch_start(true);
@@ -200,8 +200,8 @@ bool UpdateManager::log_agrees() const {
   return reaches;
 }
 
-void UpdateManager::mend_log() {
-  mending_ = true;
+void UpdateManager::repair_log() {
+  repairing_ = true;
   events_.trace_update(
       fmt::format("The log on the quorum LUN lacks committed updates up to {}. Restarting it with a "
                   "checkpoint of this node",
@@ -210,7 +210,7 @@ void UpdateManager::mend_log() {
   const disk::Checkpoint checkpoint = snapshot();
   log_.checkpoint(checkpoint, [this, checkpoint, epoch = view_.epoch](const Status& status) {
     if (epoch != view_.epoch || !recovering_) return;
-    mending_ = false;
+    repairing_ = false;
     if (!status) return events_.on_log_trouble(status.error().text());
     recovered_log_->checkpoint = checkpoint;
     recovered_log_->updates.clear();

@@ -140,7 +140,7 @@ class UpdateManager {
   void bring_up_to_date(NodeId member, const wire::RecoveryReport& report, uint64_t base,
                         uint64_t base_epoch);
   bool log_agrees() const;
-  void mend_log();
+  void repair_log();
   void renew_log(uint64_t base, uint64_t base_epoch);
   void complete_merge(const disk::LogBatch& batch, uint64_t base, uint64_t base_epoch);
   void finish_recovery();
@@ -180,7 +180,7 @@ class UpdateManager {
   std::optional<RecoveredLog> recovered_log_;
   uint64_t recovery_target_ = 0;
   bool merged_ = false;
-  bool mending_ = false;  // The log is restarting with a checkpoint.
+  bool repairing_ = false;  // The log is restarting with a checkpoint.
 
   // Callers.
   uint64_t next_request_ = 1;

@@ -33,7 +33,7 @@ enum class Direction { raise, lower };
 
 // The legal setting that comes of `t` by going in one direction only, no further than the rules ask for;
 // nothing when it ends outside of a range.
-std::optional<Timing> mended(Timing t, Direction direction) {
+std::optional<Timing> nearest_legal(Timing t, Direction direction) {
   // A change may break the rules that lead on from that property, but none leads back.
   for (size_t step = 0; step < std::size(timing_rules) * 2; ++step) {
     const TimingRule* rule = broken_rule(t);
@@ -47,7 +47,7 @@ std::optional<Timing> mended(Timing t, Direction direction) {
 }
 
 std::string way(const Timing& from, Direction direction) {
-  const std::optional<Timing> to = mended(from, direction);
+  const std::optional<Timing> to = nearest_legal(from, direction);
   if (!to) return {};
   std::string out;
   size_t changes = 0;
