@@ -60,7 +60,7 @@ HOLDFAST_MUTANT(writes_until_told, "a replaced holder writes beacons until the v
 HOLDFAST_MUTANT(old_reservation_believed, "the holder takes a reservation that the target brought back from long ago for its own of today")
 HOLDFAST_MUTANT(command_without_end, "a command to a disk whose answer is lost is waited for without end")
 HOLDFAST_MUTANT(stuck_monitor_awaited, "the service waits for the socket of a monitor that is dead but for a thread in the kernel")
-HOLDFAST_MUTANT(waits_for_nobody, "a node that has just joined waits for leases before it starts a group that was released in order")
+HOLDFAST_MUTANT(waits_needlessly, "a node that has just joined waits for leases before it starts a group that was released in order")
 HOLDFAST_MUTANT(maintenance_ignored, "groups are taken from a node that is away in maintenance")
 HOLDFAST_MUTANT(maintenance_ends_unconfirmed, "a node says that its maintenance is over before its monitors know")
 HOLDFAST_MUTANT(maintenance_without_end, "a monitor that has outlived its service keeps its lease after the maintenance")

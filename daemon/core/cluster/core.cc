@@ -405,7 +405,7 @@ bool Core::can_leave(const Stopping& stopping) const {
     for (NodeId id : members())
       if (id != config_.self && tree().get(node_path(id), node::Stopping)) return false;
   // A client that waits for the shutdown needs its answer from this node.
-  if (desk_.somebody_waits_for(Wait::Kind::all_offline) || desk_.awaits_moved_groups()) return false;
+  if (desk_.is_awaited(Wait::Kind::all_offline) || desk_.awaits_moved_groups()) return false;
   // A node forms at once after a shutdown, so the leases of removed nodes must have expired.
   return !guards_alone();
 }

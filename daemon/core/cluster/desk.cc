@@ -416,7 +416,7 @@ Instant Desk::next_deadline() const {
   return next;
 }
 
-bool Desk::somebody_waits_for(Wait::Kind kind) const {
+bool Desk::is_awaited(Wait::Kind kind) const {
   return std::any_of(waiting_.begin(), waiting_.end(),
                      [&](const Waiting& w) { return w.plan.wait.kind == kind; });
 }

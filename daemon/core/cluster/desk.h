@@ -43,7 +43,7 @@ class Desk {
   // Answers the waits that have finished or timed out.
   void on_time();
   Instant next_deadline() const;
-  bool somebody_waits_for(Wait::Kind kind) const;
+  bool is_awaited(Wait::Kind kind) const;
   // True while a local client of `node stop` waits for the groups of this node to start elsewhere.
   bool awaits_moved_groups() const;
   // Answers all clients when the incarnation ends. A request to stop the node succeeds if its resources have

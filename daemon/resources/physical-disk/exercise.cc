@@ -74,7 +74,7 @@ class Exercise {
     return fail(otherwise);
   }
 
-  Status nobody_else(scsi::Lun& lun) const {
+  Status no_other_initiator(scsi::Lun& lun) const {
     HOLDFAST_TRY(const auto registered, lun.read_keys(order_.command_limit));
     for (const auto key : registered.keys)
       if (!is_exercise_key(key, order_.tag))
@@ -92,7 +92,7 @@ class Exercise {
         if (!result) result = open;
         continue;
       }
-      RETURN_IF_ERROR(nobody_else(lun));
+      RETURN_IF_ERROR(no_other_initiator(lun));
       Status joined = lun.register_key({}, own_, order_.command_limit);
       if (!joined)
         joined = lun.register_key(own_, own_, order_.command_limit);  // An earlier test left the key.

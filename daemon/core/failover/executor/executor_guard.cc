@@ -41,7 +41,7 @@ void Executor::allow_for_holds(const failover::GroupIndex& index, Instant now) {
 bool Executor::clear(const GroupFacts& group, const std::string& resource, Local& local, Instant now) {
   if (local.clear_in == group.generation) return true;
   const bool handed_over =
-      group.settled() && !mutant(Mutant::waits_for_nobody) &&
+      group.settled() && !mutant(Mutant::waits_needlessly) &&
       (mutant(Mutant::wait_lost_with_the_move) ||
        host_.database().get(resource_path(resource), resource::StateGeneration) == group.settled_generation);
   if (!handed_over && now < guard_until(resource)) return false;
