@@ -5,7 +5,7 @@
 #include "base/version.h"
 #include "core/commands/plan.h"
 #include "core/failover/placement/policy.h"
-#include "core/failover/scheduler/director.h"
+#include "core/failover/scheduler/group_scheduler.h"
 #include "model/lun/store.h"
 #include "model/properties/fields.h"
 #include "model/schema/objects.h"
@@ -42,14 +42,14 @@ class ImaginedCluster : public FailoverHost {
     members_ = members;
     locker_ = members.empty() ? NodeId{} : *members.begin();
   }
-  void play(Director& director) {
+  void play(GroupScheduler& group_scheduler) {
     for (int turn = 0; turn < turns_max; ++turn) {
       const uint64_t before = sequence_;
-      director.look_again();
-      director.evaluate(now_);
+      group_scheduler.look_again();
+      group_scheduler.evaluate(now_);
       obey();
       if (sequence_ != before) continue;
-      const Instant next = std::max(director.next_deadline(), now_ + Duration::milliseconds(1));
+      const Instant next = std::max(group_scheduler.next_deadline(), now_ + Duration::milliseconds(1));
       if (next > begin + horizon) return;
       now_ = next;
     }
@@ -136,15 +136,15 @@ Result<api::Forecast> forecast(const ClusterContext& around, const api::WhatIf& 
   if (after.empty())
     return fail(ErrorCode::busy,
                 "Cannot show a preview: no node would be left, so every group would be down");
-  Director director(cluster);
+  GroupScheduler group_scheduler(cluster);
   // Run the scheduler on a node that is a member before and after the change, if possible.
   const NodeSet both = around.members & after;
   cluster.set_members(both.empty() ? after : both);
-  director.on_view(around.members, {}, around.members, Instant{1});
+  group_scheduler.on_view(around.members, {}, around.members, Instant{1});
   cluster.set_members(after);
-  if (after != around.members) director.on_view(around.members, around.members - after, after, cluster.now());
+  if (after != around.members) group_scheduler.on_view(around.members, around.members - after, after, cluster.now());
   for (const NodeId node : back - around.members) cluster.start_node(node);
-  cluster.play(director);
+  cluster.play(group_scheduler);
 
   api::Forecast out;
   out.set_wall_time_ms(cluster.wall_time_ms());

@@ -5,20 +5,20 @@
 namespace holdfast::core {
 
 void FailoverManager::on_view(NodeSet previous, NodeSet removed, NodeSet members, Instant now) {
-  director_.on_view(previous, removed, members, now);
+  group_scheduler_.on_view(previous, removed, members, now);
   executor_.reset_proposals();
   executor_.look_again();
   disks_.look_again();
 }
 
 void FailoverManager::on_ready(Instant) {
-  director_.on_ready();
+  group_scheduler_.on_ready();
   disks_.look_again();
   look_again();
 }
 
 void FailoverManager::look_again() {
-  director_.look_again();
+  group_scheduler_.look_again();
   executor_.look_again();
   changed_ = true;
 }
@@ -31,7 +31,7 @@ void FailoverManager::adopt(const monitor::Handover& handover, Instant now) {
 void FailoverManager::on_committed(const std::vector<ChangeNotice>& notices, Instant now) {
   const auto of_applications = [](const ChangeNotice& notice) { return is_application_key(notice.key); };
   if (!notices.empty() && std::all_of(notices.begin(), notices.end(), of_applications)) return;
-  director_.on_committed(notices, now);
+  group_scheduler_.on_committed(notices, now);
   executor_.on_committed(notices);
   disks_.on_committed(notices);
   changed_ = true;
@@ -63,14 +63,14 @@ void FailoverManager::on_lost_membership(Instant now) {
 // Decisions are made once per step, after all of its events.
 void FailoverManager::on_time(Instant now) {
   if (!changed_ && !executor_.got_lease() &&
-      now < std::min(director_.next_deadline(), executor_.next_deadline())) {
+      now < std::min(group_scheduler_.next_deadline(), executor_.next_deadline())) {
     if (executor_.has_reports()) executor_.evaluate_reported(now);
     return;
   }
   if (now < not_before_) return;
   changed_ = false;
   disks_.evaluate();
-  const size_t directed = director_.evaluate(now);
+  const size_t directed = group_scheduler_.evaluate(now);
   pace(std::max(directed, executor_.evaluate(now)), now);
 }
 
@@ -87,7 +87,7 @@ void FailoverManager::pace(size_t groups, Instant now) {
 Instant FailoverManager::next_deadline() const {
   const bool due = changed_ || executor_.has_reports() || executor_.got_lease();
   return std::max(not_before_,
-                  due ? Instant{1} : std::min(director_.next_deadline(), executor_.next_deadline()));
+                  due ? Instant{1} : std::min(group_scheduler_.next_deadline(), executor_.next_deadline()));
 }
 
 }  // namespace holdfast::core

@@ -7,13 +7,13 @@
 #include "core/failover/disk_names.h"
 #include "core/failover/executor/executor.h"
 #include "core/failover/placement/failover_host.h"
-#include "core/failover/scheduler/director.h"
+#include "core/failover/scheduler/group_scheduler.h"
 
 namespace holdfast::core {
 
 class FailoverManager {
  public:
-  explicit FailoverManager(FailoverHost& host) : director_(host), executor_(host), disks_(host) {}
+  explicit FailoverManager(FailoverHost& host) : group_scheduler_(host), executor_(host), disks_(host) {}
 
   // Call when a view is installed, before recovery. `removed` has the nodes of `previous` whose incarnation
   // has ended. A node that has rejoined is also in `members`.
@@ -53,7 +53,7 @@ class FailoverManager {
  private:
   void pace(size_t groups, Instant now);
 
-  Director director_;
+  GroupScheduler group_scheduler_;
   Executor executor_;
   DiskNames disks_;
   bool changed_ = false;

@@ -6,7 +6,7 @@
 #include <chrono>
 
 #include "core/failover/executor/executor.h"
-#include "core/failover/scheduler/director.h"
+#include "core/failover/scheduler/group_scheduler.h"
 
 namespace holdfast::core {
 namespace {
@@ -69,15 +69,15 @@ void measure(uint64_t groups, uint64_t nodes, uint64_t lost, double bar_ms) {
   std::vector<double> took;
   for (int i = 0; i < 11; ++i) {
     Host host(nodes, groups);
-    Director director(host);
+    GroupScheduler group_scheduler(host);
     const NodeSet before = host.members();
-    director.on_view(before, {}, before, Instant{1});
-    director.evaluate(Instant{1'000'000});
+    group_scheduler.on_view(before, {}, before, Instant{1});
+    group_scheduler.evaluate(Instant{1'000'000});
     host.proposals = 0;
     host.lose(lost);
-    director.on_view(before, before - host.members(), host.members(), Instant{2'000'000});
+    group_scheduler.on_view(before, before - host.members(), host.members(), Instant{2'000'000});
     const auto begin = std::chrono::steady_clock::now();
-    director.evaluate(Instant{2'000'000});
+    group_scheduler.evaluate(Instant{2'000'000});
     took.push_back(
         std::chrono::duration<double, std::milli>(std::chrono::steady_clock::now() - begin).count());
     EXPECT_GE(host.proposals, groups * lost / nodes);
@@ -94,7 +94,7 @@ TEST(Scale, GroupsAtRestAreNotLookedAt) {
   Host host(3, 500);
   const auto looks = [&](auto half) {
     const auto committed = [&](const std::vector<ChangeNotice>& notices) {
-      if constexpr (std::is_same_v<decltype(half), Director>)
+      if constexpr (std::is_same_v<decltype(half), GroupScheduler>)
         half.on_committed(notices, Instant{1});
       else
         half.on_committed(notices);
@@ -110,7 +110,7 @@ TEST(Scale, GroupsAtRestAreNotLookedAt) {
     EXPECT_EQ(half.evaluate(now), 500u);
     return half.evaluate(now);
   };
-  EXPECT_EQ(looks(Director(host)), 0u) << "each has its owner";
+  EXPECT_EQ(looks(GroupScheduler(host)), 0u) << "each has its owner";
   EXPECT_EQ(looks(Executor(host)), 167u) << "those of this node wait for their start";
 }
 

@@ -1,4 +1,4 @@
-#include "core/failover/scheduler/director.h"
+#include "core/failover/scheduler/group_scheduler.h"
 
 #include <algorithm>
 
@@ -32,7 +32,7 @@ void rely_on(Edit& edit, const Tree& tree, const std::string& path, std::string_
 }  // namespace
 
 // Earlier proposals may be lost or late. Their preconditions make that safe.
-void Director::on_view(NodeSet previous, NodeSet removed, NodeSet members, Instant now) {
+void GroupScheduler::on_view(NodeSet previous, NodeSet removed, NodeSet members, Instant now) {
   look_again();
   busy_.clear();
   planned_.clear();
@@ -50,7 +50,7 @@ void Director::on_view(NodeSet previous, NodeSet removed, NodeSet members, Insta
   joined_ = joined_ | (here_before ? members - (previous - removed) : NodeSet::of(host_.self()));
 }
 
-void Director::on_committed(const std::vector<ChangeNotice>& notices, Instant now) {
+void GroupScheduler::on_committed(const std::vector<ChangeNotice>& notices, Instant now) {
   agenda_.add_changed(host_.database(), notices);
   // The end of a drain counts as a return, so FailbackDelay starts again.
   for (const auto& notice : notices)
@@ -59,7 +59,7 @@ void Director::on_committed(const std::vector<ChangeNotice>& notices, Instant no
         if (notice.key == node_path(id)) since = now;
 }
 
-size_t Director::evaluate(Instant now) {
+size_t GroupScheduler::evaluate(Instant now) {
   wake_at_ = Instant::infinite();
   if (!host_.ready() || !host_.is_locker()) return 0;
   count_departures();
@@ -84,7 +84,7 @@ size_t Director::evaluate(Instant now) {
   return groups.size();
 }
 
-Survey& Director::survey() {
+Survey& GroupScheduler::survey() {
   if (!survey_) {
     survey_.emplace(host_.database(), host_.members(), host_.wall_time_ms(),
                     [this](NodeId id) { return host_.load_of(id); });
@@ -93,14 +93,14 @@ Survey& Director::survey() {
   return *survey_;
 }
 
-Placement Director::choose(const GroupFacts& group, const Resources& resources, PlacementCause cause,
+Placement GroupScheduler::choose(const GroupFacts& group, const Resources& resources, PlacementCause cause,
                            NodeSet excluded) {
   const PlacementQuestion question = survey().question(group.name, resources, cause, excluded);
   question_ = to_text(question);
   return place(question);
 }
 
-void Director::propose(const std::string& group, Edit edit, const std::string& cause) {
+void GroupScheduler::propose(const std::string& group, Edit edit, const std::string& cause) {
   busy_.insert(group);
   host_.propose(edit.done(), cause, [this, group](const Status&) {
     busy_.erase(group);
@@ -110,7 +110,7 @@ void Director::propose(const std::string& group, Edit edit, const std::string& c
   });
 }
 
-void Director::remark(const GroupFacts& group, const std::string& reason) {
+void GroupScheduler::remark(const GroupFacts& group, const std::string& reason) {
   const std::string path = group_path(group.name);
   if (host_.database().get(path, group::Reason) == reason || remarks_[group.name] == reason) return;
   remarks_[group.name] = reason;
@@ -123,13 +123,13 @@ void Director::remark(const GroupFacts& group, const std::string& reason) {
 }
 
 // Records why the group gets its next owner.
-void Director::set_owner_cause(Edit& edit, const GroupFacts& group, const char* cause) {
+void GroupScheduler::set_owner_cause(Edit& edit, const GroupFacts& group, const char* cause) {
   edit.set(group_path(group.name), group::OwnerCause, std::string(cause))
       .set(group_path(group.name), group::OwnerCauseGeneration, group.generation + 1);
 }
 
 // Every change of owner goes through this function.
-void Director::change_owner(const GroupFacts& group, NodeId to, const std::string& reason, Edit edit) {
+void GroupScheduler::change_owner(const GroupFacts& group, NodeId to, const std::string& reason, Edit edit) {
   HOLDFAST_ASSERT(host_.is_locker() && group.exists);
   HOLDFAST_ASSERT(host_.members().contains(to));
   const Tree& tree = host_.database();
@@ -163,7 +163,7 @@ void Director::change_owner(const GroupFacts& group, NodeId to, const std::strin
 }
 
 // Used when the owner has left, or the group never had one.
-void Director::take_over(const GroupFacts& group, NodeId to, const std::string& reason) {
+void GroupScheduler::take_over(const GroupFacts& group, NodeId to, const std::string& reason) {
   HOLDFAST_ASSERT(!host_.members().contains(group.owner));  // R2
   const Tree& tree = host_.database();
   const std::string path = group_path(group.name);
@@ -177,7 +177,7 @@ void Director::take_over(const GroupFacts& group, NodeId to, const std::string& 
 }
 
 // Used when the owner has released the group.
-void Director::finish_move(const GroupFacts& group, NodeId to, const std::string& reason) {
+void GroupScheduler::finish_move(const GroupFacts& group, NodeId to, const std::string& reason) {
   HOLDFAST_ASSERT(group.released() || mutant(Mutant::moves_unreleased));  // R2
   Edit edit;
   for (const auto name : Names{group::MoveTo, group::ReleasedGeneration})
@@ -189,7 +189,7 @@ void Director::finish_move(const GroupFacts& group, NodeId to, const std::string
   change_owner(group, to, reason, std::move(edit));
 }
 
-void Director::start_move(const GroupFacts& group, NodeId to, const std::string& reason, Edit edit) {
+void GroupScheduler::start_move(const GroupFacts& group, NodeId to, const std::string& reason, Edit edit) {
   HOLDFAST_ASSERT(host_.members().contains(to));
   const Tree& tree = host_.database();
   const std::string path = group_path(group.name);
@@ -207,7 +207,7 @@ void Director::start_move(const GroupFacts& group, NodeId to, const std::string&
           fmt::format("move group '{}' to node '{}': {}", group.name, node_name(tree, to), reason));
 }
 
-void Director::evaluate_group(const std::string& name, const Resources& resources, Instant now) {
+void GroupScheduler::evaluate_group(const std::string& name, const Resources& resources, Instant now) {
   if (busy_.count(name)) return agenda_.add(name);
   const Tree& tree = host_.database();
   const GroupFacts group = failover::read_group(tree, name);
@@ -262,7 +262,7 @@ void Director::evaluate_group(const std::string& name, const Resources& resource
   agenda_.add(name);
 }
 
-void Director::evaluate_drain(const GroupFacts& group, const Resources& resources) {
+void GroupScheduler::evaluate_drain(const GroupFacts& group, const Resources& resources) {
   const Tree& tree = host_.database();
   const NodeSet tried = mutant(Mutant::drain_repeats_failed_move) ? NodeSet() : group.move_failed_on;
   auto placement = choose(group, resources, PlacementCause::drain, tried | NodeSet::of(group.owner));
@@ -280,7 +280,7 @@ void Director::evaluate_drain(const GroupFacts& group, const Resources& resource
              std::move(edit));
 }
 
-void Director::evaluate_forbidden(const GroupFacts& group, const Resources& resources) {
+void GroupScheduler::evaluate_forbidden(const GroupFacts& group, const Resources& resources) {
   const auto placement = choose(group, resources, PlacementCause::created, {});
   const std::string reason = fmt::format("the group may not start on '{}'; {}",
                                          node_name(host_.database(), group.owner), placement.text());
@@ -290,7 +290,7 @@ void Director::evaluate_forbidden(const GroupFacts& group, const Resources& reso
     start_move(group, placement.chosen, reason);
 }
 
-void Director::evaluate_without_owner(const GroupFacts& group, const Resources& resources, Instant now) {
+void GroupScheduler::evaluate_without_owner(const GroupFacts& group, const Resources& resources, Instant now) {
   const Tree& tree = host_.database();
   const bool never = group.last_owner().is_none();
   std::string why = never ? ""
@@ -318,7 +318,7 @@ void Director::evaluate_without_owner(const GroupFacts& group, const Resources& 
 
 // The departed owner reported a failed stop, and nothing proves that its machine is off. Disk-fenced
 // resources can still be taken over.
-std::string Director::may_still_run(const GroupFacts& group, const Resources& resources) const {
+std::string GroupScheduler::may_still_run(const GroupFacts& group, const Resources& resources) const {
   const Tree& tree = host_.database();
   if (group.owner.is_none() || !tree.exists(node_path(group.owner))) return {};
   for (const auto& resource : resources)
@@ -329,7 +329,7 @@ std::string Director::may_still_run(const GroupFacts& group, const Resources& re
   return {};
 }
 
-void Director::evaluate_move(const GroupFacts& group, const Resources& resources) {
+void GroupScheduler::evaluate_move(const GroupFacts& group, const Resources& resources) {
   const Tree& tree = host_.database();
   const std::string path = group_path(group.name);
   std::string unfit = group.move_to == group.owner ? "the group is already there"
@@ -351,7 +351,7 @@ void Director::evaluate_move(const GroupFacts& group, const Resources& resources
   propose(group.name, std::move(edit), "group '" + group.name + "': " + unfit);
 }
 
-void Director::evaluate_failed(const GroupFacts& group, const Resources& resources, Instant now) {
+void GroupScheduler::evaluate_failed(const GroupFacts& group, const Resources& resources, Instant now) {
   const Tree& tree = host_.database();
   const std::string path = group_path(group.name);
   const uint64_t since = tree.get(path, group::FailedSince);
@@ -368,7 +368,7 @@ void Director::evaluate_failed(const GroupFacts& group, const Resources& resourc
   try_again(group, no_longer_failed(group), " after RetryPeriodOnFailure");
 }
 
-Edit Director::no_longer_failed(const GroupFacts& group) const {
+Edit GroupScheduler::no_longer_failed(const GroupFacts& group) const {
   const std::string path = group_path(group.name);
   Edit edit;
   for (const auto name : Names{group::Generation, group::Failed, group::FailedSince})
@@ -376,12 +376,12 @@ Edit Director::no_longer_failed(const GroupFacts& group) const {
   return std::move(edit.unset(path, group::Failed).unset(path, group::FailedSince));
 }
 
-void Director::try_again(const GroupFacts& group, Edit edit, const std::string& why) {
+void GroupScheduler::try_again(const GroupFacts& group, Edit edit, const std::string& why) {
   edit.set(group_path(group.name), group::Reason, "tried again" + why);
   propose(group.name, std::move(edit), fmt::format("group '{}' is tried again{}", group.name, why));
 }
 
-void Director::evaluate_failover_request(const GroupFacts& group, const Resources& resources) {
+void GroupScheduler::evaluate_failover_request(const GroupFacts& group, const Resources& resources) {
   const Tree& tree = host_.database();
   const std::string path = group_path(group.name);
   const uint64_t threshold_set = tree.get(path, group::FailoverThreshold);

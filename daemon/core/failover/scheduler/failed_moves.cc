@@ -1,7 +1,7 @@
 // A planned move that fails goes back. See model/state/supervised.h.
 #include "base/mutant.h"
 #include "core/failover/placement/policy.h"
-#include "core/failover/scheduler/director.h"
+#include "core/failover/scheduler/group_scheduler.h"
 #include "model/codes/codes.h"
 #include "model/properties/fields.h"
 #include "model/state/group_state.h"
@@ -11,7 +11,7 @@
 namespace holdfast::core {
 
 // Called for each change of owner.
-void Director::supervise_move(Edit& edit, const failover::GroupFacts& group, NodeId to, bool planned) const {
+void GroupScheduler::supervise_move(Edit& edit, const failover::GroupFacts& group, NodeId to, bool planned) const {
   const Tree& tree = host_.database();
   const std::string path = group_path(group.name);
   if (!group.return_to.is_none() && group.move_failed_on.contains(group.owner)) {
@@ -41,7 +41,7 @@ void Director::supervise_move(Edit& edit, const failover::GroupFacts& group, Nod
 }
 
 // A paused or draining node takes its group back. A node that is shutting down does not.
-bool Director::may_return(const failover::GroupFacts& group, const Resources& resources) {
+bool GroupScheduler::may_return(const failover::GroupFacts& group, const Resources& resources) {
   const Tree& tree = host_.database();
   const NodeId origin = group.return_to;
   if (!host_.members().contains(origin) || !tree.exists(node_path(origin)) ||
@@ -54,7 +54,7 @@ bool Director::may_return(const failover::GroupFacts& group, const Resources& re
 }
 
 // None of these moves counts against FailoverThreshold. Each node is tried once, so the moves come to an end.
-void Director::evaluate_failed_move(const failover::GroupFacts& group, const Resources& resources) {
+void GroupScheduler::evaluate_failed_move(const failover::GroupFacts& group, const Resources& resources) {
   const Tree& tree = host_.database();
   const std::string path = group_path(group.name);
   const NodeSet tried = group.move_failed_on | NodeSet::of(group.owner);

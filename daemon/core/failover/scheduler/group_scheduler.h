@@ -22,9 +22,9 @@ namespace holdfast::core {
 
 constexpr uint64_t hour_ms = 3'600'000;
 
-class Director {
+class GroupScheduler {
  public:
-  explicit Director(FailoverHost& host) : host_(host) {}
+  explicit GroupScheduler(FailoverHost& host) : host_(host) {}
 
   // Evaluates the dirty groups, and returns their number. Call it on the ready locker after each change.
   size_t evaluate(Instant now);
@@ -59,16 +59,16 @@ class Director {
 
   static void set_owner_cause(Edit& edit, const failover::GroupFacts& group, const char* cause);
 
-  // director_return.cc
+  // failed_moves.cc
   void supervise_move(Edit& edit, const failover::GroupFacts& group, NodeId to, bool planned) const;
   void evaluate_failed_move(const failover::GroupFacts& group, const Resources& resources);
   bool may_return(const failover::GroupFacts& group, const Resources& resources);
 
-  // director_failback.cc
+  // failback.cc
   void evaluate_failback(const failover::GroupFacts& group, const Resources& resources, Instant now);
   void record_returns();
   bool may_fail_back(const std::string& group, NodeId to, const Resources& resources, Instant now);
-  // director_nodes.cc
+  // node_events.cc
   void count_departures();
   bool waits_for_preferred(const failover::GroupFacts& group, const Resources& resources, Instant now);
   void evaluate_cold_start(const failover::GroupFacts& group, const Resources& resources, Instant now);

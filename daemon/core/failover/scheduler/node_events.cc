@@ -4,7 +4,7 @@
 
 #include "base/mutant.h"
 #include "core/failover/placement/policy.h"
-#include "core/failover/scheduler/director.h"
+#include "core/failover/scheduler/group_scheduler.h"
 #include "model/properties/bounds.h"
 #include "model/properties/fields.h"
 #include "model/state/node_maintenance.h"
@@ -15,7 +15,7 @@ namespace holdfast::core {
 using failover::GroupFacts;
 
 // The database is now current on every node, and no rejoined node has written to it yet.
-void Director::on_ready() {
+void GroupScheduler::on_ready() {
   for (auto& [id, departure] : departures_)
     if (departure.life == 0) departure.life = host_.database().get(node_path(id), node::Joins);
   std::erase_if(departures_, [&](const auto& departure) {
@@ -26,7 +26,7 @@ void Director::on_ready() {
 
 // Counts each removed incarnation once towards QuarantineThreshold. `DepartedJoins` makes a late or repeated
 // update harmless.
-void Director::count_departures() {
+void GroupScheduler::count_departures() {
   const Tree& tree = host_.database();
   const uint64_t threshold = tree.get("cluster", cluster::QuarantineThreshold);
   const uint64_t duration_ms = tree.get("cluster", cluster::QuarantineDuration) * 1000;
@@ -61,7 +61,7 @@ void Director::count_departures() {
 }
 
 // Nodes boot one after the other, so a group gets ClusterGroupWaitDelay to find a preferred owner.
-bool Director::waits_for_preferred(const GroupFacts& group, const Resources& resources, Instant now) {
+bool GroupScheduler::waits_for_preferred(const GroupFacts& group, const Resources& resources, Instant now) {
   const Tree& tree = host_.database();
   const Duration wait = failover::cold_start_wait(tree, group, host_.wall_time_ms());
   if (wait.ns == 0) return false;
@@ -83,7 +83,7 @@ bool Director::waits_for_preferred(const GroupFacts& group, const Resources& res
 }
 
 // For a group whose owner is a member. An owner of an earlier release may have started it already.
-void Director::evaluate_cold_start(const GroupFacts& group, const Resources& resources, Instant now) {
+void GroupScheduler::evaluate_cold_start(const GroupFacts& group, const Resources& resources, Instant now) {
   const Tree& tree = host_.database();
   const std::string path = group_path(group.name);
   std::string reason =
@@ -105,7 +105,7 @@ void Director::evaluate_cold_start(const GroupFacts& group, const Resources& res
 }
 
 // Returns the nodes that cannot reach a disk or network of the group.
-NodeSet Director::beyond_reach(const Resources& resources) const {
+NodeSet GroupScheduler::beyond_reach(const Resources& resources) const {
   const Tree& tree = host_.database();
   NodeSet out;
   for (const auto& record : all_nodes(tree)) {
@@ -118,7 +118,7 @@ NodeSet Director::beyond_reach(const Resources& resources) const {
 
 // Retries a failed group as soon as a node becomes ready, without waiting for RetryPeriodOnFailure. A node
 // reports readiness only after two equal samples, which damps a flapping link.
-bool Director::returns_to_reach(const GroupFacts& group, const Resources& resources) {
+bool GroupScheduler::returns_to_reach(const GroupFacts& group, const Resources& resources) {
   NodeSet& lacked = lacked_[group.name];
   const NodeSet lacks = beyond_reach(resources), back = (lacked - lacks) & host_.members();
   lacked = lacked | lacks;
@@ -143,7 +143,7 @@ bool Director::returns_to_reach(const GroupFacts& group, const Resources& resour
 }
 
 // This is committed before the node's `Joins`, so its executor never starts such a group.
-void Director::obey_cold_start() {
+void GroupScheduler::obey_cold_start() {
   if (!std::exchange(cold_, false)) return;
   const Tree& tree = host_.database();
   for (const auto& name : tree.children("groups")) {

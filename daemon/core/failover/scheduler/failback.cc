@@ -2,7 +2,7 @@
 // most failback_attempts_max times per FailoverPeriod.
 #include "base/mutant.h"
 #include "core/failover/placement/policy.h"
-#include "core/failover/scheduler/director.h"
+#include "core/failover/scheduler/group_scheduler.h"
 #include "model/properties/bounds.h"
 #include "model/properties/fields.h"
 #include "model/state/group_state.h"
@@ -19,7 +19,7 @@ constexpr uint64_t quarter_ms = hour_ms / 4;  // Every time zone is offset by wh
 
 // The node must have been a member for FailbackDelay, and at least for the settling time. It must also be
 // heard on every network, and have no placement penalty.
-bool Director::may_fail_back(const std::string& group, NodeId to, const Resources& resources, Instant now) {
+bool GroupScheduler::may_fail_back(const std::string& group, NodeId to, const Resources& resources, Instant now) {
   const auto since = member_since_.find(to);
   const uint64_t delay_s = host_.database().get(group_path(group), group::FailbackDelay);
   const Duration settled = std::max(failback_settled_after, Duration::seconds(static_cast<int64_t>(delay_s)));
@@ -37,7 +37,7 @@ bool Director::may_fail_back(const std::string& group, NodeId to, const Resource
 }
 
 // Each incarnation of a node counts once. The database keeps the result for the next quorum owner.
-void Director::record_returns() {
+void GroupScheduler::record_returns() {
   if (recording_returns_) return;
   const Tree& tree = host_.database();
   Edit edit;
@@ -69,7 +69,7 @@ void Director::record_returns() {
   });
 }
 
-void Director::evaluate_failback(const GroupFacts& group, const Resources& resources, Instant now) {
+void GroupScheduler::evaluate_failback(const GroupFacts& group, const Resources& resources, Instant now) {
   const Tree& tree = host_.database();
   const std::string path = group_path(group.name);
   const NodeSet returned = failover::failback_nodes(tree, group.name);
