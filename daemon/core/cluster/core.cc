@@ -37,7 +37,7 @@ Core::Core(CoreConfig config)
                    config_.quorum_device),
       authority_(membership_),
       maintenance_(*this, membership_, authority_),
-      desk_({*this, updates_, checkpoints_, [this](NodeId id) { return load_of(id); }, &out_}),
+      api_handler_({*this, updates_, checkpoints_, [this](NodeId id) { return load_of(id); }, &out_}),
       configured_(read_configured()) {
   updates_.set_bulk_items(config_.bulk_items);
   updates_.set_archive(config_.archive);
@@ -53,7 +53,7 @@ Output Core::step(Event& event, Instant now, uint64_t wall_ms) {
   successor_.set_now(now);
   quorum_.set_now(now);
   updates_.set_now(now);
-  desk_.set_now(now, wall_ms);
+  api_handler_.set_now(now, wall_ms);
   if (expected_deadline_ != Instant::infinite() && now > expected_deadline_ + lateness_noticed)
     membership_.on_starved(now - expected_deadline_, now);
   nothing_new_ = false;
@@ -98,7 +98,7 @@ void Core::run_timers() {
   if (std::exchange(roster_due_, false)) offer_roster(connected_);
   continue_stopping();
   continue_leaving();
-  desk_.on_time();
+  api_handler_.on_time();
   extend_authority();
 }
 
@@ -106,7 +106,7 @@ Instant Core::deadline() const {
   if (std::holds_alternative<Over>(life_)) return Instant::infinite();
   Instant next = std::min({lane_.next_deadline(), successor_.next_deadline(), quorum_.next_deadline(),
                            membership_.next_deadline(), updates_.next_deadline(), authority_.next_deadline(),
-                           desk_.next_deadline()});
+                           api_handler_.next_deadline()});
   if (!leaving())
     next =
         std::min({next, failover_.next_deadline(), maintenance_.next_deadline(),
@@ -405,7 +405,7 @@ bool Core::can_leave(const Stopping& stopping) const {
     for (NodeId id : members())
       if (id != config_.self && tree().get(node_path(id), node::Stopping)) return false;
   // A client that waits for the shutdown needs its answer from this node.
-  if (desk_.is_awaited(Wait::Kind::all_offline) || desk_.awaits_moved_groups()) return false;
+  if (api_handler_.is_awaited(Wait::Kind::all_offline) || api_handler_.awaits_moved_groups()) return false;
   // A node forms at once after a shutdown, so the leases of removed nodes must have expired.
   return !guards_alone();
 }
@@ -519,7 +519,7 @@ void Core::continue_leaving() {
   out_.life_ended = LifeEnded{leaving->reason, leaving->was_asked, leaving->wants_reset,
                               membership_.stood_still(), leaving->hands_over};
   life_ = Over{leaving->reason};
-  desk_.close(out_.life_ended->reason, ended);
+  api_handler_.close(out_.life_ended->reason, ended);
 }
 
 void Core::handle(const TransactionAsked& e) {

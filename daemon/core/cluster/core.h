@@ -14,7 +14,7 @@
 
 #include "core/checkpoint/checkpoint_manager.h"
 #include "core/cluster/authority.h"
-#include "core/cluster/desk.h"
+#include "core/cluster/api_handler.h"
 #include "core/cluster/event.h"
 #include "core/cluster/maintenance.h"
 #include "core/cluster/node_life.h"
@@ -99,15 +99,15 @@ class Core : private QuorumEvents,
   void handle(const MonitorDied& e);
   void handle(const LeftSwept& e);
   void handle(const MonitorSaid& e);
-  void handle(const ApiRequested& e) { desk_.on_request(e); }
-  void handle(const ApiClosed& e) { desk_.on_closed(e.client); }
+  void handle(const ApiRequested& e) { api_handler_.on_request(e); }
+  void handle(const ApiClosed& e) { api_handler_.on_closed(e.client); }
   void handle(const LoadSampled& e);
   void handle(const ReadinessChecked& e);
   void handle(const TransactionAsked& e);
   void handle(const StopRequested& e);
   void handle(const FilesCaptured& e) { checkpoints_.on_captured(e, now_); }
   void handle(const FilesRestored& e) { checkpoints_.on_restored(e, now_); }
-  void handle(const Planned& e) { desk_.on_planned(e); }
+  void handle(const Planned& e) { api_handler_.on_planned(e); }
   void learn_roster(NodeId from, const wire::Roster& roster);
   void run_timers();
   std::optional<uint64_t> logged() const;
@@ -224,7 +224,7 @@ class Core : private QuorumEvents,
   QuorumReplacement replacement_;
   Authority authority_;
   Maintenance maintenance_;
-  Desk desk_;
+  ApiHandler api_handler_;
   NodeSet configured_;  // Cached from the tree, because every heartbeat needs it.
 
   NodeSet connected_;

@@ -117,7 +117,7 @@ constexpr FixedTime fixed[] = {
   {"failback_settled_after", failback_settled_after, "How long a returned node must stay up before a failback", "daemon/core/failover/scheduler/failback.cc"},
   {"failback_looks_again", failback_looks_again, "Delay before an unhealthy failback target is checked again", "daemon/core/failover/scheduler/failback.cc"},
   {"proven_after", proven_after, "A new, restarted or moved resource must be online for this time before the ordinary failure policy applies", "daemon/core/failover/executor/executor_supervision.cc"},
-  {"start_confirmed_after", start_confirmed_after, "A command that starts resources succeeds only if they stay online for this time", "daemon/core/cluster/desk.cc"},
+  {"start_confirmed_after", start_confirmed_after, "A command that starts resources succeeds only if they stay online for this time", "daemon/core/cluster/api_handler.cc"},
   {"departures_period", departures_period, "Period in which QuarantineThreshold counts unexpected departures", "daemon/core/failover/scheduler/node_events.cc"},
   {"leave_max", leave_max, "How long a leaving node waits for its resources to stop", "daemon/core/cluster/core.cc"},
   {"stop_notice_max", stop_notice_max, "A stopping node waits until the others know that it stops", "daemon/core/cluster/core.cc"},

@@ -22,7 +22,7 @@ class CheckpointManager;
 class Core;
 class UpdateManager;
 
-class Desk {
+class ApiHandler {
  public:
   struct Around {
     const Core& core;
@@ -31,7 +31,7 @@ class Desk {
     std::function<Load(NodeId)> load_of;
     Output* out;
   };
-  explicit Desk(Around around) : around_(std::move(around)) {}
+  explicit ApiHandler(Around around) : around_(std::move(around)) {}
 
   void set_now(Instant now, uint64_t wall_ms) {
     now_ = now;
@@ -100,8 +100,8 @@ class Desk {
   Instant now_;
   uint64_t wall_ms_ = 0;
   std::vector<Waiting> waiting_;
-  using Grounds = std::tuple<Sequence, Epoch, bool>;  // the database, the view, and whether it is ready
-  Grounds judged_on_;
+  using StateVersion = std::tuple<Sequence, Epoch, bool>;  // the database, the view, and whether it is ready
+  StateVersion judged_on_;
   std::map<uint64_t, Call> being_planned_;  // by number
   uint64_t next_planning_ = 1;
 };

@@ -1,4 +1,4 @@
-#include "core/cluster/desk.h"
+#include "core/cluster/api_handler.h"
 
 #include <algorithm>
 
@@ -66,16 +66,16 @@ auto planner_of(Transaction transaction, std::string cause) {
 
 }  // namespace
 
-void Desk::answer(uint64_t client, api::Response response) {
+void ApiHandler::answer(uint64_t client, api::Response response) {
   response.set_version(protocol_version_max);
   around_.out->answers.push_back({client, std::move(response)});
 }
 
-void Desk::answer_error(uint64_t client, uint64_t id, const Error& error) {
+void ApiHandler::answer_error(uint64_t client, uint64_t id, const Error& error) {
   answer(client, refusal(id, error));
 }
 
-void Desk::answer_elsewhere(
+void ApiHandler::answer_elsewhere(
     const ApiRequested& e,
     std::function<Result<api::Response>(const Tree&, const std::deque<api::Event>&)> answer) {
   around_.out->questions.push_back({e.client, e.asker,
@@ -90,7 +90,7 @@ void Desk::answer_elsewhere(
                                     }});
 }
 
-void Desk::answer_done(uint64_t client, uint64_t id, const Status& status, Sequence sequence) {
+void ApiHandler::answer_done(uint64_t client, uint64_t id, const Status& status, Sequence sequence) {
   if (!status) return answer_error(client, id, status.error());
   api::Response done;
   done.set_id(id);
@@ -98,11 +98,11 @@ void Desk::answer_done(uint64_t client, uint64_t id, const Status& status, Seque
   answer(client, std::move(done));
 }
 
-void Desk::on_closed(uint64_t client) {
+void ApiHandler::on_closed(uint64_t client) {
   std::erase_if(waiting_, [&](const Waiting& w) { return w.call.client == client; });
 }
 
-bool Desk::may_ask(const ApiRequested& e) {
+bool ApiHandler::may_ask(const ApiRequested& e) {
   const auto& q = e.request;
   const auto refuse = [&](ErrorCode code, std::string why, std::string hint) {
     answer_error(e.client, q.id(), {code, 0, std::move(why), std::move(hint)});
@@ -130,7 +130,7 @@ bool Desk::may_ask(const ApiRequested& e) {
   return true;
 }
 
-void Desk::on_request(const ApiRequested& e) {
+void ApiHandler::on_request(const ApiRequested& e) {
   if (!may_ask(e)) return;
   switch (e.request.body_case()) {
     case api::Request::kStatus:
@@ -159,7 +159,7 @@ void Desk::on_request(const ApiRequested& e) {
   }
 }
 
-void Desk::status(const ApiRequested& e) {
+void ApiHandler::status(const ApiRequested& e) {
   const Core& core = around_.core;
   api::Status present;
   core.fill_part(&present);
@@ -182,7 +182,7 @@ void Desk::status(const ApiRequested& e) {
       });
 }
 
-void Desk::read_tree(const ApiRequested& e) {
+void ApiHandler::read_tree(const ApiRequested& e) {
   answer_elsewhere(e, [asked = e.request.read_tree(), who = e.asker,
                        sequence = around_.updates.committed().value](const Tree& tree, const auto&) {
     api::Response r;
@@ -192,7 +192,7 @@ void Desk::read_tree(const ApiRequested& e) {
   });
 }
 
-std::function<Load(NodeId)> Desk::loads_now() const {
+std::function<Load(NodeId)> ApiHandler::loads_now() const {
   std::map<NodeId, Load> loads;
   for (const auto& node : all_nodes(around_.core.tree())) loads[node.id] = around_.load_of(node.id);
   return [loads = std::move(loads)](NodeId node) {
@@ -201,7 +201,7 @@ std::function<Load(NodeId)> Desk::loads_now() const {
   };
 }
 
-void Desk::explain_or_forecast(const ApiRequested& e) {
+void ApiHandler::explain_or_forecast(const ApiRequested& e) {
   if (!e.asker.administrator && e.request.what_if().commands_size() > supposed_commands_max)
     return answer_error(
         e.client, e.request.id(),
@@ -224,11 +224,11 @@ void Desk::explain_or_forecast(const ApiRequested& e) {
                    });
 }
 
-void Desk::subscribe(const ApiRequested& e) {
+void ApiHandler::subscribe(const ApiRequested& e) {
   around_.out->subscriptions.push_back({e.client, e.request.id(), e.request.subscribe(), e.asker});
 }
 
-void Desk::transact(const ApiRequested& e) {
+void ApiHandler::transact(const ApiRequested& e) {
   const Tree& tree = around_.core.tree();
   const auto& asked = e.request.transact();
   Transaction transaction = asked.transaction();
@@ -249,7 +249,7 @@ void Desk::transact(const ApiRequested& e) {
       });
 }
 
-void Desk::read_files(const ApiRequested& e) {
+void ApiHandler::read_files(const ApiRequested& e) {
   const auto& wanted = e.request.files();
   around_.checkpoints.read(wanted.resource(), wanted.version(),
                            [this, client = e.client, id = e.request.id()](Result<std::string> files) {
@@ -261,7 +261,7 @@ void Desk::read_files(const ApiRequested& e) {
                            });
 }
 
-void Desk::take_files(const ApiRequested& e) {
+void ApiHandler::take_files(const ApiRequested& e) {
   const auto& given = e.request.give_files();
   wire::CheckpointPut put;
   put.set_resource(given.resource());
@@ -275,7 +275,7 @@ void Desk::take_files(const ApiRequested& e) {
                            });
 }
 
-CommandContext Desk::context(const std::string& who) const {
+CommandContext ApiHandler::context(const std::string& who) const {
   const Core& core = around_.core;
   const NodeId self = core.config().self;
   CommandContext out{
@@ -285,7 +285,7 @@ CommandContext Desk::context(const std::string& who) const {
 }
 
 // A dry run of a large file runs outside the core's thread.
-void Desk::judge_elsewhere(const ApiRequested& e) {
+void ApiHandler::judge_elsewhere(const ApiRequested& e) {
   CommandContext with = context(e.who);
   with.load_of = loads_now();
   answer_elsewhere(
@@ -300,7 +300,7 @@ void Desk::judge_elsewhere(const ApiRequested& e) {
       });
 }
 
-void Desk::take_command(const ApiRequested& e) {
+void ApiHandler::take_command(const ApiRequested& e) {
   const auto& q = e.request;
   if (q.has_apply() && q.apply().only_judge()) return judge_elsewhere(e);
   Call call;
@@ -313,7 +313,7 @@ void Desk::take_command(const ApiRequested& e) {
   start(std::move(call));
 }
 
-void Desk::start(Call call) {
+void ApiHandler::start(Call call) {
   ++call.attempts;
   CommandContext with = context(call.who);
   if (!call.plan) {
@@ -328,12 +328,12 @@ void Desk::start(Call call) {
   being_planned_.emplace(number, std::move(call));
 }
 
-void Desk::on_planned(const Planned& e) {
+void ApiHandler::on_planned(const Planned& e) {
   auto call = being_planned_.extract(e.call);
   if (call) order(std::move(call.mapped()), std::move(*e.plan));
 }
 
-void Desk::order(Call call, Result<CommandPlan> plan) {
+void ApiHandler::order(Call call, Result<CommandPlan> plan) {
   if (!plan) return answer_error(call.client, call.id, plan.error());
   if (plan->transaction.changes_size() == 0)
     return committed({std::move(call), std::move(*plan), around_.updates.committed().value});
@@ -350,12 +350,12 @@ void Desk::order(Call call, Result<CommandPlan> plan) {
                          });
 }
 
-void Desk::committed(Waiting waiting) {
+void ApiHandler::committed(Waiting waiting) {
   if (!judge_waiting(waiting)) waiting_.push_back(std::move(waiting));
   judged_on_ = {};  // An update may be only partly processed.
 }
 
-bool Desk::judge_waiting(Waiting& w) {
+bool ApiHandler::judge_waiting(Waiting& w) {
   const Call& call = w.call;
   const Membership& membership = around_.core.membership();
   WaitVerdict verdict;
@@ -401,27 +401,27 @@ bool Desk::judge_waiting(Waiting& w) {
   return true;
 }
 
-void Desk::on_time() {
+void ApiHandler::on_time() {
   // A wait may examine all groups, and most steps change nothing that it depends on.
-  const Grounds grounds{around_.updates.committed(), around_.core.membership().view().epoch,
+  const StateVersion state_version{around_.updates.committed(), around_.core.membership().view().epoch,
                         around_.updates.ready()};
-  const bool same = std::exchange(judged_on_, grounds) == grounds && around_.updates.ready();
+  const bool same = std::exchange(judged_on_, state_version) == state_version && around_.updates.ready();
   for (auto it = waiting_.begin(); it != waiting_.end();)
     it = (!same || now_ >= it->check_at) && judge_waiting(*it) ? waiting_.erase(it) : it + 1;
 }
 
-Instant Desk::next_deadline() const {
+Instant ApiHandler::next_deadline() const {
   Instant next = Instant::infinite();
   for (const auto& w : waiting_) next = std::min(next, w.check_at);
   return next;
 }
 
-bool Desk::is_awaited(Wait::Kind kind) const {
+bool ApiHandler::is_awaited(Wait::Kind kind) const {
   return std::any_of(waiting_.begin(), waiting_.end(),
                      [&](const Waiting& w) { return w.plan.wait.kind == kind; });
 }
 
-void Desk::close(const std::string& why, bool ended) {
+void ApiHandler::close(const std::string& why, bool ended) {
   const auto left = fail(ErrorCode::not_member, fmt::format("this node left the cluster: {}", why));
   for (const auto& [number, call] : being_planned_) answer_error(call.client, call.id, left.value());
   being_planned_.clear();
@@ -439,11 +439,11 @@ void Desk::close(const std::string& why, bool ended) {
   waiting_.clear();
 }
 
-WaitVerdict Desk::judge_departure(const Wait& wait) const {
+WaitVerdict ApiHandler::judge_departure(const Wait& wait) const {
   return judge(around_.core.tree(), around_.core.membership().view().set() - NodeSet::of(wait.node), wait);
 }
 
-bool Desk::awaits_moved_groups() const {
+bool ApiHandler::awaits_moved_groups() const {
   return std::ranges::any_of(waiting_, [&](const Waiting& w) {
     const Wait& wait = w.plan.wait;
     return wait.kind == Wait::Kind::node_gone && wait.node == around_.core.config().self &&
