@@ -18,7 +18,7 @@
 #include <variant>
 #include <vector>
 
-#include "monitor/runtime/agenda.h"
+#include "monitor/runtime/timer_queue.h"
 #include "monitor/runtime/host_glue.h"
 #include "monitor/runtime/plugin.h"
 #include "monitor/runtime/threads.h"
@@ -47,7 +47,7 @@ struct Dependencies {
   std::function<void(const Report&)> report;
   std::function<void(int priority, const std::string& resource, const std::string& text)> log;
   bool ending = false;  // the monitor: nobody will release what is held
-  Agenda agenda = {};
+  TimerQueue agenda = {};
 };
 
 constexpr uint32_t code_of(ErrorCode code) {

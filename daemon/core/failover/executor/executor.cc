@@ -95,14 +95,14 @@ size_t Executor::evaluate(Instant now) {
   }
   if (!host_.ready() && !(stopping_ && announced_)) return 0;
   announced();
-  if (!deleted_.empty()) agenda_.add_all();
-  if (agenda_.has_all()) drop_deleted(now);
-  if (agenda_.has_all() || !former_claims_.empty())
+  if (!deleted_.empty()) dirty_groups_.add_all();
+  if (dirty_groups_.has_all()) drop_deleted(now);
+  if (dirty_groups_.has_all() || !former_claims_.empty())
     former_claims_ = failover::former_claims(host_.database());
   beside_owner_.clear();
   check_supervised_groups(now);
-  const auto due = agenda_.take(host_.database());
-  allow_for_holds(agenda_.groups(), now);
+  const auto due = dirty_groups_.take(host_.database());
+  allow_for_holds(dirty_groups_.groups(), now);
   for (const auto& [name, resources] : due) {
     if (name.empty()) continue;
     GroupFacts group = failover::read_group(host_.database(), name);
@@ -189,7 +189,7 @@ void Executor::evaluate_group(const GroupFacts& group, const std::vector<std::st
       auto it = locals_.find(name);
       if (it == locals_.end()) continue;
       it->second.wanted = it->second.started_here = false;
-      if (active(it->second)) agenda_.add(group.name);
+      if (active(it->second)) dirty_groups_.add(group.name);
       if (std::exchange(it->second.uses_files, false)) host_.files_lost(name);
       if (it->second.left && host_.members().contains(group.owner) &&
           !failover::guarded(host_.database(), failover::read_resource(host_.database(), name)))
@@ -208,7 +208,7 @@ void Executor::evaluate_group(const GroupFacts& group, const std::vector<std::st
   for (size_t i = 0; i < names.size(); ++i) refresh(names[i], *run.locals[i]);
   publish(group, names, now);
   if (run.may_run && at_rest(group, names)) return;
-  agenda_.add(group.name);
+  dirty_groups_.add(group.name);
   wake(failover::next_veto_check(host_.database(), names, host_.wall_time_ms(), now));
   runs_.insert_or_assign(group.name, std::move(run));
 }

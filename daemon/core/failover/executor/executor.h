@@ -16,7 +16,7 @@
 #include <string>
 
 #include "core/failover/executor/local_monitors.h"
-#include "core/failover/placement/agenda.h"
+#include "core/failover/placement/dirty_groups.h"
 #include "core/failover/placement/failover_host.h"
 #include "core/failover/placement/policy.h"
 #include "model/schema/claims.h"
@@ -32,7 +32,7 @@ class Executor {
 
   // Evaluates the dirty groups, and returns their number.
   size_t evaluate(Instant now);
-  void look_again() { agenda_.add_all(); }
+  void look_again() { dirty_groups_.add_all(); }
   // Evaluates only the groups with new monitor reports. Nothing else may have changed.
   void evaluate_reported(Instant now);
   bool has_reports() const { return !reported_.empty(); }
@@ -213,7 +213,7 @@ class Executor {
   FailoverHost& host_;
   std::map<std::string, Local> locals_;
   std::vector<std::string> deleted_;  // Deleted resources that have not stopped yet.
-  failover::Agenda agenda_;
+  failover::DirtyGroups dirty_groups_;
   std::map<std::string, std::set<std::string>> reported_;  // resources, by group
   std::set<std::string> busy_;                             // Groups with a pending state proposal.
   std::map<std::string, std::string> failover_asked_;      // The reason for each requested failover.

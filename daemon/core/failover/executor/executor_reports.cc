@@ -48,7 +48,7 @@ void Executor::on_report(monitor::Report report, Instant now) {
     if (value.name() == published_name::failed_check || value.name() == published_name::start_problem)
       value.set_value(without_secrets_of(host_.database(), report.resource(), value.value()));
   reported_[local.group].insert(report.resource());
-  agenda_.add(local.group);
+  dirty_groups_.add(local.group);
   // Ignore reports about a superseded order.
   if (local.left || (report.order() != 0 && report.order() != local.order)) return;
   const bool is_hold_report = report.held() != local.held;
@@ -235,7 +235,7 @@ void Executor::start_over(Local& local) {
 
 void Executor::on_committed(const std::vector<ChangeNotice>& notices) {
   using Kind = ChangeNotice::Kind;
-  agenda_.add_changed(host_.database(), notices);
+  dirty_groups_.add_changed(host_.database(), notices);
   if (locals_.empty()) return;
   std::map<std::string_view, bool> new_generation;  // For each group, whether its generation has changed.
   for (const auto& n : notices) {

@@ -8,7 +8,7 @@ namespace holdfast::core {
 
 void Executor::check_supervised_groups(Instant now) {
   std::erase_if(supervised_, [&](const auto& entry) {
-    entry.second <= now ? agenda_.add(entry.first) : wake(entry.second);
+    entry.second <= now ? dirty_groups_.add(entry.first) : wake(entry.second);
     return entry.second <= now;
   });
 }

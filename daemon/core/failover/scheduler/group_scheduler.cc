@@ -51,7 +51,7 @@ void GroupScheduler::on_view(NodeSet previous, NodeSet removed, NodeSet members,
 }
 
 void GroupScheduler::on_committed(const std::vector<ChangeNotice>& notices, Instant now) {
-  agenda_.add_changed(host_.database(), notices);
+  dirty_groups_.add_changed(host_.database(), notices);
   // The end of a drain counts as a return, so FailbackDelay starts again.
   for (const auto& notice : notices)
     if (notice.name == node::Draining && notice.kind == ChangeNotice::Kind::value_deleted)
@@ -70,7 +70,7 @@ size_t GroupScheduler::evaluate(Instant now) {
     return 0;
   }
   record_returns();
-  const auto index = agenda_.take(host_.database());
+  const auto index = dirty_groups_.take(host_.database());
   // Copy the names, because a proposal can be committed at once and change the tree.
   std::vector<std::pair<uint64_t, std::string>> groups;  // by priority
   for (const auto& [group, resources] : index)
@@ -148,7 +148,7 @@ void GroupScheduler::change_owner(const GroupFacts& group, NodeId to, const std:
   add_to_history(&edit, tree, group.name,
                  {group.generation + 1, host_.wall_time_ms(), group.owner, to, reason,
                   question_.empty() ? tree.get(path, group::MoveQuestion) : question_},
-                 agenda_.groups().size());
+                 dirty_groups_.groups().size());
   for (const auto name : Names{group::MoveTo, group::MoveReason, group::MoveQuestion,
                                group::FailoverRequested, group::ReleasedGeneration, group::StuckGeneration,
                                group::ColdStartSince, group::ColdStartGeneration})
@@ -208,7 +208,7 @@ void GroupScheduler::start_move(const GroupFacts& group, NodeId to, const std::s
 }
 
 void GroupScheduler::evaluate_group(const std::string& name, const Resources& resources, Instant now) {
-  if (busy_.count(name)) return agenda_.add(name);
+  if (busy_.count(name)) return dirty_groups_.add(name);
   const Tree& tree = host_.database();
   const GroupFacts group = failover::read_group(tree, name);
   question_.clear();
@@ -259,7 +259,7 @@ void GroupScheduler::evaluate_group(const std::string& name, const Resources& re
     return;  // at rest
   }
   wake(failover::next_veto_check(tree, resources, host_.wall_time_ms(), now));
-  agenda_.add(name);
+  dirty_groups_.add(name);
 }
 
 void GroupScheduler::evaluate_drain(const GroupFacts& group, const Resources& resources) {

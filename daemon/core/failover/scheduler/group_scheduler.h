@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "core/failover/placement/agenda.h"
+#include "core/failover/placement/dirty_groups.h"
 #include "core/failover/placement/failover_host.h"
 #include "core/failover/placement/placement.h"
 #include "core/failover/placement/survey.h"
@@ -28,7 +28,7 @@ class GroupScheduler {
 
   // Evaluates the dirty groups, and returns their number. Call it on the ready locker after each change.
   size_t evaluate(Instant now);
-  void look_again() { agenda_.add_all(); }
+  void look_again() { dirty_groups_.add_all(); }
   void on_committed(const std::vector<ChangeNotice>& notices, Instant now);
   // Call after a view change, which can lose proposals. `previous` lacks this node if it has just joined.
   void on_view(NodeSet previous, NodeSet removed, NodeSet members, Instant now);
@@ -79,7 +79,7 @@ class GroupScheduler {
   bool returns_to_reach(const failover::GroupFacts& group, const Resources& resources);
 
   FailoverHost& host_;
-  failover::Agenda agenda_;
+  failover::DirtyGroups dirty_groups_;
   std::set<std::string> busy_;              // R1
   std::map<std::string, NodeId> planned_;   // Uncommitted decisions, which placement counts.
   std::optional<Survey> survey_;            // Created on demand, for one evaluation.

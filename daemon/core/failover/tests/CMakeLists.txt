@@ -1,5 +1,5 @@
 holdfast_test(core_failover_test
-  SOURCES agenda_test.cc disks_test.cc failover_test.cc fake_cluster.cc local_time_test.cc placement_test.cc
+  SOURCES dirty_groups_test.cc disks_test.cc failover_test.cc fake_cluster.cc local_time_test.cc placement_test.cc
           policy_test.cc
   LINK holdfast_core_failover
   DEFINE HOLDFAST_PLACEMENT_CASES="${CMAKE_CURRENT_SOURCE_DIR}/placement_cases.txt")

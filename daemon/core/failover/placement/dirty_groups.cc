@@ -1,4 +1,4 @@
-#include "core/failover/placement/agenda.h"
+#include "core/failover/placement/dirty_groups.h"
 
 #include <utility>
 
@@ -22,11 +22,11 @@ std::string only_group(const Tree& tree, const ChangeNotice& notice) {
 
 }  // namespace
 
-void Agenda::add(const std::string& group) {
+void DirtyGroups::add(const std::string& group) {
   if (!all_) due_.insert(group);
 }
 
-void Agenda::add_changed(const Tree& tree, const std::vector<ChangeNotice>& notices) {
+void DirtyGroups::add_changed(const Tree& tree, const std::vector<ChangeNotice>& notices) {
   if (notices.empty()) add_all();  // The changes are unknown.
   for (const auto& notice : notices) {
     if (all_) return;
@@ -37,7 +37,7 @@ void Agenda::add_changed(const Tree& tree, const std::vector<ChangeNotice>& noti
   }
 }
 
-GroupIndex Agenda::take(const Tree& tree) {
+GroupIndex DirtyGroups::take(const Tree& tree) {
   GroupIndex out;
   if (std::exchange(all_, false)) out = groups_ = index_groups(tree);
   for (const auto& group : std::exchange(due_, {}))

@@ -10,7 +10,7 @@
 
 namespace holdfast::core::failover {
 
-class Agenda {
+class DirtyGroups {
  public:
   void add(const std::string& group);
   void add_all() { all_ = true; }

@@ -1,4 +1,4 @@
-#include "core/failover/placement/agenda.h"
+#include "core/failover/placement/dirty_groups.h"
 
 #include <gtest/gtest.h>
 
@@ -12,29 +12,29 @@ GroupIndex due_after(const Edit& edit, Tree::Tell tell = Tree::Tell::everything)
   begin.set("resources/x", resource::Group, "a").set("resources/y", resource::Group, "b");
   Tree tree;
   tree.apply(begin.done(), Sequence{1});
-  Agenda agenda;
-  EXPECT_EQ(agenda.take(tree).size(), 2u);
-  agenda.add_changed(tree, tree.apply(edit.done(), Sequence{2}, tell));
-  GroupIndex due = agenda.take(tree);
-  EXPECT_EQ(agenda.groups(), index_groups(tree));
-  EXPECT_TRUE(agenda.take(tree).empty());
+  DirtyGroups dirty_groups;
+  EXPECT_EQ(dirty_groups.take(tree).size(), 2u);
+  dirty_groups.add_changed(tree, tree.apply(edit.done(), Sequence{2}, tell));
+  GroupIndex due = dirty_groups.take(tree);
+  EXPECT_EQ(dirty_groups.groups(), index_groups(tree));
+  EXPECT_TRUE(dirty_groups.take(tree).empty());
   return due;
 }
 
-TEST(Agenda, AChangeWithinAGroupConcernsItAlone) {
+TEST(DirtyGroups, AChangeWithinAGroupConcernsItAlone) {
   const GroupIndex only{{"a", {"x"}}};
   EXPECT_EQ(due_after(Edit().set("groups/a", group::Reason, "why")), only);
   EXPECT_EQ(due_after(Edit().create("groups/a/History/1")), only);
   EXPECT_EQ(due_after(Edit().set("resources/x", resource::Message, "news")), only);
 }
 
-TEST(Agenda, AnyOtherChangeConcernsAll) {
+TEST(DirtyGroups, AnyOtherChangeConcernsAll) {
   for (const char* key : {"cluster", "nodes/1", "types/t", "groups", "resources/x/Parameters", "resources/z"})
     EXPECT_TRUE(due_after(Edit().set(key, "Any", "value")).contains("b")) << key;
   EXPECT_EQ(due_after(Edit().set("groups/a", group::Reason, "why"), Tree::Tell::nothing).size(), 2u);
 }
 
-TEST(Agenda, FollowsWhatBelongsToWhom) {
+TEST(DirtyGroups, FollowsWhatBelongsToWhom) {
   EXPECT_EQ(due_after(Edit().set("resources/x", resource::Group, "b")),
             (GroupIndex{{"a", {}}, {"b", {"x", "y"}}}));
   EXPECT_EQ(due_after(Edit().remove("resources/x")), (GroupIndex{{"a", {}}, {"b", {"y"}}}));

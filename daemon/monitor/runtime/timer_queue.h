@@ -11,7 +11,7 @@
 
 namespace holdfast::monitor {
 
-class Agenda {
+class TimerQueue {
  public:
   // An earlier existing deadline is kept.
   void plan(const std::string& resource, Instant at) {
