@@ -115,7 +115,7 @@ Status Planner::group_set() {
 
 Status Planner::start_move(const std::string& group, const NodeRecord& target) {
   std::string key = group_path(group);
-  const Survey known = survey(context_.members);
+  const PlacementSnapshot known = placement_snapshot(context_.members);
   const auto resources = tree_.resources_of(group);
   RETURN_IF_ERROR(check_can_stop(resources));
   if (const Fitness fitness = known.fitness(target.id, resources); !fitness.ok()) {
@@ -179,7 +179,7 @@ Status Planner::group_online() {
     if (target.id != owner) RETURN_IF_ERROR(start_move(object_, target));
     keep_chosen_node(key);
   } else if (needs_another_owner(owner) &&
-             survey(context_.members).able(object_, tree_.resources_of(object_)).empty()) {
+             placement_snapshot(context_.members).able(object_, tree_.resources_of(object_)).empty()) {
     if (!command_.force())
       return refuse(ErrorCode::busy, "no running node can own the group",
                     "Check PossibleOwners and paused nodes. With --force, the group starts as soon as a node "
@@ -234,7 +234,7 @@ Status Planner::group_move() {
   NodeId to;
   if (command_.target().empty()) {
     const auto placement = place(
-        survey(context_.members)
+        placement_snapshot(context_.members)
             .question(object_, tree_.resources_of(object_), PlacementCause::manual, NodeSet::of(owner)));
     to = placement.chosen;
     if (to.is_none())

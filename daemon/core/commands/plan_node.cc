@@ -178,7 +178,7 @@ Status Planner::check_drain(const NodeRecord& node) {
   if (command_.force()) return {};
   NodeSet others = context_.members;
   others.remove(node.id);
-  Survey known = survey(others);
+  PlacementSnapshot known = placement_snapshot(others);
   for (const auto& group : tree_.children("groups")) {
     if (tree_.get(group_path(group), group::Owner) != node.id.value) continue;
     if (!failover::read_group(tree_, group).repair.empty())

@@ -279,8 +279,8 @@ Tree::Key Planner::edited(const std::string& key) const {
   return out;
 }
 
-Survey Planner::survey(NodeSet members) const {
-  return Survey(tree_, members, context_.wall_time_ms, context_.load_of);
+PlacementSnapshot Planner::placement_snapshot(NodeSet members) const {
+  return PlacementSnapshot(tree_, members, context_.wall_time_ms, context_.load_of);
 }
 
 const api::Property* Planner::given(std::string_view name) const {

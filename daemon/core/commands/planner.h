@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "core/commands/plan.h"
-#include "core/failover/placement/survey.h"
+#include "core/failover/placement/placement_snapshot.h"
 #include "model/properties/property.h"
 #include "model/schema/objects.h"
 #include "model/state/supervised.h"
@@ -117,7 +117,7 @@ class Planner {
   Status check_meaning(const Property& property, const Value& value) const;
   Result<bool> flag(std::string_view name, bool fallback) const;  // Reads a boolean property of the command.
   Status only_properties(std::initializer_list<std::string_view> allowed) const;
-  Survey survey(NodeSet members) const;
+  PlacementSnapshot placement_snapshot(NodeSet members) const;
   // The values of a key after the changes planned so far.
   Tree::Key edited(const std::string& key) const;
   const api::Property* given(std::string_view name) const;

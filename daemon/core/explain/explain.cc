@@ -6,7 +6,7 @@
 #include "core/failover/placement/history.h"
 #include "core/failover/placement/placement_text.h"
 #include "core/failover/placement/policy.h"
-#include "core/failover/placement/survey.h"
+#include "core/failover/placement/placement_snapshot.h"
 #include "model/properties/fields.h"
 #include "model/properties/property.h"
 #include "model/schema/objects.h"
@@ -129,10 +129,10 @@ std::string failback_wait(const ClusterContext& around, const std::string& group
   const Tree::Key& key = around.tree.key(group_path(group));
   const NodeId to{key.get(group::FailbackTo)};
   if (to.is_none() || to.value == key.get(group::Owner)) return {};
-  const Survey survey(around.tree, around.members, around.wall_ms, around.load_of);
+  const PlacementSnapshot placement_snapshot(around.tree, around.members, around.wall_ms, around.load_of);
   std::string cause = fmt::format("the group must run, and the node must be healthy for FailbackDelay ({} s)",
                                   key.get(group::FailbackDelay));
-  if (const Fitness fitness = survey.fitness(to, around.tree.resources_of(group)); !fitness.ok())
+  if (const Fitness fitness = placement_snapshot.fitness(to, around.tree.resources_of(group)); !fitness.ok())
     cause = "the node " + fitness.text();
   else if (failover::is_quarantined(around.tree, to, around.wall_ms))
     cause = "the node is in quarantine";
@@ -146,8 +146,8 @@ std::string failback_wait(const ClusterContext& around, const std::string& group
 void fill_nodes(const ClusterContext& around, const std::string& group, api::Explanation* out) {
   const NodeId owner{around.tree.get(group_path(group), group::Owner)};
   const bool up = around.members.contains(owner);
-  const Survey survey(around.tree, around.members, around.wall_ms, around.load_of);
-  const auto placement = place(survey.question(group, around.tree.resources_of(group),
+  const PlacementSnapshot placement_snapshot(around.tree, around.members, around.wall_ms, around.load_of);
+  const auto placement = place(placement_snapshot.question(group, around.tree.resources_of(group),
                                                up ? PlacementCause::manual : PlacementCause::node_failure,
                                                up ? NodeSet::of(owner) : NodeSet()));
   for (const bool chosen : {true, false})  // The chosen node comes first.

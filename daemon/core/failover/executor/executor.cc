@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "base/mutant.h"
 #include "core/failover/placement/policy.h"
-#include "core/failover/placement/survey.h"
+#include "core/failover/placement/placement_snapshot.h"
 #include "model/properties/bounds.h"
 #include "model/properties/fields.h"
 #include "model/state/disks.h"
@@ -481,14 +481,14 @@ bool Executor::owns_nothing() const {
   const Tree& tree = host_.database();
   const bool drains = tree.get("cluster", cluster::DrainOnShutdown);
   const auto index = failover::index_groups(tree);
-  const Survey survey(tree, host_.members(), host_.wall_time_ms(), {});
+  const PlacementSnapshot placement_snapshot(tree, host_.members(), host_.wall_time_ms(), {});
   for (const auto& [name, resources] : index) {
     GroupFacts group = failover::read_group(tree, name);
     if (!group.exists || group.owner != host_.self() || group.maintenance) continue;
     if (!group.move_to.is_none()) return false;
     if (failover::cold_start_wait(tree, group, host_.wall_time_ms()).ns > 0) continue;
     // A group that no other node can own stays assigned to this node, offline.
-    if (drains && !survey.able(name, resources).empty()) return false;
+    if (drains && !placement_snapshot.able(name, resources).empty()) return false;
   }
   return true;
 }

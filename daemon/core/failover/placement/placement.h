@@ -1,5 +1,5 @@
 // Chooses the node for a group, and gives a reason for every node. The function is pure, so decisions can be
-// recorded and replayed. survey.h reads the question from the database. See
+// recorded and replayed. placement_snapshot.h reads the question from the database. See
 // docs/internals/protocols/failover.md, "Placement".
 #pragma once
 

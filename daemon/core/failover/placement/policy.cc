@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/mutant.h"
-#include "core/failover/placement/survey.h"
+#include "core/failover/placement/placement_snapshot.h"
 #include "model/state/dependency_graph.h"
 #include "model/state/group_state.h"
 #include "model/state/left.h"
@@ -24,7 +24,7 @@ bool is_about_to_stop(const Tree& tree, const GroupFacts& group, NodeSet members
   if (!owner.get(node::Draining) || !group.move_failed_on.empty()) return false;
   const auto resources = tree.resources_of(group.name);
   return running_in_maintenance(tree, resources).empty() &&
-         !Survey(tree, members, wall_ms, {}).able(group.name, resources).empty();
+         !PlacementSnapshot(tree, members, wall_ms, {}).able(group.name, resources).empty();
 }
 
 }  // namespace

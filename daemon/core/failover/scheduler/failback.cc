@@ -28,7 +28,7 @@ bool GroupScheduler::may_fail_back(const std::string& group, NodeId to, const Re
     wake(ready);
     return false;
   }
-  const auto question = survey().question(group, resources, PlacementCause::manual, {});
+  const auto question = placement_snapshot().question(group, resources, PlacementCause::manual, {});
   const bool welcome = std::any_of(question.nodes.begin(), question.nodes.end(),
                                    [&](const auto& n) { return n.id == to && n.welcome(); });
   if (welcome && host_.sound(to)) return true;
@@ -94,7 +94,7 @@ void GroupScheduler::evaluate_failback(const GroupFacts& group, const Resources&
     return wake(now + Duration::milliseconds(static_cast<int64_t>(quarter_ms - wall_ms % quarter_ms)));
   for (const auto& name : tree.get(path, group::PreferredOwners)) {
     const NodeId to = node_named(tree, name);
-    if (!returned.contains(to) || !survey().fitness(to, resources).ok()) continue;
+    if (!returned.contains(to) || !placement_snapshot().fitness(to, resources).ok()) continue;
     // Waiting for the best node saves a second move.
     if (!may_fail_back(group.name, to, resources, now)) return;
     failover::set_failback_nodes(tree, group.name, returned, to, &edit);

@@ -47,7 +47,7 @@ bool GroupScheduler::may_return(const failover::GroupFacts& group, const Resourc
   if (!host_.members().contains(origin) || !tree.exists(node_path(origin)) ||
       tree.get(node_path(origin), node::Stopping))
     return false;
-  const auto question = survey().question(group.name, resources, PlacementCause::manual, {});
+  const auto question = placement_snapshot().question(group.name, resources, PlacementCause::manual, {});
   for (const auto& node : question.nodes)
     if (node.id == origin && node.neighbour && question.enforced) return false;
   return failover::permission_to_start(tree, resources, origin, host_.wall_time_ms()).ok();

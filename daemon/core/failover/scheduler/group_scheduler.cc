@@ -80,22 +80,22 @@ size_t GroupScheduler::evaluate(Instant now) {
                    [](const auto& a, const auto& b) { return a.first > b.first; });
   for (const auto& [priority, group] : groups)
     evaluate_group(group, failover::resources_in(index, group), now);
-  survey_.reset();
+  placement_snapshot_.reset();
   return groups.size();
 }
 
-Survey& GroupScheduler::survey() {
-  if (!survey_) {
-    survey_.emplace(host_.database(), host_.members(), host_.wall_time_ms(),
+PlacementSnapshot& GroupScheduler::placement_snapshot() {
+  if (!placement_snapshot_) {
+    placement_snapshot_.emplace(host_.database(), host_.members(), host_.wall_time_ms(),
                     [this](NodeId id) { return host_.load_of(id); });
-    for (const auto& [group, to] : planned_) survey_->decided(group, to);
+    for (const auto& [group, to] : planned_) placement_snapshot_->decided(group, to);
   }
-  return *survey_;
+  return *placement_snapshot_;
 }
 
 Placement GroupScheduler::choose(const GroupFacts& group, const Resources& resources, PlacementCause cause,
                            NodeSet excluded) {
-  const PlacementQuestion question = survey().question(group.name, resources, cause, excluded);
+  const PlacementQuestion question = placement_snapshot().question(group.name, resources, cause, excluded);
   question_ = to_text(question);
   return place(question);
 }
@@ -135,7 +135,7 @@ void GroupScheduler::change_owner(const GroupFacts& group, NodeId to, const std:
   const Tree& tree = host_.database();
   const std::string path = group_path(group.name);
   planned_[group.name] = to;
-  survey().decided(group.name, to);
+  placement_snapshot().decided(group.name, to);
   edit.require_key(path).require_key(node_path(to));  // Either key could be deleted concurrently.
   for (const auto name : Names{group::Owner, group::Generation}) rely_on(edit, tree, path, name);  // R1
   edit.set(path, group::Owner, to.value).set(path, group::Generation, group.generation + 1);
@@ -194,7 +194,7 @@ void GroupScheduler::start_move(const GroupFacts& group, NodeId to, const std::s
   const Tree& tree = host_.database();
   const std::string path = group_path(group.name);
   planned_[group.name] = to;
-  survey().decided(group.name, to);
+  placement_snapshot().decided(group.name, to);
   edit.require_key(node_path(to));
   for (const auto name : Names{group::Owner, group::Generation, group::MoveTo})
     rely_on(edit, tree, path, name);
@@ -301,7 +301,7 @@ void GroupScheduler::evaluate_without_owner(const GroupFacts& group, const Resou
     wake(now + terminate_again_after);  // The node's heartbeats may have changed by then.
     return remark(group, why + readiness_problem);
   }
-  if (!group.move_to.is_none() && survey().fitness(group.move_to, resources).ok()) {
+  if (!group.move_to.is_none() && placement_snapshot().fitness(group.move_to, resources).ok()) {
     take_over(group, group.move_to,
               fmt::format("{}the group was already moving to '{}'", why, node_name(tree, group.move_to)));
     return;
@@ -333,7 +333,7 @@ void GroupScheduler::evaluate_move(const GroupFacts& group, const Resources& res
   const Tree& tree = host_.database();
   const std::string path = group_path(group.name);
   std::string unfit = group.move_to == group.owner ? "the group is already there"
-                                                   : survey().fitness(group.move_to, resources).text();
+                                                   : placement_snapshot().fitness(group.move_to, resources).text();
   const bool returns = group.move_to == group.return_to && group.move_failed_on.contains(group.owner);
   if (unfit.empty() || (returns && may_return(group, resources))) {
     if (group.released() || mutant(Mutant::moves_unreleased))  // R2

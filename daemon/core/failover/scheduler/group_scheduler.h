@@ -15,7 +15,7 @@
 #include "core/failover/placement/dirty_groups.h"
 #include "core/failover/placement/failover_host.h"
 #include "core/failover/placement/placement.h"
-#include "core/failover/placement/survey.h"
+#include "core/failover/placement/placement_snapshot.h"
 #include "model/state/facts.h"
 
 namespace holdfast::core {
@@ -52,7 +52,7 @@ class GroupScheduler {
   void start_move(const failover::GroupFacts& group, NodeId to, const std::string& reason, Edit edit = {});
   void propose(const std::string& group, Edit edit, const std::string& cause);
   void remark(const failover::GroupFacts& group, const std::string& reason);
-  Survey& survey();
+  PlacementSnapshot& placement_snapshot();
   Placement choose(const failover::GroupFacts& group, const Resources& resources, PlacementCause cause,
                    NodeSet excluded);
   void wake(Instant at) { wake_at_ = std::min(wake_at_, at); }
@@ -82,7 +82,7 @@ class GroupScheduler {
   failover::DirtyGroups dirty_groups_;
   std::set<std::string> busy_;              // R1
   std::map<std::string, NodeId> planned_;   // Uncommitted decisions, which placement counts.
-  std::optional<Survey> survey_;            // Created on demand, for one evaluation.
+  std::optional<PlacementSnapshot> placement_snapshot_;            // Created on demand, for one evaluation.
   std::string question_;                    // The last question of choose().
   std::map<NodeId, Instant> member_since_;  // As observed by this node.
   struct Departure {

@@ -65,7 +65,7 @@ bool GroupScheduler::waits_for_preferred(const GroupFacts& group, const Resource
   const Tree& tree = host_.database();
   const Duration wait = failover::cold_start_wait(tree, group, host_.wall_time_ms());
   if (wait.ns == 0) return false;
-  const auto able = survey().able(group.name, resources);
+  const auto able = placement_snapshot().able(group.name, resources);
   std::string awaited;
   for (const auto& name : tree.get(group_path(group.name), group::PreferredOwners)) {
     if (is_in(name, able)) return false;

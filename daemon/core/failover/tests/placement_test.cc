@@ -15,7 +15,7 @@
 
 #include "base/tests/random.h"
 #include "core/failover/placement/placement_text.h"
-#include "core/failover/placement/survey.h"
+#include "core/failover/placement/placement_snapshot.h"
 #include "model/state/facts.h"
 #include "model/state/group_state.h"
 
@@ -182,7 +182,7 @@ struct Reading {
   const char* question;
 };
 
-TEST(Survey, ReadsTheDatabase) {
+TEST(PlacementSnapshot, ReadsTheDatabase) {
   const Reading rows[] = {
       {"groups/g:Owner=2 groups/g:PreferredOwners=n3,n1,", "created owner=n2 prefer=n3,n1\nn1\nn2\nn3\n"},
       {"groups/g:DefaultOwner=3 cluster:ClusterEnforcedAntiAffinity=1",
@@ -227,33 +227,33 @@ TEST(Survey, ReadsTheDatabase) {
     }
     Tree tree;
     tree.apply(edit.done(), Sequence{1});
-    const Survey survey(tree, NodeSet(0b111), 1000, {});
+    const PlacementSnapshot placement_snapshot(tree, NodeSet(0b111), 1000, {});
     const auto resources = failover::resources_in(failover::index_groups(tree), "g");
-    const auto question = survey.question("g", resources, PlacementCause::created, {});
+    const auto question = placement_snapshot.question("g", resources, PlacementCause::created, {});
     EXPECT_EQ(to_text(question), row.question) << row.setup;
     for (const auto& node : question.nodes)
-      EXPECT_EQ(survey.fitness(node.id, resources).text(), node.fitness.text()) << row.setup;
+      EXPECT_EQ(placement_snapshot.fitness(node.id, resources).text(), node.fitness.text()) << row.setup;
   }
 }
 
-TEST(Survey, CountsWhatIsDecided) {
+TEST(PlacementSnapshot, CountsWhatIsDecided) {
   Edit edit;
   for (uint64_t id = 1; id <= 2; ++id) edit.set(node_path(NodeId{id}), "Name", "n" + std::to_string(id));
   for (const char* group : {"groups/a", "groups/b", "groups/c"})
     edit.set(group, "PersistentState", uint64_t{1});
   Tree tree;
   tree.apply(edit.done(), Sequence{1});
-  Survey survey(tree, NodeSet(0b11), 0, [](NodeId id) {
+  PlacementSnapshot placement_snapshot(tree, NodeSet(0b11), 0, [](NodeId id) {
     return Load{static_cast<uint32_t>(id.value), 0, 0};
   });
   std::string spread;
   for (const char* group : {"a", "b", "c"}) {
-    const auto placement = place(survey.question(group, {}, PlacementCause::created, {}));
-    survey.decided(group, placement.chosen);
+    const auto placement = place(placement_snapshot.question(group, {}, PlacementCause::created, {}));
+    placement_snapshot.decided(group, placement.chosen);
     spread += std::to_string(placement.chosen.value);
   }
   EXPECT_EQ(spread, "121");
-  EXPECT_EQ(to_text(survey.question("c", {}, PlacementCause::manual, NodeSet::of(NodeId{1}))),
+  EXPECT_EQ(to_text(placement_snapshot.question("c", {}, PlacementCause::manual, NodeSet::of(NodeId{1}))),
             "manual\nn1 has-it groups=1 cpu=1\nn2 groups=1 cpu=2\n");
 }
 

@@ -1,7 +1,7 @@
 // Tests the policies of groups and nodes on the fake cluster.
 #include <gtest/gtest.h>
 
-#include "core/failover/placement/survey.h"
+#include "core/failover/placement/placement_snapshot.h"
 #include "core/failover/tests/fake_cluster.h"
 #include "model/properties/bounds.h"
 #include "model/state/facts.h"
@@ -77,8 +77,8 @@ TEST_F(Policy, QuarantineBeginsAndEndsAsItIsSet) {
   c.run(soon);
   prefer(c, {"n" + std::to_string(second), "n" + std::to_string(first), "n" + std::to_string(third)});
   const auto would_go_to = [&] {
-    const Survey survey(c.tip(), NodeSet(7), c.nodes.at(second).wall_time_ms(), {});
-    return static_cast<int>(place(survey.question("g1", {"app1"}, PlacementCause::manual,
+    const PlacementSnapshot placement_snapshot(c.tip(), NodeSet(7), c.nodes.at(second).wall_time_ms(), {});
+    return static_cast<int>(place(placement_snapshot.question("g1", {"app1"}, PlacementCause::manual,
                                                   NodeSet::of(NodeId{static_cast<uint64_t>(second)})))
                                 .chosen.value);
   };

@@ -1,4 +1,4 @@
-#include "core/failover/placement/survey.h"
+#include "core/failover/placement/placement_snapshot.h"
 
 #include <algorithm>
 
@@ -11,7 +11,7 @@
 
 namespace holdfast::core {
 
-Survey::Survey(const Tree& tree, NodeSet members, uint64_t wall_ms,
+PlacementSnapshot::PlacementSnapshot(const Tree& tree, NodeSet members, uint64_t wall_ms,
                const std::function<Load(NodeId)>& load_of)
     : tree_(tree), wall_ms_(wall_ms) {
   for (const auto& record : all_nodes(tree)) {
@@ -38,14 +38,14 @@ Survey::Survey(const Tree& tree, NodeSet members, uint64_t wall_ms,
   }
 }
 
-void Survey::count(const GroupHere& group, int by) {
+void PlacementSnapshot::count(const GroupHere& group, int by) {
   if (group.at.is_none() || group.at.value > nodes_max) return;
   NodeHere& here = here_[group.at.value];
   if (group.counts) here.groups += static_cast<uint64_t>(by);
   for (const auto& name : group.classes) here.classes[name] += by;
 }
 
-void Survey::decided(const std::string& group, NodeId to) {
+void PlacementSnapshot::decided(const std::string& group, NodeId to) {
   auto it = groups_.find(group);
   if (it == groups_.end()) return;
   count(it->second, -1);
@@ -53,7 +53,7 @@ void Survey::decided(const std::string& group, NodeId to) {
   count(it->second, 1);
 }
 
-Fitness Survey::general_fitness(NodeId id, NodeSet members) const {
+Fitness PlacementSnapshot::general_fitness(NodeId id, NodeSet members) const {
   const Tree::Key& key = tree_.key(node_path(id));
   if (!members.contains(id)) return {Unfit::down, {}};
   if (key.get(node::Stopping)) return {Unfit::leaving, {}};
@@ -62,7 +62,7 @@ Fitness Survey::general_fitness(NodeId id, NodeSet members) const {
   return {};
 }
 
-std::vector<Survey::Demand> Survey::demands_of(const std::vector<std::string>& resources) const {
+std::vector<PlacementSnapshot::Demand> PlacementSnapshot::demands_of(const std::vector<std::string>& resources) const {
   std::vector<Demand> out;
   for (const auto& resource : resources) {
     const std::string path = resource_path(resource);
@@ -73,7 +73,7 @@ std::vector<Survey::Demand> Survey::demands_of(const std::vector<std::string>& r
   return out;
 }
 
-void Survey::judge(CandidateNode* node, const std::vector<Demand>& demands) const {
+void PlacementSnapshot::judge(CandidateNode* node, const std::vector<Demand>& demands) const {
   if (!node->fitness.ok()) return;
   const auto missing = unreachable_.find(node->id);
   for (const auto& demand : demands) {
@@ -98,7 +98,7 @@ void Survey::judge(CandidateNode* node, const std::vector<Demand>& demands) cons
   }
 }
 
-Fitness Survey::fitness(NodeId id, const std::vector<std::string>& resources) const {
+Fitness PlacementSnapshot::fitness(NodeId id, const std::vector<std::string>& resources) const {
   auto it = std::find_if(nodes_.begin(), nodes_.end(), [&](const auto& n) { return n.id == id; });
   if (it == nodes_.end()) return {Unfit::unconfigured, {}};
   CandidateNode node = *it;
@@ -106,7 +106,7 @@ Fitness Survey::fitness(NodeId id, const std::vector<std::string>& resources) co
   return node.fitness;
 }
 
-std::vector<std::string> Survey::able(const std::string& group,
+std::vector<std::string> PlacementSnapshot::able(const std::string& group,
                                       const std::vector<std::string>& resources) const {
   std::vector<std::string> names;
   const auto asked = question(group, resources, PlacementCause::manual, {});
@@ -115,7 +115,7 @@ std::vector<std::string> Survey::able(const std::string& group,
   return names;
 }
 
-PlacementQuestion Survey::question(const std::string& group, const std::vector<std::string>& resources,
+PlacementQuestion PlacementSnapshot::question(const std::string& group, const std::vector<std::string>& resources,
                                    PlacementCause cause, NodeSet excluded) const {
   const Tree::Key& key = tree_.key(group_path(group));
   PlacementQuestion q;
