@@ -1,7 +1,7 @@
 #include "service/peer_network.h"
 #include "base/version.h"
 #include "model/properties/fields.h"
-#include "service/certificates/authority_key.h"
+#include "service/certificates/ca_key.h"
 
 namespace holdfast {
 namespace {
@@ -85,7 +85,7 @@ void PeerNetwork::on_datagram(NodeId from, Incarnation incarnation, int network,
 }
 void PeerNetwork::on_message(NodeId from, Incarnation incarnation, const std::string& payload) {
   if (JournalExchange::is_for(payload)) return journals_.received(from, payload);
-  if (AuthorityKey::is_for(payload)) return on_ca_key_(payload);
+  if (CaKey::is_for(payload)) return on_ca_key_(payload);
   runtime_.deliver(core::MessageReceived{from, incarnation, payload});
 }
 void PeerNetwork::on_peer_connected(NodeId peer, Incarnation incarnation, uint32_t,

@@ -35,8 +35,8 @@ Core::Core(CoreConfig config)
       checkpoints_(*this, lane_, config_.incarnation),
       replacement_({*this, lane_, successor_, quorum_, updates_, checkpoints_}, config_.cluster_id,
                    config_.quorum_device),
-      authority_(membership_),
-      maintenance_(*this, membership_, authority_),
+      lease_enforcement_(membership_),
+      maintenance_(*this, membership_, lease_enforcement_),
       api_handler_({*this, updates_, checkpoints_, [this](NodeId id) { return load_of(id); }, &out_}),
       configured_(read_configured()) {
   updates_.set_bulk_items(config_.bulk_items);
@@ -72,7 +72,7 @@ std::optional<uint64_t> Core::logged() const {
 void Core::run_timers() {
   if (std::holds_alternative<Over>(life_)) return;
   // Check this first. A new lease would resume resources that another node may already run.
-  if (failover_.on_probation() && now_ >= authority_.prolonged_until())
+  if (failover_.on_probation() && now_ >= lease_enforcement_.prolonged_until())
     on_must_leave("the node maintenance expired before the node had rejoined");
   lane_.on_time(now_);
   successor_.on_time(now_);
@@ -105,7 +105,7 @@ void Core::run_timers() {
 Instant Core::deadline() const {
   if (std::holds_alternative<Over>(life_)) return Instant::infinite();
   Instant next = std::min({lane_.next_deadline(), successor_.next_deadline(), quorum_.next_deadline(),
-                           membership_.next_deadline(), updates_.next_deadline(), authority_.next_deadline(),
+                           membership_.next_deadline(), updates_.next_deadline(), lease_enforcement_.next_deadline(),
                            api_handler_.next_deadline()});
   if (!leaving())
     next =
@@ -122,15 +122,15 @@ void Core::handle(const Started& e) {
   Instant prolonged = Instant::infinite();
   for (const auto& handover : e.adopted) {
     prolonged = std::min(prolonged, Instant{static_cast<int64_t>(handover.prolonged_until_ns())});
-    authority_.on_monitor_started(handover.hello().name());
+    lease_enforcement_.on_monitor_started(handover.hello().name());
     if (const uint32_t silence_ms = handover.hello().silence_ms(); silence_ms != 0)
-      authority_.respect_silence_limit(Duration::milliseconds(silence_ms));
+      lease_enforcement_.respect_silence_limit(Duration::milliseconds(silence_ms));
     failover_.adopt(handover, now_);
   }
-  if (!e.adopted.empty()) authority_.prolong(prolonged);
+  if (!e.adopted.empty()) lease_enforcement_.prolong(prolonged);
   quorum_.start(now_);
   membership_.start(now_);
-  authority_.hurry();
+  lease_enforcement_.hurry();
 }
 
 void Core::handle(const DatagramReceived& e) {
@@ -229,11 +229,11 @@ void Core::handle(LunCompleted& e) {
 }
 
 void Core::handle(const MonitorStarted& e) {
-  authority_.on_monitor_started(e.monitor);
+  lease_enforcement_.on_monitor_started(e.monitor);
   failover_.on_monitor_started(e);
 }
 void Core::handle(const MonitorDied& e) {
-  authority_.on_monitor_died(e.monitor);
+  lease_enforcement_.on_monitor_died(e.monitor);
   maintenance_.look_again();
   if (!e.asked)
     event("MONITOR_STATE", config_.node_name, "running", "died",
@@ -249,7 +249,7 @@ void Core::handle(const LeftSwept& e) {
 void Core::handle(const MonitorSaid& e) {
   if (e.message.has_report()) failover_.on_report(e.message.report(), now_);
   if (e.message.confirmed() != 0) {
-    authority_.on_confirmed(e.monitor, e.message.confirmed());
+    lease_enforcement_.on_confirmed(e.monitor, e.message.confirmed());
     maintenance_.look_again();
   }
   if (e.message.has_log())
@@ -296,7 +296,7 @@ void Core::handle(const ReadinessChecked& e) {
 
 void Core::handle(const StopRequested& e) {
   if (!std::holds_alternative<Serving>(life_)) return;
-  if (e.restart && now_ + restart_allowance < authority_.prolonged_until()) return leave_for_restart(e.why);
+  if (e.restart && now_ + restart_allowance < lease_enforcement_.prolonged_until()) return leave_for_restart(e.why);
   begin_stopping(e.why);
   out_.trace.push_back("stopping: " + e.why);
 }
@@ -307,10 +307,10 @@ void Core::begin_stopping(const std::string& reason) {
 }
 
 void Core::extend_authority() {
-  if (authority_.gates_closed(now_)) on_must_leave("the write gates closed while holdfastd was stalled");
-  if (const auto lease = authority_.renew_gates(now_)) out_.gates = lease;
+  if (lease_enforcement_.gates_closed(now_)) on_must_leave("the write gates closed while holdfastd was stalled");
+  if (const auto lease = lease_enforcement_.renew_gates(now_)) out_.gates = lease;
   // The grant goes first, because orders of this step may need it.
-  if (auto grant = authority_.grant(now_, in_view()))
+  if (auto grant = lease_enforcement_.grant(now_, in_view()))
     out_.monitor.insert(out_.monitor.begin(), std::move(*grant));
 }
 
@@ -326,7 +326,7 @@ void Core::obey_timing() {
       level != log_level_)
     out_.log_level = log_level_ = level;
   const Timing timing = timing_from(tree());
-  if (!(timing == membership_.timing())) authority_.hurry();
+  if (!(timing == membership_.timing())) lease_enforcement_.hurry();
   membership_.set_timing(timing, now_);
   updates_.set_ack_timeout(timing.update_timeout);
 }
@@ -447,7 +447,7 @@ Leaving& Core::begin_leaving(const std::string& reason, bool hands_over) {
   const bool was_asked = hands_over || std::holds_alternative<Stopping>(life_);
   auto& leaving = life_.emplace<Leaving>(Leaving{reason, now_ + leave_max, was_asked});
   leaving.hands_over = hands_over;
-  if (!hands_over && now_ < authority_.prolonged_until()) authority_.prolong({});
+  if (!hands_over && now_ < lease_enforcement_.prolonged_until()) lease_enforcement_.prolong({});
   updates_.pause();
   return leaving;
 }
@@ -497,7 +497,7 @@ void Core::on_must_leave(const std::string& reason) {
   membership_.leave(reason, now_);
   event("CLUSTER_STATE", config_.node_name, "member", "left", reason);
   // Notify the monitor at once. It never shortens a lease, so its current grant simply expires.
-  authority_.hurry();
+  lease_enforcement_.hurry();
   failover_.on_lost_membership(now_);
 }
 

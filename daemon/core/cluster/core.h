@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "core/checkpoint/checkpoint_manager.h"
-#include "core/cluster/authority.h"
+#include "core/cluster/lease_enforcement.h"
 #include "core/cluster/api_handler.h"
 #include "core/cluster/event.h"
 #include "core/cluster/maintenance.h"
@@ -222,7 +222,7 @@ class Core : private QuorumEvents,
   Confirmation confirmation_;
   CheckpointManager checkpoints_;
   QuorumReplacement replacement_;
-  Authority authority_;
+  LeaseEnforcement lease_enforcement_;
   Maintenance maintenance_;
   ApiHandler api_handler_;
   NodeSet configured_;  // Cached from the tree, because every heartbeat needs it.

@@ -71,7 +71,7 @@ void Core::on_view_installed(const View& previous, const View& now, NodeSet remo
   for (NodeId id : removed) event("NODE_REMOVED", node_name(id), "Up", "Down", phase_text());
   for (NodeId id : now.set() - previous.set())
     if (id != config_.self) event("NODE_STATE", node_name(id), "Down", "Up", "joined");
-  authority_.hurry();  // The monitor may be waiting for the lease of this view.
+  lease_enforcement_.hurry();  // The monitor may be waiting for the lease of this view.
   failover_.on_view(previous.set(), removed, now.set(), now_);
   confirmation_.reset();
   checkpoints_.on_view();

@@ -31,9 +31,9 @@ void Maintenance::look_at_own(Instant now) {
   const std::string own = node_path(host_.self());
   const bool recorded = in_maintenance(tree, host_.self());
   // An administrator has declared the machine off, or its clock was paused.
-  if (!recorded && now < authority_.prolonged_until()) authority_.prolong({});
-  const bool prolonged = now < authority_.prolonged_until();
-  if (prolonged) look_at_ = std::min(look_at_, authority_.prolonged_until());
+  if (!recorded && now < lease_enforcement_.prolonged_until()) lease_enforcement_.prolong({});
+  const bool prolonged = now < lease_enforcement_.prolonged_until();
+  if (prolonged) look_at_ = std::min(look_at_, lease_enforcement_.prolonged_until());
   if (proposing_ || !tree.exists(own)) return;
   std::optional<uint64_t> asked;
   if (tree.find_value(own, node::MaintenanceAsked)) asked = tree.get(own, node::MaintenanceAsked);
@@ -44,7 +44,7 @@ void Maintenance::look_at_own(Instant now) {
     change_own(*asked, now);
   } else if (recorded && !prolonged) {
     change_own(0, now);
-  } else if (asked && authority_.confirmed()) {  // The administrator may restart holdfastd from now on.
+  } else if (asked && lease_enforcement_.confirmed()) {  // The administrator may restart holdfastd from now on.
     propose(Edit().require_equal(own, node::MaintenanceAsked, *asked).unset(own, node::MaintenanceAsked),
             fmt::format("confirm the maintenance of node '{}'", node_name(tree, host_.self())));
   }
@@ -54,8 +54,8 @@ void Maintenance::look_at_own(Instant now) {
 void Maintenance::change_own(uint64_t seconds, Instant now) {
   const Duration length = length_of(seconds);
   const Instant until = now + length;  // R1
-  if (until < authority_.prolonged_until()) authority_.prolong(until);
-  if (!authority_.confirmed() && !mutant(Mutant::maintenance_ends_unconfirmed)) return;  // R2
+  if (until < lease_enforcement_.prolonged_until()) lease_enforcement_.prolong(until);
+  if (!lease_enforcement_.confirmed() && !mutant(Mutant::maintenance_ends_unconfirmed)) return;  // R2
   const Tree& tree = host_.database();
   const std::string own = node_path(host_.self()), name = "node '" + node_name(tree, host_.self()) + "'";
   Edit edit;
@@ -70,7 +70,7 @@ void Maintenance::change_own(uint64_t seconds, Instant now) {
   begin_maintenance(tree, host_.self(), length, host_.wall_time_ms(), &edit);
   propose(edit, fmt::format("{} is in maintenance for {} s", name, length.ms() / 1000),
           [this, until, seconds] {
-            if (membership_.phase() != Phase::leaving) authority_.prolong(until);
+            if (membership_.phase() != Phase::leaving) lease_enforcement_.prolong(until);
             served_ = seconds;
           });
 }

@@ -9,7 +9,7 @@
 #include <optional>
 #include <string>
 
-#include "core/cluster/authority.h"
+#include "core/cluster/lease_enforcement.h"
 #include "core/failover/placement/failover_host.h"
 #include "model/state/nodes.h"
 
@@ -17,8 +17,8 @@ namespace holdfast::core {
 
 class Maintenance {
  public:
-  Maintenance(FailoverHost& host, const Membership& membership, Authority& authority)
-      : host_(host), membership_(membership), authority_(authority) {}
+  Maintenance(FailoverHost& host, const Membership& membership, LeaseEnforcement& authority)
+      : host_(host), membership_(membership), lease_enforcement_(authority) {}
 
   // Call after a change of the node keys, the view, or the confirmations of monitors.
   void look_again() { look_at_ = Instant{1}; }
@@ -40,7 +40,7 @@ class Maintenance {
 
   FailoverHost& host_;
   const Membership& membership_;
-  Authority& authority_;
+  LeaseEnforcement& lease_enforcement_;
   std::map<NodeId, Seen> seen_;     // The periods of other nodes.
   std::optional<uint64_t> served_;  // The `MaintenanceAsked` value that is in effect.
   bool proposing_ = false;

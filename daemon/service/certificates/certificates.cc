@@ -44,8 +44,8 @@ void Certificates::poll() {
 
 Status Certificates::trust(const std::string& ca_pem) {
   RETURN_IF_ERROR(transport_.set_authorities(ca_pem));
-  own_.believe(ca_pem);
-  ca_key_.turn_to(pki::certificates_in(ca_pem).front());
+  own_.trust(ca_pem);
+  ca_key_.set_ca(pki::certificates_in(ca_pem).front());
   return {};
 }
 

@@ -2,8 +2,8 @@
 #pragma once
 #include "check/node/preflight.h"
 #include "service/api/boundary_seal.h"
-#include "service/certificates/authority_change.h"
-#include "service/certificates/authority_key.h"
+#include "service/certificates/ca_replacement.h"
+#include "service/certificates/ca_key.h"
 #include "service/certificates/own_certificate.h"
 #include "service/runtime/node_runtime.h"
 
@@ -28,9 +28,9 @@ class Certificates {
   NodeRuntime& runtime_;
   Transport& transport_;
   BoundarySeal& seal_;
-  AuthorityKey ca_key_;
+  CaKey ca_key_;
   OwnCertificate own_;
-  AuthorityChange ca_change_;
+  CaReplacement ca_change_;
 };
 
 }  // namespace holdfast

@@ -56,7 +56,7 @@ Result<EnrollmentPlan> plan_enrollment(const pki::EnrollAsk& ask, const core::Tr
             "Create a new token on a cluster node: run 'holdfast node evict {}', then 'holdfast node add'",
             ask.node_name));
 
-  if (authority_step(tree))
+  if (ca_replacement_step(tree))
     return fail(ErrorCode::busy, "the CA of the cluster is being replaced", 0,
                 fmt::format("Create a new token after the replacement: run 'holdfast node evict {}', then "
                             "'holdfast node add'",

@@ -58,10 +58,10 @@ void OwnCertificate::look(const core::Tree& tree, NodeSet members, Instant now, 
                     issued = tree.get(key, core::node::Certificate);
   const Duration life = certificate_life(tree);
   if (!issued.empty() && is_for_this_node(issued)) return install(issued, life);
-  const bool of_old_authority =
-      authority_step(tree) == core::AuthorityStep::believes_both &&
+  const bool signed_by_old_ca =
+      ca_replacement_step(tree) == core::AuthorityStep::believes_both &&
       !pki::check_signed_by(in_use(), tree.get("cluster", core::cluster::NextAuthority));
-  if (of_old_authority || (now_unix >= pki::renewal_due_unix(life_, life) && now >= renew_from_)) {
+  if (signed_by_old_ca || (now_unix >= pki::renewal_due_unix(life_, life) && now >= renew_from_)) {
     if (next_.csr_pem.empty() || asked != next_.csr_pem) ask();
   } else if (!asked.empty() || !issued.empty()) {
     busy_ = true;

@@ -65,7 +65,7 @@ core::Transaction end_renewal(NodeId node) {
       .done();
 }
 
-std::optional<core::AuthorityStep> authority_step(const core::Tree& tree) {
+std::optional<core::AuthorityStep> ca_replacement_step(const core::Tree& tree) {
   if (tree.get("cluster", core::cluster::NextAuthority).empty()) return std::nullopt;
   auto least = static_cast<uint64_t>(core::AuthorityStep::believes_new);
   for (const auto& node : core::all_nodes(tree))
@@ -74,7 +74,7 @@ std::optional<core::AuthorityStep> authority_step(const core::Tree& tree) {
   return static_cast<core::AuthorityStep>(least);
 }
 
-NodeSet authority_nodes(const core::Tree& tree) {
+NodeSet ca_key_nodes(const core::Tree& tree) {
   NodeSet out;
   for (const auto& node : core::all_nodes(tree))
     if (tree.get(node.key, core::node::HasAuthorityKey)) out.add(node.id);
@@ -85,10 +85,10 @@ std::string why_not_renewed(const core::Tree& tree, NodeSet members) {
   if (!renewal_is_known(tree))
     return "the cluster's functional level is too low for automatic renewal. Upgrade Holdfast on all nodes, "
            "then run: holdfast cluster upgrade";
-  if (authority_step(tree) == core::AuthorityStep::none)
+  if (ca_replacement_step(tree) == core::AuthorityStep::none)
     return "the CA is being replaced, and a node does not trust the new CA yet. Show the progress with: "
            "holdfast cluster authority";
-  const NodeSet having = authority_nodes(tree);
+  const NodeSet having = ca_key_nodes(tree);
   if (having.empty())
     return "no node has the CA key. Restore authority.key from a backup to /etc/holdfast/tls on any node, or "
            "create a new CA with: holdfast cluster authority --replace";

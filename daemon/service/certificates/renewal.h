@@ -40,10 +40,10 @@ core::Transaction answer_renewal(const RenewalRequest& request, const std::strin
 core::Transaction end_renewal(NodeId node);
 
 // Returns the last step that all nodes have completed, or nullopt unless the CA is being replaced.
-std::optional<core::AuthorityStep> authority_step(const core::Tree& tree);
+std::optional<core::AuthorityStep> ca_replacement_step(const core::Tree& tree);
 
 // Returns the nodes that have the CA key.
-NodeSet authority_nodes(const core::Tree& tree);
+NodeSet ca_key_nodes(const core::Tree& tree);
 // Explains why a request is not signed, and what the administrator can do.
 std::string why_not_renewed(const core::Tree& tree, NodeSet members);
 

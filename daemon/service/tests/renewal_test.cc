@@ -15,7 +15,7 @@
 #include "model/properties/fields.h"
 #include "model/schema/initial_database.h"
 #include "pki/sealed_box.h"
-#include "service/certificates/authority_key.h"
+#include "service/certificates/ca_key.h"
 #include "service/certificates/own_certificate.h"
 
 namespace holdfast {
@@ -39,7 +39,7 @@ struct Machine {
   pki::KeyPair in_use;
   std::string notice;
   std::unique_ptr<OwnCertificate> certificate;
-  std::unique_ptr<AuthorityKey> authority;
+  std::unique_ptr<CaKey> ca;
   bool signs = false;
 };
 
@@ -47,7 +47,7 @@ struct Renewal : testing::Test {
   Renewal() {
     char made[] = "/tmp/holdfast-renewal-XXXXXX";
     folder = mkdtemp(made);
-    authority = *pki::create_authority("demo", cluster_id, 10);
+    ca = *pki::create_authority("demo", cluster_id, 10);
     core::InitialCluster first{cluster_id, "demo", 3, "n1", {"lan=192.0.2.1"}, 0, {}};
     commit(core::initial_database(first));
     commit(core::Edit().set("nodes/2", core::node::Name, "n2").done());
@@ -74,12 +74,12 @@ struct Renewal : testing::Test {
     config.cluster_id = cluster_id;
     config.tls_dir = folder + "/" + config.node_name;
     std::filesystem::create_directory(config.tls_dir);
-    const auto own = *pki::issue_node(authority, config.node_name, id, cluster_id, over);
-    write(id, "authority.pem", authority.certificate_pem);
+    const auto own = *pki::issue_node(ca, config.node_name, id, cluster_id, over);
+    write(id, "authority.pem", ca.certificate_pem);
     write(id, "node.pem", own.certificate_pem);
     write(id, "node.key", own.private_key_pem);
     write(id, "checkpoint.key", box_key);
-    if (id == n1) write(id, "authority.key", authority.private_key_pem);
+    if (id == n1) write(id, "authority.key", ca.private_key_pem);
     (void)commit(core::Edit()
                      .set("nodes/" + std::to_string(id.value), core::node::Fingerprint,
                           pki::fingerprint(own.certificate_pem))
@@ -99,12 +99,12 @@ struct Renewal : testing::Test {
                                return {};
                              },
                              [&machine](const std::string& trouble) { machine.notice = trouble; }});
-    machine.authority = std::make_unique<AuthorityKey>(
-        io, machine.config.tls_dir, authority.certificate_pem, id,
-        AuthorityKey::Ways{propose,
+    machine.ca = std::make_unique<CaKey>(
+        io, machine.config.tls_dir, ca.certificate_pem, id,
+        CaKey::Ways{propose,
                            [this](NodeId to, const std::string& sealed) {
-                             if (at(to).authority && AuthorityKey::is_for(sealed))
-                               at(to).authority->take(sealed);
+                             if (at(to).ca && CaKey::is_for(sealed))
+                               at(to).ca->take(sealed);
                            },
                            [&machine](const auto& key) { machine.signs = key.has_value(); }});
   }
@@ -122,7 +122,7 @@ struct Renewal : testing::Test {
       if (std::chrono::steady_clock::now() > end) return false;
       for (const NodeId id : members) {
         if (!at(id).certificate) continue;
-        at(id).authority->look(tree, members, now);
+        at(id).ca->look(tree, members, now);
         at(id).certificate->look(tree, members, now, time(nullptr));
       }
       now = now + Duration::milliseconds(100);
@@ -139,7 +139,7 @@ struct Renewal : testing::Test {
 
   std::string folder;
   const std::string box_key = pki::make_box_key();
-  pki::KeyPair authority;
+  pki::KeyPair ca;
   asio::io_context io;
   core::Tree tree;
   uint64_t sequence = 0;
@@ -200,8 +200,8 @@ TEST_F(Renewal, ASecondNodeKeepsTheKeySealedAndSignsWithIt) {
   EXPECT_TRUE(at(n2).signs);
   const std::string kept = *read_file(file(n2, "authority.key"));
   EXPECT_TRUE(pki::is_box(kept));
-  EXPECT_EQ(*pki::BoxKeys::parse(box_key)->open(kept), authority.private_key_pem);
-  EXPECT_EQ(*read_file(file(n1, "authority.key")), authority.private_key_pem);
+  EXPECT_EQ(*pki::BoxKeys::parse(box_key)->open(kept), ca.private_key_pem);
+  EXPECT_EQ(*read_file(file(n1, "authority.key")), ca.private_key_pem);
 
   ASSERT_TRUE(run_until([&] { return is_renewed(n1) && is_renewed(n2); }));
   stop_both();
@@ -213,7 +213,7 @@ TEST_F(Renewal, ASecondNodeKeepsTheKeySealedAndSignsWithIt) {
 
 TEST_F(Renewal, ResealsTheCopyWhenTheCheckpointKeyChanges) {
   const std::string next = pki::make_box_key();
-  write(n2, "authority.key", *pki::BoxKeys::parse(box_key)->seal(authority.private_key_pem));
+  write(n2, "authority.key", *pki::BoxKeys::parse(box_key)->seal(ca.private_key_pem));
   write(n2, "checkpoint.key", next + box_key);
   start(n2);
   ASSERT_TRUE(run_until([&] { return at(n2).signs; }));
@@ -224,12 +224,12 @@ TEST_F(Renewal, RejectsInvalidCaKeys) {
   start(n2);
   const std::string others = pki::create_authority("demo", cluster_id, 1)->private_key_pem;
   for (const std::string& bad : {std::string("garbage"), others, *pki::BoxKeys::parse(box_key)->seal(others)})
-    at(n2).authority->take(bad);
+    at(n2).ca->take(bad);
   // The worker runs tasks in order, so the invalid keys are handled first.
-  at(n2).authority->take(*pki::BoxKeys::parse(box_key)->seal(authority.private_key_pem));
+  at(n2).ca->take(*pki::BoxKeys::parse(box_key)->seal(ca.private_key_pem));
   ASSERT_TRUE(run_until([&] { return at(n2).signs; }));
   EXPECT_EQ(*pki::BoxKeys::parse(box_key)->open(*read_file(file(n2, "authority.key"))),
-            authority.private_key_pem);
+            ca.private_key_pem);
 }
 
 TEST_F(Renewal, AFileThatCannotBeWrittenLeavesTheOldOneInUse) {
@@ -250,7 +250,7 @@ TEST_F(Renewal, AFileThatCannotBeWrittenLeavesTheOldOneInUse) {
 TEST_F(Renewal, ANodeThatLostItsKeyMeanwhileAsksAgain) {
   ASSERT_TRUE(commit(core::Edit()
                          .set("nodes/2", core::node::Certificate,
-                              pki::issue_node(authority, "n2", n2, cluster_id, 1)->certificate_pem)
+                              pki::issue_node(ca, "n2", n2, cluster_id, 1)->certificate_pem)
                          .set("nodes/1", core::node::CertificateRequest, "garbage")
                          .done()));
   start(n1);
@@ -271,7 +271,7 @@ TEST_F(Renewal, NothingIsWrittenWhileAnEarlierReleaseMayBeThere) {
 
 TEST_F(Renewal, WarnsBeforeAnUnrenewedCertificateExpires) {
   install(n2);
-  const auto own = *pki::issue_node(authority, "n2", n2, cluster_id, 20);
+  const auto own = *pki::issue_node(ca, "n2", n2, cluster_id, 20);
   write(n2, "node.pem", own.certificate_pem);
   write(n2, "node.key", own.private_key_pem);
   start(n2);

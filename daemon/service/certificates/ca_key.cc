@@ -1,4 +1,4 @@
-#include "service/certificates/authority_key.h"
+#include "service/certificates/ca_key.h"
 
 #include <utility>
 
@@ -26,9 +26,9 @@ std::string path_in(const std::string& tls_dir) {
 
 // The key is in plain text on the node that created the cluster. Copies are sealed.
 Result<std::string> open_key(const FileSeal& seal, const std::string& stored,
-                             const std::string& authority_pem) {
+                             const std::string& ca_pem) {
   HOLDFAST_TRY(std::string key, seal.open(stored));
-  RETURN_IF_ERROR(pki::check_matches_key(authority_pem, key));
+  RETURN_IF_ERROR(pki::check_matches_key(ca_pem, key));
   return key;
 }
 
@@ -40,12 +40,12 @@ FileSeal read_seal(const std::string& tls_dir) {
 }
 
 // `known` is the key in memory, if any. It replaces a copy whose checkpoint key has been removed.
-Result<std::string> read_key(const std::string& tls_dir, const std::string& authority_pem,
+Result<std::string> read_key(const std::string& tls_dir, const std::string& ca_pem,
                              const std::string& known = {}) {
   const std::string path = path_in(tls_dir);
   HOLDFAST_TRY(const std::string stored, read_file(path));
   const FileSeal seal = read_seal(tls_dir);
-  auto key = open_key(seal, stored, authority_pem);
+  auto key = open_key(seal, stored, ca_pem);
   if (!key && key.error().code == ErrorCode::not_found && !known.empty()) key = known;
   if (!key) return fail(fmt::format("Cannot use the CA key {}", path), key.error());
   // Seal the copy with the current checkpoint key, because the older key will be removed eventually.
@@ -59,9 +59,9 @@ Result<std::string> read_key(const std::string& tls_dir, const std::string& auth
   return key;
 }
 
-Status keep_copy(const std::string& tls_dir, const std::string& authority_pem, const std::string& sealed) {
-  if (read_key(tls_dir, authority_pem)) return {};
-  RETURN_IF_ERROR(open_key(read_seal(tls_dir), sealed, authority_pem));
+Status keep_copy(const std::string& tls_dir, const std::string& ca_pem, const std::string& sealed) {
+  if (read_key(tls_dir, ca_pem)) return {};
+  RETURN_IF_ERROR(open_key(read_seal(tls_dir), sealed, ca_pem));
   RETURN_IF_ERROR(write_config_file(sealed, path_in(tls_dir)));
   log(Priority::notice, "Stored a copy of the CA key on this node");
   return {};
@@ -69,10 +69,10 @@ Status keep_copy(const std::string& tls_dir, const std::string& authority_pem, c
 
 }  // namespace
 
-AuthorityKey::AuthorityKey(asio::io_context& io, std::string tls_dir, std::string authority_pem, NodeId self,
+CaKey::CaKey(asio::io_context& io, std::string tls_dir, std::string ca_pem, NodeId self,
                            Ways ways)
     : tls_dir_(std::move(tls_dir)),
-      authority_pem_(std::move(authority_pem)),
+      ca_pem_(std::move(ca_pem)),
       self_(self),
       ways_(std::move(ways)),
       key_timer_(io),
@@ -81,17 +81,17 @@ AuthorityKey::AuthorityKey(asio::io_context& io, std::string tls_dir, std::strin
   follow_checkpoint_key();
 }
 
-void AuthorityKey::read() {
+void CaKey::read() {
   read_at_ = now_ + read_again;
-  lane_.post([this, results = results_, tls_dir = tls_dir_, authority = authority_pem_,
-              known = authority_ ? authority_->private_key_pem : ""] {
-    results.post([this, authority, key = read_key(tls_dir, authority, known)] {
-      if (authority == authority_pem_) found(key);
+  lane_.post([this, results = results_, tls_dir = tls_dir_, ca = ca_pem_,
+              known = ca_ ? ca_->private_key_pem : ""] {
+    results.post([this, ca, key = read_key(tls_dir, ca, known)] {
+      if (ca == ca_pem_) found(key);
     });
   });
 }
 
-void AuthorityKey::follow_checkpoint_key() {
+void CaKey::follow_checkpoint_key() {
   lane_.post([this, results = results_, tls_dir = tls_dir_] {
     results.post([this, text = read_file(tls_dir + "/" + checkpoint_key_file).value_or("")] {
       key_timer_.expires_after(std::chrono::seconds(1));
@@ -104,54 +104,54 @@ void AuthorityKey::follow_checkpoint_key() {
   });
 }
 
-void AuthorityKey::turn_to(std::string authority_pem) {
-  if (authority_pem == authority_pem_) return;
-  authority_pem_ = std::move(authority_pem);
-  authority_.reset();
-  ways_.have(authority_);
+void CaKey::set_ca(std::string ca_pem) {
+  if (ca_pem == ca_pem_) return;
+  ca_pem_ = std::move(ca_pem);
+  ca_.reset();
+  ways_.have(ca_);
   known_ = false;
   give_at_ = {};
   read();
 }
 
-void AuthorityKey::found(Result<std::string> key) {
+void CaKey::found(Result<std::string> key) {
   known_ = true;
   const std::string trouble = key || key.error().code == ErrorCode::not_found ? "" : key.error().text();
   if (trouble != std::exchange(trouble_, trouble) && !trouble.empty())
     log(Priority::warning, fmt::format("This node cannot sign certificates: {}", trouble));
-  if (key.has_value() == authority_.has_value()) return;
-  authority_.reset();
-  if (key) authority_ = pki::KeyPair{authority_pem_, std::move(*key)};
-  ways_.have(authority_);
+  if (key.has_value() == ca_.has_value()) return;
+  ca_.reset();
+  if (key) ca_ = pki::KeyPair{ca_pem_, std::move(*key)};
+  ways_.have(ca_);
 }
 
-void AuthorityKey::take(const std::string& sealed_key) {
-  lane_.post([tls_dir = tls_dir_, authority = authority_pem_, sealed_key] {
-    if (auto kept = keep_copy(tls_dir, authority, sealed_key); !kept)
+void CaKey::take(const std::string& sealed_key) {
+  lane_.post([tls_dir = tls_dir_, ca = ca_pem_, sealed_key] {
+    if (auto kept = keep_copy(tls_dir, ca, sealed_key); !kept)
       log(Priority::warning,
           fmt::format("Cannot store a copy of the CA key on this node: {}", kept.error().text()));
   });
   read();
 }
 
-void AuthorityKey::look(const core::Tree& tree, NodeSet members, Instant now) {
+void CaKey::look(const core::Tree& tree, NodeSet members, Instant now) {
   now_ = now;
   if (now >= read_at_) read();
   const std::string own = core::node_path(self_);
   if (!known_ || telling_ || !renewal_is_known(tree) || !tree.exists(own)) return;
-  if (tree.get(own, core::node::HasAuthorityKey) != authority_.has_value()) return tell(tree);
+  if (tree.get(own, core::node::HasAuthorityKey) != ca_.has_value()) return tell(tree);
   // The status warns only after a node has confirmed that the key is missing.
-  if (authority_nodes(tree).empty() && tree.find_value(own, core::node::HasAuthorityKey) == nullptr)
+  if (ca_key_nodes(tree).empty() && tree.find_value(own, core::node::HasAuthorityKey) == nullptr)
     return tell(tree);
-  if ((authority_nodes(tree) & members).lowest() != self_) return;
+  if ((ca_key_nodes(tree) & members).lowest() != self_) return;
   // A node that does not trust the new CA yet would be locked out.
-  if (authority_step(tree) == core::AuthorityStep::none) return;
+  if (ca_replacement_step(tree) == core::AuthorityStep::none) return;
   sign(tree);
   give_copy(tree, members);
 }
 
-void AuthorityKey::tell(const core::Tree& tree) {
-  const bool has = authority_.has_value();
+void CaKey::tell(const core::Tree& tree) {
+  const bool has = ca_.has_value();
   const std::string own = core::node_path(self_);
   core::Edit edit;
   edit.require_key(own);
@@ -165,23 +165,23 @@ void AuthorityKey::tell(const core::Tree& tree) {
                 });
 }
 
-void AuthorityKey::sign(const core::Tree& tree) {
+void CaKey::sign(const core::Tree& tree) {
   if (signing_ != 0) return;
   const std::vector<RenewalRequest> requests = renewal_requests(tree);
   if (requests.empty()) refused_.clear();
   for (const auto& request : requests) {
     if (refused_.contains(request.csr_pem)) continue;
     ++signing_;
-    lane_.post([this, results = results_, authority = *authority_, request,
+    lane_.post([this, results = results_, ca = *ca_, request,
                 cluster = tree.get("cluster", core::cluster::Id), life = certificate_life(tree)] {
       results.post([this, request,
-                    certificate = pki::sign_csr(authority, request.csr_pem, request.node_name, request.node,
+                    certificate = pki::sign_csr(ca, request.csr_pem, request.node_name, request.node,
                                                 cluster, life)] { answer(request, certificate); });
     });
   }
 }
 
-void AuthorityKey::answer(const RenewalRequest& request, const Result<std::string>& certificate_pem) {
+void CaKey::answer(const RenewalRequest& request, const Result<std::string>& certificate_pem) {
   if (!certificate_pem) {
     --signing_;
     refused_.insert(request.csr_pem);
@@ -200,8 +200,8 @@ void AuthorityKey::answer(const RenewalRequest& request, const Result<std::strin
 }
 
 // Tries the nodes in turn, because a node with a full disk cannot store the copy.
-void AuthorityKey::give_copy(const core::Tree& tree, NodeSet members) {
-  const NodeSet having = authority_nodes(tree), others = members - having;
+void CaKey::give_copy(const core::Tree& tree, NodeSet members) {
+  const NodeSet having = ca_key_nodes(tree), others = members - having;
   if (having.size() >= copies || others.empty() || now_ < give_at_) return;
   give_at_ = now_ + give_again;
   NodeSet next;
@@ -209,7 +209,7 @@ void AuthorityKey::give_copy(const core::Tree& tree, NodeSet members) {
     if (node > given_to_) next.add(node);
   given_to_ = (next.empty() ? others : next).lowest();
   lane_.post(
-      [this, results = results_, tls_dir = tls_dir_, key = authority_->private_key_pem, to = given_to_] {
+      [this, results = results_, tls_dir = tls_dir_, key = ca_->private_key_pem, to = given_to_] {
         results.post([this, to, sealed = read_seal(tls_dir).seal(key)] {
           const std::string trouble = !sealed ? sealed.error().text()
                                       : !is_for(*sealed)

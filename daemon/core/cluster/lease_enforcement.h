@@ -11,9 +11,9 @@
 
 namespace holdfast::core {
 
-class Authority {
+class LeaseEnforcement {
  public:
-  explicit Authority(Membership& membership) : membership_(membership) {}
+  explicit LeaseEnforcement(Membership& membership) : membership_(membership) {}
 
   void on_monitor_started(const std::string& monitor);
   // An adopted monitor of an earlier release keeps the silence limit of its start.

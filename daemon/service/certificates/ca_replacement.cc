@@ -1,4 +1,4 @@
-#include "service/certificates/authority_change.h"
+#include "service/certificates/ca_replacement.h"
 
 #include <sys/stat.h>
 #include <unistd.h>
@@ -18,9 +18,9 @@ namespace {
 using Step = core::AuthorityStep;
 
 // Installs the new CA key on the node where the command created it. Removes the old key on other nodes.
-Status change_key(const std::string& tls_dir, const std::string& authority_pem) {
+Status change_key(const std::string& tls_dir, const std::string& ca_pem) {
   const auto fits = [&](const Result<std::string>& key) {
-    return key && pki::check_matches_key(authority_pem, *key);
+    return key && pki::check_matches_key(ca_pem, *key);
   };
   const std::string path = tls_dir + "/authority.key", next = tls_dir + "/" + pki::next_authority_key_file;
   if (const auto key = read_file(next); fits(key)) {
@@ -34,16 +34,16 @@ Status change_key(const std::string& tls_dir, const std::string& authority_pem) 
 
 }  // namespace
 
-AuthorityChange::AuthorityChange(asio::io_context& io, std::string tls_dir, std::string authority_pem,
+CaReplacement::CaReplacement(asio::io_context& io, std::string tls_dir, std::string ca_pem,
                                  NodeId self, Ways ways)
     : tls_dir_(std::move(tls_dir)),
-      authority_pem_(std::move(authority_pem)),
+      ca_pem_(std::move(ca_pem)),
       self_(self),
       ways_(std::move(ways)),
       results_(io) {}
 
-void AuthorityChange::look(const core::Tree& tree, const std::string& certificate_pem) {
-  const auto all = authority_step(tree);
+void CaReplacement::look(const core::Tree& tree, const std::string& certificate_pem) {
+  const auto all = ca_replacement_step(tree);
   const std::string own = core::node_path(self_);
   if (!all || busy_ || !tree.exists(own)) return;
   const std::string next = tree.get("cluster", core::cluster::NextAuthority);
@@ -51,8 +51,8 @@ void AuthorityChange::look(const core::Tree& tree, const std::string& certificat
   if (pki::certificates_in(next) != std::vector{next})
     return ended(fail(ErrorCode::corrupt, "NextAuthority in the cluster database is not a certificate", 0,
                       "Restart the replacement with: holdfast cluster authority --replace"));
-  if (!authority_pem_.starts_with(next)) return believe(next + authority_pem_);
-  const Step step = authority_pem_ == next                        ? Step::believes_new
+  if (!ca_pem_.starts_with(next)) return trust(next + ca_pem_);
+  const Step step = ca_pem_ == next                        ? Step::believes_new
                     : pki::check_signed_by(certificate_pem, next) ? Step::has_certificate
                                                                   : Step::believes_both;
   core::Edit edit;
@@ -61,7 +61,7 @@ void AuthorityChange::look(const core::Tree& tree, const std::string& certificat
     propose(edit, next,
             fmt::format("node '{}' completed a step of the CA replacement", core::node_name(tree, self_)));
   } else if (step == Step::has_certificate && *all >= Step::has_certificate) {
-    believe(next);
+    trust(next);
   } else if (*all == Step::believes_new) {
     edit.unset("cluster", core::cluster::NextAuthority);
     for (const auto& node : core::all_nodes(tree)) edit.unset(node.key, core::node::AuthorityStep);
@@ -69,18 +69,18 @@ void AuthorityChange::look(const core::Tree& tree, const std::string& certificat
   }
 }
 
-void AuthorityChange::believe(const std::string& authority_pem) {
+void CaReplacement::trust(const std::string& ca_pem) {
   busy_ = true;
-  const bool another = pki::fingerprint(authority_pem) != pki::fingerprint(authority_pem_);
-  lane_.post([this, results = results_, tls_dir = tls_dir_, authority_pem, another] {
-    Status written = another ? change_key(tls_dir, authority_pem) : Status();
+  const bool another = pki::fingerprint(ca_pem) != pki::fingerprint(ca_pem_);
+  lane_.post([this, results = results_, tls_dir = tls_dir_, ca_pem, another] {
+    Status written = another ? change_key(tls_dir, ca_pem) : Status();
     const std::string path = tls_dir + "/authority.pem";
-    if (written) written = write_config_file(authority_pem, path);
+    if (written) written = write_config_file(ca_pem, path);
     if (written && chmod(path.c_str(), 0644) != 0)
       written = fail(ErrorCode::io, fmt::format("Cannot make {} world-readable", path), errno);
-    results.post([this, written, authority_pem] {
-      const Status used = written ? ways_.believe(authority_pem) : written;
-      if (used) authority_pem_ = authority_pem;
+    results.post([this, written, ca_pem] {
+      const Status used = written ? ways_.trust(ca_pem) : written;
+      if (used) ca_pem_ = ca_pem;
       ended(used);
     });
   });
@@ -88,13 +88,13 @@ void AuthorityChange::believe(const std::string& authority_pem) {
 
 // The callback runs inside a step of the core. Its result is ignored, because the next poll finds any
 // remaining work.
-void AuthorityChange::propose(core::Edit& edit, const std::string& next, std::string cause) {
+void CaReplacement::propose(core::Edit& edit, const std::string& next, std::string cause) {
   busy_ = true;
   ways_.propose(edit.require_equal("cluster", core::cluster::NextAuthority, next).done(), std::move(cause),
                 [this, results = results_](const Status&) { results.post([this] { ended({}); }); });
 }
 
-void AuthorityChange::ended(const Status& step) {
+void CaReplacement::ended(const Status& step) {
   busy_ = false;
   ways_.notice(step ? "" : fmt::format("the node cannot switch to the new CA: {}", step.error().text()));
 }

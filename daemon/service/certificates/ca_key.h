@@ -19,23 +19,23 @@
 
 namespace holdfast {
 
-class AuthorityKey {
+class CaKey {
  public:
   struct Ways {
     Propose propose;
     std::function<void(NodeId to, const std::string& sealed_key)> give;
     // Called when this node gains or loses the CA key.
-    std::function<void(const std::optional<pki::KeyPair>& authority)> have;
+    std::function<void(const std::optional<pki::KeyPair>& ca)> have;
   };
-  AuthorityKey(asio::io_context& io, std::string tls_dir, std::string authority_pem, NodeId self, Ways ways);
-  ~AuthorityKey() { results_.close(); }
-  AuthorityKey(const AuthorityKey&) = delete;
-  AuthorityKey& operator=(const AuthorityKey&) = delete;
+  CaKey(asio::io_context& io, std::string tls_dir, std::string ca_pem, NodeId self, Ways ways);
+  ~CaKey() { results_.close(); }
+  CaKey(const CaKey&) = delete;
+  CaKey& operator=(const CaKey&) = delete;
 
   // Call regularly while this node is a member.
   void look(const core::Tree& tree, NodeSet members, Instant now);
   // Switches to another CA.
-  void turn_to(std::string authority_pem);
+  void set_ca(std::string ca_pem);
   // Whether a message from another node is a sealed CA key. No other message starts like a sealed box.
   static bool is_for(const std::string& payload) { return pki::is_box(payload); }
   // Stores a copy from another node. Invalid data is logged and ignored.
@@ -52,10 +52,10 @@ class AuthorityKey {
   void give_copy(const core::Tree& tree, NodeSet members);
 
   const std::string tls_dir_;
-  std::string authority_pem_;
+  std::string ca_pem_;
   const NodeId self_;
   Ways ways_;
-  std::optional<pki::KeyPair> authority_;
+  std::optional<pki::KeyPair> ca_;
   bool known_ = false;             // the key file has been checked
   bool telling_ = false;           // an update of HasAuthorityKey is pending
   int signing_ = 0;                // requests under way

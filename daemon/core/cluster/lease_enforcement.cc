@@ -1,4 +1,4 @@
-#include "core/cluster/authority.h"
+#include "core/cluster/lease_enforcement.h"
 
 #include <algorithm>
 
@@ -7,22 +7,22 @@
 
 namespace holdfast::core {
 
-void Authority::on_monitor_started(const std::string& monitor) {
+void LeaseEnforcement::on_monitor_started(const std::string& monitor) {
   monitors_.insert(monitor);
   hurry();
 }
 
-void Authority::on_monitor_died(const std::string& monitor) {
+void LeaseEnforcement::on_monitor_died(const std::string& monitor) {
   monitors_.erase(monitor);
   unconfirmed_.erase(monitor);
 }
 
-void Authority::on_confirmed(const std::string& monitor, uint64_t counter) {
+void LeaseEnforcement::on_confirmed(const std::string& monitor, uint64_t counter) {
   if (counter > prolonged_after_) unconfirmed_.erase(monitor);
 }
 
 // A monitor that starts later receives the prolongation before its first order.
-void Authority::prolong(Instant until) {
+void LeaseEnforcement::prolong(Instant until) {
   membership_.set_prolonged(until);
   unconfirmed_ = monitors_;
   prolonged_after_ = counter_;
@@ -32,19 +32,19 @@ void Authority::prolong(Instant until) {
 
 // Returns true if a longer lease exists, and the grant expires before the next heartbeat. With a short lease,
 // the normal pace would suspend resources between grants.
-bool Authority::lapses(Instant granted, Instant now) const {
+bool LeaseEnforcement::lapses(Instant granted, Instant now) const {
   const Instant lease = membership_.lease_until();
   return now + membership_.timing().heartbeat_interval >= granted && granted < lease && now < lease;
 }
 
 // During a regroup, grants are sent at every heartbeat interval. Otherwise they are sent at every second
 // interval.
-Duration Authority::pace() const {
+Duration LeaseEnforcement::pace() const {
   const Duration wanted = grant_pace(membership_.timing(), membership_.phase() != Phase::member);
   return std::min(wanted, pace_max_);
 }
 
-std::optional<monitor::ToMonitor> Authority::grant(Instant now, bool in_view) {
+std::optional<monitor::ToMonitor> LeaseEnforcement::grant(Instant now, bool in_view) {
   // A grant may be sent early with another step, because wake-ups dominate the cost of an idle node.
   if (monitors_.empty()) return {};
   if (!lapses(granted_until_, now) && now < last_grant_ + pace() - grant_early(membership_.timing()))
@@ -67,7 +67,7 @@ std::optional<monitor::ToMonitor> Authority::grant(Instant now, bool in_view) {
 // No node writes to a shared disk while the membership is unstable. A member's gates are open until its lease
 // expires, blocked during a regroup, and closed when it leaves. A node without a view has no gates yet. In
 // maintenance, no node takes the disks over, so the gates stay open in every phase.
-std::optional<GateLease> Authority::renew_gates(Instant now) {
+std::optional<GateLease> LeaseEnforcement::renew_gates(Instant now) {
   const Phase phase = membership_.phase();
   const bool prolonged = now < prolonged_until();
   if ((phase == Phase::joining || phase == Phase::forming) && !prolonged) return {};
@@ -93,7 +93,7 @@ std::optional<GateLease> Authority::renew_gates(Instant now) {
   return lease;
 }
 
-Instant Authority::next_deadline() const {
+Instant LeaseEnforcement::next_deadline() const {
   return monitors_.empty() ? Instant::infinite() : last_grant_ + pace();
 }
 

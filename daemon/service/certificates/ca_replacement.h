@@ -14,29 +14,29 @@
 
 namespace holdfast {
 
-class AuthorityChange {
+class CaReplacement {
  public:
   struct Ways {
     Propose propose;
-    std::function<Status(const std::string& authority_pem)> believe;  // the CAs to trust, newest first
+    std::function<Status(const std::string& ca_pem)> trust;  // the CAs to trust, newest first
     std::function<void(const std::string& trouble)> notice;           // for the status; empty clears it
   };
-  AuthorityChange(asio::io_context& io, std::string tls_dir, std::string authority_pem, NodeId self,
+  CaReplacement(asio::io_context& io, std::string tls_dir, std::string ca_pem, NodeId self,
                   Ways ways);
-  ~AuthorityChange() { results_.close(); }
-  AuthorityChange(const AuthorityChange&) = delete;
-  AuthorityChange& operator=(const AuthorityChange&) = delete;
+  ~CaReplacement() { results_.close(); }
+  CaReplacement(const CaReplacement&) = delete;
+  CaReplacement& operator=(const CaReplacement&) = delete;
 
   // Call regularly while this node is a member. `certificate_pem` is the certificate in use.
   void look(const core::Tree& tree, const std::string& certificate_pem);
 
  private:
-  void believe(const std::string& authority_pem);
+  void trust(const std::string& ca_pem);
   void propose(core::Edit& edit, const std::string& next, std::string cause);
   void ended(const Status& step);
 
   const std::string tls_dir_;
-  std::string authority_pem_;
+  std::string ca_pem_;
   const NodeId self_;
   Ways ways_;
   bool busy_ = false;  // a step is under way
