@@ -17,7 +17,7 @@ constexpr int commands_max = 2000;  // far above what a ring of 8 MiB takes
 struct Harness {
   fuzz::SparseLun lun{lun_bytes};
   std::deque<LunOp> orders;
-  LunLane lane{[this](LunOp op) { orders.push_back(std::move(op)); }};
+  LunQueue lane{[this](LunOp op) { orders.push_back(std::move(op)); }};
   LogManager log{lane};
   int commands = 0;
 

@@ -15,7 +15,7 @@
 #include <string>
 #include <vector>
 
-#include "core/quorum/lun_lane.h"
+#include "core/quorum/lun_queue.h"
 #include "model/lun/files.h"
 #include "model/lun/store.h"
 #include "proto/wire.pb.h"
@@ -44,7 +44,7 @@ class CheckpointHost {
 
 class CheckpointManager {
  public:
-  CheckpointManager(CheckpointHost& host, LunLane& lane, Incarnation incarnation)
+  CheckpointManager(CheckpointHost& host, LunQueue& lane, Incarnation incarnation)
       : host_(host), lane_(lane), next_token_(incarnation.value) {}
 
   // Returns true if the files are ready. Otherwise it starts the restore.
@@ -153,7 +153,7 @@ class CheckpointManager {
   void wake(Instant at) { wake_at_ = std::min(wake_at_, at); }
 
   CheckpointHost& host_;
-  LunLane& lane_;
+  LunQueue& lane_;
   uint64_t next_token_;
   uint64_t life_ = 1;  // Incremented with each view, which cancels earlier writes.
   std::map<std::string, Local> locals_;

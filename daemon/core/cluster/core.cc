@@ -224,7 +224,7 @@ void Core::handle(const NetworkChanged& e) {
   event("NETWORK_STATE", name, "", e.up ? "up" : "down", e.up ? "carrier returned" : "carrier lost");
 }
 void Core::handle(LunCompleted& e) {
-  LunLane& lane = successor_.awaits(e.result) ? successor_ : lane_;
+  LunQueue& lane = successor_.awaits(e.result) ? successor_ : lane_;
   lane.on_result(std::move(e.result), now_);
 }
 

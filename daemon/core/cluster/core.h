@@ -211,9 +211,9 @@ class Core : private QuorumEvents,
   Output out_;
   Instant now_;
   uint64_t wall_ms_ = 0;
-  LunLane lane_;
+  LunQueue lane_;
   std::vector<QuorumPathsSeen::Path> quorum_paths_;
-  LunLane successor_;  // For the replacement LUN.
+  LunQueue successor_;  // For the replacement LUN.
   QuorumManager quorum_;
   LogManager log_;
   Membership membership_;

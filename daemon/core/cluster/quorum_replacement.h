@@ -23,8 +23,8 @@ class QuorumReplacement {
  public:
   struct Parts {
     FailoverHost& host;
-    LunLane& lane;       // For the current LUN.
-    LunLane& successor;  // For the new LUN.
+    LunQueue& lane;       // For the current LUN.
+    LunQueue& successor;  // For the new LUN.
     QuorumManager& quorum;
     UpdateManager& updates;
     CheckpointManager& checkpoints;

@@ -12,7 +12,7 @@
 #include <optional>
 #include <vector>
 
-#include "core/quorum/lun_lane.h"
+#include "core/quorum/lun_queue.h"
 #include "model/lun/layout.h"
 #include "model/lun/record.h"
 #include "model/properties/bounds.h"
@@ -41,7 +41,7 @@ class LogManager {
  public:
   // `may_write` is checked before every write, because the node can lose the quorum while a job is queued.
   explicit LogManager(
-      LunLane& lane, std::function<bool()> may_write = [] { return true; })
+      LunQueue& lane, std::function<bool()> may_write = [] { return true; })
       : lane_(lane), may_write_(std::move(may_write)) {}
 
   // Reads the newest good checkpoint and every record after it; afterwards appends go behind the last one.
@@ -102,7 +102,7 @@ class LogManager {
   Task<void> checkpoint_job(disk::Checkpoint checkpoint, std::string bytes, uint64_t life,
                             std::function<void(const Status&)> done);
 
-  LunLane& lane_;
+  LunQueue& lane_;
   std::function<bool()> may_write_;
   bool ready_ = false;
   bool writing_ = false;

@@ -7,7 +7,7 @@
 
 namespace holdfast::core {
 
-QuorumManager::QuorumManager(Config config, LunLane& lane, QuorumEvents& events)
+QuorumManager::QuorumManager(Config config, LunQueue& lane, QuorumEvents& events)
     : config_(std::move(config)), lane_(lane), events_(events) {}
 
 void QuorumManager::start(Instant now) {

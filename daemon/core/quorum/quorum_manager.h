@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "core/quorum/lun_lane.h"
+#include "core/quorum/lun_queue.h"
 #include "model/lun/layout.h"
 #include "model/properties/bounds.h"
 #include "proto/wire.pb.h"
@@ -96,7 +96,7 @@ class QuorumManager {
     Duration op_deadline = lun_command_max;
     Duration open_deadline = lun_open_max;
   };
-  QuorumManager(Config config, LunLane& lane, QuorumEvents& events);
+  QuorumManager(Config config, LunQueue& lane, QuorumEvents& events);
 
   // Begins to watch the LUN as an observer.
   void start(Instant now);
@@ -179,7 +179,7 @@ class QuorumManager {
   }
 
   Config config_;
-  LunLane& lane_;
+  LunQueue& lane_;
   QuorumEvents& events_;
   Instant now_;
   bool started_ = false;

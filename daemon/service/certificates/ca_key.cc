@@ -83,7 +83,7 @@ CaKey::CaKey(asio::io_context& io, std::string tls_dir, std::string ca_pem, Node
 
 void CaKey::read() {
   read_at_ = now_ + read_again;
-  lane_.post([this, results = results_, tls_dir = tls_dir_, ca = ca_pem_,
+  worker_.post([this, results = results_, tls_dir = tls_dir_, ca = ca_pem_,
               known = ca_ ? ca_->private_key_pem : ""] {
     results.post([this, ca, key = read_key(tls_dir, ca, known)] {
       if (ca == ca_pem_) found(key);
@@ -92,7 +92,7 @@ void CaKey::read() {
 }
 
 void CaKey::follow_checkpoint_key() {
-  lane_.post([this, results = results_, tls_dir = tls_dir_] {
+  worker_.post([this, results = results_, tls_dir = tls_dir_] {
     results.post([this, text = read_file(tls_dir + "/" + checkpoint_key_file).value_or("")] {
       key_timer_.expires_after(std::chrono::seconds(1));
       key_timer_.async_wait([this, results = results_](asio::error_code cancelled) {
@@ -126,7 +126,7 @@ void CaKey::found(Result<std::string> key) {
 }
 
 void CaKey::take(const std::string& sealed_key) {
-  lane_.post([tls_dir = tls_dir_, ca = ca_pem_, sealed_key] {
+  worker_.post([tls_dir = tls_dir_, ca = ca_pem_, sealed_key] {
     if (auto kept = keep_copy(tls_dir, ca, sealed_key); !kept)
       log(Priority::warning,
           fmt::format("Cannot store a copy of the CA key on this node: {}", kept.error().text()));
@@ -172,7 +172,7 @@ void CaKey::sign(const core::Tree& tree) {
   for (const auto& request : requests) {
     if (refused_.contains(request.csr_pem)) continue;
     ++signing_;
-    lane_.post([this, results = results_, ca = *ca_, request,
+    worker_.post([this, results = results_, ca = *ca_, request,
                 cluster = tree.get("cluster", core::cluster::Id), life = certificate_life(tree)] {
       results.post([this, request,
                     certificate = pki::sign_csr(ca, request.csr_pem, request.node_name, request.node,
@@ -208,7 +208,7 @@ void CaKey::give_copy(const core::Tree& tree, NodeSet members) {
   for (const NodeId node : others)
     if (node > given_to_) next.add(node);
   given_to_ = (next.empty() ? others : next).lowest();
-  lane_.post(
+  worker_.post(
       [this, results = results_, tls_dir = tls_dir_, key = ca_->private_key_pem, to = given_to_] {
         results.post([this, to, sealed = read_seal(tls_dir).seal(key)] {
           const std::string trouble = !sealed ? sealed.error().text()

@@ -68,7 +68,7 @@ class CaKey {
   std::string not_given_;  // the last logged reason for not sending a copy
   asio::steady_timer key_timer_;
   LoopQueue results_;
-  WorkerThread lane_{"authority"};
+  WorkerThread worker_{"authority"};
 };
 
 }  // namespace holdfast

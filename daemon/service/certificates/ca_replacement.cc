@@ -72,7 +72,7 @@ void CaReplacement::look(const core::Tree& tree, const std::string& certificate_
 void CaReplacement::trust(const std::string& ca_pem) {
   busy_ = true;
   const bool another = pki::fingerprint(ca_pem) != pki::fingerprint(ca_pem_);
-  lane_.post([this, results = results_, tls_dir = tls_dir_, ca_pem, another] {
+  worker_.post([this, results = results_, tls_dir = tls_dir_, ca_pem, another] {
     Status written = another ? change_key(tls_dir, ca_pem) : Status();
     const std::string path = tls_dir + "/authority.pem";
     if (written) written = write_config_file(ca_pem, path);

@@ -41,7 +41,7 @@ class CaReplacement {
   Ways ways_;
   bool busy_ = false;  // a step is under way
   LoopQueue results_;
-  WorkerThread lane_{"next-authority"};
+  WorkerThread worker_{"next-authority"};
 };
 
 }  // namespace holdfast

@@ -41,7 +41,7 @@ OwnCertificate::OwnCertificate(asio::io_context& io, const NodeConfig& config, p
       pause_(pause_min, pause_max),
       results_(io) {
   if (const auto life = pki::life_of(credentials_.own.certificate_pem)) life_ = *life;
-  lane_.post([tls_dir = config_.tls_dir, certificate = credentials_.own.certificate_pem] {
+  worker_.post([tls_dir = config_.tls_dir, certificate = credentials_.own.certificate_pem] {
     if (auto copied = copy_for_people(tls_dir, certificate); !copied)
       log(Priority::warning,
           fmt::format("Cannot update the copy of the node certificate, ignoring: {}", copied.error().text()));
@@ -81,7 +81,7 @@ bool OwnCertificate::is_for_this_node(const std::string& certificate_pem) const 
 
 void OwnCertificate::ask() {
   busy_ = true;
-  lane_.post([this, results = results_, name = config_.node_name, before = next_] {
+  worker_.post([this, results = results_, name = config_.node_name, before = next_] {
     const auto made = before.csr_pem.empty() ? make_request(name) : before;
     results.post([this, made] {
       if (!made) return ended(fail(made.error()));
@@ -95,7 +95,7 @@ void OwnCertificate::ask() {
 void OwnCertificate::install(const std::string& certificate_pem, Duration life) {
   busy_ = true;
   const pki::KeyPair own{certificate_pem, next_.key_pem};
-  lane_.post([this, results = results_, tls_dir = config_.tls_dir, own, life] {
+  worker_.post([this, results = results_, tls_dir = config_.tls_dir, own, life] {
     Status written = write_config_file(pki::key_file_text(own), tls_dir + "/node.key");
     if (written) written = copy_for_people(tls_dir, own.certificate_pem);
     results.post([this, written, own, life] {

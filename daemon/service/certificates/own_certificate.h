@@ -62,7 +62,7 @@ class OwnCertificate {
   std::string trouble_;  // the error of the last step
   std::string said_;
   LoopQueue results_;
-  WorkerThread lane_{"certificate"};
+  WorkerThread worker_{"certificate"};
 };
 
 }  // namespace holdfast

@@ -26,7 +26,7 @@ const NodeId n1{1}, n2{2};
 const NodeSet both(3);
 constexpr int over = -1;  // a validity in days that makes renewal due
 
-bool a_lane_lives() {
+bool a_worker_runs() {
   for (const auto& thread : std::filesystem::directory_iterator("/proc/self/task")) {
     const auto name = read_file(thread.path() / "comm");
     if (name && (*name == "certificate\n" || *name == "authority\n")) return true;
@@ -112,7 +112,7 @@ struct Renewal : testing::Test {
   // A worker finishes its queue after its owner is destroyed, and may still write to the node's directory.
   void stop_both() {
     for (auto& machine : machines) machine = {};
-    EXPECT_TRUE(run_until([] { return !a_lane_lives(); }));
+    EXPECT_TRUE(run_until([] { return !a_worker_runs(); }));
   }
 
   // Polls the members until `done` returns true.

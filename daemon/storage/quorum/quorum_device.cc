@@ -210,7 +210,7 @@ Result<QuorumFindings> verify_quorum(const NodeConfig& config) {
 
   // What a node does that forms the cluster from it, without its replica.
   std::deque<core::LunOp> orders;
-  core::LunLane lane([&](core::LunOp op) { orders.push_back(std::move(op)); });
+  core::LunQueue lane([&](core::LunOp op) { orders.push_back(std::move(op)); });
   core::LogManager log(lane, [] { return false; });
   std::optional<core::RecoveredLog> found;
   log.recover(out.head.superblock, {true, nullptr, beacon ? beacon->logged : 0},

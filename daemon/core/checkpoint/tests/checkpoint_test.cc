@@ -23,7 +23,7 @@ class Host : public CheckpointHost {
   std::vector<std::string> trouble;
   bool writable = true, reachable = true;
   int changes = 0;
-  LunLane lane{[this](LunOp op) { ops.push_back(std::move(op)); }};
+  LunQueue lane{[this](LunOp op) { ops.push_back(std::move(op)); }};
 
   Host() {
     commit(Edit()

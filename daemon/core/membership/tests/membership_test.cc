@@ -26,7 +26,7 @@ struct Node : private QuorumEvents, private MembershipEvents {
   Nodes& all;
   const NodeId id;
   std::deque<LunOp> orders;
-  LunLane lane;
+  LunQueue lane;
   QuorumManager quorum;
   Membership membership;
   std::vector<RegroupCause> causes;

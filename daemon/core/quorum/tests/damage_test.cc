@@ -41,7 +41,7 @@ disk::Superblock layout() {
 struct Lun {
   std::string bytes = std::string(lun_bytes, '\0');
   std::deque<LunOp> orders;
-  LunLane lane{[this](LunOp op) { orders.push_back(std::move(op)); }};
+  LunQueue lane{[this](LunOp op) { orders.push_back(std::move(op)); }};
 
   void work() {
     while (!orders.empty()) {

@@ -95,7 +95,7 @@ struct Node : QuorumEvents {
   Instant still_since;  // For the next arbitration.
   std::deque<LunOp> queue;
   Instant now{1'000'000'000};
-  LunLane lane;
+  LunQueue lane;
   QuorumManager quorum;
   LogManager log;
   std::optional<ArbitrationResult> result;

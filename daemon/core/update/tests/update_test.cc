@@ -26,7 +26,7 @@ struct Member : private QuorumEvents, private UpdateEvents {
   Members& all;
   const NodeId id;
   std::deque<LunOp> orders;
-  LunLane lane;
+  LunQueue lane;
   QuorumManager quorum;
   LogManager log;
   UpdateManager updates;

@@ -11,10 +11,10 @@
 
 namespace holdfast::core {
 
-class LunLane {
+class LunQueue {
  public:
   // `issue` hands an order to the output of the current step. Tokens are counted from `first_token` on.
-  explicit LunLane(std::function<void(LunOp)> issue, uint64_t first_token = 1)
+  explicit LunQueue(std::function<void(LunOp)> issue, uint64_t first_token = 1)
       : issue_(std::move(issue)), next_token_(first_token) {}
 
   // `urgent` jobs go before the waiting ones (never before the running one).
@@ -31,7 +31,7 @@ class LunLane {
 
   // Awaiting this yields the result of the command. A stale result is dropped.
   struct OpAwait {
-    LunLane& lane;
+    LunQueue& lane;
     LunOp op;
     LunResult result;
     bool await_ready() const noexcept { return false; }
@@ -42,7 +42,7 @@ class LunLane {
 
   // Awaiting this pauses the job.
   struct SleepAwait {
-    LunLane& lane;
+    LunQueue& lane;
     Duration duration;
     bool await_ready() const noexcept { return duration.ns <= 0; }
     void await_suspend(std::coroutine_handle<> handle) { lane.wait_until(lane.now_ + duration, handle); }

@@ -1,8 +1,8 @@
-#include "core/quorum/lun_lane.h"
+#include "core/quorum/lun_queue.h"
 
 namespace holdfast::core {
 
-void LunLane::push(std::function<Task<void>()> job, bool urgent) {
+void LunQueue::push(std::function<Task<void>()> job, bool urgent) {
   if (urgent)
     jobs_.push_front(std::move(job));
   else
@@ -10,7 +10,7 @@ void LunLane::push(std::function<Task<void>()> job, bool urgent) {
   pump();
 }
 
-void LunLane::pump() {
+void LunQueue::pump() {
   if (pumping_) return;  // The outer loop runs a job that another job has pushed.
   pumping_ = true;
   while (true) {
@@ -24,19 +24,19 @@ void LunLane::pump() {
   pumping_ = false;
 }
 
-void LunLane::wait_for(OpAwait* await, std::coroutine_handle<> handle) {
+void LunQueue::wait_for(OpAwait* await, std::coroutine_handle<> handle) {
   await->op.token = next_token_++;
   awaited_ = await;
   waiting_ = handle;
   issue_(std::move(await->op));  // The kind and the token remain valid.
 }
 
-void LunLane::wait_until(Instant when, std::coroutine_handle<> handle) {
+void LunQueue::wait_until(Instant when, std::coroutine_handle<> handle) {
   wake_at_ = when;
   waiting_ = handle;
 }
 
-void LunLane::on_result(LunResult result, Instant now) {
+void LunQueue::on_result(LunResult result, Instant now) {
   now_ = now;
   if (!awaits(result)) return;
   OpAwait* await = awaited_;
@@ -58,7 +58,7 @@ void LunLane::on_result(LunResult result, Instant now) {
   pump();
 }
 
-void LunLane::on_time(Instant now) {
+void LunQueue::on_time(Instant now) {
   now_ = now;
   if (now < wake_at_) return;
   wake_at_ = Instant::infinite();
@@ -66,7 +66,7 @@ void LunLane::on_time(Instant now) {
   pump();
 }
 
-Task<bool> LunLane::ensure_open(Duration deadline) {
+Task<bool> LunQueue::ensure_open(Duration deadline) {
   if (open) co_return true;
   LunOp op;
   op.kind = LunOp::Kind::open;
