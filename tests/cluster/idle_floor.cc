@@ -85,9 +85,9 @@ struct Owner {
     return {};
   }
 
-  Status write_beacon() const {
-    static const std::array<char, 4096> beacon{};
-    RETURN_IF_ERROR(lun->write(0, beacon.data(), beacon.size(), limit));
+  Status write_disk_heartbeat() const {
+    static const std::array<char, 4096> disk_heartbeat{};
+    RETURN_IF_ERROR(lun->write(0, disk_heartbeat.data(), disk_heartbeat.size(), limit));
     return lun->read_reservation(limit).map([](const auto&) {});
   }
 };
@@ -111,12 +111,12 @@ Status serve(const Duties& duties, Instant until) {
 
 void add_duties(Owner& owner, bool apart, std::vector<Duties>& threads) {
   for (const Duty& duty : Duties{{address_refresh_max, [&] { return owner.renew(); }},
-                                 {core::beacon_interval, [&] { return owner.write_beacon(); }}})
+                                 {core::disk_heartbeat_interval, [&] { return owner.write_disk_heartbeat(); }}})
     (apart ? threads.emplace_back() : threads.front()).push_back(duty);
   if (!apart) return;
   const auto nothing = [] { return Status(); };
   const auto check = Duration::milliseconds(core::resource::LooksAlivePollInterval.fallback);
-  threads.push_back({{core::beacon_interval, nothing}});  // A grant follows each disk heartbeat.
+  threads.push_back({{core::disk_heartbeat_interval, nothing}});  // A grant follows each disk heartbeat.
   threads.insert(threads.end(), owner.addresses.size() * 2, {{check, nothing}});
 }
 

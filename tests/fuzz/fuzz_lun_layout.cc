@@ -32,11 +32,11 @@ void look(const std::string& block) {
   } else {
     check_code(superblock.error().code);
   }
-  if (auto beacon = decode_beacon(block.data())) {
-    auto again = decode_beacon(encode_beacon(*beacon).data());
-    HOLDFAST_ASSERT(again && *again == *beacon);
+  if (auto disk_heartbeat = decode_disk_heartbeat(block.data())) {
+    auto again = decode_disk_heartbeat(encode_disk_heartbeat(*disk_heartbeat).data());
+    HOLDFAST_ASSERT(again && *again == *disk_heartbeat);
   } else {
-    check_code(beacon.error().code);
+    check_code(disk_heartbeat.error().code);
   }
   if (auto header = decode_checkpoint_header(block.data()))
     HOLDFAST_ASSERT(header->payload_bytes <= checkpoint_slot_bytes);
@@ -73,7 +73,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   look(block);
   if (bits == 0 || kind == 2) return 0;
   block[place] ^= static_cast<char>(bits);
-  HOLDFAST_ASSERT(!decode_superblock(block.data()) && !decode_beacon(block.data()) &&
+  HOLDFAST_ASSERT(!decode_superblock(block.data()) && !decode_disk_heartbeat(block.data()) &&
                   !decode_checkpoint_header(block.data()));
   return 0;
 }
@@ -103,7 +103,7 @@ std::vector<std::string> seeds() {
     return Recipe().byte(0).number(40, 2).byte(1).raw(bytes).done();
   };
   const std::string tree = c.SerializeAsString();
-  return {block(encode_superblock(s, 0)), block(encode_beacon({Epoch{7}, NodeId{2}, Incarnation{5}, 9})),
+  return {block(encode_superblock(s, 0)), block(encode_disk_heartbeat({Epoch{7}, NodeId{2}, Incarnation{5}, 9})),
           block(encode_checkpoint(c).substr(0, block_bytes)),
           Recipe().byte(1).any(tree.size()).raw(tree).done()};
 }

@@ -247,7 +247,7 @@ void Conformance::contest(int node, Node& n, bool forming) {
     n.found = {};
     n.found_over = last;
     n.still = !n.seen->orderly_shutdown();
-    n.stood = n.beacon;
+    n.stood = n.disk_heartbeat;
     const uint64_t epoch = std::max({n.seen->epoch(), n.promised, n.abandoned.counter()}) + 1;
     n.wanted.set_epoch(epoch);
     n.wanted.set_owner(static_cast<uint32_t>(node));
@@ -421,7 +421,7 @@ void Conformance::ordered_in_contest(int node, Node& n, const Op& op) {
       return;
     case At::write: {
       if (n.copies == 2) {
-        if (op.kind != Kind::write || op.offset_bytes != core::beacon_offset_bytes) wrong("its beacon");
+        if (op.kind != Kind::write || op.offset_bytes != core::disk_heartbeat_offset_bytes) wrong("its beacon");
         return;
       }
       auto s = op.kind == Kind::write && op.data.size() == core::block_bytes
@@ -477,7 +477,7 @@ void Conformance::ordered_idle(int node, Node& n, const Op& op) {
         if (n.view != n.won) wrong("is in another view");
         return;
       }
-      if (op.offset_bytes == core::beacon_offset_bytes) return;
+      if (op.offset_bytes == core::disk_heartbeat_offset_bytes) return;
       take(Step::resign);
       auto s = core::decode_superblock(op.data.data());
       if (!s || s->epoch() != n.won || !s->orderly_shutdown()) wrong("does not mark its own superblock");
@@ -509,8 +509,8 @@ void Conformance::done(int node, Node& n, const core::LunResult& result) {
   if (is_head(op) && result.ok()) {
     const auto head = core::decode_superblocks(result.data);
     if (head.valid) n.seen = head.superblock;
-    const auto beacon = core::decode_beacon(result.data.data() + core::beacon_offset_bytes);
-    n.beacon = beacon ? std::optional(*beacon) : std::nullopt;
+    const auto disk_heartbeat = core::decode_disk_heartbeat(result.data.data() + core::disk_heartbeat_offset_bytes);
+    n.disk_heartbeat = disk_heartbeat ? std::optional(*disk_heartbeat) : std::nullopt;
   }
   if (op.kind == Kind::write && op.offset_bytes >= core::log_offset_bytes && result.ok()) {
     const uint64_t sequence = last_sequence(op.data);

@@ -107,13 +107,13 @@ class Conformance {
     ReservationKey key;
     std::optional<Op> order;  // under way
     std::optional<disk::Superblock> seen;
-    std::optional<core::Beacon> beacon;
+    std::optional<core::DiskHeartbeat> disk_heartbeat;
     // contest
     At at = At::idle;
     bool begun = false;  // it has read: what an earlier job of the lane still had to do is done
     bool forming = false, judged = false, used_abandoned = false;
     bool still = false;  // it forms over a head that has to stand still until the reservation is its own,
-    std::optional<core::Beacon> stood;  // with this beacon
+    std::optional<core::DiskHeartbeat> stood;  // with this beacon
     Step act = Step::read_head;
     wire::View wanted;
     std::vector<core::Predecessor> predecessors;
@@ -144,7 +144,7 @@ class Conformance {
   bool is_own(int node, const Node& n, const disk::Superblock& s) const;
   bool loses_by(int node, const Node& n, const disk::Superblock& s) const;
   // The model has no time, so it may lose here or go on.
-  static bool moves(const Node& n) { return n.still && n.beacon != n.stood; }
+  static bool moves(const Node& n) { return n.still && n.disk_heartbeat != n.stood; }
   void read_head(int node, Node& n, const core::LunResult& result);
   void read_holder(int node, Node& n, ReservationKey holder);
   void heartbeat(int node, Node& n, const wire::Heartbeat& hb);

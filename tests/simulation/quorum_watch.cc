@@ -10,7 +10,7 @@ std::string QuorumWatch::signature(int node, uint64_t incarnation) {
 
 std::string QuorumWatch::landed(const LogicalUnit::Write& write) {
   const std::string who = "node " + write.by.substr(0, write.by.find(' '));
-  if (write.offset_bytes >= core::beacon_offset_bytes) {
+  if (write.offset_bytes >= core::disk_heartbeat_offset_bytes) {
     if (write.by == owner_) return "";
     return "I2: " + who + " wrote at " + std::to_string(write.offset_bytes) + " of the quorum LUN, which " +
            (owner_.empty() ? "none" : "node " + owner_.substr(0, owner_.find(' '))) + " owns";

@@ -73,7 +73,7 @@ void World::rebuild_quorum(const disk::Checkpoint* backup, const std::string& de
   state->set_last_epoch(superblock.epoch());
   *state->mutable_tree() = tree.to_proto();
   for (const uint64_t offset :
-       {core::beacon_offset_bytes, core::checkpoint_offset_bytes + core::checkpoint_slot_bytes})
+       {core::disk_heartbeat_offset_bytes, core::checkpoint_offset_bytes + core::checkpoint_slot_bytes})
     lun.poke(offset, std::string(core::block_bytes, '\0'));
   lun.poke(core::checkpoint_offset_bytes,
            core::encode_checkpoint(core::first_checkpoint(*state, superblock.epoch())));

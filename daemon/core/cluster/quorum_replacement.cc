@@ -111,13 +111,13 @@ Task<Status> QuorumReplacement::replace(std::string device, uint64_t life) {
   if (!ok) co_return ok;
 
   const disk::Checkpoint state = first_checkpoint(parts_.updates.snapshot(), superblock.epoch());
-  const Beacon beacon{Epoch{superblock.epoch()}, parts_.host.self(), {}, 1, state.sequence()};
+  const DiskHeartbeat disk_heartbeat{Epoch{superblock.epoch()}, parts_.host.self(), {}, 1, state.sequence()};
   ok = co_await write(superblock.checkpoint_offset_bytes(), encode_checkpoint(state));
   // Erase data that belongs to another log.
   if (ok)
     ok = co_await write(superblock.checkpoint_offset_bytes() + superblock.checkpoint_size_bytes(),
                         std::string(block_bytes, '\0'));
-  if (ok) ok = co_await write(beacon_offset_bytes, encode_beacon(beacon));
+  if (ok) ok = co_await write(disk_heartbeat_offset_bytes, encode_disk_heartbeat(disk_heartbeat));
   superblock.set_log_id(log_id);
   if (ok) ok = co_await write_superblock(superblock);
   if (ok) ok = still_due(life);

@@ -315,7 +315,7 @@ Duration Membership::arbitration_delay(NodeSet set) const {
                       (owner->second.going || owner->second.incarnation != view_.members.at(view_.owner));
     const auto& seen = quorum_.observation();
     const bool in_set = set.contains(view_.owner);
-    const bool stale = !seen || seen->read_at - seen->changed_at > beacon_stale_after;
+    const bool stale = !seen || seen->read_at - seen->changed_at > disk_heartbeat_stale_after;
     if (!gone && !in_set && !stale) ++steps;
   }
   return arbitration_delay_step * steps;

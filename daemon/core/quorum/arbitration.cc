@@ -19,7 +19,7 @@ Task<LunResult> QuorumManager::simple(LunOp::Kind kind, ReservationKey own, Rese
   co_return result;
 }
 
-Task<LunResult> QuorumManager::read_head(HeadView* head, std::optional<Beacon>* beacon) {
+Task<LunResult> QuorumManager::read_head(HeadView* head, std::optional<DiskHeartbeat>* disk_heartbeat) {
   LunOp op;
   op.kind = LunOp::Kind::read;
   op.size_bytes = head_bytes;
@@ -33,9 +33,9 @@ Task<LunResult> QuorumManager::read_head(HeadView* head, std::optional<Beacon>* 
       result.message = lane_.last_error;
       co_return result;
     }
-    auto b = decode_beacon(result.data.data() + beacon_offset_bytes);
-    *beacon = b ? std::optional(*b) : std::nullopt;
-    remember_head(*head, *beacon);
+    auto b = decode_disk_heartbeat(result.data.data() + disk_heartbeat_offset_bytes);
+    *disk_heartbeat = b ? std::optional(*b) : std::nullopt;
+    remember_head(*head, *disk_heartbeat);
   }
   co_return result;
 }
@@ -118,7 +118,7 @@ Task<void> QuorumManager::arbitration_job(ArbitrationRequest request) {
     rekey_reported_ = false;
     reaches_ = true;
     mismatch_.clear();
-    next_beacon_ = lane_.now();
+    next_disk_heartbeat_ = lane_.now();
     next_watch_ = Instant::infinite();
   }
   events_.on_arbitrated(result);

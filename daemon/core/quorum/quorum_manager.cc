@@ -26,7 +26,7 @@ void QuorumManager::arbitrate(ArbitrationRequest request) {
 
 void QuorumManager::hold(Epoch epoch) {
   epoch_ = epoch;
-  next_beacon_ = now_;
+  next_disk_heartbeat_ = now_;
 }
 
 void QuorumManager::observe() {
@@ -34,7 +34,7 @@ void QuorumManager::observe() {
   contested_since_ = {};
   degraded_ = false;
   rekey_reported_ = false;
-  next_beacon_ = Instant::infinite();
+  next_disk_heartbeat_ = Instant::infinite();
   next_watch_ = now_;
 }
 
@@ -115,15 +115,15 @@ bool QuorumManager::follow(const HeadView& head) {
   key_ = {};
   observation_.reset();
   if (holding_) degrade(lane_.last_error);
-  (holding_ ? next_beacon_ : next_watch_) = lane_.now();
+  (holding_ ? next_disk_heartbeat_ : next_watch_) = lane_.now();
   events_.on_device_replaced(device);
   return true;
 }
 
-void QuorumManager::remember_head(const HeadView& head, const std::optional<Beacon>& beacon) {
-  HeadObservation fresh{head, beacon, lane_.now(), lane_.now()};
-  if (beacon) logged_mark_ = beacon->logged;
-  if (observation_ && observation_->beacon == beacon && observation_->head.valid == head.valid &&
+void QuorumManager::remember_head(const HeadView& head, const std::optional<DiskHeartbeat>& disk_heartbeat) {
+  HeadObservation fresh{head, disk_heartbeat, lane_.now(), lane_.now()};
+  if (disk_heartbeat) logged_mark_ = disk_heartbeat->logged;
+  if (observation_ && observation_->disk_heartbeat == disk_heartbeat && observation_->head.valid == head.valid &&
       observation_->head.superblock.epoch() == head.superblock.epoch())
     fresh.changed_at = observation_->changed_at;
   observation_ = std::move(fresh);
@@ -166,8 +166,8 @@ Task<bool> QuorumManager::proves_ownership() {
   if (!held.ok() || held.holder != key_) co_return false;
   if (mutant(Mutant::old_reservation_believed)) co_return true;
   HeadView head;
-  std::optional<Beacon> beacon;
-  auto read = co_await read_head(&head, &beacon);
+  std::optional<DiskHeartbeat> disk_heartbeat;
+  auto read = co_await read_head(&head, &disk_heartbeat);
   co_return read.ok() && keyed() && !is_anothers(head);
 }
 
@@ -175,11 +175,11 @@ void QuorumManager::on_io_failed(const std::string& reason) {
   if (holding_) degrade(reason);
 }
 
-LunOp QuorumManager::beacon_write(Epoch epoch) {
+LunOp QuorumManager::disk_heartbeat_write(Epoch epoch) {
   LunOp op;
   op.kind = LunOp::Kind::write;
-  op.offset_bytes = beacon_offset_bytes;
-  op.data = encode_beacon(Beacon{epoch, config_.self, config_.incarnation, ++beacon_counter_,
+  op.offset_bytes = disk_heartbeat_offset_bytes;
+  op.data = encode_disk_heartbeat(DiskHeartbeat{epoch, config_.self, config_.incarnation, ++disk_heartbeat_counter_,
                                  config_.logged().value_or(logged_mark_)});
   op.deadline = config_.op_deadline;
   return op;
@@ -192,7 +192,7 @@ void QuorumManager::ask_for_rekey() {
   events_.on_rekey_needed(degraded_reason_);
 }
 
-Task<void> QuorumManager::beacon_job() {
+Task<void> QuorumManager::disk_heartbeat_job() {
   job_waiting_ = false;
   if (!holding_ || arbitrating_) co_return;
   if (lane_.open && mutant(Mutant::writes_over_new_session)) key_session_ = lane_.session;
@@ -202,8 +202,8 @@ Task<void> QuorumManager::beacon_job() {
     bool open = co_await lane_.ensure_open(config_.open_deadline);
     if (!open) co_return;
     HeadView head;
-    std::optional<Beacon> beacon;
-    auto read = co_await read_head(&head, &beacon);
+    std::optional<DiskHeartbeat> disk_heartbeat;
+    auto read = co_await read_head(&head, &disk_heartbeat);
     if (!read.ok() || !holding_) co_return;
     if (replaced_by(head)) co_return;
     if (is_anothers(head)) {
@@ -217,7 +217,7 @@ Task<void> QuorumManager::beacon_job() {
     co_return;
   }
   const Instant asked = lane_.now();
-  LunOp op = beacon_write(epoch_);
+  LunOp op = disk_heartbeat_write(epoch_);
   op.then_read_reservation = true;
   auto written = co_await lane_.run(std::move(op));
   if (!written.holder_known) {
@@ -245,8 +245,8 @@ Task<void> QuorumManager::beacon_job() {
   }
   // The reservation is lost. The superblock shows whether a newer view took it or the target forgot it.
   HeadView head;
-  std::optional<Beacon> beacon;
-  auto read = co_await read_head(&head, &beacon);
+  std::optional<DiskHeartbeat> disk_heartbeat;
+  auto read = co_await read_head(&head, &disk_heartbeat);
   if (!read.ok()) {
     degrade(read.message);
     co_return;
@@ -283,7 +283,7 @@ uint64_t QuorumManager::created_ms() const {
 }
 
 // `expected` must be known before the read starts, because a view can change during the read.
-std::string QuorumManager::find_mismatch(const HeadView& head, const std::optional<Beacon>& beacon,
+std::string QuorumManager::find_mismatch(const HeadView& head, const std::optional<DiskHeartbeat>& disk_heartbeat,
                                          LunVersion expected) const {
   if (mutant(head.valid ? Mutant::any_lun_is_the_quorum : Mutant::blank_lun_is_reached)) return {};
   const disk::Superblock& found = head.superblock;
@@ -294,7 +294,7 @@ std::string QuorumManager::find_mismatch(const HeadView& head, const std::option
     return "the quorum device of this node is older than the last 'holdfast quorum rebuild'";
   if (expected.created_ms != 0 && found.created_wall_ms() > expected.created_ms) return {};
   // After a rollback under a running cluster, only the disk heartbeat is current until the next view.
-  const uint64_t epoch = std::max(found.epoch(), beacon ? beacon->epoch.value : 0);
+  const uint64_t epoch = std::max(found.epoch(), disk_heartbeat ? disk_heartbeat->epoch.value : 0);
   if (epoch >= expected.epoch) return {};
   return fmt::format("the quorum device of this node is an outdated copy (epoch {}, expected {})", epoch,
                      expected.epoch);
@@ -313,9 +313,9 @@ Task<void> QuorumManager::watch_job() {
   const LunVersion expected = config_.expected();
   const Instant asked = lane_.now();
   HeadView head;
-  std::optional<Beacon> beacon;
-  auto read = co_await read_head(&head, &beacon);
-  mismatch_ = read.ok() ? find_mismatch(head, beacon, expected) : std::string();
+  std::optional<DiskHeartbeat> disk_heartbeat;
+  auto read = co_await read_head(&head, &disk_heartbeat);
+  mismatch_ = read.ok() ? find_mismatch(head, disk_heartbeat, expected) : std::string();
   reaches_ = read.ok() && mismatch_.empty();
   if (reaches_) proven_at_ = asked;
   events_.on_head_read();
@@ -324,10 +324,10 @@ Task<void> QuorumManager::watch_job() {
 void QuorumManager::on_time(Instant now) {
   now_ = now;
   if (!started_ || arbitrating_ || job_waiting_) return;
-  if (holding_ && now >= next_beacon_) {
-    next_beacon_ = now + config_.beacon_interval;
+  if (holding_ && now >= next_disk_heartbeat_) {
+    next_disk_heartbeat_ = now + config_.disk_heartbeat_interval;
     job_waiting_ = true;
-    lane_.push([this] { return beacon_job(); });
+    lane_.push([this] { return disk_heartbeat_job(); });
   } else if (!holding_ && now >= next_watch_) {
     next_watch_ = now + config_.watch_interval;
     job_waiting_ = true;
@@ -337,7 +337,7 @@ void QuorumManager::on_time(Instant now) {
 
 Instant QuorumManager::next_deadline() const {
   if (!started_ || arbitrating_ || job_waiting_) return Instant::infinite();
-  return holding_ ? next_beacon_ : next_watch_;
+  return holding_ ? next_disk_heartbeat_ : next_watch_;
 }
 
 }  // namespace holdfast::core

@@ -55,7 +55,7 @@ struct ArbitrationResult {
 // The head of the LUN, as a non-owner sees it.
 struct HeadObservation {
   HeadView head;
-  std::optional<Beacon> beacon;
+  std::optional<DiskHeartbeat> disk_heartbeat;
   Instant read_at;     // when this was read
   Instant changed_at;  // When the disk heartbeat or the superblock last changed.
 };
@@ -91,7 +91,7 @@ class QuorumManager {
     std::function<std::optional<uint64_t>()> logged = [] { return std::optional<uint64_t>(); };
     // The current quorum LUN is known to have at least this version.
     std::function<LunVersion()> expected = [] { return LunVersion(); };
-    Duration beacon_interval = core::beacon_interval;
+    Duration disk_heartbeat_interval = core::disk_heartbeat_interval;
     Duration watch_interval = core::watch_interval;
     Duration op_deadline = lun_command_max;
     Duration open_deadline = lun_open_max;
@@ -153,19 +153,19 @@ class QuorumManager {
   Task<void> arbitration_job(ArbitrationRequest request);
   disk::Superblock succeed(disk::Superblock last, const ArbitrationRequest& request) const;
   Task<LunResult> simple(LunOp::Kind kind, ReservationKey own = {}, ReservationKey other = {});
-  Task<LunResult> read_head(HeadView* head, std::optional<Beacon>* beacon);
+  Task<LunResult> read_head(HeadView* head, std::optional<DiskHeartbeat>* disk_heartbeat);
   Task<bool> write_superblock(const disk::Superblock& superblock);
-  LunOp beacon_write(Epoch epoch);
+  LunOp disk_heartbeat_write(Epoch epoch);
   Task<void> sweep_losers(ReservationKey own);
-  Task<void> beacon_job();
+  Task<void> disk_heartbeat_job();
   Task<void> watch_job();
   Task<void> resign_job(NodeSet configured, std::function<void()> done);
   Task<void> hand_over_job(std::string device, uint64_t log_id, ReservationKey key,
                            std::function<void(const Status&)> done);
   bool follow(const HeadView& head);
-  std::string find_mismatch(const HeadView& head, const std::optional<Beacon>& beacon,
+  std::string find_mismatch(const HeadView& head, const std::optional<DiskHeartbeat>& disk_heartbeat,
                             LunVersion expected) const;
-  void remember_head(const HeadView& head, const std::optional<Beacon>& beacon);
+  void remember_head(const HeadView& head, const std::optional<DiskHeartbeat>& disk_heartbeat);
   void degrade(const std::string& reason);
   void ask_for_rekey();
   // Compares the incarnation, because a write of an earlier incarnation may land late under the same key.
@@ -195,9 +195,9 @@ class QuorumManager {
   ReservationKey key_;         // the key this nexus is registered with; 0 = none
   uint64_t key_session_ = 0;   // session in which key_ was registered
   uint64_t named_log_id_ = 0;  // The log id that the previous LUN redirected to, or 0.
-  uint64_t beacon_counter_ = 0;
+  uint64_t disk_heartbeat_counter_ = 0;
   uint64_t logged_mark_ = 0;
-  Instant next_beacon_ = Instant::infinite();
+  Instant next_disk_heartbeat_ = Instant::infinite();
   Instant next_watch_ = Instant::infinite();
   Instant proven_at_;
   Instant contested_since_;  // When the owner first found another key, or never.

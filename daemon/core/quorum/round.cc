@@ -38,12 +38,12 @@ auto QuorumManager::Round::run() -> Task<Outcome> {
 
 // Step 1: the LUN belongs to this cluster, and no other view has won it.
 auto QuorumManager::Round::check_superblock() -> Task<Outcome> {
-  const auto read = co_await quorum_.read_head(&head_, &beacon_);
+  const auto read = co_await quorum_.read_head(&head_, &disk_heartbeat_);
   if (!read.ok()) co_return Outcome::retry;
   if (!head_.valid) co_return lose("the quorum LUN holds no valid superblock");
   if (head_.superblock.cluster_id() != quorum_.config_.cluster_id)
     co_return lose(fmt::format("the quorum LUN belongs to cluster '{}'", head_.superblock.cluster_name()));
-  std::string outdated = quorum_.find_mismatch(head_, beacon_, {quorum_.config_.expected().created_ms, 0});
+  std::string outdated = quorum_.find_mismatch(head_, disk_heartbeat_, {quorum_.config_.expected().created_ms, 0});
   if (!outdated.empty()) {
     quorum_.lane_.last_error = std::move(outdated);
     co_return Outcome::retry;
@@ -80,7 +80,7 @@ auto QuorumManager::Round::verify_reservation() -> Task<Outcome> {
   if (!reservation.ok() || reservation.holder != own_ || !reservation.write_exclusive)
     co_return Outcome::retry;
   head_ = {};
-  const auto read = co_await quorum_.read_head(&head_, &beacon_);
+  const auto read = co_await quorum_.read_head(&head_, &disk_heartbeat_);
   if (!read.ok() || !head_.valid) co_return Outcome::retry;
   if (check_for_winner() == Outcome::lost) co_return Outcome::lost;
   if (replaces_abandoned_key_ && !is_predecessor())
@@ -94,19 +94,19 @@ auto QuorumManager::Round::write_view() -> Task<Outcome> {
   HOLDFAST_ASSERT(wanted_.epoch() == result_.epoch.value && wanted_.holder() == own_.node().value);
   const bool written = co_await quorum_.write_superblock(wanted_);
   if (!written) co_return Outcome::retry;
-  beacon_ordered_at_ = quorum_.lane_.now();
-  const auto beacon = co_await quorum_.lane_.run(quorum_.beacon_write(result_.epoch));
-  co_return beacon.ok() ? Outcome::passed : Outcome::retry;
+  disk_heartbeat_ordered_at_ = quorum_.lane_.now();
+  const auto disk_heartbeat = co_await quorum_.lane_.run(quorum_.disk_heartbeat_write(result_.epoch));
+  co_return disk_heartbeat.ok() ? Outcome::passed : Outcome::retry;
 }
 
 // Step 5: the superblock and the reservation both name this node (R2).
 auto QuorumManager::Round::confirm() -> Task<Outcome> {
   head_ = {};
-  const auto read = co_await quorum_.read_head(&head_, &beacon_);
+  const auto read = co_await quorum_.read_head(&head_, &disk_heartbeat_);
   if (!read.ok()) co_return Outcome::retry;
   const auto reservation = co_await quorum_.simple(LunOp::Kind::read_reservation);
   if (!reservation.ok() || reservation.holder != own_ || !head_.valid || !is_ours()) co_return Outcome::retry;
-  quorum_.proven_at_ = beacon_ordered_at_;  // the node may have been paused and replaced since then
+  quorum_.proven_at_ = disk_heartbeat_ordered_at_;  // the node may have been paused and replaced since then
   co_return Outcome::passed;
 }
 

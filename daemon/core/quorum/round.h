@@ -49,10 +49,10 @@ class QuorumManager::Round {
   ArbitrationResult& result_;
   const ReservationKey own_;
   HeadView head_;
-  std::optional<Beacon> beacon_;
+  std::optional<DiskHeartbeat> disk_heartbeat_;
   disk::Superblock wanted_;
   bool replaces_abandoned_key_ = false, resumed_ = false;
-  Instant beacon_ordered_at_;
+  Instant disk_heartbeat_ordered_at_;
 };
 
 }  // namespace holdfast::core

@@ -14,7 +14,7 @@ namespace {
 // whole block with this field zero). Payload follows at 24.
 constexpr size_t header_bytes = 24;
 constexpr char superblock_magic[9] = "HOLDFAST";
-constexpr char beacon_magic[9] = "HFBEACON";
+constexpr char disk_heartbeat_magic[9] = "HFBEACON";
 constexpr char checkpoint_magic[9] = "HFCHECKP";
 
 std::string seal(const char* magic, uint8_t kind, const std::string& payload) {
@@ -93,23 +93,23 @@ HeadView decode_superblocks(const std::string& head) {
   return view;
 }
 
-std::string encode_beacon(const Beacon& beacon) {
+std::string encode_disk_heartbeat(const DiskHeartbeat& disk_heartbeat) {
   std::string payload(40, '\0');
   uint8_t* p = as_u8(payload);
-  put_le(p, beacon.epoch.value, 8);
-  put_le(p + 8, beacon.node.value, 8);
-  put_le(p + 16, beacon.incarnation.value, 8);
-  put_le(p + 24, beacon.counter, 8);
-  put_le(p + 32, beacon.logged, 8);
-  return seal(beacon_magic, 0, payload);
+  put_le(p, disk_heartbeat.epoch.value, 8);
+  put_le(p + 8, disk_heartbeat.node.value, 8);
+  put_le(p + 16, disk_heartbeat.incarnation.value, 8);
+  put_le(p + 24, disk_heartbeat.counter, 8);
+  put_le(p + 32, disk_heartbeat.logged, 8);
+  return seal(disk_heartbeat_magic, 0, payload);
 }
 
-Result<Beacon> decode_beacon(const void* block) {
-  auto payload = unseal(beacon_magic, block, "beacon");
+Result<DiskHeartbeat> decode_disk_heartbeat(const void* block) {
+  auto payload = unseal(disk_heartbeat_magic, block, "beacon");
   if (!payload) return fail(payload.error());
   if (payload->size() != 40) return fail(ErrorCode::corrupt, "the beacon has a wrong length");
   const uint8_t* p = as_u8(*payload);
-  return Beacon{Epoch{get_le(p, 8)}, NodeId{get_le(p + 8, 8)}, Incarnation{get_le(p + 16, 8)},
+  return DiskHeartbeat{Epoch{get_le(p, 8)}, NodeId{get_le(p + 8, 8)}, Incarnation{get_le(p + 16, 8)},
                 get_le(p + 24, 8), get_le(p + 32, 8)};
 }
 

@@ -18,7 +18,7 @@ namespace holdfast::core {
 constexpr size_t block_bytes = 4096;
 constexpr uint32_t lun_format_version = 1;
 constexpr uint64_t superblock_offset_bytes = 0;  // two copies: blocks 0 and 1
-constexpr uint64_t beacon_offset_bytes = 2 * block_bytes;
+constexpr uint64_t disk_heartbeat_offset_bytes = 2 * block_bytes;
 constexpr uint64_t head_bytes = 3 * block_bytes;  // superblocks and beacon, read in one go
 constexpr uint64_t checkpoint_offset_bytes = 64 * 1024;
 constexpr uint64_t checkpoint_slot_bytes = 10 * 1024 * 1024;  // a full database fits: TreeLimits
@@ -43,16 +43,16 @@ struct HeadView {               // what the first three blocks say
 };
 HeadView decode_superblocks(const std::string& head);
 
-struct Beacon {
+struct DiskHeartbeat {
   Epoch epoch;
   NodeId node;
   Incarnation incarnation;
   uint64_t counter = 0;
   uint64_t logged = 0;  // the log holds all updates up to this one, at least
-  bool operator==(const Beacon&) const = default;
+  bool operator==(const DiskHeartbeat&) const = default;
 };
-std::string encode_beacon(const Beacon& beacon);
-Result<Beacon> decode_beacon(const void* block);
+std::string encode_disk_heartbeat(const DiskHeartbeat& disk_heartbeat);
+Result<DiskHeartbeat> decode_disk_heartbeat(const void* block);
 
 // Checkpoint slot: one header block, then the payload padded to 4 KiB.
 // `more`: fields that are serialized already, its tree for one.

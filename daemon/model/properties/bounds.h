@@ -119,10 +119,10 @@ inline constexpr Duration lun_open_max = Duration::milliseconds(1000);
 // A holder whose key was replaced learns within this time what came of it: a view with it or without it.
 inline constexpr Duration contest_known_within = Duration::seconds(10);
 // The owner's beacon, and how often the others look at it.
-inline constexpr Duration beacon_interval = Duration::milliseconds(200);
+inline constexpr Duration disk_heartbeat_interval = Duration::milliseconds(200);
 inline constexpr Duration watch_interval = Duration::milliseconds(500);
 // There is no arbitration delay if the disk heartbeat has not changed for this time.
-inline constexpr Duration beacon_stale_after = beacon_interval * 2;
+inline constexpr Duration disk_heartbeat_stale_after = disk_heartbeat_interval * 2;
 // A worse set lets the better one win: one step for lacking the holder without being a majority, two for
 // being a minority.
 inline constexpr Duration arbitration_delay_step = Duration::milliseconds(150);

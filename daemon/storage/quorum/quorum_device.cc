@@ -190,7 +190,7 @@ Result<QuorumContent> inspect_quorum(const NodeConfig& config) {
 Result<QuorumFindings> verify_quorum(const NodeConfig& config) {
   HOLDFAST_TRY(auto device, Device::open(config));
   QuorumFindings out;
-  std::optional<core::Beacon> beacon;
+  std::optional<core::DiskHeartbeat> disk_heartbeat;
   for (int look = 0; look < 2; ++look) {
     if (look > 0) poll(nullptr, 0, beacon_watch_ms);
     HOLDFAST_TRY(std::string head, device->read(core::head_bytes));
@@ -202,9 +202,9 @@ Result<QuorumFindings> verify_quorum(const NodeConfig& config) {
                   0,
                   "Check that this is the right disk. If so, recreate it from the replica of this node with: "
                   "holdfast quorum rebuild");
-    auto seen = core::decode_beacon(head.data() + core::beacon_offset_bytes);
-    out.alive = look > 0 && seen && beacon && !(*seen == *beacon);
-    if (seen) beacon = *seen;
+    auto seen = core::decode_disk_heartbeat(head.data() + core::disk_heartbeat_offset_bytes);
+    out.alive = look > 0 && seen && disk_heartbeat && !(*seen == *disk_heartbeat);
+    if (seen) disk_heartbeat = *seen;
   }
   if (out.head.bad_copies > 0) out.problems.push_back("one of the two superblocks cannot be read");
 
@@ -213,7 +213,7 @@ Result<QuorumFindings> verify_quorum(const NodeConfig& config) {
   core::LunQueue lane([&](core::LunOp op) { orders.push_back(std::move(op)); });
   core::LogManager log(lane, [] { return false; });
   std::optional<core::RecoveredLog> found;
-  log.recover(out.head.superblock, {true, nullptr, beacon ? beacon->logged : 0},
+  log.recover(out.head.superblock, {true, nullptr, disk_heartbeat ? disk_heartbeat->logged : 0},
               [&](core::RecoveredLog result) { found = std::move(result); });
   while (!orders.empty()) {
     const core::LunOp op = std::move(orders.front());

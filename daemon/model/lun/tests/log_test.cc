@@ -70,11 +70,11 @@ TEST(Superblock, ALayoutThatNobodyWritesIsRefused) {
   EXPECT_TRUE(refused(s));
 }
 
-TEST(Beacon, RoundTrip) {
-  Beacon b{Epoch{9}, NodeId{3}, Incarnation{77}, 12};
-  EXPECT_EQ(*decode_beacon(encode_beacon(b).data()), b);
+TEST(DiskHeartbeat, RoundTrip) {
+  DiskHeartbeat b{Epoch{9}, NodeId{3}, Incarnation{77}, 12};
+  EXPECT_EQ(*decode_disk_heartbeat(encode_disk_heartbeat(b).data()), b);
   std::string zero(block_bytes, '\0');
-  EXPECT_FALSE(decode_beacon(zero.data()));
+  EXPECT_FALSE(decode_disk_heartbeat(zero.data()));
 }
 
 TEST(Checkpoint, RoundTripAndRot) {

@@ -68,7 +68,7 @@ class QuorumDiskTest : public testing::Test {
     o.own = key_;
     return o;
   }
-  LunOp beacon() {
+  LunOp disk_heartbeat() {
     LunOp o = op(Kind::write);
     o.data.assign(block, 'b');
     o.then_read_reservation = true;
@@ -92,20 +92,20 @@ TEST_F(QuorumDiskTest, ABeaconIsAWriteAndTheReservationAfterIt) {
   QuorumDisk disk(make_local_lun(path_), results_.sink());
   EXPECT_TRUE(run(disk, op(Kind::open)).ok());
 
-  LunResult free = run(disk, beacon());
+  LunResult free = run(disk, disk_heartbeat());
   EXPECT_TRUE(free.ok());
   EXPECT_TRUE(free.holder_known);
   EXPECT_TRUE(free.holder.is_none());
 
   EXPECT_TRUE(run(disk, op(Kind::register_ignore)).ok());
   EXPECT_TRUE(run(disk, op(Kind::reserve)).ok());
-  LunResult held = run(disk, beacon());
+  LunResult held = run(disk, disk_heartbeat());
   EXPECT_TRUE(held.ok());
   EXPECT_TRUE(held.holder_known);
   EXPECT_EQ(held.holder, key_);
   EXPECT_TRUE(held.write_exclusive);
 
-  LunOp plain = beacon();
+  LunOp plain = disk_heartbeat();
   plain.then_read_reservation = false;
   EXPECT_FALSE(run(disk, plain).holder_known);
 }
@@ -113,7 +113,7 @@ TEST_F(QuorumDiskTest, ABeaconIsAWriteAndTheReservationAfterIt) {
 TEST_F(QuorumDiskTest, AWriteThatFailedStillTellsWhoHolds) {
   QuorumDisk disk(make_local_lun(path_), results_.sink());
   EXPECT_TRUE(run(disk, op(Kind::open)).ok());
-  LunOp beyond = beacon();
+  LunOp beyond = disk_heartbeat();
   beyond.offset_bytes = 1 << 20;
   LunResult r = run(disk, beyond);
   EXPECT_EQ(r.code, ErrorCode::invalid_argument);
@@ -122,7 +122,7 @@ TEST_F(QuorumDiskTest, AWriteThatFailedStillTellsWhoHolds) {
 
 TEST_F(QuorumDiskTest, NothingWorksOnAClosedSession) {
   QuorumDisk disk(make_local_lun(path_), results_.sink());
-  LunResult r = run(disk, beacon());
+  LunResult r = run(disk, disk_heartbeat());
   EXPECT_TRUE(r.session_lost());
   EXPECT_FALSE(r.holder_known);
   EXPECT_TRUE(run(disk, op(Kind::open)).ok());
@@ -133,7 +133,7 @@ TEST_F(QuorumDiskTest, NothingWorksOnAClosedSession) {
 TEST_F(QuorumDiskTest, ResultsComeInTheOrderOfTheOrders) {
   QuorumDisk disk(make_local_lun(path_), results_.sink());
   disk.execute(op(Kind::open));
-  for (int i = 0; i < 200; ++i) disk.execute(beacon());
+  for (int i = 0; i < 200; ++i) disk.execute(disk_heartbeat());
   for (uint64_t token = 1; token <= 201; ++token) ASSERT_EQ(results_.next().token, token);
 }
 
@@ -189,7 +189,7 @@ class RestartingLun : public QuietLun {
 TEST_F(QuorumDiskTest, ATargetThatRestartsAfterTheBeaconIsNoticed) {
   QuorumDisk disk(std::make_unique<RestartingLun>(), results_.sink());
   EXPECT_TRUE(run(disk, op(Kind::open)).ok());
-  LunResult r = run(disk, beacon());
+  LunResult r = run(disk, disk_heartbeat());
   EXPECT_EQ(r.code, ErrorCode::unit_attention);
   EXPECT_TRUE(r.holder_known);
 }
@@ -230,7 +230,7 @@ TEST_F(QuorumDiskTest, ADiskThatHangsIsLeftBehind) {
   {
     QuorumDisk disk(std::make_unique<HangingLun>(gate), results_.sink());
     disk.execute(op(Kind::open));
-    disk.execute(beacon());
+    disk.execute(disk_heartbeat());
     gate->await(&HangingLun::Gate::reached);
   }
   const auto took = std::chrono::steady_clock::now() - begun;
