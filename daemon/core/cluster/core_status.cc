@@ -143,7 +143,7 @@ void Core::fill_runtime(api::Status* s) const {
   q->set_owner(static_cast<uint32_t>(m.view().owner.value));
   q->set_epoch(m.view().epoch.value);
   q->set_last_sequence(updates_.committed().value);
-  q->set_last_arbitration_us(static_cast<uint64_t>(quorum_.last_contest().us()));
+  q->set_last_arbitration_us(static_cast<uint64_t>(quorum_.last_arbitration().us()));
   if (quorum_.holding()) {
     q->set_state(quorum_.degraded() ? "degraded" : "held");
     q->set_reason(quorum_.degraded() ? quorum_.degraded_reason() : "");

@@ -249,7 +249,7 @@ class Membership {
   void note_reluctant(Instant now);
   void close_and_nominate(Instant now);
   void accept(const wire::Nomination& nomination, Instant now);
-  void contest_if_all_accepted(Instant now);
+  void arbitrate_if_all_accepted(Instant now);
   Row& own_row() { return regroup_->rows[self_]; }
   NodeSet participants() const;
   NodeSet reaching() const;

@@ -166,7 +166,7 @@ void Membership::tick_regroup(Instant now) {
     if (!regroup_) return;
   }
   if (regroup_->nomination) accept(*regroup_->nomination, now);
-  if (regroup_) contest_if_all_accepted(now);
+  if (regroup_) arbitrate_if_all_accepted(now);
   if (regroup_) note_news(now);
 }
 
@@ -321,7 +321,7 @@ Duration Membership::arbitration_delay(NodeSet set) const {
   return arbitration_delay_step * steps;
 }
 
-void Membership::contest_if_all_accepted(Instant now) {
+void Membership::arbitrate_if_all_accepted(Instant now) {
   if (!regroup_->nomination || regroup_->arbitrating != 0) return;
   View view = View::from(regroup_->nomination->view());
   if (view.owner != self_ || regroup_->accepted != view.epoch.value) return;

@@ -108,13 +108,13 @@ Task<void> QuorumManager::arbitration_job(ArbitrationRequest request) {
     key_ = {};
   }
   result.contest = lane_.now() - contest;
-  last_contest_ = result.contest;
+  last_arbitration_ = result.contest;
   arbitrating_ = false;
   if (result.outcome == ArbitrationResult::Outcome::won) {
     holding_ = true;
     epoch_ = result.epoch;
     degraded_ = false;
-    contested_since_ = {};
+    arbitrating_since_ = {};
     rekey_reported_ = false;
     reaches_ = true;
     mismatch_.clear();

@@ -31,7 +31,7 @@ void QuorumManager::hold(Epoch epoch) {
 
 void QuorumManager::observe() {
   holding_ = false;
-  contested_since_ = {};
+  arbitrating_since_ = {};
   degraded_ = false;
   rekey_reported_ = false;
   next_disk_heartbeat_ = Instant::infinite();
@@ -207,8 +207,8 @@ Task<void> QuorumManager::disk_heartbeat_job() {
     if (!read.ok() || !holding_) co_return;
     if (replaced_by(head)) co_return;
     if (is_anothers(head)) {
-      if (contested_since_.is_never()) contested_since_ = lane_.now();
-      if (lane_.now() - contested_since_ >= contest_known_within)
+      if (arbitrating_since_.is_never()) arbitrating_since_ = lane_.now();
+      if (lane_.now() - arbitrating_since_ >= arbitration_known_within)
         events_.on_superseded(fmt::format("an unreachable part of the cluster owns the quorum LUN (epoch {})",
                                           head.superblock.epoch()));
       co_return;
@@ -226,7 +226,7 @@ Task<void> QuorumManager::disk_heartbeat_job() {
   }
   const auto prove = [&] {
     proven_at_ = asked;
-    contested_since_ = {};
+    arbitrating_since_ = {};
     reaches_ = true;
     if (degraded_) ask_for_rekey();  // a log write failed meanwhile
   };
@@ -267,8 +267,8 @@ Task<void> QuorumManager::disk_heartbeat_job() {
   }
   // Another node is arbitrating, possibly for a view that includes this node.
   const bool contested = written.holder.tag() == config_.tag && written.holder.counter() >= epoch_.value;
-  if (contested_since_.is_never()) contested_since_ = lane_.now();
-  if (contested && lane_.now() - contested_since_ < contest_known_within) {
+  if (arbitrating_since_.is_never()) arbitrating_since_ = lane_.now();
+  if (contested && lane_.now() - arbitrating_since_ < arbitration_known_within) {
     degrade(fmt::format("node {} is taking over the quorum LUN", written.holder.node().value));
     co_return;
   }

@@ -145,7 +145,7 @@ class QuorumManager {
   const std::optional<HeadObservation>& observation() const { return observation_; }
   ReservationKey key() const { return key_; }
   const std::vector<ReservationKey>& registered() const { return registered_; }
-  Duration last_contest() const { return last_contest_; }
+  Duration last_arbitration() const { return last_arbitration_; }
   void set_now(Instant now) { now_ = now; }
 
  private:
@@ -200,11 +200,11 @@ class QuorumManager {
   Instant next_disk_heartbeat_ = Instant::infinite();
   Instant next_watch_ = Instant::infinite();
   Instant proven_at_;
-  Instant contested_since_;  // When the owner first found another key, or never.
+  Instant arbitrating_since_;  // When the owner first found another key, or never.
   std::optional<HeadObservation> observation_;
   disk::Superblock superblock_;  // as this node wrote it
   std::vector<ReservationKey> registered_;
-  Duration last_contest_;
+  Duration last_arbitration_;
 };
 
 }  // namespace holdfast::core

@@ -117,7 +117,7 @@ constexpr Duration gate_held_max(const Timing& t) {
 inline constexpr Duration lun_command_max = Duration::milliseconds(2000);
 inline constexpr Duration lun_open_max = Duration::milliseconds(1000);
 // A holder whose key was replaced learns within this time what came of it: a view with it or without it.
-inline constexpr Duration contest_known_within = Duration::seconds(10);
+inline constexpr Duration arbitration_known_within = Duration::seconds(10);
 // The owner's beacon, and how often the others look at it.
 inline constexpr Duration disk_heartbeat_interval = Duration::milliseconds(200);
 inline constexpr Duration watch_interval = Duration::milliseconds(500);

@@ -92,7 +92,7 @@ constexpr FixedTime fixed[] = {
   {"lun_command_max", lun_command_max, "Timeout for a command to the quorum LUN", "daemon/core/quorum/quorum_manager.h daemon/core/quorum/lun_op.h daemon/core/log/log_manager.cc"},
   {"lun_open_max", lun_open_max, "Timeout for opening a session to the quorum LUN", "daemon/core/quorum/quorum_manager.h"},
   {"disk_heartbeat_interval", disk_heartbeat_interval, "Time between disk heartbeats", "daemon/core/quorum/quorum_manager.h"},
-  {"contest_known_within", contest_known_within, "How long a preempted quorum owner waits for the next view", "daemon/core/quorum/quorum_manager.cc"},
+  {"arbitration_known_within", arbitration_known_within, "How long a preempted quorum owner waits for the next view", "daemon/core/quorum/quorum_manager.cc"},
   {"watch_interval", watch_interval, "Time between reads of the disk heartbeat by other nodes", "daemon/core/quorum/quorum_manager.h"},
   {"disk_heartbeat_stale_after", disk_heartbeat_stale_after, "Age of the disk heartbeat at which the arbitration delay is skipped", "daemon/core/membership/regroup.cc"},
   {"arbitration_delay_step", arbitration_delay_step, "Arbitration delay that favors the better partition; safety does not depend on it", "daemon/core/membership/regroup.cc"},
