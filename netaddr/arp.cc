@@ -111,8 +111,8 @@ Result<std::optional<std::string>> arp_probe(const Interface& interface, const A
   RETURN_IF_ERROR(arp.hear_only(address, settings.rivals));
   for (int i = 0; i < settings.count; ++i) {
     RETURN_IF_ERROR(arp.request(interface, nullptr, address));
-    Instant until = boottime_now() + settings.interval;
-    for (Duration left = settings.interval; left.ns > 0; left = until - boottime_now()) {
+    Instant until = uptime_now() + settings.interval;
+    for (Duration left = settings.interval; left.ns > 0; left = until - uptime_now()) {
       pollfd p{arp.fd(), POLLIN, 0};
       poll(&p, 1, static_cast<int>(left.ms()) + 1);
       ether_arp packet{};

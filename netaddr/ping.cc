@@ -90,8 +90,8 @@ class Pinger {
       // A failed send counts as a lost ping.
       (void)sendto(fd_, packet.data(), packet.size(), 0, to.get(), to.size());
     }
-    const Instant until = boottime_now() + listen;
-    for (Duration left = listen; left.ns > 0; left = until - boottime_now()) {
+    const Instant until = uptime_now() + listen;
+    for (Duration left = listen; left.ns > 0; left = until - uptime_now()) {
       pollfd readable{fd_, POLLIN, 0};
       if (poll(&readable, 1, static_cast<int>(left.ms()) + 1) > 0) hear();
     }

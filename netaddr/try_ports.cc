@@ -42,8 +42,8 @@ std::vector<Status> try_ports(const Address& source, const std::vector<Port>& po
     if (open[i].fd < 0) out[i] = outcome(error);
     waiting += open[i].fd >= 0;
   }
-  const Instant until = boottime_now() + limit;
-  for (Duration left = limit; waiting > 0 && left.ns > 0; left = until - boottime_now()) {
+  const Instant until = uptime_now() + limit;
+  for (Duration left = limit; waiting > 0 && left.ns > 0; left = until - uptime_now()) {
     if (poll(open.data(), open.size(), static_cast<int>(left.ms()) + 1) <= 0) continue;
     for (size_t i = 0; i < open.size(); ++i) {
       if (open[i].fd < 0 || open[i].revents == 0) continue;

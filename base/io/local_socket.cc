@@ -101,7 +101,7 @@ Result<std::pair<Descriptor, Descriptor>> socket_pair() {
 
 bool wait_ready(int fd, short events, Instant deadline) {
   while (true) {
-    const int64_t ns = std::max<int64_t>((deadline - boottime_now()).ns, 0);
+    const int64_t ns = std::max<int64_t>((deadline - uptime_now()).ns, 0);
     const timespec timeout{ns / 1'000'000'000, ns % 1'000'000'000};
     pollfd wanted{fd, events, 0};
     const int ready = ppoll(&wanted, 1, &timeout, nullptr);

@@ -84,7 +84,7 @@ Waited wait_until(pid_t pid, int pipe_fd, Instant deadline, const KeepWaiting& k
   int nap_ms = 1;  // without a pipe (its end may be kept by grandchildren) the child is polled
   while (true) {
     if (waitpid(pid, status, WNOHANG) == pid) return Waited::ended;
-    int64_t left_ms = (deadline - boottime_now()).ms();
+    int64_t left_ms = (deadline - uptime_now()).ms();
     if (left_ms <= 0) return Waited::late;
     if (keep_waiting && !keep_waiting()) return Waited::cancelled;
     pollfd p{open_pipe ? pipe_fd : -1, POLLIN, 0};
@@ -105,7 +105,7 @@ Waited wait_until(pid_t pid, int pipe_fd, Instant deadline, const KeepWaiting& k
 bool kill_helper(pid_t pid) {
   kill(pid, SIGKILL);
   int status = 0;
-  return wait_until(pid, -1, boottime_now() + Duration::milliseconds(200), {}, nullptr, &status) ==
+  return wait_until(pid, -1, uptime_now() + Duration::milliseconds(200), {}, nullptr, &status) ==
          Waited::ended;
 }
 
@@ -122,7 +122,7 @@ tl::unexpected<Error> not_ended(Waited how, pid_t pid, Duration limit, const std
 
 Result<int> await_helper(pid_t pid, Duration limit, const std::string& what, const KeepWaiting& keep_waiting) {
   int status = 0;
-  if (auto how = wait_until(pid, -1, boottime_now() + limit, keep_waiting, nullptr, &status); how != Waited::ended)
+  if (auto how = wait_until(pid, -1, uptime_now() + limit, keep_waiting, nullptr, &status); how != Waited::ended)
     return not_ended(how, pid, limit, what);
   if (!WIFEXITED(status))
     return fail(ErrorCode::internal,
@@ -223,7 +223,7 @@ Result<ProgramOutcome> run_program(const std::vector<std::string>& argv, Duratio
     if (options.on_output) options.on_output(part);
   };
   int status = 0;
-  if (auto how = wait_until(helper.pid(), output.get(), boottime_now() + limit, keep_waiting, collect, &status);
+  if (auto how = wait_until(helper.pid(), output.get(), uptime_now() + limit, keep_waiting, collect, &status);
       how != Waited::ended)
     return not_ended(how, helper.pid(), limit, argv[0]);
   // Read only what is in the pipe now: a process that the program left behind may write for ever.

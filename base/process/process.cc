@@ -105,8 +105,8 @@ bool runs(pid_t pid, uint64_t start_ticks) {
 std::string environment_of(pid_t pid) {
   const std::string path = "/proc/" + std::to_string(pid) + "/environ";
   auto text = read_small(path, 1 << 20);
-  const Instant until = boottime_now() + exec_max;
-  while (text && text->empty() && is_in_exec(pid) && boottime_now() < until) {
+  const Instant until = uptime_now() + exec_max;
+  while (text && text->empty() && is_in_exec(pid) && uptime_now() < until) {
     usleep(100);
     text = read_small(path, 1 << 20);
   }

@@ -63,8 +63,8 @@ class Looks {
  public:
   ProcessTable next(const std::function<void()>& meanwhile, Duration age) {
     std::unique_lock lock(mutex_);
-    if (age.ns > 0 && done_ > 0 && boottime_now() - newest_at_ <= age) return newest_;
-    const Instant asked = boottime_now();
+    if (age.ns > 0 && done_ > 0 && uptime_now() - newest_at_ <= age) return newest_;
+    const Instant asked = uptime_now();
     // A scan in progress may already have passed the process that the caller needs.
     const uint64_t wanted = age.ns > 0 && looking_ ? begun_ : begun_ + 1;
     while (done_ < wanted) {
@@ -74,7 +74,7 @@ class Looks {
       }
       if (looking_) {
         // Ever more seldom: threads of real-time priority must leave the processor to the one they wait for.
-        changed_.wait_for(lock, meanwhile_every + std::chrono::nanoseconds((boottime_now() - asked).ns / 4));
+        changed_.wait_for(lock, meanwhile_every + std::chrono::nanoseconds((uptime_now() - asked).ns / 4));
         lock.unlock();
         meanwhile();
         lock.lock();
@@ -82,7 +82,7 @@ class Looks {
       }
       looking_ = true;
       const uint64_t mine = ++begun_;
-      const Instant at = boottime_now();
+      const Instant at = uptime_now();
       lock.unlock();
       auto table = look(meanwhile);
       lock.lock();

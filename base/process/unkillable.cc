@@ -81,25 +81,25 @@ bool lock_is_abandoned(const std::string& path) {
 }
 
 bool end_lock_holders(const std::string& path, Duration limit) {
-  const Instant until = boottime_now() + limit;
+  const Instant until = uptime_now() + limit;
   const auto holders = lock_holders(path);
   if (holders.empty()) return false;  // the lock holder is not visible in this namespace
   for (pid_t pid : holders) kill(pid, SIGKILL);
   while (std::any_of(holders.begin(), holders.end(), can_act)) {
-    if (boottime_now() >= until) return false;
+    if (uptime_now() >= until) return false;
     sleep_for(look_every);
   }
   return true;
 }
 
 bool end_child(pid_t pid, Duration limit, int* status) {
-  const Instant until = boottime_now() + limit;
+  const Instant until = uptime_now() + limit;
   bool killed = false;
   // A child that exits by itself can also leave a thread in the kernel. Any exiting process looks like that
   // briefly.
-  Instant look_at = boottime_now() + unkillable_after, acted_at = boottime_now();
+  Instant look_at = uptime_now() + unkillable_after, acted_at = uptime_now();
   while (waitpid(pid, status, WNOHANG) == 0) {
-    const Instant now = boottime_now();
+    const Instant now = uptime_now();
     if (now >= until && !std::exchange(killed, true)) kill(pid, SIGKILL);
     if (now >= look_at) {
       look_at = now + unkillable_after / 5;

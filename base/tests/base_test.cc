@@ -98,7 +98,7 @@ TEST(Clock, NobodySteersThatOfTheLeases) {
     return Duration::seconds(t.tv_sec) + Duration{t.tv_nsec};
   };
   const Duration raw = read(CLOCK_MONOTONIC_RAW), asleep = read(CLOCK_BOOTTIME) - read(CLOCK_MONOTONIC);
-  const Duration ours{boottime_now().ns};
+  const Duration ours{uptime_now().ns};
   EXPECT_GE(ours, raw + asleep - Duration::milliseconds(1));
   EXPECT_LT(ours, read(CLOCK_MONOTONIC_RAW) + asleep + Duration::milliseconds(1));
 }
@@ -202,8 +202,8 @@ TEST(ProcessTable, KnowsTheMarksOfWhoRuns) {
     return std::count_if(table.begin(), table.end(), [&](const auto& p) { return p.has(mark); });
   };
   const auto comes = [&](const std::string& mark) {
-    const Instant until = boottime_now() + Duration::seconds(20);
-    while (count(mark) == 0 && boottime_now() < until) usleep(1000);
+    const Instant until = uptime_now() + Duration::seconds(20);
+    while (count(mark) == 0 && uptime_now() < until) usleep(1000);
     return count(mark);
   };
   EXPECT_EQ(comes("HOLDFAST_TEST=second"), 1);

@@ -39,7 +39,7 @@ class Sleeper : public testing::Test {
   }
 
   static bool shows(const std::function<bool(const ProcessTable&)>& wanted) {
-    for (const Instant until = boottime_now() + Duration::seconds(20); boottime_now() < until; usleep(1000))
+    for (const Instant until = uptime_now() + Duration::seconds(20); uptime_now() < until; usleep(1000))
       if (wanted(look_at_processes())) return true;
     return false;
   }

@@ -17,8 +17,8 @@ namespace holdfast {
 namespace {
 
 bool comes_true(const std::function<bool()>& condition) {
-  const Instant until = boottime_now() + Duration::seconds(60);
-  while (!condition() && boottime_now() < until) sleep_for(Duration::milliseconds(1));
+  const Instant until = uptime_now() + Duration::seconds(60);
+  while (!condition() && uptime_now() < until) sleep_for(Duration::milliseconds(1));
   return condition();
 }
 
@@ -63,8 +63,8 @@ TEST(PeriodicTask, ComesAgainWhenItSaidSoThoughAnotherOneBlocks) {
   std::atomic<int> steps = 0;
   Instant not_before;
   PeriodicTask counts([&] {
-    EXPECT_GE(boottime_now(), not_before);
-    return not_before = ++steps < 5 ? boottime_now() + Duration::milliseconds(2) : Instant::infinite();
+    EXPECT_GE(uptime_now(), not_before);
+    return not_before = ++steps < 5 ? uptime_now() + Duration::milliseconds(2) : Instant::infinite();
   });
   blocks.wake();
   counts.wake();
@@ -83,7 +83,7 @@ TEST(PeriodicTask, OfManyThatAreDueTogetherNoneWaitsForThoseThatBlock) {
       if (blocks) gate.wait();
       return Instant::infinite();
     });
-  const Instant due = boottime_now() + Duration::milliseconds(20);
+  const Instant due = uptime_now() + Duration::milliseconds(20);
   for (PeriodicTask& task : tasks) task.wake(due);
   EXPECT_TRUE(comes_true([&] { return begun == 200; }));
   let_go.set_value();

@@ -64,7 +64,7 @@ void LoopQueue::run(Instant deadline) const {
     state_->queue.pop_front();
     lock.unlock();
     task();
-  } while (boottime_now() < deadline);
+  } while (uptime_now() < deadline);
   eventfd_write(fd(), 1);
 }
 

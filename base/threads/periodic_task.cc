@@ -48,7 +48,7 @@ class PeriodicTask::Schedule {
     waiting_.erase({task->due_, task});
     task->due_ = std::min(task->due_, at);
     if (task->runs_ || task->due_ >= Instant::infinite()) return;
-    if (task->due_ <= boottime_now()) return begin(take(task));
+    if (task->due_ <= uptime_now()) return begin(take(task));
     const auto place = waiting_.emplace(task->due_, task).first;
     if (place == waiting_.begin()) earlier_.notify_one();
   }
@@ -61,7 +61,7 @@ class PeriodicTask::Schedule {
 
   // Null: none is due.
   PeriodicTask* take_due() {
-    const Instant now = boottime_now();
+    const Instant now = uptime_now();
     if (waiting_.empty() || waiting_.begin()->first > now) return nullptr;
     taken_at_ = now;
     return take(waiting_.extract(waiting_.begin()).value().second);
@@ -85,7 +85,7 @@ class PeriodicTask::Schedule {
     std::unique_lock lock(mutex_);
     while (true) {
       earlier_.wait(lock, [this] { return !waiting_.empty(); });
-      const Duration left = std::max(waiting_.begin()->first, taken_at_ + head_start) - boottime_now();
+      const Duration left = std::max(waiting_.begin()->first, taken_at_ + head_start) - uptime_now();
       if (left.ns > 0)
         earlier_.wait_for(lock, std::chrono::nanoseconds(left.ns));
       else

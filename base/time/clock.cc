@@ -35,7 +35,7 @@ Instant kernel_now() {
 
 thread_local TimeSource* time_source = nullptr;
 
-Instant boottime_now() {
+Instant uptime_now() {
   if (time_source != nullptr) return time_source->now();
   return {read_clock(CLOCK_MONOTONIC_RAW).ns + asleep_ns()};
 }
@@ -49,13 +49,13 @@ void sleep_for(Duration time) {
 
 Instant to_kernel(Instant at, Never never) {
   if (at.ns <= 0 || at >= Instant::infinite()) return at;
-  const Instant out = kernel_now() + steered(at - boottime_now(), never);
+  const Instant out = kernel_now() + steered(at - uptime_now(), never);
   return out.ns > 0 ? out : Instant{1};
 }
 
 Instant from_kernel(Instant at) {
   if (at.ns <= 0 || at >= Instant::infinite()) return at;
-  const Instant out = boottime_now() + (at - kernel_now());
+  const Instant out = uptime_now() + (at - kernel_now());
   return out.ns > 0 ? out : Instant{1};  // 0 means never
 }
 

@@ -8,7 +8,7 @@ namespace holdfast {
 
 // Returns the time since boot, including suspend, from a clock that NTP does not adjust. Leases use this
 // clock. CLOCK_BOOTTIME is unsuitable: an NTP client can slew it by up to 10% (chrony's maxslewrate).
-Instant boottime_now();
+Instant uptime_now();
 void sleep_for(Duration time);
 
 // `at` as CLOCK_BOOTTIME, by which the kernel's timers go, for what must happen then: never later, or never

@@ -115,7 +115,7 @@ Client& Client::operator=(Client&&) noexcept = default;
 Client::~Client() = default;
 
 Result<Client> Client::connect(const std::string& socket, Duration timeout, std::string program) {
-  Instant deadline = boottime_now() + timeout;
+  Instant deadline = uptime_now() + timeout;
   sockaddr_un address{};
   address.sun_family = AF_UNIX;
   if (socket.size() >= sizeof address.sun_path)
@@ -133,7 +133,7 @@ Result<Client> Client::connect(const std::string& socket, Duration timeout, std:
   while (::connect(connection->fd, reinterpret_cast<sockaddr*>(&address), sizeof address) != 0) {
     if (errno == EINTR) continue;
     if (errno != EAGAIN) return fail(cannot_connect(socket, errno));
-    if (boottime_now() >= deadline)
+    if (uptime_now() >= deadline)
       return fail(ErrorCode::timeout,
                   fmt::format("Cannot connect to holdfastd at {}: its connection queue is full", socket), 0,
                   "Check whether holdfastd is hung with: systemctl status holdfastd");
@@ -156,7 +156,7 @@ const std::string& Client::node() const {
 }
 
 Result<api::Response> Client::call(api::Request request, Duration timeout) {
-  Instant deadline = boottime_now() + timeout;
+  Instant deadline = uptime_now() + timeout;
   Connection& c = *connection_;
   request.set_id(c.next_id++);
   request.set_version_min(protocol_version_min);
@@ -287,11 +287,11 @@ Status Client::subscribe(const api::Subscribe& wanted, Duration timeout) {
   request.set_version_max(protocol_version_max);
   request.set_client(c.program);
   *request.mutable_subscribe() = wanted;
-  return c.send_frame(request.SerializeAsString(), boottime_now() + timeout);
+  return c.send_frame(request.SerializeAsString(), uptime_now() + timeout);
 }
 
 Result<api::Event> Client::next_event(Duration timeout) {
-  Instant deadline = boottime_now() + timeout;
+  Instant deadline = uptime_now() + timeout;
   for (;;) {
     HOLDFAST_TRY(auto response, connection_->receive(deadline));
     if (response.error() != 0)

@@ -42,7 +42,7 @@ Result<Client> connect_at(const std::string& address, const NodeConfig& config, 
                             address, name));
   Client client = Client::over(std::move(connection), name, program);
   // In TLS 1.3 only the first answer tells whether the certificate of this node was good enough.
-  HOLDFAST_TRY(*status, client.brief_status(deadline - boottime_now()));
+  HOLDFAST_TRY(*status, client.brief_status(deadline - uptime_now()));
   return client;
 }
 
@@ -53,7 +53,7 @@ Result<Client> connect_peer(const NodeConfig::Peer& peer, const NodeConfig& conf
       fail(ErrorCode::not_found, fmt::format("node '{}' has no known address", peer.name));
   for (size_t i = 0; i < peer.addresses.size(); ++i) {
     // A network that swallows everything uses up its share only.
-    const Instant now = boottime_now();
+    const Instant now = uptime_now();
     const Instant deadline = now + (end - now) / static_cast<int64_t>(peer.addresses.size() - i);
     result = connect_at(host_port(peer.addresses[i], peer.port), config, peer.name, credentials, deadline,
                         program, status);
@@ -75,7 +75,7 @@ Error with_others(Error local, const Error& others) {
 
 Result<Client> connect_node(const NodeConfig& config, const std::string& name, Duration timeout,
                             const std::string& program) {
-  const Instant end = boottime_now() + timeout;
+  const Instant end = uptime_now() + timeout;
   std::string known = config.node_name;
   for (const auto& peer : known_peers(config)) {
     known += ", " + peer.name;
@@ -91,13 +91,13 @@ Result<Client> connect_node(const NodeConfig& config, const std::string& name, D
 }
 
 Result<Client> connect_elsewhere(const NodeConfig& config, Duration timeout, const std::string& program) {
-  const Instant end = boottime_now() + timeout;
+  const Instant end = uptime_now() + timeout;
   const auto peers = known_peers(config);
   if (peers.empty()) return fail(ErrorCode::not_found, "Cannot use another node: no other node is known");
   HOLDFAST_TRY(const auto credentials, own_credentials(config));
   std::string said;
-  for (size_t i = 0; i < peers.size() && boottime_now() < end; ++i) {
-    const Instant now = boottime_now();
+  for (size_t i = 0; i < peers.size() && uptime_now() < end; ++i) {
+    const Instant now = uptime_now();
     const Duration share = (end - now) / static_cast<int64_t>(peers.size() - i);
     api::Status status;
     auto client = connect_peer(peers[i], config, credentials,
@@ -112,7 +112,7 @@ Result<Client> connect_elsewhere(const NodeConfig& config, Duration timeout, con
 
 Result<Client> connect_anywhere(const Wish& wish, Duration timeout, const std::string& program,
                                 std::string* why_elsewhere) {
-  const Instant end = boottime_now() + timeout;
+  const Instant end = uptime_now() + timeout;
   const char *socket = getenv("HOLDFAST_SOCKET"), *path = getenv("HOLDFAST_CONFIG");
   const bool told = socket && *socket;
   const auto config = load_node_config(!wish.config_path.empty() ? wish.config_path
@@ -141,7 +141,7 @@ Result<Client> connect_anywhere(const Wish& wish, Duration timeout, const std::s
   } else {
     trouble = local.error();
   }
-  const Duration left = end - boottime_now();
+  const Duration left = end - uptime_now();
   auto other = connect_elsewhere(*config, local ? std::min(left, better_than_local_limit) : left, program);
   if (other) {
     if (why_elsewhere) *why_elsewhere = trouble.message;

@@ -62,10 +62,10 @@ Result<journal::Found> JournalReader::ask(const journal::Search& search) {
   if (process_ == 0) RETURN_IF_ERROR(start());
   journal::Found found;
   const auto answer = send_frame(socket_, search.SerializeAsString()).and_then([this] {
-    return receive_frame(socket_, boottime_now() + answer_timeout);
+    return receive_frame(socket_, uptime_now() + answer_timeout);
   });
   if (!answer || !found.ParseFromString(*answer)) {
-    if (boottime_now() - started_at_ > fine_after) pause_.start_over();
+    if (uptime_now() - started_at_ > fine_after) pause_.start_over();
     return rest(fmt::format("Cannot read the systemd journal for replication: {}", end()),
                 "Find damaged journal files and move them out of the journal directory. List them with: "
                 "journalctl --verify");
@@ -80,7 +80,7 @@ Result<journal::Found> JournalReader::ask(const journal::Search& search) {
 }
 
 Status JournalReader::start() {
-  if (boottime_now() < start_at_) return last_;
+  if (uptime_now() < start_at_) return last_;
   HOLDFAST_TRY(auto ends, socket_pair());
   // The process has its own name, so that a search for holdfastd finds only the daemon.
   const auto started = start_program("/proc/self/exe", {"holdfast-journal", "--read-journal"},
@@ -88,12 +88,12 @@ Status JournalReader::start() {
   if (!started) return rest(fmt::format("Cannot start journal replication: {}", started.error().text()), "");
   socket_ = ends.first.release();
   process_ = *started;
-  started_at_ = boottime_now();
+  started_at_ = uptime_now();
   return {};
 }
 
 tl::unexpected<Error> JournalReader::rest(const std::string& why, const std::string& hint) {
-  start_at_ = boottime_now() + pause_.next();
+  start_at_ = uptime_now() + pause_.next();
   last_ = fail(ErrorCode::io, why, 0, hint);
   return fail(last_.error());
 }

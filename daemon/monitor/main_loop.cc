@@ -34,7 +34,7 @@ constexpr size_t urgent_spare = 16;
 }  // namespace
 
 MainLoop::MainLoop(int socket_fd, WatchdogOptions watchdog)
-    : socket_(socket_fd), watch_(std::move(watchdog)), begun_(boottime_now()) {
+    : socket_(socket_fd), watch_(std::move(watchdog)), begun_(uptime_now()) {
   if (!watch_.later) arm_watchdog();
   timer_fd_ = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
   sigset_t signals;
@@ -63,7 +63,7 @@ void MainLoop::arm_watchdog() {
 
 int MainLoop::run() {
   while (true) {
-    const Instant now = boottime_now();
+    const Instant now = uptime_now();
     look(now);
     if (result_) break;
     Instant next = std::min(reap_at_, monitor_ ? monitor_->next_deadline(now) : begun_ + hello_max);
@@ -102,7 +102,7 @@ void MainLoop::wait_for_events() {
                              {listener_ ? listener_->get() : -1, POLLIN, 0},
                              {events_.fd(), POLLIN, 0}}};
   if (poll(fds.data(), fds.size(), -1) < 0) return;
-  const Instant now = boottime_now();
+  const Instant now = uptime_now();
   if (fds[0].revents != 0) receive(now);
   look(now);
   if (fds[1].revents != 0) {
@@ -116,7 +116,7 @@ void MainLoop::wait_for_events() {
   }
   if (fds[5].revents != 0)
     for (const auto& resource : events_.fired()) monitor_->event_fired(resource, now);
-  if (fds[2].revents != 0) inbox_.run(boottime_now() + work_slice);
+  if (fds[2].revents != 0) inbox_.run(uptime_now() + work_slice);
   if (fds[4].revents != 0 && listener_) hand_over(now);
   if (monitor_) monitor_->begin_starts();
   if (connected_ && fds[0].revents & POLLOUT) (void)socket_.flush();
@@ -251,7 +251,7 @@ std::unique_ptr<SerialExecutor> MainLoop::make_executor(const std::string& name,
 
 void MainLoop::arm_timer(Instant at) {
   // Never at once for a time that is "now": 0 would disarm it.
-  const int64_t ns = std::max<int64_t>((at - boottime_now()).ns, 1);
+  const int64_t ns = std::max<int64_t>((at - uptime_now()).ns, 1);
   itimerspec spec{};
   spec.it_value = {ns / 1'000'000'000, ns % 1'000'000'000};
   timerfd_settime(timer_fd_, 0, &spec, nullptr);

@@ -32,8 +32,8 @@ bool lock(const std::string& path, Instant until) {
     fprintf(stderr, "holdfast-monitor: Cannot open %s: %s\n", path.c_str(), strerror(errno));
     return false;
   }
-  for (Instant look_at = boottime_now() + lock_patience; flock(fd, LOCK_EX | LOCK_NB) != 0;) {
-    const Instant now = boottime_now();
+  for (Instant look_at = uptime_now() + lock_patience; flock(fd, LOCK_EX | LOCK_NB) != 0;) {
+    const Instant now = uptime_now();
     if (now >= look_at) {
       look_at = now + lock_patience;
       if (lock_is_abandoned(path)) return true;
@@ -90,7 +90,7 @@ Cleaners told(Cleaners ends) {
 
 int sweep_folders(const std::vector<std::string>& state_dirs, Duration command_time_limit) {
   setvbuf(stdout, nullptr, _IOLBF, 0);  // whoever started it may end it by force
-  const Instant until = boottime_now() + sweep_wait_max;
+  const Instant until = uptime_now() + sweep_wait_max;
   int status = exit_orderly;
   std::vector<LedgerToSweep> ledgers(state_dirs.size());
   for (size_t i = 0; i < state_dirs.size(); ++i)

@@ -91,12 +91,12 @@ Result<EnrollAnswer> check_enroll_answer(const Token& token, const std::string& 
 }
 
 Result<EnrollAnswer> enroll(const Token& token, const std::string& csr_pem, Duration timeout) {
-  Instant end = boottime_now() + timeout;
+  Instant end = uptime_now() + timeout;
   Result<EnrollAnswer> result =
       fail(ErrorCode::invalid_argument, "Cannot join the cluster: the join token contains no node address");
   for (size_t i = 0; i < token.addresses.size(); ++i) {
     // A dead address may use up its share only, so that the last one still gets a chance.
-    Instant now = boottime_now();
+    Instant now = uptime_now();
     Instant deadline = now + (end - now) / static_cast<int64_t>(token.addresses.size() - i);
     result = enroll_at(token.addresses[i], token, csr_pem, deadline);
     if (result || !worth_another_address(result.error().code)) return result;

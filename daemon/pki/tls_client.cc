@@ -93,7 +93,7 @@ struct TlsClient::Connection {
   Status wait(short events, Instant deadline) {
     pollfd entry{fd, events, 0};
     for (;;) {
-      const int64_t left_ms = ((deadline - boottime_now()).ns + 999'999) / 1'000'000;
+      const int64_t left_ms = ((deadline - uptime_now()).ns + 999'999) / 1'000'000;
       if (left_ms <= 0)
         return fail(ErrorCode::timeout, fmt::format("holdfastd at {} does not answer", address));
       const int got = poll(&entry, 1, static_cast<int>(std::min<int64_t>(left_ms, INT32_MAX)));

@@ -14,7 +14,7 @@
 
 namespace holdfast::pki {
 
-// Deadlines are of boottime_now() (base/time/clock.h).
+// Deadlines are of uptime_now() (base/time/clock.h).
 class TlsClient {
  public:
   // `address`: "host:port" or "[v6]:port". `own`: certificate and key to show, or null.

@@ -163,7 +163,7 @@ void Node::sample(ApiService::Snapshot tree) {
     runtime_.deliver(core::LoadSampled{sample.load});
     if (runtime_.core().takes_part())
       runtime_.deliver(core::ReadinessChecked{
-          preflight_.with(std::move(sample.unreachable), sample.tree, sample.fingerprint, boottime_now())});
+          preflight_.with(std::move(sample.unreachable), sample.tree, sample.fingerprint, uptime_now())});
     next_poll_ = monitors_.after(Duration::seconds(2), [this] { poll(); });
     sampler_.run([freed_there = std::move(sample.tree)] {});  // freeing a large tree takes long
   });
@@ -204,7 +204,7 @@ uint64_t Node::wall_ms() {
 void Node::set_timer(Instant deadline) {
   if (std::exchange(deadline_, deadline) == deadline) return;  // saves a system call in most steps
   timer_.expires_after(
-      std::chrono::nanoseconds(std::clamp<int64_t>((deadline - boottime_now()).ns, 0, 1'000'000'000)));
+      std::chrono::nanoseconds(std::clamp<int64_t>((deadline - uptime_now()).ns, 0, 1'000'000'000)));
   timer_.async_wait([this, loop = loop_](asio::error_code cancelled) {
     if (cancelled || loop.closed()) return;
     deadline_.reset();

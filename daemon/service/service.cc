@@ -31,7 +31,7 @@ class Service final : private Supervisor::Host {
   }
 
  private:
-  Instant now() override { return boottime_now(); }
+  Instant now() override { return uptime_now(); }
   void exit() override { io_.stop(); }
   void destroy_incarnation() override { node_.reset(); }
 

@@ -69,7 +69,7 @@ std::vector<Holder> who_holds(dev_t device) {
 using Action = std::function<void(const std::vector<Holder>&, bool first)>;
 Status insist(dev_t device, const char* doing, const Action& action, Duration time,
               const DismountSettings& settings, std::string* names) {
-  Instant until = boottime_now() + time;
+  Instant until = uptime_now() + time;
   Status last;
   bool first = true;
   while (true) {
@@ -80,7 +80,7 @@ Status insist(dev_t device, const char* doing, const Action& action, Duration ti
     first = false;
     last = take_off(device, settings);
     if (last || last.error().code != ErrorCode::busy) return last;
-    if (boottime_now() >= until) return last;
+    if (uptime_now() >= until) return last;
     if (settings.cancelled()) return fail(ErrorCode::cancelled, "the dismount was cancelled");
     usleep(10000);
   }
@@ -89,12 +89,12 @@ Status insist(dev_t device, const char* doing, const Action& action, Duration ti
 // Until nobody has anything left that can be taken, or the time is up. Those who lost something are in
 // `taken`.
 Status take_all(dev_t device, const DismountSettings& settings, std::vector<Holder>* taken) {
-  const Instant until = boottime_now() + settings.take;
+  const Instant until = uptime_now() + settings.take;
   while (true) {
     bool took = false;
     for (const auto& holder : who_holds(device)) {
       if (holder.untouchable || !runs(holder.process.pid, holder.process.start_ticks)) continue;
-      const Duration left = until - boottime_now();
+      const Duration left = until - uptime_now();
       if (left.ns <= 0) break;
       auto done = take_files(holder.process.pid, device, left);
       if (!done || done->descriptors + done->mappings + done->directories == 0) continue;
@@ -191,8 +191,8 @@ bool is_gone(dev_t device) {
 }
 
 bool wait_until_gone(dev_t device, Duration limit) {
-  for (Instant until = boottime_now() + limit; !is_gone(device); usleep(5000))
-    if (boottime_now() >= until) return false;
+  for (Instant until = uptime_now() + limit; !is_gone(device); usleep(5000))
+    if (uptime_now() >= until) return false;
   return true;
 }
 

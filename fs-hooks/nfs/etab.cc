@@ -56,9 +56,9 @@ class Lock {
     struct flock whole {};
     whole.l_type = F_WRLCK;
     whole.l_whence = SEEK_SET;
-    for (const Instant until = boottime_now() + limit; fd_ >= 0 && !held_; usleep(5000)) {
+    for (const Instant until = uptime_now() + limit; fd_ >= 0 && !held_; usleep(5000)) {
       held_ = fcntl(fd_, F_OFD_SETLK, &whole) == 0;
-      if (boottime_now() >= until) break;
+      if (uptime_now() >= until) break;
     }
   }
   ~Lock() {
@@ -101,7 +101,7 @@ bool is_of_this_boot(const std::string& path) {
   timespec now{};
   clock_gettime(CLOCK_REALTIME, &now);
   return stat(path.c_str(), &file) == 0 &&
-         file.st_mtim.tv_sec >= now.tv_sec - boottime_now().ns / 1'000'000'000;
+         file.st_mtim.tv_sec >= now.tv_sec - uptime_now().ns / 1'000'000'000;
 }
 
 // As exports(5) reads a path.

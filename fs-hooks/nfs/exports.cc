@@ -124,9 +124,9 @@ Result<bool> drop_expired_exports(dev_t device, Duration limit, const KeepWaitin
     return to_number<time_t>(trim(read_file("/proc/net/rpc/" + cache + "/flush").value_or(""))).value_or(0) >=
            time(nullptr);
   };
-  const Instant deadline = boottime_now() + limit;
+  const Instant deadline = uptime_now() + limit;
   for (; is_ahead("nfsd.export") || is_ahead("nfsd.fh"); sleep_for(Duration::milliseconds(20)))
-    if (boottime_now() >= deadline || (keep_waiting && !keep_waiting()))
+    if (uptime_now() >= deadline || (keep_waiting && !keep_waiting()))
       return fail(ErrorCode::timeout, "The NFS server still caches an export of the file system");
   RETURN_IF_ERROR(flush(limit, keep_waiting));
   return true;

@@ -9,7 +9,7 @@
 namespace holdfast::scsi {
 
 inline Instant now() {
-  return boottime_now();
+  return uptime_now();
 }
 
 class Deadline {

@@ -53,7 +53,7 @@ int run_helper(const Child& child) {
     pollfd order{own_socket, POLLIN, 0};
     if (poll(&order, 1, -1) < 0) continue;
     Descriptor socket;
-    if (!receive_exactly(own_socket, 1, boottime_now(), &socket)) _exit(0);
+    if (!receive_exactly(own_socket, 1, uptime_now(), &socket)) _exit(0);
     Child helper{self.parent, socket.get()};
     // CLONE_PARENT lets running helpers outlive the spawner.
     clone_child([&helper] { return run_helper(helper); }, CLONE_PARENT);

@@ -35,7 +35,7 @@ Status grow_part(const std::string& name, const std::string& disk, uint64_t star
 
 Status remove_map(const std::string& name, Duration limit) {
   const std::string what = fmt::format("removing the map {}", name);
-  const Instant until = boottime_now() + limit;
+  const Instant until = uptime_now() + limit;
   while (true) {
     auto error = run_in_helper(
         [&] {
@@ -48,7 +48,7 @@ Status remove_map(const std::string& name, Duration limit) {
         limit, what);
     if (error && *error == ENXIO) return {};
     // Whoever looks at new devices has it open for a moment.
-    if (!error || *error != EBUSY || boottime_now() >= until) return outcome(error, what);
+    if (!error || *error != EBUSY || uptime_now() >= until) return outcome(error, what);
     usleep(10'000);
   }
 }

@@ -165,24 +165,24 @@ TEST_F(Netns, Ipv6IsUsableAtOnce) {
 TEST_F(Netns, TheKernelExpiresAnAddress) {
   auto address = *Address::parse("10.9.0.78");
   auto interface = *find_interface("va");
-  Instant begin = boottime_now();
+  Instant begin = uptime_now();
   ASSERT_TRUE(put_address(interface, address, 24, 1));
   while (has(address)) {
-    ASSERT_LT((boottime_now() - begin).ms(), 3000);
+    ASSERT_LT((uptime_now() - begin).ms(), 3000);
     usleep(20000);
   }
-  EXPECT_GE((boottime_now() - begin).ms(), 900);
+  EXPECT_GE((uptime_now() - begin).ms(), 900);
 }
 
 TEST_F(Netns, ProbeFindsTheOwner) {
   auto va = *find_interface("va"), vb = *find_interface("vb");
   // Without an owner: quiet, and bounded.
   auto address = *Address::parse("10.9.0.200");
-  Instant begin = boottime_now();
+  Instant begin = uptime_now();
   auto free = arp_probe(vb, address, {3, Duration::milliseconds(20)});
   ASSERT_TRUE(free) << free.error().text();
   EXPECT_FALSE(free->has_value());
-  EXPECT_LT((boottime_now() - begin).ms(), 500);
+  EXPECT_LT((uptime_now() - begin).ms(), 500);
   // With one: `va` answers a probe that arrives over the cable.
   ASSERT_TRUE(put_address(va, address, 24, 100));
   auto owned = arp_probe(vb, address, {3, Duration::milliseconds(50)});
@@ -243,9 +243,9 @@ void sends_a_frame(const std::string& ours, const std::string& theirs) {
   Station station(theirs);
   const Address from = *Address::parse(ours), to = *Address::parse(theirs);
   auto hop = next_hop(to);
-  const Instant begin = boottime_now();
+  const Instant begin = uptime_now();
   while (!hop) {  // nobody has asked for its MAC address yet
-    ASSERT_LT((boottime_now() - begin).ms(), 10000) << hop.error().text();
+    ASSERT_LT((uptime_now() - begin).ms(), 10000) << hop.error().text();
     EXPECT_EQ(hop.error().code, ErrorCode::not_found);
     const std::string ask = "echo > /dev/udp/" + theirs + "/9";
     (void)!system(("bash -c '" + ask + "' 2>/dev/null").c_str());

@@ -101,8 +101,8 @@ using Duties = std::vector<Duty>;  // The duties of one thread. The first period
 // All threads of all nodes wake together, which is cheapest.
 Status serve(const Duties& duties, Instant until) {
   const Duration step = duties.front().period;
-  for (Duration passed; boottime_now() < until; passed = passed + step) {
-    sleep_for(step - Duration{boottime_now().ns % step.ns});
+  for (Duration passed; uptime_now() < until; passed = passed + step) {
+    sleep_for(step - Duration{uptime_now().ns % step.ns});
     for (const Duty& duty : duties)
       if (passed.ns % duty.period.ns == 0) RETURN_IF_ERROR(duty.work());
   }
@@ -134,7 +134,7 @@ Status measure(const std::vector<std::string>& words) {
   }
   // The margin excludes set-up and teardown.
   const int seconds = std::stoi(words[1]), margin = 1;
-  const Instant until = boottime_now() + Duration::seconds(margin + seconds + margin);
+  const Instant until = uptime_now() + Duration::seconds(margin + seconds + margin);
   std::vector<std::future<Status>> served;
   for (const Duties& duties : threads) served.push_back(std::async(std::launch::async, serve, duties, until));
   sleep_for(Duration::seconds(margin));

@@ -247,11 +247,11 @@ class Address final : public Simulated {
     if (!core::objects::parse_ip(address_)) return fail(ErrorCode::invalid_argument, "it has no address");
     // Waits for an owner whose kernel still has to expire the address; then takes it.
     const Instant until =
-        boottime_now() + (mutant(Mutant::address_taken_early) ? address_lifetime : address_conflict_wait);
+        uptime_now() + (mutant(Mutant::address_taken_early) ? address_lifetime : address_conflict_wait);
     while (!context.handed_over()) {
       sleep_for(core::address_probe_time);
       if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
-      if (!monitor_.around().somebody_answers_for(address_, machine().id) || boottime_now() >= until) break;
+      if (!monitor_.around().somebody_answers_for(address_, machine().id) || uptime_now() >= until) break;
     }
     RETURN_IF_ERROR(host_.record("address", address_));
     up();

@@ -115,13 +115,13 @@ int check_by_ssh(Context& c, const CheckOptions& o) {
           {ErrorCode::invalid_argument, 0, fmt::format("Cannot use '{}' as a host name for ssh", name),
            "Separate the names with commas: --ssh n1,root@n2,10.0.1.3"},
           exit_usage);
-  const Instant begun = boottime_now();
+  const Instant begun = uptime_now();
   std::vector<std::future<CheckedHost>> asked;
   for (const auto& name : names)
     asked.push_back(std::async(std::launch::async, [&c, &name] { return ask(c, name, "", look_limit); }));
   std::vector<CheckedHost> hosts;
   for (auto& answer : asked) hosts.push_back(answer.get());
-  let_them_meet(c, boottime_now() - begun, &hosts);
+  let_them_meet(c, uptime_now() - begun, &hosts);
   return show_check(c, judge_hosts(hosts), "Machines for a cluster", o.html);
 }
 

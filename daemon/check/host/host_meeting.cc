@@ -72,12 +72,12 @@ class Meeting {
 
   void run(Duration time) {
     for (HostPeer& peer : peers_) peer.tcp_error = peer.udp_error = "no answer";
-    const Instant until = boottime_now() + time;
-    while (boottime_now() < until) {
+    const Instant until = uptime_now() + time;
+    while (uptime_now() < until) {
       for (const int family : {AF_INET, AF_INET6}) connect_to_all(family);
       ask_all();
-      const Instant next = boottime_now() + between;
-      for (Duration left = between; left.ns > 0; left = next - boottime_now()) serve(left);
+      const Instant next = uptime_now() + between;
+      for (Duration left = between; left.ns > 0; left = next - uptime_now()) serve(left);
     }
   }
 

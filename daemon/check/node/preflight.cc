@@ -73,12 +73,12 @@ void NodePreflight::look(std::shared_ptr<const core::Tree> tree, const api::Fore
                      const Done& done) {
   auto seen = std::make_shared<api::NodePreflight>();
   const auto beside = [config = config_, group = wanted.group(), closely = wanted.closely(), seen,
-                       until = boottime_now() + both_limit](const core::Tree& all, ReadinessProblems* out) {
+                       until = uptime_now() + both_limit](const core::Tree& all, ReadinessProblems* out) {
     for (auto& missing : out_of_reach(all))
       if (group.empty() || all.get(core::resource_path(missing.resource), core::resource::Group) == group)
         out->push_back(std::move(missing));
     for (auto& used : addresses_in_use(all, group)) out->push_back(std::move(used));
-    const Duration left = std::min(until - boottime_now(), close_limit);
+    const Duration left = std::min(until - uptime_now(), close_limit);
     if (closely && left >= close_limit_min) *seen = look_closely(all, config, left);
   };
   ask_plugins(std::move(tree), wanted.group(), beside, [this, done, seen](Result<ReadinessProblems> found) {
@@ -110,7 +110,7 @@ NodePreflight::ReadinessProblems NodePreflight::with(ReadinessProblems known, co
       const std::string trouble = found ? "" : found.error().text();
       if (trouble != std::exchange(trouble_, trouble) && !trouble.empty())
         log(Priority::warning, fmt::format("Cannot run the readiness checks, ignoring: {}", trouble));
-      next_ = boottime_now() + (found_.empty() ? every : every_with_obstacles);
+      next_ = uptime_now() + (found_.empty() ? every : every_with_obstacles);
     });
   }
   known.insert(known.end(), found_.begin(), found_.end());

@@ -61,17 +61,17 @@ class Teller {
     auto events = client::Client::connect(socket_, answer_limit, "holdfast-alert");
     auto client = client::Client::connect(socket_, answer_limit, "holdfast-alert");
     if (!events || !client || !events->subscribe_to_changes(answer_limit)) return sleep_for(look_soon);
-    for (Instant next = boottime_now(); !stop;) {
+    for (Instant next = uptime_now(); !stop;) {
       const auto event =
-          events->next_event(std::clamp(next - boottime_now(), Duration::milliseconds(1), event_limit));
+          events->next_event(std::clamp(next - uptime_now(), Duration::milliseconds(1), event_limit));
       if (!event && event.error().code != ErrorCode::timeout) return;
       if (event)
         next = std::min(
-            next, boottime_now() + (story_.unfinished() || event->kind() == "NODE_REMOVED" ? outage_resolution
+            next, uptime_now() + (story_.unfinished() || event->kind() == "NODE_REMOVED" ? outage_resolution
                                                                                            : look_soon));
-      if (boottime_now() < next) continue;
+      if (uptime_now() < next) continue;
       if (!look(*client)) return;
-      next = boottime_now() + (story_.unfinished() || !pending_.empty() ? look_soon : look_every);
+      next = uptime_now() + (story_.unfinished() || !pending_.empty() ? look_soon : look_every);
     }
   }
 
@@ -80,7 +80,7 @@ class Teller {
     const auto status = client.overview(answer_limit);
     if (!status) return false;
     if (status->phase() != "member") return true;
-    const Instant now = boottime_now();
+    const Instant now = uptime_now();
     for (auto& alert : story_.look(*status, now)) pending_.push_back({std::move(alert), now});
     std::erase_if(pending_, [&](const Pending& one) { return now - one.since > kept; });
     if (pending_.empty()) return true;
@@ -116,7 +116,7 @@ class Teller {
     for (const auto& one : pending_)
       if (done(one)) ids.push_back(one.alert.id);
     if (!ids.empty() && write_told(client, book, ids)) std::erase_if(pending_, done);
-    if (!pending_.empty()) next_try_ = boottime_now() + try_again;
+    if (!pending_.empty()) next_try_ = uptime_now() + try_again;
   }
 
   static bool tell_one(const Recipient& recipient, const Alert& alert, const Origin& origin) {

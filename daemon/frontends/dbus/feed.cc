@@ -21,7 +21,7 @@ constexpr size_t events_max = 1000;
 // Until the service is away. Returns why, with the last events.
 News follow_once(const std::function<void(News)>& tell, Position& at) {
   const bool again = at.boottime_ns != 0;
-  if (!again) at.boottime_ns = static_cast<uint64_t>(boottime_now().ns);
+  if (!again) at.boottime_ns = static_cast<uint64_t>(uptime_now().ns);
   auto stream = client::Client::connect(client::default_socket(), feed_timeout, "D-Bus");
   if (!stream) return {fail(stream.error()), {}};
   auto service = client::Client::connect(client::default_socket(), feed_timeout, "D-Bus");

@@ -46,7 +46,7 @@ int run() {
 
   LoopQueue mailbox;
   const auto on_tasks = [](sd_event_source*, int, uint32_t, void* queue) {
-    static_cast<LoopQueue*>(queue)->run(boottime_now());
+    static_cast<LoopQueue*>(queue)->run(uptime_now());
     return 0;
   };
   if ((r = sd_event_add_io(loop, nullptr, mailbox.fd(), EPOLLIN, on_tasks, &mailbox)) < 0)

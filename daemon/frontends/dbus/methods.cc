@@ -159,10 +159,10 @@ int on_events(sd_bus_message* m, void* self, sd_bus_error* error) {
     HOLDFAST_TRY(const auto selection, ops::select_events(kinds, true));
     std::string lines;
     // On a busy cluster the stream never falls silent.
-    const Instant deadline = boottime_now() + Duration::seconds(10);
+    const Instant deadline = uptime_now() + Duration::seconds(10);
     RETURN_IF_ERROR(ops::read_events(client, selection, false, [&](const api::Event& event) {
       lines += ops::json_line(event);
-      return boottime_now() < deadline;
+      return uptime_now() < deadline;
     }));
     return lines;
   };

@@ -45,10 +45,10 @@ void Source::listen() {
       continue;
     }
     for (bool look = true; !stop_;) {
-      const Duration until_look = std::max(looked_at_ + look_again - boottime_now(), Duration{});
+      const Duration until_look = std::max(looked_at_ + look_again - uptime_now(), Duration{});
       const auto event = events->next_event(look ? until_look : look_for_end);
       if (!event && event.error().code != ErrorCode::timeout) break;
-      const Instant now = boottime_now();
+      const Instant now = uptime_now();
       if (event) {
         std::lock_guard lock(mutex_);
         failovers_.heard(now);
@@ -57,7 +57,7 @@ void Source::listen() {
       if (!look || now < looked_at_ + look_again) continue;
       const auto status = client->overview(answer_limit);
       if (!status) break;
-      looked_at_ = boottime_now();
+      looked_at_ = uptime_now();
       std::lock_guard lock(mutex_);
       look = failovers_.look(*status, looked_at_);
     }

@@ -178,11 +178,11 @@ class Conformance {
   }
 
   void cycle(int cycles) {
-    const Instant until = boottime_now() + cycles_max;
-    for (int i = 0; i < warm_up && boottime_now() < until; ++i) one_cycle();
+    const Instant until = uptime_now() + cycles_max;
+    for (int i = 0; i < warm_up && uptime_now() < until; ++i) one_cycle();
     const Usage before = usage();
     int done = 0;
-    for (; done < cycles && boottime_now() < until; ++done) one_cycle();
+    for (; done < cycles && uptime_now() < until; ++done) one_cycle();
     Usage after = usage();
     for (int i = 0; i < 100 && after.threads > before.threads; ++i, after = usage()) usleep(10'000);
     if (done == 0) return f_.skipped("a cycle takes too long");

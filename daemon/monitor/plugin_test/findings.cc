@@ -46,7 +46,7 @@ void report_crash(int signal) {
 void watch(Duration limit) {
   for (;; usleep(20'000)) {
     const int64_t began = call_began_ns.load();
-    if (began == 0 || (boottime_now() - Instant{began}) < limit) continue;
+    if (began == 0 || (uptime_now() - Instant{began}) < limit) continue;
     last_line("does not return");
     _exit(1);
   }
@@ -69,7 +69,7 @@ Findings::Findings(Duration limit) {
 
 void Findings::enter(const char* call) {
   current_call = call;
-  call_began_ns = boottime_now().ns;
+  call_began_ns = uptime_now().ns;
 }
 void Findings::leave() {
   call_began_ns = 0;

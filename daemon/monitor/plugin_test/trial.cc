@@ -69,7 +69,7 @@ Order Trial::order() const {
 
 Trial::Answer Trial::guarded(const char* name, const std::function<int(holdfast_answer*)>& work) {
   holdfast_answer raw{};
-  const Instant began = boottime_now();
+  const Instant began = uptime_now();
   Findings::enter(name);
   int code = work(&raw);
   Answer answer;
@@ -86,7 +86,7 @@ Trial::Answer Trial::guarded(const char* name, const std::function<int(holdfast_
   Findings::leave();
   auto& times = times_[name];
   if (times.empty()) times.reserve(times_kept);  // or its growth would look like a leak
-  if (times.size() < times_kept) times.push_back((boottime_now() - began).us());
+  if (times.size() < times_kept) times.push_back((uptime_now() - began).us());
   answer.code = code;
   if (!known_result(code))
     findings_.failed(fmt::format("result {} is not defined in resource.h{}", code, where));
@@ -140,14 +140,14 @@ Trial::Race Trial::terminate_beside_online(Duration delay) {
   const Context context(order(), identity_);
   holdfast_answer online{}, terminate{};
   Race race;
-  const Instant began = boottime_now();
+  const Instant began = uptime_now();
   Findings::enter("online, with a concurrent terminate,");
   std::thread beside([&] {
     int event_fd = -1;
     race.online.code = table().online(instance_, context.get(), &event_fd, &online);
     race.online.text = online.text;
     if (race.online.code == HOLDFAST_PENDING) race.online.code = glue_.wait_completion(&race.online.text);
-    race.online_took = boottime_now() - began;
+    race.online_took = uptime_now() - began;
   });
   usleep(static_cast<useconds_t>(delay.us()));
   glue_.set_cancelled(true);

@@ -38,7 +38,7 @@ HostGlue::HostGlue(std::string resource, Ledger& ledger, const Lease& lease, Glu
     of(h).sinks_.log(priority, text_of(text));
   };
   host_.lease_remaining_ms = [](const holdfast_host* h) -> int64_t {
-    return (of(h).lease_.until() - boottime_now()).ms();
+    return (of(h).lease_.until() - uptime_now()).ms();
   };
   host_.cancelled = [](const holdfast_host* h) -> int { return of(h).cancelled_.load() ? 1 : 0; };
   host_.record = [](const holdfast_host* h, const char* kind, const char* key, const char* detail) -> int {

@@ -60,8 +60,8 @@ void Monitor::receive(ToMonitor message, Instant now) {
 
 void Monitor::begin_starts() {
   if (starts_.empty()) return;
-  const Instant begun = boottime_now();
-  for (Instant now = begun; now < begun + work_slice; now = boottime_now()) {
+  const Instant begun = uptime_now();
+  for (Instant now = begun; now < begun + work_slice; now = uptime_now()) {
     const auto orders = starts_.next(now);
     if (orders.empty()) return;
     for (const auto& order : orders) obey(order, now);
@@ -194,7 +194,7 @@ void Monitor::load(const std::string& resource, const std::string& type) {
         if (!plugin && opens(o)) {
           refuse(o, static_cast<uint32_t>(plugin.error().code), plugin.error().text());
         } else {
-          order(o, boottime_now());
+          order(o, uptime_now());
         }
       }
     });

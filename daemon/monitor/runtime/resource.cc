@@ -231,12 +231,12 @@ void Resource::make_lanes() {
           [on_main](std::string text) {
             on_main([text](Resource& r) {
               if (!r.call_ || r.call_->given_up || !takes_long(r.call_->step)) return;
-              r.call_->deadline = boottime_now() + r.pending_timeout_;
+              r.call_->deadline = uptime_now() + r.pending_timeout_;
               ++r.progress_;
               r.report(r.current_.order(), r.state(), 0, text);
             });
           },
-          [on_main](std::string text) { on_main([text](Resource& r) { r.failed(text, boottime_now()); }); },
+          [on_main](std::string text) { on_main([text](Resource& r) { r.failed(text, uptime_now()); }); },
           [on_main](int priority, std::string text) {
             on_main([priority, text](Resource& r) {
               r.around_.log(static_cast<uint32_t>(priority), r.name_, text);
@@ -381,7 +381,7 @@ void Resource::call(Step step, Instant now, Work work) {
 void Resource::finished(uint64_t number, Outcome outcome) {
   touch();
   if (!call_ || number != call_->number) return;
-  const Instant now = boottime_now();
+  const Instant now = uptime_now();
   const Call call = *std::exchange(call_, std::nullopt);
   if (call.step == Step::open && outcome.code == HOLDFAST_OK) instance_ = outcome.instance;
   if (call.given_up) return finished_late(call.step, now);

@@ -52,7 +52,7 @@ void Resource::call_terminate(Instant now) {
     return settle(now);
   }
   call_urgently("terminate", plugin_.table->terminate, now,
-                [this](const Outcome& outcome) { terminated(outcome, boottime_now()); });
+                [this](const Outcome& outcome) { terminated(outcome, uptime_now()); });
 }
 
 void Resource::call_urgently(const char* name, int (*function)(void*, holdfast_answer*), Instant now,
@@ -69,11 +69,11 @@ void Resource::call_urgently(const char* name, int (*function)(void*, holdfast_a
       self->touch();
       // What waits behind it begins now; more than terminate cannot wait.
       if (--self->urgent_calls_ > 0) {
-        self->urgent_patience_.begin(boottime_now() + self->deadlock_timeout_);
+        self->urgent_patience_.begin(uptime_now() + self->deadlock_timeout_);
         self->urgent_call_ = "terminate";
       }
       done(outcome);
-      self->next(boottime_now());
+      self->next(uptime_now());
     });
   });
 }
@@ -254,7 +254,7 @@ void Resource::grip(Instant now) {
   touch();
   grip_ = holds ? Grip::holding : Grip::releasing;
   call_urgently(holds ? "hold" : "release", holds ? plugin_.table->hold : plugin_.table->release, now,
-                [this, holds](const Outcome& outcome) { gripped(holds, outcome, boottime_now()); });
+                [this, holds](const Outcome& outcome) { gripped(holds, outcome, uptime_now()); });
 }
 
 void Resource::gripped(bool holds, const Outcome& outcome, Instant now) {

@@ -25,7 +25,7 @@ class Lease {
   void keep_only_prolonged() { until_ns_ = 0; }
   Instant prolonged_until() const { return Instant{prolonged_ns_.load()}; }
   Instant until() const {
-    return mutant(Mutant::lapsed_lease_ignored) ? boottime_now() + Duration::seconds(60)
+    return mutant(Mutant::lapsed_lease_ignored) ? uptime_now() + Duration::seconds(60)
                                                 : std::max(Instant{until_ns_.load()}, prolonged_until());
   }
   bool valid(Instant now) const { return until() > now; }

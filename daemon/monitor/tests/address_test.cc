@@ -64,9 +64,9 @@ const Parameters vip = {{"Address", "10.7.0.77"}, {"SubnetMask", "255.255.255.0"
 TEST_F(Address, ComesAndGoesQuickly) {
   MonitorProcess m(options());
   m.run(Order::OPEN, "ip", "ip-address", vip);
-  Instant begin = boottime_now();
+  Instant begin = uptime_now();
   auto online = m.run(Order::ONLINE, "ip", "", vip);
-  int64_t took_ms = (boottime_now() - begin).ms();
+  int64_t took_ms = (uptime_now() - begin).ms();
   ASSERT_EQ(online.state(), State::ONLINE) << online.message();
   RecordProperty("online_ms", static_cast<int>(took_ms));
   EXPECT_LT(took_ms, 500) << "three probes of 30 ms, and a loaded machine";
@@ -81,8 +81,8 @@ TEST_F(Address, IsRefreshedBeyondItsLifetime) {
   auto p = vip;
   p.push_back({"ValidLifetime", "1"});
   m.bring_up("ip", "ip-address", p);
-  Instant until = boottime_now() + Duration::milliseconds(3500);
-  while (boottime_now() < until) {
+  Instant until = uptime_now() + Duration::milliseconds(3500);
+  while (uptime_now() < until) {
     ASSERT_TRUE(has(node_, "10.7.0.77"));
     usleep(50000);
   }
@@ -92,9 +92,9 @@ TEST_F(Address, TheKernelRemovesItFromAStoppedMonitor) {
   MonitorProcess m(options());
   m.bring_up("ip", "ip-address", vip);
   m.signal(SIGSTOP);
-  Instant begin = boottime_now();
+  Instant begin = uptime_now();
   EXPECT_TRUE(eventually([&] { return !has(node_, "10.7.0.77"); }, 6000));
-  EXPECT_LT((boottime_now() - begin).ms(), 3500);
+  EXPECT_LT((uptime_now() - begin).ms(), 3500);
   m.signal(SIGCONT);
 }
 
@@ -103,14 +103,14 @@ TEST_F(Address, TheKernelRemovesWhatCannotBeDeleted) {
   o.preload = NO_ADDRESS_DELETE;
   MonitorProcess m(o);
   m.bring_up("ip", "ip-address", vip);
-  const Instant begin = boottime_now();
+  const Instant begin = uptime_now();
   const Report left = m.run(Order::TERMINATE, "ip");
   EXPECT_EQ(left.state(), State::FAILED) << left.message();
   EXPECT_TRUE(left.dirty());
   ASSERT_TRUE(has(node_, "10.7.0.77"));
   EXPECT_TRUE(eventually([&] { return !has(node_, "10.7.0.77"); }, 6000))
       << "renewed, though the lease is valid";
-  EXPECT_LT((boottime_now() - begin).ms(), 3500);
+  EXPECT_LT((uptime_now() - begin).ms(), 3500);
 }
 
 TEST_F(Address, IsWithheldWhenTheLeaseLapsesAndComesBack) {

@@ -55,10 +55,10 @@ TEST(Ending, ServiceGoneEndsEverythingWithinTwoSeconds) {
   MonitorProcess m({});
   Parameters p = {{"Trace", dir.file("trace")}};
   for (int i = 0; i < 10; ++i) m.bring_up("r" + std::to_string(i), i % 2 ? "actor" : "floating", p);
-  Instant begin = boottime_now();
+  Instant begin = uptime_now();
   m.close_socket();
   EXPECT_EQ(m.wait_exit(), 10);
-  EXPECT_LT((boottime_now() - begin).ms(), 2000);
+  EXPECT_LT((uptime_now() - begin).ms(), 2000);
   auto lines = read_lines(dir.file("trace"));
   EXPECT_EQ(std::count_if(lines.begin(), lines.end(), [](auto& l) { return l.starts_with("terminate"); }),
             10);
@@ -72,13 +72,13 @@ TEST(Ending, OneThatHangsDoesNotKeepTheOthersUp) {
   Parameters hangs = p;
   hangs.push_back({"Terminate", "hang"});
   m.bring_up("stuck", "actor", hangs);
-  Instant begin = boottime_now();
+  Instant begin = uptime_now();
   m.close_socket();
   EXPECT_TRUE(eventually([&] {
     auto lines = read_lines(dir.file("trace"));
     return std::count_if(lines.begin(), lines.end(), [](auto& l) { return l.starts_with("terminate"); }) == 4;
   }));
-  EXPECT_LT((boottime_now() - begin).ms(), 2000);
+  EXPECT_LT((uptime_now() - begin).ms(), 2000);
   EXPECT_EQ(m.wait_exit(20000), 20) << "the sweep has to look";
 }
 
@@ -86,9 +86,9 @@ TEST(Ending, SilenceEndsEverything) {
   ScratchDir dir;
   MonitorProcess m({.silence_ms = 1500});
   m.bring_up("r", "actor", {{"Trace", dir.file("trace")}});
-  Instant begin = boottime_now();
+  Instant begin = uptime_now();
   EXPECT_EQ(m.wait_exit(), 11);
-  EXPECT_GE((boottime_now() - begin).ms(), 1000);
+  EXPECT_GE((uptime_now() - begin).ms(), 1000);
   EXPECT_EQ(read_lines(dir.file("trace")).back(), "terminate r");
   EXPECT_TRUE(std::any_of(m.log().begin(), m.log().end(),
                           [](auto& l) { return l.find("silent") != std::string::npos; }));
@@ -97,11 +97,11 @@ TEST(Ending, SilenceEndsEverything) {
 TEST(Ending, FramesWithoutALeaseAreNotSilence) {
   MonitorProcess m({.silence_ms = 600, .grant = false});
   m.bring_up("r", "actor", {});
-  Instant until = boottime_now() + Duration::milliseconds(1800);
+  Instant until = uptime_now() + Duration::milliseconds(1800);
   m.pump_until(
       [&] {
         m.grant_for(Duration::milliseconds(-1));
-        return boottime_now() > until;
+        return uptime_now() > until;
       },
       10000);
   EXPECT_FALSE(m.wait_exit(1));

@@ -192,10 +192,10 @@ TEST_F(Filesystem, TerminateAndALostServiceDoNotAsk) {
   MonitorProcess m({});
   m.bring_up("fs", "filesystem", parameters());
   pid_t pid = holder(true);
-  Instant begin = boottime_now();
+  Instant begin = uptime_now();
   m.close_socket();
   EXPECT_EQ(m.wait_exit(), 10);
-  EXPECT_LT((boottime_now() - begin).ms(), 2000);
+  EXPECT_LT((uptime_now() - begin).ms(), 2000);
   EXPECT_FALSE(mounted());
   kill(pid, SIGKILL);
   waitpid(pid, nullptr, 0);

@@ -57,7 +57,7 @@ std::vector<std::string> read_lines(const std::string& path) {
 }
 
 bool eventually(const std::function<bool()>& condition, int limit_ms) {
-  for (Instant until = boottime_now() + Duration::milliseconds(limit_ms); boottime_now() < until;
+  for (Instant until = uptime_now() + Duration::milliseconds(limit_ms); uptime_now() < until;
        usleep(2000))
     if (condition()) return true;
   return condition();
@@ -116,7 +116,7 @@ void MonitorProcess::send(const ToMonitor& message) {
 
 void MonitorProcess::grant_for(Duration lease) {
   ToMonitor message;
-  message.mutable_grant()->set_lease_until_boottime_ns(static_cast<uint64_t>((boottime_now() + lease).ns));
+  message.mutable_grant()->set_lease_until_boottime_ns(static_cast<uint64_t>((uptime_now() + lease).ns));
   send(message);
 }
 
@@ -176,9 +176,9 @@ void MonitorProcess::receive(int wait_ms) {
 }
 
 bool MonitorProcess::pump_until(const std::function<bool()>& condition, int limit_ms) {
-  Instant until = boottime_now() + Duration::milliseconds(limit_ms);
+  Instant until = uptime_now() + Duration::milliseconds(limit_ms);
   while (!condition()) {
-    if (boottime_now() >= until) return false;
+    if (uptime_now() >= until) return false;
     receive(10);
   }
   return true;
@@ -235,11 +235,11 @@ void MonitorProcess::bring_up_for(Duration lease, const std::string& resource, c
                                   const Parameters& parameters) {
   Report report = run(Order::OPEN, resource, type, parameters);
   EXPECT_EQ(report.error(), 0u) << report.message();
-  const Instant limit = boottime_now() + Duration::seconds(30);
+  const Instant limit = uptime_now() + Duration::seconds(30);
   do {
     grant_for(lease);
     report = run(Order::ONLINE, resource, type, parameters);
-  } while (report.error() == static_cast<uint32_t>(ErrorCode::not_member) && boottime_now() < limit);
+  } while (report.error() == static_cast<uint32_t>(ErrorCode::not_member) && uptime_now() < limit);
   EXPECT_EQ(report.state(), State::ONLINE) << report.message();
 }
 
@@ -251,14 +251,14 @@ void MonitorProcess::signal(int number) {
 }
 
 std::optional<int> MonitorProcess::wait_exit(int limit_ms) {
-  Instant until = boottime_now() + Duration::milliseconds(limit_ms);
+  Instant until = uptime_now() + Duration::milliseconds(limit_ms);
   while (!exit_) {
     int status = 0;
     if (waitpid(pid_, &status, WNOHANG) == pid_) {
       exit_ = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
       break;
     }
-    if (boottime_now() >= until) return std::nullopt;
+    if (uptime_now() >= until) return std::nullopt;
     receive(2);
     if (!socket_) usleep(1000);
   }

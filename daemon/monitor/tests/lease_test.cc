@@ -9,13 +9,13 @@ TEST(Lease, HoldsWhenItLapsesAndReleasesOnTheNextGrant) {
   MonitorProcess m({.grant = false});
   Parameters p = {{"Trace", dir.file("trace")}};
   m.bring_up("disk", "actor", p);
-  const Instant lapses = boottime_now() + Duration::milliseconds(700);  // or later, by what the grant takes
+  const Instant lapses = uptime_now() + Duration::milliseconds(700);  // or later, by what the grant takes
   m.bring_up_for(Duration::milliseconds(700), "address", "floating", p);
   auto held = m.wait_report([](const Report& r) { return r.held(); });
   ASSERT_TRUE(held);
   EXPECT_EQ(held->resource(), "address");
   EXPECT_EQ(held->state(), State::ONLINE) << "held is reversible, not a failure";
-  EXPECT_GE(boottime_now(), lapses);
+  EXPECT_GE(uptime_now(), lapses);
   m.grant_for(Duration::seconds(60));
   auto released = m.wait_report([](const Report& r) { return r.resource() == "address" && !r.held(); });
   ASSERT_TRUE(released);
@@ -67,11 +67,11 @@ TEST(Lease, RenewalsKeepEverythingAsItIs) {
   ScratchDir dir;
   MonitorProcess m({.grant = false});
   m.bring_up_for(Duration::seconds(1), "r", "floating", {{"Trace", dir.file("trace")}});
-  Instant until = boottime_now() + Duration::milliseconds(1500);
+  Instant until = uptime_now() + Duration::milliseconds(1500);
   m.pump_until(
       [&] {
         m.grant_for(Duration::seconds(1));
-        return boottime_now() > until;
+        return uptime_now() > until;
       },
       10000);
   EXPECT_EQ(read_lines(dir.file("trace")).size(), 2u);

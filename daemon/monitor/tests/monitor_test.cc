@@ -117,7 +117,7 @@ TEST(Monitor, AnOrderThatExpiresWhileItWaitsIsRefused) {
   m.run(Order::OPEN, "r", "actor", {{"Online", "hang"}});
   uint64_t online = m.order(Order::ONLINE, "r", "", {{"Online", "hang"}});
   auto waiting = m.run(Order::OFFLINE, "r", "", {}, [](Order& o) {
-    o.set_expires_boottime_ns(static_cast<uint64_t>((boottime_now() + Duration::milliseconds(50)).ns));
+    o.set_expires_boottime_ns(static_cast<uint64_t>((uptime_now() + Duration::milliseconds(50)).ns));
   });
   EXPECT_EQ(waiting.error(), number(Code::cancelled));
   uint64_t terminate = m.order(Order::TERMINATE, "r");
@@ -240,7 +240,7 @@ TEST(Monitor, FailuresAreReportedAtOnce) {
   for (std::string how : {"fail-now", "fail-event"}) {
     MonitorProcess m({});
     m.bring_up("r", "actor", {{"Event", "1"}});
-    Instant begin = boottime_now();
+    Instant begin = uptime_now();
     m.order(Order::CONTROL, "r", "", {}, [&](Order& o) { o.set_control(how); });
     auto pending = m.wait_state("r", State::OFFLINE_PENDING);
     ASSERT_TRUE(pending) << how;
@@ -248,7 +248,7 @@ TEST(Monitor, FailuresAreReportedAtOnce) {
     auto failed = m.wait_state("r", State::FAILED);
     ASSERT_TRUE(failed) << how;
     EXPECT_NE(failed->message().find("it was told"), std::string::npos) << failed->message();
-    EXPECT_LT((boottime_now() - begin).ms(), 5000) << "long before any poll";
+    EXPECT_LT((uptime_now() - begin).ms(), 5000) << "long before any poll";
     EXPECT_EQ(m.run(Order::ONLINE, "r").state(), State::ONLINE) << "and can come back";
   }
 }

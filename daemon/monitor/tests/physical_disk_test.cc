@@ -159,10 +159,10 @@ TEST_F(Disk, AFrozenTargetFailsInBoundedTimeAndTerminateIsQuick) {
   auto failed = m.wait_state("disk", State::FAILED, 20000);
   ASSERT_TRUE(failed);
   EXPECT_NE(failed->message().find("has not answered"), std::string::npos) << failed->message();
-  Instant begin = boottime_now();
+  Instant begin = uptime_now();
   m.close_socket();
   EXPECT_TRUE(m.wait_exit());
-  EXPECT_LT((boottime_now() - begin).ms(), 3000);
+  EXPECT_LT((uptime_now() - begin).ms(), 3000);
   target_->thaw();
 }
 

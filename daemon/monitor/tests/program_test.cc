@@ -61,7 +61,7 @@ TEST_F(Program, EachOfManyKeepsOneThreadAlsoAfterAllWereHeld) {
   };
   const auto prolong = [&](Duration time) {
     ToMonitor message;
-    message.mutable_grant()->set_prolonged_until_ns(static_cast<uint64_t>((boottime_now() + time).ns));
+    message.mutable_grant()->set_prolonged_until_ns(static_cast<uint64_t>((uptime_now() + time).ns));
     m.send(message);
   };
   prolong(Duration::seconds(600));  // unlike a lease it can be taken back

@@ -150,10 +150,10 @@ TEST_F(SystemdUnit, ItsEndIsNoticedAtOnce) {
     m.bring_up("u", "systemd-unit", {{"Unit", i % 2 == 0 ? "simple" : "alias"}});
     pid_t pid = main_pid("simple");
     ASSERT_GT(pid, 1);
-    Instant begun = boottime_now();
+    Instant begun = uptime_now();
     kill(pid, SIGKILL);
     auto pending = m.wait_state("u", State::OFFLINE_PENDING);
-    took.push_back((boottime_now() - begun).us());
+    took.push_back((uptime_now() - begun).us());
     ASSERT_TRUE(pending);
     EXPECT_NE(pending->message().find("killed by signal 9 (KILL)"), std::string::npos) << pending->message();
     ASSERT_TRUE(m.wait_state("u", State::FAILED));
@@ -189,9 +189,9 @@ TEST_F(SystemdUnit, AStartThatHangsIsTerminated) {
   m.run(Order::OPEN, "u", "systemd-unit", {{"Unit", "slow"}});
   m.order(Order::ONLINE, "u", "", {{"Unit", "slow"}});
   ASSERT_TRUE(eventually([] { return state("slow") == "activating"; }));
-  Instant begun = boottime_now();
+  Instant begun = uptime_now();
   EXPECT_EQ(m.run(Order::TERMINATE, "u").state(), State::OFFLINE);
-  EXPECT_LT((boottime_now() - begun).ms(), 1000);
+  EXPECT_LT((uptime_now() - begun).ms(), 1000);
   EXPECT_EQ(state("slow"), "inactive");
   EXPECT_EQ(m.run(Order::TERMINATE, "u").state(), State::OFFLINE) << "twice";
 }

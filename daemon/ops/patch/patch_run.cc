@@ -66,10 +66,10 @@ void Patch::tell(const std::string& node, const char* step, const std::string& t
 }
 
 Result<api::Status> settled_status(Context& c) {
-  for (const Instant end = boottime_now() + regroup_timeout;;) {
+  for (const Instant end = uptime_now() + regroup_timeout;;) {
     HOLDFAST_TRY(auto client, connect(c));
     HOLDFAST_TRY(auto status, client.overview(service_timeout));
-    if (status.phase() != "regroup" || boottime_now() >= end) return status;
+    if (status.phase() != "regroup" || uptime_now() >= end) return status;
     sleep_for(Duration::milliseconds(200));
   }
 }
@@ -89,12 +89,12 @@ Result<std::string> Patch::ask(const std::string& node, const char* script) cons
 
 Status Patch::wait_until(const std::string& node, const std::string& what,
                          const std::function<std::string()>& missing) const {
-  const Instant end = boottime_now() + limit();
+  const Instant end = uptime_now() + limit();
   std::string said;
   for (;;) {
     const std::string still = missing();
     if (still.empty()) return {};
-    if (boottime_now() >= end)
+    if (uptime_now() >= end)
       return fail(ErrorCode::timeout,
                   fmt::format("{} within {} s: {}", what, record_.limit_s, in_one_line(still)));
     if (still != said) tell(node, "wait", "waiting: " + still);

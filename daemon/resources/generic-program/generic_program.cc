@@ -89,14 +89,14 @@ class GenericProgram : public sdk::Instance {
     }
     if (leader == 0) return sdk::Ended{};
     kill(-leader, stop_signal_);
-    Instant until = boottime_now() + stop_timeout_, next_progress = boottime_now() + progress_every;
+    Instant until = uptime_now() + stop_timeout_, next_progress = uptime_now() + progress_every;
     bool in_time = false;
-    while (!host_.cancelled() && !(in_time = leader_ended()) && boottime_now() < until) {
+    while (!host_.cancelled() && !(in_time = leader_ended()) && uptime_now() < until) {
       pollfd p{pidfd_, POLLIN, 0};
       poll(&p, 1, 20);
-      if (boottime_now() >= next_progress) {
+      if (uptime_now() >= next_progress) {
         host_.progress("Waiting for the program to exit.");
-        next_progress = boottime_now() + progress_every;
+        next_progress = uptime_now() + progress_every;
       }
     }
     if (host_.cancelled())

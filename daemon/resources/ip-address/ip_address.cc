@@ -116,7 +116,7 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
     // Then the next refresh puts it back; to list all addresses for each would take the square of their
     // number.
     if (settings_.refresh_interval <= address_refresh_max &&
-        boottime_now() - refreshed_at_ < address_refresh_max * 2)
+        uptime_now() - refreshed_at_ < address_refresh_max * 2)
       return {};
     const netaddr::Interface interface = interface_;
     const Settings settings = settings_;
@@ -198,14 +198,14 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
 
   // Waits for an owner whose kernel still has to expire the address; then takes it and says so.
   Result<std::string> wait_until_free(const netaddr::Interface& interface, const Settings& settings) {
-    Instant until = boottime_now() + settings.await_conflict;
+    Instant until = uptime_now() + settings.await_conflict;
     bool told = false;
     while (true) {
       HOLDFAST_TRY(auto owner, netaddr::arp_probe(interface, settings.address, settings.probe));
       if (host_.cancelled()) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
       if (!owner) return std::string();
       std::string who = fmt::format("Address {} is still in use by {}", settings.address.to_string(), *owner);
-      if (boottime_now() >= until) {
+      if (uptime_now() >= until) {
         host_.warn(fmt::format("{}. Adding and announcing it anyway.", who));
         return fmt::format("{}. It was added and announced anyway.", who);
       }
@@ -241,7 +241,7 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
   // Its routes go with the address, so they are made whenever it was put there anew.
   Status begin_locked() {
     announcements_left_ = settings_.announce_count;
-    announce_at_ = announcements_left_ > 0 ? Instant() : boottime_now() + settings_.announce_period;
+    announce_at_ = announcements_left_ > 0 ? Instant() : uptime_now() + settings_.announce_period;
     if (settings_.address.family == AF_INET)
       if (auto kept = netaddr::keep_others_of_subnet(interface_); !kept)
         host_.warn(kept.error().text() + ", ignoring");
@@ -275,7 +275,7 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
     const std::unique_lock lock(mutex_, std::try_to_lock);
     if (!lock) return std::nullopt;
     if (!kept_) return Instant::infinite();
-    const Instant now = boottime_now();
+    const Instant now = uptime_now();
     routes_changed_ = routes_changed_ || news.routes;
     if (news.links) {
       watch_locked();
@@ -323,7 +323,7 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
   // Another machine says that it has the address: neighbours are told at once that it is here.
   void defend_locked(const std::optional<std::string>& who) {
     if (!who || held_) return;
-    const Instant now = boottime_now();
+    const Instant now = uptime_now();
     if (now - defended_at_ < defend_interval) return;
     defended_at_ = now;
     host_.warn(fmt::format(
@@ -342,7 +342,7 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
       done = netaddr::prefer_as_source(network_, settings_.address);
     if (done && !settings_.own_interface.empty()) done = netaddr::admit_packets(interface_.name);
     if (done)
-      refreshed_at_ = boottime_now();
+      refreshed_at_ = uptime_now();
     else
       fail_locked(done.error().text());
     // This thread may have been stopped between the check and the call.

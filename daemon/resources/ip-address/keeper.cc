@@ -85,7 +85,7 @@ void Keeper::run() {
   Descriptor kernel;
   std::array<epoll_event, 64> ready{};
   for (Instant next = Instant::infinite(); !stopping_;) {
-    const int64_t wait_ms = std::clamp<int64_t>((next - boottime_now()).ms() + 1, 0, INT32_MAX);
+    const int64_t wait_ms = std::clamp<int64_t>((next - uptime_now()).ms() + 1, 0, INT32_MAX);
     const int count = epoll_wait(events_.get(), ready.data(), ready.size(), static_cast<int>(wait_ms));
     eventfd_t ignored = 0;
     eventfd_read(wake_.get(), &ignored);
@@ -99,7 +99,7 @@ void Keeper::run() {
 
 Instant Keeper::keep_all(Descriptor& kernel) {
   const bool links = links_->drain(), routes = routes_->drain();
-  const Instant now = boottime_now();
+  const Instant now = uptime_now();
   Instant next = Instant::infinite(), yield_at = now + slice;
   for (Kept* kept : all_) {
     News& news = kept->news_;
@@ -109,7 +109,7 @@ Instant Keeper::keep_all(Descriptor& kernel) {
       const auto due = kept->keep(news, kernel);
       if (due) news = {};
       kept->due_ = due.value_or(now + busy_for);
-      if (const Instant done = boottime_now(); done >= yield_at) {
+      if (const Instant done = uptime_now(); done >= yield_at) {
         sched_yield();  // the monitor's main loop has the same priority
         yield_at = done + slice;
       }

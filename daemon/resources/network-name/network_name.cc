@@ -120,10 +120,10 @@ class NetworkName : public sdk::Instance {
   // A name server that is down does not block the caller who knows the address: no failure.
   Status is_alive() override {
     // One that may not act must not take the name back from its next owner.
-    if (boottime_now() < next_look_ || !host_.lease_valid()) return {};
+    if (uptime_now() < next_look_ || !host_.lease_valid()) return {};
     const KeepWaiting keep_waiting = [this] { return !host_.cancelled(); };
     if (problem_.empty() && run(settings_, forward_question(settings_.records), keep_waiting)) {
-      next_look_ = boottime_now() + look_again;
+      next_look_ = uptime_now() + look_again;
       return {};
     }
     const Status registered = tell(settings_, keep_waiting);
@@ -139,7 +139,7 @@ class NetworkName : public sdk::Instance {
 
   // holdfastd corrects the hosts file and withdraws old records by the published values.
   void record_result(const Status& registered) {
-    next_look_ = boottime_now() + (registered ? look_again : try_again);
+    next_look_ = uptime_now() + (registered ? look_again : try_again);
     if (registered) {
       problem_.clear();
     } else if (problem_.empty()) {

@@ -143,7 +143,7 @@ void LockKeeper::run() {
   const int changes = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
   inotify_add_watch(changes, statd_folder().c_str(), IN_CLOSE_WRITE | IN_CREATE | IN_DELETE | IN_MOVE);
   std::set<std::string> to_tell = has_to_tell() ? earlier_.servers : std::set<std::string>{};
-  Instant until = boottime_now() + recovery_limit;
+  Instant until = uptime_now() + recovery_limit;
   bool recovering = !to_tell.empty();
   while (continues()) {
     for (auto server = to_tell.begin(); server != to_tell.end();) {
@@ -153,9 +153,9 @@ void LockKeeper::run() {
       }
       tell(*server);
       server = to_tell.erase(server);
-      until = boottime_now() + reclaim_time;
+      until = uptime_now() + reclaim_time;
     }
-    const bool recovered = recovering && boottime_now() >= until;
+    const bool recovered = recovering && uptime_now() >= until;
     if (recovered) {
       recovering = false;
       to_tell.clear();

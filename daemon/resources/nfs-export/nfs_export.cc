@@ -127,8 +127,8 @@ class NfsExport : public sdk::Instance {
     const Settings running = current().settings;
     std::set<std::string> names = skipped_;
     names.insert(running.clients.begin(), running.clients.end());
-    const Instant deadline = boottime_now() + Duration::seconds(3);
-    for (size_t left = names.size(); left > 0 && boottime_now() < deadline; --left) {
+    const Instant deadline = uptime_now() + Duration::seconds(3);
+    for (size_t left = names.size(); left > 0 && uptime_now() < deadline; --left) {
       const auto next = names.upper_bound(last_resolved_);
       const std::string& client = last_resolved_ = next == names.end() ? *names.begin() : *next;
       if (!resolves(client, [this] { return !host_.cancelled(); })) {
@@ -169,13 +169,13 @@ class NfsExport : public sdk::Instance {
  private:
   // A server that is being restarted, by hand or with its package, has its exports again afterwards.
   Status patiently(const std::function<Status()>& check) const {
-    const Instant until = boottime_now() + restart_limit;
+    const Instant until = uptime_now() + restart_limit;
     Status found = check();
     for (bool again = true; !found && again && host_.sleep(restart_patience); found = check()) {
       const auto jobs = run_program({"systemctl", "list-jobs", "--no-legend", "nfs*"}, restart_limit,
                                     [this] { return !host_.cancelled(); });
       again = jobs && jobs->exit_code == 0 && jobs->output.find("start") != std::string::npos &&
-              boottime_now() < until;
+              uptime_now() < until;
     }
     return found;
   }

@@ -44,9 +44,9 @@ class Exercise {
     const bool held = step("wait for the other node to write", wait_for_writer()) &&
                       step("check that the disk is empty", read_zeros()) &&
                       step("check that writes are refused", refused_everywhere()) && step("register", join());
-    const Instant begun = boottime_now();
+    const Instant begun = uptime_now();
     const bool taken = held && step("take the disk over", take(other_));
-    if (taken) steps_.back().remark = std::to_string((boottime_now() - begun).ms()) + " ms";
+    if (taken) steps_.back().remark = std::to_string((uptime_now() - begun).ms()) + " ms";
     if (taken) step("write", write_by(serving()));
     // An earlier release could let a delayed write reach the next user.
     if (taken && !step("wait for the other node to stop writing", wait_for_end())) return std::move(steps_);
@@ -66,8 +66,8 @@ class Exercise {
   // sessions.
   template <typename Ask>
   Status wait_until(const Ask& is_so, const Error& otherwise) {
-    const Instant until = boottime_now() + order_.time_limit;
-    for (; boottime_now() < until; sleep_for(poll)) {
+    const Instant until = uptime_now() + order_.time_limit;
+    for (; uptime_now() < until; sleep_for(poll)) {
       if (!opened(serving())) continue;
       if (const Result<bool> so = is_so(serving()); so && *so) return {};
     }
@@ -145,8 +145,8 @@ class Exercise {
   // Returns conflict if the write was refused. Any other error leaves the outcome unknown.
   Status write_by(scsi::Lun& lun) {
     Status done = fail(ErrorCode::unreachable, "the disk does not answer");
-    const Instant until = boottime_now() + order_.time_limit;
-    while (boottime_now() < until) {
+    const Instant until = uptime_now() + order_.time_limit;
+    while (uptime_now() < until) {
       if (const Status open = opened(lun); !open) {
         done = open;
         sleep_for(poll);
@@ -161,14 +161,14 @@ class Exercise {
   }
 
   Status write_until_refused() {
-    const Instant until = boottime_now() + order_.time_limit;
-    for (Instant sign; boottime_now() < until; ++written_) {
+    const Instant until = uptime_now() + order_.time_limit;
+    for (Instant sign; uptime_now() < until; ++written_) {
       if (const Status done = write_by(serving()); !done) {
         if (done.error().code != ErrorCode::conflict) return done;
         return written_ > 0 ? Status{} : fail(ErrorCode::conflict, "the first write was refused");
       }
-      if (boottime_now() < sign + poll) continue;
-      sign = boottime_now();
+      if (uptime_now() < sign + poll) continue;
+      sign = uptime_now();
       // Stop signalling before the takeover. LIO with one processor can lock up when it preempts a
       // registration that is in use.
       if (!is_registered(serving(), other_).value_or(true)) give_sign(serving());

@@ -26,11 +26,11 @@ bool is_likelier_to_pass(const Error& one, const Error& other) {
 Status wait_for_earlier_writes(const std::string& disk, const std::function<Status()>& drain,
                                const KeepWaiting& keep_waiting) {
   if (mutant(Mutant::registers_before_drain)) return {};
-  for (const Instant until = boottime_now() + Duration::seconds(10);; sleep_for(between)) {
+  for (const Instant until = uptime_now() + Duration::seconds(10);; sleep_for(between)) {
     const Status drained = drain();
     if (drained) return {};
     if (!keep_waiting()) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
-    if (boottime_now() >= until)
+    if (uptime_now() >= until)
       return fail(ErrorCode::busy,
                   fmt::format("Cannot reserve disk {}: earlier writes of this node may still be pending: {}",
                               disk, drained.error().text()),
@@ -39,14 +39,14 @@ Status wait_for_earlier_writes(const std::string& disk, const std::function<Stat
 }
 
 Status take_patiently(const Attempt& attempt, Duration limit, const KeepWaiting& keep_waiting) {
-  const Instant until = boottime_now() + limit;
+  const Instant until = uptime_now() + limit;
   bool answered = false;
   while (true) {
-    const Status taken = attempt(until - boottime_now(), &answered);
+    const Status taken = attempt(until - uptime_now(), &answered);
     // A controller that takes over from the other one says that it is busy, for up to a minute.
     const bool asks_to_wait = !taken && taken.error().code == ErrorCode::busy;
     if (taken || (!asks_to_wait && (!answered || !went_silent(taken.error().code)))) return taken;
-    if (boottime_now() >= until) return taken;
+    if (uptime_now() >= until) return taken;
     if (!keep_waiting()) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
     sleep_for(between);
   }

@@ -130,7 +130,7 @@ class PhysicalDisk : public sdk::Instance {
     RETURN_IF_ERROR(publish_partitions(device, node));
     if (host_.cancelled()) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
     std::lock_guard lock(mutex_);
-    good_at_ = boottime_now();
+    good_at_ = uptime_now();
     host_.publish("Device", node);
     host_.publish("Identity", device.identity);
     return fmt::format("Disk {} is reserved for this node.", device.identity);
@@ -220,18 +220,18 @@ class PhysicalDisk : public sdk::Instance {
     }
     std::lock_guard lock(mutex_);
     if (checked) {
-      good_at_ = boottime_now();
+      good_at_ = uptime_now();
       return {};
     }
     // Somebody else has it: certain. No answer: wait a while, paths come back.
     if (checked.error().code == ErrorCode::conflict) return checked;
-    if (boottime_now() - good_at_ < tolerance_) {
+    if (uptime_now() - good_at_ < tolerance_) {
       host_.warn(checked.error().text() + "; trying again");
       return {};
     }
     stop_queueing(device);
     return fail(checked.error().code, fmt::format("The disk has not answered for {} ms: {}",
-                                                  (boottime_now() - good_at_).ms(), checked.error().text()));
+                                                  (uptime_now() - good_at_).ms(), checked.error().text()));
   }
 
   Result<std::string> control(const std::string& verb) override {

@@ -186,7 +186,7 @@ class SystemdUnit : public sdk::Instance {
             warning_.tell(host_, *started);
             latch_outside(started->units(), check_patience);
           }
-          if (boottime_now() >= files_due_) publish_files();
+          if (uptime_now() >= files_due_) publish_files();
           return {};
         }
         return fail(ErrorCode::io,
@@ -270,7 +270,7 @@ class SystemdUnit : public sdk::Instance {
   void publish_files() {
     const auto files = units::fingerprint(name_, check_patience);
     if (files && std::exchange(unit_checksums_, *files) != *files) needs_.reset();
-    files_due_ = boottime_now() + (files ? files_every : Duration{});
+    files_due_ = uptime_now() + (files ? files_every : Duration{});
     if (files && !files->empty()) host_.publish(unit_files, *files);
     // The preflight reports invalid ConfigFiles.
     if (const auto sums = units::fingerprint_of_files(config_files_); sums && !sums->empty())
@@ -354,9 +354,9 @@ class SystemdUnit : public sdk::Instance {
   // Goes on until terminate comes or the limit is over (0: none but the unit's own), and reports progress
   // meanwhile.
   units::KeepWaiting time_limit(Duration limit, std::string doing) const {
-    Instant until = limit.ns == 0 ? Instant::infinite() : boottime_now() + limit;
-    return [this, until, doing = std::move(doing), next = boottime_now() + progress_every]() mutable {
-      Instant now = boottime_now();
+    Instant until = limit.ns == 0 ? Instant::infinite() : uptime_now() + limit;
+    return [this, until, doing = std::move(doing), next = uptime_now() + progress_every]() mutable {
+      Instant now = uptime_now();
       if (now >= next) {
         host_.progress(doing);
         next = now + progress_every;

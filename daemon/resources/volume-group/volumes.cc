@@ -21,9 +21,9 @@ void dmsetup(std::vector<std::string> verb, const std::vector<Volume>& on, Durat
   verb.insert(verb.begin(), "dmsetup");
   // A hanging udev must not keep anybody.
   verb.emplace_back("--noudevsync");
-  const Instant until = boottime_now() + limit;
+  const Instant until = uptime_now() + limit;
   for (const auto& volume : on) {
-    const Duration left = until - boottime_now();
+    const Duration left = until - uptime_now();
     if (left.ns <= 0) return;
     verb.push_back(volume.name);
     (void)run_program(verb, left, keep_waiting);  // its effect is looked up afterwards
@@ -64,11 +64,11 @@ std::vector<Volume> active_volumes(const std::string& group_id, const std::strin
 }
 
 Status remove_volumes(const std::string& group_id, Duration limit, const KeepWaiting& keep_waiting) {
-  const Instant until = boottime_now() + limit;
+  const Instant until = uptime_now() + limit;
   while (true) {
     const auto left = active_volumes(group_id);
     if (left.empty()) return {};
-    const Instant now = boottime_now();
+    const Instant now = uptime_now();
     if (now >= until)
       return fail(ErrorCode::busy, fmt::format("volume /dev/mapper/{} is still in use", left.front().name), 0,
                   fmt::format("List its users with: holdfast disk dismount --explain /dev/mapper/{}",
@@ -85,10 +85,10 @@ Status remove_volumes(const std::string& group_id, Duration limit, const KeepWai
 }
 
 Status cut_off_volumes(const std::string& group_id, Duration limit) {
-  const Instant until = boottime_now() + limit;
+  const Instant until = uptime_now() + limit;
   if (remove_volumes(group_id, std::min(limit, first_try_max))) return {};
   const auto left = active_volumes(group_id);
-  const auto rest = [&] { return std::max(until - boottime_now(), Duration::milliseconds(500)); };
+  const auto rest = [&] { return std::max(until - uptime_now(), Duration::milliseconds(500)); };
   dmsetup_at_once({"wipe_table", "--noflush", "--nolockfs"}, left, rest());
   dmsetup_at_once({"remove", "--deferred"}, left, rest());
   const auto stuck = active_volumes(group_id);

@@ -50,9 +50,9 @@ void DiskFinder::pass(core::ApiRequested request) {
   const auto identify = [asked, initiator_name = initiator_name_] {
     if (!asked->asker.elsewhere) disk::find_named_disks(&asked->request);
     // A file may name many of them, and their target may be down.
-    const Instant until = boottime_now() + request_max;
+    const Instant until = uptime_now() + request_max;
     disk::visit_disks(&asked->request, [&](auto* property) {
-      if (!is_lun_of_unknown_identity(*property) || boottime_now() > until) return;
+      if (!is_lun_of_unknown_identity(*property) || uptime_now() > until) return;
       if (auto identity = identity_of_lun(property->value(), initiator_name); !identity.empty())
         property->set_disk(std::move(identity));
     });

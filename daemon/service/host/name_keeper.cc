@@ -170,7 +170,7 @@ void NameKeeper::try_withdrawal(const std::string& id, const std::vector<std::st
       (!is_reverse(entry) && now.used.contains(name)))
     return forget(id);
   // A resource with this name is about to register it, perhaps with this very address.
-  if (now.awaited.contains(name) || (retry_at_.contains(id) && boottime_now() < retry_at_[id])) return;
+  if (now.awaited.contains(name) || (retry_at_.contains(id) && uptime_now() < retry_at_[id])) return;
   ++running_;
   worker_.run(
       [former, reverse = is_reverse(entry)] { return withdraw(former, reverse); },
@@ -178,7 +178,7 @@ void NameKeeper::try_withdrawal(const std::string& id, const std::vector<std::st
         --running_;
         if (done || (is_reverse(entry) && wall_clock_ms() > number_in(entry, "Since") + reverse_retry_ms))
           return forget(id);
-        if (retry_at_.insert_or_assign(id, boottime_now() + retry_interval).second)
+        if (retry_at_.insert_or_assign(id, uptime_now() + retry_interval).second)
           log(Priority::warning,
               fmt::format("Cannot withdraw the old {} DNS record of {} for {}, retrying: {}",
                           published_value(entry, "Record"), name, published_value(entry, "Addresses"),

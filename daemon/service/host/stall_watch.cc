@@ -59,12 +59,12 @@ void StallWatch::begin(Instant now) {
 }
 
 void StallWatch::woke() {
-  if (watch != nullptr) watch->begin(boottime_now());
+  if (watch != nullptr) watch->begin(uptime_now());
 }
 
 void StallWatch::done(const char* what) {
   if (watch == nullptr) return;
-  const Instant now = boottime_now();
+  const Instant now = uptime_now();
   if (now - watch->begun_ > too_long) watch->judge(what, now - watch->begun_);
   watch->begun_ = now;
   if (now - watch->counted_at_ >= count_again) watch->begin(now);

@@ -195,7 +195,7 @@ class Sweep {
 }  // namespace
 
 Instant MonitorProcesses::now() const {
-  return boottime_now();
+  return uptime_now();
 }
 
 Pending MonitorProcesses::after(Duration d, std::function<void()> what) {

@@ -54,7 +54,7 @@ Survivors find_survivors(const std::string& state_dir,
     else if (socket.error().code != ErrorCode::not_found)
       lose(folder, socket.error());
   }
-  const Instant until = boottime_now() + handover_max;
+  const Instant until = uptime_now() + handover_max;
   for (auto& [folder, socket] : called) {
     auto found = hear(std::move(socket), folder, until);
     if (found && fits && !fits(found->handover.hello()))

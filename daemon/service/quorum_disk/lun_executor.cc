@@ -127,14 +127,14 @@ LunResult LunExecutor::run(const LunOp& op) {
   }
   if (status && !lun_)
     status = fail(ErrorCode::connection_lost, "this node has no session to the quorum LUN");
-  if (status && (read_only_until_.is_never() || boottime_now() >= read_only_until_)) {
+  if (status && (read_only_until_.is_never() || uptime_now() >= read_only_until_)) {
     LunResult done = execute_op(*lun_, op);
     if (!done.write_protected && !(op.kind == LunOp::Kind::write && done.code == ErrorCode::permission))
       return done;
     // A node that cannot write cannot own the quorum. Some targets show the protection only by refusing a
     // write, so the LUN stays closed until another node has had time to take the quorum.
     lun_->close();
-    read_only_until_ = boottime_now() + core::forming_timeout * 2;
+    read_only_until_ = uptime_now() + core::forming_timeout * 2;
   }
   if (status) status = fail(ErrorCode::unreachable, "the LUN is write protected");
   LunResult result;

@@ -97,7 +97,7 @@ void NodeRuntime::deliver(core::Event event) {
 }
 
 void NodeRuntime::step(core::Event& event) {
-  last_step_ = boottime_now();
+  last_step_ = uptime_now();
   ports_->observer.before_step(event);
   core::Output output = core_->step(event, last_step_, ports_->machine.wall_ms());
   ports_->observer.before_output(event, output);

@@ -22,8 +22,8 @@ TEST(OwnHeap, MemoryPassedBetweenThreadsIsFreed) {
     std::thread other([&] { ours = std::vector<std::string>(); });
     theirs = std::vector<std::string>();
     other.join();
-    const Instant until = boottime_now() + Duration::seconds(60);
-    while (mallinfo2().uordblks > most && boottime_now() < until) sleep_for(Duration::milliseconds(1));
+    const Instant until = uptime_now() + Duration::seconds(60);
+    while (mallinfo2().uordblks > most && uptime_now() < until) sleep_for(Duration::milliseconds(1));
     ASSERT_LE(mallinfo2().uordblks, most) << "pieces of " << bytes;
   }
 }

@@ -11,7 +11,7 @@ constexpr size_t refusals_remembered = 256;  // strangers must not fill the memo
 }  // namespace
 
 Instant now() {
-  return boottime_now();
+  return uptime_now();
 }
 
 void Context::count(std::string_view name, uint64_t by) {

@@ -74,8 +74,8 @@ class NameServer : public ::testing::Test {
       execl("/usr/sbin/named", "named", "-f", "-c", (folder_ + "/named.conf").c_str(), nullptr);
       _exit(1);
     }
-    const Instant until = boottime_now() + limit;
-    while (!ask("ns", {"10.0.0.2"}) && boottime_now() < until) usleep(50000);
+    const Instant until = uptime_now() + limit;
+    while (!ask("ns", {"10.0.0.2"}) && uptime_now() < until) usleep(50000);
   }
   static Records records(const std::string& name, const std::vector<const char*>& addresses) {
     Records out{name + ".cluster.test", {}, 60, "10.0.0.2", "cluster.test", false};

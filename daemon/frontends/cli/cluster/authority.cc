@@ -79,11 +79,11 @@ Status begin_replacement(const Context& c, client::Client& client) {
 
 Result<State> replace(const Context& c, client::Client& client) {
   RETURN_IF_ERROR(begin_replacement(c, client));
-  for (const Instant until = boottime_now() + Duration::seconds(c.wait_seconds);;
+  for (const Instant until = uptime_now() + Duration::seconds(c.wait_seconds);;
        sleep_for(ca_poll_interval)) {
     HOLDFAST_TRY(State state, read_state(client));
     if (!state.replacing || c.wait_seconds == 0) return state;
-    if (boottime_now() >= until)
+    if (uptime_now() >= until)
       return fail(
           ErrorCode::timeout,
           fmt::format("The replacement of the CA did not finish within {} s, and continues in the background",

@@ -45,9 +45,9 @@ Result<uint64_t> enlarge(const std::string& identity, const std::string& device)
     RETURN_IF_ERROR(disk::rescan_size(disk.paths[i], rescan_limit));
     size = std::max(size, disk::bytes_of(disk.paths[i]));
   }
-  const Instant until = boottime_now() + follow_limit;
+  const Instant until = uptime_now() + follow_limit;
   while (disk::bytes_of(device) < size) {
-    if (boottime_now() >= until)
+    if (uptime_now() >= until)
       return fail(ErrorCode::timeout,
                   fmt::format("{} has not grown to the new disk size of {} MiB", device, size >> 20), 0,
                   "Find the cause with: journalctl -u holdfastd");

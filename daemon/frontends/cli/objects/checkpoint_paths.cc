@@ -90,7 +90,7 @@ Result<CaptureOutcome> await_capture(client::Client& client, const std::string& 
   const auto* group = resource ? client::find_named(status.groups(), resource->group()) : nullptr;
   if (!group || resource->state_text() == "Offline" || resource->state_text() == "Failed")
     return CaptureOutcome{"", {"The resource is offline. The paths will be captured when it starts."}};
-  for (const Instant until = boottime_now() + timeout; boottime_now() < until;
+  for (const Instant until = uptime_now() + timeout; uptime_now() < until;
        sleep_for(Duration::milliseconds(100))) {
     HOLDFAST_TRY(const auto tree, read_database(client, core::resource_path(name)));
     const auto problem = core::capture_report(tree, name, group->generation());

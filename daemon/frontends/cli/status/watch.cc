@@ -115,17 +115,17 @@ class Watch {
 
   void run() {
     const Terminal terminal;
-    Instant next = boottime_now();
+    Instant next = uptime_now();
     for (bool fresh = true;;) {
-      const Instant now = boottime_now();
+      const Instant now = uptime_now();
       if (fresh || now >= next) {
         refresh_status();
-        next = boottime_now() + (view_.busy() ? while_busy : while_quiet);
+        next = uptime_now() + (view_.busy() ? while_busy : while_quiet);
       }
-      Terminal::show(view_.lines(static_cast<size_t>(COLS), static_cast<size_t>(LINES), boottime_now()),
+      Terminal::show(view_.lines(static_cast<size_t>(COLS), static_cast<size_t>(LINES), uptime_now()),
                      said_.empty() ? "?: help   q: quit" : said_);
       pollfd inputs[] = {{STDIN_FILENO, POLLIN, 0}, {events_ ? events_->descriptor() : -1, POLLIN, 0}};
-      poll(inputs, 2, static_cast<int>(std::max<int64_t>((next - boottime_now()).ms(), 0)));
+      poll(inputs, 2, static_cast<int>(std::max<int64_t>((next - uptime_now()).ms(), 0)));
       fresh = inputs[1].revents != 0 && heard();
       timeout(0);
       const int key = getch();
@@ -149,7 +149,7 @@ class Watch {
       if (auto again = connect(context_, Whom::anybody)) client_ = std::move(*again);
       return;
     }
-    view_.take(std::move(*status), boottime_now(), static_cast<time_t>(context_.environment.unix_time()));
+    view_.take(std::move(*status), uptime_now(), static_cast<time_t>(context_.environment.unix_time()));
     if (events_) return;
     auto events = connect(context_, Whom::anybody);
     if (events && events->subscribe_to_changes(service_timeout)) events_ = std::move(*events);

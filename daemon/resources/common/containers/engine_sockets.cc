@@ -78,9 +78,9 @@ Clients recent_clients(const EngineSockets& engines, Duration age) {
     Clients clients;
   }* const recent = new Recent;  // Never freed, because threads may use it until exit.
   const std::lock_guard lock(recent->mutex);
-  if (recent->of != &engines || boottime_now() - recent->at > age) {
+  if (recent->of != &engines || uptime_now() - recent->at > age) {
     recent->of = &engines;
-    recent->at = boottime_now();
+    recent->at = uptime_now();
     recent->clients = engine_clients(engines);
   }
   return recent->clients;

@@ -115,7 +115,7 @@ class ExecWatch::Listener {
     watches_[watch->group_].insert(watch);
     if (watch->group_.empty()) return;
     if (pause() == look_seldom) changed_.notify_one();
-    young_until_ = boottime_now() + young;
+    young_until_ = uptime_now() + young;
   }
   void remove(const ExecWatch* watch) {
     const std::lock_guard lock(mutex_);
@@ -138,7 +138,7 @@ class ExecWatch::Listener {
 
   void look(NewProcesses& new_processes) {
     while (rest())
-      for (const auto& process : new_processes.changed(boottime_now())) tell(process);
+      for (const auto& process : new_processes.changed(uptime_now())) tell(process);
   }
   // Returns false when the thread must exit.
   bool rest() {
@@ -146,7 +146,7 @@ class ExecWatch::Listener {
     if (!stopping_) changed_.wait_for(lock, std::chrono::nanoseconds(pause().ns));
     return !stopping_;
   }
-  Duration pause() const { return boottime_now() < young_until_ ? look_often : look_seldom; }
+  Duration pause() const { return uptime_now() < young_until_ ? look_often : look_seldom; }
 
   void tell(const ProcessInfo& process) {
     const std::string group = process.pid == 0 ? "" : group_of(process.pid);

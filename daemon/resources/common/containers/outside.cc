@@ -73,13 +73,13 @@ Outside::Outside(Owner owner, std::vector<Asked> asked)
     : owner_(std::move(owner)),
       home_(owner_.group.empty() ? group_of(getpid()) : owner_.group),
       asked_(std::move(asked)),
-      young_until_(boottime_now() + ExecWatch::young),
-      looked_(boottime_now()),
+      young_until_(uptime_now() + ExecWatch::young),
+      looked_(uptime_now()),
       patience_(owner_.group.empty() ? first_look_at_all : look_again),
       again_(look_again),
       tending_([this] { return tend(); }),
       execs_(owner_.group, [this](const ProcessInfo& process) { on_exec(process); }) {
-  tending_.wake(owner_.group.empty() ? boottime_now() + first_look_at_all : Instant());
+  tending_.wake(owner_.group.empty() ? uptime_now() + first_look_at_all : Instant());
 }
 
 Outside::~Outside() {
@@ -88,11 +88,11 @@ Outside::~Outside() {
 }
 
 Duration Outside::pause_after(Instant begun, Duration at_least) {
-  return std::clamp((boottime_now() - begun) * 10, at_least, Duration::seconds(2));
+  return std::clamp((uptime_now() - begun) * 10, at_least, Duration::seconds(2));
 }
 
 void Outside::on_exec(const ProcessInfo& process) {
-  const bool hears_all = !owner_.group.empty() && boottime_now() < young_until_;
+  const bool hears_all = !owner_.group.empty() && uptime_now() < young_until_;
   if (process.pid != 0 && !hears_all && !is_client(process.command)) return;
   const std::lock_guard lock(executed_mutex_);
   executed_.insert(process.pid);
@@ -105,20 +105,20 @@ Instant Outside::next_look() {
 }
 
 Instant Outside::tend() {
-  if (boottime_now() < next_look()) {
+  if (uptime_now() < next_look()) {
     const Duration age = may_start_unseen() ? Duration{} : look_every;
     const std::lock_guard lock(looking_);
     listen(age);
     hold_unknown();
   }
-  if (const Instant begun = boottime_now(); begun >= next_look()) {
+  if (const Instant begun = uptime_now(); begun >= next_look()) {
     look(may_start_unseen() || waits() ? Duration{} : look_shared);
     again_ = pause_after(begun, look_again);
     while (ask_engine()) look();
-    looked_ = boottime_now();
+    looked_ = uptime_now();
     patience_ = std::min(patience_ * 2, look_every);
   }
-  return may_start_unseen() ? std::min(next_look(), boottime_now() + hold_new) : next_look();
+  return may_start_unseen() ? std::min(next_look(), uptime_now() + hold_new) : next_look();
 }
 
 // Of a resource without a control group those who may ask for something: to know all takes long.
@@ -138,13 +138,13 @@ std::vector<pid_t> Outside::members(Duration age, const std::set<pid_t>& execute
 // To look at every process takes longer than many a client lives.
 void Outside::listen_meanwhile() {
   if (const std::lock_guard lock(executed_mutex_); executed_.empty()) return;
-  if (boottime_now() >= listened_ + listen_every) listen();
+  if (uptime_now() >= listened_ + listen_every) listen();
 }
 
 // Who asks for something now?
 void Outside::listen(Duration age) {
   starting_ = false;
-  const Instant now = boottime_now();
+  const Instant now = uptime_now();
   std::set<pid_t> executed;
   {
     const std::lock_guard lock(executed_mutex_);
@@ -168,11 +168,11 @@ void Outside::listen(Duration age) {
     while (!words.empty() && !is_program(words.front(), process->command)) words.erase(words.begin());
     auto request = read_request(words);
     if (!request) continue;
-    asked_.push_back({std::move(*request), std::move(words), program_of(pid), *process, boottime_now()});
+    asked_.push_back({std::move(*request), std::move(words), program_of(pid), *process, uptime_now()});
     note(asked_.back());
   }
   heard_ = std::move(heard);
-  listened_ = boottime_now();
+  listened_ = uptime_now();
 }
 
 void Outside::look() {
@@ -198,7 +198,7 @@ void Outside::look(Duration age) {
 }
 
 void Outside::settle(Duration limit, const KeepWaiting& keep_waiting) {
-  const Instant begun = boottime_now(), until = begun + limit;
+  const Instant begun = uptime_now(), until = begun + limit;
   auto settled = [this] {
     {
       std::lock_guard lock(looking_);
@@ -207,8 +207,8 @@ void Outside::settle(Duration limit, const KeepWaiting& keep_waiting) {
     return !waits();
   };
   // What has taken long will not be there in the next moment either.
-  while (!settled() && boottime_now() < until && keep_waiting())
-    sleep_for(std::clamp((boottime_now() - begun) / 10, Duration::milliseconds(10), settle_pause_max));
+  while (!settled() && uptime_now() < until && keep_waiting())
+    sleep_for(std::clamp((uptime_now() - begun) / 10, Duration::milliseconds(10), settle_pause_max));
 }
 
 // Without a control group of its own the resource has that of this process, but not those below it.

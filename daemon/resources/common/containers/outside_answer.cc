@@ -40,12 +40,12 @@ constexpr auto replace = nlohmann::json::error_handler_t::replace;  // what is n
 // True while something may still come of it.
 bool Outside::is_open(const Asked& asked) {
   if (asked.unclear || asked.answered >= std::max<size_t>(1, asked.request.names.size())) return false;
-  return asked.ended.is_never() || asked.unknown || boottime_now() < asked.ended + late_answer_max;
+  return asked.ended.is_never() || asked.unknown || uptime_now() < asked.ended + late_answer_max;
 }
 
 // True while that is worth waiting for.
 bool Outside::waits(const Asked& asked) {
-  return is_open(asked) && boottime_now() < asked.since + (asked.missed ? miss_max : answer_max);
+  return is_open(asked) && uptime_now() < asked.since + (asked.missed ? miss_max : answer_max);
 }
 
 bool Outside::expects() {
@@ -94,7 +94,7 @@ Result<std::unique_ptr<Outside>> Outside::of_request(const std::string& note) {
   std::vector<Asked> all;
   if (auto request = read_request(asked.command_line)) {
     asked.request = std::move(*request);
-    asked.since = boottime_now();
+    asked.since = uptime_now();
     all.push_back(std::move(asked));
   }
   const auto nothing = [](auto&&...) {};
@@ -111,7 +111,7 @@ void Outside::answer(const ProcessTable& table) {
   });
   for (auto& asked : asked_)
     if (asked.ended.is_never() && !runs(asked.process.pid, asked.process.start_ticks))
-      asked.ended = boottime_now();
+      asked.ended = uptime_now();
   answer_containers();
   for (auto& asked : asked_) {
     if (!is_open(asked)) continue;
@@ -167,7 +167,7 @@ void Outside::answer_containers() {
 
 // True when it told something new. Meanwhile nobody waits for it, and who asks for more is listened to.
 bool Outside::ask_engine() {
-  if (boottime_now() < ask_at_) return false;
+  if (uptime_now() < ask_at_) return false;
   std::string client;
   std::vector<Container> unknown;
   {
@@ -188,7 +188,7 @@ bool Outside::ask_engine() {
     return !stopping_;
   });
   if (!told) {
-    ask_at_ = boottime_now() + ask_again;
+    ask_at_ = uptime_now() + ask_again;
     return false;
   }
   std::lock_guard lock(looking_);

@@ -147,7 +147,7 @@ void Outside::thaw() {
 }
 
 std::string Outside::kill(Duration limit) {
-  const Instant until = boottime_now() + limit;
+  const Instant until = uptime_now() + limit;
   {
     // Also of one that has ended by itself: whoever was to remove it may have been killed.
     std::lock_guard lock(mutex_);
@@ -156,7 +156,7 @@ std::string Outside::kill(Duration limit) {
   while (true) {
     // Asked first: what becomes known after that is killed in the next round.
     const bool more = expects();
-    const Instant begun = boottime_now();
+    const Instant begun = uptime_now();
     if (more) look();
     const Duration pause = pause_after(begun, between_looks);
     kill_known();
@@ -166,7 +166,7 @@ std::string Outside::kill(Duration limit) {
       forget_all();
       return left;
     }
-    if (boottime_now() >= until) return left.empty() ? "a pending request to a container engine" : left;
+    if (uptime_now() >= until) return left.empty() ? "a pending request to a container engine" : left;
     sleep_for(pause);
   }
 }
@@ -252,7 +252,7 @@ void Outside::look_for_talkers(Duration age) {
 void Outside::say_unclear() {
   std::string text;
   for (const auto& asked : asked_)
-    if (asked.unclear || (asked.missed && boottime_now() > asked.since + unclear_after))
+    if (asked.unclear || (asked.missed && uptime_now() > asked.since + unclear_after))
       append_item(
           text, " ",
           fmt::format(

@@ -41,13 +41,13 @@ Result<ActionEnd> run_action(ProgramSettings settings, Output& output, Duration 
                }));
   output.close_write_end();
   const int pidfd = static_cast<int>(syscall(SYS_pidfd_open, pid, 0));
-  Instant last = boottime_now(), until = last + limit;
+  Instant last = uptime_now(), until = last + limit;
   ActionEnd end;
   bool finished = false, wanted = true;
   while (!(finished = ended(pid, &end.status)) && last < until && wanted) {
     pollfd p{pidfd, POLLIN, 0};
     poll(&p, 1, static_cast<int>(std::min<int64_t>(look_every_ms, (until - last).ms())));
-    const Instant now = boottime_now();
+    const Instant now = uptime_now();
     if (hooks.paused && hooks.paused()) until = until + (now - last);
     last = now;
     if (hooks.meanwhile) hooks.meanwhile();

@@ -144,7 +144,7 @@ Output::Read Output::read_some() {
 }
 
 void Output::tell(std::string text) {
-  const Instant now = boottime_now();
+  const Instant now = uptime_now();
   if (now >= period_ + told_period) {
     period_ = now;
     told_ = 0;
@@ -158,8 +158,8 @@ void Output::tell(std::string text) {
 
 std::vector<std::string> Output::last_lines() {
   int waiting = 0;
-  for (Instant until = boottime_now() + catch_up_max;
-       ioctl(read_end_, FIONREAD, &waiting) == 0 && waiting > 0 && boottime_now() < until;)
+  for (Instant until = uptime_now() + catch_up_max;
+       ioctl(read_end_, FIONREAD, &waiting) == 0 && waiting > 0 && uptime_now() < until;)
     usleep(200);
   std::lock_guard lock(mutex_);
   std::vector<std::string> out(last_.begin(), last_.end());

@@ -44,7 +44,7 @@ std::string fresh_mark(const std::string& name) {
 }
 
 void let_killed_end(Instant killed) {
-  sleep_for(std::clamp(boottime_now() - killed, Duration::microseconds(500), Duration::milliseconds(100)));
+  sleep_for(std::clamp(uptime_now() - killed, Duration::microseconds(500), Duration::milliseconds(100)));
 }
 
 std::string file_name(const std::string& resource) {
@@ -155,7 +155,7 @@ bool ProcessTree::kill_marked(Duration age) const {
 
 bool ProcessTree::kill_and_wait(Duration limit) const {
   if (empty()) return true;
-  const Instant begun = boottime_now(), until = begun + limit;
+  const Instant begun = uptime_now(), until = begun + limit;
   if (leader != 0) {
     kill(leader, SIGKILL);  // it may not have made its group yet
     kill(-leader, SIGKILL);
@@ -167,7 +167,7 @@ bool ProcessTree::kill_and_wait(Duration limit) const {
   while (true) {
     // Once more at the end: what was being forked may have been missed.
     bool gone = (control_group.path().empty() || !control_group.populated()) && reap() && !kill_marked();
-    if (gone || boottime_now() >= until) return gone;
+    if (gone || uptime_now() >= until) return gone;
     let_killed_end(begun);
   }
 }

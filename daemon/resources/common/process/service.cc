@@ -60,7 +60,7 @@ Status Service::prepare(const sdk::Context& context, Plan made) {
     running_ = false;
   }
   stop_failed_ = false;
-  checked_at_.assign(plan_->checks.size(), boottime_now());
+  checked_at_.assign(plan_->checks.size(), uptime_now());
   RETURN_IF_ERROR(host_.record("process", any_process, tree_.mark));
   if (!tree_.control_group.path().empty())
     RETURN_IF_ERROR(host_.record("cgroup", tree_.control_group.path()));
@@ -95,7 +95,7 @@ Status Service::end_earlier() {
 }
 
 Status Service::start() {
-  const Instant until = boottime_now() + plan_->start.limit;
+  const Instant until = uptime_now() + plan_->start.limit;
   HOLDFAST_TRY(output_, Output::make([host = host_](const std::string& line) { host.info(line); }));
   HOLDFAST_TRY(auto end,
                run(Verb::start, plan_->start, *output_, host_.pending("Starting " + plan_->what + ".")));
@@ -110,10 +110,10 @@ Status Service::start() {
 // Some return from "start" before the service answers.
 Status Service::await_running(Instant until) {
   const KeepWaiting keep_waiting = host_.pending(fmt::format("Waiting until {} runs.", plan_->what));
-  for (const Instant begun = boottime_now(); keep_waiting();) {
+  for (const Instant begun = uptime_now(); keep_waiting();) {
     const Status alive = check(plan_->checks.front(), keep_waiting);
     if (alive || alive.error().code != ErrorCode::not_found) return alive;
-    const Instant now = boottime_now();
+    const Instant now = uptime_now();
     if (now >= until || (now - begun > settle_max && !has_daemons()))
       return fail(ErrorCode::io,
                   fmt::format("{} was started, but does not run: {}", plan_->what, alive.error().text()), 0,
@@ -183,7 +183,7 @@ Status Service::is_alive() {
 
 // The usual check; a deeper one when its time has come.
 const Call& Service::due_check() {
-  const Instant now = boottime_now();
+  const Instant now = uptime_now();
   for (size_t i = plan_->checks.size() - 1; i > 0; --i) {
     if (now - checked_at_[i] < plan_->checks[i].every) continue;
     checked_at_[i] = now;
@@ -232,7 +232,7 @@ void Service::watch() {
     actions.unlock();
     if (!alive && watching_ && !held_) host_.failed(alive.error().text());
     // Whose processes come and go all the time is not checked all the time.
-    for (const Instant until = boottime_now() + checks_apart; watching_ && boottime_now() < until;)
+    for (const Instant until = uptime_now() + checks_apart; watching_ && uptime_now() < until;)
       usleep(20'000);
   }
 }

@@ -71,7 +71,7 @@ void ProcessSweep::kill_all() {
   left_ = find_all();  // The leaders are still alive here.
   kill_left();
   for (const auto& path : control_groups_) units::ControlGroup::at(path).kill_all();
-  for (const Instant until = boottime_now() + kill_timeout; !left_.empty() && boottime_now() < until;) {
+  for (const Instant until = uptime_now() + kill_timeout; !left_.empty() && uptime_now() < until;) {
     sleep_for(look_every);
     left_ = find_all();
     kill_left();
@@ -93,8 +93,8 @@ Status ProcessSweep::end_control_group(const LedgerEntry& entry) {
   const auto group = units::ControlGroup::at(entry.key);
   group.kill_all();           // Before Linux 5.14, a fork can escape one kill.
   (void)group.freeze(false);  // The group may be gone. Only its remaining members matter.
-  const Instant until = boottime_now() + kill_timeout;
-  while (rmdir(entry.key.c_str()) != 0 && errno == EBUSY && boottime_now() < until) sleep_for(look_every);
+  const Instant until = uptime_now() + kill_timeout;
+  while (rmdir(entry.key.c_str()) != 0 && errno == EBUSY && uptime_now() < until) sleep_for(look_every);
   for (const pid_t pid : group.members())
     if (can_act(pid))
       return fail(

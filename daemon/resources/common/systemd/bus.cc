@@ -156,7 +156,7 @@ Bus::Bus() : wake_fd_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
 
 void Bus::run() {
   pthread_setname_np(pthread_self(), "systemd");
-  since_ = boottime_now();
+  since_ = uptime_now();
   while (true) {
     if (bus_ == nullptr) connect();
     send_requests();
@@ -164,7 +164,7 @@ void Bus::run() {
     while (bus_ != nullptr && (r = sd_bus_process(bus_, nullptr)) > 0) {
     }
     bool greeted = bus_ != nullptr && r >= 0 && sd_bus_is_ready(bus_) > 0;
-    if (r < 0 || (bus_ != nullptr && !greeted && boottime_now() > since_ + greeting_patience)) disconnect();
+    if (r < 0 || (bus_ != nullptr && !greeted && uptime_now() > since_ + greeting_patience)) disconnect();
     pollfd fds[2] = {{wake_fd_, POLLIN, 0}, {-1, 0, 0}};
     int wait_ms = reconnect_ms;
     if (bus_ != nullptr) {
@@ -178,9 +178,9 @@ void Bus::run() {
 }
 
 void Bus::connect() {
-  bus_ = connect_to_systemd(boottime_now() > since_ + own_socket_patience);
+  bus_ = connect_to_systemd(uptime_now() > since_ + own_socket_patience);
   if (bus_ == nullptr) return;
-  since_ = boottime_now();
+  since_ = uptime_now();
   // Without a daemon in between these only say where a signal goes.
   sd_bus_match_signal_async(bus_, nullptr, systemd, manager, manager_interface, "JobRemoved", on_job_removed,
                             nullptr, this);
@@ -203,7 +203,7 @@ void Bus::disconnect() {
   std::lock_guard lock(mutex_);
   for (auto& request : requests_) request->slot = sd_bus_slot_unref(request->slot);
   bus_ = sd_bus_close_unref(bus_);
-  since_ = boottime_now();
+  since_ = uptime_now();
 }
 
 void Bus::send_requests() {
@@ -267,13 +267,13 @@ void Bus::add(std::shared_ptr<Request> request) {
 }
 
 Status Bus::await(const std::vector<std::shared_ptr<Request>>& requests, Duration limit, const KeepWaiting& keep_waiting) {
-  const Instant until = boottime_now() + limit;
+  const Instant until = uptime_now() + limit;
   auto answered = [&] {
     return std::all_of(requests.begin(), requests.end(), [](const auto& r) { return r->result.has_value(); });
   };
   std::unique_lock lock(mutex_);
   while (true) {
-    Instant now = boottime_now();
+    Instant now = uptime_now();
     Duration slice = std::min(until - now, keep_waiting ? Duration::milliseconds(50) : until - now);
     if (changed_.wait_for(lock, std::chrono::nanoseconds(slice.ns), answered)) {
       for (const auto& request : requests) RETURN_IF_ERROR(*request->result);
@@ -285,7 +285,7 @@ Status Bus::await(const std::vector<std::shared_ptr<Request>>& requests, Duratio
       wanted = keep_waiting();
       lock.lock();
     }
-    if (wanted && boottime_now() < until) continue;
+    if (wanted && uptime_now() < until) continue;
     for (const auto& request : requests) request->abandoned = true;
     eventfd_write(wake_fd_, 1);
     const std::string method = requests.front()->method;

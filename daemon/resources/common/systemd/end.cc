@@ -37,7 +37,7 @@ bool triggers_ended(const Unit& unit, Duration time_limit) {
 }  // namespace
 
 Status end_at_once(const std::string& name, const std::string& control_group, Duration limit) {
-  const Instant until = boottime_now() + limit;
+  const Instant until = uptime_now() + limit;
   std::string known = control_group;
   for (Duration time_limit = first_patience;; time_limit = std::min(time_limit * 2, most_patience)) {
     ControlGroup group(known);
@@ -47,10 +47,10 @@ Status end_at_once(const std::string& name, const std::string& control_group, Du
     if (unit && !unit->control_group.empty()) known = unit->control_group;
     if (unit && triggers_ended(*unit, time_limit) && has_ended(*unit) && !ControlGroup(known).populated()) {
       if (unit->active == "failed") (void)reset_failed(name, time_limit);
-      return lift_latch(name, std::max(until - boottime_now(), time_limit));
+      return lift_latch(name, std::max(until - uptime_now(), time_limit));
     }
     if (unit) stop_now(*unit, time_limit);
-    if (boottime_now() >= until)
+    if (uptime_now() >= until)
       return fail(ErrorCode::busy, unit ? fmt::format("Cannot stop {}: the unit was killed but is still "
                                                       "{}/{}, because a process is blocked on a device",
                                                       name, unit->active, unit->sub)

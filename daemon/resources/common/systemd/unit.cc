@@ -53,19 +53,19 @@ Result<std::string> run_job(const char* method, const std::string& name, const K
   while (!job && job.error().code == ErrorCode::timeout && keep_waiting())
     job = bus.begin_job(method, name, "replace", answer_patience);
   if (!job) return fail(job.error());
-  Instant look_at = boottime_now() + look_every;
+  Instant look_at = uptime_now() + look_every;
   while (true) {
     if (auto result = bus.await(*job, ask_every)) return *result;
     if (!keep_waiting())
       return fail(ErrorCode::cancelled, fmt::format("{} of {} was cancelled", std::string(method), name));
-    if (boottime_now() < look_at) continue;
+    if (uptime_now() < look_at) continue;
     // Its end is told once, and not to a connection that was just being made again.
     auto unit = read_state(name, answer_patience);
     if (unit && unit->job != (*job)->id) return bus.await(*job, {}).value_or("done");
     if (unit && is_up(unit->active) && std::string_view(method) == "StopUnit" && waits_for_the_service(name))
       if (auto hurried = bus.begin_job(method, name, "ignore-dependencies", answer_patience))
         job = std::move(hurried);
-    look_at = boottime_now() + look_every;
+    look_at = uptime_now() + look_every;
   }
 }
 

@@ -20,7 +20,7 @@ Status Host::record(const char* kind, const std::string& key, const std::string&
 }
 
 bool Host::sleep(Duration time) const {
-  for (Instant until = boottime_now() + time; boottime_now() < until;) {
+  for (Instant until = uptime_now() + time; uptime_now() < until;) {
     if (cancelled()) return false;
     usleep(5000);
   }
@@ -28,10 +28,10 @@ bool Host::sleep(Duration time) const {
 }
 
 KeepWaiting Host::pending(const std::string& text) const {
-  return [host = *this, text, next = boottime_now() + progress_every]() mutable {
-    if (boottime_now() >= next) {
+  return [host = *this, text, next = uptime_now() + progress_every]() mutable {
+    if (uptime_now() >= next) {
       host.progress(text);
-      next = boottime_now() + progress_every;
+      next = uptime_now() + progress_every;
     }
     return !host.cancelled();
   };

@@ -226,7 +226,7 @@ TEST(Api, GarbageEndsItsOwnConnectionOnly) {
   const std::string address = "127.0.0.1:" + std::to_string(net.config.peers[0].port);
   for (std::string bytes : {std::string("\xff\xff\xff\xff"), std::string("\x03\0\0\0\xff\xff\xff", 7)}) {
     auto answer = net.beside([&]() -> Result<size_t> {
-      const Instant end = boottime_now() + time_limit;
+      const Instant end = uptime_now() + time_limit;
       HOLDFAST_TRY(auto raw, pki::TlsClient::connect(address, pki::api_alpn, &own, end));
       RETURN_IF_ERROR(raw.write(bytes, end));
       char byte = 0;

@@ -204,15 +204,15 @@ TEST_F(EngineTest, AClientThatForksIsNotTwo) {
   StartContainer();
   const auto nothing = [](auto&&...) {};
   Outside outside({unit.path(), [] { return std::string(); }, nothing, nothing});
-  const Instant until = boottime_now() + Duration::seconds(20);
-  while (outside.running().empty() && boottime_now() < until) usleep(20'000);
+  const Instant until = uptime_now() + Duration::seconds(20);
+  while (outside.running().empty() && uptime_now() < until) usleep(20'000);
   EXPECT_EQ(outside.running(), "container web") << outside.warning();
   unit.kill_all();
   waitpid(asks, nullptr, 0);
   EXPECT_EQ(outside.kill(Duration::seconds(5)), "");
   EXPECT_FALSE(lives());
   process_ = 0;
-  while (!unit.remove() && boottime_now() < until + Duration::seconds(10)) usleep(10'000);
+  while (!unit.remove() && uptime_now() < until + Duration::seconds(10)) usleep(10'000);
 }
 
 TEST_F(EngineTest, WhatMayBeAnothersStaysHeldForThat) {
