@@ -40,38 +40,38 @@ thread_local uint64_t left_behind = 0;
 class Helper {
  public:
   explicit Helper(std::function<int()> work) {
-    birth_->work = std::move(work);
-    sem_init(&birth_->known, 0, 0);
-    lane_.post([birth = birth_] { give_birth(*birth); });
-    while (sem_wait(&birth_->known) != 0) continue;
+    spawn_arguments_->work = std::move(work);
+    sem_init(&spawn_arguments_->known, 0, 0);
+    lane_.post([spawn_arguments = spawn_arguments_] { spawn_child(*spawn_arguments); });
+    while (sem_wait(&spawn_arguments_->known) != 0) continue;
   }
-  pid_t pid() const { return birth_->pid; }  // -1: there is none
-  int error() const { return birth_->error; }
+  pid_t pid() const { return spawn_arguments_->pid; }  // -1: there is none
+  int error() const { return spawn_arguments_->error; }
 
  private:
-  struct Birth {
+  struct SpawnArguments {
     std::function<int()> work;
     sem_t known;
     std::atomic<pid_t> pid = -1;
     std::atomic<int> error = 0;
   };
 
-  static int become(Birth& birth) {
-    birth.pid = static_cast<pid_t>(syscall(SYS_getpid));
-    sem_post(&birth.known);
+  static int become(SpawnArguments& spawn_arguments) {
+    spawn_arguments.pid = static_cast<pid_t>(syscall(SYS_getpid));
+    sem_post(&spawn_arguments.known);
     reset_signals();
-    return birth.work() & 0xff;
+    return spawn_arguments.work() & 0xff;
   }
 
   // Returns when the child has executed a program, or has ended.
-  static void give_birth(Birth& birth) {
-    const pid_t pid = clone_child([&birth] { return become(birth); }, sharing);
-    birth.error = errno;
-    birth.pid = pid;
-    sem_post(&birth.known);
+  static void spawn_child(SpawnArguments& spawn_arguments) {
+    const pid_t pid = clone_child([&spawn_arguments] { return become(spawn_arguments); }, sharing);
+    spawn_arguments.error = errno;
+    spawn_arguments.pid = pid;
+    sem_post(&spawn_arguments.known);
   }
 
-  const std::shared_ptr<Birth> birth_ = std::make_shared<Birth>();
+  const std::shared_ptr<SpawnArguments> spawn_arguments_ = std::make_shared<SpawnArguments>();
   WorkerThread lane_{"helper"};  // until the end: a program may ask to die with its parent thread
 };
 
