@@ -11,7 +11,7 @@
 
 #include "base/time/clock.h"
 #include "base/time/lifetimes.h"
-#include "keeper.h"
+#include "address_refresher.h"
 #include "netaddr/claims.h"
 #include "sdk/plugin.h"
 #include "settings.h"
@@ -22,10 +22,10 @@ namespace {
 // RFC 5227, 2.4: DEFEND_INTERVAL. Two machines that both defended it at once would never end.
 constexpr Duration defend_interval = Duration::seconds(10);
 
-class IpAddress : public sdk::Instance, private Keeper::Kept {
+class IpAddress : public sdk::Instance, private AddressRefresher::Kept {
  public:
   static Result<std::unique_ptr<IpAddress>> open(sdk::Host host, const sdk::Context& context) {
-    HOLDFAST_TRY(auto keeper, Keeper::shared());
+    HOLDFAST_TRY(auto keeper, AddressRefresher::shared());
     std::unique_ptr<IpAddress> made(new IpAddress(host, std::move(keeper)));
     HOLDFAST_TRY(made->settings_, Settings::read(context));
     return made;
@@ -176,7 +176,7 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
     return {};
   }
 
-  IpAddress(sdk::Host host, std::shared_ptr<Keeper> keeper)
+  IpAddress(sdk::Host host, std::shared_ptr<AddressRefresher> keeper)
       : host_(host), keeper_(std::move(keeper)), event_fd_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
     keeper_->add(this);
   }
@@ -271,7 +271,7 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
   }
 
   // Refreshes, announces, defends, watches the carrier.
-  std::optional<Instant> keep(Keeper::News news, Descriptor& kernel) override {
+  std::optional<Instant> keep(AddressRefresher::News news, Descriptor& kernel) override {
     const std::unique_lock lock(mutex_, std::try_to_lock);
     if (!lock) return std::nullopt;
     if (!kept_) return Instant::infinite();
@@ -361,7 +361,7 @@ class IpAddress : public sdk::Instance, private Keeper::Kept {
   }
 
   sdk::Host host_;
-  const std::shared_ptr<Keeper> keeper_;
+  const std::shared_ptr<AddressRefresher> keeper_;
   const int event_fd_;  // the monitor's: failed
 
   std::mutex mutex_;  // guards what follows

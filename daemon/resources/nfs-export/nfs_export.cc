@@ -15,7 +15,7 @@
 #include "fs-hooks/mounts/mounts.h"
 #include "fs-hooks/nfs/exports.h"
 #include "grace.h"
-#include "lock_keeper.h"
+#include "lock_tracker.h"
 #include "resources/nfs-export/clients.h"
 #include "sdk/plugin.h"
 #include "sdk/preflight.h"
@@ -77,9 +77,9 @@ class NfsExport : public sdk::Instance {
     // Another export may be about to start the same server, or to start it anew.
     static std::mutex server;
     const std::lock_guard one_by_one(server);
-    std::shared_ptr<LockKeeper> keeper;
+    std::shared_ptr<LockTracker> keeper;
     if (!settings.mounted.empty())
-      keeper = std::make_shared<LockKeeper>(
+      keeper = std::make_shared<LockTracker>(
           host_, settings.mounted + "/.holdfast-nfs-locks-" + settings.id.substr(0, 8), settings.id);
     HOLDFAST_TRY(auto grace, start_server(settings, keeper && keeper->has_to_tell()));
     {
@@ -336,7 +336,7 @@ class NfsExport : public sdk::Instance {
   // Clients find their files where the group goes; what they have open here must not keep the file system.
   // After a crash of the monitor its sweep does the same, before it dismounts.
   Result<sdk::Ended> end(const Current& now, Duration limit, const KeepWaiting& keep_waiting) {
-    std::shared_ptr<LockKeeper> keeper;
+    std::shared_ptr<LockTracker> keeper;
     {
       std::lock_guard lock(mutex_);
       std::swap(keeper, keeper_);
@@ -357,7 +357,7 @@ class NfsExport : public sdk::Instance {
   Settings settings_;
   std::vector<fs::Export> exports_;  // none while it is offline
   dev_t device_ = 0;
-  std::shared_ptr<LockKeeper> keeper_;
+  std::shared_ptr<LockTracker> keeper_;
 };
 
 }  // namespace

@@ -1,4 +1,4 @@
-#include "keeper.h"
+#include "address_refresher.h"
 
 #include <pthread.h>
 #include <sched.h>
@@ -27,18 +27,18 @@ Status watch(int events, int fd, uint32_t how) {
 
 }  // namespace
 
-Result<std::shared_ptr<Keeper>> Keeper::shared() {
+Result<std::shared_ptr<AddressRefresher>> AddressRefresher::shared() {
   static std::mutex mutex;
-  static std::weak_ptr<Keeper> one;
+  static std::weak_ptr<AddressRefresher> one;
   const std::lock_guard lock(mutex);
   if (auto keeper = one.lock()) return keeper;
-  std::shared_ptr<Keeper> keeper(new Keeper);
+  std::shared_ptr<AddressRefresher> keeper(new AddressRefresher);
   RETURN_IF_ERROR(keeper->start());
   one = keeper;
   return keeper;
 }
 
-Status Keeper::start() {
+Status AddressRefresher::start() {
   inherit_priority(mutex_);
   events_ = Descriptor(epoll_create1(EPOLL_CLOEXEC));
   wake_ = Descriptor(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
@@ -51,34 +51,34 @@ Status Keeper::start() {
   return {};
 }
 
-Keeper::~Keeper() {
+AddressRefresher::~AddressRefresher() {
   if (!thread_.joinable()) return;
   stopping_ = true;
   eventfd_write(wake_.get(), 1);
   thread_.join();
 }
 
-void Keeper::add(Kept* kept) {
+void AddressRefresher::add(Kept* kept) {
   const std::lock_guard lock(mutex_);
   all_.insert(kept);
 }
 
-void Keeper::remove(Kept* kept) {
+void AddressRefresher::remove(Kept* kept) {
   const std::lock_guard lock(mutex_);
   all_.erase(kept);
 }
 
-void Keeper::wake(Kept* kept) {
+void AddressRefresher::wake(Kept* kept) {
   kept->woken_ = true;
   eventfd_write(wake_.get(), 1);
 }
 
-Status Keeper::listen(Kept* kept, int claims) {
+Status AddressRefresher::listen(Kept* kept, int claims) {
   kept->claims_fd_ = claims;
   return watch(events_.get(), claims, EPOLLET);
 }
 
-void Keeper::run() {
+void AddressRefresher::run() {
   pthread_setname_np(pthread_self(), "addresses");
   // With hundreds of addresses, the thread needs priority on a busy machine.
   make_real_time();
@@ -97,7 +97,7 @@ void Keeper::run() {
   }
 }
 
-Instant Keeper::keep_all(Descriptor& kernel) {
+Instant AddressRefresher::keep_all(Descriptor& kernel) {
   const bool links = links_->drain(), routes = routes_->drain();
   const Instant now = uptime_now();
   Instant next = Instant::infinite(), yield_at = now + slice;

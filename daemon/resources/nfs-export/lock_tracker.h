@@ -13,13 +13,13 @@
 
 namespace holdfast::nfs {
 
-class LockKeeper {
+class LockTracker {
  public:
   // `file` is on that file system. `id` is unique to the resource, and is used in file names.
-  LockKeeper(sdk::Host host, std::string file, std::string id);
-  ~LockKeeper();  // Returns quickly, and leaves the file unchanged.
-  LockKeeper(const LockKeeper&) = delete;
-  LockKeeper& operator=(const LockKeeper&) = delete;
+  LockTracker(sdk::Host host, std::string file, std::string id);
+  ~LockTracker();  // Returns quickly, and leaves the file unchanged.
+  LockTracker(const LockTracker&) = delete;
+  LockTracker& operator=(const LockTracker&) = delete;
 
   // Returns true if clients had locks on the previous owner.
   bool has_to_tell() const { return !earlier_.clients.empty() && !earlier_.servers.empty(); }

@@ -1,4 +1,4 @@
-#include "lock_keeper.h"
+#include "lock_tracker.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -115,31 +115,31 @@ std::string names_of(const LockHolders& holders) {
 
 }  // namespace
 
-LockKeeper::LockKeeper(sdk::Host host, std::string file, std::string id)
+LockTracker::LockTracker(sdk::Host host, std::string file, std::string id)
     : host_(host),
       file_(std::move(file)),
       folder_("/run/holdfast/nfs-notify-" + id),
       earlier_(read_lock_holders(read_own(file_))),
       stop_fd_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {}
 
-LockKeeper::~LockKeeper() {
+LockTracker::~LockTracker() {
   eventfd_write(stop_fd_, 1);
   if (thread_.joinable()) thread_.join();
   close(stop_fd_);
 }
 
-void LockKeeper::start(std::unique_ptr<Grace> grace) {
+void LockTracker::start(std::unique_ptr<Grace> grace) {
   grace_ = std::move(grace);
   kept_ = earlier_;
   thread_ = std::thread([this] { run(); });
 }
 
-bool LockKeeper::continues() {
+bool LockTracker::continues() {
   pollfd stop{stop_fd_, POLLIN, 0};
   return poll(&stop, 1, 0) == 0;
 }
 
-void LockKeeper::run() {
+void LockTracker::run() {
   const int changes = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
   inotify_add_watch(changes, statd_folder().c_str(), IN_CLOSE_WRITE | IN_CREATE | IN_DELETE | IN_MOVE);
   std::set<std::string> to_tell = has_to_tell() ? earlier_.servers : std::set<std::string>{};
@@ -179,7 +179,7 @@ void LockKeeper::run() {
   close(changes);
 }
 
-void LockKeeper::keep(const LockHolders& holders) {
+void LockTracker::keep(const LockHolders& holders) {
   if (holders == kept_) return;
   const Status done = replace_durably(file_, to_text(holders), [this] { return continues(); });
   if (done) kept_ = holders;
@@ -189,7 +189,7 @@ void LockKeeper::keep(const LockHolders& holders) {
   warned_ = !done;
 }
 
-void LockKeeper::tell(const std::string& server) {
+void LockTracker::tell(const std::string& server) {
   const Status listed = write_notify_list(folder_, server, earlier_);
   const auto told = run_program({"unshare", "--mount", "sh", "-c", notify, "sh", server, folder_}, tell_limit,
                                 [this] { return continues(); });

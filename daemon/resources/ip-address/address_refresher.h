@@ -14,7 +14,7 @@
 
 namespace holdfast::ip {
 
-class Keeper {
+class AddressRefresher {
  public:
   struct News {
     bool links = false, routes = false, claims = false;
@@ -27,7 +27,7 @@ class Keeper {
     virtual std::optional<Instant> keep(News news, Descriptor& kernel) = 0;
 
    private:
-    friend class Keeper;
+    friend class AddressRefresher;
     std::atomic<bool> woken_ = false;
     std::atomic<int> claims_fd_ = -1;
     News news_;  // Only the refresher's thread uses these two.
@@ -35,8 +35,8 @@ class Keeper {
   };
 
   // All concurrent users share one instance.
-  static Result<std::shared_ptr<Keeper>> shared();
-  ~Keeper();
+  static Result<std::shared_ptr<AddressRefresher>> shared();
+  ~AddressRefresher();
 
   void add(Kept* kept);
   // No call to `kept` happens afterwards.
@@ -46,7 +46,7 @@ class Keeper {
   Status listen(Kept* kept, int claims);
 
  private:
-  Keeper() = default;
+  AddressRefresher() = default;
   Status start();
   void run();
   Instant keep_all(Descriptor& kernel);
