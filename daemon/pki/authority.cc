@@ -53,11 +53,11 @@ bool set_serial(X509* certificate) {
 }
 
 // A certificate without extensions, or null.
-X509Ptr make_certificate(EVP_PKEY* public_key, X509_NAME* issuer, Duration life) {
+X509Ptr make_certificate(EVP_PKEY* public_key, X509_NAME* issuer, Duration lifetime) {
   X509Ptr certificate(X509_new());
   if (!certificate || X509_set_version(certificate.get(), X509_VERSION_3) != 1) return nullptr;
   if (!set_serial(certificate.get())) return nullptr;
-  const long end = life.ms() / 1000;
+  const long end = lifetime.ms() / 1000;
   const long start = std::min(end, 0L) - backdated.ms() / 1000;
   if (!X509_gmtime_adj(X509_getm_notBefore(certificate.get()), start)) return nullptr;
   if (!X509_gmtime_adj(X509_getm_notAfter(certificate.get()), end)) return nullptr;
@@ -66,7 +66,7 @@ X509Ptr make_certificate(EVP_PKEY* public_key, X509_NAME* issuer, Duration life)
 }
 
 Result<std::string> sign_node(const KeyPair& authority, EVP_PKEY* public_key, const std::string& node_name,
-                              NodeId node, const std::string& cluster_id, Duration life) {
+                              NodeId node, const std::string& cluster_id, Duration lifetime) {
   if (node.value < 1 || node.value > nodes_max)
     return fail(ErrorCode::invalid_argument,
                 fmt::format("Cannot issue a certificate for node '{}': node id {} is not between 1 and 64",
@@ -88,7 +88,7 @@ Result<std::string> sign_node(const KeyPair& authority, EVP_PKEY* public_key, co
         ErrorCode::invalid_argument,
         fmt::format("Cannot issue a certificate for node '{}': the CA key does not match the CA certificate",
                     node_name));
-  X509Ptr leaf = make_certificate(public_key, X509_get_subject_name(issuer.get()), life);
+  X509Ptr leaf = make_certificate(public_key, X509_get_subject_name(issuer.get()), lifetime);
   if (!leaf) return openssl_failure(fmt::format("Cannot create a certificate for node '{}'", node_name));
   X509_NAME* subject = X509_get_subject_name(leaf.get());
   bool ok = add_name(subject, "CN", node_name) && add_name(subject, "O", cluster_id) &&
@@ -167,7 +167,7 @@ Result<std::string> sign_csr(const KeyPair& authority, const std::string& csr_pe
 
 Result<std::string> sign_csr(const KeyPair& authority, const std::string& csr_pem,
                              const std::string& node_name, NodeId node, const std::string& cluster_id,
-                             Duration life) {
+                             Duration lifetime) {
   X509ReqPtr request = parse_request(csr_pem);
   EVP_PKEY* key = request ? X509_REQ_get0_pubkey(request.get()) : nullptr;
   if (!key) return fail(ErrorCode::invalid_argument, "the certificate request is malformed");
@@ -176,7 +176,7 @@ Result<std::string> sign_csr(const KeyPair& authority, const std::string& csr_pe
     return fail(ErrorCode::invalid_argument, "the certificate request is not signed by its own key");
   if (!EVP_PKEY_is_a(key, "EC") || EVP_PKEY_get_bits(key) != 256)
     return fail(ErrorCode::invalid_argument, "the certificate request must have a P-256 key");
-  return sign_node(authority, key, node_name, node, cluster_id, life);
+  return sign_node(authority, key, node_name, node, cluster_id, lifetime);
 }
 
 }  // namespace holdfast::pki

@@ -57,14 +57,14 @@ std::string key_file_text(const KeyPair& own) {
   return own.private_key_pem + own.certificate_pem;
 }
 
-Result<CertificateLife> life_of(const std::string& certificate_pem) {
+Result<CertificateValidity> validity_of(const std::string& certificate_pem) {
   const X509Ptr certificate = parse_certificate(certificate_pem);
   if (!certificate) return fail(ErrorCode::invalid_argument, "the data is not a certificate in PEM format");
-  return CertificateLife{to_unix(X509_get0_notBefore(certificate.get())) + backdated.ms() / 1000,
+  return CertificateValidity{to_unix(X509_get0_notBefore(certificate.get())) + backdated.ms() / 1000,
                          to_unix(X509_get0_notAfter(certificate.get()))};
 }
 
-int64_t renewal_due_unix(const CertificateLife& certificate, Duration longest) {
+int64_t renewal_due_unix(const CertificateValidity& certificate, Duration longest) {
   const int64_t own = certificate.ends_unix - certificate.issued_unix;
   return certificate.issued_unix + std::min(longest.ms() / 1000, own) * 2 / 3;
 }

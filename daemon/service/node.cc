@@ -184,7 +184,7 @@ void Node::before_output(const core::Event&, const core::Output& output) {
 }
 
 void Node::after_step(const core::Event& event, const core::Output& output) {
-  if (output.life_ended) stall_watch_.reset();
+  if (output.incarnation_ended) stall_watch_.reset();
   StallWatch::done(name_of_event(event));
 }
 

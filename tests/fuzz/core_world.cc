@@ -170,7 +170,7 @@ void CoreWorld::take(Output output) {
   HOLDFAST_ASSERT(bytes <= output_bytes_max);
   HOLDFAST_ASSERT(output.next_deadline > now_);
   deadline_ = output.next_deadline;
-  if (output.life_ended) alive_ = false;
+  if (output.incarnation_ended) alive_ = false;
   for (const auto& plan : output.plannings) step(plan(core_.tree()));
 }
 

@@ -136,7 +136,7 @@ void Conformance::stepped(int node, const core::Event& event, const core::Output
     }
     if (!dropped(n, op)) ordered(node, n, op);
   }
-  if (output.life_ended) take(Step::leave);
+  if (output.incarnation_ended) take(Step::leave);
 }
 
 // Forged histories lack a command.

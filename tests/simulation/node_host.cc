@@ -197,8 +197,8 @@ void NodeHost::after_step(const core::Event&, const core::Output& output) {
   if (!dead_) observer_.after_step(machine_.id);
   stepping_ = false;
   if (dead_) return after({}, [this] { kill(machine_.random.chance(30)); });
-  if (!output.life_ended) return;
-  watchdog_armed_ = output.life_ended->reset;
+  if (!output.incarnation_ended) return;
+  watchdog_armed_ = output.incarnation_ended->reset;
   network_.detach(machine_.id);
 }
 

@@ -516,10 +516,10 @@ void Core::continue_leaving() {
   if (leaving->quorum != Quorum::resigned && !late) return;
   if (membership_.phase() != Phase::leaving) membership_.leave(leaving->reason, now_);
   if (ended) membership_.resources_ended(now_);
-  out_.life_ended = LifeEnded{leaving->reason, leaving->was_asked, leaving->wants_reset,
+  out_.incarnation_ended = IncarnationEnded{leaving->reason, leaving->was_asked, leaving->wants_reset,
                               membership_.stood_still(), leaving->hands_over};
   life_ = Over{leaving->reason};
-  api_handler_.close(out_.life_ended->reason, ended);
+  api_handler_.close(out_.incarnation_ended->reason, ended);
 }
 
 void Core::handle(const TransactionAsked& e) {

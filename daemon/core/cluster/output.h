@@ -31,7 +31,7 @@
 namespace holdfast::core {
 
 // The incarnation has ended. Its resources have stopped, or the monitors will stop them.
-struct LifeEnded {
+struct IncarnationEnded {
   std::string reason;
   bool stop = false;         // Exit. Otherwise start a new incarnation after a back-off.
   bool reset = false;        // Wait for the watchdog to reset the machine while resources remain.
@@ -88,7 +88,7 @@ struct Output {
   };
 
   // safety
-  std::optional<LifeEnded> life_ended;
+  std::optional<IncarnationEnded> incarnation_ended;
   std::optional<GateLease> gates;
   // lun
   std::vector<LunOp> lun;

@@ -39,13 +39,13 @@ TEST(Pki, ACertificateOfSecondsIsDueAfterTwoThirds) {
   const auto certificate =
       sign_csr(*authority, *make_csr(key, "alpha"), "alpha", NodeId{7}, cluster, Duration::seconds(9));
   ASSERT_TRUE(certificate) << certificate.error().text();
-  const auto life = life_of(*certificate);
+  const auto life = validity_of(*certificate);
   ASSERT_TRUE(life) << life.error().text();
   EXPECT_NEAR(static_cast<double>(life->issued_unix - time(nullptr)), 0, 5);
   EXPECT_EQ(life->ends_unix - life->issued_unix, 9);
   EXPECT_EQ(renewal_due_unix(*life, Duration::seconds(86400)), life->issued_unix + 6);
   EXPECT_EQ(renewal_due_unix(*life, Duration::seconds(3)), life->issued_unix + 2);
-  EXPECT_FALSE(life_of("garbage"));
+  EXPECT_FALSE(validity_of("garbage"));
 }
 
 // After a crash between the two files, and with node.pem lost.

@@ -173,10 +173,10 @@ void CaKey::sign(const core::Tree& tree) {
     if (refused_.contains(request.csr_pem)) continue;
     ++signing_;
     worker_.post([this, results = results_, ca = *ca_, request,
-                cluster = tree.get("cluster", core::cluster::Id), life = certificate_life(tree)] {
+                cluster = tree.get("cluster", core::cluster::Id), lifetime = certificate_lifetime(tree)] {
       results.post([this, request,
                     certificate = pki::sign_csr(ca, request.csr_pem, request.node_name, request.node,
-                                                cluster, life)] { answer(request, certificate); });
+                                                cluster, lifetime)] { answer(request, certificate); });
     });
   }
 }

@@ -64,7 +64,7 @@ Result<EnrollmentPlan> plan_enrollment(const pki::EnrollAsk& ask, const core::Tr
 
   EnrollmentPlan plan;
   HOLDFAST_TRY(plan.answer.certificate_pem, pki::sign_csr(authority, ask.csr_pem, ask.node_name, ask.node,
-                                                          own.cluster_id, certificate_life(tree)));
+                                                          own.cluster_id, certificate_lifetime(tree)));
   plan.answer.authority_pem = authority.certificate_pem;
 
   NodeConfig config = own;

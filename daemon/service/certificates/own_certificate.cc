@@ -40,7 +40,7 @@ OwnCertificate::OwnCertificate(asio::io_context& io, const NodeConfig& config, p
       ways_(std::move(ways)),
       pause_(pause_min, pause_max),
       results_(io) {
-  if (const auto life = pki::life_of(credentials_.own.certificate_pem)) life_ = *life;
+  if (const auto lifetime = pki::validity_of(credentials_.own.certificate_pem)) validity_ = *lifetime;
   worker_.post([tls_dir = config_.tls_dir, certificate = credentials_.own.certificate_pem] {
     if (auto copied = copy_for_people(tls_dir, certificate); !copied)
       log(Priority::warning,
@@ -56,12 +56,12 @@ void OwnCertificate::look(const core::Tree& tree, NodeSet members, Instant now, 
   if (busy_ || now < again_at_ || !renewal_is_known(tree) || !tree.exists(key)) return;
   const std::string asked = tree.get(key, core::node::CertificateRequest),
                     issued = tree.get(key, core::node::Certificate);
-  const Duration life = certificate_life(tree);
-  if (!issued.empty() && is_for_this_node(issued)) return install(issued, life);
+  const Duration lifetime = certificate_lifetime(tree);
+  if (!issued.empty() && is_for_this_node(issued)) return install(issued, lifetime);
   const bool signed_by_old_ca =
       ca_replacement_step(tree) == core::AuthorityStep::believes_both &&
       !pki::check_signed_by(in_use(), tree.get("cluster", core::cluster::NextAuthority));
-  if (signed_by_old_ca || (now_unix >= pki::renewal_due_unix(life_, life) && now >= renew_from_)) {
+  if (signed_by_old_ca || (now_unix >= pki::renewal_due_unix(validity_, lifetime) && now >= renew_from_)) {
     if (next_.csr_pem.empty() || asked != next_.csr_pem) ask();
   } else if (!asked.empty() || !issued.empty()) {
     busy_ = true;
@@ -92,22 +92,22 @@ void OwnCertificate::ask() {
   });
 }
 
-void OwnCertificate::install(const std::string& certificate_pem, Duration life) {
+void OwnCertificate::install(const std::string& certificate_pem, Duration lifetime) {
   busy_ = true;
   const pki::KeyPair own{certificate_pem, next_.key_pem};
-  worker_.post([this, results = results_, tls_dir = config_.tls_dir, own, life] {
+  worker_.post([this, results = results_, tls_dir = config_.tls_dir, own, lifetime] {
     Status written = write_config_file(pki::key_file_text(own), tls_dir + "/node.key");
     if (written) written = copy_for_people(tls_dir, own.certificate_pem);
-    results.post([this, written, own, life] {
+    results.post([this, written, own, lifetime] {
       const Status used = written ? ways_.use(own) : written;
       if (!used) return ended(used);
       credentials_.own = own;
-      life_ = *pki::life_of(own.certificate_pem);
+      validity_ = *pki::validity_of(own.certificate_pem);
       next_ = {};
-      renew_from_ = now_ + life / 3;
+      renew_from_ = now_ + lifetime / 3;
       log(Priority::notice,
           fmt::format("Renewed the certificate of this node; the new certificate expires on {}",
-                      format_utc(life_.ends_unix, "%F")));
+                      format_utc(validity_.ends_unix, "%F")));
       propose(end_renewal(config_.node),
               fmt::format("node '{}' finished renewing its certificate", config_.node_name));
     });
@@ -133,7 +133,7 @@ void OwnCertificate::ended(const Status& step) {
 }
 
 void OwnCertificate::warn(const core::Tree& tree, NodeSet members, int64_t now_unix) {
-  const int64_t end = life_.ends_unix, sixth = (end - life_.issued_unix) / 6;
+  const int64_t end = validity_.ends_unix, sixth = (end - validity_.issued_unix) / 6;
   std::string why;
   if (end - now_unix < std::min(warning_s, sixth) && now_ >= warn_from_)
     why = fmt::format("The certificate of this node expires on {} and has not been renewed: {}",

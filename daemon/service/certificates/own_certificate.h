@@ -38,19 +38,19 @@ class OwnCertificate {
   void look(const core::Tree& tree, NodeSet members, Instant now, int64_t now_unix);
   void trust(std::string authority_pem) { credentials_.authority_pem = std::move(authority_pem); }
   const std::string& in_use() const { return credentials_.own.certificate_pem; }
-  int64_t ends_unix() const { return life_.ends_unix; }
+  int64_t ends_unix() const { return validity_.ends_unix; }
 
  private:
   bool is_for_this_node(const std::string& certificate_pem) const;
   void ask();
-  void install(const std::string& certificate_pem, Duration life);
+  void install(const std::string& certificate_pem, Duration lifetime);
   void propose(core::Transaction change, std::string cause);
   void ended(const Status& step);
   void warn(const core::Tree& tree, NodeSet members, int64_t now_unix);
 
   const NodeConfig config_;
   pki::Credentials credentials_;
-  pki::CertificateLife life_;  // of the certificate in use
+  pki::CertificateValidity validity_;  // of the certificate in use
   Ways ways_;
   Request next_;       // empty unless a renewal is pending
   bool busy_ = false;  // a step is under way

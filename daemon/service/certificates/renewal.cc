@@ -19,7 +19,7 @@ bool renewal_is_known(const core::Tree& tree) {
   return tree.get("cluster", core::cluster::FunctionalLevel) >= level_of_renewal;
 }
 
-Duration certificate_life(const core::Tree& tree) {
+Duration certificate_lifetime(const core::Tree& tree) {
   return Duration::seconds(60 * static_cast<int64_t>(tree.get("cluster", core::cluster::CertificateLife)));
 }
 

@@ -22,7 +22,7 @@ using Propose =
 
 // Returns false while the cluster may contain nodes of a release that does not support renewal.
 bool renewal_is_known(const core::Tree& tree);
-Duration certificate_life(const core::Tree& tree);
+Duration certificate_lifetime(const core::Tree& tree);
 
 struct RenewalRequest {
   NodeId node;

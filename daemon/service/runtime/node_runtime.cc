@@ -146,10 +146,10 @@ void NodeRuntime::execute(core::Output& o) {
   each(o.subscriptions, [&](auto& subscription) { clients.subscribe(std::move(subscription)); });
   if (alive()) machine.set_timer(o.next_deadline);
   each(o.trace, [&](auto& text) { machine.log(Priority::info, text); });
-  if (o.life_ended && alive()) leave(*o.life_ended);
+  if (o.incarnation_ended && alive()) leave(*o.incarnation_ended);
 }
 
-void NodeRuntime::leave(const core::LifeEnded& end) {
+void NodeRuntime::leave(const core::IncarnationEnded& end) {
   over_ = true;
   ports_->machine.log(end.stop ? Priority::notice : Priority::warning,
                       fmt::format("This node left the cluster: {}", end.reason));

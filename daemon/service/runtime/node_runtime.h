@@ -48,7 +48,7 @@ class NodeRuntime {
  private:
   void step(core::Event& event);
   void execute(core::Output& output);
-  void leave(const core::LifeEnded& end);
+  void leave(const core::IncarnationEnded& end);
 
   Supervisor& supervisor_;
   const NodeConfig config_;

@@ -60,7 +60,7 @@ void Supervisor::on_quorum_replaced(const std::string& device) {
   host_.save_quorum(config_.quorum);
 }
 
-void Supervisor::on_ended(const core::LifeEnded& end) {
+void Supervisor::on_ended(const core::IncarnationEnded& end) {
   failures_ = 0;
   stood_still_ = end.stood_still;
   stopping_ = stopping_ || end.stop;

@@ -35,9 +35,9 @@ class Supervisor {
 
   // For the NodeRuntime.
   const NodeConfig& config() const { return config_; }
-  bool stood_still() const { return stood_still_; }  // see core::LifeEnded
+  bool stood_still() const { return stood_still_; }  // see core::IncarnationEnded
   void on_quorum_replaced(const std::string& device);
-  void on_ended(const core::LifeEnded& end);
+  void on_ended(const core::IncarnationEnded& end);
 
  private:
   void on_cleaned_up(Result<LeftByFolder> left);

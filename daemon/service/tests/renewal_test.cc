@@ -189,8 +189,8 @@ TEST_F(Renewal, UsesTheConfiguredCertificateLifetime) {
   ASSERT_TRUE(commit(core::Edit().set("cluster", core::cluster::CertificateLife, uint64_t{1}).done()));
   start(n1);
   ASSERT_TRUE(run_until([&] { return is_renewed(n1); }));
-  const auto life = pki::life_of(at(n1).in_use.certificate_pem);
-  EXPECT_EQ(life->ends_unix - life->issued_unix, 60);
+  const auto lifetime = pki::validity_of(at(n1).in_use.certificate_pem);
+  EXPECT_EQ(lifetime->ends_unix - lifetime->issued_unix, 60);
 }
 
 TEST_F(Renewal, ASecondNodeKeepsTheKeySealedAndSignsWithIt) {

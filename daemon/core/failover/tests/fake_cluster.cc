@@ -167,7 +167,7 @@ void FakeCluster::start(int id) {
   install(next);
 }
 
-void FakeCluster::end_life(FakeNode& n) {
+void FakeCluster::end_incarnation(FakeNode& n) {
   n.manager.reset();
   ++n.life;
   n.forget_monitors();
@@ -179,7 +179,7 @@ void FakeCluster::kill(int id) {
   FakeNode& n = nodes.at(id);
   if (!n.manager) return;
   note("kill n" + std::to_string(id));
-  end_life(n);
+  end_incarnation(n);
   n.left.clear();
   NodeSet next = members_;
   next.remove(NodeId{static_cast<uint64_t>(id)});
@@ -190,7 +190,7 @@ void FakeCluster::restart(int id) {
   FakeNode& n = nodes.at(id);
   if (!n.manager || n.lost) return;
   note("restart n" + std::to_string(id));
-  end_life(n);
+  end_incarnation(n);
   NodeSet next = members_;
   next.remove(NodeId{static_cast<uint64_t>(id)});
   install(next);
@@ -235,7 +235,7 @@ void FakeCluster::cut_off(int id) {
     if (n.life == life) n.lease_lapsed = true;
   });
   after(Duration::seconds(2), [this, &n, life] {
-    if (n.life == life) end_life(n);  // Force-stop the rest.
+    if (n.life == life) end_incarnation(n);  // Force-stop the rest.
   });
   NodeSet next = members_;
   next.remove(node);

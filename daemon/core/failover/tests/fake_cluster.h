@@ -166,7 +166,7 @@ class FakeCluster {
   void finish(FakeNode& node, const std::string& resource, uint64_t order, monitor::State state,
               uint32_t error);
   void report(FakeNode& node, monitor::Report report);
-  void end_life(FakeNode& node);
+  void end_incarnation(FakeNode& node);
   void sweep(FakeNode& node);
   void sweep_at_last(FakeNode& node, const std::string& monitor);
   void run_monitors(FakeNode& node);
