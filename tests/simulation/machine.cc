@@ -79,10 +79,10 @@ void Machine::pause() {
   anchor_local_ = clock();
   anchor_world_ = time_.now();
   paused_ = true;
-  tell_all(false);
+  send_to_all(false);
 }
 
-void Machine::tell_all(bool active) {
+void Machine::send_to_all(bool active) {
   for (const auto& [address, lease] : addresses_) witness_.active_changed(id, "address " + address, active);
   for (const auto& [name, frozen] : programs_)
     if (!frozen) witness_.active_changed(id, "program " + name, active);
@@ -92,14 +92,14 @@ void Machine::resume() {
   if (!paused_) return;
   paused_ = false;
   anchor_world_ = resumed_at_ = time_.now();
-  tell_all(true);
+  send_to_all(true);
   for (const auto& [address, lease] : addresses_) watch_address(address);
   for (const auto& [target, mount] : mounts_) write_on(*target, mount.token);
   if (on_resume) on_resume();
 }
 
 void Machine::power_off() {
-  if (!paused_) tell_all(false);
+  if (!paused_) send_to_all(false);
   powered_ = false;
   paused_ = false;
   ++power_cycles_;

@@ -105,7 +105,7 @@ class Machine {
   };
   Instant to_local(Instant world) const;
   void watch_address(const std::string& address);
-  void tell_all(bool active);
+  void send_to_all(bool active);
   void write_on(Target& target, uint64_t token);
   void send_queued(Target& target, const Request& write, const Session::Done& done);
 

@@ -73,7 +73,7 @@ Result<CommandPlan> plan_apply(const Tree& tree, const api::Apply& apply, const 
       if (holds(tree, p) && required.insert(p.SerializeAsString()).second)
         *out.transaction.add_preconditions() = p;
     for (const auto& change : plan->transaction.changes()) add_change(out.transaction, change);
-    scratch.apply(plan->transaction, now, Tree::Tell::nothing);
+    scratch.apply(plan->transaction, now, Tree::NoticeDetail::nothing);
     if (!plan->remark.empty()) append_item(out.remark, "; ", command.object() + ": " + plan->remark);
   }
   if (const auto unsafe = new_unsafe_settings(tree, scratch); !unsafe.empty())

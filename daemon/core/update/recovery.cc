@@ -116,7 +116,7 @@ void UpdateManager::merge_if_complete() {
   const uint64_t logged = log_.cursor().previous.sequence;
   for (const auto& [sequence, update] : found) {
     if (sequence != received_ + 1) break;
-    tip_.apply(update->transaction(), Sequence{sequence}, Tree::Tell::nothing);
+    tip_.apply(update->transaction(), Sequence{sequence}, Tree::NoticeDetail::nothing);
     remember(*update);
     if (sequence > logged) *batch.add_updates() = *update;
     pending_.push_back(*update);

@@ -137,7 +137,7 @@ void UpdateManager::order(Asked asked) {
   update.set_cause(to_utf8(asked.cause, cause_bytes_max));
   update.set_wall_time_ms(events_.wall_ms());
   ++ordered_total_;
-  tip_.apply(update.transaction(), Sequence{update.sequence()}, Tree::Tell::nothing);
+  tip_.apply(update.transaction(), Sequence{update.sequence()}, Tree::NoticeDetail::nothing);
   remember(update);
   in_flight_bytes_ += update.ByteSizeLong();
   pending_.push_back(std::move(update));
@@ -212,7 +212,7 @@ void UpdateManager::apply_through(uint64_t sequence) {
     pending_.pop_front();
     HOLDFAST_ASSERT(update.sequence() == committed_.value + 1);  // I2
     auto notices =
-        tree_.apply(update.transaction(), Sequence{update.sequence()}, Tree::Tell::without_new_values);
+        tree_.apply(update.transaction(), Sequence{update.sequence()}, Tree::NoticeDetail::without_new_values);
     worked_on(update.transaction());
     committed_ = Sequence{update.sequence()};
     committed_epoch_ = update.epoch();

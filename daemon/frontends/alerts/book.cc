@@ -12,7 +12,7 @@ constexpr Duration answer_limit = Duration::seconds(10);
 constexpr const char* folder = "alerts";
 constexpr const char* recipients = "alerts/recipients";
 constexpr const char* told_name = "Told";
-constexpr size_t told_kept = 500;  // the oldest are forgotten
+constexpr size_t sent_ids_kept = 500;  // the oldest are forgotten
 constexpr const char* level_names[] = {"info", "warning", "error"};
 
 std::string path_of(const std::string& name) {
@@ -79,7 +79,7 @@ Status remove_recipient(client::Client& client, const std::string& name) {
   return change(client, edit, fmt::format("Removed alert recipient '{}'", name));
 }
 
-Status write_told(client::Client& client, const Book& book, const std::vector<std::string>& ids) {
+Status record_sent(client::Client& client, const Book& book, const std::vector<std::string>& ids) {
   std::vector<std::string> all = book.told;
   // What has ended may come back, and end again.
   for (const auto& id : ids) {
@@ -87,7 +87,7 @@ Status write_told(client::Client& client, const Book& book, const std::vector<st
     std::erase(all, over ? id.substr(0, id.size() - over_mark.size()) : id + std::string(over_mark));
   }
   all.insert(all.end(), ids.begin(), ids.end());
-  if (all.size() > told_kept) all.erase(all.begin(), all.end() - told_kept);
+  if (all.size() > sent_ids_kept) all.erase(all.begin(), all.end() - sent_ids_kept);
   core::Edit edit;
   edit.set(folder, told_name, all);
   return change(client, edit, "alerts were sent");

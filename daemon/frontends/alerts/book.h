@@ -33,6 +33,6 @@ Result<Book> read_book(client::Client& client);
 Status write_recipient(client::Client& client, const Recipient& recipient);
 // not_found when there is none of this name.
 Status remove_recipient(client::Client& client, const std::string& name);
-Status write_told(client::Client& client, const Book& book, const std::vector<std::string>& ids);
+Status record_sent(client::Client& client, const Book& book, const std::vector<std::string>& ids);
 
 }  // namespace holdfast::alerts

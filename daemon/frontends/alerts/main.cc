@@ -52,9 +52,9 @@ Alert sum_of(const std::vector<Pending*>& all) {
   return out;
 }
 
-class Teller {
+class AlertSender {
  public:
-  explicit Teller(std::string socket) : socket_(std::move(socket)) {}
+  explicit AlertSender(std::string socket) : socket_(std::move(socket)) {}
 
   // Until the service is gone.
   void watch(const std::atomic<bool>& stop) {
@@ -115,7 +115,7 @@ class Teller {
     std::vector<std::string> ids;
     for (const auto& one : pending_)
       if (done(one)) ids.push_back(one.alert.id);
-    if (!ids.empty() && write_told(client, book, ids)) std::erase_if(pending_, done);
+    if (!ids.empty() && record_sent(client, book, ids)) std::erase_if(pending_, done);
     if (!pending_.empty()) next_try_ = uptime_now() + try_again;
   }
 
@@ -148,7 +148,7 @@ int main(int argc, char** argv) {
   sigaction(SIGTERM, &end, nullptr);
   sigaction(SIGINT, &end, nullptr);
   signal(SIGPIPE, SIG_IGN);
-  holdfast::alerts::Teller teller(socket);
-  while (!holdfast::alerts::stop) teller.watch(holdfast::alerts::stop);
+  holdfast::alerts::AlertSender alert_sender(socket);
+  while (!holdfast::alerts::stop) alert_sender.watch(holdfast::alerts::stop);
   return 0;
 }

@@ -92,7 +92,7 @@ void Story::look_at_nodes(const api::Status& status, Instant now, std::vector<Al
     }
     const auto* node = find_named(status.nodes(), name);
     if (node && (all || now - loss.since >= failover_timeout)) {
-      out->push_back(tell_loss(status, *node, loss, now));
+      out->push_back(report_loss(status, *node, loss, now));
       down_.insert(name);
       it = lost_.erase(it);
     } else {
@@ -101,7 +101,7 @@ void Story::look_at_nodes(const api::Status& status, Instant now, std::vector<Al
   }
 }
 
-Alert Story::tell_loss(const api::Status& status, const api::NodeStatus& node, const Loss& loss,
+Alert Story::report_loss(const api::Status& status, const api::NodeStatus& node, const Loss& loss,
                        Instant now) {
   Alert out{"node/" + node.name() + "/" + std::to_string(node.incarnation()) + "/down",
             Level::warning,

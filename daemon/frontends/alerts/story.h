@@ -28,7 +28,7 @@ class Story {
   void look_at_nodes(const api::Status& status, Instant now, std::vector<Alert>* out);
   void look_at_groups(const api::Status& status, std::vector<Alert>* out);
   void look_at_warnings(const api::Status& status, Instant now, std::vector<Alert>* out);
-  static Alert tell_loss(const api::Status& status, const api::NodeStatus& node, const Loss& loss,
+  static Alert report_loss(const api::Status& status, const api::NodeStatus& node, const Loss& loss,
                          Instant now);
 
   std::optional<api::Status> before_;

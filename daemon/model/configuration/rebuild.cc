@@ -83,8 +83,8 @@ Result<disk::Checkpoint> with_current_members(disk::Checkpoint source, const dis
     Tree current;
     RETURN_IF_ERROR(current.load(replica->tree()));
     const Sequence now{source.sequence()};
-    tree.apply(copy_membership(current), now, Tree::Tell::nothing);
-    tree.apply(forget_evicted_nodes(tree, current, self, notes), now, Tree::Tell::nothing);
+    tree.apply(copy_membership(current), now, Tree::NoticeDetail::nothing);
+    tree.apply(forget_evicted_nodes(tree, current, self, notes), now, Tree::NoticeDetail::nothing);
     *source.mutable_tree() = tree.to_proto();
   }
   if (!tree.exists(node_path(self)))
@@ -124,8 +124,8 @@ void prepare_rebuilt_database(const disk::Superblock& superblock, uint64_t key_c
   for (const auto name :
        Names{cluster::Shutdown, cluster::QuorumMoveTo, cluster::QuorumReplaceBy, cluster::QuorumDevice})
     edit.unset("cluster", name);
-  tree->apply(edit.done(), now, Tree::Tell::nothing);
-  tree->apply(add_start_marker(*tree, superblock.log_id(), superblock), now, Tree::Tell::nothing);
+  tree->apply(edit.done(), now, Tree::NoticeDetail::nothing);
+  tree->apply(add_start_marker(*tree, superblock.log_id(), superblock), now, Tree::NoticeDetail::nothing);
 }
 
 }  // namespace holdfast::core

@@ -394,7 +394,7 @@ Tree::Keys::iterator Tree::create(std::string_view path, Applying& update) {
   else
     touch(create(parent, update), update.sequence);
   bytes_of(path) += written_bytes(path);
-  if (update.tell != Tell::nothing)
+  if (update.tell != NoticeDetail::nothing)
     update.notices.push_back({ChangeNotice::Kind::key_created, std::string(path), {}, {}, {}, {}});
   return keys_.emplace_hint(next, path, Key{{}, update.sequence.value, update.sequence.value});
 }
@@ -407,7 +407,7 @@ void Tree::erase(const std::string& path, Applying& update) {
     auto key = keys_.extract(at);
     bytes -= written_bytes(key.key());
     for (const auto& [name, value] : key.mapped().values) bytes -= written_bytes(name, value);
-    if (update.tell != Tell::nothing)
+    if (update.tell != NoticeDetail::nothing)
       update.notices.push_back({ChangeNotice::Kind::key_deleted,
                                 std::move(key.key()),
                                 {},
@@ -426,17 +426,17 @@ void Tree::erase(const std::string& path, Applying& update) {
     touch(keys_.find(parent), update.sequence);
 }
 
-std::vector<ChangeNotice> Tree::apply(const Transaction& t, Sequence sequence, Tell tell) {
+std::vector<ChangeNotice> Tree::apply(const Transaction& t, Sequence sequence, NoticeDetail tell) {
   Applying update{sequence, tell, {}};
-  if (tell != Tell::nothing) update.notices.reserve(2 * static_cast<size_t>(t.changes_size()));
+  if (tell != NoticeDetail::nothing) update.notices.reserve(2 * static_cast<size_t>(t.changes_size()));
   auto key = keys_.end();  // of the change before: those of one key mostly follow each other
   // That a key is new says that all its values are.
-  Applying of_a_new_key{sequence, Tell::nothing, {}};
+  Applying of_a_new_key{sequence, NoticeDetail::nothing, {}};
   bool told = false;
   const auto go_to = [&](const std::string& path) {
     const size_t before = keys_.size();
     key = create(path, update);
-    told = tell == Tell::without_new_values && keys_.size() > before;
+    told = tell == NoticeDetail::without_new_values && keys_.size() > before;
   };
   for (const auto& c : t.changes()) {
     const bool same_key = key != keys_.end() && key->first == c.key();
@@ -470,13 +470,13 @@ void Tree::set_value(Keys::iterator key, const Change& c, Applying& update) {
   if (c.name() == group_name) unindex(*key);
   size_t& bytes = bytes_of(c.key());
   if (!fresh) bytes -= written_bytes(c.name(), it->second);
-  if (update.tell != Tell::nothing) {
+  if (update.tell != NoticeDetail::nothing) {
     ChangeNotice& notice = update.notices.emplace_back();
     notice.kind = ChangeNotice::Kind::value_set;
     notice.key = c.key();
     notice.name = c.name();
     notice.old_value.Swap(&it->second);
-    if (update.tell == Tell::everything) notice.new_value = c.value();
+    if (update.tell == NoticeDetail::everything) notice.new_value = c.value();
   }
   it->second = c.value();
   if (c.name() == group_name) index(*key);
@@ -494,7 +494,7 @@ void Tree::delete_value(const Change& c, Applying& update) {
   Value old_value = std::move(it->second);
   k->second.values.erase(it);
   touch(k, update.sequence);
-  if (update.tell != Tell::nothing)
+  if (update.tell != NoticeDetail::nothing)
     update.notices.push_back(
         {ChangeNotice::Kind::value_deleted, c.key(), c.name(), std::move(old_value), {}, {}});
 }
@@ -544,7 +544,7 @@ Status Tree::load(const tree::Tree& proto) {
   for (const auto& k : proto.keys()) {
     if (!valid_path(k.path()))
       return fail(ErrorCode::corrupt, fmt::format("the database holds the malformed key '{}'", k.path()));
-    Applying update{Sequence{k.changed_at()}, Tell::nothing, {}};
+    Applying update{Sequence{k.changed_at()}, NoticeDetail::nothing, {}};
     Key& key = fresh.create(k.path(), update)->second;
     for (const auto& [name, value] : k.values()) {
       if (!valid_component(name) || value.kind_case() == Value::KIND_NOT_SET)

@@ -119,11 +119,11 @@ class Tree {
   // conflict (precondition), invalid_argument (malformed), full (a limit).
   Status check(const Transaction& transaction) const;
   // Selects the notices of apply(). `without_new_values` omits the values of newly created keys.
-  enum class Tell : uint8_t { nothing, without_new_values, everything };
+  enum class NoticeDetail : uint8_t { nothing, without_new_values, everything };
   // Applies all changes as update `sequence`; returns what really changed, in order. Setting a value to what
   // it is already changes nothing and gives no notice. Malformed changes (never after check()) are skipped.
   std::vector<ChangeNotice> apply(const Transaction& transaction, Sequence sequence,
-                                  Tell tell = Tell::everything);
+                                  NoticeDetail tell = NoticeDetail::everything);
 
   tree::Tree to_proto(std::string_view prefix = {}) const;
   // A serialized message that has to_proto() as its field `number`, and nothing else: appended to another
@@ -146,7 +146,7 @@ class Tree {
   using Keys = std::map<std::string, Key, ByName>;
   struct Applying {
     Sequence sequence;
-    Tell tell;
+    NoticeDetail tell;
     std::vector<ChangeNotice> notices;
   };
   void set_value(Keys::iterator key, const tree::Change& change, Applying& update);

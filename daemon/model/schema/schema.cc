@@ -195,7 +195,7 @@ Status hold_to_schema(const Tree& tree, Transaction* transaction) {
   // Check now. The preconditions might hold later, and the transaction would then commit without validation.
   RETURN_IF_ERROR(tree.check(*transaction));
   Tree changed = tree;
-  changed.apply(*transaction, Sequence{1}, Tree::Tell::nothing);
+  changed.apply(*transaction, Sequence{1}, Tree::NoticeDetail::nothing);
   if (auto sound = check_schema(changed); !sound && check_schema(tree))
     return fail(ErrorCode::invalid_argument,
                 fmt::format("Cannot apply the transaction: the database would become invalid: {}",

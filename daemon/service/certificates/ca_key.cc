@@ -138,11 +138,11 @@ void CaKey::look(const core::Tree& tree, NodeSet members, Instant now) {
   now_ = now;
   if (now >= read_at_) read();
   const std::string own = core::node_path(self_);
-  if (!known_ || telling_ || !renewal_is_known(tree) || !tree.exists(own)) return;
-  if (tree.get(own, core::node::HasAuthorityKey) != ca_.has_value()) return tell(tree);
+  if (!known_ || recording_ || !renewal_is_known(tree) || !tree.exists(own)) return;
+  if (tree.get(own, core::node::HasAuthorityKey) != ca_.has_value()) return record_possession(tree);
   // The status warns only after a node has confirmed that the key is missing.
   if (ca_key_nodes(tree).empty() && tree.find_value(own, core::node::HasAuthorityKey) == nullptr)
-    return tell(tree);
+    return record_possession(tree);
   if ((ca_key_nodes(tree) & members).lowest() != self_) return;
   // A node that does not trust the new CA yet would be locked out.
   if (ca_replacement_step(tree) == core::AuthorityStep::none) return;
@@ -150,18 +150,18 @@ void CaKey::look(const core::Tree& tree, NodeSet members, Instant now) {
   give_copy(tree, members);
 }
 
-void CaKey::tell(const core::Tree& tree) {
+void CaKey::record_possession(const core::Tree& tree) {
   const bool has = ca_.has_value();
   const std::string own = core::node_path(self_);
   core::Edit edit;
   edit.require_key(own);
   edit.set(own, core::node::HasAuthorityKey, has);
-  telling_ = true;
+  recording_ = true;
   ways_.propose(edit.done(),
                 has ? fmt::format("node '{}' has the CA key", core::node_name(tree, self_))
                     : fmt::format("node '{}' lacks the CA key", core::node_name(tree, self_)),
                 [this, results = results_](const Status&) {  // the next check retries a failed update
-                  results.post([this] { telling_ = false; });
+                  results.post([this] { recording_ = false; });
                 });
 }
 

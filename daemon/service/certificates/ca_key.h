@@ -46,7 +46,7 @@ class CaKey {
   void follow_checkpoint_key();
   void read();
   void found(Result<std::string> key);
-  void tell(const core::Tree& tree);
+  void record_possession(const core::Tree& tree);
   void sign(const core::Tree& tree);
   void answer(const RenewalRequest& request, const Result<std::string>& certificate_pem);
   void give_copy(const core::Tree& tree, NodeSet members);
@@ -57,7 +57,7 @@ class CaKey {
   Ways ways_;
   std::optional<pki::KeyPair> ca_;
   bool known_ = false;             // the key file has been checked
-  bool telling_ = false;           // an update of HasAuthorityKey is pending
+  bool recording_ = false;           // an update of HasAuthorityKey is pending
   int signing_ = 0;                // requests under way
   std::set<std::string> refused_;  // requests that cannot be signed
   std::string trouble_;            // the last logged problem with the key file

@@ -138,7 +138,7 @@ void OwnCertificate::warn(const core::Tree& tree, NodeSet members, int64_t now_u
   if (end - now_unix < std::min(warning_s, sixth) && now_ >= warn_from_)
     why = fmt::format("The certificate of this node expires on {} and has not been renewed: {}",
                       format_utc(end, "%F"), trouble_.empty() ? why_not_renewed(tree, members) : trouble_);
-  if (why != std::exchange(said_, why) && !why.empty()) log(Priority::warning, why);
+  if (why != std::exchange(logged_warning_, why) && !why.empty()) log(Priority::warning, why);
   ways_.notice(why);
 }
 

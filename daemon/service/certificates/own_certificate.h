@@ -60,7 +60,7 @@ class OwnCertificate {
   Instant renew_from_;  // prevents endless renewals if the clock is years ahead
   Instant warn_from_;
   std::string trouble_;  // the error of the last step
-  std::string said_;
+  std::string logged_warning_;
   LoopQueue results_;
   WorkerThread worker_{"certificate"};
 };

@@ -276,14 +276,14 @@ TEST_F(Renewal, WarnsBeforeAnUnrenewedCertificateExpires) {
   write(n2, "node.key", own.private_key_pem);
   start(n2);
   const int64_t today = time(nullptr);
-  const auto told_after = [&](int64_t days) {
+  const auto warning_after = [&](int64_t days) {
     now = now + Duration::seconds(60);
     at(n2).certificate->look(tree, NodeSet::of(n2), now, today + days * 86400);
     return at(n2).notice;
   };
-  told_after(0);
-  EXPECT_EQ(told_after(16), "");
-  EXPECT_NE(told_after(17).find("no node has the CA key"), std::string::npos) << at(n2).notice;
+  warning_after(0);
+  EXPECT_EQ(warning_after(16), "");
+  EXPECT_NE(warning_after(17).find("no node has the CA key"), std::string::npos) << at(n2).notice;
   start(n1);
   ASSERT_TRUE(run_until([&] { return tree.get("nodes/1", core::node::HasAuthorityKey); }));
   const auto later = [&] {
@@ -291,7 +291,7 @@ TEST_F(Renewal, WarnsBeforeAnUnrenewedCertificateExpires) {
     return !at(n2).in_use.certificate_pem.empty();
   };
   ASSERT_TRUE(run_until(later, NodeSet::of(n1)));
-  EXPECT_EQ(told_after(18), "");
+  EXPECT_EQ(warning_after(18), "");
 }
 
 TEST_F(Renewal, TheReasonSaysWhatToDo) {

@@ -20,7 +20,7 @@ void log(Priority, const std::string& text) {
 namespace {
 
 // Runs `handler` between two long idle waits, and returns the log output.
-std::string said_of(const std::function<void()>& handler) {
+std::string log_of(const std::function<void()>& handler) {
   asio::io_context io;
   asio::steady_timer timer(io, std::chrono::milliseconds(50));
   std::optional<StallWatch> watch;
@@ -35,11 +35,11 @@ std::string said_of(const std::function<void()>& handler) {
 }
 
 TEST(StallWatch, IgnoresIdleTime) {
-  EXPECT_EQ(said_of([] {}), "");
+  EXPECT_EQ(log_of([] {}), "");
 }
 
 TEST(StallWatch, NamesTheSlowHandler) {
-  const std::string said = said_of([] {
+  const std::string said = log_of([] {
     usleep(50'000);
     StallWatch::done("a client");
   });
@@ -47,7 +47,7 @@ TEST(StallWatch, NamesTheSlowHandler) {
 }
 
 TEST(StallWatch, DetectsStallsOutsideTheCore) {
-  EXPECT_NE(said_of([] { usleep(50'000); }).find("sockets and timers"), std::string::npos);
+  EXPECT_NE(log_of([] { usleep(50'000); }).find("sockets and timers"), std::string::npos);
 }
 
 }  // namespace

@@ -155,7 +155,7 @@ Status verify_files(Device& device, const disk::Checkpoint& checkpoint, QuorumFi
   core::Tree tree;
   RETURN_IF_ERROR(tree.load(checkpoint.tree()));
   for (const auto& update : out->updates)
-    tree.apply(update.transaction(), Sequence{update.sequence()}, core::Tree::Tell::nothing);
+    tree.apply(update.transaction(), Sequence{update.sequence()}, core::Tree::NoticeDetail::nothing);
   for (const auto& resource : tree.children("resources")) {
     const auto versions = core::versions_of(tree, resource);
     for (const auto& version : versions) {

@@ -108,7 +108,7 @@ size_t Executor::evaluate(Instant now) {
     GroupFacts group = failover::read_group(host_.database(), name);
     if (group.exists) evaluate_group(group, resources, now);
   }
-  tell_left();
+  publish_failed_stops();
   end_idle_monitors();
   return due.size();
 }
@@ -129,7 +129,7 @@ void Executor::evaluate_reported(Instant now) {
     evaluate_group(group, host_.database().resources_of(name), now);
   }
   if (!evaluated) return;
-  tell_left();
+  publish_failed_stops();
   end_idle_monitors();
 }
 

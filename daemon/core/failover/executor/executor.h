@@ -157,7 +157,7 @@ class Executor {
   void keep_left(const std::vector<Left>& left);
   void renew_left(Edit& edit, uint64_t joins);
   void excuse(Edit& edit, const std::string& node) const;
-  void tell_left();
+  void publish_failed_stops();
   void evaluate_resource(const GroupRun& run, size_t i, Instant now);
   void drive(const GroupRun& run, size_t i, Instant now);
   void publish(const failover::GroupFacts& group, const std::vector<std::string>& resources, Instant now);
@@ -228,7 +228,7 @@ class Executor {
   bool announcing_ = false, announced_ = false;  // R4
   bool adopted_ = false;
   bool excused_ = false;
-  bool telling_left_ = false;
+  bool publishing_failed_stops_ = false;
   bool awaits_lease_ = false;
   std::string beside_owner_;
   uint64_t next_order_ = 1;

@@ -149,8 +149,8 @@ void Executor::renew_left(Edit& edit, uint64_t joins) {
 }
 
 // Publishes the resources that failed to stop, so that no other node starts them, even if this node dies.
-void Executor::tell_left() {
-  if (telling_left_ || !announced_) return;
+void Executor::publish_failed_stops() {
+  if (publishing_failed_stops_ || !announced_) return;
   const Tree& tree = host_.database();
   Edit edit;
   std::string names;
@@ -173,12 +173,12 @@ void Executor::tell_left() {
     names += (names.empty() ? "'" : ", '") + name + "'";
   }
   if (told.empty()) return;
-  telling_left_ = true;
+  publishing_failed_stops_ = true;
   host_.propose(edit.done(),
                 fmt::format("record the resources that failed to stop on node '{}': {}",
                             node_name(tree, host_.self()), names),
                 [this, told = std::move(told)](const Status& status) {
-                  telling_left_ = false;
+                  publishing_failed_stops_ = false;
                   wake_at_ = Instant{1};
                   // A resource was deleted or the outcome is unknown, so publish the notes again.
                   for (const auto& [name, text] : told)

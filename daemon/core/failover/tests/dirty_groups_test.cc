@@ -6,7 +6,7 @@ namespace holdfast::core::failover {
 namespace {
 
 // Returns the dirty groups after a change. Group a has resource x, and group b has y.
-GroupIndex due_after(const Edit& edit, Tree::Tell tell = Tree::Tell::everything) {
+GroupIndex due_after(const Edit& edit, Tree::NoticeDetail tell = Tree::NoticeDetail::everything) {
   Edit begin;
   begin.create("groups/a").create("groups/b").create("resources/x/Parameters").create("nodes/1");
   begin.set("resources/x", resource::Group, "a").set("resources/y", resource::Group, "b");
@@ -31,7 +31,7 @@ TEST(DirtyGroups, AChangeWithinAGroupConcernsItAlone) {
 TEST(DirtyGroups, AnyOtherChangeConcernsAll) {
   for (const char* key : {"cluster", "nodes/1", "types/t", "groups", "resources/x/Parameters", "resources/z"})
     EXPECT_TRUE(due_after(Edit().set(key, "Any", "value")).contains("b")) << key;
-  EXPECT_EQ(due_after(Edit().set("groups/a", group::Reason, "why"), Tree::Tell::nothing).size(), 2u);
+  EXPECT_EQ(due_after(Edit().set("groups/a", group::Reason, "why"), Tree::NoticeDetail::nothing).size(), 2u);
 }
 
 TEST(DirtyGroups, FollowsWhatBelongsToWhom) {

@@ -336,7 +336,7 @@ void FakeCluster::order_update(int id, uint64_t life, uint64_t request) {
 void FakeCluster::apply(FakeNode& n, size_t through) {
   while (n.applied < through && n.manager) {
     const Update& u = log_[n.applied++];
-    auto notices = n.tree.apply(u.transaction, Sequence{n.applied}, Tree::Tell::without_new_values);
+    auto notices = n.tree.apply(u.transaction, Sequence{n.applied}, Tree::NoticeDetail::without_new_values);
     n.manager->on_committed(notices, now);
     if (u.origin == n.self().value && u.life == n.life) {
       auto r = n.requests.find(u.request);

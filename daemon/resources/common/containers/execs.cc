@@ -151,13 +151,13 @@ class ExecWatch::Listener {
   void tell(const ProcessInfo& process) {
     const std::string group = process.pid == 0 ? "" : group_of(process.pid);
     const std::lock_guard lock(mutex_);
-    const auto tell_all = [&](const auto& of_group) {
+    const auto send_to_all = [&](const auto& of_group) {
       for (const ExecWatch* watch : of_group.second) watch->told_(process);
     };
-    if (process.pid == 0) return (void)std::for_each(watches_.begin(), watches_.end(), tell_all);
+    if (process.pid == 0) return (void)std::for_each(watches_.begin(), watches_.end(), send_to_all);
     // Visit the group and each ancestor. The last path is "", which stands for the machine.
     for (std::string_view above = group;; above = above.substr(0, above.rfind('/'))) {
-      if (const auto found = watches_.find(above); found != watches_.end()) tell_all(*found);
+      if (const auto found = watches_.find(above); found != watches_.end()) send_to_all(*found);
       if (!above.starts_with('/')) return;
     }
   }
