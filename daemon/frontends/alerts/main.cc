@@ -13,7 +13,7 @@
 #include "base/time/clock.h"
 #include "frontends/alerts/book.h"
 #include "frontends/alerts/deliver.h"
-#include "frontends/alerts/story.h"
+#include "frontends/alerts/aggregator.h"
 #include "holdfast/client.h"
 
 namespace holdfast::alerts {
@@ -67,11 +67,11 @@ class AlertSender {
       if (!event && event.error().code != ErrorCode::timeout) return;
       if (event)
         next = std::min(
-            next, uptime_now() + (story_.unfinished() || event->kind() == "NODE_REMOVED" ? outage_resolution
+            next, uptime_now() + (aggregator_.unfinished() || event->kind() == "NODE_REMOVED" ? outage_resolution
                                                                                            : look_soon));
       if (uptime_now() < next) continue;
       if (!look(*client)) return;
-      next = uptime_now() + (story_.unfinished() || !pending_.empty() ? look_soon : look_every);
+      next = uptime_now() + (aggregator_.unfinished() || !pending_.empty() ? look_soon : look_every);
     }
   }
 
@@ -81,7 +81,7 @@ class AlertSender {
     if (!status) return false;
     if (status->phase() != "member") return true;
     const Instant now = uptime_now();
-    for (auto& alert : story_.look(*status, now)) pending_.push_back({std::move(alert), now});
+    for (auto& alert : aggregator_.look(*status, now)) pending_.push_back({std::move(alert), now});
     std::erase_if(pending_, [&](const Pending& one) { return now - one.since > kept; });
     if (pending_.empty()) return true;
     auto book = read_book(client);
@@ -128,7 +128,7 @@ class AlertSender {
   }
 
   const std::string socket_;
-  Story story_;
+  Aggregator aggregator_;
   std::vector<Pending> pending_;
   Instant next_try_;
 };

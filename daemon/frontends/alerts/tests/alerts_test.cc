@@ -9,7 +9,7 @@
 #include "base/io/read_file.h"
 #include "frontends/alerts/deliver.h"
 #include "frontends/alerts/mail.h"
-#include "frontends/alerts/story.h"
+#include "frontends/alerts/aggregator.h"
 
 namespace holdfast::alerts {
 namespace {
@@ -45,7 +45,7 @@ class StoryTest : public ::testing::Test {
   }
 
   api::Status status;
-  Story story;
+  Aggregator story;
 };
 
 TEST_F(StoryTest, AFailoverIsOneAlertWhenItHasEnded) {

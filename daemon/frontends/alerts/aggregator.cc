@@ -1,4 +1,4 @@
-#include "frontends/alerts/story.h"
+#include "frontends/alerts/aggregator.h"
 
 #include <algorithm>
 
@@ -50,7 +50,7 @@ std::string id_of_group(const api::GroupStatus& group, const char* what) {
 
 }  // namespace
 
-std::vector<Alert> Story::look(const api::Status& status, Instant now) {
+std::vector<Alert> Aggregator::look(const api::Status& status, Instant now) {
   std::vector<Alert> out;
   if (before_) {
     look_at_nodes(status, now, &out);
@@ -61,7 +61,7 @@ std::vector<Alert> Story::look(const api::Status& status, Instant now) {
   return out;
 }
 
-void Story::look_at_nodes(const api::Status& status, Instant now, std::vector<Alert>* out) {
+void Aggregator::look_at_nodes(const api::Status& status, Instant now, std::vector<Alert>* out) {
   for (const auto& node : status.nodes()) {
     const auto* was = find_named(before_->nodes(), node.name());
     if (!was) continue;
@@ -101,7 +101,7 @@ void Story::look_at_nodes(const api::Status& status, Instant now, std::vector<Al
   }
 }
 
-Alert Story::report_loss(const api::Status& status, const api::NodeStatus& node, const Loss& loss,
+Alert Aggregator::report_loss(const api::Status& status, const api::NodeStatus& node, const Loss& loss,
                        Instant now) {
   Alert out{"node/" + node.name() + "/" + std::to_string(node.incarnation()) + "/down",
             Level::warning,
@@ -133,7 +133,7 @@ Alert Story::report_loss(const api::Status& status, const api::NodeStatus& node,
   return out;
 }
 
-void Story::look_at_groups(const api::Status& status, std::vector<Alert>* out) {
+void Aggregator::look_at_groups(const api::Status& status, std::vector<Alert>* out) {
   for (const auto& group : status.groups()) {
     const auto* was = find_named(before_->groups(), group.name());
     if (!was) was = &api::GroupStatus::default_instance();  // a new group may have failed already
@@ -157,7 +157,7 @@ void Story::look_at_groups(const api::Status& status, std::vector<Alert>* out) {
   }
 }
 
-void Story::look_at_warnings(const api::Status& status, Instant now, std::vector<Alert>* out) {
+void Aggregator::look_at_warnings(const api::Status& status, Instant now, std::vector<Alert>* out) {
   std::map<std::string, Instant> present;
   for (const auto& coded : core::warnings_of(status)) {
     if (has_own_alert(coded)) continue;

@@ -13,7 +13,7 @@
 
 namespace holdfast::alerts {
 
-class Story {
+class Aggregator {
  public:
   // Returns the alerts that are ready to send. The first status is only the baseline.
   std::vector<Alert> look(const api::Status& status, Instant now);
