@@ -3,7 +3,7 @@
 
 #include "base/error.h"
 #include "frontends/alerts/alert.h"
-#include "frontends/alerts/book.h"
+#include "frontends/alerts/alert_store.h"
 
 namespace holdfast::alerts {
 

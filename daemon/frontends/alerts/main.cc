@@ -11,7 +11,7 @@
 
 #include "base/text/utf8.h"
 #include "base/time/clock.h"
-#include "frontends/alerts/book.h"
+#include "frontends/alerts/alert_store.h"
 #include "frontends/alerts/deliver.h"
 #include "frontends/alerts/aggregator.h"
 #include "holdfast/client.h"
@@ -84,7 +84,7 @@ class AlertSender {
     for (auto& alert : aggregator_.look(*status, now)) pending_.push_back({std::move(alert), now});
     std::erase_if(pending_, [&](const Pending& one) { return now - one.since > kept; });
     if (pending_.empty()) return true;
-    auto book = read_book(client);
+    auto book = read_alert_store(client);
     if (!book) return false;
     std::erase_if(pending_, [&](const Pending& one) { return is_in(one.alert.id, book->told); });
     if (status->quorum().owner() == status->node_id() && !pending_.empty()) tell(client, *book, *status, now);
@@ -92,7 +92,7 @@ class AlertSender {
   }
 
   // Retries failed recipients until the alert expires. The other recipients get the alert once.
-  void tell(client::Client& client, const Book& book, const api::Status& status, Instant now) {
+  void tell(client::Client& client, const AlertStore& book, const api::Status& status, Instant now) {
     if (now < next_try_) return;
     const Origin origin{status.cluster_name(), status.node_name()};
     for (const auto& recipient : book.recipients) {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <ostream>
 
-#include "frontends/alerts/book.h"
+#include "frontends/alerts/alert_store.h"
 #include "frontends/cli/common/cli.h"
 #include "model/properties/property.h"
 #include "ops/session/service.h"
@@ -67,7 +67,7 @@ Words objects(const Context& context, const std::string& kind) {
   auto client = client::Client::connect(socket_here(context), Duration::seconds(1), "holdfast");
   if (!client) return {};
   if (kind == "alert") {
-    const auto book = alerts::read_book(*client);
+    const auto book = alerts::read_alert_store(*client);
     Words names;
     if (book)
       for (const auto& recipient : book->recipients) names.push_back(recipient.name);

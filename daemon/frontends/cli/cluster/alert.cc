@@ -3,7 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/text/shell_word.h"
-#include "frontends/alerts/book.h"
+#include "frontends/alerts/alert_store.h"
 #include "frontends/alerts/deliver.h"
 #include "frontends/cli/common/actions.h"
 #include "model/properties/secrets.h"
@@ -51,7 +51,7 @@ int alert_remove(Context& c, const AlertOptions& o) {
 int alert_list(Context& c, const NoOptions&) {
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
-  const auto book = alerts::read_book(*client);
+  const auto book = alerts::read_alert_store(*client);
   if (!book) return report_service(c, book.error());
   Json all = Json::array();
   Table table({"NAME", "WAY", "LEVEL", "TO"});
@@ -69,7 +69,7 @@ int alert_list(Context& c, const NoOptions&) {
 int alert_test(Context& c, const AlertOptions& o) {
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
-  const auto book = alerts::read_book(*client);
+  const auto book = alerts::read_alert_store(*client);
   const auto status = client->overview(service_timeout);
   if (!book || !status) return report_service(c, book ? status.error() : book.error());
   for (const auto& r : book->recipients) {

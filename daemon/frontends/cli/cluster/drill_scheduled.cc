@@ -2,7 +2,7 @@
 #include <iostream>
 
 #include "check/cluster/drill.h"
-#include "frontends/alerts/book.h"
+#include "frontends/alerts/alert_store.h"
 #include "frontends/alerts/deliver.h"
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/common/cli.h"
@@ -37,7 +37,7 @@ Result<std::vector<std::string>> find_trouble(const Context& c, client::Client& 
 // Sends the findings to the alert recipients. Returns false if a delivery fails.
 bool tell(Context& c, client::Client& client, const api::Status& status,
           const std::vector<std::string>& trouble) {
-  const auto book = alerts::read_book(client);
+  const auto book = alerts::read_alert_store(client);
   if (!book) {
     c.err << fmt::format("{}Cannot read the alert recipients: {}\n", as_warning,
                          in_one_line(book.error().text()));

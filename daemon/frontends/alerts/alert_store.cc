@@ -1,4 +1,4 @@
-#include "frontends/alerts/book.h"
+#include "frontends/alerts/alert_store.h"
 
 #include <algorithm>
 #include <iterator>
@@ -36,11 +36,11 @@ Result<Level> level_named(const std::string& name) {
               "Use info, warning or error");
 }
 
-Result<Book> read_book(client::Client& client) {
+Result<AlertStore> read_alert_store(client::Client& client) {
   HOLDFAST_TRY(const auto proto, client.read_tree(folder, answer_limit));
   core::Tree tree;
   RETURN_IF_ERROR(tree.load(proto));
-  Book out;
+  AlertStore out;
   for (const auto& name : tree.children(recipients)) {
     const auto text = [&](std::string_view value) {
       const core::Value* found = tree.find_value(path_of(name), value);
@@ -69,7 +69,7 @@ Status write_recipient(client::Client& client, const Recipient& r) {
 }
 
 Status remove_recipient(client::Client& client, const std::string& name) {
-  HOLDFAST_TRY(const Book book, read_book(client));
+  HOLDFAST_TRY(const AlertStore book, read_alert_store(client));
   if (std::none_of(book.recipients.begin(), book.recipients.end(),
                    [&](const auto& r) { return r.name == name; }))
     return fail(ErrorCode::not_found, fmt::format("Alert recipient '{}' does not exist", name), 0,
@@ -79,7 +79,7 @@ Status remove_recipient(client::Client& client, const std::string& name) {
   return change(client, edit, fmt::format("Removed alert recipient '{}'", name));
 }
 
-Status record_sent(client::Client& client, const Book& book, const std::vector<std::string>& ids) {
+Status record_sent(client::Client& client, const AlertStore& book, const std::vector<std::string>& ids) {
   std::vector<std::string> all = book.told;
   // What has ended may come back, and end again.
   for (const auto& id : ids) {

@@ -24,15 +24,15 @@ constexpr const char* ways[] = {"mail", "webhook", "slack", "alertmanager", "snm
 Result<Level> level_named(const std::string& name);
 const char* name_of(Level level);
 
-struct Book {
+struct AlertStore {
   std::vector<Recipient> recipients;
   std::vector<std::string> told;  // ids of alerts, oldest first
 };
 
-Result<Book> read_book(client::Client& client);
+Result<AlertStore> read_alert_store(client::Client& client);
 Status write_recipient(client::Client& client, const Recipient& recipient);
 // not_found when there is none of this name.
 Status remove_recipient(client::Client& client, const std::string& name);
-Status record_sent(client::Client& client, const Book& book, const std::vector<std::string>& ids);
+Status record_sent(client::Client& client, const AlertStore& book, const std::vector<std::string>& ids);
 
 }  // namespace holdfast::alerts
