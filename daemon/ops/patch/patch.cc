@@ -13,7 +13,7 @@
 namespace holdfast::ops {
 namespace {
 
-std::optional<Error> slip_in(const PatchOptions& o) {
+std::optional<Error> time_unit_error(const PatchOptions& o) {
   const auto wrong = [](const std::string& what, const char* hint) {
     return Error{ErrorCode::invalid_argument, 0, what, hint};
   };
@@ -90,7 +90,7 @@ PatchRecord first_record(const Context& c, const PatchOptions& o, const std::str
 }  // namespace
 
 int cluster_patch(Context& c, const PatchOptions& o) {
-  if (const auto slip = slip_in(o)) return report(c, *slip, exit_usage);
+  if (const auto slip = time_unit_error(o)) return report(c, *slip, exit_usage);
   if (!c.environment.is_root())
     return report(c, {ErrorCode::permission, 0, "Cannot patch the nodes: only root can query all nodes",
                       "Run the command as root. --ssh User=NAME selects the user on the other nodes"});

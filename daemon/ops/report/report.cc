@@ -78,7 +78,7 @@ void write_contents(const Context& context, const std::string& folder, const std
   all->add("", list.stored(), list.missing());
 }
 
-std::optional<Error> slip_in(const CollectOptions& o) {
+std::optional<Error> time_unit_error(const CollectOptions& o) {
   if (!o.around.empty() && time_of_failover(o.around) == 0)
     return Error{
         ErrorCode::invalid_argument, 0,
@@ -94,7 +94,7 @@ std::optional<Error> slip_in(const CollectOptions& o) {
 
 int collect_report(Context& context, const CollectOptions& o) {
   const auto refuse = [&](const Error& error) { return report(context, error); };
-  if (const auto slip = slip_in(o)) return report(context, *slip, exit_usage);
+  if (const auto slip = time_unit_error(o)) return report(context, *slip, exit_usage);
   const auto config = load_node_config(context.config_path);
   const std::string when = format_utc(context.environment.unix_time());
   const std::string of = !config ? "node" : o.all_nodes ? config->cluster_name : config->node_name;

@@ -6,7 +6,7 @@
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/common/apply.h"
 #include "frontends/cli/common/configuration_file.h"
-#include "frontends/cli/common/slips.h"
+#include "frontends/cli/common/unit_check.h"
 #include "model/configuration/past.h"
 #include "model/properties/secrets.h"
 #include "ops/session/output.h"
@@ -79,7 +79,7 @@ int apply_file(Context& c, const ApplyOptions& o) {
   if (!text) return report(c, text.error());
   auto wanted = parse_configuration(*text, o.file);
   if (!wanted) return report(c, wanted.error());
-  for (const auto& slip : slips_in(*wanted)) c.err << "holdfast: " << in_one_line(slip) << "\n";
+  for (const auto& slip : time_unit_warnings(*wanted)) c.err << "holdfast: " << in_one_line(slip) << "\n";
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
   return confirm_and_apply(c, *client, plan_changes(*client, *wanted, o), o.dry_run,

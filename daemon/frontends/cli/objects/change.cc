@@ -2,7 +2,7 @@
 #include <optional>
 
 #include "frontends/cli/common/actions.h"
-#include "frontends/cli/common/slips.h"
+#include "frontends/cli/common/unit_check.h"
 #include "frontends/cli/common/time_zone.h"
 #include "iscsi/block/disk_name.h"
 #include "model/database/tree.h"
@@ -128,7 +128,7 @@ int run(Context& context, api::Command command, const ChangeOptions& o, bool wai
                            command.verb() == C::RESOURCE_TYPE_SET;
   if (of_group || of_resource)
     if (auto slip =
-            slip_of_the_unit(of_group ? core::Scope::group : core::Scope::resource, o.type, *properties))
+            check_time_unit(of_group ? core::Scope::group : core::Scope::resource, o.type, *properties))
       return report(context, *slip, exit_usage);
   for (auto& p : *properties) *command.add_properties() = std::move(p);
   return run_command(context, std::move(command), waits, done, where);

@@ -6,7 +6,7 @@
 
 #include "base/text/saved_text.h"
 #include "frontends/cli/common/configuration_file.h"
-#include "frontends/cli/common/slips.h"
+#include "frontends/cli/common/unit_check.h"
 #include "frontends/cli/objects/checkpoint_files.h"
 #include "frontends/cli/objects/text_diff.h"
 
@@ -83,7 +83,7 @@ TEST(ConfigurationFile, WhatIsWrongHasItsLine) {
   const auto old = parse_configuration(
       "[resources.db]\nType = \"script\"\nPendingTimeout = 30\nStopTimeout = \"30s\"\n", "f");
   ASSERT_TRUE(old) << old.error().text();
-  EXPECT_THAT(slips_in(*old),
+  EXPECT_THAT(time_unit_warnings(*old),
               ::testing::ElementsAre("PendingTimeout of 'db' is 30 ms; if it is a slip, write \"30s\""));
 }
 

@@ -1,4 +1,4 @@
-#include "frontends/cli/common/slips.h"
+#include "frontends/cli/common/unit_check.h"
 
 #include <algorithm>
 
@@ -24,7 +24,7 @@ bool is_short(uint64_t given, const core::Property& p) {
 
 }  // namespace
 
-std::optional<Error> slip_of_the_unit(core::Scope scope, const std::string& type,
+std::optional<Error> check_time_unit(core::Scope scope, const std::string& type,
                                       const std::vector<api::Property>& properties) {
   for (const auto& p : properties) {
     const std::string& text = p.value();
@@ -47,7 +47,7 @@ std::optional<Error> slip_of_the_unit(core::Scope scope, const std::string& type
   return std::nullopt;
 }
 
-std::vector<std::string> slips_in(const core::Configuration& configuration) {
+std::vector<std::string> time_unit_warnings(const core::Configuration& configuration) {
   std::vector<std::string> out;
   const auto look = [&](core::Scope scope, const std::map<std::string, core::Settings>& objects) {
     for (const auto& [name, settings] : objects) {
