@@ -180,7 +180,7 @@ ProcessTable::Some ProcessTable::children(pid_t parent) const {
   return find(shared_->by_parent, static_cast<size_t>(parent));
 }
 
-ProcessTable look_at_processes(const std::function<void()>& meanwhile, Duration age) {
+ProcessTable scan_processes(const std::function<void()>& meanwhile, Duration age) {
   static Looks* looks = new Looks;  // threads may look until the process has ended
   return looks->next(meanwhile, age);
 }

@@ -47,6 +47,6 @@ class ProcessTable {
 
 // Returns a snapshot that was taken after the call began, or at most `age` before. Calls `meanwhile`
 // repeatedly while it waits. A process that woke after the last scheduler tick may be shown as sleeping.
-ProcessTable look_at_processes(const std::function<void()>& meanwhile = {}, Duration age = {});
+ProcessTable scan_processes(const std::function<void()>& meanwhile = {}, Duration age = {});
 
 }  // namespace holdfast

@@ -20,7 +20,7 @@
 namespace holdfast {
 namespace {
 
-constexpr Duration look_every = Duration::milliseconds(5);
+constexpr Duration poll_interval = Duration::milliseconds(5);
 // A killed process that is not blocked in the kernel exits within this time, even on a busy machine.
 constexpr Duration unkillable_after = Duration::seconds(1);
 
@@ -87,7 +87,7 @@ bool end_lock_holders(const std::string& path, Duration limit) {
   for (pid_t pid : holders) kill(pid, SIGKILL);
   while (std::any_of(holders.begin(), holders.end(), can_act)) {
     if (uptime_now() >= until) return false;
-    sleep_for(look_every);
+    sleep_for(poll_interval);
   }
   return true;
 }
@@ -110,7 +110,7 @@ bool end_child(pid_t pid, Duration limit, int* status) {
         return false;
       }
     }
-    sleep_for(look_every);
+    sleep_for(poll_interval);
   }
   return true;
 }

@@ -198,7 +198,7 @@ TEST(ProcessTable, KnowsTheMarksOfWhoRuns) {
     _exit(127);
   }
   const auto count = [](const std::string& mark) {
-    const auto table = look_at_processes();
+    const auto table = scan_processes();
     return std::count_if(table.begin(), table.end(), [&](const auto& p) { return p.has(mark); });
   };
   const auto comes = [&](const std::string& mark) {
@@ -217,7 +217,7 @@ TEST(ProcessTable, KnowsTheMarksOfWhoRuns) {
     });
   for (auto& thread : threads) thread.join();
   EXPECT_EQ(missed, 0);
-  for (const auto& process : look_at_processes())
+  for (const auto& process : scan_processes())
     if (process.parent == child) kill(process.pid, SIGKILL);
   EXPECT_EQ(waitpid(child, nullptr, 0), child);
   EXPECT_EQ(count("HOLDFAST_TEST=second"), 0);

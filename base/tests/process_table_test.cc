@@ -30,7 +30,7 @@ class Sleeper : public testing::Test {
         if (child->command == "sleep" && child->state == 'S') child_ = child->pid;
       return child_ != 0 && state_in(table, shell_) == 'S';
     }));
-    look_at_processes();  // both are known as they sleep
+    scan_processes();  // both are known as they sleep
   }
   void TearDown() override {
     if (shell_ <= 0) return;
@@ -40,7 +40,7 @@ class Sleeper : public testing::Test {
 
   static bool shows(const std::function<bool(const ProcessTable&)>& wanted) {
     for (const Instant until = uptime_now() + Duration::seconds(20); uptime_now() < until; usleep(1000))
-      if (wanted(look_at_processes())) return true;
+      if (wanted(scan_processes())) return true;
     return false;
   }
   static std::optional<char> state_in(const ProcessTable& table, pid_t pid) {
@@ -62,7 +62,7 @@ TEST_F(Sleeper, IsStoppedGoesOnAndEnds) {
 }
 
 TEST_F(Sleeper, BecomesAnotherProgram) {
-  EXPECT_TRUE(look_at_processes().marked(mark_).empty());
+  EXPECT_TRUE(scan_processes().marked(mark_).empty());
   kill(child_, SIGKILL);
   EXPECT_TRUE(shows([&](const auto& table) { return table.marked(mark_).size() == 1; }));
 }

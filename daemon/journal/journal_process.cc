@@ -61,13 +61,13 @@ class Process {
 
   journal::Found answer(const journal::Search& search) {
     journal::Found out;
-    if (auto done = look(search, &out); !done) out.set_error(done.error().text());
+    if (auto done = run_search(search, &out); !done) out.set_error(done.error().text());
     out.set_damaged(std::exchange(damaged, {}));
     return out;
   }
 
  private:
-  Status look(const journal::Search& search, journal::Found* out) {
+  Status run_search(const journal::Search& search, journal::Found* out) {
     if (!search.newest_from().empty()) {
       HOLDFAST_TRY(*out->mutable_newest(), newest_from(search.newest_from()));
       return {};

@@ -11,7 +11,7 @@ namespace {
 
 constexpr Duration through_a_socket = Duration::microseconds(50);
 constexpr Duration ending_max = Duration::seconds(5);  // The exit time of a disconnected monitor.
-constexpr Duration look_every = Duration::milliseconds(50);
+constexpr Duration poll_interval = Duration::milliseconds(50);
 constexpr const char* left_prefix = "/left.";
 
 }  // namespace
@@ -258,7 +258,7 @@ Pending Monitors::bury(std::unique_ptr<MonitorProcess> process, const MonitorLin
   return elsewhere(
       [this, pid, folder = config.state_dir, root = config.left_root] {
         const Instant until = now() + ending_max;
-        while (running(pid) != nullptr && now() < until) program_->sleep(look_every);
+        while (running(pid) != nullptr && now() < until) program_->sleep(poll_interval);
         if (running(pid) != nullptr) kill(folder, false);
         return Burial{"the monitor ended", clear_folders({folder}, root)};
       },

@@ -21,7 +21,7 @@ namespace {
 
 constexpr Duration answer_limit = Duration::seconds(5);
 // Events say when to look; this is for what passes without one, and for what is under way.
-constexpr Duration look_every = Duration::seconds(30), look_soon = Duration::milliseconds(500);
+constexpr Duration poll_interval = Duration::seconds(30), quick_poll_interval = Duration::milliseconds(500);
 constexpr Duration event_limit = Duration::milliseconds(200);
 // Delay between an event and the next status while the duration of a failover is measured.
 constexpr Duration outage_resolution = Duration::milliseconds(100);
@@ -60,7 +60,7 @@ class AlertSender {
   void watch(const std::atomic<bool>& stop) {
     auto events = client::Client::connect(socket_, answer_limit, "holdfast-alert");
     auto client = client::Client::connect(socket_, answer_limit, "holdfast-alert");
-    if (!events || !client || !events->subscribe_to_changes(answer_limit)) return sleep_for(look_soon);
+    if (!events || !client || !events->subscribe_to_changes(answer_limit)) return sleep_for(quick_poll_interval);
     for (Instant next = uptime_now(); !stop;) {
       const auto event =
           events->next_event(std::clamp(next - uptime_now(), Duration::milliseconds(1), event_limit));
@@ -68,10 +68,10 @@ class AlertSender {
       if (event)
         next = std::min(
             next, uptime_now() + (aggregator_.unfinished() || event->kind() == "NODE_REMOVED" ? outage_resolution
-                                                                                           : look_soon));
+                                                                                           : quick_poll_interval));
       if (uptime_now() < next) continue;
       if (!look(*client)) return;
-      next = uptime_now() + (aggregator_.unfinished() || !pending_.empty() ? look_soon : look_every);
+      next = uptime_now() + (aggregator_.unfinished() || !pending_.empty() ? quick_poll_interval : poll_interval);
     }
   }
 

@@ -194,7 +194,7 @@ inline constexpr Duration stop_notice_max = Duration::seconds(3);
 
 // A returned node must stay up for this time before a failback. An unhealthy node is checked again later.
 inline constexpr Duration failback_settled_after = Duration::seconds(60);
-inline constexpr Duration failback_looks_again = Duration::seconds(10);
+inline constexpr Duration failback_recheck_after = Duration::seconds(10);
 // See model/state/supervised.h. It is longer than the default interval of the quick health check.
 inline constexpr Duration proven_after = Duration::seconds(10);
 // A command that starts resources succeeds only if they are still online after this time.

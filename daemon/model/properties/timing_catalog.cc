@@ -115,7 +115,7 @@ constexpr FixedTime fixed[] = {
   {"deadlock_slack", deadlock_slack, "Time after DeadlockTimeout until a hung monitor is cleaned up", "daemon/core/failover/executor/executor_reports.cc"},
   {"terminate_again_after", terminate_again_after, "Delay before a failed terminate is retried", "daemon/core/failover/executor/executor_reports.cc"},
   {"failback_settled_after", failback_settled_after, "How long a returned node must stay up before a failback", "daemon/core/failover/scheduler/failback.cc"},
-  {"failback_looks_again", failback_looks_again, "Delay before an unhealthy failback target is checked again", "daemon/core/failover/scheduler/failback.cc"},
+  {"failback_recheck_after", failback_recheck_after, "Delay before an unhealthy failback target is checked again", "daemon/core/failover/scheduler/failback.cc"},
   {"proven_after", proven_after, "A new, restarted or moved resource must be online for this time before the ordinary failure policy applies", "daemon/core/failover/executor/executor_supervision.cc"},
   {"start_confirmed_after", start_confirmed_after, "A command that starts resources succeeds only if they stay online for this time", "daemon/core/cluster/api_handler.cc"},
   {"departures_period", departures_period, "Period in which QuarantineThreshold counts unexpected departures", "daemon/core/failover/scheduler/node_events.cc"},

@@ -17,7 +17,7 @@
 namespace holdfast::ops {
 namespace {
 
-constexpr Duration look_every = Duration::seconds(2), ask_limit = Duration::seconds(30);
+constexpr Duration poll_interval = Duration::seconds(2), ask_limit = Duration::seconds(30);
 // A node that joins or leaves causes a regroup of a few milliseconds.
 constexpr Duration regroup_timeout = Duration::seconds(20);
 // The local command has no timeout, because killing it could leave an installation half done.
@@ -99,7 +99,7 @@ Status Patch::wait_until(const std::string& node, const std::string& what,
                   fmt::format("{} within {} s: {}", what, record_.limit_s, in_one_line(still)));
     if (still != said) tell(node, "wait", "waiting: " + still);
     said = still;
-    sleep_for(look_every);
+    sleep_for(poll_interval);
   }
 }
 

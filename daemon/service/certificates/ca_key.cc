@@ -134,7 +134,7 @@ void CaKey::take(const std::string& sealed_key) {
   read();
 }
 
-void CaKey::look(const core::Tree& tree, NodeSet members, Instant now) {
+void CaKey::poll(const core::Tree& tree, NodeSet members, Instant now) {
   now_ = now;
   if (now >= read_at_) read();
   const std::string own = core::node_path(self_);

@@ -33,7 +33,7 @@ class CaKey {
   CaKey& operator=(const CaKey&) = delete;
 
   // Call regularly while this node is a member.
-  void look(const core::Tree& tree, NodeSet members, Instant now);
+  void poll(const core::Tree& tree, NodeSet members, Instant now);
   // Switches to another CA.
   void set_ca(std::string ca_pem);
   // Whether a message from another node is a sealed CA key. No other message starts like a sealed box.

@@ -42,7 +42,7 @@ CaReplacement::CaReplacement(asio::io_context& io, std::string tls_dir, std::str
       ways_(std::move(ways)),
       results_(io) {}
 
-void CaReplacement::look(const core::Tree& tree, const std::string& certificate_pem) {
+void CaReplacement::poll(const core::Tree& tree, const std::string& certificate_pem) {
   const auto all = ca_replacement_step(tree);
   const std::string own = core::node_path(self_);
   if (!all || busy_ || !tree.exists(own)) return;

@@ -28,7 +28,7 @@ class CaReplacement {
   CaReplacement& operator=(const CaReplacement&) = delete;
 
   // Call regularly while this node is a member. `certificate_pem` is the certificate in use.
-  void look(const core::Tree& tree, const std::string& certificate_pem);
+  void poll(const core::Tree& tree, const std::string& certificate_pem);
 
  private:
   void trust(const std::string& ca_pem);

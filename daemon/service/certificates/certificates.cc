@@ -37,9 +37,9 @@ Certificates::Certificates(asio::io_context& io, NodeRuntime& runtime, const pki
 void Certificates::poll() {
   const core::Tree& tree = runtime_.core().tree();
   const NodeSet members = runtime_.core().membership().view().set();
-  ca_change_.look(tree, own_.in_use());
-  ca_key_.look(tree, members, uptime_now());
-  own_.look(tree, members, uptime_now(), time(nullptr));
+  ca_change_.poll(tree, own_.in_use());
+  ca_key_.poll(tree, members, uptime_now());
+  own_.poll(tree, members, uptime_now(), time(nullptr));
 }
 
 Status Certificates::trust(const std::string& ca_pem) {

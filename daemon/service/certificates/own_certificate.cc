@@ -48,7 +48,7 @@ OwnCertificate::OwnCertificate(asio::io_context& io, const NodeConfig& config, p
   });
 }
 
-void OwnCertificate::look(const core::Tree& tree, NodeSet members, Instant now, int64_t now_unix) {
+void OwnCertificate::poll(const core::Tree& tree, NodeSet members, Instant now, int64_t now_unix) {
   now_ = now;
   if (warn_from_.is_never()) warn_from_ = now + quiet_at_first;
   warn(tree, members, now_unix);

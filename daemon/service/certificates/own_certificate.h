@@ -35,7 +35,7 @@ class OwnCertificate {
   };
 
   // Call regularly while this node is a member.
-  void look(const core::Tree& tree, NodeSet members, Instant now, int64_t now_unix);
+  void poll(const core::Tree& tree, NodeSet members, Instant now, int64_t now_unix);
   void trust(std::string authority_pem) { credentials_.authority_pem = std::move(authority_pem); }
   const std::string& in_use() const { return credentials_.own.certificate_pem; }
   int64_t ends_unix() const { return validity_.ends_unix; }

@@ -122,8 +122,8 @@ struct Renewal : testing::Test {
       if (std::chrono::steady_clock::now() > end) return false;
       for (const NodeId id : members) {
         if (!at(id).certificate) continue;
-        at(id).ca->look(tree, members, now);
-        at(id).certificate->look(tree, members, now, time(nullptr));
+        at(id).ca->poll(tree, members, now);
+        at(id).certificate->poll(tree, members, now, time(nullptr));
       }
       now = now + Duration::milliseconds(100);
       io.restart();
@@ -278,7 +278,7 @@ TEST_F(Renewal, WarnsBeforeAnUnrenewedCertificateExpires) {
   const int64_t today = time(nullptr);
   const auto warning_after = [&](int64_t days) {
     now = now + Duration::seconds(60);
-    at(n2).certificate->look(tree, NodeSet::of(n2), now, today + days * 86400);
+    at(n2).certificate->poll(tree, NodeSet::of(n2), now, today + days * 86400);
     return at(n2).notice;
   };
   warning_after(0);
@@ -287,7 +287,7 @@ TEST_F(Renewal, WarnsBeforeAnUnrenewedCertificateExpires) {
   start(n1);
   ASSERT_TRUE(run_until([&] { return tree.get("nodes/1", core::node::HasAuthorityKey); }));
   const auto later = [&] {
-    at(n2).certificate->look(tree, both, now, today + 17 * 86400);
+    at(n2).certificate->poll(tree, both, now, today + 17 * 86400);
     return !at(n2).in_use.certificate_pem.empty();
   };
   ASSERT_TRUE(run_until(later, NodeSet::of(n1)));

@@ -21,7 +21,7 @@ using core::FileOrder;
 
 // What belongs together is often written in several steps.
 constexpr auto settle = std::chrono::milliseconds(200), settle_max = std::chrono::milliseconds(700);
-constexpr auto look_every = std::chrono::seconds(30);
+constexpr auto poll_interval = std::chrono::seconds(30);
 constexpr uint32_t changes = IN_CLOSE_WRITE | IN_MODIFY | IN_ATTRIB | IN_CREATE | IN_DELETE | IN_MOVED_FROM |
                              IN_MOVED_TO | IN_DELETE_SELF | IN_MOVE_SELF | IN_DONT_FOLLOW;
 
@@ -135,7 +135,7 @@ class Worker {
     if (!watched.changed) watched.due_at = now + settle_max;
     watched.changed = true;
     watched.changed_at = now;
-    watched.look_at = now + look_every;
+    watched.look_at = now + poll_interval;
   }
 
   void capture(Watched& watched, bool last) {

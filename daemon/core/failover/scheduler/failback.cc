@@ -32,7 +32,7 @@ bool GroupScheduler::may_fail_back(const std::string& group, NodeId to, const Re
   const bool welcome = std::any_of(question.nodes.begin(), question.nodes.end(),
                                    [&](const auto& n) { return n.id == to && n.welcome(); });
   if (welcome && host_.sound(to)) return true;
-  wake(now + failback_looks_again);
+  wake(now + failback_recheck_after);
   return false;
 }
 

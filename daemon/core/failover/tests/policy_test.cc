@@ -247,7 +247,7 @@ TEST_F(Policy, FailbackOnlyToANodeThatIsHeardEverywhere) {
   c.run(Duration::seconds(300));
   EXPECT_EQ(owner(c), 1);
   c.unsound = {};
-  EXPECT_TRUE(comes_to(c, 2, failback_looks_again + soon)) << c.text();
+  EXPECT_TRUE(comes_to(c, 2, failback_recheck_after + soon)) << c.text();
 }
 
 // 2026-03-29 is the Sunday on which Berlin's clocks go from 2:00 to 3:00; on 2026-10-25 they go from 3:00 to

@@ -20,7 +20,7 @@ constexpr Duration listen_every = Duration::milliseconds(5);
 constexpr Duration settle_pause_max = Duration::milliseconds(250);
 constexpr Duration hold_new = Duration::milliseconds(20);     // what is started while it is held must not run
 constexpr Duration first_look_at_all = Duration::seconds(1);  // without a control group: at every process
-constexpr Duration look_every = Duration::seconds(10);
+constexpr Duration poll_interval = Duration::seconds(10);
 constexpr Duration look_shared = Duration::seconds(2);        // by the resources that look from time to time
 constexpr Duration look_again = Duration::milliseconds(200);  // for what was asked for and is not there yet
 
@@ -106,7 +106,7 @@ Instant Outside::next_look() {
 
 Instant Outside::tend() {
   if (uptime_now() < next_look()) {
-    const Duration age = may_start_unseen() ? Duration{} : look_every;
+    const Duration age = may_start_unseen() ? Duration{} : poll_interval;
     const std::lock_guard lock(looking_);
     listen(age);
     hold_unknown();
@@ -116,7 +116,7 @@ Instant Outside::tend() {
     again_ = pause_after(begun, look_again);
     while (ask_engine()) look();
     looked_ = uptime_now();
-    patience_ = std::min(patience_ * 2, look_every);
+    patience_ = std::min(patience_ * 2, poll_interval);
   }
   return may_start_unseen() ? std::min(next_look(), uptime_now() + hold_new) : next_look();
 }
@@ -127,7 +127,7 @@ std::vector<pid_t> Outside::members(Duration age, const std::set<pid_t>& execute
   std::vector<pid_t> out;
   const std::string mark = owner_.mark();
   if (mark.empty()) return out;
-  const ProcessTable table = look_at_processes({}, executed.contains(0) ? Duration{} : age);
+  const ProcessTable table = scan_processes({}, executed.contains(0) ? Duration{} : age);
   for (const SeenProcess* process : table.marked(mark))
     if (is_client(process->command)) out.push_back(process->pid);
   for (const pid_t pid : executed)
@@ -184,7 +184,7 @@ void Outside::look(Duration age) {
   listen(age);
   std::function<void()> meanwhile;
   if (!owner_.group.empty()) meanwhile = [this] { listen_meanwhile(); };
-  const ProcessTable table = look_at_processes(meanwhile, age);
+  const ProcessTable table = scan_processes(meanwhile, age);
   std::erase_if(seen_, [&](const auto& known) {
     const SeenProcess* process = table.find_living(known.first);
     if (process == nullptr) return !runs(known.first, known.second);  // it may have begun meanwhile

@@ -103,7 +103,7 @@ void ControlGroup::remove() {
 std::vector<ProcessInfo> ProcessTree::processes() const {
   const std::vector<pid_t> members = control_group.members();
   std::vector<ProcessInfo> out;
-  for (const auto& process : look_at_processes()) {
+  for (const auto& process : scan_processes()) {
     const bool member = is_in(process.pid, members);
     if ((member || process.has(mark)) && runs(process.pid, process.start_ticks)) out.push_back(process);
   }
@@ -125,7 +125,7 @@ void ProcessTree::stop_marked(bool stopped) const {
   for (int pass = 0; pass < 5; ++pass) {
     bool found = false;
     const std::vector<pid_t> members = control_group.members();
-    const ProcessTable table = look_at_processes();
+    const ProcessTable table = scan_processes();
     for (const SeenProcess* process : table.marked(mark)) {
       if (is_in(process->pid, members)) continue;
       const auto now = read_process(process->pid);  // the table may lag by a tick
@@ -148,7 +148,7 @@ bool ProcessTree::reap() const {
 bool ProcessTree::kill_marked(Duration age) const {
   bool found = false;
   if (mark.empty()) return found;
-  const ProcessTable table = look_at_processes({}, age);
+  const ProcessTable table = scan_processes({}, age);
   for (const SeenProcess* process : table.marked(mark)) found = send(*process, SIGKILL) || found;
   return found;
 }

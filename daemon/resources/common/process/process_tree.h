@@ -61,7 +61,7 @@ struct ProcessTree {
 
  private:
   bool reap() const;  // true when the process group is empty
-  // True when there was any. `age`: as of look_at_processes().
+  // True when there was any. `age`: as of scan_processes().
   bool kill_marked(Duration age = {}) const;
   void stop_marked(bool stopped) const;
 };

@@ -17,7 +17,7 @@ namespace holdfast::program {
 namespace {
 
 constexpr Duration kill_timeout = Duration::milliseconds(1000);
-constexpr Duration look_every = Duration::milliseconds(5);
+constexpr Duration poll_interval = Duration::milliseconds(5);
 
 // Returns 0 if the leader has exited, because its pid may be reused.
 pid_t leader_of(const LedgerEntry& entry) {
@@ -72,7 +72,7 @@ void ProcessSweep::kill_all() {
   kill_left();
   for (const auto& path : control_groups_) units::ControlGroup::at(path).kill_all();
   for (const Instant until = uptime_now() + kill_timeout; !left_.empty() && uptime_now() < until;) {
-    sleep_for(look_every);
+    sleep_for(poll_interval);
     left_ = find_all();
     kill_left();
   }
@@ -94,7 +94,7 @@ Status ProcessSweep::end_control_group(const LedgerEntry& entry) {
   group.kill_all();           // Before Linux 5.14, a fork can escape one kill.
   (void)group.freeze(false);  // The group may be gone. Only its remaining members matter.
   const Instant until = uptime_now() + kill_timeout;
-  while (rmdir(entry.key.c_str()) != 0 && errno == EBUSY && uptime_now() < until) sleep_for(look_every);
+  while (rmdir(entry.key.c_str()) != 0 && errno == EBUSY && uptime_now() < until) sleep_for(poll_interval);
   for (const pid_t pid : group.members())
     if (can_act(pid))
       return fail(

@@ -11,7 +11,7 @@ namespace {
 
 constexpr Duration answer_patience = Duration::milliseconds(500);
 constexpr Duration ask_every = Duration::milliseconds(50);
-constexpr Duration look_every = Duration::milliseconds(1000);
+constexpr Duration poll_interval = Duration::milliseconds(1000);
 
 constexpr const char* any = "org.freedesktop.systemd1.Unit";
 constexpr const char* service = "org.freedesktop.systemd1.Service";
@@ -53,7 +53,7 @@ Result<std::string> run_job(const char* method, const std::string& name, const K
   while (!job && job.error().code == ErrorCode::timeout && keep_waiting())
     job = bus.begin_job(method, name, "replace", answer_patience);
   if (!job) return fail(job.error());
-  Instant look_at = uptime_now() + look_every;
+  Instant look_at = uptime_now() + poll_interval;
   while (true) {
     if (auto result = bus.await(*job, ask_every)) return *result;
     if (!keep_waiting())
@@ -65,7 +65,7 @@ Result<std::string> run_job(const char* method, const std::string& name, const K
     if (unit && is_up(unit->active) && std::string_view(method) == "StopUnit" && waits_for_the_service(name))
       if (auto hurried = bus.begin_job(method, name, "ignore-dependencies", answer_patience))
         job = std::move(hurried);
-    look_at = uptime_now() + look_every;
+    look_at = uptime_now() + poll_interval;
   }
 }
 

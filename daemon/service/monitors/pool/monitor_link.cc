@@ -13,7 +13,7 @@ constexpr Duration greeting_patience = hello_max * 2;
 constexpr Duration shutdown_patience = Duration::seconds(6);
 // One that was killed, or does not answer, is looked at so often: a thread that hangs in the kernel keeps the
 // socket open, so nothing else tells of its end.
-constexpr Duration look_every = Duration::milliseconds(500);
+constexpr Duration poll_interval = Duration::milliseconds(500);
 constexpr int grants_unanswered_suspicious = 3;
 constexpr Backoff pause_before_start(Duration::milliseconds(100), Duration::seconds(5));
 // One that has lived so long is started again at once.
@@ -132,7 +132,7 @@ void MonitorLink::kill(Running& running) {
 
 void MonitorLink::look_for_its_end(Running& running) {
   if (mutant(Mutant::stuck_monitor_awaited)) return;
-  running.look = host_.after(look_every, [this] {
+  running.look = host_.after(poll_interval, [this] {
     auto& running = std::get<Running>(state_);
     if (running.process->can_act()) return look_for_its_end(running);
     handlers_.trace(fmt::format(
