@@ -45,7 +45,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
       fprintf(stderr, "%s\n", sound.error().text().c_str());
       HOLDFAST_ASSERT(sound);
     }
-    HOLDFAST_ASSERT(judge(tree, context.members, plan->wait).kind != WaitVerdict::Kind::failed ||
+    HOLDFAST_ASSERT(judge(tree, context.members, plan->wait).kind != WaitResult::Kind::failed ||
                     plan->wait.kind != Wait::Kind::nothing);
   }
   tree.check_invariants();

@@ -358,19 +358,19 @@ void ApiHandler::committed(Waiting waiting) {
 bool ApiHandler::judge_waiting(Waiting& w) {
   const Call& call = w.call;
   const Membership& membership = around_.core.membership();
-  WaitVerdict verdict;
+  WaitResult verdict;
   if (call.command.wait_ms() == 0 || w.plan.wait.kind == Wait::Kind::nothing)
-    verdict.kind = WaitVerdict::Kind::reached;
+    verdict.kind = WaitResult::Kind::reached;
   else
     verdict = judge(around_.core.tree(), membership.view().set(), w.plan.wait);
   // The database shows only that the move has begun. The view shows its outcome.
   if (call.command.wait_ms() != 0 && w.plan.wait.kind == Wait::Kind::quorum_moved &&
-      verdict.kind == WaitVerdict::Kind::reached &&
+      verdict.kind == WaitResult::Kind::reached &&
       (membership.view().owner != w.plan.wait.node || !around_.updates.ready()))
     verdict = {
-        WaitVerdict::Kind::pending,
+        WaitResult::Kind::pending,
         fmt::format("node '{}' owns the quorum", node_name(around_.core.tree(), membership.view().owner))};
-  if (verdict.kind == WaitVerdict::Kind::pending && now_ < call.deadline) {
+  if (verdict.kind == WaitResult::Kind::pending && now_ < call.deadline) {
     w.was_pending = true;
     w.check_at = call.deadline;
     return false;
@@ -379,15 +379,15 @@ bool ApiHandler::judge_waiting(Waiting& w) {
   if (std::exchange(w.was_pending, false))
     w.check_at =
         w.plan.wait.starts_resources() ? std::min(call.deadline, now_ + start_confirmed_after) : now_;
-  if (verdict.kind == WaitVerdict::Kind::reached && now_ < w.check_at) return false;
-  if (verdict.kind == WaitVerdict::Kind::reached) {
+  if (verdict.kind == WaitResult::Kind::reached && now_ < w.check_at) return false;
+  if (verdict.kind == WaitResult::Kind::reached) {
     api::Response r;
     r.set_id(call.id);
     r.set_sequence(w.sequence);
     r.set_message(w.plan.remark);
     if (!w.plan.text.empty()) r.set_text(w.plan.text);
     answer(call.client, std::move(r));
-  } else if (verdict.kind == WaitVerdict::Kind::failed) {
+  } else if (verdict.kind == WaitResult::Kind::failed) {
     answer_error(call.client, call.id,
                  {ErrorCode::io, 0, w.plan.cause + ": " + verdict.why,
                   "Check the state with: holdfast cluster status"});
@@ -430,16 +430,16 @@ void ApiHandler::close(const std::string& why, bool ended) {
     const bool reached =
         ended && wait.kind == Wait::Kind::node_gone && wait.node == around_.core.config().self;
     Status status = reached ? Status() : Status(left);
-    if (const WaitVerdict groups = reached ? judge_departure(wait) : WaitVerdict();
-        reached && groups.kind != WaitVerdict::Kind::reached)
-      status = fail(groups.kind == WaitVerdict::Kind::failed ? ErrorCode::io : ErrorCode::timeout,
+    if (const WaitResult groups = reached ? judge_departure(wait) : WaitResult();
+        reached && groups.kind != WaitResult::Kind::reached)
+      status = fail(groups.kind == WaitResult::Kind::failed ? ErrorCode::io : ErrorCode::timeout,
                     fmt::format("the node has stopped, but {}", groups.why));
     answer_done(w.call.client, w.call.id, status, Sequence{w.sequence});
   }
   waiting_.clear();
 }
 
-WaitVerdict ApiHandler::judge_departure(const Wait& wait) const {
+WaitResult ApiHandler::judge_departure(const Wait& wait) const {
   return judge(around_.core.tree(), around_.core.membership().view().set() - NodeSet::of(wait.node), wait);
 }
 
@@ -447,7 +447,7 @@ bool ApiHandler::awaits_moved_groups() const {
   return std::ranges::any_of(waiting_, [&](const Waiting& w) {
     const Wait& wait = w.plan.wait;
     return wait.kind == Wait::Kind::node_gone && wait.node == around_.core.config().self &&
-           judge_departure(wait).kind == WaitVerdict::Kind::pending;
+           judge_departure(wait).kind == WaitResult::Kind::pending;
   });
 }
 

@@ -94,7 +94,7 @@ class ApiHandler {
   void order(Call call, Result<CommandPlan> plan);
   void committed(Waiting waiting);
   bool judge_waiting(Waiting& waiting);  // Returns true if the client was answered.
-  WaitVerdict judge_departure(const Wait& wait) const;
+  WaitResult judge_departure(const Wait& wait) const;
 
   const Around around_;
   Instant now_;

@@ -14,14 +14,14 @@ namespace {
 
 using namespace objects;
 
-WaitVerdict reached() {
-  return {WaitVerdict::Kind::reached, {}};
+WaitResult reached() {
+  return {WaitResult::Kind::reached, {}};
 }
-WaitVerdict pending(std::string why) {
-  return {WaitVerdict::Kind::pending, std::move(why)};
+WaitResult pending(std::string why) {
+  return {WaitResult::Kind::pending, std::move(why)};
 }
-WaitVerdict failed(std::string why) {
-  return {WaitVerdict::Kind::failed, std::move(why)};
+WaitResult failed(std::string why) {
+  return {WaitResult::Kind::failed, std::move(why)};
 }
 
 bool at_rest(ResourceState state) {
@@ -44,7 +44,7 @@ bool failed_to_stop(const Tree& tree, const std::string& resource) {
          !failover::read_left(tree, resource).empty();
 }
 
-WaitVerdict resource_online(const Tree& tree, NodeSet members, const std::string& name) {
+WaitResult resource_online(const Tree& tree, NodeSet members, const std::string& name) {
   std::string key = resource_path(name);
   if (!tree.exists(key)) return failed(fmt::format("resource '{}' was deleted", name));
   auto state = effective_resource_state(tree, members, name);
@@ -70,7 +70,7 @@ WaitVerdict resource_online(const Tree& tree, NodeSet members, const std::string
   return pending(state_text(tree, name, fmt::format("is {}", to_string(state))));
 }
 
-WaitVerdict resource_offline(const Tree& tree, NodeSet members, const std::string& name) {
+WaitResult resource_offline(const Tree& tree, NodeSet members, const std::string& name) {
   std::string key = resource_path(name);
   if (!tree.exists(key)) return reached();
   auto state = effective_resource_state(tree, members, name);
@@ -82,7 +82,7 @@ WaitVerdict resource_offline(const Tree& tree, NodeSet members, const std::strin
   return pending(state_text(tree, name, fmt::format("is {}", to_string(state))));
 }
 
-WaitVerdict group_online(const Tree& tree, NodeSet members, const std::string& name) {
+WaitResult group_online(const Tree& tree, NodeSet members, const std::string& name) {
   std::string key = group_path(name);
   if (!tree.exists(key)) return failed(fmt::format("group '{}' was deleted", name));
   if (!tree.number(key, group::PersistentState))
@@ -94,67 +94,67 @@ WaitVerdict group_online(const Tree& tree, NodeSet members, const std::string& n
     if (!wanted_online(tree, resource)) continue;
     auto verdict = resource_online(tree, members, resource);
     // A dependent of a permanently failed resource would stay pending forever.
-    if (verdict.kind == WaitVerdict::Kind::failed) return verdict;
-    if (out.kind == WaitVerdict::Kind::reached) out = verdict;
+    if (verdict.kind == WaitResult::Kind::failed) return verdict;
+    if (out.kind == WaitResult::Kind::reached) out = verdict;
   }
   // The reason of the group is more useful than the state of its first resource.
-  if (out.kind == WaitVerdict::Kind::pending && !members.contains(NodeId{tree.get(key, group::Owner)}))
+  if (out.kind == WaitResult::Kind::pending && !members.contains(NodeId{tree.get(key, group::Owner)}))
     return pending(
         with_reason(fmt::format("group '{}' has no owner that is up", name), tree.get(key, group::Reason)));
   return out;
 }
 
-WaitVerdict group_offline(const Tree& tree, NodeSet members, const std::string& name) {
+WaitResult group_offline(const Tree& tree, NodeSet members, const std::string& name) {
   if (!tree.exists(group_path(name))) return reached();
   if (tree.number(group_path(name), group::PersistentState))
     return failed(fmt::format("group '{}' was brought online by another command", name));
   for (const auto& resource : tree.resources_of(name)) {
     auto verdict = resource_offline(tree, members, resource);
-    if (verdict.kind != WaitVerdict::Kind::reached) return verdict;
+    if (verdict.kind != WaitResult::Kind::reached) return verdict;
   }
   return reached();
 }
 
 // After a move: the resources that ran before run again.
-WaitVerdict group_runs(const Tree& tree, NodeSet members, const std::string& name) {
+WaitResult group_runs(const Tree& tree, NodeSet members, const std::string& name) {
   if (tree.get(group_path(name), group::MoveTo) != 0)
     return pending(fmt::format("group '{}' is moving", name));
   auto out = reached();
   for (const auto& resource : failover::wanted_resources(tree, failover::read_group(tree, name))) {
     auto verdict = resource_online(tree, members, resource);
-    if (verdict.kind == WaitVerdict::Kind::failed && !failover::is_unproven(tree, resource)) return verdict;
-    if (verdict.kind == WaitVerdict::Kind::pending && out.kind == WaitVerdict::Kind::reached) out = verdict;
+    if (verdict.kind == WaitResult::Kind::failed && !failover::is_unproven(tree, resource)) return verdict;
+    if (verdict.kind == WaitResult::Kind::pending && out.kind == WaitResult::Kind::reached) out = verdict;
   }
   return out;
 }
 
 // The answer waits for the return, so that it can say where the group is.
-WaitVerdict failed_move(const Tree& tree, NodeSet members, const std::string& name) {
+WaitResult failed_move(const Tree& tree, NodeSet members, const std::string& name) {
   const Tree::Key& key = tree.key(group_path(name));
-  const WaitVerdict now = group_runs(tree, members, name);
+  const WaitResult now = group_runs(tree, members, name);
   const std::string outcome =
-      now.kind == WaitVerdict::Kind::reached
+      now.kind == WaitResult::Kind::reached
           ? fmt::format("the group runs on {}", node_name(tree, NodeId{key.get(group::Owner)}))
           : now.why;
   const std::string text = fmt::format("group '{}' {}; {}", name, key.get(group::MoveFailure), outcome);
-  return now.kind == WaitVerdict::Kind::pending ? pending(text) : failed(text);
+  return now.kind == WaitResult::Kind::pending ? pending(text) : failed(text);
 }
 
 // Skips the groups that have not left the node. Reports a failure only when no other group is under way.
-WaitVerdict groups_run_elsewhere(const Tree& tree, NodeSet members, const Wait& wait) {
+WaitResult groups_run_elsewhere(const Tree& tree, NodeSet members, const Wait& wait) {
   auto out = reached();
   for (const auto& name : wait.objects) {
     const auto group = failover::read_group(tree, name);
     if (group.owner == wait.node && group.move_failed_on.empty() && !group.moving()) continue;
     auto verdict = group.owner == wait.node && !group.moving() ? failed_move(tree, members, name)
                                                                : group_runs(tree, members, name);
-    if (verdict.kind == WaitVerdict::Kind::pending) return verdict;
-    if (verdict.kind == WaitVerdict::Kind::failed) out = verdict;
+    if (verdict.kind == WaitResult::Kind::pending) return verdict;
+    if (verdict.kind == WaitResult::Kind::failed) out = verdict;
   }
   return out;
 }
 
-WaitVerdict restarted(const Tree& tree, NodeSet members, const Wait& wait) {
+WaitResult restarted(const Tree& tree, NodeSet members, const Wait& wait) {
   const auto wanted = failover::wanted_resources(tree, failover::read_group(tree, wait.object));
   const std::set<std::string> asked(wait.objects.begin(), wait.objects.end());
   auto out = failed("the resources are offline, or depend on a resource that is offline");
@@ -163,14 +163,14 @@ WaitVerdict restarted(const Tree& tree, NodeSet members, const Wait& wait) {
     out = resource_online(tree, members, name);
     const Tree::Key& key = tree.key(resource_path(name));
     if (const uint64_t request = failover::restart_request(tree, key);
-        out.kind == WaitVerdict::Kind::reached && request != 0 && request != key.get(resource::RestartDone))
+        out.kind == WaitResult::Kind::reached && request != 0 && request != key.get(resource::RestartDone))
       out = pending(state_text(tree, name, "is restarting"));
-    if (out.kind != WaitVerdict::Kind::reached) break;
+    if (out.kind != WaitResult::Kind::reached) break;
   }
   return out;
 }
 
-WaitVerdict group_owner(const Tree& tree, NodeSet members, const std::string& name, NodeId node) {
+WaitResult group_owner(const Tree& tree, NodeSet members, const std::string& name, NodeId node) {
   std::string key = group_path(name);
   if (!tree.exists(key)) return failed(fmt::format("group '{}' was deleted", name));
   NodeId owner{tree.get(key, group::Owner)};
@@ -192,7 +192,7 @@ WaitVerdict group_owner(const Tree& tree, NodeSet members, const std::string& na
   return move_to ? pending("the move is being finished") : group_runs(tree, members, name);
 }
 
-WaitVerdict node_empty(const Tree& tree, NodeId node) {
+WaitResult node_empty(const Tree& tree, NodeId node) {
   std::string owned;
   for (const auto& name : tree.children("groups"))
     if (NodeId{tree.get(group_path(name), group::Owner)} == node)
@@ -203,7 +203,7 @@ WaitVerdict node_empty(const Tree& tree, NodeId node) {
   return drains ? pending(text) : failed(fmt::format("{} and is not being drained any more", text));
 }
 
-WaitVerdict maintenance_is(const Tree& tree, NodeSet members, NodeId node, bool wanted) {
+WaitResult maintenance_is(const Tree& tree, NodeSet members, NodeId node, bool wanted) {
   const std::string name = "node '" + node_name(tree, node) + "'";
   if (tree.find_value(node_path(node), node::MaintenanceAsked))
     return pending(fmt::format("{} has not answered yet", name));
@@ -213,7 +213,7 @@ WaitVerdict maintenance_is(const Tree& tree, NodeSet members, NodeId node, bool 
                                : fmt::format(" stays in maintenance {}", maintenance_end(tree, node))));
 }
 
-WaitVerdict all_offline(const Tree& tree, NodeSet members) {
+WaitResult all_offline(const Tree& tree, NodeSet members) {
   for (const auto& resource : tree.children("resources"))
     if (const auto state = effective_resource_state(tree, members, resource); !at_rest(state))
       return pending(fmt::format("resource '{}' is {}", resource, std::string(to_string(state))));
@@ -222,7 +222,7 @@ WaitVerdict all_offline(const Tree& tree, NodeSet members) {
 
 }  // namespace
 
-WaitVerdict judge(const Tree& tree, NodeSet members, const Wait& wait) {
+WaitResult judge(const Tree& tree, NodeSet members, const Wait& wait) {
   switch (wait.kind) {
     case Wait::Kind::nothing:
       return reached();
@@ -238,7 +238,7 @@ WaitVerdict judge(const Tree& tree, NodeSet members, const Wait& wait) {
       return resource_offline(tree, members, wait.object);
     case Wait::Kind::node_empty:
       if (auto verdict = groups_run_elsewhere(tree, members, wait);
-          verdict.kind != WaitVerdict::Kind::reached)
+          verdict.kind != WaitResult::Kind::reached)
         return verdict;
       return node_empty(tree, wait.node);
     case Wait::Kind::restarted:

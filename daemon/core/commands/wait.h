@@ -37,12 +37,12 @@ struct Wait {
   }
 };
 
-struct WaitVerdict {
+struct WaitResult {
   enum class Kind : uint8_t { pending, reached, failed };
   Kind kind = Kind::pending;
   std::string why;  // The missing condition, or the cause of the failure.
 };
 
-WaitVerdict judge(const Tree& tree, NodeSet members, const Wait& wait);
+WaitResult judge(const Tree& tree, NodeSet members, const Wait& wait);
 
 }  // namespace holdfast::core

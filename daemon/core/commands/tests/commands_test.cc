@@ -19,11 +19,11 @@ CommandPlan plan(const Tree& tree, const Asked& asked, NodeSet members = NodeSet
   EXPECT_TRUE(result) << result.error().text();
   return result ? *result : CommandPlan{};
 }
-WaitVerdict::Kind verdict(const Tree& tree, const Wait& wait, NodeSet members = NodeSet(7)) {
+WaitResult::Kind verdict(const Tree& tree, const Wait& wait, NodeSet members = NodeSet(7)) {
   return judge(tree, members, wait).kind;
 }
-constexpr auto pending = WaitVerdict::Kind::pending, reached = WaitVerdict::Kind::reached,
-               failed = WaitVerdict::Kind::failed;
+constexpr auto pending = WaitResult::Kind::pending, reached = WaitResult::Kind::reached,
+               failed = WaitResult::Kind::failed;
 
 TEST(InitialDatabase, IsAValidCluster) {
   InitialCluster first{
