@@ -29,7 +29,7 @@ void judge_common(const ProbeReport& report, ReservationType type, Verdict& out)
       out.reasons.push_back(fmt::format("the exercise failed at \"{}\": {}", step.name, step.detail));
 }
 
-Verdict judge_quorum(const ProbeReport& report) {
+Verdict validate_quorum(const ProbeReport& report) {
   Verdict out;
   judge_common(report, ReservationType::write_exclusive, out);
   if (report.size_bytes < quorum_bytes_min) out.reasons.push_back("the LUN is smaller than 32 MiB");
@@ -142,7 +142,7 @@ ProbeReport probe(Lun& lun, const ProbeOptions& options) {
     report.data_disk.reasons.push_back(report.error->text());
     return report;
   }
-  report.quorum = judge_quorum(report);
+  report.quorum = validate_quorum(report);
   report.data_disk = judge_data_disk(report);
   return report;
 }

@@ -47,7 +47,7 @@ Result<CheckedCluster> check_cluster(const Context& c, client::Client& client) {
   for (const CheckedNode& node : nodes)
     if (node.refused && !c.environment.is_root())
       return fail(Error{ErrorCode::permission, 0, node.trouble, node.remedy});
-  CheckReport found = judge_nodes(nodes);
+  CheckReport found = validate_nodes(nodes);
   for (const auto& warning : status.unsafe_settings()) found.remarks.push_back("Warning: " + warning);
   for (const auto& warning : key_warnings(client, nodes)) found.remarks.push_back("Warning: " + warning);
   return CheckedCluster{status.cluster_name(), std::move(nodes), std::move(found)};

@@ -29,10 +29,10 @@ struct CheckedNode {
 CheckedNode ask_node(const Context& context, const std::string& name);
 
 // Uses only its arguments.
-CheckReport judge_nodes(const std::vector<CheckedNode>& nodes);
+CheckReport validate_nodes(const std::vector<CheckedNode>& nodes);
 // These validate the shared disks and the links between nodes.
-void judge_disks(const std::vector<CheckedNode>& nodes, CheckReport* report);
-void judge_networks(const std::vector<CheckedNode>& nodes, CheckReport* report);
+void validate_disks(const std::vector<CheckedNode>& nodes, CheckReport* report);
+void validate_networks(const std::vector<CheckedNode>& nodes, CheckReport* report);
 
 struct CheckedCluster {
   std::string name;

@@ -67,7 +67,7 @@ Error trouble_of(const DiskPart& part) {
 
 }  // namespace
 
-bool judge_spare_disk(const std::string& disk, const std::vector<DiskPart>& looks, CheckReport* report) {
+bool validate_spare_disk(const std::string& disk, const std::vector<DiskPart>& looks, CheckReport* report) {
   const size_t before = report->findings.size();
   std::set<std::string> told;  // A finding that all nodes share is reported once.
   for (const DiskPart& look : looks) {
@@ -88,7 +88,7 @@ bool judge_spare_disk(const std::string& disk, const std::vector<DiskPart>& look
   return report->findings.size() == before && looks.size() > 1;
 }
 
-void judge_exercise(const std::string& disk, const DiskPart& held, const DiskPart& taken,
+void validate_exercise(const std::string& disk, const DiskPart& held, const DiskPart& taken,
                     CheckReport* report) {
   const Error first = trouble_of(held), second = trouble_of(taken);
   for (const auto& [part, own, other] :
@@ -124,7 +124,7 @@ Status exercise_disk(const Context& context, const std::vector<CheckedNode>& nod
     asked.push_back(begin(context, node, identity, api::ExerciseRequest::LOOK));
   std::vector<DiskPart> looks;
   for (auto& answer : asked) looks.push_back(answer.get());
-  if (!judge_spare_disk(shown, looks, report)) return {};
+  if (!validate_spare_disk(shown, looks, report)) return {};
   // After a failure the disk may stay reserved on purpose, and another round would clear that.
   const size_t sound = report->findings.size();
   for (size_t i = 0; i < members.size() && report->findings.size() == sound; ++i) {
@@ -132,7 +132,7 @@ Status exercise_disk(const Context& context, const std::vector<CheckedNode>& nod
     auto held = begin(context, holder, identity, api::ExerciseRequest::HOLD, taker.status.node_id());
     auto taken = begin(context, taker, identity, api::ExerciseRequest::TAKE, holder.status.node_id());
     const DiskPart lost = held.get(), won = taken.get();
-    judge_exercise(shown, lost, won, report);
+    validate_exercise(shown, lost, won, report);
   }
   return {};
 }

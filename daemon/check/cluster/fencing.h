@@ -18,9 +18,9 @@ struct DiskPart {
   std::string node;
   Result<api::Exercise> answer;
 };
-void judge_exercise(const std::string& disk, const DiskPart& held, const DiskPart& taken,
+void validate_exercise(const std::string& disk, const DiskPart& held, const DiskPart& taken,
                     CheckReport* report);
 // Returns false if any node found a reason not to test the disk.
-bool judge_spare_disk(const std::string& disk, const std::vector<DiskPart>& looks, CheckReport* report);
+bool validate_spare_disk(const std::string& disk, const std::vector<DiskPart>& looks, CheckReport* report);
 
 }  // namespace holdfast::ops

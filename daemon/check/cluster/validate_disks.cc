@@ -80,7 +80,7 @@ void compare(const std::string& what, const std::vector<Seen>& all, CheckReport*
 
 }  // namespace
 
-void judge_disks(const std::vector<CheckedNode>& nodes, CheckReport* report) {
+void validate_disks(const std::vector<CheckedNode>& nodes, CheckReport* report) {
   std::map<std::string, std::vector<Seen>> by_resource;
   for (const CheckedNode& node : nodes) {
     if (!node.takes_part() || !node.looked_closely()) continue;

@@ -20,7 +20,7 @@ Pair pair_of(const std::string& a, const std::string& b, const std::string& netw
 }
 
 // Returns the pairs without heartbeats. Their other link faults have the same cause.
-std::set<Pair> judge_heartbeats(const std::vector<CheckedNode>& members, CheckReport* report) {
+std::set<Pair> validate_heartbeats(const std::vector<CheckedNode>& members, CheckReport* report) {
   std::set<Pair> deaf;
   for (const CheckedNode& node : members)
     for (const auto& network : node.status.networks())
@@ -38,7 +38,7 @@ std::set<Pair> judge_heartbeats(const std::vector<CheckedNode>& members, CheckRe
   return deaf;
 }
 
-void judge_link(const CheckedNode& node, const api::LinkSight& link, CheckReport* report) {
+void validate_link(const CheckedNode& node, const api::LinkSight& link, CheckReport* report) {
   const std::string there = fmt::format("{} on network '{}'", link.node(), link.network());
   const std::string interface = shell_word(link.interface());
   const auto add = [&](std::string text, std::string remedy) {
@@ -66,7 +66,7 @@ void judge_link(const CheckedNode& node, const api::LinkSight& link, CheckReport
 
 }  // namespace
 
-void judge_networks(const std::vector<CheckedNode>& nodes, CheckReport* report) {
+void validate_networks(const std::vector<CheckedNode>& nodes, CheckReport* report) {
   std::vector<CheckedNode> members;
   std::set<std::string> names;
   for (const CheckedNode& node : nodes) {
@@ -75,11 +75,11 @@ void judge_networks(const std::vector<CheckedNode>& nodes, CheckReport* report) 
     names.insert(node.name);
     report->looked(node.name, "networks");
   }
-  const std::set<Pair> deaf = judge_heartbeats(members, report);
+  const std::set<Pair> deaf = validate_heartbeats(members, report);
   for (const CheckedNode& node : members)
     for (const auto& link : node.node_preflight.links())
       if (names.contains(link.node()) && !deaf.contains(pair_of(node.name, link.node(), link.network())))
-        judge_link(node, link, report);
+        validate_link(node, link, report);
 }
 
 }  // namespace holdfast::ops

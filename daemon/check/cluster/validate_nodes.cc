@@ -43,7 +43,7 @@ Others look_at_all(const std::vector<CheckedNode>& nodes) {
   return out;
 }
 
-void judge_quorum(const CheckedNode& node, CheckReport* report) {
+void validate_quorum(const CheckedNode& node, CheckReport* report) {
   const auto& quorum = node.status.quorum();
   if (quorum.state() == "unreachable" || quorum.state() == "degraded")
     report->add(node.name, "quorum", fmt::format("Cannot reach the quorum LUN: {}", quorum.reason()),
@@ -55,7 +55,7 @@ void judge_quorum(const CheckedNode& node, CheckReport* report) {
           "Check the cable, switch, firewall and array. Run on that node: ip -br link; nft list ruleset");
 }
 
-void judge_protection(const CheckedNode& node, const Others& others, CheckReport* report) {
+void validate_protection(const CheckedNode& node, const Others& others, CheckReport* report) {
   validate_module(node.name, has_gate(node), others.gate, report);
   if (protection_of(node).contains(core::protection::module_outdated))
     report->add(node.name, "protection",
@@ -88,8 +88,8 @@ void judge_one(const CheckedNode& node, const Others& others, CheckReport* repor
         fmt::format("{}; see " HOLDFAST_DOC_DIR "/guides/upgrade.md", std::string(release_hint)));
   validate_clock(node.name, node.clock_ahead_ms - others.clock_ahead_ms,
                  !node.node_preflight.clock_unsynchronized(), report);
-  judge_quorum(node, report);
-  judge_protection(node, others, report);
+  validate_quorum(node, report);
+  validate_protection(node, others, report);
   for (const auto& readiness_problem : node.node_preflight.readiness_problems()) report_readiness_problem(node, readiness_problem, report);
   for (const char* item : {"service", "release", "clock", "quorum", "protection", "takeover"})
     report->looked(node.name, item);
@@ -107,7 +107,7 @@ void judge_one(const CheckedNode& node, const Others& others, CheckReport* repor
 
 }  // namespace
 
-CheckReport judge_nodes(const std::vector<CheckedNode>& nodes) {
+CheckReport validate_nodes(const std::vector<CheckedNode>& nodes) {
   CheckReport out;
   out.items = {"service", "release", "networks",   "clock",   "quorum",
                "disks",   "space",   "protection", "takeover"};
@@ -123,8 +123,8 @@ CheckReport judge_nodes(const std::vector<CheckedNode>& nodes) {
     else
       judge_one(node, others, &out);
   }
-  judge_networks(nodes, &out);
-  judge_disks(nodes, &out);
+  validate_networks(nodes, &out);
+  validate_disks(nodes, &out);
   out.sort();
   return out;
 }

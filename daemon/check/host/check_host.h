@@ -17,9 +17,9 @@ struct CheckedHost {
 };
 
 // Uses only its arguments. A single machine gets the checks that need no comparison.
-CheckReport judge_hosts(const std::vector<CheckedHost>& hosts);
-void judge_host_networks(const std::vector<CheckedHost>& hosts, CheckReport* report);
-void judge_host_disks(const std::vector<CheckedHost>& hosts, CheckReport* report);
+CheckReport validate_hosts(const std::vector<CheckedHost>& hosts);
+void validate_host_networks(const std::vector<CheckedHost>& hosts, CheckReport* report);
+void validate_host_disks(const std::vector<CheckedHost>& hosts, CheckReport* report);
 
 // A subnet that the machines share. Subnets where all have the same address, such as container bridges, are
 // excluded.

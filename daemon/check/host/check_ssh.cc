@@ -122,7 +122,7 @@ int check_by_ssh(Context& c, const CheckOptions& o) {
   std::vector<CheckedHost> hosts;
   for (auto& answer : asked) hosts.push_back(answer.get());
   let_them_meet(c, uptime_now() - begun, &hosts);
-  return show_check(c, judge_hosts(hosts), "Machines for a cluster", o.html);
+  return show_check(c, validate_hosts(hosts), "Machines for a cluster", o.html);
 }
 
 }  // namespace holdfast::ops

@@ -77,7 +77,7 @@ int host_check(Context& c, const HostCheckOptions& o) {
     look_up(&host.facts.peers);
   }
   host.facts.time_ms = c.environment.unix_time() * 1000;
-  const CheckReport found = judge_hosts({host});
+  const CheckReport found = validate_hosts({host});
   if (c.json) {
     Json all = to_json(host.facts);
     all.update(to_json(found));

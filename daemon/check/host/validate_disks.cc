@@ -25,7 +25,7 @@ bool is_shared(const std::vector<SeenHostDisk>& all) {
                                        [](const SeenHostDisk& seen) { return seen.disk->in_use.empty(); });
 }
 
-void judge_disk(const std::string& identity, const std::vector<SeenHostDisk>& all, CheckReport* report) {
+void validate_disk(const std::string& identity, const std::vector<SeenHostDisk>& all, CheckReport* report) {
   std::vector<uint64_t> sizes;
   uint32_t paths = 0;
   for (const SeenHostDisk& seen : all) {
@@ -60,7 +60,7 @@ void judge_disk(const std::string& identity, const std::vector<SeenHostDisk>& al
 
 }  // namespace
 
-void judge_host_disks(const std::vector<CheckedHost>& hosts, CheckReport* report) {
+void validate_host_disks(const std::vector<CheckedHost>& hosts, CheckReport* report) {
   Disks disks;
   std::vector<std::string> answering;
   for (const CheckedHost& host : hosts) {
@@ -77,7 +77,7 @@ void judge_host_disks(const std::vector<CheckedHost>& hosts, CheckReport* report
           fmt::format("Only {} has disk {} ({}, {}). To share it, map it to the other machines on the array",
                       all.front().host, identity, all.front().disk->device, size_text(*all.front().disk)));
     if (!is_shared(all)) continue;
-    judge_disk(identity, all, report);
+    validate_disk(identity, all, report);
     one_for_all = one_for_all || all.size() == answering.size();
     for (const auto& host : answering)
       if (std::none_of(all.begin(), all.end(), [&](const SeenHostDisk& seen) { return seen.host == host; }))

@@ -62,7 +62,7 @@ void judge_one(const CheckedHost& host, const OtherHosts& others, CheckReport* r
 
 }  // namespace
 
-CheckReport judge_hosts(const std::vector<CheckedHost>& hosts) {
+CheckReport validate_hosts(const std::vector<CheckedHost>& hosts) {
   CheckReport out;
   out.items = {"service", "release", "networks", "clock", "disks", "space", "protection"};
   const OtherHosts others = look_at_all(hosts);
@@ -73,8 +73,8 @@ CheckReport judge_hosts(const std::vector<CheckedHost>& hosts) {
     else
       out.add(host.name, "service", host.trouble, host.remedy);
   }
-  judge_host_networks(hosts, &out);
-  judge_host_disks(hosts, &out);
+  validate_host_networks(hosts, &out);
+  validate_host_disks(hosts, &out);
   out.sort();
   return out;
 }

@@ -25,7 +25,7 @@ bool is_the_same_everywhere(const CommonNetwork& network) {
   return addresses.size() < network.hosts;
 }
 
-void judge_peers(const CheckedHost& host, CheckReport* report) {
+void validate_peers(const CheckedHost& host, CheckReport* report) {
   std::set<std::string> unresolved;
   for (const HostPeer& peer : host.facts.peers) {
     const std::string who = peer.name + " at " + peer.address;
@@ -42,7 +42,7 @@ void judge_peers(const CheckedHost& host, CheckReport* report) {
   }
 }
 
-void judge_sizes(const CommonNetwork& network, const std::vector<CheckedHost>& hosts, CheckReport* report) {
+void validate_sizes(const CommonNetwork& network, const std::vector<CheckedHost>& hosts, CheckReport* report) {
   std::vector<uint32_t> sizes;
   for (const HostNetwork* own : network.own)
     if (own != nullptr) sizes.push_back(own->mtu);
@@ -78,7 +78,7 @@ std::vector<CommonNetwork> shared_networks(const std::vector<CheckedHost>& hosts
   return out;
 }
 
-void judge_host_networks(const std::vector<CheckedHost>& hosts, CheckReport* report) {
+void validate_host_networks(const std::vector<CheckedHost>& hosts, CheckReport* report) {
   const auto answering = static_cast<size_t>(
       std::count_if(hosts.begin(), hosts.end(), [](const auto& host) { return host.trouble.empty(); }));
   if (answering < 2) return;
@@ -86,7 +86,7 @@ void judge_host_networks(const std::vector<CheckedHost>& hosts, CheckReport* rep
   std::string all;
   size_t common = 0;
   for (const CommonNetwork& network : shared) {
-    judge_sizes(network, hosts, report);
+    validate_sizes(network, hosts, report);
     if (network.hosts < answering) continue;
     append_item(all, ", ", network.subnet);
     ++common;
@@ -94,7 +94,7 @@ void judge_host_networks(const std::vector<CheckedHost>& hosts, CheckReport* rep
   for (size_t i = 0; i < hosts.size(); ++i) {
     if (!hosts[i].trouble.empty()) continue;
     report->looked(hosts[i].name, "networks");
-    judge_peers(hosts[i], report);
+    validate_peers(hosts[i], report);
     if (common > 0 || (!shared.empty() && shared.front().own[i] != nullptr)) continue;
     report->add(hosts[i].name, "networks",
                 shared.empty() ? "The machine shares no network with any other machine"

@@ -80,9 +80,9 @@ bool guesses_at_parameter(const tree::Precondition& p) {
 }
 
 // Validates the transaction of a non-administrator.
-class Judge {
+class Validator {
  public:
-  Judge(const Tree& tree, const Asker& who) : tree_(tree), who_(who) {}
+  Validator(const Tree& tree, const Asker& who) : tree_(tree), who_(who) {}
 
   Status judge(Transaction* transaction) {
     std::set<std::string> watched, deleted;
@@ -197,7 +197,7 @@ Status hold_to_access(const Tree& tree, const Asker& who, Transaction* transacti
                 fmt::format("Cannot apply the transaction: the limit is {} preconditions, found {}",
                             expectations_max, transaction->preconditions_size()),
                 0, "Split the transaction, or require that a parent key is unchanged");
-  return Judge(tree, who).judge(transaction);
+  return Validator(tree, who).judge(transaction);
 }
 
 Status check_permission(const api::Request& request, const Asker& asker) {

@@ -27,7 +27,7 @@ DiskPart part(const std::string& node, const std::string& remark, ErrorCode erro
 
 TEST(JudgeExercise, TellsWhatWasSeen) {
   CheckReport report;
-  judge_exercise("/dev/sdx", part("n1", "312 writes"), part("n2", "140 ms"), &report);
+  validate_exercise("/dev/sdx", part("n1", "312 writes"), part("n2", "140 ms"), &report);
   EXPECT_TRUE(report.findings.empty());
   ASSERT_EQ(report.remarks.size(), 1u);
   EXPECT_THAT(report.remarks[0],
@@ -37,16 +37,16 @@ TEST(JudgeExercise, TellsWhatWasSeen) {
 
 TEST(JudgeExercise, BlamesWhoFailedAndNotWhoWaitedForIt) {
   CheckReport report;
-  judge_exercise("/dev/sdx", part("n1", "", ErrorCode::timeout, "no other node took the disk"),
+  validate_exercise("/dev/sdx", part("n1", "", ErrorCode::timeout, "no other node took the disk"),
                  part("n2", "", ErrorCode::conflict, "the storage takes writes"), &report);
   ASSERT_EQ(report.findings.size(), 1u);
   EXPECT_EQ(report.findings[0].node, "n2");
   EXPECT_THAT(report.findings[0].text, HasSubstr("the end: the storage takes writes"));
   EXPECT_THAT(report.findings[0].remedy, HasSubstr("holdfast disk probe --exercise /dev/sdx"));
-  judge_exercise("/dev/sdx", part("n1", "", ErrorCode::timeout, "x"), part("n2", "", ErrorCode::timeout, "y"),
+  validate_exercise("/dev/sdx", part("n1", "", ErrorCode::timeout, "x"), part("n2", "", ErrorCode::timeout, "y"),
                  &report);
   EXPECT_EQ(report.findings.size(), 3u);
-  judge_exercise("/dev/sdx", {"n1", fail(ErrorCode::connection_lost, "gone", 0, "look there")},
+  validate_exercise("/dev/sdx", {"n1", fail(ErrorCode::connection_lost, "gone", 0, "look there")},
                  part("n2", "", ErrorCode::timeout, "y"), &report);
   ASSERT_EQ(report.findings.size(), 4u);
   EXPECT_EQ(report.findings[3].remedy, "look there");
@@ -57,13 +57,13 @@ TEST(JudgeExercise, ADiskThatIsUsedIsOnlyRead) {
   used.set_in_use("it holds data: ext4 file system");
   unseen.mutable_disk()->set_error("no disk with that identity");
   CheckReport report;
-  EXPECT_FALSE(judge_spare_disk("/dev/sdx", {{"n1", used}, {"n2", used}, {"n3", unseen}}, &report));
+  EXPECT_FALSE(validate_spare_disk("/dev/sdx", {{"n1", used}, {"n2", used}, {"n3", unseen}}, &report));
   ASSERT_EQ(report.findings.size(), 2u) << "equal findings are merged";
   EXPECT_THAT(report.findings[0].text, HasSubstr("was only read: it holds data"));
   EXPECT_EQ(report.findings[1].node, "n3");
   CheckReport free;
-  EXPECT_TRUE(judge_spare_disk("/dev/sdx", {{"n1", api::Exercise()}, {"n2", api::Exercise()}}, &free));
-  EXPECT_FALSE(judge_spare_disk("/dev/sdx", {{"n1", api::Exercise()}}, &free)) << "it takes two";
+  EXPECT_TRUE(validate_spare_disk("/dev/sdx", {{"n1", api::Exercise()}, {"n2", api::Exercise()}}, &free));
+  EXPECT_FALSE(validate_spare_disk("/dev/sdx", {{"n1", api::Exercise()}}, &free)) << "it takes two";
 }
 
 }  // namespace

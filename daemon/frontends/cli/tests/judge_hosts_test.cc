@@ -52,7 +52,7 @@ Hosts sound_hosts() {
 TEST(JudgeHosts, WeaknessesAreWarnings) {
   Hosts hosts = sound_hosts();
   for (auto& host : hosts) host.facts.module = host.facts.clock_synchronized = false;
-  const CheckReport report = judge_hosts(hosts);
+  const CheckReport report = validate_hosts(hosts);
   EXPECT_TRUE(report.findings.empty());
   EXPECT_EQ(report.verdict("root@n1", "clock"), "warning");
   EXPECT_EQ(report.verdict("root@n1", "protection"), "warning");
@@ -106,7 +106,7 @@ const std::vector<HostFault> host_faults = {
 };
 
 TEST(JudgeHosts, HasNothingToSayOfGoodMachines) {
-  const CheckReport report = judge_hosts(sound_hosts());
+  const CheckReport report = validate_hosts(sound_hosts());
   EXPECT_TRUE(report.findings.empty())
       << report.findings.front().node << ": " << report.findings.front().text;
   ASSERT_EQ(report.remarks.size(), 1u);
@@ -120,7 +120,7 @@ class PlantedHost : public ::testing::TestWithParam<HostFault> {};
 TEST_P(PlantedHost, IsNamedWithWhatMendsIt) {
   Hosts hosts = sound_hosts();
   GetParam().plant(hosts[1]);
-  const CheckReport report = judge_hosts(hosts);
+  const CheckReport report = validate_hosts(hosts);
   const auto found = std::find_if(report.findings.begin(), report.findings.end(), [](const Finding& f) {
     return f.text.find(GetParam().text) != std::string::npos;
   });

@@ -165,8 +165,8 @@ const std::vector<Fault> faults = {
      "its certificate ends", "on that node"},
 };
 
-TEST(Judge, HasNothingToSayOfASoundCluster) {
-  const CheckReport report = judge_nodes(sound());
+TEST(Validator, HasNothingToSayOfASoundCluster) {
+  const CheckReport report = validate_nodes(sound());
   EXPECT_TRUE(report.findings.empty())
       << report.findings.front().node << ": " << report.findings.front().text;
   for (const auto& node : report.nodes)
@@ -178,7 +178,7 @@ class Planted : public ::testing::TestWithParam<Fault> {};
 TEST_P(Planted, IsNamedWithItsNodeAndWhatMendsIt) {
   Nodes nodes = sound();
   GetParam().plant(nodes[1]);
-  const CheckReport report = judge_nodes(nodes);
+  const CheckReport report = validate_nodes(nodes);
   ASSERT_EQ(report.findings.size(), 1u);
   const Finding& found = report.findings.front();
   EXPECT_EQ(found.node, "n2");
@@ -188,10 +188,10 @@ TEST_P(Planted, IsNamedWithItsNodeAndWhatMendsIt) {
   EXPECT_EQ(report.verdict("n2", GetParam().item), "FAILED");
   EXPECT_EQ(report.verdict("n1", GetParam().item), "ok");
 }
-INSTANTIATE_TEST_SUITE_P(Judge, Planted, ::testing::ValuesIn(faults),
+INSTANTIATE_TEST_SUITE_P(Validator, Planted, ::testing::ValuesIn(faults),
                          [](const auto& fault) { return std::string(fault.param.name); });
 
-TEST(Judge, OneReasonIsToldOnce) {
+TEST(Validator, OneReasonIsToldOnce) {
   // n2 drops all packets from n3 on network b, including TCP and pings.
   Nodes nodes = sound();
   nodes[1].status.mutable_networks(1)->mutable_reachable_nodes()->RemoveLast();
@@ -201,12 +201,12 @@ TEST(Judge, OneReasonIsToldOnce) {
         link.set_tcp_error("no connection");
         link.set_answers(0);
       }
-  const CheckReport report = judge_nodes(nodes);
+  const CheckReport report = validate_nodes(nodes);
   ASSERT_EQ(report.findings.size(), 1u);
   EXPECT_THAT(report.findings[0].text, HasSubstr("hears nothing of n3 on network 'b'"));
 }
 
-TEST(Judge, WhatANodeCannotTellIsNotLookedAt) {
+TEST(Validator, WhatANodeCannotTellIsNotLookedAt) {
   Nodes nodes = sound();
   nodes[0].node_preflight.Clear();  // an earlier release
   nodes[1].trouble = "away";
@@ -215,7 +215,7 @@ TEST(Judge, WhatANodeCannotTellIsNotLookedAt) {
     link.set_path_mtu(0);
     link.set_round_trip_us(0);
   }
-  const CheckReport report = judge_nodes(nodes);
+  const CheckReport report = validate_nodes(nodes);
   ASSERT_EQ(report.findings.size(), 1u);
   EXPECT_EQ(report.verdict("n1", "disks"), "");
   EXPECT_EQ(report.verdict("n1", "space"), "");
