@@ -91,7 +91,7 @@ TEST(ReservationKey, PacksItsParts) {
 }
 
 // NTP clients steer CLOCK_MONOTONIC and CLOCK_BOOTTIME, so these drift away from it.
-TEST(Clock, NobodySteersThatOfTheLeases) {
+TEST(Clock, LeaseClockIsNotSlewed) {
   const auto read = [](clockid_t id) {
     timespec t{};
     clock_gettime(id, &t);
@@ -103,7 +103,7 @@ TEST(Clock, NobodySteersThatOfTheLeases) {
   EXPECT_LT(ours, read(CLOCK_MONOTONIC_RAW) + asleep + Duration::milliseconds(1));
 }
 
-TEST(Version, NeighboursMeetAndStrangersDoNot) {
+TEST(Version, OnlyNeighboursMeet) {
   EXPECT_EQ(common_version(protocol_version_max, protocol_version_max + 1), protocol_version_max);
   EXPECT_EQ(common_version(protocol_version_max + 1, protocol_version_max + 2), 0u);
   EXPECT_TRUE(understands_client(1, 2)) << "for good";
@@ -141,7 +141,7 @@ TEST(WaitingRoom, WhoCameLastIsCalledFirst) {
   EXPECT_EQ(steps, (std::vector{1, 2, 3, 3, 2, 1}));
 }
 
-TEST(ThreadPool, NoWorkIsLeftWaitingWhoeverGivesItWhen) {
+TEST(ThreadPool, RunsAllWorkFromAnyThread) {
   ThreadPool pool("test", {.threads = 3});
   for (int round = 0; round < 2000; ++round) {
     const int pieces = 1 + round % 7;

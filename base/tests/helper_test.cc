@@ -41,7 +41,7 @@ TEST(Helper, HasAnErrnoThatItsCallerDoesNotTouch) {
   EXPECT_EQ(run_in_helper(work, time_limit, "it", meddle).value(), EBADF);
 }
 
-TEST(Helper, ThatHangsOrCrashesHarmsNobody) {
+TEST(Helper, ThatHangsOrCrashesIsIsolated) {
   EXPECT_EQ(run_in_helper(pause, Duration::milliseconds(20), "it").error().code, ErrorCode::timeout);
   EXPECT_EQ(run_in_helper(pause, time_limit, "it", [] { return false; }).error().code, ErrorCode::cancelled);
   static std::atomic<bool> handled = false;

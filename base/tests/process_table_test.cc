@@ -52,7 +52,7 @@ class Sleeper : public testing::Test {
   pid_t shell_ = 0, child_ = 0;
 };
 
-TEST_F(Sleeper, IsStoppedGoesOnAndEnds) {
+TEST_F(Sleeper, StopsResumesAndExits) {
   kill(shell_, SIGSTOP);
   EXPECT_TRUE(shows([&](const auto& table) { return state_in(table, shell_) == 'T'; }));
   kill(shell_, SIGCONT);

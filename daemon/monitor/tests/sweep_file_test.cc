@@ -96,7 +96,7 @@ TEST_F(SweepFileTest, ForgetsBothOfAnEntryThatWasBeingReplaced) {
   EXPECT_EQ(read(), (Notes{{"b", ""}}));
 }
 
-TEST_F(SweepFileTest, IsWrittenAnewAfterDamageOrFailure) {
+TEST_F(SweepFileTest, IsRewrittenAfterDamageOrFailure) {
   ASSERT_TRUE(record("a"));
   std::ofstream(path_) << "{";
   ASSERT_TRUE(record("b"));

@@ -192,7 +192,7 @@ TEST_F(Checkpoints, WhatWasCapturedJustBeforeTheEndCounts) {
   EXPECT_EQ(start(), "newest");
 }
 
-TEST_F(Checkpoints, ALunThatDoesNotAnswerHoldsNobodyForEver) {
+TEST_F(Checkpoints, AnUnresponsiveLunTimesOut) {
   run_once("old");
   host.reachable = false;
   run_once("new");

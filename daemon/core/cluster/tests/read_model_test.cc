@@ -43,7 +43,7 @@ class Reads : public testing::Test {
 
 const Asker root{true, "root", {}, false}, pg{false, "pg", {}, false}, other{false, "x", {}, false};
 
-TEST_F(Reads, WhatWasGuardedIsToldToNobodyElseThoughTheGuardGoesWithIt) {
+TEST_F(Reads, OldValuesStayProtectedWhenAccessIsRemoved) {
   update(Edit()
              .create("apps/pg")
              .set("apps/pg", access_name, std::vector<std::string>{"user:pg=rw"})

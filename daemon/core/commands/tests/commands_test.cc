@@ -92,7 +92,7 @@ TEST(Commands, NodeIdsAreNeverReused) {
             "cannot add node 'n3': its certificate was revoked (let it make a new one)");
 }
 
-TEST(Commands, GenerationsGoOnWhereADeletedGroupEnded) {
+TEST(Commands, GenerationsContinueAfterADeletedGroup) {
   Tree tree = small_cluster();
   ASSERT_TRUE(run(tree, Asked(C::GROUP_OFFLINE, "web")));
   for (const char* r : {"resources/disk", "resources/fs", "resources/ip"})
@@ -104,7 +104,7 @@ TEST(Commands, GenerationsGoOnWhereADeletedGroupEnded) {
 }
 
 // An offline disk stays reserved with its last key, so the next key must be newer in any group.
-TEST(Commands, KeysOfDisksGoOnWhereTheyEnded) {
+TEST(Commands, DiskKeysContinue) {
   Tree tree = small_cluster();
   ASSERT_TRUE(run(tree, Asked(C::GROUP_OFFLINE, "web")));
   for (const char* r : {"resources/disk", "resources/fs", "resources/ip"})
@@ -222,7 +222,7 @@ TEST(Commands, ADatabaseOfAnEarlierReleaseComesBackAsItWas) {
 }
 
 // A disk stays reserved with its last key, and only an older key can be preempted.
-TEST(Commands, KeysGoOnAboveThoseOfTheDiskBefore) {
+TEST(Commands, KeysContinueAboveThePreviousDisk) {
   Tree tree = small_cluster();
   const auto counter = [&] {
     return tree.number("groups/web", "Generation") + tree.number("resources/disk", "KeyOffset");

@@ -46,7 +46,7 @@ TEST_F(Disks, ANameGivesWayToWhatTheRunningResourcePublishes) {
   EXPECT_TRUE(online()) << c.text();
 }
 
-TEST_F(Disks, NobodyGuessesWhichDiskAnOfflineResourceHas) {
+TEST_F(Disks, DoesNotGuessTheDiskOfAnOfflineResource) {
   begin("/dev/sdb");
   EXPECT_FALSE(online()) << c.text();
   for (auto& [id, node] : c.nodes)

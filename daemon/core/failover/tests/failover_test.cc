@@ -280,7 +280,7 @@ TEST_F(Case, HangingOnlineIsTerminatedByAMove) {
   ASSERT_TRUE(c.run_until([&] { return owner(c) == to && c.online("g1"); }, soon)) << c.text();
 }
 
-TEST_F(Case, WhatCannotBeEndedFailsTheGroupAndIsNotMoved) {
+TEST_F(Case, AFailedStopFailsTheGroupInPlace) {
   FakeCluster c(2, 14);
   form(c, 2, 1);
   int first = owner(c);

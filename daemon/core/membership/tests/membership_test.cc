@@ -180,7 +180,7 @@ TEST(Membership, OthersWaitForTheLeaseOfWhoWasRemoved) {
   for (int id : {1, 2}) EXPECT_GE(nodes[id].membership.guard_until(), lease);
 }
 
-TEST(Membership, OfTwoHalvesOneGoesOnAndTheOtherLeaves) {
+TEST(Membership, OneOfTwoHalvesSurvives) {
   Nodes nodes(4);
   nodes.run(second * 10);
   nodes.side = set({3, 4});

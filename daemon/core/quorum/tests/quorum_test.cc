@@ -273,7 +273,7 @@ TEST_F(QuorumTest, OwnKeyOfAnEarlierSessionIsReplacedWithAReset) {
 }
 
 // The superblock was written, but the answers were lost. The owner reads it before it arbitrates again.
-TEST_F(QuorumTest, OwnUnfinishedContestReplacesNobody) {
+TEST_F(QuorumTest, OwnUnfinishedArbitrationReplacesNoNode) {
   for (int answered = 1; answered < 24; ++answered) {
     format();
     Node a(lun(), 1, 1);
@@ -307,7 +307,7 @@ TEST_F(QuorumTest, DeadWinnersKeyIsAPredecessor) {
 }
 
 // A node preempts and dies before it writes its superblock, so no surviving node knows its nomination.
-TEST_F(QuorumTest, AKeyThatNobodyWonWithIsReplacedOnlyWhenItWasFoundBefore) {
+TEST_F(QuorumTest, ReplacesAKeyWithoutAWinOnlyIfSeenBefore) {
   const ReservationKey unknown = ReservationKey::make(0x1234, 5, NodeId{2});
   lun().reserve_for(77, unknown);
   Node a(lun(), 1, 1);

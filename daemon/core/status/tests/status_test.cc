@@ -174,7 +174,7 @@ TEST(Status, PassesOnWhatAResourceWarnsOf) {
   EXPECT_THAT(status_of(tree, NodeSet(3)).warnings(), ElementsAre("resource 'ip': it may run on"));
 }
 
-TEST(Status, WarnsOfAWatchdogThatNobodyCanStop) {
+TEST(Status, WarnsOfAWatchdogThatStaysArmed) {
   Tree tree = cluster();
   tree.apply(
       Edit().set("nodes/1", "Protection", "reservations and leases, watchdog cannot be disarmed").done(),
@@ -199,7 +199,7 @@ TEST(Status, AsksWhichDiskIsMeant) {
               testing::Each(testing::Not(testing::HasSubstr("disk"))));
 }
 
-TEST(Status, NamesWhatCouldNotBeEnded) {
+TEST(Status, NamesFailedStops) {
   Tree tree = cluster();
   tree.apply(Edit()
                  .set("resources/ip/Left/1", "What", "'stop' ended with status 1")

@@ -139,7 +139,7 @@ void Member::ask(const std::string& key) {
 
 const Duration soon = Duration::milliseconds(100);
 
-TEST(Updates, WhoeverAsksIsAnsweredWhenEverybodyHasIt) {
+TEST(Updates, RepliesWhenAllMembersHaveTheUpdate) {
   Members members;
   members.install({1, 2, 3});
   members[3].ask("apps");
@@ -184,7 +184,7 @@ TEST(Updates, AMemberThatDoesNotAcknowledgeIsNamed) {
 
 // The owner dies during an update. A member that has it completes it in the next view, where the caller gets
 // its answer.
-TEST(Updates, WhatSomebodyHasSurvivesItsOwner) {
+TEST(Updates, AReceivedUpdateSurvivesItsOwner) {
   Members members;
   members.install({1, 2, 3});
   members.lun_stands_still = true;  // ordered, and not committed

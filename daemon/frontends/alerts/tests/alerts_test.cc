@@ -68,7 +68,7 @@ TEST_F(StoryTest, AFailoverIsOneAlertWhenItHasEnded) {
   EXPECT_TRUE(back[0].over);
 }
 
-TEST_F(StoryTest, WhatIsStillDownIsToldAfterAMinute) {
+TEST_F(StoryTest, ReportsDownGroupsAfterAMinute) {
   lose_n1();
   take_over(0, "Online");
   EXPECT_THAT(look(1), IsEmpty());
@@ -108,7 +108,7 @@ TEST_F(StoryTest, ANodeThatWasStoppedAndAPlannedMoveAreNoNews) {
   EXPECT_THAT(look(201), IsEmpty());
 }
 
-TEST_F(StoryTest, AWarningIsToldWhenItLasts) {
+TEST_F(StoryTest, ReportsALastingWarning) {
   status.add_warnings("the quorum LUN does not answer");
   EXPECT_THAT(look(1), IsEmpty());
   status.clear_warnings();

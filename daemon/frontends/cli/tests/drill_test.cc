@@ -90,7 +90,7 @@ TEST(ScheduledDrill, ANodeThatIsKeptFromAGroupIsNoNews) {
   EXPECT_THAT(c.cli.out.str(), HasSubstr("no other node could take group 'web' now"));
 }
 
-TEST(ScheduledDrill, IsQuietWithoutAServiceAndSaysWhoWasNotTold) {
+TEST(ScheduledDrill, IsQuietWithoutAServiceAndReportsFailedAlerts) {
   DrillCluster c;
   EXPECT_EQ(c.cli({"group", "drill", "--scheduled"}), exit_ok);
   EXPECT_EQ(c.cli.out.str() + c.cli.err.str(), "");

@@ -117,7 +117,7 @@ TEST(JudgeHosts, HasNothingToSayOfGoodMachines) {
 
 class PlantedHost : public ::testing::TestWithParam<HostFault> {};
 
-TEST_P(PlantedHost, IsNamedWithWhatMendsIt) {
+TEST_P(PlantedHost, IsReportedWithAHint) {
   Hosts hosts = sound_hosts();
   GetParam().plant(hosts[1]);
   const CheckReport report = validate_hosts(hosts);

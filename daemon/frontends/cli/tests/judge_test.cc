@@ -175,7 +175,7 @@ TEST(Validator, HasNothingToSayOfASoundCluster) {
 
 class Planted : public ::testing::TestWithParam<Fault> {};
 
-TEST_P(Planted, IsNamedWithItsNodeAndWhatMendsIt) {
+TEST_P(Planted, IsReportedWithNodeAndHint) {
   Nodes nodes = sound();
   GetParam().plant(nodes[1]);
   const CheckReport report = validate_nodes(nodes);
@@ -191,7 +191,7 @@ TEST_P(Planted, IsNamedWithItsNodeAndWhatMendsIt) {
 INSTANTIATE_TEST_SUITE_P(Validator, Planted, ::testing::ValuesIn(faults),
                          [](const auto& fault) { return std::string(fault.param.name); });
 
-TEST(Validator, OneReasonIsToldOnce) {
+TEST(Validator, ReportsEachReasonOnce) {
   // n2 drops all packets from n3 on network b, including TCP and pings.
   Nodes nodes = sound();
   nodes[1].status.mutable_networks(1)->mutable_reachable_nodes()->RemoveLast();

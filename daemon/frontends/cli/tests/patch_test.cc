@@ -171,7 +171,7 @@ TEST(Patch, SaysWhatIsWrongWithTheLine) {
   EXPECT_THAT(c.cli.err.str(), HasSubstr("no patch is under way"));
 }
 
-TEST(Patch, GoesOnWhereAnotherNodeLeftOff) {
+TEST(Patch, ResumesOnAnotherNode) {
   PlayedCluster c;
   c.begin([](PatchRecord& r) { r.done = {"n2", "n3"}; });
   EXPECT_EQ(c.run({"--", "true"}), exit_failed);
@@ -213,7 +213,7 @@ TEST(Patch, TheRebootOfThisNodeIsLeftToThePerson) {
   EXPECT_FALSE(c.tree.exists("patch"));
 }
 
-TEST(Patch, WhoeverGoesOnWithItTakesItFromTheOneBefore) {
+TEST(Patch, ResumingTakesOverTheRecord) {
   PlayedCluster c;
   c.begin([](PatchRecord& r) { r.done = {"n2", "n3"}; });
   c.taken_over = true;
@@ -237,7 +237,7 @@ TEST(Remote, EveryWordArrivesAsItWasTyped) {
   EXPECT_EQ(said.output, "it's|$(touch made) `x`; \"y\"||a\nb|--|");
 }
 
-TEST(Follow, LinesAreToldAsTheyComeAndAnEndIsMade) {
+TEST(Follow, StreamsLinesAndStops) {
   std::vector<std::string> lines;
   const auto tell = [&](const std::string& line) { lines.push_back(line); };
   EXPECT_EQ(follow({"sh", "-c", "echo one; printf two; exit 3"}, Duration::seconds(10), tell).exit_code, 3);

@@ -64,7 +64,7 @@ TEST(Access, NoWayRound) {
 }
 
 // The refusal would tell the password.
-TEST(Access, NobodyGuessesAtParameters) {
+TEST(Access, UsersCannotGuessParameters) {
   const Edit guess = Edit().require_equal("resources/db/Parameters", "Password", text_value("xyz"));
   EXPECT_EQ(judged(owner, guess), ErrorCode::permission);
   EXPECT_EQ(judged(root, guess), ErrorCode::ok);

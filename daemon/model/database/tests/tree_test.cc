@@ -92,7 +92,7 @@ TEST(Tree, TinyValuesCountAsTheyAreWritten) {
   EXPECT_TRUE(tree.check(Edit().set("groups/web", "Owner", uint64_t{1}).done()));
 }
 
-TEST(Tree, ThatAnEarlierReleaseLetGrowGoesOn) {
+TEST(Tree, OversizedByAnEarlierReleaseStillWorks) {
   tree::Tree stored;
   for (int key = 0; key < 12; ++key) {
     auto* k = stored.add_keys();

@@ -50,7 +50,7 @@ TEST(Superblock, EveryFlippedBitIsFound) {
   }
 }
 
-TEST(Superblock, ALayoutThatNobodyWritesIsRefused) {
+TEST(Superblock, RefusesAnInvalidLayout) {
   ASSERT_TRUE(decode_superblock(encode_superblock(sample(), 0).data()));
   auto refused = [](const disk::Superblock& s) {
     auto decoded = decode_superblock(encode_superblock(s, 0).data());

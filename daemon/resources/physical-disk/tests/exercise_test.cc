@@ -112,7 +112,7 @@ TEST_F(ExerciseTest, TheDiskStaysReservedWhenTheOldOwnerFallsSilent) {
   EXPECT_EQ(watcher_->read_reservation(limit)->key, exercise_key(tag, n2));
 }
 
-TEST_F(ExerciseTest, ADiskThatSomebodyUsesIsLeftAlone) {
+TEST_F(ExerciseTest, LeavesAUsedDiskAlone) {
   const ReservationKey real = ReservationKey::make(tag, 7, NodeId{3});
   auto owner = lun(3);
   ASSERT_TRUE(owner->open(limit));
