@@ -30,7 +30,7 @@ JournalReader::JournalReader(std::function<void(const std::string&)> trouble)
       pause_(first_pause, longest_pause) {}
 
 JournalReader::~JournalReader() {
-  if (process_ != 0) end();
+  if (process_ != 0) stop_process();
   close(changed_);
 }
 
@@ -66,7 +66,7 @@ Result<journal::Found> JournalReader::ask(const journal::Search& search) {
   });
   if (!answer || !found.ParseFromString(*answer)) {
     if (uptime_now() - started_at_ > fine_after) pause_.start_over();
-    return rest(fmt::format("Cannot read the systemd journal for replication: {}", end()),
+    return rest(fmt::format("Cannot read the systemd journal for replication: {}", stop_process()),
                 "Find damaged journal files and move them out of the journal directory. List them with: "
                 "journalctl --verify");
   }
@@ -98,7 +98,7 @@ tl::unexpected<Error> JournalReader::rest(const std::string& why, const std::str
   return fail(last_.error());
 }
 
-std::string JournalReader::end() {
+std::string JournalReader::stop_process() {
   close(std::exchange(socket_, -1));
   int status = 0;
   // The process may be blocked on a disk, so wait for one second at most.

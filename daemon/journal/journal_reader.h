@@ -35,7 +35,7 @@ class JournalReader {
  private:
   Result<journal::Found> ask(const journal::Search& search);
   Status start();
-  std::string end();  // stops the process, and describes how it exited
+  std::string stop_process();  // stops the process, and describes how it exited
   // Delays the next start, and returns the error that callers get until then.
   tl::unexpected<Error> rest(const std::string& why, const std::string& hint);
 

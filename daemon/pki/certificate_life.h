@@ -14,7 +14,7 @@ namespace holdfast::pki {
 constexpr Duration backdated = Duration::seconds(86400);
 
 struct CertificateValidity {
-  int64_t issued_unix = 0, ends_unix = 0;
+  int64_t issued_unix = 0, expires_unix = 0;
 };
 // Returns `invalid_argument` if the text is not a certificate.
 Result<CertificateValidity> validity_of(const std::string& certificate_pem);

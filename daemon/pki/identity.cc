@@ -65,7 +65,7 @@ Result<CertificateValidity> validity_of(const std::string& certificate_pem) {
 }
 
 int64_t renewal_due_unix(const CertificateValidity& certificate, Duration longest) {
-  const int64_t own = certificate.ends_unix - certificate.issued_unix;
+  const int64_t own = certificate.expires_unix - certificate.issued_unix;
   return certificate.issued_unix + std::min(longest.ms() / 1000, own) * 2 / 3;
 }
 

@@ -42,7 +42,7 @@ TEST(Pki, ACertificateOfSecondsIsDueAfterTwoThirds) {
   const auto life = validity_of(*certificate);
   ASSERT_TRUE(life) << life.error().text();
   EXPECT_NEAR(static_cast<double>(life->issued_unix - time(nullptr)), 0, 5);
-  EXPECT_EQ(life->ends_unix - life->issued_unix, 9);
+  EXPECT_EQ(life->expires_unix - life->issued_unix, 9);
   EXPECT_EQ(renewal_due_unix(*life, Duration::seconds(86400)), life->issued_unix + 6);
   EXPECT_EQ(renewal_due_unix(*life, Duration::seconds(3)), life->issued_unix + 2);
   EXPECT_FALSE(validity_of("garbage"));

@@ -49,7 +49,7 @@ void CaReplacement::poll(const core::Tree& tree, const std::string& certificate_
   const std::string next = tree.get("cluster", core::cluster::NextAuthority);
   // The database can contain arbitrary values.
   if (pki::certificates_in(next) != std::vector{next})
-    return ended(fail(ErrorCode::corrupt, "NextAuthority in the cluster database is not a certificate", 0,
+    return finish_step(fail(ErrorCode::corrupt, "NextAuthority in the cluster database is not a certificate", 0,
                       "Restart the replacement with: holdfast cluster authority --replace"));
   if (!ca_pem_.starts_with(next)) return trust(next + ca_pem_);
   const Step step = ca_pem_ == next                        ? Step::believes_new
@@ -81,7 +81,7 @@ void CaReplacement::trust(const std::string& ca_pem) {
     results.post([this, written, ca_pem] {
       const Status used = written ? ways_.trust(ca_pem) : written;
       if (used) ca_pem_ = ca_pem;
-      ended(used);
+      finish_step(used);
     });
   });
 }
@@ -91,10 +91,10 @@ void CaReplacement::trust(const std::string& ca_pem) {
 void CaReplacement::propose(core::Edit& edit, const std::string& next, std::string cause) {
   busy_ = true;
   ways_.propose(edit.require_equal("cluster", core::cluster::NextAuthority, next).done(), std::move(cause),
-                [this, results = results_](const Status&) { results.post([this] { ended({}); }); });
+                [this, results = results_](const Status&) { results.post([this] { finish_step({}); }); });
 }
 
-void CaReplacement::ended(const Status& step) {
+void CaReplacement::finish_step(const Status& step) {
   busy_ = false;
   ways_.notice(step ? "" : fmt::format("the node cannot switch to the new CA: {}", step.error().text()));
 }

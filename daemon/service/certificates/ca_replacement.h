@@ -33,7 +33,7 @@ class CaReplacement {
  private:
   void trust(const std::string& ca_pem);
   void propose(core::Edit& edit, const std::string& next, std::string cause);
-  void ended(const Status& step);
+  void finish_step(const Status& step);
 
   const std::string tls_dir_;
   std::string ca_pem_;

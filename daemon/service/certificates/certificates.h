@@ -18,7 +18,7 @@ class Certificates {
   // Call regularly while the node is a member.
   void poll();
   void accept_ca_key(const std::string& sealed) { ca_key_.take(sealed); }
-  int64_t expires_unix() const { return own_.ends_unix(); }
+  int64_t expires_unix() const { return own_.expires_unix(); }
 
  private:
   Status trust(const std::string& ca_pem);

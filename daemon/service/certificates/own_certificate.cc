@@ -65,7 +65,7 @@ void OwnCertificate::poll(const core::Tree& tree, NodeSet members, Instant now, 
     if (next_.csr_pem.empty() || asked != next_.csr_pem) ask();
   } else if (!asked.empty() || !issued.empty()) {
     busy_ = true;
-    propose(end_renewal(config_.node),
+    propose(finish_renewal(config_.node),
             fmt::format("node '{}' finished renewing its certificate", config_.node_name));
   }
 }
@@ -84,7 +84,7 @@ void OwnCertificate::ask() {
   worker_.post([this, results = results_, name = config_.node_name, before = next_] {
     const auto made = before.csr_pem.empty() ? make_request(name) : before;
     results.post([this, made] {
-      if (!made) return ended(fail(made.error()));
+      if (!made) return finish_step(fail(made.error()));
       next_ = *made;
       propose(ask_for_renewal(config_.node, next_.csr_pem),
               fmt::format("node '{}' requested a new certificate", config_.node_name));
@@ -100,15 +100,15 @@ void OwnCertificate::install(const std::string& certificate_pem, Duration lifeti
     if (written) written = copy_for_people(tls_dir, own.certificate_pem);
     results.post([this, written, own, lifetime] {
       const Status used = written ? ways_.use(own) : written;
-      if (!used) return ended(used);
+      if (!used) return finish_step(used);
       credentials_.own = own;
       validity_ = *pki::validity_of(own.certificate_pem);
       next_ = {};
       renew_from_ = now_ + lifetime / 3;
       log(Priority::notice,
           fmt::format("Renewed the certificate of this node; the new certificate expires on {}",
-                      format_utc(validity_.ends_unix, "%F")));
-      propose(end_renewal(config_.node),
+                      format_utc(validity_.expires_unix, "%F")));
+      propose(finish_renewal(config_.node),
               fmt::format("node '{}' finished renewing its certificate", config_.node_name));
     });
   });
@@ -117,11 +117,11 @@ void OwnCertificate::install(const std::string& certificate_pem, Duration lifeti
 // The callback runs inside a step of the core, so it defers its work.
 void OwnCertificate::propose(core::Transaction change, std::string cause) {
   ways_.propose(std::move(change), std::move(cause), [this, results = results_](const Status& done) {
-    results.post([this, done] { ended(done); });
+    results.post([this, done] { finish_step(done); });
   });
 }
 
-void OwnCertificate::ended(const Status& step) {
+void OwnCertificate::finish_step(const Status& step) {
   busy_ = false;
   const std::string trouble = step ? "" : step.error().text();
   if (step)
@@ -133,7 +133,7 @@ void OwnCertificate::ended(const Status& step) {
 }
 
 void OwnCertificate::warn(const core::Tree& tree, NodeSet members, int64_t now_unix) {
-  const int64_t end = validity_.ends_unix, sixth = (end - validity_.issued_unix) / 6;
+  const int64_t end = validity_.expires_unix, sixth = (end - validity_.issued_unix) / 6;
   std::string why;
   if (end - now_unix < std::min(warning_s, sixth) && now_ >= warn_from_)
     why = fmt::format("The certificate of this node expires on {} and has not been renewed: {}",

@@ -38,14 +38,14 @@ class OwnCertificate {
   void poll(const core::Tree& tree, NodeSet members, Instant now, int64_t now_unix);
   void trust(std::string authority_pem) { credentials_.authority_pem = std::move(authority_pem); }
   const std::string& in_use() const { return credentials_.own.certificate_pem; }
-  int64_t ends_unix() const { return validity_.ends_unix; }
+  int64_t expires_unix() const { return validity_.expires_unix; }
 
  private:
   bool is_for_this_node(const std::string& certificate_pem) const;
   void ask();
   void install(const std::string& certificate_pem, Duration lifetime);
   void propose(core::Transaction change, std::string cause);
-  void ended(const Status& step);
+  void finish_step(const Status& step);
   void warn(const core::Tree& tree, NodeSet members, int64_t now_unix);
 
   const NodeConfig config_;

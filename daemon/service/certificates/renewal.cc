@@ -56,7 +56,7 @@ core::Transaction answer_renewal(const RenewalRequest& request, const std::strin
       .done();
 }
 
-core::Transaction end_renewal(NodeId node) {
+core::Transaction finish_renewal(NodeId node) {
   const std::string key = core::node_path(node);
   return core::Edit()
       .require_key(key)

@@ -37,7 +37,7 @@ core::Transaction ask_for_renewal(NodeId node, const std::string& csr_pem);
 // evicted, because open sessions may use it.
 core::Transaction answer_renewal(const RenewalRequest& request, const std::string& certificate_pem);
 // Removes the request and the issued certificate from the database.
-core::Transaction end_renewal(NodeId node);
+core::Transaction finish_renewal(NodeId node);
 
 // Returns the last step that all nodes have completed, or nullopt unless the CA is being replaced.
 std::optional<core::AuthorityStep> ca_replacement_step(const core::Tree& tree);

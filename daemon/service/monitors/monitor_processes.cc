@@ -27,7 +27,7 @@ namespace holdfast {
 namespace {
 
 // A monitor that lost its connection is killed unless it stops its resources and exits within this time.
-constexpr Duration ending_max = Duration::seconds(5);
+constexpr Duration exit_timeout = Duration::seconds(5);
 
 class Connection : public std::enable_shared_from_this<Connection> {
  public:
@@ -101,7 +101,7 @@ class Process : public MonitorProcess {
   void send(const monitor::ToMonitor& message) override { connection_->send(message); }
   // Returns a blocking function for another thread. It waits for the process or kills it, and describes the
   // exit.
-  virtual std::function<std::string()> ending() const = 0;
+  virtual std::function<std::string()> exit_waiter() const = 0;
 
  protected:
   const pid_t pid_;
@@ -118,10 +118,10 @@ class Child final : public Process {
   using Process::Process;
   void kill() override { ::kill(pid_, SIGKILL); }
   bool can_act() const override { return holdfast::can_act(pid_); }
-  std::function<std::string()> ending() const override {
+  std::function<std::string()> exit_waiter() const override {
     return [pid = pid_]() -> std::string {
       int status = 0;
-      if (!end_child(pid, ending_max, &status)) return stuck_in_kernel;
+      if (!end_child(pid, exit_timeout, &status)) return stuck_in_kernel;
       if (WIFSIGNALED(status))
         return fmt::format("the monitor process was killed by signal {}", WTERMSIG(status));
       return fmt::format("the monitor process exited with status {}", WEXITSTATUS(status));
@@ -134,12 +134,12 @@ class Adopted final : public Process {
   Adopted(pid_t pid, std::shared_ptr<Connection> connection, Descriptor pidfd)
       : Process(pid, std::move(connection)), pidfd_(std::make_shared<Descriptor>(std::move(pidfd))) {}
   void kill() override { kill(*pidfd_); }
-  bool can_act() const override { return !ends_within(*pidfd_, {}) && holdfast::can_act(pid_); }
-  std::function<std::string()> ending() const override {
+  bool can_act() const override { return !exits_within(*pidfd_, {}) && holdfast::can_act(pid_); }
+  std::function<std::string()> exit_waiter() const override {
     return [pidfd = pidfd_]() -> std::string {
-      if (ends_within(*pidfd, ending_max)) return "the monitor process exited";
+      if (exits_within(*pidfd, exit_timeout)) return "the monitor process exited";
       kill(*pidfd);
-      return ends_within(*pidfd, Duration::seconds(1)) ? "the monitor process was killed" : stuck_in_kernel;
+      return exits_within(*pidfd, Duration::seconds(1)) ? "the monitor process was killed" : stuck_in_kernel;
     };
   }
 
@@ -147,7 +147,7 @@ class Adopted final : public Process {
   static void kill(const Descriptor& pidfd) {
     syscall(SYS_pidfd_send_signal, pidfd.get(), SIGKILL, nullptr, 0);
   }
-  static bool ends_within(const Descriptor& pidfd, Duration limit) {
+  static bool exits_within(const Descriptor& pidfd, Duration limit) {
     pollfd ended{pidfd.get(), POLLIN, 0};
     return poll(&ended, 1, static_cast<int>(limit.ms())) > 0;
   }
@@ -243,10 +243,10 @@ std::unique_ptr<MonitorProcess> MonitorProcesses::adopt(
 
 Pending MonitorProcesses::bury(std::unique_ptr<MonitorProcess> process, const MonitorLinkConfig& config,
                                std::function<void(const Burial&)> done) {
-  const auto ending = static_cast<const Process&>(*process).ending();
+  const auto exit_waiter = static_cast<const Process&>(*process).exit_waiter();
   process.reset();
-  const auto wait_and_clear = [ending, program = program_, config] {
-    return Burial{ending(), clear_folder(program, config.state_dir, config.left_root)};
+  const auto wait_and_clear = [exit_waiter, program = program_, config] {
+    return Burial{exit_waiter(), clear_folder(program, config.state_dir, config.left_root)};
   };
   return elsewhere(io_, wait_and_clear, std::move(done));
 }

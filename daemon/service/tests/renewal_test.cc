@@ -172,7 +172,7 @@ TEST_F(Renewal, EachNodeGetsItsNextCertificateAndKeepsIt) {
   const auto identity = pki::read_identity(after->own.certificate_pem);
   EXPECT_EQ(identity->node, n2);
   EXPECT_NEAR(static_cast<double>(identity->not_after_unix - time(nullptr)), 825 * 86400.0, 60.0);
-  EXPECT_EQ(at(n2).certificate->ends_unix(), identity->not_after_unix);
+  EXPECT_EQ(at(n2).certificate->expires_unix(), identity->not_after_unix);
   // The database records both fingerprints, so that an eviction revokes both.
   EXPECT_EQ(tree.get("nodes/2", core::node::Fingerprint), identity->fingerprint);
   EXPECT_EQ(tree.get("nodes/2", core::node::FormerFingerprints),
@@ -190,7 +190,7 @@ TEST_F(Renewal, UsesTheConfiguredCertificateLifetime) {
   start(n1);
   ASSERT_TRUE(run_until([&] { return is_renewed(n1); }));
   const auto lifetime = pki::validity_of(at(n1).in_use.certificate_pem);
-  EXPECT_EQ(lifetime->ends_unix - lifetime->issued_unix, 60);
+  EXPECT_EQ(lifetime->expires_unix - lifetime->issued_unix, 60);
 }
 
 TEST_F(Renewal, ASecondNodeKeepsTheKeySealedAndSignsWithIt) {
