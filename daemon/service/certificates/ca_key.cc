@@ -70,11 +70,11 @@ Status keep_copy(const std::string& tls_dir, const std::string& ca_pem, const st
 }  // namespace
 
 CaKey::CaKey(asio::io_context& io, std::string tls_dir, std::string ca_pem, NodeId self,
-                           Ways ways)
+                           Callbacks callbacks)
     : tls_dir_(std::move(tls_dir)),
       ca_pem_(std::move(ca_pem)),
       self_(self),
-      ways_(std::move(ways)),
+      callbacks_(std::move(callbacks)),
       key_timer_(io),
       results_(io) {
   read();
@@ -108,7 +108,7 @@ void CaKey::set_ca(std::string ca_pem) {
   if (ca_pem == ca_pem_) return;
   ca_pem_ = std::move(ca_pem);
   ca_.reset();
-  ways_.have(ca_);
+  callbacks_.have(ca_);
   known_ = false;
   give_at_ = {};
   read();
@@ -122,7 +122,7 @@ void CaKey::found(Result<std::string> key) {
   if (key.has_value() == ca_.has_value()) return;
   ca_.reset();
   if (key) ca_ = pki::KeyPair{ca_pem_, std::move(*key)};
-  ways_.have(ca_);
+  callbacks_.have(ca_);
 }
 
 void CaKey::take(const std::string& sealed_key) {
@@ -157,7 +157,7 @@ void CaKey::record_possession(const core::Tree& tree) {
   edit.require_key(own);
   edit.set(own, core::node::HasAuthorityKey, has);
   recording_ = true;
-  ways_.propose(edit.done(),
+  callbacks_.propose(edit.done(),
                 has ? fmt::format("node '{}' has the CA key", core::node_name(tree, self_))
                     : fmt::format("node '{}' lacks the CA key", core::node_name(tree, self_)),
                 [this, results = results_](const Status&) {  // the next check retries a failed update
@@ -188,7 +188,7 @@ void CaKey::answer(const RenewalRequest& request, const Result<std::string>& cer
     return log(Priority::warning, fmt::format("Cannot renew the certificate of node '{}': {}",
                                               request.node_name, certificate_pem.error().text()));
   }
-  ways_.propose(answer_renewal(request, *certificate_pem),
+  callbacks_.propose(answer_renewal(request, *certificate_pem),
                 fmt::format("the certificate of node '{}' was renewed", request.node_name),
                 [this, results = results_, name = request.node_name](const Status& done) {
                   if (!done)
@@ -215,7 +215,7 @@ void CaKey::give_copy(const core::Tree& tree, NodeSet members) {
                                       : !is_for(*sealed)
                                           ? "the cluster has no checkpoint key to encrypt the copy with"
                                           : "";
-          if (trouble.empty()) return ways_.give(to, *sealed);
+          if (trouble.empty()) return callbacks_.give(to, *sealed);
           if (trouble != std::exchange(not_given_, trouble))
             log(Priority::warning,
                 fmt::format("Cannot copy the CA key to a second node: {}. See " HOLDFAST_DOC_DIR

@@ -21,13 +21,13 @@ namespace holdfast {
 
 class CaKey {
  public:
-  struct Ways {
+  struct Callbacks {
     Propose propose;
     std::function<void(NodeId to, const std::string& sealed_key)> give;
     // Called when this node gains or loses the CA key.
     std::function<void(const std::optional<pki::KeyPair>& ca)> have;
   };
-  CaKey(asio::io_context& io, std::string tls_dir, std::string ca_pem, NodeId self, Ways ways);
+  CaKey(asio::io_context& io, std::string tls_dir, std::string ca_pem, NodeId self, Callbacks callbacks);
   ~CaKey() { results_.close(); }
   CaKey(const CaKey&) = delete;
   CaKey& operator=(const CaKey&) = delete;
@@ -54,7 +54,7 @@ class CaKey {
   const std::string tls_dir_;
   std::string ca_pem_;
   const NodeId self_;
-  Ways ways_;
+  Callbacks callbacks_;
   std::optional<pki::KeyPair> ca_;
   bool known_ = false;             // the key file has been checked
   bool recording_ = false;           // an update of HasAuthorityKey is pending

@@ -35,11 +35,11 @@ Status change_key(const std::string& tls_dir, const std::string& ca_pem) {
 }  // namespace
 
 CaReplacement::CaReplacement(asio::io_context& io, std::string tls_dir, std::string ca_pem,
-                                 NodeId self, Ways ways)
+                                 NodeId self, Callbacks callbacks)
     : tls_dir_(std::move(tls_dir)),
       ca_pem_(std::move(ca_pem)),
       self_(self),
-      ways_(std::move(ways)),
+      callbacks_(std::move(callbacks)),
       results_(io) {}
 
 void CaReplacement::poll(const core::Tree& tree, const std::string& certificate_pem) {
@@ -79,7 +79,7 @@ void CaReplacement::trust(const std::string& ca_pem) {
     if (written && chmod(path.c_str(), 0644) != 0)
       written = fail(ErrorCode::io, fmt::format("Cannot make {} world-readable", path), errno);
     results.post([this, written, ca_pem] {
-      const Status used = written ? ways_.trust(ca_pem) : written;
+      const Status used = written ? callbacks_.trust(ca_pem) : written;
       if (used) ca_pem_ = ca_pem;
       finish_step(used);
     });
@@ -90,13 +90,13 @@ void CaReplacement::trust(const std::string& ca_pem) {
 // remaining work.
 void CaReplacement::propose(core::Edit& edit, const std::string& next, std::string cause) {
   busy_ = true;
-  ways_.propose(edit.require_equal("cluster", core::cluster::NextAuthority, next).done(), std::move(cause),
+  callbacks_.propose(edit.require_equal("cluster", core::cluster::NextAuthority, next).done(), std::move(cause),
                 [this, results = results_](const Status&) { results.post([this] { finish_step({}); }); });
 }
 
 void CaReplacement::finish_step(const Status& step) {
   busy_ = false;
-  ways_.notice(step ? "" : fmt::format("the node cannot switch to the new CA: {}", step.error().text()));
+  callbacks_.notice(step ? "" : fmt::format("the node cannot switch to the new CA: {}", step.error().text()));
 }
 
 }  // namespace holdfast

@@ -16,13 +16,13 @@ namespace holdfast {
 
 class CaReplacement {
  public:
-  struct Ways {
+  struct Callbacks {
     Propose propose;
     std::function<Status(const std::string& ca_pem)> trust;  // the CAs to trust, newest first
     std::function<void(const std::string& trouble)> notice;           // for the status; empty clears it
   };
   CaReplacement(asio::io_context& io, std::string tls_dir, std::string ca_pem, NodeId self,
-                  Ways ways);
+                  Callbacks callbacks);
   ~CaReplacement() { results_.close(); }
   CaReplacement(const CaReplacement&) = delete;
   CaReplacement& operator=(const CaReplacement&) = delete;
@@ -38,7 +38,7 @@ class CaReplacement {
   const std::string tls_dir_;
   std::string ca_pem_;
   const NodeId self_;
-  Ways ways_;
+  Callbacks callbacks_;
   bool busy_ = false;  // a step is under way
   LoopQueue results_;
   WorkerThread worker_{"next-authority"};

@@ -34,10 +34,10 @@ Result<OwnCertificate::Request> make_request(const std::string& node_name) {
 }  // namespace
 
 OwnCertificate::OwnCertificate(asio::io_context& io, const NodeConfig& config, pki::Credentials credentials,
-                               Ways ways)
+                               Callbacks callbacks)
     : config_(config),
       credentials_(std::move(credentials)),
-      ways_(std::move(ways)),
+      callbacks_(std::move(callbacks)),
       pause_(pause_min, pause_max),
       results_(io) {
   if (const auto lifetime = pki::validity_of(credentials_.own.certificate_pem)) validity_ = *lifetime;
@@ -99,7 +99,7 @@ void OwnCertificate::install(const std::string& certificate_pem, Duration lifeti
     Status written = write_config_file(pki::key_file_text(own), tls_dir + "/node.key");
     if (written) written = copy_for_people(tls_dir, own.certificate_pem);
     results.post([this, written, own, lifetime] {
-      const Status used = written ? ways_.use(own) : written;
+      const Status used = written ? callbacks_.use(own) : written;
       if (!used) return finish_step(used);
       credentials_.own = own;
       validity_ = *pki::validity_of(own.certificate_pem);
@@ -116,7 +116,7 @@ void OwnCertificate::install(const std::string& certificate_pem, Duration lifeti
 
 // The callback runs inside a step of the core, so it defers its work.
 void OwnCertificate::propose(core::Transaction change, std::string cause) {
-  ways_.propose(std::move(change), std::move(cause), [this, results = results_](const Status& done) {
+  callbacks_.propose(std::move(change), std::move(cause), [this, results = results_](const Status& done) {
     results.post([this, done] { finish_step(done); });
   });
 }
@@ -139,7 +139,7 @@ void OwnCertificate::warn(const core::Tree& tree, NodeSet members, int64_t now_u
     why = fmt::format("The certificate of this node expires on {} and has not been renewed: {}",
                       format_utc(end, "%F"), trouble_.empty() ? why_not_renewed(tree, members) : trouble_);
   if (why != std::exchange(logged_warning_, why) && !why.empty()) log(Priority::warning, why);
-  ways_.notice(why);
+  callbacks_.notice(why);
 }
 
 }  // namespace holdfast

@@ -19,13 +19,13 @@ namespace holdfast {
 
 class OwnCertificate {
  public:
-  struct Ways {
+  struct Callbacks {
     Propose propose;
     std::function<Status(const pki::KeyPair&)> use;          // for new sessions
     std::function<void(const std::string& trouble)> notice;  // for the status; empty clears it
   };
   // `credentials` must be the valid credentials from the TLS directory.
-  OwnCertificate(asio::io_context& io, const NodeConfig& config, pki::Credentials credentials, Ways ways);
+  OwnCertificate(asio::io_context& io, const NodeConfig& config, pki::Credentials credentials, Callbacks callbacks);
   ~OwnCertificate() { results_.close(); }
   OwnCertificate(const OwnCertificate&) = delete;
   OwnCertificate& operator=(const OwnCertificate&) = delete;
@@ -51,7 +51,7 @@ class OwnCertificate {
   const NodeConfig config_;
   pki::Credentials credentials_;
   pki::CertificateValidity validity_;  // of the certificate in use
-  Ways ways_;
+  Callbacks callbacks_;
   Request next_;       // empty unless a renewal is pending
   bool busy_ = false;  // a step is under way
   Instant now_;        // the time of the last poll

@@ -93,7 +93,7 @@ struct Renewal : testing::Test {
     };
     machine.certificate = std::make_unique<OwnCertificate>(
         io, machine.config, *pki::load_credentials(machine.config.tls_dir),
-        OwnCertificate::Ways{propose,
+        OwnCertificate::Callbacks{propose,
                              [&machine](const pki::KeyPair& own) -> Status {
                                machine.in_use = own;
                                return {};
@@ -101,7 +101,7 @@ struct Renewal : testing::Test {
                              [&machine](const std::string& trouble) { machine.notice = trouble; }});
     machine.ca = std::make_unique<CaKey>(
         io, machine.config.tls_dir, ca.certificate_pem, id,
-        CaKey::Ways{propose,
+        CaKey::Callbacks{propose,
                            [this](NodeId to, const std::string& sealed) {
                              if (at(to).ca && CaKey::is_for(sealed))
                                at(to).ca->take(sealed);
