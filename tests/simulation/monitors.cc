@@ -251,8 +251,8 @@ Pending Monitors::elsewhere(Work work, Done done) {
   return answer;
 }
 
-Pending Monitors::bury(std::unique_ptr<MonitorProcess> process, const MonitorLinkConfig& config,
-                       std::function<void(const Burial&)> done) {
+Pending Monitors::reap(std::unique_ptr<MonitorProcess> process, const MonitorLinkConfig& config,
+                       std::function<void(const ReapResult&)> done) {
   const uint64_t pid = process->pid();
   process.reset();
   return elsewhere(
@@ -260,7 +260,7 @@ Pending Monitors::bury(std::unique_ptr<MonitorProcess> process, const MonitorLin
         const Instant until = now() + ending_max;
         while (running(pid) != nullptr && now() < until) program_->sleep(poll_interval);
         if (running(pid) != nullptr) kill(folder, false);
-        return Burial{"the monitor ended", clear_folders({folder}, root)};
+        return ReapResult{"the monitor ended", clear_folders({folder}, root)};
       },
       std::move(done));
 }

@@ -57,8 +57,8 @@ class Monitors final : public MonitorHost {
   std::unique_ptr<MonitorProcess> adopt(const monitor::Handover& handover,
                                         std::function<void(const monitor::FromMonitor&)> heard,
                                         std::function<void()> hung_up) override;
-  Pending bury(std::unique_ptr<MonitorProcess> process, const MonitorLinkConfig& config,
-               std::function<void(const Burial&)> done) override;
+  Pending reap(std::unique_ptr<MonitorProcess> process, const MonitorLinkConfig& config,
+               std::function<void(const ReapResult&)> done) override;
   Pending clear(const MonitorLinkConfig& config,
                 std::function<void(const Result<LeftByFolder>&)> done) override;
   Pending sweep(const std::vector<std::string>& folders, Duration time_limit,

@@ -241,12 +241,12 @@ std::unique_ptr<MonitorProcess> MonitorProcesses::adopt(
       std::move(survivor.process));
 }
 
-Pending MonitorProcesses::bury(std::unique_ptr<MonitorProcess> process, const MonitorLinkConfig& config,
-                               std::function<void(const Burial&)> done) {
+Pending MonitorProcesses::reap(std::unique_ptr<MonitorProcess> process, const MonitorLinkConfig& config,
+                               std::function<void(const ReapResult&)> done) {
   const auto exit_waiter = static_cast<const Process&>(*process).exit_waiter();
   process.reset();
   const auto wait_and_clear = [exit_waiter, program = program_, config] {
-    return Burial{exit_waiter(), clear_folder(program, config.state_dir, config.left_root)};
+    return ReapResult{exit_waiter(), clear_folder(program, config.state_dir, config.left_root)};
   };
   return elsewhere(io_, wait_and_clear, std::move(done));
 }

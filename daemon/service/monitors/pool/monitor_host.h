@@ -53,7 +53,7 @@ class MonitorProcess {
 
 class MonitorHost {
  public:
-  struct Burial {
+  struct ReapResult {
     std::string how;            // describes the exit
     Result<LeftByFolder> left;  // see clear()
   };
@@ -70,8 +70,8 @@ class MonitorHost {
                                                 std::function<void(const monitor::FromMonitor&)> heard,
                                                 std::function<void()> hung_up) = 0;
   // Waits for the monitor to exit or kills it, then runs clear(). Cancelling the callback does not stop this.
-  virtual Pending bury(std::unique_ptr<MonitorProcess> process, const MonitorLinkConfig& config,
-                       std::function<void(const Burial&)> done) = 0;
+  virtual Pending reap(std::unique_ptr<MonitorProcess> process, const MonitorLinkConfig& config,
+                       std::function<void(const ReapResult&)> done) = 0;
   // Stops the resources of a dead monitor. Moves the records of resources that fail to stop into a new
   // directory and returns them, so the next monitor starts with an empty directory. After an error, it is
   // unknown which resources still run.

@@ -145,11 +145,11 @@ void MonitorLink::look_for_its_end(Running& running) {
 void MonitorLink::died() {
   Running ended = std::move(std::get<Running>(state_));
   state_ = Burying{std::move(ended.story),
-                   host_.bury(std::move(ended.process), config_,
-                              [this](const MonitorHost::Burial& burial) { buried(burial); })};
+                   host_.reap(std::move(ended.process), config_,
+                              [this](const MonitorHost::ReapResult& burial) { buried(burial); })};
 }
 
-void MonitorLink::buried(const MonitorHost::Burial& burial) {
+void MonitorLink::buried(const MonitorHost::ReapResult& burial) {
   const Burying ended = std::move(std::get<Burying>(state_));
   left_.clear();
   if (burial.left) keep(*burial.left);
@@ -163,7 +163,7 @@ void MonitorLink::buried(const MonitorHost::Burial& burial) {
   handlers_.tell(death(ended.story, burial));
 }
 
-core::MonitorDied MonitorLink::death(const Story& story, const MonitorHost::Burial& burial) const {
+core::MonitorDied MonitorLink::death(const Story& story, const MonitorHost::ReapResult& burial) const {
   std::string why = burial.how;
   if (!burial.left) why += "; " + burial.left.error().text();
   if (!story.hung.empty()) why = story.hung;

@@ -72,8 +72,8 @@ class MonitorLink {
   void kill(Running& running);
   void look_for_its_end(Running& running);
   void died();
-  void buried(const MonitorHost::Burial& burial);
-  core::MonitorDied death(const Story& story, const MonitorHost::Burial& burial) const;
+  void buried(const MonitorHost::ReapResult& burial);
+  core::MonitorDied death(const Story& story, const MonitorHost::ReapResult& burial) const;
   void sweep_later();
   void swept(const Result<LeftByFolder>& found);
   void keep(const LeftByFolder& found);
