@@ -60,7 +60,7 @@ core::Protection find_protection(const gates::Grant* grant, const std::string& w
 }
 
 // The disks of adopted monitors are behind the gates of their grant, or behind no gates.
-std::shared_ptr<gates::Grant> open_grant(std::vector<Survivor>& adopted) {
+std::shared_ptr<gates::Grant> open_grant(std::vector<AdoptableMonitor>& adopted) {
   Result<std::unique_ptr<gates::Grant>> grant =
       fail(ErrorCode::not_found, "the adopted resource monitors were started without write gates");
   if (adopted.empty())
@@ -96,7 +96,7 @@ NodeRuntime::Options runtime_options(const NodeConfig& config, const gates::Gran
 }  // namespace
 
 Node::Node(asio::io_context& io, Supervisor& supervisor, const pki::Credentials& credentials,
-           std::vector<Survivor> adopted)
+           std::vector<AdoptableMonitor> adopted)
     : loop_(io),
       grant_(open_grant(adopted)),
       monitors_(io, supervisor.config().monitor_program, std::move(adopted)),
@@ -133,7 +133,7 @@ Status Node::start(LeftByFolder left) {
   RETURN_IF_ERROR(network_.transport().start());
   RETURN_IF_ERROR(api_.start(network_.transport()));
   std::vector<monitor::Handover> adopted;
-  for (const auto& monitor : monitors_.survivors()) adopted.push_back(monitor.handover);
+  for (const auto& monitor : monitors_.adoptable()) adopted.push_back(monitor.handover);
   runtime_.start({network_, api_, *this, monitors_, *this}, std::move(left), std::move(adopted));
   stall_watch_.emplace();
   poll();

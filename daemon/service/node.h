@@ -17,7 +17,7 @@ class Node final : private MachinePort, private StepObserver {
  public:
   // `adopted` lists the monitors of the previous incarnation that still run.
   Node(asio::io_context& io, Supervisor& supervisor, const pki::Credentials& credentials,
-       std::vector<Survivor> adopted);
+       std::vector<AdoptableMonitor> adopted);
   ~Node() override { loop_.close(); }
 
   // Fails if the quorum device, a certificate, an address or a port cannot be used.

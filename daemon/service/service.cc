@@ -41,9 +41,9 @@ class Service final : private Supervisor::Host {
   }
 
   void clean_up(std::function<void(Result<LeftByFolder>)> done) override {
-    adopted_ = std::make_shared<Survivors>();
+    adopted_ = std::make_shared<AdoptableMonitors>();
     const auto work = [config = supervisor_.config(), adopted = adopted_] {
-      *adopted = find_survivors(config.monitor_dir(), [&](const monitor::Hello& hello) {
+      *adopted = find_adoptable_monitors(config.monitor_dir(), [&](const monitor::Hello& hello) {
         return hello.cluster_id() == config.cluster_id && hello.node_id() == config.node.value;
       });
       for (const auto& why : adopted->lost)
@@ -125,7 +125,7 @@ class Service final : private Supervisor::Host {
   const std::string config_path_;
   Background cleaner_{"cleanup", io_};
   WorkerThread notifier_{"notify", true};
-  std::shared_ptr<Survivors> adopted_;
+  std::shared_ptr<AdoptableMonitors> adopted_;
   std::unique_ptr<Node> node_;
   uint64_t watchdog_us_ = 0;
   std::string status_, idle_reason_ = "Cleaning up after the previous run";

@@ -81,7 +81,7 @@ bool Monitors::any_ends() const {
   });
 }
 
-std::vector<monitor::Handover> Monitors::find_survivors() {
+std::vector<monitor::Handover> Monitors::find_adoptable_monitors() {
   std::vector<monitor::Handover> out;
   for (auto& [path, folder] : folders_) {
     if (!folder.process) continue;

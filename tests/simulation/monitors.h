@@ -28,7 +28,7 @@ class Monitors final : public MonitorHost {
   // These imitate the start and exit of holdfastd: adopt waiting monitors, wait for the others, and clean up
   // their directories.
   bool any_ends() const;
-  std::vector<monitor::Handover> find_survivors();
+  std::vector<monitor::Handover> find_adoptable_monitors();
   Result<LeftByFolder> clear_all();
   bool any_runs() const;
   Instant prolonged_until() const;  // The maximum over the running monitors.

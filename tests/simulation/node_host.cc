@@ -92,7 +92,7 @@ Status NodeHost::start_incarnation(LeftByFolder left) {
   program_ = std::make_unique<Process>(time_, machine_);
   disk_ = attach(1);
   successor_disk_ = attach(2);
-  auto adopted = monitors_.find_survivors();
+  auto adopted = monitors_.find_adoptable_monitors();
   if (!adopted.empty())
     grant_ = monitors_.grant_of_survivors();
   else if (gates_)

@@ -125,7 +125,7 @@ constexpr FixedTime fixed[] = {
   {"maintenance_min", maintenance_min, "Shortest node maintenance", "daemon/core/commands/plan_maintenance.cc"},
   {"maintenance_max", maintenance_max, "Longest node maintenance", "daemon/core/commands/plan_maintenance.cc"},
   {"restart_allowance", restart_allowance, "Minimum remaining maintenance time for a restart that keeps groups running", "daemon/core/cluster/core.cc"},
-  {"handover_max", handover_max, "Time for a running monitor to hand over to a restarted holdfastd", "daemon/service/monitors/survivors.cc"},
+  {"handover_max", handover_max, "Time for a running monitor to hand over to a restarted holdfastd", "daemon/service/monitors/adoption.cc"},
   {"hello_max", hello_max, "Time until a monitor without a connection from holdfastd exits", "daemon/monitor/main_loop.cc"},
   {"monitor_answer_max", monitor_answer_max, "A monitor whose main loop does not answer is killed", "daemon/service/monitors/pool/monitor_link.cc"},
   {"ending_lost.stage", ending_lost.stage, "After losing holdfastd: time for each resource before the next stop begins", "daemon/monitor/runtime/monitor.cc"},

@@ -230,15 +230,15 @@ Result<std::unique_ptr<MonitorProcess>> MonitorProcesses::start(
 std::unique_ptr<MonitorProcess> MonitorProcesses::adopt(
     const monitor::Handover& handover, std::function<void(const monitor::FromMonitor&)> heard,
     std::function<void()> hung_up) {
-  const auto found = std::find_if(survivors_.begin(), survivors_.end(),
-                                  [&](const Survivor& one) { return one.handover.pid() == handover.pid(); });
-  HOLDFAST_ASSERT(found != survivors_.end());
-  Survivor survivor = std::move(*found);
-  survivors_.erase(found);
+  const auto found = std::find_if(adoptable_.begin(), adoptable_.end(),
+                                  [&](const AdoptableMonitor& one) { return one.handover.pid() == handover.pid(); });
+  HOLDFAST_ASSERT(found != adoptable_.end());
+  AdoptableMonitor adopted = std::move(*found);
+  adoptable_.erase(found);
   return std::make_unique<Adopted>(
       static_cast<pid_t>(handover.pid()),
-      std::make_shared<Connection>(io_, survivor.socket.release(), std::move(heard), std::move(hung_up)),
-      std::move(survivor.process));
+      std::make_shared<Connection>(io_, adopted.socket.release(), std::move(heard), std::move(hung_up)),
+      std::move(adopted.process));
 }
 
 Pending MonitorProcesses::reap(std::unique_ptr<MonitorProcess> process, const MonitorLinkConfig& config,

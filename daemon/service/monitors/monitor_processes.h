@@ -3,7 +3,7 @@
 #pragma once
 
 #include "service/monitors/pool/monitor_host.h"
-#include "service/monitors/survivors.h"
+#include "service/monitors/adoption.h"
 
 namespace asio {
 class io_context;
@@ -14,10 +14,10 @@ namespace holdfast {
 class MonitorProcesses final : public MonitorHost {
  public:
   // `program` runs both the monitors and the cleanup. `adoptable` lists the monitors that adopt() accepts.
-  MonitorProcesses(asio::io_context& io, std::string program, std::vector<Survivor> survivors = {})
-      : io_(io), program_(std::move(program)), survivors_(std::move(survivors)) {}
+  MonitorProcesses(asio::io_context& io, std::string program, std::vector<AdoptableMonitor> adoptable = {})
+      : io_(io), program_(std::move(program)), adoptable_(std::move(adoptable)) {}
 
-  std::vector<Survivor>& survivors() { return survivors_; }
+  std::vector<AdoptableMonitor>& adoptable() { return adoptable_; }
 
   Instant now() const override;
   Pending after(Duration d, std::function<void()> what) override;
@@ -38,7 +38,7 @@ class MonitorProcesses final : public MonitorHost {
  private:
   asio::io_context& io_;
   const std::string program_;
-  std::vector<Survivor> survivors_;
+  std::vector<AdoptableMonitor> adoptable_;
 };
 
 }  // namespace holdfast

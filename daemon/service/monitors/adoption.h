@@ -13,15 +13,15 @@
 namespace holdfast {
 
 // If this object is destroyed, the monitor waits for the next connection.
-struct Survivor {
+struct AdoptableMonitor {
   monitor::Handover handover;
   Descriptor socket;
   Descriptor process;  // a pidfd, because the monitor is not a child and its pid can be reused
   Descriptor gates;    // the grant of the write gates, if any
 };
 
-struct Survivors {
-  std::vector<Survivor> monitors;
+struct AdoptableMonitors {
+  std::vector<AdoptableMonitor> monitors;
   std::vector<std::string> lost;  // a message for each monitor that cannot be adopted
 
   std::set<std::string> folders() const;
@@ -29,7 +29,7 @@ struct Survivors {
 
 // Contacts the shared monitor of `state_dir` and all separate monitors. Blocks for at most `handover_max`.
 // `fits` returns whether a monitor belongs to this node.
-Survivors find_survivors(const std::string& state_dir,
+AdoptableMonitors find_adoptable_monitors(const std::string& state_dir,
                          const std::function<bool(const monitor::Hello&)>& fits = {});
 
 }  // namespace holdfast

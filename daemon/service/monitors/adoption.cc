@@ -1,4 +1,4 @@
-#include "service/monitors/survivors.h"
+#include "service/monitors/adoption.h"
 
 #include <cerrno>
 #include <utility>
@@ -13,8 +13,8 @@
 namespace holdfast {
 namespace {
 
-Result<Survivor> hear(Descriptor socket, const std::string& folder, Instant until) {
-  Survivor out;
+Result<AdoptableMonitor> receive_handover(Descriptor socket, const std::string& folder, Instant until) {
+  AdoptableMonitor out;
   out.socket = std::move(socket);
   HOLDFAST_TRY(const std::string body,
                receive_frame(out.socket.get(), until, monitor_frame_bytes_max, &out.gates));
@@ -33,15 +33,15 @@ Result<Survivor> hear(Descriptor socket, const std::string& folder, Instant unti
 
 }  // namespace
 
-std::set<std::string> Survivors::folders() const {
+std::set<std::string> AdoptableMonitors::folders() const {
   std::set<std::string> out;
   for (const auto& one : monitors) out.insert(one.handover.hello().state_dir());
   return out;
 }
 
-Survivors find_survivors(const std::string& state_dir,
+AdoptableMonitors find_adoptable_monitors(const std::string& state_dir,
                          const std::function<bool(const monitor::Hello&)>& fits) {
-  Survivors out;
+  AdoptableMonitors out;
   const auto lose = [&](const std::string& folder, const Error& why) {
     out.lost.push_back(
         fmt::format("Cannot adopt the running resource monitor of {}: {}", folder, why.text()));
@@ -56,7 +56,7 @@ Survivors find_survivors(const std::string& state_dir,
   }
   const Instant until = uptime_now() + handover_max;
   for (auto& [folder, socket] : called) {
-    auto found = hear(std::move(socket), folder, until);
+    auto found = receive_handover(std::move(socket), folder, until);
     if (found && fits && !fits(found->handover.hello()))
       found = fail(ErrorCode::conflict, "the monitor belongs to another cluster or node");
     if (found)
