@@ -168,9 +168,9 @@ Pending elsewhere(asio::io_context& io, Work work, Done done) {
 }
 
 // A running cleanup. The destructor kills its process.
-class Sweep {
+class CleanupRun {
  public:
-  ~Sweep() {
+  ~CleanupRun() {
     over_ = true;
     if (const pid_t pid = running_; pid > 0) kill(pid, SIGKILL);
     if (thread_.joinable()) thread_.join();
@@ -260,13 +260,13 @@ Pending MonitorProcesses::clear(const MonitorLinkConfig& config,
 
 Pending MonitorProcesses::sweep(const std::vector<std::string>& folders, Duration time_limit,
                                 std::function<void(const Result<LeftByFolder>&)> done) {
-  auto sweep = std::make_shared<Sweep>();
+  auto sweep = std::make_shared<CleanupRun>();
   const auto answer = [done = std::move(done),
                        weak = std::weak_ptr(sweep)](const Result<LeftByFolder>& left) {
     if (const auto wanted = weak.lock()) done(left);
   };
   sweep->begin([this, folders, time_limit, answer, &sweep = *sweep](const std::function<void(pid_t)>& begun) {
-    auto left = sweep_again(program_, folders, time_limit, begun);
+    auto left = retry_cleanup(program_, folders, time_limit, begun);
     sweep.ended();
     asio::post(io_, [answer, left = std::move(left)] { answer(left); });
   });

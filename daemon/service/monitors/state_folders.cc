@@ -23,7 +23,7 @@ constexpr int status_damaged = 2;  // an exit status of the cleanup process
 constexpr const char* left_prefix = "/left.";
 constexpr Duration command_time_limit_min = Duration::seconds(5);
 // Resources wait for the first cleanup, so it is short. A resource that it does not reach has failed to stop.
-constexpr Duration quick_sweep_max = Duration::seconds(20), slow_sweep_max = Duration::seconds(600);
+constexpr Duration first_cleanup_timeout = Duration::seconds(20), retry_cleanup_timeout = Duration::seconds(600);
 
 Error unknown_remains() {
   return {ErrorCode::corrupt, 0,
@@ -53,7 +53,7 @@ Result<std::vector<core::Left>> read_left(const std::string& folder) {
   return out;
 }
 
-Result<LeftByFolder> run_sweep(const std::string& program, const std::vector<std::string>& folders,
+Result<LeftByFolder> run_cleanup(const std::string& program, const std::vector<std::string>& folders,
                                Duration command_time_limit, Duration limit,
                                const std::function<void(pid_t)>& begun) {
   std::vector<std::string> command = {program, "--sweep", "--patience",
@@ -98,7 +98,7 @@ void renew_lock(const std::string& state_dir) {
 
 Result<LeftByFolder> clear_folders(const std::string& program, const std::vector<std::string>& folders,
                                    const std::string& root) {
-  HOLDFAST_TRY(auto found, run_sweep(program, folders, command_time_limit_min, quick_sweep_max, {}));
+  HOLDFAST_TRY(auto found, run_cleanup(program, folders, command_time_limit_min, first_cleanup_timeout, {}));
   LeftByFolder out;
   for (const auto& folder : folders) {
     auto left = found.find(folder);
@@ -139,9 +139,9 @@ Result<LeftByFolder> clear_folder(const std::string& program, const std::string&
   return clear_folders(program, {state_dir}, root);
 }
 
-Result<LeftByFolder> sweep_again(const std::string& program, const std::vector<std::string>& folders,
+Result<LeftByFolder> retry_cleanup(const std::string& program, const std::vector<std::string>& folders,
                                  Duration time_limit, const std::function<void(pid_t)>& begun) {
-  return run_sweep(program, folders, time_limit, slow_sweep_max, begun);
+  return run_cleanup(program, folders, time_limit, retry_cleanup_timeout, begun);
 }
 
 Result<LeftByFolder> clear_all(const std::string& program, const std::string& state_dir,

@@ -26,7 +26,7 @@ Result<LeftByFolder> clear_all(const std::string& program, const std::string& st
                                const std::string& former, const std::set<std::string>& spared = {});
 // Retries the resources that failed to stop. Blocks for at most 10 minutes. `begun` receives the pid of the
 // cleanup process.
-Result<LeftByFolder> sweep_again(const std::string& program, const std::vector<std::string>& folders,
+Result<LeftByFolder> retry_cleanup(const std::string& program, const std::vector<std::string>& folders,
                                  Duration time_limit, const std::function<void(pid_t)>& begun);
 
 }  // namespace holdfast
