@@ -17,7 +17,7 @@
 #include "pki/pki.h"
 #include "service/host/disk_guard.h"
 #include "service/host/own_heap.h"
-#include "service/monitors/state_folders.h"
+#include "service/monitors/state_directories.h"
 #include "service/monitors/adoption.h"
 #include "service/service.h"
 
@@ -27,7 +27,7 @@ namespace {
 // they ran before the next start, and other nodes do not wait for that.
 int sweep_after_service(const holdfast::NodeConfig& config) {
   const auto left = holdfast::clear_all(config.monitor_program, config.monitor_dir(), config.state_dir,
-                                        holdfast::find_adoptable_monitors(config.monitor_dir()).folders());
+                                        holdfast::find_adoptable_monitors(config.monitor_dir()).directories());
   if (!left) fprintf(stderr, "holdfastd: %s\n", left.error().text().c_str());
   return left ? 0 : EXIT_FAILURE;
 }

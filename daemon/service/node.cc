@@ -128,7 +128,7 @@ std::function<void(core::Event)> Node::poster() {
   };
 }
 
-Status Node::start(LeftByFolder left) {
+Status Node::start(FailedStopsByDirectory left) {
   RETURN_IF_ERROR(make_quorum_lun(runtime_.config().quorum));
   RETURN_IF_ERROR(network_.transport().start());
   RETURN_IF_ERROR(api_.start(network_.transport()));

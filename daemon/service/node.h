@@ -21,7 +21,7 @@ class Node final : private MachinePort, private StepObserver {
   ~Node() override { loop_.close(); }
 
   // Fails if the quorum device, a certificate, an address or a port cannot be used.
-  Status start(LeftByFolder left);
+  Status start(FailedStopsByDirectory left);
   NodeRuntime& runtime() { return runtime_; }
 
  private:

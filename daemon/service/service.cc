@@ -4,7 +4,7 @@
 #include "base/time/clock.h"
 #include "service/host/crash_pause.h"
 #include "service/host/disk_guard.h"
-#include "service/monitors/state_folders.h"
+#include "service/monitors/state_directories.h"
 #include "service/node.h"
 
 namespace holdfast {
@@ -40,7 +40,7 @@ class Service final : private Supervisor::Host {
     timer->async_wait([timer, task = std::move(task)](asio::error_code) { task(); });
   }
 
-  void clean_up(std::function<void(Result<LeftByFolder>)> done) override {
+  void clean_up(std::function<void(Result<FailedStopsByDirectory>)> done) override {
     adopted_ = std::make_shared<AdoptableMonitors>();
     const auto work = [config = supervisor_.config(), adopted = adopted_] {
       *adopted = find_adoptable_monitors(config.monitor_dir(), [&](const monitor::Hello& hello) {
@@ -49,18 +49,18 @@ class Service final : private Supervisor::Host {
       for (const auto& why : adopted->lost)
         log(Priority::error, fmt::format("{}; stopping its resources", why));
       auto left =
-          clear_all(config.monitor_program, config.monitor_dir(), config.state_dir, adopted->folders());
+          clear_all(config.monitor_program, config.monitor_dir(), config.state_dir, adopted->directories());
       // An online disk of an adopted monitor can look unused.
       if (left && adopted->monitors.empty()) guard_disks(config);
       return left;
     };
-    cleaner_.run(work, [this, done = std::move(done)](Result<LeftByFolder> left) {
+    cleaner_.run(work, [this, done = std::move(done)](Result<FailedStopsByDirectory> left) {
       done(std::move(left));
       adopted_->monitors.clear();  // a monitor that was not adopted waits for the next attempt
     });
   }
 
-  Status start_incarnation(LeftByFolder left) override {
+  Status start_incarnation(FailedStopsByDirectory left) override {
     HOLDFAST_TRY(const auto credentials, pki::load_credentials(supervisor_.config().tls_dir));
     node_ = std::make_unique<Node>(io_, supervisor_, credentials, std::move(adopted_->monitors));
     RETURN_IF_ERROR(node_->start(std::move(left)));

@@ -266,34 +266,34 @@ Pending Monitors::reap(std::unique_ptr<MonitorProcess> process, const MonitorLin
 }
 
 Pending Monitors::clear(const MonitorLinkConfig& config,
-                        std::function<void(const Result<LeftByFolder>&)> done) {
+                        std::function<void(const Result<FailedStopsByDirectory>&)> done) {
   return elsewhere(
       [this, folder = config.state_dir, root = config.left_root] { return clear_folders({folder}, root); },
       std::move(done));
 }
 
 Pending Monitors::sweep(const std::vector<std::string>& folders, Duration,
-                        std::function<void(const Result<LeftByFolder>&)> done) {
-  return elsewhere([this, folders] { return Result<LeftByFolder>(sweep_folders(folders)); }, std::move(done));
+                        std::function<void(const Result<FailedStopsByDirectory>&)> done) {
+  return elsewhere([this, folders] { return Result<FailedStopsByDirectory>(sweep_folders(folders)); }, std::move(done));
 }
 
-Result<LeftByFolder> Monitors::clear_all() {
+Result<FailedStopsByDirectory> Monitors::clear_all() {
   std::vector<std::string> all;
   for (const auto& [path, folder] : folders_)
     if (!folder.process) all.push_back(path);
-  HOLDFAST_TRY(auto left, clear_folders(all, folders_of_others(shared_folder)));
+  HOLDFAST_TRY(auto left, clear_folders(all, separate_monitors_dir(shared_folder)));
   for (const auto& path : all)
     if (!left.count(path)) folders_.erase(path);
   return left;
 }
 
-Result<LeftByFolder> Monitors::clear_folders(const std::vector<std::string>& folders,
+Result<FailedStopsByDirectory> Monitors::clear_folders(const std::vector<std::string>& folders,
                                              const std::string& root) {
   if (faults_.fail_permille > 0 && machine_.random.chance(20)) {
     unattended_(false);
     return fail(ErrorCode::io, "the sweep cannot be started: no memory");
   }
-  LeftByFolder out;
+  FailedStopsByDirectory out;
   for (auto& [path, left] : sweep_folders(folders))
     out[path.starts_with(root + left_prefix) ? path : set_aside(path, root)] = std::move(left);
   return out;
@@ -308,7 +308,7 @@ std::string Monitors::set_aside(const std::string& folder, const std::string& ro
 }
 
 // Runs the real cleanup code against the simulated kernel.
-LeftByFolder Monitors::sweep_folders(const std::vector<std::string>& folders) {
+FailedStopsByDirectory Monitors::sweep_folders(const std::vector<std::string>& folders) {
   const auto stubborn = [this](const LedgerEntry& entry) -> Status {
     if (machine_.random.below(1000) >= static_cast<uint64_t>(faults_.fail_permille)) return {};
     return fail(ErrorCode::busy, entry.key + " does not end");
@@ -341,7 +341,7 @@ LeftByFolder Monitors::sweep_folders(const std::vector<std::string>& folders) {
     ledgers.push_back({*file, [file](const LedgerFile& entries, monitor::LedgerChange) { *file = entries; }});
   }
   (void)monitor::sweep(ledgers, ends);  // The cleanup records list any failures.
-  LeftByFolder out;
+  FailedStopsByDirectory out;
   for (size_t i = 0; i < folders.size(); ++i)
     for (const auto& entry : ledgers[i].entries) out[folders[i]].push_back({entry.resource, entry.left});
   return out;

@@ -29,7 +29,7 @@ class Monitors final : public MonitorHost {
   // their directories.
   bool any_ends() const;
   std::vector<monitor::Handover> find_adoptable_monitors();
-  Result<LeftByFolder> clear_all();
+  Result<FailedStopsByDirectory> clear_all();
   bool any_runs() const;
   Instant prolonged_until() const;  // The maximum over the running monitors.
   std::shared_ptr<GrantDescriptor> grant_of_survivors() const;
@@ -60,9 +60,9 @@ class Monitors final : public MonitorHost {
   Pending reap(std::unique_ptr<MonitorProcess> process, const MonitorLinkConfig& config,
                std::function<void(const ReapResult&)> done) override;
   Pending clear(const MonitorLinkConfig& config,
-                std::function<void(const Result<LeftByFolder>&)> done) override;
+                std::function<void(const Result<FailedStopsByDirectory>&)> done) override;
   Pending sweep(const std::vector<std::string>& folders, Duration time_limit,
-                std::function<void(const Result<LeftByFolder>&)> done) override;
+                std::function<void(const Result<FailedStopsByDirectory>&)> done) override;
   void forget(const std::string& folder) override { folders_.erase(folder); }
 
  private:
@@ -82,8 +82,8 @@ class Monitors final : public MonitorHost {
   void kill(const std::string& folder, bool with_service);
   void ended(const std::string& folder, uint64_t pid);
   void tell(const std::weak_ptr<Socket>& socket, Duration later, std::function<void(const Socket&)> what);
-  Result<LeftByFolder> clear_folders(const std::vector<std::string>& folders, const std::string& root);
-  LeftByFolder sweep_folders(const std::vector<std::string>& folders);
+  Result<FailedStopsByDirectory> clear_folders(const std::vector<std::string>& folders, const std::string& root);
+  FailedStopsByDirectory sweep_folders(const std::vector<std::string>& folders);
   std::string set_aside(const std::string& folder, const std::string& root);
   template <typename Work, typename Done>
   Pending elsewhere(Work work, Done done);

@@ -74,7 +74,7 @@ void NodeHost::start() {
 }
 
 // Monitors that are still stopping their resources hold their locks.
-void NodeHost::clean_up(std::function<void(Result<LeftByFolder>)> done) {
+void NodeHost::clean_up(std::function<void(Result<FailedStopsByDirectory>)> done) {
   if (machine_.paused() || monitors_.any_ends())
     return after(Duration::milliseconds(100), [this, done] { clean_up(done); });
   auto left = monitors_.clear_all();
@@ -83,7 +83,7 @@ void NodeHost::clean_up(std::function<void(Result<LeftByFolder>)> done) {
   done(std::move(left));
 }
 
-Status NodeHost::start_incarnation(LeftByFolder left) {
+Status NodeHost::start_incarnation(FailedStopsByDirectory left) {
   ++process_;
   timer_due_ = false;
   orders_left_ = wait_orders_ = -1;

@@ -114,8 +114,8 @@ class NodeHost final : public Endpoint,
   // Supervisor::Host
   Instant now() override { return machine_.clock(); }
   void after(Duration delay, std::function<void()> task) override;
-  void clean_up(std::function<void(Result<LeftByFolder>)> done) override;
-  Status start_incarnation(LeftByFolder left) override;
+  void clean_up(std::function<void(Result<FailedStopsByDirectory>)> done) override;
+  Status start_incarnation(FailedStopsByDirectory left) override;
   void destroy_incarnation() override;
   void save_quorum(const NodeConfig::Quorum& quorum) override { config_.quorum = quorum; }
   void report_problem(const std::string& text) override { log(Priority::error, text); }

@@ -8,17 +8,17 @@
 #include "base/time/clock.h"
 #include "base/time/lifetimes.h"
 #include "base/version.h"
-#include "service/monitors/state_folders.h"
+#include "service/monitors/state_directories.h"
 
 namespace holdfast {
 namespace {
 
-Result<AdoptableMonitor> receive_handover(Descriptor socket, const std::string& folder, Instant until) {
+Result<AdoptableMonitor> receive_handover(Descriptor socket, const std::string& directory, Instant until) {
   AdoptableMonitor out;
   out.socket = std::move(socket);
   HOLDFAST_TRY(const std::string body,
                receive_frame(out.socket.get(), until, monitor_frame_bytes_max, &out.gates));
-  if (!out.handover.ParseFromString(body) || out.handover.hello().state_dir() != folder)
+  if (!out.handover.ParseFromString(body) || out.handover.hello().state_dir() != directory)
     return fail(ErrorCode::corrupt, "the monitor sent an invalid response");
   const monitor::Hello& hello = out.handover.hello();
   if (common_version(hello.version_min(), hello.version_max()) == 0)
@@ -33,7 +33,7 @@ Result<AdoptableMonitor> receive_handover(Descriptor socket, const std::string& 
 
 }  // namespace
 
-std::set<std::string> AdoptableMonitors::folders() const {
+std::set<std::string> AdoptableMonitors::directories() const {
   std::set<std::string> out;
   for (const auto& one : monitors) out.insert(one.handover.hello().state_dir());
   return out;
@@ -42,27 +42,27 @@ std::set<std::string> AdoptableMonitors::folders() const {
 AdoptableMonitors find_adoptable_monitors(const std::string& state_dir,
                          const std::function<bool(const monitor::Hello&)>& fits) {
   AdoptableMonitors out;
-  const auto lose = [&](const std::string& folder, const Error& why) {
+  const auto lose = [&](const std::string& directory, const Error& why) {
     out.lost.push_back(
-        fmt::format("Cannot adopt the running resource monitor of {}: {}", folder, why.text()));
+        fmt::format("Cannot adopt the running resource monitor of {}: {}", directory, why.text()));
   };
   // Connect to all monitors first, so that a hung monitor does not delay the others.
   std::vector<std::pair<std::string, Descriptor>> called;
-  for (const auto& folder : all_folders(state_dir)) {
-    if (auto socket = connect_in(folder, handover_socket))
-      called.emplace_back(folder, std::move(*socket));
+  for (const auto& directory : all_state_directories(state_dir)) {
+    if (auto socket = connect_in(directory, handover_socket))
+      called.emplace_back(directory, std::move(*socket));
     else if (socket.error().code != ErrorCode::not_found)
-      lose(folder, socket.error());
+      lose(directory, socket.error());
   }
   const Instant until = uptime_now() + handover_max;
-  for (auto& [folder, socket] : called) {
-    auto found = receive_handover(std::move(socket), folder, until);
+  for (auto& [directory, socket] : called) {
+    auto found = receive_handover(std::move(socket), directory, until);
     if (found && fits && !fits(found->handover.hello()))
       found = fail(ErrorCode::conflict, "the monitor belongs to another cluster or node");
     if (found)
       out.monitors.push_back(std::move(*found));
     else
-      lose(folder, found.error());
+      lose(directory, found.error());
   }
   return out;
 }

@@ -24,7 +24,7 @@ struct AdoptableMonitors {
   std::vector<AdoptableMonitor> monitors;
   std::vector<std::string> lost;  // a message for each monitor that cannot be adopted
 
-  std::set<std::string> folders() const;
+  std::set<std::string> directories() const;
 };
 
 // Contacts the shared monitor of `state_dir` and all separate monitors. Blocks for at most `handover_max`.

@@ -21,7 +21,7 @@
 #include "base/process/child.h"
 #include "base/process/unkillable.h"
 #include "base/time/clock.h"
-#include "service/monitors/state_folders.h"
+#include "service/monitors/state_directories.h"
 
 namespace holdfast {
 namespace {
@@ -246,35 +246,35 @@ Pending MonitorProcesses::reap(std::unique_ptr<MonitorProcess> process, const Mo
   const auto exit_waiter = static_cast<const Process&>(*process).exit_waiter();
   process.reset();
   const auto wait_and_clear = [exit_waiter, program = program_, config] {
-    return ReapResult{exit_waiter(), clear_folder(program, config.state_dir, config.left_root)};
+    return ReapResult{exit_waiter(), clear_directory(program, config.state_dir, config.left_root)};
   };
   return elsewhere(io_, wait_and_clear, std::move(done));
 }
 
 Pending MonitorProcesses::clear(const MonitorLinkConfig& config,
-                                std::function<void(const Result<LeftByFolder>&)> done) {
+                                std::function<void(const Result<FailedStopsByDirectory>&)> done) {
   return elsewhere(
-      io_, [program = program_, config] { return clear_folder(program, config.state_dir, config.left_root); },
+      io_, [program = program_, config] { return clear_directory(program, config.state_dir, config.left_root); },
       std::move(done));
 }
 
-Pending MonitorProcesses::sweep(const std::vector<std::string>& folders, Duration time_limit,
-                                std::function<void(const Result<LeftByFolder>&)> done) {
+Pending MonitorProcesses::sweep(const std::vector<std::string>& directories, Duration time_limit,
+                                std::function<void(const Result<FailedStopsByDirectory>&)> done) {
   auto sweep = std::make_shared<CleanupRun>();
   const auto answer = [done = std::move(done),
-                       weak = std::weak_ptr(sweep)](const Result<LeftByFolder>& left) {
+                       weak = std::weak_ptr(sweep)](const Result<FailedStopsByDirectory>& left) {
     if (const auto wanted = weak.lock()) done(left);
   };
-  sweep->begin([this, folders, time_limit, answer, &sweep = *sweep](const std::function<void(pid_t)>& begun) {
-    auto left = retry_cleanup(program_, folders, time_limit, begun);
+  sweep->begin([this, directories, time_limit, answer, &sweep = *sweep](const std::function<void(pid_t)>& begun) {
+    auto left = retry_cleanup(program_, directories, time_limit, begun);
     sweep.ended();
     asio::post(io_, [answer, left = std::move(left)] { answer(left); });
   });
   return sweep;
 }
 
-void MonitorProcesses::forget(const std::string& folder) {
-  (void)remove_tree(folder);  // the next start of holdfastd tries again
+void MonitorProcesses::forget(const std::string& directory) {
+  (void)remove_tree(directory);  // the next start of holdfastd tries again
 }
 
 }  // namespace holdfast

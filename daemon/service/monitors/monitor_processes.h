@@ -30,10 +30,10 @@ class MonitorProcesses final : public MonitorHost {
   Pending reap(std::unique_ptr<MonitorProcess> process, const MonitorLinkConfig& config,
                std::function<void(const ReapResult&)> done) override;
   Pending clear(const MonitorLinkConfig& config,
-                std::function<void(const Result<LeftByFolder>&)> done) override;
-  Pending sweep(const std::vector<std::string>& folders, Duration time_limit,
-                std::function<void(const Result<LeftByFolder>&)> done) override;
-  void forget(const std::string& folder) override;
+                std::function<void(const Result<FailedStopsByDirectory>&)> done) override;
+  Pending sweep(const std::vector<std::string>& directories, Duration time_limit,
+                std::function<void(const Result<FailedStopsByDirectory>&)> done) override;
+  void forget(const std::string& directory) override;
 
  private:
   asio::io_context& io_;

@@ -57,7 +57,7 @@ monitor::Hello NodeRuntime::monitor_hello() const {
   return hello;
 }
 
-void NodeRuntime::start(Ports ports, LeftByFolder left, std::vector<monitor::Handover> adopted) {
+void NodeRuntime::start(Ports ports, FailedStopsByDirectory left, std::vector<monitor::Handover> adopted) {
   MachinePort& machine = ports_.emplace(ports).machine;
   peers_->configure(ports.network);
   MonitorLinkConfig link{.state_dir = config_.monitor_dir(),

@@ -31,7 +31,7 @@ class NodeRuntime {
 
   NodeRuntime(Supervisor& supervisor, Options options);
   // `left` lists the resources that failed to stop. `adopted` lists the monitors that already run.
-  void start(Ports ports, LeftByFolder left, std::vector<monitor::Handover> adopted);
+  void start(Ports ports, FailedStopsByDirectory left, std::vector<monitor::Handover> adopted);
 
   // Steps never nest: an event that arrives before start() or during a step is queued.
   // Events are dropped after the node has left the cluster.

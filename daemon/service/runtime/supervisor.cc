@@ -15,11 +15,11 @@ void Supervisor::start() {
   // stopped.
   busy_ = true;
   if (mutant(Mutant::starts_without_cleanup))
-    return host_.after({}, [this] { on_cleaned_up(LeftByFolder()); });
-  host_.clean_up([this](Result<LeftByFolder> left) { on_cleaned_up(std::move(left)); });
+    return host_.after({}, [this] { on_cleaned_up(FailedStopsByDirectory()); });
+  host_.clean_up([this](Result<FailedStopsByDirectory> left) { on_cleaned_up(std::move(left)); });
 }
 
-void Supervisor::on_cleaned_up(Result<LeftByFolder> left) {
+void Supervisor::on_cleaned_up(Result<FailedStopsByDirectory> left) {
   if (stopping_) return host_.exit();
   if (!left) return retry(fmt::format("holdfastd cannot start, retrying: {}", left.error().text()));
   // No monitor runs, so nothing feeds the watchdog. If the reset does not come, the node is of more use as a

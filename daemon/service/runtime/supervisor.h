@@ -19,8 +19,8 @@ class Supervisor {
     virtual Instant now() = 0;
     virtual void after(Duration delay, std::function<void()> task) = 0;
     // Stops the resources of earlier incarnations, except those of monitors that wait to be adopted.
-    virtual void clean_up(std::function<void(Result<LeftByFolder>)> done) = 0;
-    virtual Status start_incarnation(LeftByFolder left) = 0;
+    virtual void clean_up(std::function<void(Result<FailedStopsByDirectory>)> done) = 0;
+    virtual Status start_incarnation(FailedStopsByDirectory left) = 0;
     virtual void destroy_incarnation() = 0;
     virtual void save_quorum(const NodeConfig::Quorum& quorum) = 0;
     virtual void report_problem(const std::string& text) = 0;
@@ -40,7 +40,7 @@ class Supervisor {
   void on_ended(const core::IncarnationEnded& end);
 
  private:
-  void on_cleaned_up(Result<LeftByFolder> left);
+  void on_cleaned_up(Result<FailedStopsByDirectory> left);
   void retry(const std::string& why);
 
   Host& host_;

@@ -46,7 +46,7 @@ struct Machine {
 struct Renewal : testing::Test {
   Renewal() {
     char made[] = "/tmp/holdfast-renewal-XXXXXX";
-    folder = mkdtemp(made);
+    directory = mkdtemp(made);
     ca = *pki::create_authority("demo", cluster_id, 10);
     core::InitialCluster first{cluster_id, "demo", 3, "n1", {"lan=192.0.2.1"}, 0, {}};
     commit(core::initial_database(first));
@@ -55,7 +55,7 @@ struct Renewal : testing::Test {
   }
   ~Renewal() override {
     stop_both();
-    std::filesystem::remove_all(folder);
+    std::filesystem::remove_all(directory);
   }
 
   Status commit(const core::Transaction& change) {
@@ -72,7 +72,7 @@ struct Renewal : testing::Test {
     config.node = id;
     config.node_name = "n" + std::to_string(id.value);
     config.cluster_id = cluster_id;
-    config.tls_dir = folder + "/" + config.node_name;
+    config.tls_dir = directory + "/" + config.node_name;
     std::filesystem::create_directory(config.tls_dir);
     const auto own = *pki::issue_node(ca, config.node_name, id, cluster_id, over);
     write(id, "authority.pem", ca.certificate_pem);
@@ -137,7 +137,7 @@ struct Renewal : testing::Test {
   }
   bool is_renewed(NodeId id) { return !at(id).in_use.certificate_pem.empty() && is_settled(id); }
 
-  std::string folder;
+  std::string directory;
   const std::string box_key = pki::make_box_key();
   pki::KeyPair ca;
   asio::io_context io;

@@ -15,7 +15,7 @@ bool same(const core::Left& a, const core::Left& b) {
 
 }  // namespace
 
-Leftovers::Leftovers(MonitorHost& host, LeftByFolder left, std::function<void()> changed)
+Leftovers::Leftovers(MonitorHost& host, FailedStopsByDirectory left, std::function<void()> changed)
     : host_(host), left_(std::move(left)), changed_(std::move(changed)), patience_(patience_min) {
   sweep_later();
 }
@@ -40,7 +40,7 @@ void Leftovers::sweep() {
   patience_ = std::min(patience_ * 2, patience_max);
   std::vector<std::string> folders;
   for (const auto& [folder, left] : left_) folders.push_back(folder);
-  sweep_ = host_.sweep(folders, patience_, [this, folders](const Result<LeftByFolder>& left) {
+  sweep_ = host_.sweep(folders, patience_, [this, folders](const Result<FailedStopsByDirectory>& left) {
     const Pending ended = std::exchange(sweep_, nullptr);
     // A sweep that fails as such has ended nothing.
     if (left) swept(folders, *left);
@@ -48,7 +48,7 @@ void Leftovers::sweep() {
   });
 }
 
-void Leftovers::swept(const std::vector<std::string>& folders, const LeftByFolder& left) {
+void Leftovers::swept(const std::vector<std::string>& folders, const FailedStopsByDirectory& left) {
   bool changed = false;
   for (const auto& folder : folders) {
     auto& before = left_.at(folder);

@@ -15,7 +15,7 @@ namespace holdfast {
 class Leftovers {
  public:
   // `changed`: another sweep has ended something, or found another reason.
-  Leftovers(MonitorHost& host, LeftByFolder left, std::function<void()> changed);
+  Leftovers(MonitorHost& host, FailedStopsByDirectory left, std::function<void()> changed);
 
   void add(const std::string& folder, std::vector<core::Left> left);
   std::vector<core::Left> all() const;
@@ -23,10 +23,10 @@ class Leftovers {
  private:
   void sweep_later();
   void sweep();
-  void swept(const std::vector<std::string>& folders, const LeftByFolder& left);
+  void swept(const std::vector<std::string>& folders, const FailedStopsByDirectory& left);
 
   MonitorHost& host_;
-  LeftByFolder left_;
+  FailedStopsByDirectory left_;
   const std::function<void()> changed_;
   Backoff pause_ = core::pause_between_sweeps;
   Duration patience_;

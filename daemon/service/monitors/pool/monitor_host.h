@@ -29,13 +29,13 @@ struct MonitorLinkConfig {
 };
 
 // Contains the state directories of the separate monitors, and the records of resources that failed to stop.
-inline std::string folders_of_others(const std::string& state_dir) {
+inline std::string separate_monitors_dir(const std::string& state_dir) {
   return state_dir + "/monitors";
 }
 
 inline constexpr size_t monitor_frame_bytes_max = 16 << 20;
 
-using LeftByFolder = std::map<std::string, std::vector<core::Left>>;
+using FailedStopsByDirectory = std::map<std::string, std::vector<core::Left>>;
 
 // A pending callback. Releasing the handle cancels it, and is allowed within the callback.
 using Pending = std::shared_ptr<void>;
@@ -55,7 +55,7 @@ class MonitorHost {
  public:
   struct ReapResult {
     std::string how;            // describes the exit
-    Result<LeftByFolder> left;  // see clear()
+    Result<FailedStopsByDirectory> left;  // see clear()
   };
   virtual ~MonitorHost() = default;
 
@@ -76,12 +76,12 @@ class MonitorHost {
   // directory and returns them, so the next monitor starts with an empty directory. After an error, it is
   // unknown which resources still run.
   virtual Pending clear(const MonitorLinkConfig& config,
-                        std::function<void(const Result<LeftByFolder>&)> done) = 0;
+                        std::function<void(const Result<FailedStopsByDirectory>&)> done) = 0;
   // Retries the cleanup of directories that clear() returned. `timeout` applies to each stop command.
   // Releasing the handle aborts the cleanup.
-  virtual Pending sweep(const std::vector<std::string>& folders, Duration time_limit,
-                        std::function<void(const Result<LeftByFolder>&)> done) = 0;
-  virtual void forget(const std::string& folder) = 0;
+  virtual Pending sweep(const std::vector<std::string>& directories, Duration time_limit,
+                        std::function<void(const Result<FailedStopsByDirectory>&)> done) = 0;
+  virtual void forget(const std::string& directory) = 0;
 };
 
 }  // namespace holdfast

@@ -174,7 +174,7 @@ core::MonitorDied MonitorLink::death(const Story& story, const MonitorHost::Reap
   return {why, config_.name, faulting_plugin, false, left_, !burial.left};
 }
 
-void MonitorLink::keep(const LeftByFolder& found) {
+void MonitorLink::keep(const FailedStopsByDirectory& found) {
   for (const auto& [folder, left] : found) {
     left_.insert(left_.end(), left.begin(), left.end());
     handlers_.left(folder, left);
@@ -183,11 +183,11 @@ void MonitorLink::keep(const LeftByFolder& found) {
 
 void MonitorLink::sweep_later() {
   state_ = Unswept{host_.after(before_sweep_.next(), [this] {
-    state_ = Unswept{host_.clear(config_, [this](const Result<LeftByFolder>& found) { swept(found); }), true};
+    state_ = Unswept{host_.clear(config_, [this](const Result<FailedStopsByDirectory>& found) { swept(found); }), true};
   })};
 }
 
-void MonitorLink::swept(const Result<LeftByFolder>& found) {
+void MonitorLink::swept(const Result<FailedStopsByDirectory>& found) {
   if (found) keep(*found);
   if (shutdown_done_) return finish();
   if (!found) {

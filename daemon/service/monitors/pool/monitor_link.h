@@ -75,8 +75,8 @@ class MonitorLink {
   void buried(const MonitorHost::ReapResult& burial);
   core::MonitorDied death(const Story& story, const MonitorHost::ReapResult& burial) const;
   void sweep_later();
-  void swept(const Result<LeftByFolder>& found);
-  void keep(const LeftByFolder& found);
+  void swept(const Result<FailedStopsByDirectory>& found);
+  void keep(const FailedStopsByDirectory& found);
   void start_later();
   void finish();
 

@@ -15,15 +15,15 @@ std::string folder_name(const std::string& monitor) {
   return out;
 }
 
-MonitorLinkConfig complete(MonitorLinkConfig config, const LeftByFolder& left) {
-  config.left_root = folders_of_others(config.state_dir);
+MonitorLinkConfig complete(MonitorLinkConfig config, const FailedStopsByDirectory& left) {
+  config.left_root = separate_monitors_dir(config.state_dir);
   config.watchdog_later = !left.empty();
   return config;
 }
 
 }  // namespace
 
-MonitorPool::MonitorPool(MonitorHost& host, MonitorLinkConfig config, LeftByFolder left, Handlers handlers)
+MonitorPool::MonitorPool(MonitorHost& host, MonitorLinkConfig config, FailedStopsByDirectory left, Handlers handlers)
     : host_(host),
       config_(complete(std::move(config), left)),
       handlers_(std::move(handlers)),

@@ -25,7 +25,7 @@ class MonitorPool {
   };
   // `config` is that of the shared one; the others differ in name and folder, and leave the watchdog to it.
   // `left`: what could not be ended of earlier lives. Then the watchdog waits for watch().
-  MonitorPool(MonitorHost& host, MonitorLinkConfig config, LeftByFolder left, Handlers handlers);
+  MonitorPool(MonitorHost& host, MonitorLinkConfig config, FailedStopsByDirectory left, Handlers handlers);
 
   // `adopted`: those that run already.
   void start(const std::vector<monitor::Handover>& adopted);

@@ -9,7 +9,7 @@
 
 #include "monitor/cleanup/sweep_file.h"
 #include "service/monitors/monitor_processes.h"
-#include "service/monitors/state_folders.h"
+#include "service/monitors/state_directories.h"
 
 namespace holdfast {
 namespace {
@@ -40,14 +40,14 @@ class LeftoversTest : public ::testing::Test {
 
 TEST_F(LeftoversTest, TheNextMonitorFindsAnEmptyFolder) {
   leave(folder_, "app");
-  auto left = clear_folder(MONITOR_PROGRAM, folder_, root());
+  auto left = clear_directory(MONITOR_PROGRAM, folder_, root());
   ASSERT_TRUE(left) << left.error().text();
   ASSERT_EQ(left->size(), 1u);
   EXPECT_EQ(left->begin()->first, root() + "/left.1");
   EXPECT_EQ(left->begin()->second.at(0).resource, "app");
   EXPECT_NE(left->begin()->second.at(0).what.find("status 1"), std::string::npos);
   EXPECT_FALSE(files::exists(folder_ + "/resources.json"));
-  left = clear_folder(MONITOR_PROGRAM, folder_, root());
+  left = clear_directory(MONITOR_PROGRAM, folder_, root());
   ASSERT_TRUE(left);
   EXPECT_TRUE(left->empty());
 }
@@ -72,7 +72,7 @@ TEST_F(LeftoversTest, IsSweptUntilNothingIsLeft) {
   const auto work = asio::make_work_guard(io);
   MonitorProcesses host(io, MONITOR_PROGRAM);
   int told = 0;
-  Leftovers leftovers(host, *clear_folder(MONITOR_PROGRAM, folder_, root()), [&] { ++told; });
+  Leftovers leftovers(host, *clear_directory(MONITOR_PROGRAM, folder_, root()), [&] { ++told; });
   EXPECT_EQ(leftovers.all().size(), 1u);
   files::remove(stuck());
   for (int i = 0; told == 0 && i < 300; ++i) io.run_one_for(std::chrono::milliseconds(100));

@@ -1,4 +1,4 @@
-#include "service/monitors/state_folders.h"
+#include "service/monitors/state_directories.h"
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -35,9 +35,9 @@ Error unknown_remains() {
 
 // Returns the entries that remain in the cleanup record. An entry that the cleanup did not reach has no
 // reason.
-Result<std::vector<core::Left>> read_left(const std::string& folder) {
+Result<std::vector<core::Left>> read_left(const std::string& directory) {
   std::vector<core::Left> out;
-  const std::string path = folder + "/resources.json";
+  const std::string path = directory + "/resources.json";
   std::ifstream file(path);
   if (!file && access(path.c_str(), F_OK) != 0) return out;
   const auto json = nlohmann::json::parse(file, nullptr, false);
@@ -53,22 +53,22 @@ Result<std::vector<core::Left>> read_left(const std::string& folder) {
   return out;
 }
 
-Result<LeftByFolder> run_cleanup(const std::string& program, const std::vector<std::string>& folders,
+Result<FailedStopsByDirectory> run_cleanup(const std::string& program, const std::vector<std::string>& directories,
                                Duration command_time_limit, Duration limit,
                                const std::function<void(pid_t)>& begun) {
   std::vector<std::string> command = {program, "--sweep", "--patience",
                                       std::to_string(command_time_limit.ms() / 1000)};
-  command.insert(command.end(), folders.begin(), folders.end());
+  command.insert(command.end(), directories.begin(), directories.end());
   HOLDFAST_TRY(const pid_t pid, start_program(program, command, {0, 1, 2}));
   if (begun) begun(pid);
   int status = 0;
   const bool ended = end_child(pid, limit, &status);
   if (ended && WIFEXITED(status) && WEXITSTATUS(status) == status_damaged) return fail(unknown_remains());
-  LeftByFolder left;
+  FailedStopsByDirectory left;
   if (ended && WIFEXITED(status) && WEXITSTATUS(status) == 0) return left;
-  for (const auto& folder : folders) {
-    HOLDFAST_TRY(auto found, read_left(folder));
-    if (!found.empty()) left[folder] = std::move(found);
+  for (const auto& directory : directories) {
+    HOLDFAST_TRY(auto found, read_left(directory));
+    if (!found.empty()) left[directory] = std::move(found);
   }
   return left;
 }
@@ -76,17 +76,17 @@ Result<LeftByFolder> run_cleanup(const std::string& program, const std::vector<s
 // Moves the cleanup record into a new directory, out of the way of the next monitor.
 Result<std::string> set_aside(const std::string& state_dir, const std::string& root) {
   mkdir(root.c_str(), 0700);
-  std::string folder;
+  std::string directory;
   for (int number = 1;; ++number) {
-    folder = root + left_prefix + std::to_string(number);
-    if (mkdir(folder.c_str(), 0700) == 0) break;
-    if (errno != EEXIST) return fail(ErrorCode::io, fmt::format("Cannot create directory {}", folder), errno);
+    directory = root + left_prefix + std::to_string(number);
+    if (mkdir(directory.c_str(), 0700) == 0) break;
+    if (errno != EEXIST) return fail(ErrorCode::io, fmt::format("Cannot create directory {}", directory), errno);
   }
   // Move the lock too, because a monitor thread that hangs in the kernel may still hold it.
   for (const char* name : {"/resources.json", "/monitor.lock"})
-    if (rename((state_dir + name).c_str(), (folder + name).c_str()) != 0 && errno != ENOENT)
-      return fail(ErrorCode::io, fmt::format("Cannot move {}{} to {}", state_dir, name, folder), errno);
-  return folder;
+    if (rename((state_dir + name).c_str(), (directory + name).c_str()) != 0 && errno != ENOENT)
+      return fail(ErrorCode::io, fmt::format("Cannot move {}{} to {}", state_dir, name, directory), errno);
+  return directory;
 }
 
 // A lock that is still held after the cleanup belongs to a thread that hangs in the kernel. The next monitor
@@ -96,55 +96,55 @@ void renew_lock(const std::string& state_dir) {
   if (is_locked(path)) unlink(path.c_str());
 }
 
-Result<LeftByFolder> clear_folders(const std::string& program, const std::vector<std::string>& folders,
+Result<FailedStopsByDirectory> clear_directories(const std::string& program, const std::vector<std::string>& directories,
                                    const std::string& root) {
-  HOLDFAST_TRY(auto found, run_cleanup(program, folders, command_time_limit_min, first_cleanup_timeout, {}));
-  LeftByFolder out;
-  for (const auto& folder : folders) {
-    auto left = found.find(folder);
+  HOLDFAST_TRY(auto found, run_cleanup(program, directories, command_time_limit_min, first_cleanup_timeout, {}));
+  FailedStopsByDirectory out;
+  for (const auto& directory : directories) {
+    auto left = found.find(directory);
     if (left == found.end()) {
-      renew_lock(folder);
-    } else if (folder.starts_with(root + left_prefix)) {
+      renew_lock(directory);
+    } else if (directory.starts_with(root + left_prefix)) {
       out.insert(*left);
     } else {
-      HOLDFAST_TRY(const std::string aside, set_aside(folder, root));
+      HOLDFAST_TRY(const std::string aside, set_aside(directory, root));
       out[aside] = left->second;
     }
   }
   return out;
 }
 
-Result<LeftByFolder> clear_below(const std::string& program, const std::string& state_dir,
+Result<FailedStopsByDirectory> clear_below(const std::string& program, const std::string& state_dir,
                                  const std::set<std::string>& spared) {
-  std::vector<std::string> folders = all_folders(state_dir);
-  std::erase_if(folders, [&](const auto& folder) { return spared.contains(folder); });
-  if (folders.empty()) return LeftByFolder();
-  HOLDFAST_TRY(auto left, clear_folders(program, folders, folders_of_others(state_dir)));
+  std::vector<std::string> directories = all_state_directories(state_dir);
+  std::erase_if(directories, [&](const auto& directory) { return spared.contains(directory); });
+  if (directories.empty()) return FailedStopsByDirectory();
+  HOLDFAST_TRY(auto left, clear_directories(program, directories, separate_monitors_dir(state_dir)));
   // A directory that stays lists no resources, and the next start tries again.
-  for (const auto& folder : folders)
-    if (folder != state_dir && !left.count(folder)) (void)remove_tree(folder);
+  for (const auto& directory : directories)
+    if (directory != state_dir && !left.count(directory)) (void)remove_tree(directory);
   return left;
 }
 
 }  // namespace
 
-std::vector<std::string> all_folders(const std::string& state_dir) {
-  std::vector<std::string> folders = {state_dir};
-  for (const auto& other : entries_of(folders_of_others(state_dir))) folders.push_back(other);
-  return folders;
+std::vector<std::string> all_state_directories(const std::string& state_dir) {
+  std::vector<std::string> directories = {state_dir};
+  for (const auto& other : entries_of(separate_monitors_dir(state_dir))) directories.push_back(other);
+  return directories;
 }
 
-Result<LeftByFolder> clear_folder(const std::string& program, const std::string& state_dir,
+Result<FailedStopsByDirectory> clear_directory(const std::string& program, const std::string& state_dir,
                                   const std::string& root) {
-  return clear_folders(program, {state_dir}, root);
+  return clear_directories(program, {state_dir}, root);
 }
 
-Result<LeftByFolder> retry_cleanup(const std::string& program, const std::vector<std::string>& folders,
+Result<FailedStopsByDirectory> retry_cleanup(const std::string& program, const std::vector<std::string>& directories,
                                  Duration time_limit, const std::function<void(pid_t)>& begun) {
-  return run_cleanup(program, folders, time_limit, retry_cleanup_timeout, begun);
+  return run_cleanup(program, directories, time_limit, retry_cleanup_timeout, begun);
 }
 
-Result<LeftByFolder> clear_all(const std::string& program, const std::string& state_dir,
+Result<FailedStopsByDirectory> clear_all(const std::string& program, const std::string& state_dir,
                                const std::string& former, const std::set<std::string>& spared) {
   HOLDFAST_TRY(auto left, clear_below(program, state_dir, spared));
   const std::string lock = former + "/monitor.lock";
