@@ -78,8 +78,8 @@ class Helper {
 enum class Waited { ended, late, cancelled };
 
 // Waits until the child ended (`status` is set) or the deadline passed; reads `pipe_fd` meanwhile.
-Waited wait_until(pid_t pid, int pipe_fd, Instant deadline, const KeepWaiting& keep_waiting, const OutputSink& output,
-                  int* status) {
+Waited wait_until(pid_t pid, int pipe_fd, Instant deadline, const KeepWaiting& keep_waiting,
+                  const OutputSink& output, int* status) {
   bool open_pipe = pipe_fd >= 0;
   int nap_ms = 1;  // without a pipe (its end may be kept by grandchildren) the child is polled
   while (true) {
@@ -120,9 +120,11 @@ tl::unexpected<Error> not_ended(Waited how, pid_t pid, Duration limit, const std
   return fail(cancelled ? ErrorCode::cancelled : ErrorCode::timeout, text);
 }
 
-Result<int> await_helper(pid_t pid, Duration limit, const std::string& what, const KeepWaiting& keep_waiting) {
+Result<int> await_helper(pid_t pid, Duration limit, const std::string& what,
+                         const KeepWaiting& keep_waiting) {
   int status = 0;
-  if (auto how = wait_until(pid, -1, uptime_now() + limit, keep_waiting, nullptr, &status); how != Waited::ended)
+  if (auto how = wait_until(pid, -1, uptime_now() + limit, keep_waiting, nullptr, &status);
+      how != Waited::ended)
     return not_ended(how, pid, limit, what);
   if (!WIFEXITED(status))
     return fail(ErrorCode::internal,
@@ -193,8 +195,8 @@ Result<int> run_in_copy(const std::function<int()>& work, Duration limit, const 
   return await_helper(pid, limit, what, {});
 }
 
-Result<ProgramOutcome> run_program(const std::vector<std::string>& argv, Duration limit, const KeepWaiting& keep_waiting,
-                                   const ProgramOptions& options) {
+Result<ProgramOutcome> run_program(const std::vector<std::string>& argv, Duration limit,
+                                   const KeepWaiting& keep_waiting, const ProgramOptions& options) {
   HOLDFAST_TRY(const Descriptor input, open_input(options.input));
   std::array<int, 2> ends{};
   if (argv.empty() || pipe2(ends.data(), O_CLOEXEC) != 0)

@@ -43,8 +43,8 @@ std::string describe(const ProcessInfo& process);
 // child has this process's memory and may be killed at any moment: `work` makes system calls only (no
 // allocation, no locks), and has the kernel write only to its own variables and to a SharedWithHelper. Its
 // result (0..255) is returned; after `limit` the child is killed and the error is `timeout`; a child that
-// cannot die is left behind and its pid named. `what` completes "... timed out". `keep_waiting` is asked about every
-// 20 ms; when it says no the child is killed and the error is `cancelled`.
+// cannot die is left behind and its pid named. `what` completes "... timed out". `keep_waiting` is asked
+// about every 20 ms; when it says no the child is killed and the error is `cancelled`.
 using KeepWaiting = std::function<bool()>;
 Result<int> run_in_helper(const std::function<int()>& work, Duration limit, const std::string& what,
                           const KeepWaiting& keep_waiting = {});

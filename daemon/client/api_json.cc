@@ -109,7 +109,8 @@ Json to_json(const google::protobuf::RepeatedPtrField<api::Property>& properties
 
 Json to_json(const api::NodeStatus& n) {
   Json readiness_problems = Json::array();
-  for (const auto& o : n.readiness_problems()) readiness_problems.push_back({{"resource", o.resource()}, {"why", o.why()}});
+  for (const auto& o : n.readiness_problems())
+    readiness_problems.push_back({{"resource", o.resource()}, {"why", o.why()}});
   return {{"id", n.id()},
           {"name", n.name()},
           {"state", n.state()},

@@ -17,8 +17,8 @@
 #include "pki/pki.h"
 #include "service/host/disk_guard.h"
 #include "service/host/own_heap.h"
-#include "service/monitors/state_directories.h"
 #include "service/monitors/adoption.h"
+#include "service/monitors/state_directories.h"
 #include "service/service.h"
 
 namespace {
@@ -26,8 +26,9 @@ namespace {
 // For systemd, as soon as the service has ended: where the monitors were killed with it nobody else ends what
 // they ran before the next start, and other nodes do not wait for that.
 int sweep_after_service(const holdfast::NodeConfig& config) {
-  const auto left = holdfast::clear_all(config.monitor_program, config.monitor_dir(), config.state_dir,
-                                        holdfast::find_adoptable_monitors(config.monitor_dir()).directories());
+  const auto left =
+      holdfast::clear_all(config.monitor_program, config.monitor_dir(), config.state_dir,
+                          holdfast::find_adoptable_monitors(config.monitor_dir()).directories());
   if (!left) fprintf(stderr, "holdfastd: %s\n", left.error().text().c_str());
   return left ? 0 : EXIT_FAILURE;
 }

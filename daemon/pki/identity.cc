@@ -61,7 +61,7 @@ Result<CertificateValidity> validity_of(const std::string& certificate_pem) {
   const X509Ptr certificate = parse_certificate(certificate_pem);
   if (!certificate) return fail(ErrorCode::invalid_argument, "the data is not a certificate in PEM format");
   return CertificateValidity{to_unix(X509_get0_notBefore(certificate.get())) + backdated.ms() / 1000,
-                         to_unix(X509_get0_notAfter(certificate.get()))};
+                             to_unix(X509_get0_notAfter(certificate.get()))};
 }
 
 int64_t renewal_due_unix(const CertificateValidity& certificate, Duration longest) {

@@ -155,7 +155,8 @@ std::string end_above(dev_t device, const std::vector<Above>& all, DismountSetti
   for (const auto& above : all) {
     settings.progress(fmt::format("Removing the {}", above.text()));
     if (above.kind == Above::Kind::exported) {
-      if (auto ended = end_export({above.name, above.client}, device, settings.flush, settings.keep_waiting); !ended)
+      if (auto ended = end_export({above.name, above.client}, device, settings.flush, settings.keep_waiting);
+          !ended)
         settings.progress(ended.error().text());
       continue;
     }

@@ -40,7 +40,8 @@ Status call_on_file_system(dev_t device, const std::string& verb, int (*call)(in
       if (fd < 0 || fstat(fd, &s) != 0 || s.st_dev != device) return wrong_mount;
       return call(fd) == 0 ? 0 : errno;
     };
-    HOLDFAST_TRY(const int error, run_in_helper(verified_call, limit, "the attempt to " + action, keep_waiting));
+    HOLDFAST_TRY(const int error,
+                 run_in_helper(verified_call, limit, "the attempt to " + action, keep_waiting));
     if (error == 0) return {};
     if (error != wrong_mount) return fail(ErrorCode::io, "Cannot " + action, error);
   }

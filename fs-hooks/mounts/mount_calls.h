@@ -10,7 +10,8 @@ namespace holdfast::fs {
 
 // Unmounts one mount in the namespace of `pid` (0: this process). Succeeds if the mount is already gone.
 // Returns `busy` if the mount is in use or hidden by another mount.
-Status unmount(pid_t pid, const Mount& mount, int flags, Duration limit, const KeepWaiting& keep_waiting = {});
+Status unmount(pid_t pid, const Mount& mount, int flags, Duration limit,
+               const KeepWaiting& keep_waiting = {});
 // Unmounts each mount of the device, in every namespace.
 Status unmount_all(dev_t device, int flags, Duration limit, const KeepWaiting& keep_waiting = {});
 // Detaches the mounts that are stacked on a mount point of the device. Their file systems keep working.

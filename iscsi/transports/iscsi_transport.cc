@@ -188,7 +188,8 @@ tl::unexpected<Error> IscsiTransport::login_refused() {
   // libiscsi prints the status class and detail of the login response in parentheses (RFC 7143, 11.13.5).
   if (why.find("(513)") != std::string::npos || why.find("(514)") != std::string::npos)
     return fail(ErrorCode::permission, message, 0,
-                fmt::format("Check the CHAP user and password, and that the target allows the initiator {}", attachment_.initiator_name));
+                fmt::format("Check the CHAP user and password, and that the target allows the initiator {}",
+                            attachment_.initiator_name));
   if (why.find("(515)") != std::string::npos)
     return fail(ErrorCode::not_found, message, 0, "Check the target name");
   return fail(ErrorCode::unreachable, message);
@@ -211,10 +212,10 @@ Result<std::string> IscsiTransport::redirected() {
   portal = portal.substr(0, portal.find(','));
   const auto there = Attachment::parse("iscsi://" + portal + "/" + attachment_.target + "/0");
   if (there) return portal;
-  return fail(
-      ErrorCode::unreachable,
-      fmt::format("The iSCSI target of LUN {} redirects to '{}', which is not a numeric address", name_, portal),
-      0, "Configure the array to announce numeric portal addresses");
+  return fail(ErrorCode::unreachable,
+              fmt::format("The iSCSI target of LUN {} redirects to '{}', which is not a numeric address",
+                          name_, portal),
+              0, "Configure the array to announce numeric portal addresses");
 }
 
 Result<std::string> IscsiTransport::log_in(const std::string& portal, const Deadline& deadline) {

@@ -110,8 +110,9 @@ Status serve(const Duties& duties, Instant until) {
 }
 
 void add_duties(Owner& owner, bool apart, std::vector<Duties>& threads) {
-  for (const Duty& duty : Duties{{address_refresh_max, [&] { return owner.renew(); }},
-                                 {core::disk_heartbeat_interval, [&] { return owner.write_disk_heartbeat(); }}})
+  for (const Duty& duty :
+       Duties{{address_refresh_max, [&] { return owner.renew(); }},
+              {core::disk_heartbeat_interval, [&] { return owner.write_disk_heartbeat(); }}})
     (apart ? threads.emplace_back() : threads.front()).push_back(duty);
   if (!apart) return;
   const auto nothing = [] { return Status(); };

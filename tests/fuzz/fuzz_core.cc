@@ -342,7 +342,7 @@ void one_event(Input& in, CoreWorld& w) {
         w.step(NetworkChanged{static_cast<int>(in.below(networks_max)), in.flag()});
       else if (in.flag())
         w.step(ReadinessChecked{in.flag() ? std::vector<ReadinessProblem>{{"", "odd"}, {"disk", "is away"}}
-                                       : std::vector<ReadinessProblem>{}});
+                                          : std::vector<ReadinessProblem>{}});
       else
         w.step(LoadSampled{static_cast<uint32_t>(in.any()), static_cast<uint32_t>(in.any())});
       break;

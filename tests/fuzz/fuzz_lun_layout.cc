@@ -103,9 +103,9 @@ std::vector<std::string> seeds() {
     return Recipe().byte(0).number(40, 2).byte(1).raw(bytes).done();
   };
   const std::string tree = c.SerializeAsString();
-  return {block(encode_superblock(s, 0)), block(encode_disk_heartbeat({Epoch{7}, NodeId{2}, Incarnation{5}, 9})),
-          block(encode_checkpoint(c).substr(0, block_bytes)),
-          Recipe().byte(1).any(tree.size()).raw(tree).done()};
+  return {
+      block(encode_superblock(s, 0)), block(encode_disk_heartbeat({Epoch{7}, NodeId{2}, Incarnation{5}, 9})),
+      block(encode_checkpoint(c).substr(0, block_bytes)), Recipe().byte(1).any(tree.size()).raw(tree).done()};
 }
 
 }  // namespace holdfast::fuzz

@@ -421,7 +421,8 @@ void Conformance::ordered_in_contest(int node, Node& n, const Op& op) {
       return;
     case At::write: {
       if (n.copies == 2) {
-        if (op.kind != Kind::write || op.offset_bytes != core::disk_heartbeat_offset_bytes) wrong("its beacon");
+        if (op.kind != Kind::write || op.offset_bytes != core::disk_heartbeat_offset_bytes)
+          wrong("its beacon");
         return;
       }
       auto s = op.kind == Kind::write && op.data.size() == core::block_bytes
@@ -509,7 +510,8 @@ void Conformance::done(int node, Node& n, const core::LunResult& result) {
   if (is_head(op) && result.ok()) {
     const auto head = core::decode_superblocks(result.data);
     if (head.valid) n.seen = head.superblock;
-    const auto disk_heartbeat = core::decode_disk_heartbeat(result.data.data() + core::disk_heartbeat_offset_bytes);
+    const auto disk_heartbeat =
+        core::decode_disk_heartbeat(result.data.data() + core::disk_heartbeat_offset_bytes);
     n.disk_heartbeat = disk_heartbeat ? std::optional(*disk_heartbeat) : std::nullopt;
   }
   if (op.kind == Kind::write && op.offset_bytes >= core::log_offset_bytes && result.ok()) {

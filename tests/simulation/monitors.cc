@@ -274,7 +274,8 @@ Pending Monitors::clear(const MonitorLinkConfig& config,
 
 Pending Monitors::sweep(const std::vector<std::string>& folders, Duration,
                         std::function<void(const Result<FailedStopsByDirectory>&)> done) {
-  return elsewhere([this, folders] { return Result<FailedStopsByDirectory>(sweep_folders(folders)); }, std::move(done));
+  return elsewhere([this, folders] { return Result<FailedStopsByDirectory>(sweep_folders(folders)); },
+                   std::move(done));
 }
 
 Result<FailedStopsByDirectory> Monitors::clear_all() {
@@ -288,7 +289,7 @@ Result<FailedStopsByDirectory> Monitors::clear_all() {
 }
 
 Result<FailedStopsByDirectory> Monitors::clear_folders(const std::vector<std::string>& folders,
-                                             const std::string& root) {
+                                                       const std::string& root) {
   if (faults_.fail_permille > 0 && machine_.random.chance(20)) {
     unattended_(false);
     return fail(ErrorCode::io, "the sweep cannot be started: no memory");

@@ -82,7 +82,8 @@ class Monitors final : public MonitorHost {
   void kill(const std::string& folder, bool with_service);
   void ended(const std::string& folder, uint64_t pid);
   void tell(const std::weak_ptr<Socket>& socket, Duration later, std::function<void(const Socket&)> what);
-  Result<FailedStopsByDirectory> clear_folders(const std::vector<std::string>& folders, const std::string& root);
+  Result<FailedStopsByDirectory> clear_folders(const std::vector<std::string>& folders,
+                                               const std::string& root);
   FailedStopsByDirectory sweep_folders(const std::vector<std::string>& folders);
   std::string set_aside(const std::string& folder, const std::string& root);
   template <typename Work, typename Done>

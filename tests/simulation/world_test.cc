@@ -64,7 +64,8 @@ TEST(World, AGroupIsTakenWhenTheLeaseHasRunOutAndNotBefore) {
   const int first = owner(world, "g");
   const Instant begun = world.time().now();
   world.act("power-off " + std::to_string(first));
-  ASSERT_TRUE(world.run_until([&] { return owner(world, "g") != first && world.groups_online(); }, time_limit))
+  ASSERT_TRUE(
+      world.run_until([&] { return owner(world, "g") != first && world.groups_online(); }, time_limit))
       << world.describe();
   const int64_t took = (world.time().now() - begun).ms();
   EXPECT_GE(took, 1190) << "timeout 1000, lease margin 300, last sign of life up to 100 ms before";
@@ -104,7 +105,8 @@ TEST(World, AnOrderlyStopIsForcedAfterItsLimit) {
   EXPECT_TRUE(world.run_until([&] { return !world.service(stops).running(); }, Duration::seconds(15)))
       << world.describe();
   world.act("resources 0 0 0 0");
-  EXPECT_TRUE(world.run_until([&] { return owner(world, "g") == stays && world.groups_online(); }, time_limit))
+  EXPECT_TRUE(
+      world.run_until([&] { return owner(world, "g") == stays && world.groups_online(); }, time_limit))
       << world.describe();
 }
 

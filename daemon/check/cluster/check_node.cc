@@ -25,13 +25,15 @@ CheckedNode ask_node(const Context& c, const std::string& name) {
   auto node_preflight = run_node_preflight(*client, name, "", true);
   if (!node_preflight) return give_up(node_preflight.error());
   out.node_preflight = std::move(*node_preflight);
-  out.clock_ahead_ms = static_cast<int64_t>(out.node_preflight.wall_time_ms()) - c.environment.unix_time() * 1000;
+  out.clock_ahead_ms =
+      static_cast<int64_t>(out.node_preflight.wall_time_ms()) - c.environment.unix_time() * 1000;
   // Without the quorum disk the node cannot read files, which is already reported.
   const std::string& quorum = out.status.quorum().state();
   if (!out.takes_part() || quorum == "unreachable" || quorum == "degraded") return out;
   const auto with_files = resources_with_files(*client);
   if (!with_files) return give_up(with_files.error());
-  for (auto& readiness_problem : try_files(*client, *with_files)) *out.node_preflight.add_readiness_problems() = std::move(readiness_problem);
+  for (auto& readiness_problem : try_files(*client, *with_files))
+    *out.node_preflight.add_readiness_problems() = std::move(readiness_problem);
   return out;
 }
 

@@ -22,7 +22,8 @@ struct CheckedNode {
   bool takes_part() const { return trouble.empty() && status.phase() == "member"; }
   // An earlier release does not inspect disks, space and links.
   bool looked_closely() const {
-    return node_preflight.free_bytes() > 0 || node_preflight.disks_size() > 0 || node_preflight.links_size() > 0;
+    return node_preflight.free_bytes() > 0 || node_preflight.disks_size() > 0 ||
+           node_preflight.links_size() > 0;
   }
 };
 

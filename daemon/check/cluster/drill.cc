@@ -27,8 +27,10 @@ Verdict judge(const Context& c, const std::string& group, const std::vector<std:
   // One that is down says so already.
   if (!found && out.why.empty()) out.why.push_back(found.error().text());
   if (!found) return out;
-  for (const auto& readiness_problem : found->readiness_problems()) out.why.push_back(text_of(readiness_problem));
-  for (const auto& readiness_problem : try_files(*client, with_files)) out.why.push_back(text_of(readiness_problem));
+  for (const auto& readiness_problem : found->readiness_problems())
+    out.why.push_back(text_of(readiness_problem));
+  for (const auto& readiness_problem : try_files(*client, with_files))
+    out.why.push_back(text_of(readiness_problem));
   out.ready = out.why.empty();
   return out;
 }

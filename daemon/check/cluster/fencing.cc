@@ -89,7 +89,7 @@ bool validate_spare_disk(const std::string& disk, const std::vector<DiskPart>& l
 }
 
 void validate_exercise(const std::string& disk, const DiskPart& held, const DiskPart& taken,
-                    CheckReport* report) {
+                       CheckReport* report) {
   const Error first = trouble_of(held), second = trouble_of(taken);
   for (const auto& [part, own, other] :
        {std::tuple(&held, &first, &second), std::tuple(&taken, &second, &first)}) {

@@ -19,7 +19,7 @@ struct DiskPart {
   Result<api::Exercise> answer;
 };
 void validate_exercise(const std::string& disk, const DiskPart& held, const DiskPart& taken,
-                    CheckReport* report);
+                       CheckReport* report);
 // Returns false if any node found a reason not to test the disk.
 bool validate_spare_disk(const std::string& disk, const std::vector<DiskPart>& looks, CheckReport* report);
 

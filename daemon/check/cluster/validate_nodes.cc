@@ -71,11 +71,13 @@ void validate_protection(const CheckedNode& node, const Others& others, CheckRep
                  "No watchdog resets the node if it hangs. Set [watchdog] in /etc/holdfast/holdfast.toml");
 }
 
-void report_readiness_problem(const CheckedNode& node, api::ReadinessProblem readiness_problem, CheckReport* report) {
+void report_readiness_problem(const CheckedNode& node, api::ReadinessProblem readiness_problem,
+                              CheckReport* report) {
   const auto [why, hint] = core::split_hint(readiness_problem.why());
   readiness_problem.set_why(why);
-  std::string remedy = readiness_problem.resource().empty() ? "Read the log on that node: journalctl -u holdfastd"
-                                                   : "Fix this on that node, then run: holdfast group drill";
+  std::string remedy = readiness_problem.resource().empty()
+                           ? "Read the log on that node: journalctl -u holdfastd"
+                           : "Fix this on that node, then run: holdfast group drill";
   if (!hint.empty()) remedy = fmt::format("Run on that node: {}", hint);
   report->add(node.name, "takeover", text_of(readiness_problem), remedy);
 }
@@ -90,7 +92,8 @@ void judge_one(const CheckedNode& node, const Others& others, CheckReport* repor
                  !node.node_preflight.clock_unsynchronized(), report);
   validate_quorum(node, report);
   validate_protection(node, others, report);
-  for (const auto& readiness_problem : node.node_preflight.readiness_problems()) report_readiness_problem(node, readiness_problem, report);
+  for (const auto& readiness_problem : node.node_preflight.readiness_problems())
+    report_readiness_problem(node, readiness_problem, report);
   for (const char* item : {"service", "release", "clock", "quorum", "protection", "takeover"})
     report->looked(node.name, item);
   for (const auto& path : node.node_preflight.file_copies())

@@ -42,7 +42,8 @@ void validate_peers(const CheckedHost& host, CheckReport* report) {
   }
 }
 
-void validate_sizes(const CommonNetwork& network, const std::vector<CheckedHost>& hosts, CheckReport* report) {
+void validate_sizes(const CommonNetwork& network, const std::vector<CheckedHost>& hosts,
+                    CheckReport* report) {
   std::vector<uint32_t> sizes;
   for (const HostNetwork* own : network.own)
     if (own != nullptr) sizes.push_back(own->mtu);

@@ -56,7 +56,8 @@ void NodePreflight::notice(const std::string& topic, const std::string& why) {
 }
 
 void NodePreflight::ask_plugins(std::shared_ptr<const core::Tree> tree, const std::string& group,
-                            const Look& beside, const std::function<void(Result<ReadinessProblems>)>& done) {
+                                const Look& beside,
+                                const std::function<void(Result<ReadinessProblems>)>& done) {
   lane_.post([program = config_.monitor_program, hello = hello_, results = results_, tree = std::move(tree),
               group, beside, done] {
     monitor::Preflight question;
@@ -70,7 +71,7 @@ void NodePreflight::ask_plugins(std::shared_ptr<const core::Tree> tree, const st
 }
 
 void NodePreflight::look(std::shared_ptr<const core::Tree> tree, const api::ForesightRequest& wanted,
-                     const Done& done) {
+                         const Done& done) {
   auto seen = std::make_shared<api::NodePreflight>();
   const auto beside = [config = config_, group = wanted.group(), closely = wanted.closely(), seen,
                        until = uptime_now() + both_limit](const core::Tree& all, ReadinessProblems* out) {
@@ -97,8 +98,9 @@ void NodePreflight::look(std::shared_ptr<const core::Tree> tree, const api::Fore
   });
 }
 
-NodePreflight::ReadinessProblems NodePreflight::with(ReadinessProblems known, const std::shared_ptr<const core::Tree>& tree,
-                                     uint64_t fingerprint, Instant now) {
+NodePreflight::ReadinessProblems NodePreflight::with(ReadinessProblems known,
+                                                     const std::shared_ptr<const core::Tree>& tree,
+                                                     uint64_t fingerprint, Instant now) {
   const bool other = fingerprint != fingerprint_ && now >= looked_at_ + preflight_pause_min;
   if (!looking_ && (now >= next_ || other)) {
     looking_ = true;

@@ -30,8 +30,8 @@ class NodePreflight {
 
   // Of the last look, and `known` beside it; sorted. Begins another look when it is time to, or other
   // resources are there.
-  ReadinessProblems with(ReadinessProblems known, const std::shared_ptr<const core::Tree>& tree, uint64_t fingerprint,
-                 Instant now);
+  ReadinessProblems with(ReadinessProblems known, const std::shared_ptr<const core::Tree>& tree,
+                         uint64_t fingerprint, Instant now);
   // Another one when there is reason for another look. It reads all groups: for any thread.
   static uint64_t fingerprint_of(const core::Tree& tree);
   // What the service itself has noticed of this node; empty: it is over.

@@ -88,11 +88,11 @@ class CheckpointManager {
     std::vector<std::string> paths;  // As of the last start or stop on this node.
     uint64_t generation = 0;         // As of the last start or stop on this node.
     bool capturing = false;          // The final capture is pending.
-    Instant time_limit;                // The deadline for storing the final capture.
+    Instant time_limit;              // The deadline for storing the final capture.
     std::optional<wire::CheckpointPut> unstored;
     Instant send_at;
-    Instant read_at;       // When to retry a failed restore.
-    std::string problem;   // The last reported problem.
+    Instant read_at;                // When to retry a failed restore.
+    std::string problem;            // The last reported problem.
     std::string readiness_problem;  // Why the restore failed.
     bool start_failed = false;
     std::optional<std::string> capture_problem;  // of the last capture; none before the first capture

@@ -404,7 +404,7 @@ bool ApiHandler::judge_waiting(Waiting& w) {
 void ApiHandler::on_time() {
   // A wait may examine all groups, and most steps change nothing that it depends on.
   const StateVersion state_version{around_.updates.committed(), around_.core.membership().view().epoch,
-                        around_.updates.ready()};
+                                   around_.updates.ready()};
   const bool same = std::exchange(judged_on_, state_version) == state_version && around_.updates.ready();
   for (auto it = waiting_.begin(); it != waiting_.end();)
     it = (!same || now_ >= it->check_at) && judge_waiting(*it) ? waiting_.erase(it) : it + 1;

@@ -105,8 +105,8 @@ void Core::run_timers() {
 Instant Core::deadline() const {
   if (std::holds_alternative<Over>(life_)) return Instant::infinite();
   Instant next = std::min({lane_.next_deadline(), successor_.next_deadline(), quorum_.next_deadline(),
-                           membership_.next_deadline(), updates_.next_deadline(), lease_enforcement_.next_deadline(),
-                           api_handler_.next_deadline()});
+                           membership_.next_deadline(), updates_.next_deadline(),
+                           lease_enforcement_.next_deadline(), api_handler_.next_deadline()});
   if (!leaving())
     next =
         std::min({next, failover_.next_deadline(), maintenance_.next_deadline(),
@@ -277,7 +277,8 @@ void Core::handle(const ReadinessChecked& e) {
   const bool member = membership_.phase() == Phase::member && updates_.ready() && !leaving();
   if (!settled || publishing_readiness_ || !member || !tree().exists(own)) return;
   const auto names = names_of(readiness_problems_), reasons = reasons_of(readiness_problems_);
-  if (tree().get(own, node::Unreachable) == names && tree().get(own, node::ReadinessProblems) == reasons) return;
+  if (tree().get(own, node::Unreachable) == names && tree().get(own, node::ReadinessProblems) == reasons)
+    return;
   publishing_readiness_ = true;
   Edit edit;
   const auto tell = [&](ListField field, const std::vector<std::string>& items) {
@@ -296,7 +297,8 @@ void Core::handle(const ReadinessChecked& e) {
 
 void Core::handle(const StopRequested& e) {
   if (!std::holds_alternative<Serving>(life_)) return;
-  if (e.restart && now_ + restart_allowance < lease_enforcement_.prolonged_until()) return leave_for_restart(e.why);
+  if (e.restart && now_ + restart_allowance < lease_enforcement_.prolonged_until())
+    return leave_for_restart(e.why);
   begin_stopping(e.why);
   out_.trace.push_back("stopping: " + e.why);
 }
@@ -307,7 +309,8 @@ void Core::begin_stopping(const std::string& reason) {
 }
 
 void Core::extend_authority() {
-  if (lease_enforcement_.gates_closed(now_)) on_must_leave("the write gates closed while holdfastd was stalled");
+  if (lease_enforcement_.gates_closed(now_))
+    on_must_leave("the write gates closed while holdfastd was stalled");
   if (const auto lease = lease_enforcement_.renew_gates(now_)) out_.gates = lease;
   // The grant goes first, because orders of this step may need it.
   if (auto grant = lease_enforcement_.grant(now_, in_view()))
@@ -517,7 +520,7 @@ void Core::continue_leaving() {
   if (membership_.phase() != Phase::leaving) membership_.leave(leaving->reason, now_);
   if (ended) membership_.resources_ended(now_);
   out_.incarnation_ended = IncarnationEnded{leaving->reason, leaving->was_asked, leaving->wants_reset,
-                              membership_.stood_still(), leaving->hands_over};
+                                            membership_.stood_still(), leaving->hands_over};
   life_ = Over{leaving->reason};
   api_handler_.close(out_.incarnation_ended->reason, ended);
 }

@@ -13,9 +13,9 @@
 #include <vector>
 
 #include "core/checkpoint/checkpoint_manager.h"
-#include "core/cluster/lease_enforcement.h"
 #include "core/cluster/api_handler.h"
 #include "core/cluster/event.h"
+#include "core/cluster/lease_enforcement.h"
 #include "core/cluster/maintenance.h"
 #include "core/cluster/node_life.h"
 #include "core/cluster/output.h"
@@ -186,7 +186,9 @@ class Core : private QuorumEvents,
                std::function<void(const Status&)> done) override;
   void order(monitor::Order order) override;
   bool files_ready(const std::string& resource) override { return checkpoints_.may_start(resource, now_); }
-  std::string files_start_problem(const std::string& resource) override { return checkpoints_.readiness_problem(resource); }
+  std::string files_start_problem(const std::string& resource) override {
+    return checkpoints_.readiness_problem(resource);
+  }
   bool take_files_failure(const std::string& resource) override {
     return checkpoints_.take_start_failure(resource);
   }

@@ -44,7 +44,8 @@ void Maintenance::look_at_own(Instant now) {
     change_own(*asked, now);
   } else if (recorded && !prolonged) {
     change_own(0, now);
-  } else if (asked && lease_enforcement_.confirmed()) {  // The administrator may restart holdfastd from now on.
+  } else if (asked &&
+             lease_enforcement_.confirmed()) {  // The administrator may restart holdfastd from now on.
     propose(Edit().require_equal(own, node::MaintenanceAsked, *asked).unset(own, node::MaintenanceAsked),
             fmt::format("confirm the maintenance of node '{}'", node_name(tree, host_.self())));
   }

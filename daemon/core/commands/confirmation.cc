@@ -59,7 +59,8 @@ Result<Transaction> plan_stop_for_undo(const Tree& tree, const api::Apply& offli
     if (command.verb() == C::RESOURCE_OFFLINE)
       stopped.unset(resource_path(command.object()), resource::State);
   Tree after = tree;
-  for (const Transaction& step : {stop, stopped.done()}) after.apply(step, Sequence{1}, Tree::NoticeDetail::nothing);
+  for (const Transaction& step : {stop, stopped.done()})
+    after.apply(step, Sequence{1}, Tree::NoticeDetail::nothing);
   RETURN_IF_ERROR(plan_apply(after, undo, context));
   return stop;
 }

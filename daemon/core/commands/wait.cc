@@ -237,8 +237,7 @@ WaitResult judge(const Tree& tree, NodeSet members, const Wait& wait) {
     case Wait::Kind::resource_offline:
       return resource_offline(tree, members, wait.object);
     case Wait::Kind::node_empty:
-      if (auto verdict = groups_run_elsewhere(tree, members, wait);
-          verdict.kind != WaitResult::Kind::reached)
+      if (auto verdict = groups_run_elsewhere(tree, members, wait); verdict.kind != WaitResult::Kind::reached)
         return verdict;
       return node_empty(tree, wait.node);
     case Wait::Kind::restarted:

@@ -4,9 +4,9 @@
 
 #include "base/text/shell_word.h"
 #include "core/failover/placement/history.h"
+#include "core/failover/placement/placement_snapshot.h"
 #include "core/failover/placement/placement_text.h"
 #include "core/failover/placement/policy.h"
-#include "core/failover/placement/placement_snapshot.h"
 #include "model/properties/fields.h"
 #include "model/properties/property.h"
 #include "model/schema/objects.h"
@@ -147,9 +147,9 @@ void fill_nodes(const ClusterContext& around, const std::string& group, api::Exp
   const NodeId owner{around.tree.get(group_path(group), group::Owner)};
   const bool up = around.members.contains(owner);
   const PlacementSnapshot placement_snapshot(around.tree, around.members, around.wall_ms, around.load_of);
-  const auto placement = place(placement_snapshot.question(group, around.tree.resources_of(group),
-                                               up ? PlacementCause::manual : PlacementCause::node_failure,
-                                               up ? NodeSet::of(owner) : NodeSet()));
+  const auto placement = place(placement_snapshot.question(
+      group, around.tree.resources_of(group), up ? PlacementCause::manual : PlacementCause::node_failure,
+      up ? NodeSet::of(owner) : NodeSet()));
   for (const bool chosen : {true, false})  // The chosen node comes first.
     for (const auto& verdict : placement.verdicts) {
       if ((verdict.node == placement.chosen) != chosen) continue;
@@ -238,7 +238,8 @@ Result<api::Explanation> explain(const ClusterContext& around, const api::WhyReq
     for (const auto& note : failover::read_left(tree, name))
       out.add_because(failover::left_text(tree, around.members, name, note));
   if (!online) {
-    if (const auto readiness_problem = group_start_problem(around, group); !readiness_problem.empty()) out.add_because(readiness_problem);
+    if (const auto readiness_problem = group_start_problem(around, group); !readiness_problem.empty())
+      out.add_because(readiness_problem);
     if (resources.empty()) out.add_because("the group has no resources");
     for (const auto& name : resource.empty() ? resources : std::vector<std::string>{resource})
       say_why_not_online(around, name, out.mutable_because());

@@ -142,7 +142,8 @@ Result<api::Forecast> forecast(const ClusterContext& around, const api::WhatIf& 
   cluster.set_members(both.empty() ? after : both);
   group_scheduler.on_view(around.members, {}, around.members, Instant{1});
   cluster.set_members(after);
-  if (after != around.members) group_scheduler.on_view(around.members, around.members - after, after, cluster.now());
+  if (after != around.members)
+    group_scheduler.on_view(around.members, around.members - after, after, cluster.now());
   for (const NodeId node : back - around.members) cluster.start_node(node);
   cluster.play(group_scheduler);
 

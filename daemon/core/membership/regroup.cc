@@ -337,8 +337,9 @@ void Membership::arbitrate_if_all_accepted(Instant now) {
   request.configured = events_.configured();
   request.arbitration_delay = arbitration_delay(view.set());
   request.time_limit = arbitration_timeout;
-  events_.trace(fmt::format("contests the quorum for {}{}", view.text(),
-                            request.arbitration_delay.ns ? fmt::format(" after {} ms", request.arbitration_delay.ms()) : ""));
+  events_.trace(fmt::format(
+      "contests the quorum for {}{}", view.text(),
+      request.arbitration_delay.ns ? fmt::format(" after {} ms", request.arbitration_delay.ms()) : ""));
   (void)now;
   quorum_.arbitrate(std::move(request));
 }

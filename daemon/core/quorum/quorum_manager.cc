@@ -123,7 +123,8 @@ bool QuorumManager::follow(const HeadView& head) {
 void QuorumManager::remember_head(const HeadView& head, const std::optional<DiskHeartbeat>& disk_heartbeat) {
   HeadObservation fresh{head, disk_heartbeat, lane_.now(), lane_.now()};
   if (disk_heartbeat) logged_mark_ = disk_heartbeat->logged;
-  if (observation_ && observation_->disk_heartbeat == disk_heartbeat && observation_->head.valid == head.valid &&
+  if (observation_ && observation_->disk_heartbeat == disk_heartbeat &&
+      observation_->head.valid == head.valid &&
       observation_->head.superblock.epoch() == head.superblock.epoch())
     fresh.changed_at = observation_->changed_at;
   observation_ = std::move(fresh);
@@ -179,8 +180,9 @@ LunOp QuorumManager::disk_heartbeat_write(Epoch epoch) {
   LunOp op;
   op.kind = LunOp::Kind::write;
   op.offset_bytes = disk_heartbeat_offset_bytes;
-  op.data = encode_disk_heartbeat(DiskHeartbeat{epoch, config_.self, config_.incarnation, ++disk_heartbeat_counter_,
-                                 config_.logged().value_or(logged_mark_)});
+  op.data =
+      encode_disk_heartbeat(DiskHeartbeat{epoch, config_.self, config_.incarnation, ++disk_heartbeat_counter_,
+                                          config_.logged().value_or(logged_mark_)});
   op.deadline = config_.op_deadline;
   return op;
 }
@@ -283,7 +285,8 @@ uint64_t QuorumManager::created_ms() const {
 }
 
 // `expected` must be known before the read starts, because a view can change during the read.
-std::string QuorumManager::find_mismatch(const HeadView& head, const std::optional<DiskHeartbeat>& disk_heartbeat,
+std::string QuorumManager::find_mismatch(const HeadView& head,
+                                         const std::optional<DiskHeartbeat>& disk_heartbeat,
                                          LunVersion expected) const {
   if (mutant(head.valid ? Mutant::any_lun_is_the_quorum : Mutant::blank_lun_is_reached)) return {};
   const disk::Superblock& found = head.superblock;

@@ -34,9 +34,9 @@ struct ArbitrationRequest {
   // When forming over a view that may be alive: the head of the LUN has been unchanged since this time. If it
   // changes before the reservation is ours, the arbitration is lost. Never disables this check.
   Instant still_since;
-  NodeSet configured;  // for the superblock
-  Duration arbitration_delay;    // Applies while the owner's disk heartbeat is fresh.
-  Duration time_limit;   // After this time, the LUN counts as unreachable.
+  NodeSet configured;          // for the superblock
+  Duration arbitration_delay;  // Applies while the owner's disk heartbeat is fresh.
+  Duration time_limit;         // After this time, the LUN counts as unreachable.
   bool orderly_shutdown = false;
 };
 

@@ -43,7 +43,8 @@ auto QuorumManager::Round::check_superblock() -> Task<Outcome> {
   if (!head_.valid) co_return lose("the quorum LUN holds no valid superblock");
   if (head_.superblock.cluster_id() != quorum_.config_.cluster_id)
     co_return lose(fmt::format("the quorum LUN belongs to cluster '{}'", head_.superblock.cluster_name()));
-  std::string outdated = quorum_.find_mismatch(head_, disk_heartbeat_, {quorum_.config_.expected().created_ms, 0});
+  std::string outdated =
+      quorum_.find_mismatch(head_, disk_heartbeat_, {quorum_.config_.expected().created_ms, 0});
   if (!outdated.empty()) {
     quorum_.lane_.last_error = std::move(outdated);
     co_return Outcome::retry;

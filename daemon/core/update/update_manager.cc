@@ -211,8 +211,8 @@ void UpdateManager::apply_through(uint64_t sequence) {
     wire::Update update = std::move(pending_.front());
     pending_.pop_front();
     HOLDFAST_ASSERT(update.sequence() == committed_.value + 1);  // I2
-    auto notices =
-        tree_.apply(update.transaction(), Sequence{update.sequence()}, Tree::NoticeDetail::without_new_values);
+    auto notices = tree_.apply(update.transaction(), Sequence{update.sequence()},
+                               Tree::NoticeDetail::without_new_values);
     worked_on(update.transaction());
     committed_ = Sequence{update.sequence()};
     committed_epoch_ = update.epoch();

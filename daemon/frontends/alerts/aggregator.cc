@@ -102,7 +102,7 @@ void Aggregator::look_at_nodes(const api::Status& status, Instant now, std::vect
 }
 
 Alert Aggregator::report_loss(const api::Status& status, const api::NodeStatus& node, const Loss& loss,
-                       Instant now) {
+                              Instant now) {
   Alert out{"node/" + node.name() + "/" + std::to_string(node.incarnation()) + "/down",
             Level::warning,
             "node",

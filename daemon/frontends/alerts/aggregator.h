@@ -29,7 +29,7 @@ class Aggregator {
   void look_at_groups(const api::Status& status, std::vector<Alert>* out);
   void look_at_warnings(const api::Status& status, Instant now, std::vector<Alert>* out);
   static Alert report_loss(const api::Status& status, const api::NodeStatus& node, const Loss& loss,
-                         Instant now);
+                           Instant now);
 
   std::optional<api::Status> before_;
   std::map<std::string, Loss> lost_;

@@ -11,9 +11,9 @@
 
 #include "base/text/utf8.h"
 #include "base/time/clock.h"
+#include "frontends/alerts/aggregator.h"
 #include "frontends/alerts/alert_store.h"
 #include "frontends/alerts/deliver.h"
-#include "frontends/alerts/aggregator.h"
 #include "holdfast/client.h"
 
 namespace holdfast::alerts {
@@ -60,18 +60,20 @@ class AlertSender {
   void watch(const std::atomic<bool>& stop) {
     auto events = client::Client::connect(socket_, answer_limit, "holdfast-alert");
     auto client = client::Client::connect(socket_, answer_limit, "holdfast-alert");
-    if (!events || !client || !events->subscribe_to_changes(answer_limit)) return sleep_for(quick_poll_interval);
+    if (!events || !client || !events->subscribe_to_changes(answer_limit))
+      return sleep_for(quick_poll_interval);
     for (Instant next = uptime_now(); !stop;) {
       const auto event =
           events->next_event(std::clamp(next - uptime_now(), Duration::milliseconds(1), event_limit));
       if (!event && event.error().code != ErrorCode::timeout) return;
       if (event)
-        next = std::min(
-            next, uptime_now() + (aggregator_.unfinished() || event->kind() == "NODE_REMOVED" ? outage_resolution
-                                                                                           : quick_poll_interval));
+        next = std::min(next, uptime_now() + (aggregator_.unfinished() || event->kind() == "NODE_REMOVED"
+                                                  ? outage_resolution
+                                                  : quick_poll_interval));
       if (uptime_now() < next) continue;
       if (!look(*client)) return;
-      next = uptime_now() + (aggregator_.unfinished() || !pending_.empty() ? quick_poll_interval : poll_interval);
+      next = uptime_now() +
+             (aggregator_.unfinished() || !pending_.empty() ? quick_poll_interval : poll_interval);
     }
   }
 

@@ -110,7 +110,7 @@ Result<DiskHeartbeat> decode_disk_heartbeat(const void* block) {
   if (payload->size() != 40) return fail(ErrorCode::corrupt, "the beacon has a wrong length");
   const uint8_t* p = as_u8(*payload);
   return DiskHeartbeat{Epoch{get_le(p, 8)}, NodeId{get_le(p + 8, 8)}, Incarnation{get_le(p + 16, 8)},
-                get_le(p + 24, 8), get_le(p + 32, 8)};
+                       get_le(p + 24, 8), get_le(p + 32, 8)};
 }
 
 std::string encode_checkpoint(const disk::Checkpoint& checkpoint, std::string_view more) {

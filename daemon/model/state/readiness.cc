@@ -57,7 +57,8 @@ std::vector<std::string> names_of(const std::vector<ReadinessProblem>& readiness
   std::vector<std::string> out;
   size_t bytes = 0;
   for (const auto& readiness_problem : readiness_problems) {
-    if (readiness_problem.resource.empty() || (!out.empty() && out.back() == readiness_problem.resource)) continue;
+    if (readiness_problem.resource.empty() || (!out.empty() && out.back() == readiness_problem.resource))
+      continue;
     bytes += readiness_problem.resource.size();
     if (bytes > names_bytes_max) break;
     out.push_back(readiness_problem.resource);
@@ -86,7 +87,7 @@ std::vector<ReadinessProblem> parse_readiness_problems(const std::vector<std::st
 }
 
 std::vector<std::string> readiness_warnings(const Tree& tree, const std::string& node_key,
-                                           const std::vector<ReadinessProblem>& readiness_problems) {
+                                            const std::vector<ReadinessProblem>& readiness_problems) {
   const std::string name = tree.get(node_key, node::Name);
   std::vector<std::string> out;
   std::map<std::string, std::vector<std::string>> groups;  // by what keeps them away

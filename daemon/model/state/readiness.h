@@ -26,7 +26,7 @@ std::vector<ReadinessProblem> parse_readiness_problems(const std::vector<std::st
 
 // What a status says of a node that is up: one sentence for each reason, with the groups that it concerns.
 std::vector<std::string> readiness_warnings(const Tree& tree, const std::string& node_key,
-                                           const std::vector<ReadinessProblem>& readiness_problems);
+                                            const std::vector<ReadinessProblem>& readiness_problems);
 
 // Whether the node named so is among the possible owners of the resource.
 bool may_own(const Tree& tree, const std::string& resource, const std::string& node);

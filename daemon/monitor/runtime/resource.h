@@ -18,10 +18,10 @@
 #include <variant>
 #include <vector>
 
-#include "monitor/runtime/timer_queue.h"
 #include "monitor/runtime/host_glue.h"
 #include "monitor/runtime/plugin.h"
 #include "monitor/runtime/threads.h"
+#include "monitor/runtime/timer_queue.h"
 #include "proto/monitor.pb.h"
 
 namespace holdfast::monitor {

@@ -57,8 +57,7 @@ std::vector<std::string> read_lines(const std::string& path) {
 }
 
 bool eventually(const std::function<bool()>& condition, int limit_ms) {
-  for (Instant until = uptime_now() + Duration::milliseconds(limit_ms); uptime_now() < until;
-       usleep(2000))
+  for (Instant until = uptime_now() + Duration::milliseconds(limit_ms); uptime_now() < until; usleep(2000))
     if (condition()) return true;
   return condition();
 }

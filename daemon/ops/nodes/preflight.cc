@@ -18,8 +18,8 @@ Result<client::Client> connect_to(const Context& context, const std::string& nod
   return client::connect_anywhere({context.config_path, node}, service_timeout, "holdfast", &ignored);
 }
 
-Result<api::NodePreflight> run_node_preflight(client::Client& client, const std::string& node, const std::string& group,
-                               bool closely) {
+Result<api::NodePreflight> run_node_preflight(client::Client& client, const std::string& node,
+                                              const std::string& group, bool closely) {
   api::Request request;
   request.mutable_node_preflight()->set_group(group);
   request.mutable_node_preflight()->set_closely(closely);
@@ -39,7 +39,8 @@ Result<std::vector<std::string>> resources_with_files(client::Client& client) {
   return names;
 }
 
-std::vector<api::ReadinessProblem> try_files(client::Client& client, const std::vector<std::string>& resources) {
+std::vector<api::ReadinessProblem> try_files(client::Client& client,
+                                             const std::vector<std::string>& resources) {
   std::vector<api::ReadinessProblem> out;
   for (const auto& resource : resources)
     if (const auto files = read_version(client, resource, 0); !files) {
@@ -50,7 +51,8 @@ std::vector<api::ReadinessProblem> try_files(client::Client& client, const std::
 }
 
 std::string text_of(const api::ReadinessProblem& readiness_problem) {
-  return (readiness_problem.resource().empty() ? "" : "'" + readiness_problem.resource() + "': ") + readiness_problem.why();
+  return (readiness_problem.resource().empty() ? "" : "'" + readiness_problem.resource() + "': ") +
+         readiness_problem.why();
 }
 
 }  // namespace holdfast::ops

@@ -26,7 +26,8 @@ Result<std::string> decide_type(const std::string& node, const std::string& want
 // What is sound is not checked, though it may be time for that by its own count of mounts or days: such a
 // check takes as long as the disk is large. xfs replays its log when it is mounted. corrupt = a person has to
 // repair it; the message says with what.
-Status check_file_system(const std::string& node, const std::string& type, Duration limit, const KeepWaiting& keep_waiting);
+Status check_file_system(const std::string& node, const std::string& type, Duration limit,
+                         const KeepWaiting& keep_waiting);
 
 // What a person does about a damaged one. The name of its device here and now is no part of that: once the
 // group has left this node, another disk may have it.

@@ -9,9 +9,9 @@
 #include <mutex>
 #include <utility>
 
+#include "address_refresher.h"
 #include "base/time/clock.h"
 #include "base/time/lifetimes.h"
-#include "address_refresher.h"
 #include "netaddr/claims.h"
 #include "sdk/plugin.h"
 #include "settings.h"

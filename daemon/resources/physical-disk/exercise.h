@@ -29,7 +29,7 @@ struct ExerciseOrder {
   NodeId self, other;
   std::string identity;                           // See Claim.
   Duration command_limit = Duration::seconds(2);  // The timeout of one SCSI command.
-  Duration time_limit = Duration::seconds(20);      // The timeout of each step.
+  Duration time_limit = Duration::seconds(20);    // The timeout of each step.
 };
 
 struct ExerciseStep {

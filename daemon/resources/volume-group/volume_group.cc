@@ -110,7 +110,8 @@ class VolumeGroupResource : public sdk::Instance {
     auto [settings, group] = current();
     if (group.id.empty()) return sdk::Ended{};
     // Thin pools and snapshots go layer by layer: only one that no longer gets smaller is stuck.
-    const KeepWaiting keep_waiting = host_.pending(fmt::format("Deactivating volume group {}.", settings.group));
+    const KeepWaiting keep_waiting =
+        host_.pending(fmt::format("Deactivating volume group {}.", settings.group));
     Status removed;
     for (size_t before = SIZE_MAX, left = active_volumes(group.id).size(); left < before;
          before = left, left = active_volumes(group.id).size())

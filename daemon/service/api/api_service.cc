@@ -19,8 +19,8 @@ void add_counters(const ApiService::Counters& counters, api::Response* response)
 
 }  // namespace
 
-ApiService::ApiService(asio::io_context& io, NodeRuntime& runtime, BoundarySeal& seal, NodePreflight& preflight,
-                       std::function<Counters()> counters)
+ApiService::ApiService(asio::io_context& io, NodeRuntime& runtime, BoundarySeal& seal,
+                       NodePreflight& preflight, std::function<Counters()> counters)
     : runtime_(runtime),
       seal_(seal),
       preflight_(preflight),

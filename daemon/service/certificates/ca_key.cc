@@ -25,8 +25,7 @@ std::string path_in(const std::string& tls_dir) {
 }
 
 // The key is in plain text on the node that created the cluster. Copies are sealed.
-Result<std::string> open_key(const FileSeal& seal, const std::string& stored,
-                             const std::string& ca_pem) {
+Result<std::string> open_key(const FileSeal& seal, const std::string& stored, const std::string& ca_pem) {
   HOLDFAST_TRY(std::string key, seal.open(stored));
   RETURN_IF_ERROR(pki::check_matches_key(ca_pem, key));
   return key;
@@ -69,8 +68,7 @@ Status keep_copy(const std::string& tls_dir, const std::string& ca_pem, const st
 
 }  // namespace
 
-CaKey::CaKey(asio::io_context& io, std::string tls_dir, std::string ca_pem, NodeId self,
-                           Callbacks callbacks)
+CaKey::CaKey(asio::io_context& io, std::string tls_dir, std::string ca_pem, NodeId self, Callbacks callbacks)
     : tls_dir_(std::move(tls_dir)),
       ca_pem_(std::move(ca_pem)),
       self_(self),
@@ -83,12 +81,12 @@ CaKey::CaKey(asio::io_context& io, std::string tls_dir, std::string ca_pem, Node
 
 void CaKey::read() {
   read_at_ = now_ + read_again;
-  worker_.post([this, results = results_, tls_dir = tls_dir_, ca = ca_pem_,
-              known = ca_ ? ca_->private_key_pem : ""] {
-    results.post([this, ca, key = read_key(tls_dir, ca, known)] {
-      if (ca == ca_pem_) found(key);
-    });
-  });
+  worker_.post(
+      [this, results = results_, tls_dir = tls_dir_, ca = ca_pem_, known = ca_ ? ca_->private_key_pem : ""] {
+        results.post([this, ca, key = read_key(tls_dir, ca, known)] {
+          if (ca == ca_pem_) found(key);
+        });
+      });
 }
 
 void CaKey::follow_checkpoint_key() {
@@ -158,11 +156,11 @@ void CaKey::record_possession(const core::Tree& tree) {
   edit.set(own, core::node::HasAuthorityKey, has);
   recording_ = true;
   callbacks_.propose(edit.done(),
-                has ? fmt::format("node '{}' has the CA key", core::node_name(tree, self_))
-                    : fmt::format("node '{}' lacks the CA key", core::node_name(tree, self_)),
-                [this, results = results_](const Status&) {  // the next check retries a failed update
-                  results.post([this] { recording_ = false; });
-                });
+                     has ? fmt::format("node '{}' has the CA key", core::node_name(tree, self_))
+                         : fmt::format("node '{}' lacks the CA key", core::node_name(tree, self_)),
+                     [this, results = results_](const Status&) {  // the next check retries a failed update
+                       results.post([this] { recording_ = false; });
+                     });
 }
 
 void CaKey::sign(const core::Tree& tree) {
@@ -173,10 +171,10 @@ void CaKey::sign(const core::Tree& tree) {
     if (refused_.contains(request.csr_pem)) continue;
     ++signing_;
     worker_.post([this, results = results_, ca = *ca_, request,
-                cluster = tree.get("cluster", core::cluster::Id), lifetime = certificate_lifetime(tree)] {
+                  cluster = tree.get("cluster", core::cluster::Id), lifetime = certificate_lifetime(tree)] {
       results.post([this, request,
-                    certificate = pki::sign_csr(ca, request.csr_pem, request.node_name, request.node,
-                                                cluster, lifetime)] { answer(request, certificate); });
+                    certificate = pki::sign_csr(ca, request.csr_pem, request.node_name, request.node, cluster,
+                                                lifetime)] { answer(request, certificate); });
     });
   }
 }
@@ -189,14 +187,14 @@ void CaKey::answer(const RenewalRequest& request, const Result<std::string>& cer
                                               request.node_name, certificate_pem.error().text()));
   }
   callbacks_.propose(answer_renewal(request, *certificate_pem),
-                fmt::format("the certificate of node '{}' was renewed", request.node_name),
-                [this, results = results_, name = request.node_name](const Status& done) {
-                  if (!done)
-                    log(Priority::warning,
-                        fmt::format("Cannot store the renewed certificate of node '{}', retrying: {}", name,
-                                    done.error().text()));
-                  results.post([this] { --signing_; });
-                });
+                     fmt::format("the certificate of node '{}' was renewed", request.node_name),
+                     [this, results = results_, name = request.node_name](const Status& done) {
+                       if (!done)
+                         log(Priority::warning,
+                             fmt::format("Cannot store the renewed certificate of node '{}', retrying: {}",
+                                         name, done.error().text()));
+                       results.post([this] { --signing_; });
+                     });
 }
 
 // Tries the nodes in turn, because a node with a full disk cannot store the copy.
@@ -208,21 +206,20 @@ void CaKey::give_copy(const core::Tree& tree, NodeSet members) {
   for (const NodeId node : others)
     if (node > given_to_) next.add(node);
   given_to_ = (next.empty() ? others : next).lowest();
-  worker_.post(
-      [this, results = results_, tls_dir = tls_dir_, key = ca_->private_key_pem, to = given_to_] {
-        results.post([this, to, sealed = read_seal(tls_dir).seal(key)] {
-          const std::string trouble = !sealed ? sealed.error().text()
-                                      : !is_for(*sealed)
-                                          ? "the cluster has no checkpoint key to encrypt the copy with"
-                                          : "";
-          if (trouble.empty()) return callbacks_.give(to, *sealed);
-          if (trouble != std::exchange(not_given_, trouble))
-            log(Priority::warning,
-                fmt::format("Cannot copy the CA key to a second node: {}. See " HOLDFAST_DOC_DIR
-                            "/guides/checkpoint-key.md",
-                            trouble));
-        });
-      });
+  worker_.post([this, results = results_, tls_dir = tls_dir_, key = ca_->private_key_pem, to = given_to_] {
+    results.post([this, to, sealed = read_seal(tls_dir).seal(key)] {
+      const std::string trouble = !sealed ? sealed.error().text()
+                                  : !is_for(*sealed)
+                                      ? "the cluster has no checkpoint key to encrypt the copy with"
+                                      : "";
+      if (trouble.empty()) return callbacks_.give(to, *sealed);
+      if (trouble != std::exchange(not_given_, trouble))
+        log(Priority::warning,
+            fmt::format("Cannot copy the CA key to a second node: {}. See " HOLDFAST_DOC_DIR
+                        "/guides/checkpoint-key.md",
+                        trouble));
+    });
+  });
 }
 
 }  // namespace holdfast

@@ -57,7 +57,7 @@ class CaKey {
   Callbacks callbacks_;
   std::optional<pki::KeyPair> ca_;
   bool known_ = false;             // the key file has been checked
-  bool recording_ = false;           // an update of HasAuthorityKey is pending
+  bool recording_ = false;         // an update of HasAuthorityKey is pending
   int signing_ = 0;                // requests under way
   std::set<std::string> refused_;  // requests that cannot be signed
   std::string trouble_;            // the last logged problem with the key file

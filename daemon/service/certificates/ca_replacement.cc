@@ -34,8 +34,8 @@ Status change_key(const std::string& tls_dir, const std::string& ca_pem) {
 
 }  // namespace
 
-CaReplacement::CaReplacement(asio::io_context& io, std::string tls_dir, std::string ca_pem,
-                                 NodeId self, Callbacks callbacks)
+CaReplacement::CaReplacement(asio::io_context& io, std::string tls_dir, std::string ca_pem, NodeId self,
+                             Callbacks callbacks)
     : tls_dir_(std::move(tls_dir)),
       ca_pem_(std::move(ca_pem)),
       self_(self),
@@ -49,10 +49,10 @@ void CaReplacement::poll(const core::Tree& tree, const std::string& certificate_
   const std::string next = tree.get("cluster", core::cluster::NextAuthority);
   // The database can contain arbitrary values.
   if (pki::certificates_in(next) != std::vector{next})
-    return finish_step(fail(ErrorCode::corrupt, "NextAuthority in the cluster database is not a certificate", 0,
-                      "Restart the replacement with: holdfast cluster authority --replace"));
+    return finish_step(fail(ErrorCode::corrupt, "NextAuthority in the cluster database is not a certificate",
+                            0, "Restart the replacement with: holdfast cluster authority --replace"));
   if (!ca_pem_.starts_with(next)) return trust(next + ca_pem_);
-  const Step step = ca_pem_ == next                        ? Step::believes_new
+  const Step step = ca_pem_ == next                               ? Step::believes_new
                     : pki::check_signed_by(certificate_pem, next) ? Step::has_certificate
                                                                   : Step::believes_both;
   core::Edit edit;
@@ -90,8 +90,9 @@ void CaReplacement::trust(const std::string& ca_pem) {
 // remaining work.
 void CaReplacement::propose(core::Edit& edit, const std::string& next, std::string cause) {
   busy_ = true;
-  callbacks_.propose(edit.require_equal("cluster", core::cluster::NextAuthority, next).done(), std::move(cause),
-                [this, results = results_](const Status&) { results.post([this] { finish_step({}); }); });
+  callbacks_.propose(
+      edit.require_equal("cluster", core::cluster::NextAuthority, next).done(), std::move(cause),
+      [this, results = results_](const Status&) { results.post([this] { finish_step({}); }); });
 }
 
 void CaReplacement::finish_step(const Status& step) {

@@ -19,10 +19,10 @@ class CaReplacement {
   struct Callbacks {
     Propose propose;
     std::function<Status(const std::string& ca_pem)> trust;  // the CAs to trust, newest first
-    std::function<void(const std::string& trouble)> notice;           // for the status; empty clears it
+    std::function<void(const std::string& trouble)> notice;  // for the status; empty clears it
   };
   CaReplacement(asio::io_context& io, std::string tls_dir, std::string ca_pem, NodeId self,
-                  Callbacks callbacks);
+                Callbacks callbacks);
   ~CaReplacement() { results_.close(); }
   CaReplacement(const CaReplacement&) = delete;
   CaReplacement& operator=(const CaReplacement&) = delete;

@@ -2,8 +2,8 @@
 #pragma once
 #include "check/node/preflight.h"
 #include "service/api/boundary_seal.h"
-#include "service/certificates/ca_replacement.h"
 #include "service/certificates/ca_key.h"
+#include "service/certificates/ca_replacement.h"
 #include "service/certificates/own_certificate.h"
 #include "service/runtime/node_runtime.h"
 

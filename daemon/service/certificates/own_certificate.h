@@ -25,7 +25,8 @@ class OwnCertificate {
     std::function<void(const std::string& trouble)> notice;  // for the status; empty clears it
   };
   // `credentials` must be the valid credentials from the TLS directory.
-  OwnCertificate(asio::io_context& io, const NodeConfig& config, pki::Credentials credentials, Callbacks callbacks);
+  OwnCertificate(asio::io_context& io, const NodeConfig& config, pki::Credentials credentials,
+                 Callbacks callbacks);
   ~OwnCertificate() { results_.close(); }
   OwnCertificate(const OwnCertificate&) = delete;
   OwnCertificate& operator=(const OwnCertificate&) = delete;

@@ -1,5 +1,6 @@
-// PanicNotification: what the kernel says for this node when it panics or restarts, so that the others need not miss
-// it first: a heartbeat that was sealed beforehand (docs/internals/protocols/membership.md, "The last gasp").
+// PanicNotification: what the kernel says for this node when it panics or restarts, so that the others need
+// not miss it first: a heartbeat that was sealed beforehand (docs/internals/protocols/membership.md, "The
+// last gasp").
 #pragma once
 
 #include <map>

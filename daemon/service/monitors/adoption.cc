@@ -40,7 +40,7 @@ std::set<std::string> AdoptableMonitors::directories() const {
 }
 
 AdoptableMonitors find_adoptable_monitors(const std::string& state_dir,
-                         const std::function<bool(const monitor::Hello&)>& fits) {
+                                          const std::function<bool(const monitor::Hello&)>& fits) {
   AdoptableMonitors out;
   const auto lose = [&](const std::string& directory, const Error& why) {
     out.lost.push_back(

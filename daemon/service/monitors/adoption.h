@@ -30,6 +30,6 @@ struct AdoptableMonitors {
 // Contacts the shared monitor of `state_dir` and all separate monitors. Blocks for at most `handover_max`.
 // `fits` returns whether a monitor belongs to this node.
 AdoptableMonitors find_adoptable_monitors(const std::string& state_dir,
-                         const std::function<bool(const monitor::Hello&)>& fits = {});
+                                          const std::function<bool(const monitor::Hello&)>& fits = {});
 
 }  // namespace holdfast

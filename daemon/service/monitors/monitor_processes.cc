@@ -230,8 +230,9 @@ Result<std::unique_ptr<MonitorProcess>> MonitorProcesses::start(
 std::unique_ptr<MonitorProcess> MonitorProcesses::adopt(
     const monitor::Handover& handover, std::function<void(const monitor::FromMonitor&)> heard,
     std::function<void()> hung_up) {
-  const auto found = std::find_if(adoptable_.begin(), adoptable_.end(),
-                                  [&](const AdoptableMonitor& one) { return one.handover.pid() == handover.pid(); });
+  const auto found = std::find_if(adoptable_.begin(), adoptable_.end(), [&](const AdoptableMonitor& one) {
+    return one.handover.pid() == handover.pid();
+  });
   HOLDFAST_ASSERT(found != adoptable_.end());
   AdoptableMonitor adopted = std::move(*found);
   adoptable_.erase(found);
@@ -254,7 +255,8 @@ Pending MonitorProcesses::reap(std::unique_ptr<MonitorProcess> process, const Mo
 Pending MonitorProcesses::clear(const MonitorLinkConfig& config,
                                 std::function<void(const Result<FailedStopsByDirectory>&)> done) {
   return elsewhere(
-      io_, [program = program_, config] { return clear_directory(program, config.state_dir, config.left_root); },
+      io_,
+      [program = program_, config] { return clear_directory(program, config.state_dir, config.left_root); },
       std::move(done));
 }
 
@@ -265,11 +267,12 @@ Pending MonitorProcesses::sweep(const std::vector<std::string>& directories, Dur
                        weak = std::weak_ptr(sweep)](const Result<FailedStopsByDirectory>& left) {
     if (const auto wanted = weak.lock()) done(left);
   };
-  sweep->begin([this, directories, time_limit, answer, &sweep = *sweep](const std::function<void(pid_t)>& begun) {
-    auto left = retry_cleanup(program_, directories, time_limit, begun);
-    sweep.ended();
-    asio::post(io_, [answer, left = std::move(left)] { answer(left); });
-  });
+  sweep->begin(
+      [this, directories, time_limit, answer, &sweep = *sweep](const std::function<void(pid_t)>& begun) {
+        auto left = retry_cleanup(program_, directories, time_limit, begun);
+        sweep.ended();
+        asio::post(io_, [answer, left = std::move(left)] { answer(left); });
+      });
   return sweep;
 }
 

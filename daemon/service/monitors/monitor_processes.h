@@ -2,8 +2,8 @@
 // cleanup block, so they run on separate threads.
 #pragma once
 
-#include "service/monitors/pool/monitor_host.h"
 #include "service/monitors/adoption.h"
+#include "service/monitors/pool/monitor_host.h"
 
 namespace asio {
 class io_context;

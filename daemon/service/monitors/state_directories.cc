@@ -23,7 +23,8 @@ constexpr int status_damaged = 2;  // an exit status of the cleanup process
 constexpr const char* left_prefix = "/left.";
 constexpr Duration command_time_limit_min = Duration::seconds(5);
 // Resources wait for the first cleanup, so it is short. A resource that it does not reach has failed to stop.
-constexpr Duration first_cleanup_timeout = Duration::seconds(20), retry_cleanup_timeout = Duration::seconds(600);
+constexpr Duration first_cleanup_timeout = Duration::seconds(20),
+                   retry_cleanup_timeout = Duration::seconds(600);
 
 Error unknown_remains() {
   return {ErrorCode::corrupt, 0,
@@ -53,9 +54,10 @@ Result<std::vector<core::Left>> read_left(const std::string& directory) {
   return out;
 }
 
-Result<FailedStopsByDirectory> run_cleanup(const std::string& program, const std::vector<std::string>& directories,
-                               Duration command_time_limit, Duration limit,
-                               const std::function<void(pid_t)>& begun) {
+Result<FailedStopsByDirectory> run_cleanup(const std::string& program,
+                                           const std::vector<std::string>& directories,
+                                           Duration command_time_limit, Duration limit,
+                                           const std::function<void(pid_t)>& begun) {
   std::vector<std::string> command = {program, "--sweep", "--patience",
                                       std::to_string(command_time_limit.ms() / 1000)};
   command.insert(command.end(), directories.begin(), directories.end());
@@ -80,7 +82,8 @@ Result<std::string> set_aside(const std::string& state_dir, const std::string& r
   for (int number = 1;; ++number) {
     directory = root + left_prefix + std::to_string(number);
     if (mkdir(directory.c_str(), 0700) == 0) break;
-    if (errno != EEXIST) return fail(ErrorCode::io, fmt::format("Cannot create directory {}", directory), errno);
+    if (errno != EEXIST)
+      return fail(ErrorCode::io, fmt::format("Cannot create directory {}", directory), errno);
   }
   // Move the lock too, because a monitor thread that hangs in the kernel may still hold it.
   for (const char* name : {"/resources.json", "/monitor.lock"})
@@ -96,9 +99,11 @@ void renew_lock(const std::string& state_dir) {
   if (is_locked(path)) unlink(path.c_str());
 }
 
-Result<FailedStopsByDirectory> clear_directories(const std::string& program, const std::vector<std::string>& directories,
-                                   const std::string& root) {
-  HOLDFAST_TRY(auto found, run_cleanup(program, directories, command_time_limit_min, first_cleanup_timeout, {}));
+Result<FailedStopsByDirectory> clear_directories(const std::string& program,
+                                                 const std::vector<std::string>& directories,
+                                                 const std::string& root) {
+  HOLDFAST_TRY(auto found,
+               run_cleanup(program, directories, command_time_limit_min, first_cleanup_timeout, {}));
   FailedStopsByDirectory out;
   for (const auto& directory : directories) {
     auto left = found.find(directory);
@@ -115,7 +120,7 @@ Result<FailedStopsByDirectory> clear_directories(const std::string& program, con
 }
 
 Result<FailedStopsByDirectory> clear_below(const std::string& program, const std::string& state_dir,
-                                 const std::set<std::string>& spared) {
+                                           const std::set<std::string>& spared) {
   std::vector<std::string> directories = all_state_directories(state_dir);
   std::erase_if(directories, [&](const auto& directory) { return spared.contains(directory); });
   if (directories.empty()) return FailedStopsByDirectory();
@@ -135,17 +140,18 @@ std::vector<std::string> all_state_directories(const std::string& state_dir) {
 }
 
 Result<FailedStopsByDirectory> clear_directory(const std::string& program, const std::string& state_dir,
-                                  const std::string& root) {
+                                               const std::string& root) {
   return clear_directories(program, {state_dir}, root);
 }
 
-Result<FailedStopsByDirectory> retry_cleanup(const std::string& program, const std::vector<std::string>& directories,
-                                 Duration time_limit, const std::function<void(pid_t)>& begun) {
+Result<FailedStopsByDirectory> retry_cleanup(const std::string& program,
+                                             const std::vector<std::string>& directories, Duration time_limit,
+                                             const std::function<void(pid_t)>& begun) {
   return run_cleanup(program, directories, time_limit, retry_cleanup_timeout, begun);
 }
 
 Result<FailedStopsByDirectory> clear_all(const std::string& program, const std::string& state_dir,
-                               const std::string& former, const std::set<std::string>& spared) {
+                                         const std::string& former, const std::set<std::string>& spared) {
   HOLDFAST_TRY(auto left, clear_below(program, state_dir, spared));
   const std::string lock = former + "/monitor.lock";
   if (access(lock.c_str(), F_OK) != 0) return left;

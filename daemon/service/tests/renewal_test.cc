@@ -94,19 +94,18 @@ struct Renewal : testing::Test {
     machine.certificate = std::make_unique<OwnCertificate>(
         io, machine.config, *pki::load_credentials(machine.config.tls_dir),
         OwnCertificate::Callbacks{propose,
-                             [&machine](const pki::KeyPair& own) -> Status {
-                               machine.in_use = own;
-                               return {};
-                             },
-                             [&machine](const std::string& trouble) { machine.notice = trouble; }});
+                                  [&machine](const pki::KeyPair& own) -> Status {
+                                    machine.in_use = own;
+                                    return {};
+                                  },
+                                  [&machine](const std::string& trouble) { machine.notice = trouble; }});
     machine.ca = std::make_unique<CaKey>(
         io, machine.config.tls_dir, ca.certificate_pem, id,
         CaKey::Callbacks{propose,
-                           [this](NodeId to, const std::string& sealed) {
-                             if (at(to).ca && CaKey::is_for(sealed))
-                               at(to).ca->take(sealed);
-                           },
-                           [&machine](const auto& key) { machine.signs = key.has_value(); }});
+                         [this](NodeId to, const std::string& sealed) {
+                           if (at(to).ca && CaKey::is_for(sealed)) at(to).ca->take(sealed);
+                         },
+                         [&machine](const auto& key) { machine.signs = key.has_value(); }});
   }
 
   // A worker finishes its queue after its owner is destroyed, and may still write to the node's directory.
@@ -228,8 +227,7 @@ TEST_F(Renewal, RejectsInvalidCaKeys) {
   // The worker runs tasks in order, so the invalid keys are handled first.
   at(n2).ca->take(*pki::BoxKeys::parse(box_key)->seal(ca.private_key_pem));
   ASSERT_TRUE(run_until([&] { return at(n2).signs; }));
-  EXPECT_EQ(*pki::BoxKeys::parse(box_key)->open(*read_file(file(n2, "authority.key"))),
-            ca.private_key_pem);
+  EXPECT_EQ(*pki::BoxKeys::parse(box_key)->open(*read_file(file(n2, "authority.key"))), ca.private_key_pem);
 }
 
 TEST_F(Renewal, AFileThatCannotBeWrittenLeavesTheOldOneInUse) {

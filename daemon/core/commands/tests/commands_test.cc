@@ -447,11 +447,12 @@ TEST(Commands, MoveAndItsWait) {
   EXPECT_EQ(judge(tree, NodeSet(7), move.wait).why, "resource 'disk' is Offline on n3");
   Tree unplaceable = tree;
   apply(unplaceable, Edit()
-                      .set("resources/ip", "StateGeneration", uint64_t{5})
-                      .set("resources/ip", "State", uint64_t{4})
-                      .set("resources/ip", "RestartAction", uint64_t{0})
-                      .done());
-  EXPECT_EQ(judge(unplaceable, NodeSet(7), move.wait).why, "resource 'ip' failed on n3") << "that comes first";
+                         .set("resources/ip", "StateGeneration", uint64_t{5})
+                         .set("resources/ip", "State", uint64_t{4})
+                         .set("resources/ip", "RestartAction", uint64_t{0})
+                         .done());
+  EXPECT_EQ(judge(unplaceable, NodeSet(7), move.wait).why, "resource 'ip' failed on n3")
+      << "that comes first";
   for (const char* r : {"resources/disk", "resources/fs", "resources/ip"})
     apply(tree, Edit().set(r, "StateGeneration", uint64_t{5}).done());
   EXPECT_EQ(verdict(tree, move.wait), reached);

@@ -5,8 +5,8 @@
 
 #include "base/assert.h"
 #include "base/mutant.h"
-#include "core/failover/placement/policy.h"
 #include "core/failover/placement/placement_snapshot.h"
+#include "core/failover/placement/policy.h"
 #include "model/properties/bounds.h"
 #include "model/properties/fields.h"
 #include "model/state/disks.h"

@@ -30,7 +30,7 @@ struct MonitorDied {
   std::string why;
   std::string monitor;
   std::string faulting_plugin;  // The resource whose plug-in crashed or hung, if known.
-  bool asked = false;   // The exit was requested.
+  bool asked = false;           // The exit was requested.
   std::vector<Left> left;
   bool unswept = false;  // The cleanup failed (`why`), so all resources may still run.
 };

@@ -12,7 +12,7 @@
 namespace holdfast::core {
 
 PlacementSnapshot::PlacementSnapshot(const Tree& tree, NodeSet members, uint64_t wall_ms,
-               const std::function<Load(NodeId)>& load_of)
+                                     const std::function<Load(NodeId)>& load_of)
     : tree_(tree), wall_ms_(wall_ms) {
   for (const auto& record : all_nodes(tree)) {
     CandidateNode node;
@@ -62,7 +62,8 @@ Fitness PlacementSnapshot::general_fitness(NodeId id, NodeSet members) const {
   return {};
 }
 
-std::vector<PlacementSnapshot::Demand> PlacementSnapshot::demands_of(const std::vector<std::string>& resources) const {
+std::vector<PlacementSnapshot::Demand> PlacementSnapshot::demands_of(
+    const std::vector<std::string>& resources) const {
   std::vector<Demand> out;
   for (const auto& resource : resources) {
     const std::string path = resource_path(resource);
@@ -107,7 +108,7 @@ Fitness PlacementSnapshot::fitness(NodeId id, const std::vector<std::string>& re
 }
 
 std::vector<std::string> PlacementSnapshot::able(const std::string& group,
-                                      const std::vector<std::string>& resources) const {
+                                                 const std::vector<std::string>& resources) const {
   std::vector<std::string> names;
   const auto asked = question(group, resources, PlacementCause::manual, {});
   for (const auto& node : asked.nodes)
@@ -115,8 +116,9 @@ std::vector<std::string> PlacementSnapshot::able(const std::string& group,
   return names;
 }
 
-PlacementQuestion PlacementSnapshot::question(const std::string& group, const std::vector<std::string>& resources,
-                                   PlacementCause cause, NodeSet excluded) const {
+PlacementQuestion PlacementSnapshot::question(const std::string& group,
+                                              const std::vector<std::string>& resources, PlacementCause cause,
+                                              NodeSet excluded) const {
   const Tree::Key& key = tree_.key(group_path(group));
   PlacementQuestion q;
   q.cause = cause;

@@ -17,7 +17,8 @@ namespace holdfast::core {
 class PlacementSnapshot {
  public:
   // `load_of` may be empty. `wall_ms` determines which quarantines and feedback have expired.
-  PlacementSnapshot(const Tree& tree, NodeSet members, uint64_t wall_ms, const std::function<Load(NodeId)>& load_of);
+  PlacementSnapshot(const Tree& tree, NodeSet members, uint64_t wall_ms,
+                    const std::function<Load(NodeId)>& load_of);
 
   // Whether a forced move can take a group with these resources to the node. Ignores anti-affinity.
   Fitness fitness(NodeId node, const std::vector<std::string>& resources) const;

@@ -19,7 +19,8 @@ constexpr uint64_t quarter_ms = hour_ms / 4;  // Every time zone is offset by wh
 
 // The node must have been a member for FailbackDelay, and at least for the settling time. It must also be
 // heard on every network, and have no placement penalty.
-bool GroupScheduler::may_fail_back(const std::string& group, NodeId to, const Resources& resources, Instant now) {
+bool GroupScheduler::may_fail_back(const std::string& group, NodeId to, const Resources& resources,
+                                   Instant now) {
   const auto since = member_since_.find(to);
   const uint64_t delay_s = host_.database().get(group_path(group), group::FailbackDelay);
   const Duration settled = std::max(failback_settled_after, Duration::seconds(static_cast<int64_t>(delay_s)));

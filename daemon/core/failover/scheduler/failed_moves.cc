@@ -11,7 +11,8 @@
 namespace holdfast::core {
 
 // Called for each change of owner.
-void GroupScheduler::supervise_move(Edit& edit, const failover::GroupFacts& group, NodeId to, bool planned) const {
+void GroupScheduler::supervise_move(Edit& edit, const failover::GroupFacts& group, NodeId to,
+                                    bool planned) const {
   const Tree& tree = host_.database();
   const std::string path = group_path(group.name);
   if (!group.return_to.is_none() && group.move_failed_on.contains(group.owner)) {

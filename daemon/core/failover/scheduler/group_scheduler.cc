@@ -87,14 +87,14 @@ size_t GroupScheduler::evaluate(Instant now) {
 PlacementSnapshot& GroupScheduler::placement_snapshot() {
   if (!placement_snapshot_) {
     placement_snapshot_.emplace(host_.database(), host_.members(), host_.wall_time_ms(),
-                    [this](NodeId id) { return host_.load_of(id); });
+                                [this](NodeId id) { return host_.load_of(id); });
     for (const auto& [group, to] : planned_) placement_snapshot_->decided(group, to);
   }
   return *placement_snapshot_;
 }
 
 Placement GroupScheduler::choose(const GroupFacts& group, const Resources& resources, PlacementCause cause,
-                           NodeSet excluded) {
+                                 NodeSet excluded) {
   const PlacementQuestion question = placement_snapshot().question(group.name, resources, cause, excluded);
   question_ = to_text(question);
   return place(question);
@@ -290,7 +290,8 @@ void GroupScheduler::evaluate_forbidden(const GroupFacts& group, const Resources
     start_move(group, placement.chosen, reason);
 }
 
-void GroupScheduler::evaluate_without_owner(const GroupFacts& group, const Resources& resources, Instant now) {
+void GroupScheduler::evaluate_without_owner(const GroupFacts& group, const Resources& resources,
+                                            Instant now) {
   const Tree& tree = host_.database();
   const bool never = group.last_owner().is_none();
   std::string why = never ? ""
@@ -332,8 +333,9 @@ std::string GroupScheduler::may_still_run(const GroupFacts& group, const Resourc
 void GroupScheduler::evaluate_move(const GroupFacts& group, const Resources& resources) {
   const Tree& tree = host_.database();
   const std::string path = group_path(group.name);
-  std::string unfit = group.move_to == group.owner ? "the group is already there"
-                                                   : placement_snapshot().fitness(group.move_to, resources).text();
+  std::string unfit = group.move_to == group.owner
+                          ? "the group is already there"
+                          : placement_snapshot().fitness(group.move_to, resources).text();
   const bool returns = group.move_to == group.return_to && group.move_failed_on.contains(group.owner);
   if (unfit.empty() || (returns && may_return(group, resources))) {
     if (group.released() || mutant(Mutant::moves_unreleased))  // R2

@@ -80,11 +80,11 @@ class GroupScheduler {
 
   FailoverHost& host_;
   failover::DirtyGroups dirty_groups_;
-  std::set<std::string> busy_;              // R1
-  std::map<std::string, NodeId> planned_;   // Uncommitted decisions, which placement counts.
-  std::optional<PlacementSnapshot> placement_snapshot_;            // Created on demand, for one evaluation.
-  std::string question_;                    // The last question of choose().
-  std::map<NodeId, Instant> member_since_;  // As observed by this node.
+  std::set<std::string> busy_;                           // R1
+  std::map<std::string, NodeId> planned_;                // Uncommitted decisions, which placement counts.
+  std::optional<PlacementSnapshot> placement_snapshot_;  // Created on demand, for one evaluation.
+  std::string question_;                                 // The last question of choose().
+  std::map<NodeId, Instant> member_since_;               // As observed by this node.
   struct Departure {
     uint64_t life = 0;  // The `Joins` value that ended, or 0 if not read yet.
     bool proposed = false;

@@ -14,8 +14,8 @@
 #include <sstream>
 
 #include "base/tests/random.h"
-#include "core/failover/placement/placement_text.h"
 #include "core/failover/placement/placement_snapshot.h"
+#include "core/failover/placement/placement_text.h"
 #include "model/state/facts.h"
 #include "model/state/group_state.h"
 

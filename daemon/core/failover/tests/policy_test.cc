@@ -78,9 +78,10 @@ TEST_F(Policy, QuarantineBeginsAndEndsAsItIsSet) {
   prefer(c, {"n" + std::to_string(second), "n" + std::to_string(first), "n" + std::to_string(third)});
   const auto would_go_to = [&] {
     const PlacementSnapshot placement_snapshot(c.tip(), NodeSet(7), c.nodes.at(second).wall_time_ms(), {});
-    return static_cast<int>(place(placement_snapshot.question("g1", {"app1"}, PlacementCause::manual,
-                                                  NodeSet::of(NodeId{static_cast<uint64_t>(second)})))
-                                .chosen.value);
+    return static_cast<int>(
+        place(placement_snapshot.question("g1", {"app1"}, PlacementCause::manual,
+                                          NodeSet::of(NodeId{static_cast<uint64_t>(second)})))
+            .chosen.value);
   };
   EXPECT_EQ(would_go_to(), third);
   c.wall_ms_at_0 -= 86'400'000;

@@ -126,7 +126,8 @@ TEST(Status, SaysWhatTheDatabaseSays) {
 
 TEST(Status, NamesWhatWouldKeepANodeFromAGroup) {
   Tree tree = cluster();
-  const std::vector<ReadinessProblem> readiness_problems{{"", "its disk is full"}, {"ip", "no carrier"}, {"ip", "no route"}};
+  const std::vector<ReadinessProblem> readiness_problems{
+      {"", "its disk is full"}, {"ip", "no carrier"}, {"ip", "no route"}};
   tree.apply(Edit()
                  .set("nodes/2", "Unreachable", names_of(readiness_problems))
                  .set("nodes/2", "Obstacles", reasons_of(readiness_problems))

@@ -7,9 +7,9 @@
 #include <fstream>
 
 #include "base/io/read_file.h"
+#include "frontends/alerts/aggregator.h"
 #include "frontends/alerts/deliver.h"
 #include "frontends/alerts/mail.h"
-#include "frontends/alerts/aggregator.h"
 
 namespace holdfast::alerts {
 namespace {

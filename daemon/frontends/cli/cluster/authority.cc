@@ -79,8 +79,7 @@ Status begin_replacement(const Context& c, client::Client& client) {
 
 Result<State> replace(const Context& c, client::Client& client) {
   RETURN_IF_ERROR(begin_replacement(c, client));
-  for (const Instant until = uptime_now() + Duration::seconds(c.wait_seconds);;
-       sleep_for(ca_poll_interval)) {
+  for (const Instant until = uptime_now() + Duration::seconds(c.wait_seconds);; sleep_for(ca_poll_interval)) {
     HOLDFAST_TRY(State state, read_state(client));
     if (!state.replacing || c.wait_seconds == 0) return state;
     if (uptime_now() >= until)

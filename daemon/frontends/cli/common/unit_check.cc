@@ -25,7 +25,7 @@ bool is_short(uint64_t given, const core::Property& p) {
 }  // namespace
 
 std::optional<Error> check_time_unit(core::Scope scope, const std::string& type,
-                                      const std::vector<api::Property>& properties) {
+                                     const std::vector<api::Property>& properties) {
   for (const auto& p : properties) {
     const std::string& text = p.value();
     if (text.empty() || text.size() > 3 || text.find_first_not_of("0123456789") != std::string::npos)

@@ -2,8 +2,8 @@
 #include <optional>
 
 #include "frontends/cli/common/actions.h"
-#include "frontends/cli/common/unit_check.h"
 #include "frontends/cli/common/time_zone.h"
+#include "frontends/cli/common/unit_check.h"
 #include "iscsi/block/disk_name.h"
 #include "model/database/tree.h"
 #include "model/properties/fields.h"

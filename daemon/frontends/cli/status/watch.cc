@@ -167,17 +167,19 @@ class Watch {
     if (group.empty()) return false;
     if (key == '\n' || key == KEY_ENTER) return why(group);
     if (key == 's') return order(C::GROUP_ONLINE, group, "");
-    if (key == 'o') return show_preview(C::GROUP_OFFLINE, group, "", fmt::format("take group {} offline", group));
+    if (key == 'o')
+      return show_preview(C::GROUP_OFFLINE, group, "", fmt::format("take group {} offline", group));
     if (key == 'm') {
       const std::string node =
           Terminal::ask(fmt::format("move {} to node (empty for the best node): ", group));
       return show_preview(C::GROUP_MOVE, group, node,
-                      fmt::format("move group {}{}", group, node.empty() ? "" : " to " + node));
+                          fmt::format("move group {}{}", group, node.empty() ? "" : " to " + node));
     }
     if (key != 'd') return false;
     for (const auto& g : view_.status().groups())
       if (g.name() == group && !g.owner().empty())
-        return show_preview(C::NODE_PAUSE, g.owner(), "", fmt::format("move all groups off node {}", g.owner()));
+        return show_preview(C::NODE_PAUSE, g.owner(), "",
+                            fmt::format("move all groups off node {}", g.owner()));
     return false;
   }
 
@@ -208,7 +210,7 @@ class Watch {
 
   // Shows a preview, and runs the command after confirmation.
   bool show_preview(api::Command::Verb verb, const std::string& object, const std::string& target,
-                const std::string& what) {
+                    const std::string& what) {
     api::WhatIf supposed;
     *supposed.add_commands() = command(verb, object, target);
     const auto forecast = client_.what_if(supposed, service_timeout);

@@ -38,16 +38,16 @@ TEST(JudgeExercise, TellsWhatWasSeen) {
 TEST(JudgeExercise, BlamesWhoFailedAndNotWhoWaitedForIt) {
   CheckReport report;
   validate_exercise("/dev/sdx", part("n1", "", ErrorCode::timeout, "no other node took the disk"),
-                 part("n2", "", ErrorCode::conflict, "the storage takes writes"), &report);
+                    part("n2", "", ErrorCode::conflict, "the storage takes writes"), &report);
   ASSERT_EQ(report.findings.size(), 1u);
   EXPECT_EQ(report.findings[0].node, "n2");
   EXPECT_THAT(report.findings[0].text, HasSubstr("the end: the storage takes writes"));
   EXPECT_THAT(report.findings[0].remedy, HasSubstr("holdfast disk probe --exercise /dev/sdx"));
-  validate_exercise("/dev/sdx", part("n1", "", ErrorCode::timeout, "x"), part("n2", "", ErrorCode::timeout, "y"),
-                 &report);
+  validate_exercise("/dev/sdx", part("n1", "", ErrorCode::timeout, "x"),
+                    part("n2", "", ErrorCode::timeout, "y"), &report);
   EXPECT_EQ(report.findings.size(), 3u);
   validate_exercise("/dev/sdx", {"n1", fail(ErrorCode::connection_lost, "gone", 0, "look there")},
-                 part("n2", "", ErrorCode::timeout, "y"), &report);
+                    part("n2", "", ErrorCode::timeout, "y"), &report);
   ASSERT_EQ(report.findings.size(), 4u);
   EXPECT_EQ(report.findings[3].remedy, "look there");
 }

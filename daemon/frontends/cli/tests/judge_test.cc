@@ -66,7 +66,8 @@ Nodes sound() {
     add_disk(&node.node_preflight, "", "naa.6001405aaaa");
     add_disk(&node.node_preflight, "db", "naa.6001405BBBB");
   }
-  out[2].node_preflight.mutable_disks(1)->set_identity("naa.6001405bbbb");  // Another kernel uses this spelling.
+  out[2].node_preflight.mutable_disks(1)->set_identity(
+      "naa.6001405bbbb");  // Another kernel uses this spelling.
   return out;
 }
 
@@ -126,10 +127,10 @@ const std::vector<Fault> faults = {
        path->set_error("timed out");
      },
      "quorum", "10.0.3.9:3260 does not work", "cable"},
-    {"QuorumOfAnotherSize", [](auto& n) { n.node_preflight.mutable_disks(0)->set_size_bytes(64 << 20); }, "disks",
-     "the quorum LUN has 64 MiB there, and 20480 MiB", "--rescan"},
-    {"AnotherQuorum", [](auto& n) { n.node_preflight.mutable_disks(0)->set_identity("naa.6001405cccc"); }, "disks",
-     "the quorum LUN is naa.6001405cccc there", "same LUN"},
+    {"QuorumOfAnotherSize", [](auto& n) { n.node_preflight.mutable_disks(0)->set_size_bytes(64 << 20); },
+     "disks", "the quorum LUN has 64 MiB there, and 20480 MiB", "--rescan"},
+    {"AnotherQuorum", [](auto& n) { n.node_preflight.mutable_disks(0)->set_identity("naa.6001405cccc"); },
+     "disks", "the quorum LUN is naa.6001405cccc there", "same LUN"},
     {"DiskIsNotThere", [](auto& n) { db(n).set_error("no disk with identity naa.6001405bbbb"); }, "disks",
      "does not get at the disk of 'db'", "iscsiadm -m node --login"},
     {"AnotherDisk", [](auto& n) { db(n).set_identity("naa.6001405dddd"); }, "disks",
@@ -156,13 +157,13 @@ const std::vector<Fault> faults = {
      },
      "takeover", "'app': /usr/bin/app is not installed", "holdfast group drill"},
     {"ReadinessProblemWithHint",
-     [](auto& n) { readiness_problem(n).set_why("/opt/app is not executable (chmod +x /opt/app)"); }, "takeover",
-     "/opt/app is not executable", "on that node: chmod +x /opt/app"},
+     [](auto& n) { readiness_problem(n).set_why("/opt/app is not executable (chmod +x /opt/app)"); },
+     "takeover", "/opt/app is not executable", "on that node: chmod +x /opt/app"},
     {"ParenthesesInAName",
-     [](auto& n) { readiness_problem(n).set_why("/opt/a (b is not executable (chmod +x '/opt/a (b')"); }, "takeover",
-     "(chmod +x '/opt/a (b')", "journalctl -u holdfastd"},
-    {"SomethingOfTheNodeItself", [](auto& n) { readiness_problem(n).set_why("its certificate ends"); }, "takeover",
-     "its certificate ends", "on that node"},
+     [](auto& n) { readiness_problem(n).set_why("/opt/a (b is not executable (chmod +x '/opt/a (b')"); },
+     "takeover", "(chmod +x '/opt/a (b')", "journalctl -u holdfastd"},
+    {"SomethingOfTheNodeItself", [](auto& n) { readiness_problem(n).set_why("its certificate ends"); },
+     "takeover", "its certificate ends", "on that node"},
 };
 
 TEST(Validator, HasNothingToSayOfASoundCluster) {

@@ -24,7 +24,7 @@ struct ActionHooks {
   std::function<Status(pid_t)> admit;  // see spawn()
   std::function<void()> meanwhile;     // about every 20 ms
   std::function<void()> leave;         // before it is waited for: from then on its pid may be another's
-  KeepWaiting keep_waiting;                          // see run_in_helper()
+  KeepWaiting keep_waiting;            // see run_in_helper()
   std::function<bool()> paused;        // its time does not count now
 };
 

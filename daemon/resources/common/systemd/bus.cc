@@ -266,7 +266,8 @@ void Bus::add(std::shared_ptr<Request> request) {
   eventfd_write(wake_fd_, 1);
 }
 
-Status Bus::await(const std::vector<std::shared_ptr<Request>>& requests, Duration limit, const KeepWaiting& keep_waiting) {
+Status Bus::await(const std::vector<std::shared_ptr<Request>>& requests, Duration limit,
+                  const KeepWaiting& keep_waiting) {
   const Instant until = uptime_now() + limit;
   auto answered = [&] {
     return std::all_of(requests.begin(), requests.end(), [](const auto& r) { return r->result.has_value(); });

@@ -79,8 +79,8 @@ class Bus {
   using Names = std::vector<std::pair<const char*, const char*>>;  // interface, property
   Result<Properties> properties(const std::string& object, const Names& names, Duration limit);
   Result<Properties> all_properties(const std::string& object, Duration limit);
-  // `method`: StartUnit or StopUnit; `mode`: as in systemctl --job-mode. `keep_waiting` (may be empty) is asked
-  // about every 50 ms; when it says no the error is `cancelled`, and the job MAY still begin.
+  // `method`: StartUnit or StopUnit; `mode`: as in systemctl --job-mode. `keep_waiting` (may be empty) is
+  // asked about every 50 ms; when it says no the error is `cancelled`, and the job MAY still begin.
   Result<std::shared_ptr<Job>> begin_job(const char* method, const std::string& unit, const char* mode,
                                          Duration limit, const KeepWaiting& keep_waiting = {});
   // The result of the job once it has ended, if systemd told within so long.
@@ -101,7 +101,8 @@ class Bus {
   void disconnect();
   void send_requests();
   void add(std::shared_ptr<Request> request);
-  Status await(const std::vector<std::shared_ptr<Request>>& requests, Duration limit, const KeepWaiting& keep_waiting = {});
+  Status await(const std::vector<std::shared_ptr<Request>>& requests, Duration limit,
+               const KeepWaiting& keep_waiting = {});
   void ask_state(const std::shared_ptr<Watch>& watch);
   static int on_answer(sd_bus_message* m, void* request, sd_bus_error*);
   static int on_properties(sd_bus_message* m, void* bus, sd_bus_error*);

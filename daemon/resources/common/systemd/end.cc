@@ -20,7 +20,8 @@ constexpr Duration most_patience = Duration::milliseconds(2000);
 // Now, whoever it has an order with; it takes back a start that waits, and a restart by systemd's own
 // Restart=.
 void stop_now(const Unit& unit, Duration time_limit) {
-  if (!has_ended(unit)) (void)Bus::shared().begin_job("StopUnit", unit.name, "ignore-dependencies", time_limit);
+  if (!has_ended(unit))
+    (void)Bus::shared().begin_job("StopUnit", unit.name, "ignore-dependencies", time_limit);
 }
 
 // True when none of them can start the unit again.

@@ -54,9 +54,9 @@ std::string invocation_of(const std::string& name);
 Status reset_failed(const std::string& name, Duration limit);
 
 // Starts or stops a unit and waits until systemd is done with it: "done", which does not say that a started
-// unit is up, or why not ("failed", "dependency", "timeout", "canceled", ...). `keep_waiting` is asked about every
-// 50 ms; when it says no the job goes on without anybody waiting, and the error is `cancelled`. A systemd
-// that does not answer is awaited.
+// unit is up, or why not ("failed", "dependency", "timeout", "canceled", ...). `keep_waiting` is asked about
+// every 50 ms; when it says no the job goes on without anybody waiting, and the error is `cancelled`. A
+// systemd that does not answer is awaited.
 using KeepWaiting = std::function<bool()>;
 Result<std::string> start_unit(const std::string& name, const KeepWaiting& keep_waiting);
 Result<std::string> stop_unit(const std::string& name, const KeepWaiting& keep_waiting);

@@ -54,7 +54,7 @@ class MonitorProcess {
 class MonitorHost {
  public:
   struct ReapResult {
-    std::string how;            // describes the exit
+    std::string how;                      // describes the exit
     Result<FailedStopsByDirectory> left;  // see clear()
   };
   virtual ~MonitorHost() = default;

@@ -169,8 +169,8 @@ core::MonitorDied MonitorLink::death(const Story& story, const MonitorHost::Reap
   if (!story.hung.empty()) why = story.hung;
   const std::string& faulting_plugin = story.faulting_plugin.resource();
   if (!faulting_plugin.empty())
-    why = fmt::format("the plug-in of '{}' {} in {}; {}", faulting_plugin, story.faulting_plugin.hangs() ? "hung" : "crashed",
-                      story.faulting_plugin.call(), why);
+    why = fmt::format("the plug-in of '{}' {} in {}; {}", faulting_plugin,
+                      story.faulting_plugin.hangs() ? "hung" : "crashed", story.faulting_plugin.call(), why);
   return {why, config_.name, faulting_plugin, false, left_, !burial.left};
 }
 
@@ -183,7 +183,8 @@ void MonitorLink::keep(const FailedStopsByDirectory& found) {
 
 void MonitorLink::sweep_later() {
   state_ = Unswept{host_.after(before_sweep_.next(), [this] {
-    state_ = Unswept{host_.clear(config_, [this](const Result<FailedStopsByDirectory>& found) { swept(found); }), true};
+    state_ = Unswept{
+        host_.clear(config_, [this](const Result<FailedStopsByDirectory>& found) { swept(found); }), true};
   })};
 }
 

@@ -48,7 +48,7 @@ class MonitorLink {
   struct Story {
     Instant greeted_at;
     monitor::FaultingPlugin faulting_plugin;  // the call in which a plug-in crashed or hung
-    std::string hung;          // why it was killed
+    std::string hung;                         // why it was killed
   };
   struct Running {
     std::unique_ptr<MonitorProcess> process;

@@ -23,7 +23,8 @@ MonitorLinkConfig complete(MonitorLinkConfig config, const FailedStopsByDirector
 
 }  // namespace
 
-MonitorPool::MonitorPool(MonitorHost& host, MonitorLinkConfig config, FailedStopsByDirectory left, Handlers handlers)
+MonitorPool::MonitorPool(MonitorHost& host, MonitorLinkConfig config, FailedStopsByDirectory left,
+                         Handlers handlers)
     : host_(host),
       config_(complete(std::move(config), left)),
       handlers_(std::move(handlers)),
