@@ -75,7 +75,7 @@ struct Capabilities {
   uint16_t types_mask = 0;            // bit n = type code n is supported; 0: the target does not say
   // Whether a victim is taken from the LUN by PREEMPT AND ABORT; else by PREEMPT and LOGICAL UNIT RESET.
   // Linux' own target (LIO) has the command, but one that meets a write may hang it, for all initiators and
-  // until it is booted: docs/decisions/0005.
+  // until it is booted: docs/internals/decisions/0005.
   bool may_abort() const { return preempt_and_abort && !is_linux_target(); }
   // By what it answers: many appliances ship it under their own name.
   bool is_linux_target() const;

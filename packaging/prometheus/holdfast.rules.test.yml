@@ -21,7 +21,7 @@ tests:
           - exp_labels: {severity: critical, job: prod, group: web}
             exp_annotations:
               summary: "Group web of prod failed"
-              description: "No node runs it. See: holdfast why group web"
+              description: "The group is not running on any node. See: holdfast why group web"
       - eval_time: 2m
         alertname: HoldfastGroupFailed
         exp_alerts: []
@@ -34,13 +34,13 @@ tests:
           - exp_labels: {severity: critical, job: prod, node: n3}
             exp_annotations:
               summary: "Node n3 of prod is down"
-              description: "Its groups run elsewhere. See: holdfast postmortem"
+              description: "Check that the groups of the node have failed over. See: holdfast postmortem"
       - eval_time: 2m
         alertname: HoldfastFailover
         exp_alerts:
           - exp_labels: {severity: info, job: prod, cause: node}
             exp_annotations:
-              summary: "A group of prod has changed its node (node)"
+              summary: "A group of prod has moved to another node (node)"
               description: "See: holdfast postmortem"
   - interval: 1d
     input_series:
@@ -58,4 +58,4 @@ tests:
           - exp_labels: {severity: warning, job: prod}
             exp_annotations:
               summary: "No node of prod has made a backup for three days"
-              description: "journalctl -u holdfast-backup"
+              description: "See: journalctl -u holdfast-backup"

@@ -1,4 +1,4 @@
-# Alert rules for Holdfast. Each node tells of the whole cluster, so that several agree: 'by' leaves one alert of them.
+# Alert rules for Holdfast. Every node reports the whole cluster, and 'by' merges the reports into one alert.
 # One job for each cluster in prometheus.yml; its name is the label `job`.
 groups:
   - name: holdfast
@@ -8,40 +8,40 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Group {{ $labels.group }} of {{ $labels.job }} failed"
-          description: "No node runs it. See: holdfast why group {{ $labels.group }}"
+          description: "The group is not running on any node. See: holdfast why group {{ $labels.group }}"
       - alert: HoldfastNodeDown
         expr: max by (job, node) (holdfast_node_state{state="Down"}) == 1
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: "Node {{ $labels.node }} of {{ $labels.job }} is down"
-          description: "Its groups run elsewhere. See: holdfast postmortem"
+          description: "Check that the groups of the node have failed over. See: holdfast postmortem"
       - alert: HoldfastQuorumUnreachable
         expr: max by (job, instance) (holdfast_quorum_state{state=~"degraded|unreachable"}) == 1
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} does not reach the quorum LUN"
-          description: "Groups go on, changes wait. See: holdfast quorum status"
+          summary: "{{ $labels.instance }} cannot reach the quorum LUN"
+          description: "Groups keep running, but changes may be blocked. See: holdfast quorum status"
       - alert: HoldfastLeftBehind
         expr: max by (job) (holdfast_left_behind) > 0
         labels: {severity: critical}
         annotations:
-          summary: "Something of {{ $labels.job }} could not be ended on a node"
-          description: "No other node starts it meanwhile. 'holdfast cluster status' says what to do."
+          summary: "A resource of {{ $labels.job }} failed to stop"
+          description: "The resource cannot start on another node. See: holdfast cluster status"
       - alert: HoldfastServiceSilent
         expr: holdfast_up == 0 or holdfast_member == 0
         for: 3m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} takes no part in its cluster"
-          description: "See there: systemctl status holdfastd"
+          summary: "{{ $labels.instance }} is not a member of its cluster"
+          description: "Run on that node: systemctl status holdfastd"
       - alert: HoldfastNotReady
         expr: max by (job, node) (holdfast_node_obstacles) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Node {{ $labels.node }} of {{ $labels.job }} could not take every group"
+          summary: "Node {{ $labels.node }} of {{ $labels.job }} cannot run every group"
           description: "See: holdfast group drill"
       - alert: HoldfastQuorumPathDown
         expr: min by (job, instance, path) (holdfast_quorum_path_up) == 0
@@ -49,12 +49,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has lost a path to the quorum LUN"
-          description: "The others are used. See: holdfast quorum status"
+          description: "The node uses its remaining paths. See: holdfast quorum status"
       - alert: HoldfastCertificateEnds
         expr: holdfast_certificate_expiry_timestamp_seconds - time() < 21 * 86400
         labels: {severity: warning}
         annotations:
-          summary: "The certificate of {{ $labels.instance }} ends in less than three weeks"
+          summary: "The certificate of {{ $labels.instance }} expires in less than three weeks"
           description: "See /usr/share/doc/holdfast/guides/replace-a-node.md"
       - alert: HoldfastUnsavedFiles
         expr: max by (job, group) (holdfast_group_unsaved_files) > 0
@@ -68,10 +68,10 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "No node of {{ $labels.job }} has made a backup for three days"
-          description: "journalctl -u holdfast-backup"
+          description: "See: journalctl -u holdfast-backup"
       - alert: HoldfastFailover
         expr: max by (job, cause) (increase(holdfast_failover_duration_seconds_count{cause!="planned"}[5m])) > 0
         labels: {severity: info}
         annotations:
-          summary: "A group of {{ $labels.job }} has changed its node ({{ $labels.cause }})"
+          summary: "A group of {{ $labels.job }} has moved to another node ({{ $labels.cause }})"
           description: "See: holdfast postmortem"

@@ -124,4 +124,4 @@ def test_a_mail_can_be_read(node, listen, programs):
     wait_for("it arrives", lambda: sent() and letter.exists(), 30)
     mail = email.message_from_bytes(letter.read_bytes(), policy=email.policy.default)
     assert (mail["To"], mail["Subject"], mail["Auto-Submitted"]) == ("ops@example.com", "[test] this is a test", "auto-generated")
-    assert "Told by node n1." in mail.get_content()
+    assert "Sent by node n1." in mail.get_content()

@@ -67,7 +67,7 @@ def test_a_disk_that_is_used_is_only_read():
         data, disk = c.target.add_lun(2, 64, b"somebody's data"), c.target.add_lun(3, 64)
         n1.cli("group", "create", "db", "PersistentState=0")
         n1.cli("resource", "create", "disk", "--group", "db", "--type", "physical-disk", f"Device={disk}")
-        for url, why in ((data, "it holds data"), (disk, "it is the disk of resource 'disk'"), (c.target.url, "it is the quorum LUN")):
+        for url, why in ((data, "contains data"), (disk, "belongs to resource 'disk'"), (c.target.url, "is the quorum LUN")):
             status, report = check(n1, "--disk", url)
             assert status == 1 and f"was only read: {why}" in said(report), report
         assert (c.folder / "lun2.img").read_bytes().strip(b"\0") == b"somebody's data"
@@ -79,9 +79,9 @@ def test_a_disk_that_is_used_is_only_read():
             ip_in(c.switch, "link", "set", "dev", port, "mtu", "1400")
         status, report = check(n1)
         assert status == 1 and {it["item"] for it in report["findings"]} == {"networks"}, report
-        assert "packets of more than 1400 bytes do not get to n2 on network 'a'" in said(report)
+        assert "Packets of more than 1400 bytes do not get to n2 on network 'a'" in said(report)
         c.target.remove_lun(3)
-        assert "n2 disks: it does not get at the disk of 'disk'" in said(check(n1)[1])
+        assert "n2 disks: Cannot access the disk of 'disk'" in said(check(n1)[1])
 
 
 SSH = """#!/bin/sh
@@ -104,8 +104,8 @@ def test_machines_are_compared_before_they_are_a_cluster(tmp_path):
 
         report = compare("n1", "n2")
         assert [node["items"]["networks"] for node in report["nodes"]] == ["ok", "ok"], report
-        assert "there is no disk that all machines see" in said(report)
+        assert "No disk is shared by all machines" in said(report)
         assert any("10.99.1.0/24, 10.99.2.0/24" in remark for remark in report["remarks"])
         c.nodes[1].block(c.nodes[0], nets=("b",))
-        assert "n1 networks: port 7420 of n2 at 10.99.2.2 does not answer" in said(compare("n1", "n2"))
+        assert "n1 networks: Cannot reach port 7420 of n2 at 10.99.2.2" in said(compare("n1", "n2"))
         assert "n9 service" in said(compare("n1", "n9"))

@@ -17,20 +17,20 @@ DATA = "10.99.3.253"
 COMMAND = re.compile(r"\b(apt|chmod|df|holdfast|ip|iscsiadm|journalctl|modprobe|mount|namei|nft|nsupdate|scp|sed|sysctl|systemctl|umount|useradd) [-+\w/']")
 #: As those of the drill.
 OWN_FAULTS = FAULTS | {
-    "udp-in": (INPUT % "iifname b udp dport 7420 drop", "hears nothing of n1 on network 'b'", UNFILTER),
-    "udp-out": (DROP % "oifname b udp dport 7420", "hears nothing of n2 on network 'b'", UNFILTER),
-    "one-pair": (INPUT % "ip saddr 10.99.2.3 drop", "hears nothing of n3 on network 'b'", UNFILTER),
-    "tcp-dropped": (INPUT % "iifname b tcp dport 7420 ct state new drop", "no TCP connection to n2 on network 'b'", UNFILTER),
-    "tcp-out": (DROP % "oifname b tcp dport 7420 tcp flags == syn", "no TCP connection to n1 on network 'b'", UNFILTER),
+    "udp-in": (INPUT % "iifname b udp dport 7420 drop", "no heartbeats from n1 on network 'b'", UNFILTER),
+    "udp-out": (DROP % "oifname b udp dport 7420", "no heartbeats from n2 on network 'b'", UNFILTER),
+    "one-pair": (INPUT % "ip saddr 10.99.2.3 drop", "no heartbeats from n3 on network 'b'", UNFILTER),
+    "tcp-dropped": (INPUT % "iifname b tcp dport 7420 ct state new drop", "TCP connection to n2 on network 'b'", UNFILTER),
+    "tcp-out": (DROP % "oifname b tcp dport 7420 tcp flags == syn", "TCP connection to n1 on network 'b'", UNFILTER),
     "loss": (INPUT % "iifname b icmp type echo-request icmp sequence & 1 == 1 drop", "pings to n2 on network 'b' were lost", UNFILTER),
     "jumbo": ("ip link set dev b mtu 9000", "though b sends 9000", "ip link set dev b mtu 1500"),
-    "interface-down": ("ip link set dev b down", "hears nothing of n2 on network 'b'", "ip link set dev b up"),
+    "interface-down": ("ip link set dev b down", "no heartbeats from n2 on network 'b'", "ip link set dev b up"),
     "no-address": ("ip addr del 10.99.2.2/24 dev b", "on network 'b'", "ip addr add 10.99.2.2/24 dev b"),
     "quorum-portal": (DROP % "ip daddr 10.99.3.254", "quorum LUN", UNFILTER),
-    "data-portal": (DROP % f"ip daddr {DATA}", "does not get at the disk of 'disk'", UNFILTER),
+    "data-portal": (DROP % f"ip daddr {DATA}", "Cannot access the disk of 'disk'", UNFILTER),
     "full": ("mount -t tmpfs -o size=8m none $1/state", "MiB are free", "umount $1/state"),
     "read-only": ("mount -o bind,ro $1/state $1/state", "read-only", "umount -l $1/state"),
-    "fstab": ("echo 'none /srv/data tmpfs defaults' >fstab; mount --bind fstab /etc/fstab", "/etc/fstab mounts something", "umount /etc/fstab"),
+    "fstab": ("echo 'none /srv/data tmpfs defaults' >fstab; mount --bind fstab /etc/fstab", "/etc/fstab mounts", "umount /etc/fstab"),
 }
 
 
@@ -88,7 +88,7 @@ def test_the_command_that_is_named_mends_it(three, fault):
         wait_for("it is sound again", lambda: not findings(three), 60)
 
 
-@pytest.mark.parametrize("plant, said, mend", [("down", "hears nothing of n2", "up"), ("mtu 1400", "more than 1400 bytes", "mtu 1500")])
+@pytest.mark.parametrize("plant, said, mend", [("down", "no heartbeats from n2", "up"), ("mtu 1400", "more than 1400 bytes", "mtu 1500")])
 def test_at_the_switch(three, plant, said, mend):
     ip_in(three.switch, "link", "set", "dev", "b2", *plant.split())
     try:
@@ -105,7 +105,7 @@ def test_the_storage_does_not_admit_it(three):
         admit("bind", node.address["san"])
     admit("unbind", "ALL")
     try:
-        is_named(three, "does not get at the disk of 'disk'")
+        is_named(three, "Cannot access the disk of 'disk'")
     finally:
         admit("bind", "ALL")
 
@@ -133,4 +133,4 @@ def test_its_watchdog_is_not_there(three):
     node = three.nodes[1]
     node.config.write_text(node.config.read_text().replace('device = ""', f'device = "{node.folder}/watchdog"'))
     three.upgrade(node, BUILD)
-    is_named(three, "no such watchdog")
+    is_named(three, "watchdog device")

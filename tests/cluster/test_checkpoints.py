@@ -90,7 +90,7 @@ def test_an_older_version_comes_back(tmp_path):
         assert (shown["path"], shown["bytes"], shown["owner"], shown["kind"]) == ("/srv/app.conf", 6, "root", "file"), shown
         (change,) = n2.json("checkpoint", "diff", "app", str(first), str(second))["changes"]
         assert change["what"] == ["content"] and change["diff"] == "@@ -1 +1 @@\n-first\n+second\n", change
-        assert "nothing differs" in owner.cli("checkpoint", "diff", "app").stdout
+        assert "No differences" in owner.cli("checkpoint", "diff", "app").stdout
         refused = n1.cli("checkpoint", "restore", "app", str(first), check=False)
         assert refused.returncode == 1 and "offline" in refused.stderr
         n1.cli("checkpoint", "save", "app", str(tmp_path / "saved"))
@@ -295,7 +295,7 @@ def test_a_backup_is_open_and_a_quorum_sealed(tmp_path):
         wait_for("it is captured", lambda: n1.json("checkpoint", "list")[0]["versions"])
         n1.cli("backup", "create", file)
         told = n1.json("backup", "restore", file, "--yes")["files"]
-        assert told[0]["remark"] == "they are the same", told
+        assert told[0]["remark"] == "they match the backup", told
         key = (n1.folder / "etc/tls/checkpoint.key").read_text()
 
         def place() -> dict:

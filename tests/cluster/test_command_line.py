@@ -32,7 +32,7 @@ def test_a_configuration_is_read_however_it_was_saved(node):
     latin = node.folder / "latin.toml"
     latin.write_bytes(toml.replace("[cluster]", "[cluster]\nDescription = 'gr\u00fc\u00df'").encode("latin-1"))
     refused = node.cli("apply", str(latin), check=False)
-    assert refused.returncode == 1 and ":2: this is no UTF-8" in refused.stderr, refused
+    assert refused.returncode == 1 and ":2: invalid UTF-8" in refused.stderr, refused
 
 
 def test_keys_and_passwords_are_read_however_they_were_saved(node):
@@ -68,7 +68,7 @@ def test_a_group_from_a_template_is_there_at_once(node):
     group = node.json("group", "show", "proxy")
     assert [group["resources"], group["properties"]["FailoverThreshold"]] == [["proxy-ip", "proxy-service"], "3"], group
     again = node.cli("--yes", "group", "create", "proxy", "--template", template, "Address=127.0.0.80", "Unit=nginx", check=False)
-    assert again.returncode == 1 and "there is a group 'proxy' already" in again.stderr, again
+    assert again.returncode == 1 and "'proxy': the group already exists" in again.stderr, again
     node.cli("--yes", "group", "delete", "proxy", "--force")
 
 
@@ -76,7 +76,7 @@ def test_an_export_to_a_full_disk_fails(node):
     program = f"{node.build}/bin/holdfast --socket {node.socket}"
     for verb in ("cluster export", "--json cluster export", "db export"):
         done = node.exec("sh", "-c", f"{program} {verb} >/dev/full", check=False)
-        assert done.returncode == 1 and "could not be written" in done.stderr, (verb, done)
+        assert done.returncode == 1 and "Cannot write the output" in done.stderr, (verb, done)
     # Who has read enough is no error.
     assert node.exec("sh", "-c", f"{program} db export | head -c 1", check=False).stderr == ""
 
@@ -138,7 +138,7 @@ def test_it_says_where_and_what_is_left_to_do():
         wait_for("it knows that it was evicted", lambda: "evicted" in n2.status()["phase_reason"], 60)
         n2.stop()
         said = n2.cli("cluster", "destroy", "--yes", "--config", str(n2.config)).stdout
-        assert "still know" not in said, said
+        assert "still list" not in said, said
 
 
 def test_a_pipe_gets_whole_lines(node):

@@ -130,7 +130,7 @@ def test_files_of_a_user_take_no_secret_away(three, tmp_path):
     assert "nothing to change" in n1.exec(*command, "apply", "-", "--yes", input=export.stdout).stdout
     part = as_nobody(n1, "db", "export", "resources/app").stdout
     imported = n1.exec(*command, "db", "import", "-", input=part)
-    assert "nothing to change" in imported.stdout and "so it stays as it is: Environment" in imported.stderr, imported
+    assert "nothing to change" in imported.stdout and "omits this secret: Environment" in imported.stderr, imported
     folder = tmp_path / "of-nobody"
     folder.mkdir()
     for each in (folder, *list(folder.parents)[:-2]):
@@ -141,7 +141,7 @@ def test_files_of_a_user_take_no_secret_away(three, tmp_path):
     assert "nothing to change" in n1.cli("backup", "restore", str(folder / "backup"), "--yes").stdout
     n1.cli("resource", "delete", "app")
     refused = n1.cli("backup", "restore", str(folder / "backup"), "--yes", check=False)
-    assert refused.returncode == 1 and "withheld" in refused.stderr, refused
+    assert refused.returncode == 1 and "export" in refused.stderr, refused
     n1.cli("group", "delete", "app")
 
 

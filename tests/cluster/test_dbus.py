@@ -100,18 +100,18 @@ def test_questions_of_the_command_line(two, bus):
     supposed = ("asasa(sssasb)", "0", "0", "1", "group-move", "web", other, "0", "false")
     forecast = json.loads(bus.call(PATH, "", "WhatIf", *supposed, user="nobody")[0])
     assert [(m["group"], m["from"], m["to"]) for m in forecast["moves"]] == [("web", place, other)], forecast
-    assert "there is no command 'group-fly'" in bus.refused("root", PATH, NAME, "WhatIf", "asasa(sssasb)", "0", "0", "1", "group-fly", "web", "", "0", "false")
+    assert "'group-fly'" in bus.refused("root", PATH, NAME, "WhatIf", "asasa(sssasb)", "0", "0", "1", "group-fly", "web", "", "0", "false")
     n1.cli("group", "move", "web", other)
     events = [json.loads(line) for line in bus.call(PATH, "", "Events", "as", "1", "VALUE", user="nobody")[0].splitlines()]
     assert ("groups/web:Owner", other[1:]) in [(e["object"], e["new_value"]) for e in events], events
     assert {e["kind"] for e in events} == {"VALUE"}
-    assert "no kind of events 'GROUP'" in bus.refused("nobody", PATH, NAME, "Events", "as", "1", "GROUP")
+    assert "'GROUP' is not an event kind" in bus.refused("nobody", PATH, NAME, "Events", "as", "1", "GROUP")
     newest = json.loads(bus.call(PATH, "", "Failovers", user="nobody")[0])[-1]
     assert (newest["group"], newest["to"]) == ("web", other), newest
     told = json.loads(bus.call(PATH, "", "Postmortem", "s", newest["id"], user="nobody")[0])
     assert told["id"] == newest["id"] and "placement" in [step["name"] for step in told["steps"]], told
-    assert "no failover '--list' is known here" in bus.busctl("call", "--", NAME, PATH, NAME, "Postmortem", "s", "--list", check=False).stderr
-    assert "run it as root" in bus.refused("nobody", PATH, NAME, "Check")
+    assert "Cannot find the failover '--list'" in bus.busctl("call", "--", NAME, PATH, NAME, "Postmortem", "s", "--list", check=False).stderr
+    assert "as root" in bus.refused("nobody", PATH, NAME, "Check")
     check = json.loads(bus.call(PATH, "", "Check")[0])
     assert [node["node"] for node in check["nodes"]] == ["n1", "n2"] and check["nodes"][1]["items"]["service"] == "ok", check
 
@@ -119,10 +119,10 @@ def test_questions_of_the_command_line(two, bus):
 def test_who_may_change(two, bus):
     move = (GROUP, f"{NAME}.Group", "Move", "s", "")
     why = bus.refused("nobody", *move)
-    assert "only root and members of group holdfast-admin" in why and "polkit, which could allow it to others, is not installed" in why, why
+    assert "only root and members of group holdfast-admin" in why and "polkit, which could authorize other users, is not installed" in why, why
     bus.start_polkit()
     why = bus.refused("nobody", *move)
-    assert "polkit wants a password" in why, why
+    assert "polkit requires a password" in why, why
     bus.call(GROUP, ".Group", "Set", "as", "1", "FailoverThreshold=7", user="daemon")
     newest = two.nodes[0].json("log", "groups/web", "--limit", "1")[0]
     assert "asked by root via D-Bus for daemon" in newest["cause"] and newest["changes"][0]["new_value"] == 7, newest
@@ -180,8 +180,8 @@ def test_going_back_takes_the_right_to_change(two, bus):
     good = n1.json("log", "--limit", "1")[0]["sequence"]
     n1.cli("group", "set", "web", "FailoverThreshold=6")
     bus.start_polkit()
-    assert "polkit wants a password" in bus.refused("nobody", PATH, NAME, "Rollback", "tb", str(good), "false")
-    assert "polkit wants a password" in bus.refused("nobody", PATH, NAME, "Log", "stu", "", "0", "5")
+    assert "polkit requires a password" in bus.refused("nobody", PATH, NAME, "Rollback", "tb", str(good), "false")
+    assert "polkit requires a password" in bus.refused("nobody", PATH, NAME, "Log", "stu", "", "0", "5")
     assert "nodes" in json.loads(bus.call(PATH, "", "Check", user="daemon")[0])
     shown = json.loads(bus.call(PATH, "", "Rollback", "tb", str(good), "true", user="daemon")[0])
     assert not shown["done"] and len(shown["changes"]) == 1 and "FailoverThreshold" in shown["changes"][0], shown

@@ -23,7 +23,7 @@ def test_another_node_answers(three):
     seen = ask(first, "cluster", "status", "--json")
     assert json.loads(seen.stdout)["node_name"] == "n2"
     assert json.loads(seen.stderr)["node"] == "n2"
-    assert ask(first, "group", "list").stderr.startswith("holdfast: node n2 answers, since ")
+    assert ask(first, "group", "list").stderr.startswith("holdfast: The local holdfastd is unavailable; using node n2")
     home = online_on(three, "web", second)
     to = "n3" if home == "n2" else "n2"
     ask(first, "group", "move", "web", to)
@@ -33,7 +33,7 @@ def test_another_node_answers(three):
 
     assert json.loads(ask(first, "--node", "n3", "cluster", "status", "--json").stdout)["node_name"] == "n3"
     unknown = ask(first, "--node", "n9", "cluster", "status", check=False)
-    assert unknown.returncode == 1 and "'n9': no such node" in unknown.stderr and "n1, n2, n3" in unknown.stderr
+    assert unknown.returncode == 1 and "'n9': the node does not exist" in unknown.stderr and "n1, n2, n3" in unknown.stderr
     # What only this machine's service can do says so.
     local = ask(first, "node", "add", "n4", "--address", "a=10.99.1.4", "--address", "b=10.99.2.4", check=False)
     assert local.returncode == 3 and str(first.socket) in local.stderr

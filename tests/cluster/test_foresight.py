@@ -26,15 +26,15 @@ def test_a_node_that_could_not_take_a_group_is_named_and_avoided():
         ip_in(n2.ns, "addr", "add", f"{address}/24", "dev", "b")  # as somebody has configured it for good
         status, said = drill(n1, "web")
         assert status == 1 and said["n3"] == "yes"
-        assert "is configured on this node without Holdfast" in said["n2"]
+        assert "is configured on this node outside Holdfast" in said["n2"]
         # The timers of all nodes run at the same moment.
         weekly = [n.cli("--config", str(n.config), "group", "drill", "--scheduled").stdout for n in c.nodes]
         assert [text for text in weekly if text] == [weekly[0]] and "node n2 could not take group 'web'" in weekly[0], weekly
-        wait_for("the status says so", lambda: "node 'n2' could not take 'web': address" in warnings(n1), 30)
+        wait_for("the status says so", lambda: "node 'n2' cannot run 'web': address" in warnings(n1), 30)
         n1.power_loss()
         wait_for("another node takes it", lambda: c.group_online("web", n3) == "n3", 15)
         ip_in(n2.ns, "addr", "del", f"{address}/24", "dev", "b")
-        wait_for("it is forgotten", lambda: "could not take" not in warnings(n3), 40)
+        wait_for("it is forgotten", lambda: "cannot run" not in warnings(n3), 40)
 
 
 def test_a_node_whose_disk_is_full_says_so_and_takes_groups():
@@ -76,6 +76,6 @@ def test_the_check_finds_nothing_in_a_sound_cluster_and_names_what_is_planted():
             return {(finding["node"], finding["item"]) for finding in report["findings"]}
 
         wait_for("both are named", lambda: found() == {("n2", "networks"), ("n3", "takeover")}, 20)
-        assert "hears nothing of n3" in (c.folder / "report.html").read_text()
+        assert "no heartbeats from n3" in (c.folder / "report.html").read_text()
         n3.stop()
         wait_for("a node that is down", lambda: found() == {("n3", "service")}, 20)

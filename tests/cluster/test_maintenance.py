@@ -148,7 +148,7 @@ def test_what_was_lost_meanwhile_is_started_again(web):
     first.exec("kill", "-9", str(pid))
     first.start()
     wait_for("the failure is counted", lambda: resource(second, "web-srv")["restarts"] == 1 and pid_of(second, "web-srv") != pid)
-    assert "was killed by signal 9" in first.log.read_text()
+    assert "killed by signal 9" in first.log.read_text()
 
     pid = pid_of(second, "web-srv")
     first.kill_service_and_monitors()
@@ -160,7 +160,7 @@ def test_what_was_lost_meanwhile_is_started_again(web):
 def test_a_dead_node_keeps_its_groups_until_a_person_knows_better(web):
     first, second = web.nodes
     asked = first.cli("node", "maintenance", "n1", "--for", "1h", check=False)
-    assert asked.returncode == 2 and "even if it dies" in asked.stderr
+    assert asked.returncode == 2 and "even if the node dies" in asked.stderr
     begin(first, "1h")
     first.power_loss()
     assert web.wait_members([second])["groups"][0]["owner"] == "n1"

@@ -95,7 +95,7 @@ def test_a_plug_in_that_could_not_be_loaded_is_tried_again(tmp_path):
         node.cli("group", "create", "late")
         node.cli("resource", "create", "late", "--group", "late", "--type", "actor", "--force", "RestartDelay=100", "RestartThreshold=1000000")
         node.cli("--wait", "0", "group", "online", "late")
-        wait_for("the reason is told", lambda: b"Failed (cannot load the plug-in" in node.log.read_bytes(), 20)
+        wait_for("the reason is told", lambda: b"Failed (Cannot load the plug-in" in node.log.read_bytes(), 20)
         (tmp_path / "new").write_bytes(whole)
         (tmp_path / "new").rename(plugin)
         wait_for("it is online", lambda: online(node, "late"), 20)

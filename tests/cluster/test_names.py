@@ -147,7 +147,7 @@ def test_records_converge_on_the_configuration(three, name_server):
     first.cli("resource", "create", "name", "--group", "db", "--type", "network-name", "Name=db.cluster.test", f"DnsServer={SERVER}",
               f"KeyFile={name_server}", "UpdateTimeout=2000", "Dependencies=ip1|ip2")
     converges("db.cluster.test", 121, 122)
-    assert "go offline with it" not in first.cli("resource", "offline", "ip1").stdout
+    assert "also stop" not in first.cli("resource", "offline", "ip1").stdout
     converges("db.cluster.test", 122)
     first.cli("resource", "set", "ip1", "Address=10.99.1.123")
     first.cli("resource", "online", "ip1")

@@ -52,7 +52,7 @@ def test_an_address_from_dhcp_stays(node):
     node.sh("ip address add 10.99.1.77/24 dev a valid_lft 600 preferred_lft 600")
     node.cli("resource", "create", "ip", "--group", "g", "--type", "ip-address", "Address=10.99.1.77", "ValidLifetime=3600", "RestartAction=0")
     node.cli("group", "online", "g", check=False)
-    assert "without Holdfast" in message(node, "ip")
+    assert "outside Holdfast" in message(node, "ip")
     node.cli("group", "offline", "g")
     assert node.has_address("10.99.1.77")
 

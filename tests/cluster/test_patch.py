@@ -22,7 +22,7 @@ def test_node_by_node_with_reboots_and_this_one_last():
         done = machines.holdfast(n1, "--yes", "cluster", "patch", "--", "sh", "-c", PATCH)
         assert done.returncode == 0, done
         assert machines.boots == ["n2", "n3"], "its own reboot is left to the person"
-        assert "n1: all others are done" in done.stdout and "n2 | patched" in done.stdout, done
+        assert "all other nodes are done" in done.stdout and "n2 | patched" in done.stdout, done
         for node in c.nodes:
             seen = json.loads((node.folder / "seen").read_text())
             assert {n["name"]: n["state_text"] for n in seen["nodes"]} == {n.name: "Paused" if n is node else "Up" for n in c.nodes}
@@ -47,7 +47,7 @@ def test_it_stops_at_the_first_failure_and_says_how_to_go_on():
         broken = 'test ! -e "$HERE/broken" || { echo "no space left"; exit 100; }'
         n3.folder.joinpath("broken").touch()
         stopped = machines.holdfast(n1, "--yes", "cluster", "patch", "--no-reboot", "--", "sh", "-c", broken)
-        assert stopped.returncode == 1 and "stopped at node n3: the command ended with 100; done: n2" in stopped.stderr, stopped
+        assert stopped.returncode == 1 and "node n3: the command exited with 100" in stopped.stderr, stopped
         assert "n3 | no space left" in stopped.stdout and "--resume" in stopped.stderr
         assert {n["name"]: n["state_text"] for n in n1.status()["nodes"]} == {"n1": "Up", "n2": "Up", "n3": "Paused"}
         second = machines.holdfast(n2, "--yes", "cluster", "patch", "--", "true")

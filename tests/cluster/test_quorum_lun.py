@@ -14,7 +14,7 @@ def test_the_quorum_moves_to_any_node_that_reaches_it():
 
         n3.block_portal(c.target.url.split("/")[2].split(":")[0])
         wait_for("n1 knows", lambda: not any(n.get("reaches_lun") for n in n1.status()["nodes"] if n["name"] == "n3"))
-        with pytest.raises(Failure, match="the quorum stays where it is: n3 does not reach the quorum LUN"):
+        with pytest.raises(Failure, match="n3 cannot reach the quorum LUN"):
             n2.cli("quorum", "move", "n3")
         n3.unblock_portal()
         wait_for("n1 knows", lambda: all(n.get("reaches_lun") for n in n1.status()["nodes"]))
@@ -60,8 +60,8 @@ def test_what_does_not_fit_is_refused():
     with Cluster(2) as c:
         n1 = c.nodes[0]
         small, used, itself = c.target.add_lun(2, 16), c.target.add_lun(3, 48, b"somebody's data"), c.target.url
-        for device, why in ((small, "needed"), (used, "something else is on it"), (c.target.url[:-1] + "9", "opened"),
-                            ("/srv/quorum", "no LUN that every node can find")):
+        for device, why in ((small, "needed"), (used, "contains other data"), (c.target.url[:-1] + "9", "opened"),
+                            ("/srv/quorum", "the same LUN on every node")):
             try:
                 n1.cli("quorum", "replace", device)
             except Failure as refused:

@@ -105,7 +105,7 @@ def test_a_lost_authority_is_replaced_while_all_goes_on(three):
     # Once more, and a node dies in the middle of it: the others wait, and it comes back whatever it knew.
     third.cli("--wait", "0", *replace)
     second.kill_all()
-    wait_for("the others believe both", lambda: first.cli("cluster", "authority").stdout.count("the old and the new") >= 2)
+    wait_for("the others believe both", lambda: first.cli("cluster", "authority").stdout.count("the old CA and the new CA") >= 2)
     second.start()
     wait_for("it is replaced", lambda: not first.json("cluster", "authority")["replacing"], 90, every=1)
     first.stop()

@@ -88,7 +88,7 @@ def test_a_group_is_back_soon_after_its_network():
         for node in c.nodes:
             node.port("a", False)
         wait_for("it has failed", lambda: any(g["state_text"] == "Failed" for g in c.nodes[0].status()["groups"]), 60)
-        wait_for("why says what for", lambda: "it waits for 'n2': its network interface a" in c.nodes[0].cli("why", "group", "web").stdout)
+        wait_for("why says what for", lambda: "node 'n2' is not ready: network interface a" in c.nodes[0].cli("why", "group", "web").stdout)
         for node in c.nodes:
             node.port("a", True)
         online_on(c, "web", c.nodes[0], 20)
@@ -106,7 +106,7 @@ def test_a_group_is_back_soon_after_its_target():
         n1.cli("group", "online", "db")
         for node in c.nodes:
             node.block_portal(c.second_portal)
-        wait_for("why says what for", lambda: "it waits for 'n2': it cannot log in" in n1.cli("why", "group", "db").stdout, 120, 0.5)
+        wait_for("why says what for", lambda: "node 'n2' is not ready: Cannot log in" in n1.cli("why", "group", "db").stdout, 120, 0.5)
         for node in c.nodes:
             node.unblock_portal()
         online_on(c, "db", n1, 40)

@@ -1,4 +1,4 @@
-"""The commands of docs/runbooks on a cluster that has been used. tests/README.md names the tests of the other runbooks."""
+"""The commands of the guides on a cluster that has been used. tests/README.md names the tests of the other runbooks."""
 import os
 import pathlib
 import re
@@ -10,7 +10,7 @@ from hfcluster import BUILD, Cluster, run, wait_for
 from machines import Machines
 from scenario import online_on
 
-RUNBOOKS = pathlib.Path(__file__).parents[2] / "docs/runbooks"
+RUNBOOKS = pathlib.Path(__file__).parents[2] / "docs/guides"
 
 
 def replace_machine(cluster, node, through):

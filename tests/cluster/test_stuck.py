@@ -76,7 +76,7 @@ def test_a_stop_that_fails_keeps_the_group_where_it_is(monkeypatch, how):
         wait_for("everybody knows", lambda: s.left(n3), 30)
         s.stays(3)
         (left,) = s.left(n3)
-        assert (left["resource"], left["node"]) == ("app", "n1") and left["since_ms"] and "restart that machine" in left["remedy"]
+        assert (left["resource"], left["node"]) == ("app", "n1") and left["since_ms"] and "reboot that node" in left["remedy"]
         assert any("may still run on node 'n1'" in w for w in n3.status()["warnings"])
         assert any("may still run on node 'n1'" in w for w in n3.json("why", "group", "app")["because"])
         s.script.unlink()
@@ -93,7 +93,7 @@ def test_nobody_starts_what_no_sweep_has_seen(monkeypatch):
         run("kill", "-9", s.monitor())
         wait_for("everybody knows", lambda: s.left(n3), 30)
         s.stays(3)
-        assert "nobody could look" in s.left(n3)[0]["what"], s.left(n3)
+        assert "the cleanup failed" in s.left(n3)[0]["what"], s.left(n3)
         s.owner.exec("ip", "addr", "del", f"{ADDRESS}/24", "dev", "a")  # by hand, and then says so
         notes.unlink()
         wait_for("it goes on by itself", lambda: c.group_online("app", n3) and not s.left(n3), 60)

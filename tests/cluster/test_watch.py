@@ -37,7 +37,7 @@ def test_a_group_is_moved_by_keys():
             wait_for("it is back", lambda: "GROUP" in screen(), 10)
             tmux("send-keys", "m")
             tmux("send-keys", "n2", "Enter")
-            wait_for("what would come of it", lambda: "this is a forecast" in screen(), 10)
+            wait_for("what would come of it", lambda: "This is a preview" in screen(), 10)
             tmux("send-keys", "y")
             wait_for("it has moved", lambda: "group web is Online on n2" in screen(), 15)
             n2.power_loss()

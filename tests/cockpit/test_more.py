@@ -43,7 +43,7 @@ def test_every_size(two, desk, pictures, width, dark):
     two.nodes[0].cli("group", "move", "web")
     desk.browser.size(width, 900, dark)
     page = desk.open()
-    views = {"": "Last events", "groups/web": "Where it could go", "failovers": "moved as an administrator asked", "changes": "Update",
+    views = {"": "Last events", "groups/web": "Candidate nodes", "failovers": "moved as an administrator asked", "changes": "Update",
              "quorum": "Registered keys", "check": "Check now"}
     for place, text in views.items():
         page.run(f"location.hash = '#/{place}'")
@@ -104,7 +104,7 @@ def test_a_service_that_hangs(two):
     try:
         page = desk.open()
         n2.signal_service(signal.SIGSTOP)
-        page.wait_text("has not answered for some seconds. What is shown is of", "#trouble", 30)
+        page.wait_text("has not answered for some seconds. The page shows the state at", "#trouble", 30)
         n2.signal_service(signal.SIGCONT)
         wait_for("nothing is wrong any more", lambda: page.text("#trouble") == "", 60, 0.1)
         assert n2.is_member()
@@ -129,7 +129,7 @@ def test_a_failover_is_drawn(pictures):
             page.wait_text("node 'n2' left the cluster", "main")
             page.run("document.querySelector('main a').click()")
             page.wait_text("detection", "svg")
-            assert "the last sign of life of n2" in page.text("main")
+            assert "the last heartbeat of n2" in page.text("main")
             page.picture(pictures / "power-loss.png")
             page.run("location.hash = '#/check'")
             page.click("Check now")

@@ -24,7 +24,7 @@ def test_whole_page(two, desk, pictures):
     # A move: shown first, then done. The keyboard is enough, and the focus comes back.
     page.run("document.querySelector('[aria-label=\"Move… web\"]').focus()")
     page.press("Enter")
-    page.wait_text(f"web goes from {here} to {there}", "dialog")
+    page.wait_text(f"web moves from {here} to {there}", "dialog")
     page.picture(pictures / "move.png")
     for _ in range(6):
         page.press("Tab")
@@ -41,10 +41,10 @@ def test_whole_page(two, desk, pictures):
     page.click("web")
     page.wait_text("web-srv", ".tree")
     assert page.run("document.querySelector('.tree [data-key=web-srv] ul li').dataset.key") == "web-ip"
-    page.wait_text("Where it could go")
+    page.wait_text("Candidate nodes")
     page.picture(pictures / "group.png")
     page.click("Why is web-ip Online?")
-    page.wait_text("What happened to it", "dialog")
+    page.wait_text("Recent events", "dialog")
     page.press("Escape")
     wait_for("the dialog is closed", lambda: not page.run("!!document.querySelector('dialog')"), 5)
 
@@ -59,10 +59,10 @@ def test_whole_page(two, desk, pictures):
     page.wait_text(HOSTILE)
     page.picture(pictures / "changes.png")
     before = n1.json("log", "--limit", "2")[1]["sequence"]
-    page.click(f"Go back to update {before}…")
+    page.click(f"Roll back to update {before}…")
     page.wait_text("This makes 1 change at once", "dialog")
     page.picture(pictures / "rollback.png")
-    page.click("Change the configuration back")
+    page.click("Roll back the configuration")
     page.wait_text(f"as after update {before}", "#news")
     assert n1.json("group", "show", "web")["properties"]["FailoverThreshold"] != "5"
 

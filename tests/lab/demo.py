@@ -57,15 +57,15 @@ def timeline(cluster: LabCluster, survivors: list, cut_wall_ms: float, first_rec
             elif kind == "QUORUM_STATE" and new == "won":
                 rows.append((at, node.name, f"arbitration won ({e['cause']})"))
             elif kind == "VIEW":
-                rows.append((at, node.name, f"regroup ended: {obj}"))
+                rows.append((at, node.name, f"new membership: {obj}"))
             elif kind == "CLUSTER_STATE" and new == "ready":
-                rows.append((at, node.name, f"updates go on ({obj})"))
+                rows.append((at, node.name, f"updates resume ({obj})"))
             elif kind == "GROUP_OWNER":
-                rows.append((at, node.name, f"group {obj} is given to {new} ({e['cause']})"))
+                rows.append((at, node.name, f"group {obj} assigned to {new} ({e['cause']})"))
             elif kind == "RESOURCE_STATE" and new == "Online":
                 rows.append((at, node.name, f"{obj} online"))
     if first_record_ms is not None:
-        rows.append((first_record_ms, "outside", "first record served again"))
+        rows.append((first_record_ms, "client", "first record served again"))
     print("\nTimeline, milliseconds after the power was cut:")
     for at, who, text in sorted(rows):
         print(f"  {at:8.0f}  {who:<8} {text}")
@@ -74,13 +74,13 @@ def timeline(cluster: LabCluster, survivors: list, cut_wall_ms: float, first_rec
 def main() -> int:
     with tempfile.TemporaryDirectory(prefix="holdfast-demo-") as folder:
         product = stage(Path(folder) / "product")
-        say("booting three nodes and the storage machine")
+        say("Booting three nodes and the storage machine")
         with Lab(nodes=3, product=product) as lab:
             lab.start()
             cluster = LabCluster(lab)
-            say("forming the cluster: create on node1, join on node2 and node3")
+            say("Creating the cluster on node1, and joining node2 and node3")
             cluster.form()
-            say("making the group: disk, ext4 on it, address, record service")
+            say("Creating a group: disk, ext4 file system, virtual IP and record service")
             cluster.make_group()
             witness = cluster.nodes[0]
             owner = cluster.wait_owner(witness)
@@ -92,20 +92,20 @@ def main() -> int:
 
             try:
                 cluster.wait("the first records are acknowledged", lambda: log.exists() and records() >= 50, 60)
-                say(f"the client writes; {owner.name} owns the group. Orderly move:")
+                say(f"The client is writing to {owner.name}. Moving the group")
                 target = next(n for n in cluster.nodes if n is not owner)
                 target.check(f"holdfast --wait 60 group move records {target.name}", timeout=90)
                 cluster.wait_owner(target, other_than=owner)
                 acked = records()
-                cluster.wait("records go on", lambda: records() >= acked + 50, 60)
+                cluster.wait("records resume", lambda: records() >= acked + 50, 60)
                 survivor = next(n for n in cluster.nodes if n is not target)
-                say(f"moved to {target.name}. Cutting its power:")
+                say(f"Moved to {target.name}. Cutting its power")
                 cut_mono, cut_wall = time.monotonic(), time.time() * 1000
                 target.power_cut()
                 cluster.wait_owner(survivor, other_than=target)
                 acked = records()
-                cluster.wait("records go on after the cut", lambda: records() >= acked + 50, 60)
-                say("the group is online again")
+                cluster.wait("records resume after the cut", lambda: records() >= acked + 50, 60)
+                say("The group is online again")
             finally:
                 client.send_signal(signal.SIGTERM)
                 text, _ = client.communicate(timeout=120)
@@ -117,7 +117,7 @@ def main() -> int:
             print(f"\nrecords acknowledged: {report['acked']}\nrecords lost:         {report['lost']}\n"
                   f"longest outage:       {report['longest_outage']:.1f} s")
             good = client.returncode == 0 and report["lost"] == 0 and report["verified"]
-            print("verdict: " + ("nothing that was acknowledged is lost" if good else "FAILED"))
+            print("Result: " + ("no acknowledged record was lost" if good else "FAILED"))
             return 0 if good else 1
 
 

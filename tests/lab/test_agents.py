@@ -105,6 +105,6 @@ def test_it_starts_fails_stops_and_gives_up(cluster, name):
     node.check(f"holdfast resource set {name} StartTimeout=1ms RestartAction=DontRestart")
     node.run(f"holdfast --wait 60 group online {name}", timeout=90)
     cluster.wait(f"{name} has failed", lambda: resource()["state_text"] == "Failed", 60)
-    assert "did not end within 1 ms" in resource()["message"]
+    assert "did not finish within 1 ms" in resource()["message"]
     assert not there()
     node.check(f"holdfast --wait 60 group offline {name}", timeout=90)

@@ -8,10 +8,10 @@ from holdfast_lab.cluster import LabCluster
 LAB = {"nodes": 2, "product": True}
 #: What is done to the standby, what the status says of it, and what mends it. $disk: the kernel's name of the group's.
 FAULTS = {
-    "mount-point": ("echo 'none /mnt/records tmpfs defaults' >/etc/fstab", "line 1 of /etc/fstab mounts something", ": >/etc/fstab"),
+    "mount-point": ("echo 'none /mnt/records tmpfs defaults' >/etc/fstab", "line 1 of /etc/fstab mounts", ": >/etc/fstab"),
     "disk-in-fstab": ("echo $(ls /dev/disk/by-id/wwn-*) /mnt/old ext4 defaults >/etc/fstab", "line 1 of /etc/fstab mounts disk", ": >/etc/fstab"),
-    "path": ("echo offline >/sys/block/$disk/device/state", "no path leads to the disk", "echo running >/sys/block/$disk/device/state"),
-    "read-only": ("mount -o bind,ro /var/lib/holdfast /var/lib/holdfast", "file system that is read-only", "umount -l /var/lib/holdfast"),
+    "path": ("echo offline >/sys/block/$disk/device/state", "no path to the disk", "echo running >/sys/block/$disk/device/state"),
+    "read-only": ("mount -o bind,ro /var/lib/holdfast /var/lib/holdfast", "read-only file system", "umount -l /var/lib/holdfast"),
     "clock": ("date -s '3 hours' && holdfast db set apps/lab Clock=wrong", "more than a minute apart",
               "date -s '3 hours ago' && holdfast db set apps/lab Clock=right"),
 }
@@ -41,9 +41,9 @@ UNIT_FAULTS = {
     "program": ("mv /opt/shop-server /tmp", "shop-server is not installed", "mv /tmp/shop-server /opt"),
     "directory": ("rmdir /opt/shop", "/opt/shop is missing", "mkdir /opt/shop"),
     "user": ("sed -i s/^games:/other:/ /etc/passwd", "no user 'games'", "sed -i s/^other:/games:/ /etc/passwd"),
-    "group": ("sed -i s/^audio:/other:/ /etc/group", "no group 'audio'", "sed -i s/^other:/audio:/ /etc/group"),
+    "group": ("sed -i s/^audio:/other:/ /etc/group", "no user group 'audio'", "sed -i s/^other:/audio:/ /etc/group"),
     "required": ("mv helper.service /tmp", "requires helper.service", "mv /tmp/helper.service ."),
-    "runs": ("systemctl start shop", "runs already", "systemctl stop shop"),
+    "runs": ("systemctl start shop", "already running", "systemctl stop shop"),
     "enabled": ("systemctl enable shop", "is enabled", "systemctl disable shop"),
 }
 

@@ -44,7 +44,7 @@ def test_a_spare_disk_changes_hands_and_is_free_again(lab, disks):
     n1.check("holdfast group create other")
     n1.check(f"holdfast resource create other-disk --group other --type physical-disk Device={disk}")
     n1.check("holdfast --wait 60 group online other --node node2", timeout=90)
-    assert "it is the disk of resource 'other-disk'" in "\n".join(reservations(check(n1, disk)[1]))
+    assert "belongs to resource 'other-disk'" in "\n".join(reservations(check(n1, disk)[1]))
 
 
 def test_a_disk_that_somebody_uses_is_only_read(lab, disks):
@@ -53,7 +53,7 @@ def test_a_disk_that_somebody_uses_is_only_read(lab, disks):
     n2.check(f"mkfs.ext4 -q -L used {there} && mkdir -p /mnt/used && mount {there} /mnt/used", timeout=60)
     status, report = check(n1, disks[n1.name][USED])
     said = "\n".join(reservations(report))
-    assert status == 1 and "is in use on this node" in said and "it holds data: ext4" in said, report
+    assert status == 1 and "is in use on this node" in said and "contains data: ext4" in said, report
     n2.check("echo still >/mnt/used/written && sync && umount /mnt/used", timeout=60)
     assert keys(n2, there) == []
     n2.check(f"fsck.ext4 -fn {there}", timeout=60)

@@ -110,7 +110,7 @@ def test_twenty_moves_of_two_exports_under_writers(pair, nas):
     pair.move("nas", "test -s /srv/nas/two/4")
     pair.wait_more_lines(client, ["/run/lines3", "/run/lines4"], 5)
     client.check("systemctl stop writer3 writer4 && umount /mnt/3 /mnt/4", timeout=90)
-    pair.on_both("! journalctl -u holdfastd | grep -E 'still in use|ended by force'")
+    pair.on_both("! journalctl -u holdfastd | grep -E 'still in use|stopped by force'")
 
 
 @pytest.mark.usefixtures("nas")

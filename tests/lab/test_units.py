@@ -70,7 +70,7 @@ def test_a_killed_service_is_noticed_at_once_and_restarted(cluster, figures):
         took.append(float(lines[0].split()[0]) - killed)
         reasons.append(lines[-1])
     # Its own Restart= may be quicker than a busy monitor's question how it ended; a busy systemd may not answer it in time.
-    known = ("killed by signal 9 (KILL)", "was started again by its own Restart=")
+    known = ("killed by signal 9 (KILL)", "systemd restarted it because of Restart=")
     assert any(words in reason for words in known for reason in reasons), reasons
     figures(f"a killed service is reported {min(took) * 1000:.0f} to {max(took) * 1000:.0f} ms later")
 
@@ -93,7 +93,7 @@ def test_what_systemd_does_not_notice(cluster):
         first.check(f"holdfast resource create {unit} --group old --type systemd-unit Unit={unit} IsAlivePollInterval=1000")
     first.check("holdfast --wait 60 group online old", timeout=90)
     owner, _ = cluster.owner_and_other("old")
-    assert "hollow.service has no process that stays" in first.check("holdfast cluster status")
+    assert "hollow.service has no long-running process" in first.check("holdfast cluster status")
     owner.check("kill $(cat /sys/fs/cgroup/system.slice/script.service/cgroup.procs)")
     owner.wait("it is noticed", "journalctl -u holdfastd -g 'All processes of script.service are gone'")
     owner.wait("it runs again", "test -n \"$(cat /sys/fs/cgroup/system.slice/script.service/cgroup.procs)\"")

@@ -48,14 +48,14 @@ class Sdk(unittest.TestCase):
         self.assertTrue(passed, checks)
         for fault, check, says in (
                 ("leak-memory online", "nothing leaks", "bytes of memory"),
-                ("leak-descriptor open", "nothing leaks", "descriptors more"),
-                ("leak-thread is_alive", "nothing leaks", "threads more"),
-                ("block looks_alive", "looks_alive within 5 ms", "it takes 5"),
+                ("leak-descriptor open", "nothing leaks", "descriptors leaked"),
+                ("leak-thread is_alive", "nothing leaks", "threads leaked"),
+                ("block looks_alive", "looks_alive within 5 ms", "call takes 5"),
                 ("garbage offline", "offline", "no end"),
                 ("fail terminate", "terminate what never was online", "told to fail"),
                 ("crash is_alive", "is_alive", "crashes in is_alive"),
                 ("hang hold", "hold and release", "does not return in hold"),
-                ("exit offline", "end", "ended with status 0")):
+                ("exit offline", "end", "exited with status 0")):
             with self.subTest(fault):
                 passed, checks = conformance(plugin, "--set", f"Fault={fault}", "--patience", "2")
                 self.assertFalse(passed)

@@ -22,7 +22,7 @@ std::string in_brief(const std::string& text) {
       {"This node left the cluster: ", "LIFE ENDED"},
       {"pruned", "pruned"},
       {"CLUSTER_STATE", "ready "},
-      {"core ran", "core late "}};
+      {"holdfastd ran", "core late "}};
   for (const auto& [prefix, brief] : known) {
     const std::string p = prefix;
     if (text.rfind(p, 0) != 0) continue;

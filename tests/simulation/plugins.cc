@@ -10,7 +10,7 @@
 #include "model/properties/bounds.h"
 #include "model/schema/objects.h"
 #include "resources/physical-disk/acquire.h"
-#include "resources/physical-disk/patience.h"
+#include "resources/physical-disk/retry.h"
 #include "sdk/plugin.h"
 #include "simulation/agent_watch.h"
 #include "simulation/monitor.h"

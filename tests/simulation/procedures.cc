@@ -47,7 +47,7 @@ class Procedures {
     wait(1);
     admin_.power_off_all();
     world_.rebuild_quorum(&backup, "/dev/first");
-    forbid("neither the previous owner", [&] {
+    forbid("not a previous owner", [&] {
       for (const int id : nodes_) admin_.start(id);
       wait(5);
     });
@@ -71,7 +71,7 @@ class Procedures {
   }
 
   void slower_timing() {
-    forbid("The service was silent", [&] {
+    forbid("holdfastd was silent", [&] {
       command(
           "CLUSTER_SET - - HeartbeatIntervalMs=1200 HeartbeatTimeoutMs=7200 LeaseMarginMs=1200 "
           "UpdateTimeoutMs=7200 MonitorSilenceMs=7200 QuorumStallMaxMs=20000");

@@ -45,7 +45,7 @@ def main() -> int:
         if line.startswith("## "):
             section = line[3:]
             kind = section.removeprefix("Resources of type ") if "of type" in section else ""
-        if not (row := re.match(r"\| `(\w+)` \|(.*)\|", line)) or "left out:" in row[2] or "| by `" in row[2]:
+        if not (row := re.match(r"\| `(\w+)` \|(.*)\|", line)) or "| by `" in row[2]:
             continue
         uses = re.compile(rf"\"{row[1]}\"|\b{row[1]}=|::{row[1]}\b")
         hits = [(file, name) for file, name, body in known if uses.search(body) and (kind in body or stem(kind) in file)]

@@ -14,11 +14,11 @@ RETIRED = re.compile(r"\b(" + "|".join((
     "closer look", "teeth", "hasty")) + r")\b", re.IGNORECASE)
 VAGUE_START = re.compile(r"(it|its|what|who) \S", re.IGNORECASE)
 
-#: Released names, which cannot change.
-ALLOWED = re.compile(r"--patience|\"[Oo]bstacles\"|holdfast_node_obstacles|teeth\)|and last gasp by|its node was evicted")
+#: Names and phrases that releases parse or publish.
+ALLOWED = re.compile(r'--patience|"[Oo]bstacles"|holdfast_node_obstacles|teeth\)|and last gasp by|its node was evicted|nobody is registered')
 
 CODE = ("*.c", "*.cc", "*.cpp", "*.h", "*.hpp", "*.inc", "*.js")
-TEXT = ("packaging/*", "run", "tests/runner/*", "tests/lab/demo.py", "daemon/frontends/cockpit/*")
+TEXT = ("*.md", "packaging/*", "run", "tests/runner/*", "tests/lab/demo.py", "daemon/frontends/cockpit/*")
 LITERAL = r'"(?:[^"\\\n]|\\.)*"'
 TOKEN = re.compile(rf"""\#include.*|//.*|/\*[\s\S]*?\*/|'(?:[^'\\]|\\.)'|(?P<text>R"\([\s\S]*?\)"|`[^`]*`|{LITERAL}(?:\s*{LITERAL})*)""")
 
@@ -29,7 +29,7 @@ def matches(name: str, patterns: tuple[str, ...]) -> bool:
 
 def retired_words(text: str) -> list[str]:
     """Also finds words inside snake_case and CamelCase names."""
-    words = re.sub(r"_|(?<=[a-z])(?=[A-Z])", " ", ALLOWED.sub("", text))
+    words = re.sub(r"_|(?<=[A-Za-z])(?=[A-Z][a-z])", " ", ALLOWED.sub("", text))
     return [match[0] for match in RETIRED.finditer(words)]
 
 
@@ -47,7 +47,7 @@ def problems(name: str, source: str, exempt: bool) -> list[str]:
     visible = list(messages(source)) if is_code and "tests/" not in name else []
     lines = list(enumerate(source.splitlines(), 1)) if linted or not is_code else []
     found = {(line, f"Replace the retired wording '{word}'") for line, text in visible + lines for word in retired_words(text)}
-    found |= {(line, f"Name the subject of '{text[:40]}'") for line, text in visible if VAGUE_START.match(text)}
+    found |= {(line, f"Name the subject of '{text[:40]}'") for line, text in visible if VAGUE_START.match(ALLOWED.sub("", text))}
     return [f"{name}:{line}: {problem}" for line, problem in sorted(found)]
 
 

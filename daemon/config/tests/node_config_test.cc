@@ -248,7 +248,7 @@ TEST(NodeConfig, IsReadHoweverAnEditorSavedIt) {
   std::ofstream(path, std::ios::trunc) << with("prod", "gr\xfc\xdf");
   const auto latin = load_node_config(path);
   ASSERT_FALSE(latin);
-  EXPECT_EQ(latin.error().message, path + ":3: this is no UTF-8");
+  EXPECT_EQ(latin.error().message, path + ":3: invalid UTF-8");
   unlink(path.c_str());
   rmdir(dir);
 }

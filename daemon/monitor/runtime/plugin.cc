@@ -42,7 +42,7 @@ Result<Plugin> load_plugin(const std::string& path) {
   if (table == nullptr) {
     dlclose(library);
     return fail(ErrorCode::corrupt,
-                fmt::format("the plug-in {} does not export ", path) HOLDFAST_PLUGIN_SYMBOL);
+                fmt::format("the plug-in {} does not export {}", path, HOLDFAST_PLUGIN_SYMBOL));
   }
   RETURN_IF_ERROR(check(path, table));
   return Plugin{path, table};

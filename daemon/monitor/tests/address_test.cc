@@ -133,7 +133,7 @@ TEST_F(Address, AwaitsAnOwnerThatStillAnswers) {
   m.run(Order::OPEN, "ip", "ip-address", vip);
   uint64_t order = m.order(Order::ONLINE, "ip", "", vip);
   auto waiting = m.wait_report(
-      [](const Report& r) { return r.message().find("still answered for by") != std::string::npos; });
+      [](const Report& r) { return r.message().find("still in use by") != std::string::npos; });
   ASSERT_TRUE(waiting);
   EXPECT_FALSE(has(node_, "10.7.0.77"));
   auto online = m.result_of(order);
@@ -148,7 +148,7 @@ TEST_F(Address, TakesItFromOneThatNeverGivesUp) {
   auto p = vip;
   p.push_back({"AwaitConflict", "200"});
   auto online = m.bring_up("ip", "ip-address", p);
-  EXPECT_NE(online.message().find("it was taken"), std::string::npos) << online.message();
+  EXPECT_NE(online.message().find("added and announced"), std::string::npos) << online.message();
   EXPECT_TRUE(has(node_, "10.7.0.77"));
 }
 
@@ -173,7 +173,7 @@ TEST_F(Address, DoesNotComeOnlineWhenTheCarrierWentWhileItWaited) {
   m.run(Order::OPEN, "ip", "ip-address", p);
   const uint64_t order = m.order(Order::ONLINE, "ip", "", p);
   ASSERT_TRUE(m.wait_report(
-      [](const Report& r) { return r.message().find("still answered for by") != std::string::npos; }));
+      [](const Report& r) { return r.message().find("still in use by") != std::string::npos; }));
   run("ip -n " + peer_ + " link set c0 down");
   const auto result = m.result_of(order);
   ASSERT_TRUE(result);
@@ -329,7 +329,7 @@ TEST_F(Address, AnInterfaceOfThatNameIsNotTouched) {
   m.run(Order::OPEN, "ip", "ip-address", p);
   auto online = m.run(Order::ONLINE, "ip", "", p);
   EXPECT_EQ(online.state(), State::FAILED);
-  EXPECT_NE(online.message().find("there is an interface db0 already"), std::string::npos)
+  EXPECT_NE(online.message().find("db0 already exists"), std::string::npos)
       << online.message();
   EXPECT_NE(output("ip -n " + node_ + " link show db0").find("db0@db1"), std::string::npos);
 }
@@ -342,12 +342,12 @@ TEST_F(Address, WrongPropertiesAreExplained) {
   };
   EXPECT_NE(message({}).find("Address"), std::string::npos);
   EXPECT_NE(message({{"Address", "10.7.0"}}).find("not an IPv4 or IPv6"), std::string::npos);
-  EXPECT_NE(message({{"Address", "10.7.0.9"}, {"SubnetMask", "255.0.255.0"}}).find("holes"),
+  EXPECT_NE(message({{"Address", "10.7.0.9"}, {"SubnetMask", "255.0.255.0"}}).find("not contiguous"),
             std::string::npos);
   EXPECT_NE(message({{"Address", "10.99.0.9"}}).find("no interface has an address in the subnet"),
             std::string::npos);
   EXPECT_NE(message({{"Address", "10.7.0.9"}, {"Network", "nosuch0"}}).find("nosuch0"), std::string::npos);
-  EXPECT_NE(message({{"Address", "10.7.0.1"}, {"Network", "c0"}}).find("without Holdfast"),
+  EXPECT_NE(message({{"Address", "10.7.0.1"}, {"Network", "c0"}}).find("outside Holdfast"),
             std::string::npos);
 }
 

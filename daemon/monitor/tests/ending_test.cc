@@ -133,7 +133,7 @@ TEST(Ending, TheLockIsHeldUntilEverythingHasEnded) {
   EXPECT_NE(flock(fd, LOCK_EX | LOCK_NB), 0);
   {
     MonitorProcess second({.state_dir = dir.path(), .grant = false});
-    EXPECT_NE(second.hello_reply().text().find("Another monitor"), std::string::npos);
+    EXPECT_NE(second.hello_reply().text().find("Another resource monitor"), std::string::npos);
     EXPECT_EQ(second.wait_exit(), 12);
   }
   m.close_socket();

@@ -146,7 +146,7 @@ TEST_F(Filesystem, FindsItsDeviceByTheNameOfItsFileSystem) {
   const Parameters nobody = {{"Device", "UUID=0123-4567"}, {"MountPoint", point()}};
   m.run(Order::OPEN, "fs", "filesystem", nobody);
   EXPECT_NE(
-      m.run(Order::ONLINE, "fs", "", nobody).message().find("no device of this node has UUID=0123-4567"),
+      m.run(Order::ONLINE, "fs", "", nobody).message().find("UUID=0123-4567"),
       std::string::npos);
 }
 
@@ -208,7 +208,7 @@ TEST_F(Filesystem, RefusesWhatIsMountedAlready) {
   m.run(Order::OPEN, "fs", "filesystem", parameters());
   auto r = m.run(Order::ONLINE, "fs", "", parameters());
   EXPECT_EQ(r.state(), State::FAILED);
-  EXPECT_NE(r.message().find("is mounted already, on " + dir_.file("else")), std::string::npos)
+  EXPECT_NE(r.message().find("is already mounted on " + dir_.file("else")), std::string::npos)
       << r.message();
   EXPECT_EQ(umount2(dir_.file("else").c_str(), 0), 0) << "somebody else's mount was left alone";
 }
@@ -221,7 +221,7 @@ TEST_F(Filesystem, SaysWhatIsWrongWithADevice) {
   };
   auto p = parameters();
   p.push_back({"FileSystemType", "xfs"});
-  EXPECT_NE(message(p).find("holds an ext4 file system, but"), std::string::npos);
+  EXPECT_NE(message(p).find("found an ext4 file system, but"), std::string::npos);
   EXPECT_NE(message({{"Device", "/dev/nosuch"}, {"MountPoint", point()}}).find("/dev/nosuch"),
             std::string::npos);
   EXPECT_NE(message({{"Device", loop_}, {"MountPoint", "relative"}}).find("absolute path"),
@@ -243,7 +243,7 @@ TEST_F(Filesystem, AdvisesToMakeOneOnAnEmptyDeviceOnly) {
                                   "echo precious | dd of=" + loop_ + " bs=512 seek=131071 status=none"}) {
     const std::string message = message_after(clear + " && " + used);
     EXPECT_EQ(message.find("group prepare"), std::string::npos) << message;
-    EXPECT_NE(message.find(used.starts_with("mkswap") ? "but swap" : "but data"), std::string::npos)
+    EXPECT_NE(message.find(used.starts_with("mkswap") ? "but swap" : "but unrecognized data"), std::string::npos)
         << message;
   }
 }

@@ -57,7 +57,7 @@ TEST(Monitor, OneLifetimeOfAResource) {
   auto online = m.bring_up("r", "actor", p);
   EXPECT_EQ(online.published_size(), 1);
   EXPECT_EQ(online.published(0).value(), "n1");
-  EXPECT_EQ(m.run(Order::ONLINE, "r").message(), "It is online already.");
+  EXPECT_EQ(m.run(Order::ONLINE, "r").message(), "The resource is already online.");
   auto offline = m.run(Order::OFFLINE, "r");
   EXPECT_EQ(offline.state(), State::OFFLINE);
   EXPECT_EQ(offline.published_size(), 0) << "what it published is withdrawn";
@@ -184,7 +184,7 @@ TEST(Monitor, FailedOfflineIsForced) {
   m.bring_up("r", "actor", {{"Offline", "fail"}});
   auto r = m.run(Order::OFFLINE, "r");
   EXPECT_EQ(r.state(), State::OFFLINE);
-  EXPECT_NE(r.message().find("ended by force"), std::string::npos) << r.message();
+  EXPECT_NE(r.message().find("stopped by force"), std::string::npos) << r.message();
 }
 
 TEST(Monitor, FailedOnlineIsReportedWithItsSentence) {

@@ -22,7 +22,7 @@ client=${4%%:/*} path=/${4#*:/}
 case $client in
   db) client=db.example ;;
   "["*) client=$(printf %s "$client" | tr -d '[]') ;;
-  nobody) echo "exportfs: Failed to resolve nobody"; exit 0 ;;
+  unknown) echo "exportfs: Failed to resolve unknown"; exit 0 ;;
 esac
 grep -q "^$path	$client(" /var/lib/nfs/etab || echo "$path	$client($3)" >>/var/lib/nfs/etab
 )sh";
@@ -109,12 +109,12 @@ TEST_F(NfsExport, TakesClientsThatTheTableHasByAnotherName) {
   EXPECT_EQ(m.run(Order::OFFLINE, "nfs").state(), State::OFFLINE);
   EXPECT_EQ(read_text(table), "");
   EXPECT_TRUE(std::filesystem::is_empty("/etc/exports.d"));
-  const auto partly = online(m, {"nobody", "db"});
+  const auto partly = online(m, {"unknown", "db"});
   EXPECT_EQ(partly.state(), State::ONLINE) << partly.message();
   EXPECT_EQ(read_lines(table).size(), 1u);
   EXPECT_EQ(m.run(Order::OFFLINE, "nfs").state(), State::OFFLINE);
   write_file(table, "/srv\t*(rw,no_root_squash)\n");
-  EXPECT_NE(online(m, {"nobody"}).message().find("could give it more rights"), std::string::npos);
+  EXPECT_NE(online(m, {"unknown"}).message().find("could give it more rights"), std::string::npos);
 }
 
 TEST_F(NfsExport, IsNothingWithoutTheDaemonThatLetsClientsIn) {
@@ -124,7 +124,7 @@ TEST_F(NfsExport, IsNothingWithoutTheDaemonThatLetsClientsIn) {
   end_mountd();
   EXPECT_TRUE(m.wait_state("nfs", State::FAILED));
   const auto refused = online(m, {"*"});
-  EXPECT_NE(refused.message().find("rpc.mountd of this node does not run"), std::string::npos)
+  EXPECT_NE(refused.message().find("rpc.mountd is not running"), std::string::npos)
       << refused.message();
 }
 

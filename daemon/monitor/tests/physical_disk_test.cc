@@ -115,7 +115,7 @@ TEST_F(Disk, NamesAHolderThatItMayNotPreempt) {
     const char* says;
   };
   for (const Case& c : {Case{key(9, 2), "node 2, ownership generation 9"},
-                        Case{key(1, 2, 0x1111), "a key that is not of this cluster"}}) {
+                        Case{key(1, 2, 0x1111), "a key of another cluster"}}) {
     ASSERT_TRUE(other_->register_ignore(c.holder, limit));
     ASSERT_TRUE(other_->reserve(c.holder, type5, limit));
     MonitorProcess m({});

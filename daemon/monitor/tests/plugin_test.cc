@@ -41,7 +41,7 @@ TEST(Plugins, OneThatHangsWhenLoadedStopsNobody) {
   ASSERT_TRUE(held) << "the lease is watched meanwhile";
   auto refused = m.result_of(open);
   ASSERT_TRUE(refused);
-  EXPECT_NE(refused->message().find("cannot be tried"), std::string::npos) << refused->message();
+  EXPECT_NE(refused->message().find("Cannot test the plug-in"), std::string::npos) << refused->message();
   EXPECT_EQ(m.result_of(online)->message(), refused->message()) << "the service heeds only this one";
 }
 
@@ -69,10 +69,7 @@ TEST(Plugins, TellWhatWouldKeepThemFromStarting) {
   const auto done = run_program({MONITOR_PROGRAM, "--preflight", question, answer}, Duration::seconds(20));
   ASSERT_TRUE(done && done->exit_code == 0) << (done ? done->output : done.error().text());
   EXPECT_EQ(read_text(answer),
-            "a/two lines\n"
-            "/the helper for the preflight of resource type 'crashes' was killed by signal 11\n"
-            "d/the plug-in for resource type 'nosuch' is not installed (copy it from a node that has it, "
-            "where this names its file: holdfast resource-type list)\n");
+            "a/two lines\n/the helper for the preflight of resource type 'crashes' was killed by signal 11\nd/the plug-in for resource type 'nosuch' is not installed (Copy the plug-in from another node. Find its file there with: holdfast resource-type list)\n");
   std::filesystem::remove(question);
   std::filesystem::remove(answer);
 }

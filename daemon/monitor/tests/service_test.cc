@@ -129,7 +129,7 @@ TEST_F(Service, WhatDoesNotStartSaysWhy) {
   write("on-start", "echo 'the port is taken'; exit 1");
   auto r = open_and_start(m, parameters());
   EXPECT_EQ(r.state(), State::FAILED);
-  EXPECT_NE(r.message().find("start returned 1, it failed: the port is taken"), std::string::npos)
+  EXPECT_NE(r.message().find("start returned 1, generic error: the port is taken"), std::string::npos)
       << r.message();
   write("on-start", "exit 0");
   r = open_and_start(m, parameters());
@@ -145,7 +145,7 @@ TEST_F(Service, AHangingStartIsEndedWithAllThatItStarted) {
   MonitorProcess m({});
   auto r = open_and_start(m, parameters({{"StartTimeout", "400"}}));
   EXPECT_EQ(r.state(), State::FAILED);
-  EXPECT_NE(r.message().find("did not end within 400 ms"), std::string::npos) << r.message();
+  EXPECT_NE(r.message().find("did not finish within 400 ms"), std::string::npos) << r.message();
   for (const char* file : {"child", "other"})
     EXPECT_FALSE(alive(atoi(read_text(dir_.file(file)).c_str()))) << file;
   EXPECT_GE(asked("stop"), 1) << "what is no process may be left";
@@ -171,7 +171,7 @@ TEST_F(Service, WhatCannotBeStoppedIsSaidToBeLeft) {
   auto r = m.run(Order::TERMINATE, "s");
   EXPECT_EQ(r.state(), State::FAILED);
   EXPECT_TRUE(r.dirty());
-  EXPECT_NE(r.message().find("cannot be stopped"), std::string::npos) << r.message();
+  EXPECT_NE(r.message().find("Cannot stop"), std::string::npos) << r.message();
   EXPECT_NE(r.message().find("no way"), std::string::npos) << r.message();
   std::filesystem::remove(dir_.file("on-stop"));
   EXPECT_EQ(m.run(Order::TERMINATE, "s").state(), State::OFFLINE) << "it may be tried again";
@@ -344,7 +344,7 @@ TEST_F(OcfAgent, IsCheckedAsDeepAsAskedFor) {
   ASSERT_EQ(start(m, "color=red", {{"CheckLevel", "10"}}).state(), State::ONLINE);
   auto failed = m.wait_state("a b", State::FAILED);
   ASSERT_TRUE(failed);
-  EXPECT_NE(failed->message().find("monitor returned 1, it failed: rotten inside"), std::string::npos)
+  EXPECT_NE(failed->message().find("monitor returned 1, generic error: rotten inside"), std::string::npos)
       << failed->message();
 }
 

@@ -175,7 +175,7 @@ TEST_F(SystemdUnit, WhatCannotStartSaysWhy) {
         std::pair{"called.socket", "only services"},
         std::pair{"broken", "exited with status 3 (Result=exit-code). See: journalctl -u broken.service"},
         std::pair{"fleeting", "RemainAfterExit=yes"}, std::pair{"unwanted", "Condition"},
-        std::pair{"needy", "a unit that it needs did not start"}}) {
+        std::pair{"needy", "a required unit did not start"}}) {
     std::string text = refusal(m, unit);
     EXPECT_NE(text.find(words), std::string::npos) << unit << ": " << text;
   }

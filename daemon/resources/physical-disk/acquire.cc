@@ -6,7 +6,7 @@
 
 #include "base/mutant.h"
 #include "iscsi/scsi/reset.h"
-#include "patience.h"
+#include "retry.h"
 
 namespace holdfast::disk {
 namespace {

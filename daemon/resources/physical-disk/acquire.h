@@ -2,7 +2,7 @@
 //
 // Nothing here gives a reservation back: a disk that nobody has reserved can be written by a machine that was
 // removed and does not know it yet. The next owner preempts the last one, however that one ended
-// (docs/decisions/0004).
+// (docs/internals/decisions/0004).
 //
 // The victim comes from the committed ownership update, in the order. An older key of this cluster may hold
 // instead (an order that was overtaken); anybody else is named, and nothing is touched. See

@@ -5,7 +5,7 @@
 #include "base/time/clock.h"
 #include "build_config.h"
 #include "iscsi/probe/probe.h"
-#include "patience.h"
+#include "retry.h"
 
 namespace holdfast::disk {
 namespace {

@@ -20,7 +20,7 @@
 #include "iscsi/scsi/join.h"
 #include "kmod/user/gate.h"
 #include "left_mounts.h"
-#include "patience.h"
+#include "retry.h"
 #include "sdk/plugin.h"
 
 namespace holdfast::disk {

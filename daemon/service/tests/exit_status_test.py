@@ -60,7 +60,7 @@ class ExitStatus(unittest.TestCase):
     def test_what_may_pass_is_repeated(self) -> None:
         self.certificates("authority.pem", "node.pem", "node.key")
         self.ends_with_config(1, "none/state", self.config)
-        self.ends(1, "cannot read", "--config", str(self.folder))
+        self.ends(1, "Cannot read", "--config", str(self.folder))
 
     def test_unit_file(self) -> None:
         unit = (PACKAGING / "holdfastd.service").read_text()

@@ -38,7 +38,7 @@ TEST(InitialDatabase, IsAValidCluster) {
   EXPECT_FALSE(tree.check(initial_database(first))) << "never over an existing cluster";
   first.addresses = {"lan=192.0.2.1", "lan=192.0.2.2"};
   EXPECT_EQ(check_initial_cluster(first).error().text(),
-            "cannot create the cluster: network 'lan' is given twice");
+            "Cannot create the cluster: network 'lan' is given twice");
 }
 
 TEST(Commands, SmallClusterKeepsTheSchema) {
@@ -210,7 +210,7 @@ TEST(Commands, ADatabaseOfAnEarlierReleaseComesBackAsItWas) {
   restore.set_stored(true);
   const auto plan = plan_apply(tree, restore, context());
   ASSERT_TRUE(plan) << plan.error().text();
-  EXPECT_NE(plan->remark.find("does not start until somebody says which disk '/dev/sdb' is"),
+  EXPECT_NE(plan->remark.find("until you identify the disk '/dev/sdb'"),
             std::string::npos);
   apply(tree, plan->transaction);
   EXPECT_EQ(device_of(tree, "second"), "/dev/sdb");
@@ -500,7 +500,7 @@ TEST(Commands, ResourcesComeOnlineWithWhatTheyNeed) {
   EXPECT_TRUE(objects::wanted_online(tree, "fs"));
   EXPECT_FALSE(objects::wanted_online(tree, "ip"));
   EXPECT_EQ(plan(tree, Asked(C::RESOURCE_OFFLINE, "fs")).remark,
-            "'ip' go offline with it, and come back with it");
+            "the dependents 'ip' also stop, and start again with this resource");
 }
 
 TEST(Commands, NodesAndTheirWaits) {
@@ -588,8 +588,8 @@ TEST(Schema, FindsEveryBrokenInvariant) {
   const Case cases[] = {
       {Edit().unset("cluster", "Id"), "S1: the cluster has no Id or Name"},
       {Edit().set("cluster", "NextNode", uint64_t{3}), "S1: NextNode is 3 but 'nodes/3' exists"},
-      {Edit().create("nodes/x"), "S2: a key below 'nodes' is no node id"},
-      {Edit().set("nodes/2", "Fingerprint", std::string(64, 'a')), "S2: two nodes have one certificate"},
+      {Edit().create("nodes/x"), "S2: a key below 'nodes' is not a node ID"},
+      {Edit().set("nodes/2", "Fingerprint", std::string(64, 'a')), "S2: two nodes have the same certificate"},
       {Edit().create("revoked/" + std::string(64, 'b')), "S2: the certificate of 'n2' is revoked"},
       {Edit().set("nodes/2", "Name", "N1"), "S3: two nodes are named 'n1'"},
       {Edit().create("groups/WEB"), "S3: two groups are named 'web'"},
@@ -600,15 +600,13 @@ TEST(Schema, FindsEveryBrokenInvariant) {
       {Edit().unset("resources/ip", "Type"), "S5: 'resources/ip' has no Type"},
       {Edit().remove("resources/disk"), "S6: 'resources/fs' depends on 'disk', which does not exist"},
       {Edit().set("resources/disk", "Dependencies", std::vector<std::string>{"ip"}),
-       "S6: dependencies go round: disk -> ip -> fs -> disk"},
+       "S6: the dependencies form a cycle: disk -> ip -> fs -> disk"},
       {Edit().set("resources/ip", "RestartAction", uint64_t{7}),
-       "S7: 'resources/ip': '7' does not suit RestartAction: it takes 0 to 2 "
-       "(0=DontRestart,1=RestartNoNotify,2=RestartNotify)"},
+       "S7: 'resources/ip': Invalid value '7' for RestartAction: expected 0 to 2 (0=DontRestart,1=RestartNoNotify,2=RestartNotify)"},
       {Edit().set("resources/ip", "RestartAction", "2"),
        "S7: RestartAction of 'resources/ip' has the wrong type"},
       {Edit().set("cluster", "HeartbeatTimeoutMs", uint64_t{200}),
-       "S8: HeartbeatTimeoutMs of 200 ms is too short: at least 300 ms is needed, three times "
-       "HeartbeatIntervalMs (100 ms), so that two lost datagrams are no failure"},
+       "S8: HeartbeatTimeoutMs of 200 ms is too short: at least 300 ms is needed, three times HeartbeatIntervalMs (100 ms), so that two lost heartbeats do not cause a failover"},
   };
   for (const auto& c : cases) {
     Tree tree = small_cluster();

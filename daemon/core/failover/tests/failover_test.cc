@@ -742,7 +742,7 @@ TEST_F(Case, NoCandidateIsSaidAndTheReturnOfTheOwnerHelps) {
   c.kill(first);
   ASSERT_TRUE(c.run_until(
       [&] {
-        return c.tip().text("groups/g1", "Reason").find("is no possible owner of resource 'disk1'") !=
+        return c.tip().text("groups/g1", "Reason").find("is not a possible owner of resource 'disk1'") !=
                std::string::npos;
       },
       soon))

@@ -135,8 +135,8 @@ TEST(Status, NamesWhatWouldKeepANodeFromAGroup) {
              Sequence{3});
   EXPECT_THAT(tree.get("nodes/2", node::Unreachable), ElementsAre("ip"));
   EXPECT_THAT(status_of(tree, NodeSet(3)).warnings(),
-              ElementsAre("node 'n2': its disk is full", "node 'n2' could not take 'web': no carrier",
-                          "node 'n2' could not take 'web': no route"));
+              ElementsAre("node 'n2': its disk is full", "node 'n2' cannot run 'web': no carrier",
+                          "node 'n2' cannot run 'web': no route"));
   tree.apply(Edit().set("groups/web", "Owner", uint64_t{2}).done(), Sequence{4});
   EXPECT_THAT(status_of(tree, NodeSet(3)).warnings(), ElementsAre("node 'n2': its disk is full"))
       << "it has it";
@@ -145,10 +145,10 @@ TEST(Status, NamesWhatWouldKeepANodeFromAGroup) {
 TEST(Status, WarnsOfWhatIsWrong) {
   Tree tree = cluster();
   EXPECT_THAT(status_of(tree, NodeSet(1)).warnings(),
-              ElementsAre("node 'n2' is down", "only one node is up: the next failure stops everything"));
+              ElementsAre("node 'n2' is down", "only one node is up, so no group can fail over"));
   EXPECT_THAT(status_of(tree, NodeSet(2)).warnings(),
               ElementsAre("node 'n1' is down", "group 'web' is wanted online and is offline: preferred owner",
-                          "only one node is up: the next failure stops everything"));
+                          "only one node is up, so no group can fail over"));
   tree.apply(Edit()
                  .set("resources/ip", "State", uint64_t{4})
                  .set("resources/ip", "Message", "no such interface")
@@ -162,7 +162,7 @@ TEST(Status, WarnsOfWhatIsWrong) {
   EXPECT_EQ(s.nodes(1).state(), 2);
   EXPECT_EQ(s.groups(0).state(), 2);
   EXPECT_THAT(s.warnings(),
-              ElementsAre("the cluster is in maintenance: failures are seen, nothing is done about them",
+              ElementsAre("the cluster is in maintenance: failures cause no restart or failover. Leave it with: holdfast cluster maintenance --off",
                           "group 'web' failed: 3 failovers in 6 hours",
                           "resource 'ip' failed on 'n1': no such interface"));
 }
@@ -212,7 +212,7 @@ TEST(Status, NamesFailedStops) {
   ASSERT_EQ(s.left_size(), 1);
   EXPECT_EQ(s.left(0).resource() + " " + s.left(0).node(), "ip n1");
   EXPECT_EQ(s.left(0).since_ms(), 1'700'000'000'000u);
-  EXPECT_THAT(s.left(0).remedy(), testing::HasSubstr("restart that machine"));
+  EXPECT_THAT(s.left(0).remedy(), testing::HasSubstr("reboot that node"));
   EXPECT_THAT(s.warnings(),
               ElementsAre(testing::HasSubstr(
                   "'ip' may still run on node 'n1', since tue 22:13: 'stop' ended with status 1")));
@@ -238,12 +238,12 @@ TEST(Status, WarnsOfWhatNothingEnds) {
                  .done(),
              Sequence{3});
   EXPECT_THAT(status_of(tree, NodeSet(3)).warnings(),
-              ElementsAre(testing::HasSubstr("no watchdog resets 'n1': if such a node loses the cluster")));
+              ElementsAre(testing::HasSubstr("no watchdog is configured on 'n1'")));
   tree.apply(
       Edit().set("nodes/1", "Protection", "reservations and leases, watchdog cannot be disarmed").done(),
       Sequence{4});
   EXPECT_THAT(status_of(tree, NodeSet(3)).warnings(),
-              testing::Each(testing::Not(testing::HasSubstr("no watchdog resets"))));
+              testing::Each(testing::Not(testing::HasSubstr("no watchdog is configured"))));
 }
 
 }  // namespace

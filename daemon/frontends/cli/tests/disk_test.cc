@@ -34,14 +34,14 @@ class DiskVerbs : public ::testing::Test {
 TEST_F(DiskVerbs, AFreeDiskNeedsNoRelease) {
   CliRun cli;
   EXPECT_EQ(cli({"disk", "release", target_->url(), "--yes"}), exit_ok) << cli.err.str();
-  EXPECT_NE(cli.out.str().find("nobody has it reserved"), std::string::npos);
+  EXPECT_NE(cli.out.str().find("not reserved"), std::string::npos);
 }
 
 TEST_F(DiskVerbs, AForeignReservationIsReleasedOnlyByForceAndAfterAsking) {
   reserve(ReservationKey::make(7, 3, NodeId{2}));
   CliRun cli;
   EXPECT_EQ(cli({"disk", "release", target_->url(), "--yes"}), exit_failed);
-  EXPECT_NE(cli.err.str().find("a key that is not of this cluster"), std::string::npos) << cli.err.str();
+  EXPECT_NE(cli.err.str().find("a key of another cluster"), std::string::npos) << cli.err.str();
   EXPECT_EQ(cli({"disk", "release", target_->url(), "--force"}), exit_usage) << "nobody to ask";
   EXPECT_TRUE(owner_->read_reservation(limit)->held());
   EXPECT_EQ(cli({"disk", "release", target_->url(), "--force", "--yes", "--json"}), exit_ok) << cli.err.str();
@@ -56,7 +56,7 @@ TEST_F(DiskVerbs, TheDiskOfAResourceIsNotReleased) {
   const uint16_t tag = cluster_tag(load_node_config(cli.context.config_path)->cluster_id);
   reserve(ReservationKey::make(tag, 3, NodeId{1}));
   EXPECT_EQ(cli({"disk", "release", target_->url(), "--yes"}), exit_failed);
-  EXPECT_NE(cli.err.str().find("the service does not answer"), std::string::npos) << cli.err.str();
+  EXPECT_NE(cli.err.str().find("holdfastd does not answer"), std::string::npos) << cli.err.str();
 
   std::string device = target_->url();
   FakeService service([&](const api::Request&) {
@@ -72,7 +72,7 @@ TEST_F(DiskVerbs, TheDiskOfAResourceIsNotReleased) {
   std::vector<std::string> line = {"disk",    "release",  target_->url(), "--yes",
                                    "--force", "--socket", service.path()};
   EXPECT_EQ(cli(line), exit_failed);
-  EXPECT_NE(cli.err.str().find("it is the disk of resource 'disk'"), std::string::npos) << cli.err.str();
+  EXPECT_NE(cli.err.str().find("belongs to resource 'disk'"), std::string::npos) << cli.err.str();
   EXPECT_TRUE(owner_->read_reservation(limit)->held());
   device = "naa.6001405000000000";
   line.erase(line.begin() + 4);  // the service says that nobody uses it: no force

@@ -78,8 +78,8 @@ TEST(ScheduledDrill, OnlyTheOwnerOfTheQuorumSpeaks) {
   EXPECT_THAT(c.cli.out.str(), HasSubstr("<4>no other node could take group 'web' now"));
   EXPECT_EQ(c.cli.out.str().find("'old'"), std::string::npos) << "the group is offline on purpose";
   const std::string told = c.told();
-  EXPECT_THAT(told, HasSubstr("prod: the fire drill found that node n2 could not take group 'web'"));
-  EXPECT_EQ(told.find("the fire drill"), told.rfind("the fire drill")) << "one wants to hear of errors only";
+  EXPECT_THAT(told, HasSubstr("prod: the drill found that node n2 could not take group 'web'"));
+  EXPECT_EQ(told.find("the drill"), told.rfind("the drill")) << "one wants to hear of errors only";
 }
 
 TEST(ScheduledDrill, ANodeThatIsKeptFromAGroupIsNoNews) {
@@ -97,7 +97,7 @@ TEST(ScheduledDrill, IsQuietWithoutAServiceAndReportsFailedAlerts) {
   core::Edit edit;
   c.tree.apply(edit.set("alerts/recipients/warning", "To", "/no/such/program").done(), Sequence{2});
   EXPECT_EQ(c.cli({"group", "drill", "--scheduled", "--socket", c.service.path()}), exit_failed);
-  EXPECT_THAT(c.cli.err.str(), HasSubstr("<4>'warning' is not told: "));
+  EXPECT_THAT(c.cli.err.str(), HasSubstr("<4>Cannot notify 'warning'"));
 }
 
 Failover failover(const std::string& group, const char* first_step, int64_t placed_ms, int64_t ended_ms) {

@@ -64,10 +64,10 @@ TEST(SavedText, IsReadHoweverItWasSaved) {
   EXPECT_EQ(text_of("", "f").value_or("refused"), "");
   EXPECT_EQ(text_of("a = 1\rb = 2\r", "f").value_or("refused"), "a = 1\nb = 2\n");
   EXPECT_EQ(json_trouble("{\"a\": 1,\n \"b\": NaN}", "f.json").message.substr(0, 26),
-            "f.json:2: this is no JSON:");
+            "f.json:2: invalid JSON:");
   const auto latin = text_of("a = 1\nb = \"gr\xfc\xdf\"\n", "f.toml");
   ASSERT_FALSE(latin);
-  EXPECT_EQ(latin.error().message, "f.toml:2: this is no UTF-8");
+  EXPECT_EQ(latin.error().message, "f.toml:2: invalid UTF-8");
 }
 
 TEST(ConfigurationFile, WhatIsWrongHasItsLine) {
@@ -84,7 +84,7 @@ TEST(ConfigurationFile, WhatIsWrongHasItsLine) {
       "[resources.db]\nType = \"script\"\nPendingTimeout = 30\nStopTimeout = \"30s\"\n", "f");
   ASSERT_TRUE(old) << old.error().text();
   EXPECT_THAT(time_unit_warnings(*old),
-              ::testing::ElementsAre("PendingTimeout of 'db' is 30 ms; if it is a slip, write \"30s\""));
+              ::testing::ElementsAre("PendingTimeout of 'db' is only 30 ms. If you meant seconds, write \"30s\""));
 }
 
 TEST(TextDiff, IsAsPeopleKnowIt) {

@@ -43,7 +43,7 @@ TEST(Create, MakesAuthorityCertificateConfigurationAndQuorum) {
   EXPECT_NE(cli.out.str().find("holdfastd --config"), std::string::npos) << cli.out.str();
   // Not twice.
   EXPECT_EQ(cli.create(), exit_failed);
-  EXPECT_NE(cli.err.str().find("configured for a cluster already"), std::string::npos);
+  EXPECT_NE(cli.err.str().find("already belongs to a cluster"), std::string::npos);
   EXPECT_TRUE(exists(cli.context.config_path));
 }
 
@@ -59,19 +59,19 @@ TEST(Create, ChecksBeforeItChangesAnything) {
   refused("'lan' is given twice", {"--address", "lan=198.51.100.11"});
   refused("not a valid iSCSI initiator name", {"--initiator", "me"});
   cli.context.environment.is_root = [] { return false; };
-  refused("changes the host");
+  refused("change this host");
   cli.context.environment.is_root = [] { return true; };
   QuorumContent content;
   content.foreign = "an ext4 file system";
   cli.context.environment.inspect_quorum = [&](const NodeConfig&) -> Result<QuorumContent> {
     return content;
   };
-  refused("holds an ext4 file system");
+  refused("ext4 file system");
   content = {};
   content.cluster_id = "x", content.cluster_name = "other";
   refused("belongs to cluster 'other'");
   content.alive = true;
-  refused("living cluster 'other'", {"--force", "--yes"});  // not even by force
+  refused("running cluster 'other'", {"--force", "--yes"});  // not even by force
   content.alive = false;
   EXPECT_EQ(cli.create({"--force"}), exit_usage);  // asks
   EXPECT_EQ(cli.create({"--force", "--yes"}), exit_ok) << cli.err.str();
@@ -84,7 +84,7 @@ TEST(Create, TakesEverythingBackWhenAStepFails) {
     return fail(ErrorCode::unreachable, "the LUN does not answer", 0, "look at the target");
   };
   EXPECT_EQ(cli.create(), exit_failed);
-  EXPECT_NE(cli.err.str().find("cannot create cluster 'prod': the LUN does not answer"), std::string::npos);
+  EXPECT_NE(cli.err.str().find("Cannot create cluster 'prod': the LUN does not answer"), std::string::npos);
   EXPECT_NE(cli.err.str().find("undone: file"), std::string::npos);
   EXPECT_NE(cli.err.str().find("next: look at the target"), std::string::npos);
   EXPECT_FALSE(exists(cli.folder + "/etc"));
@@ -186,11 +186,11 @@ TEST(Join, RefusesAndLeavesNothing) {
   };
   std::string good = hosts.token;
   hosts.token[good.size() / 2] = good[good.size() / 2] == 'A' ? 'B' : 'A';
-  refused("cannot join: ");
+  refused("Cannot join");
   hosts.token = good;
   refused("203.0.113.9 is not on this host", {"--address", "lan=203.0.113.9"});
   refused("without lan=2001:db8::11", {"--address", "lan=2001:db8::11"});
-  EXPECT_NE(hosts.second.err.str().find("the token is used up"), std::string::npos);
+  EXPECT_NE(hosts.second.err.str().find("The token has been used"), std::string::npos);
   hosts.address = "203.0.113.7";
   refused("203.0.113.7 is not on this host");
   hosts.address = "198.51.100.11";
@@ -211,7 +211,7 @@ TEST(NodeAdd, NeedsTheAuthorityKey) {
   ASSERT_EQ(cli.create(), exit_ok);
   std::filesystem::remove(cli.folder + "/etc/tls/authority.key");
   EXPECT_EQ(cli({"node", "add", "n2", "--address", "lan=192.0.2.12"}), exit_failed);
-  EXPECT_NE(cli.err.str().find("the authority key is not on this node"), std::string::npos);
+  EXPECT_NE(cli.err.str().find("the CA key is not on this node"), std::string::npos);
 }
 
 TEST(Destroy, ForgetsTheClusterHere) {

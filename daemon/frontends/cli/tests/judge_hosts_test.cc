@@ -83,11 +83,11 @@ const std::vector<HostFault> host_faults = {
     {"CopiedMachine", [](auto& h) { h.facts.initiator = facts_of(1).initiator; }, "disks",
      "same iSCSI name as root@n1", "iscsi-iname"},
     {"PortIsFiltered", [](auto& h) { h.facts.peers[1].udp_error = "no answer"; }, "networks",
-     "port 7420 of n3 at 10.0.1.3 does not answer it by UDP", "nft list ruleset"},
-    {"UnknownName", [](auto& h) { h.facts.peers[0].resolves = false; }, "networks", "know the name n1",
+     "Cannot reach port 7420 of n3 at 10.0.1.3 by UDP", "nft list ruleset"},
+    {"UnknownName", [](auto& h) { h.facts.peers[0].resolves = false; }, "networks", "resolve the name n1",
      "10.0.1.1 n1"},
     {"LargerPackets", [](auto& h) { h.facts.networks[0].mtu = 9000; }, "networks",
-     "eth0 sends packets of 9000", "ip link set dev eth0 mtu 1500"},
+     "MTU of eth0 is 9000", "ip link set dev eth0 mtu 1500"},
     {"NoSharedNetwork",
      [](auto& h) {
        h.facts.networks = {{"eth0", "192.0.2.1", 24, 1500}};
@@ -97,10 +97,10 @@ const std::vector<HostFault> host_faults = {
      "does not see disk naa.6001aa", "iscsiadm"},
     {"DiskOfAnotherSize", [](auto& h) { h.facts.disks[0].size_bytes = gib; }, "disks",
      "has 1024 MiB, on others 20480 MiB", "--rescan"},
-    {"FewerPaths", [](auto& h) { h.facts.disks[0].working_paths = 1; }, "disks", "1 paths that work",
+    {"FewerPaths", [](auto& h) { h.facts.disks[0].working_paths = 1; }, "disks", "1 working paths",
      "multipath"},
     {"NoReservations", [](auto& h) { h.facts.disks[0].reservations = false; }, "disks",
-     "offers no persistent reservations", "holdfast disk probe /dev/disk/by-id/wwn-0x6001aa"},
+     "does not support persistent reservations", "holdfast disk probe /dev/disk/by-id/wwn-0x6001aa"},
     {"MountedThere", [](auto& h) { h.facts.disks[0].in_use = "mounted"; }, "disks", "is in use: mounted",
      "findmnt /dev/disk/by-id/wwn-0x6001aa"},
 };
@@ -129,7 +129,7 @@ TEST_P(PlantedHost, IsReportedWithAHint) {
   EXPECT_EQ(found->item, GetParam().item);
   EXPECT_THAT(found->remedy, HasSubstr(GetParam().remedy));
   for (const Finding& f : report.findings)
-    EXPECT_TRUE(f.node == "root@n2" || f.text == "there is no disk that all machines see") << f.text;
+    EXPECT_TRUE(f.node == "root@n2" || f.text == "No disk is shared by all machines") << f.text;
 }
 INSTANTIATE_TEST_SUITE_P(JudgeHosts, PlantedHost, ::testing::ValuesIn(host_faults),
                          [](const auto& fault) { return std::string(fault.param.name); });
@@ -192,7 +192,7 @@ TEST(Meeting, TellsWhoAnswersOnThePort) {
   const Status taken = meet(&peers, port, Duration::milliseconds(1));
   close(fd);
   ASSERT_FALSE(taken);
-  EXPECT_THAT(taken.error().text(), HasSubstr("TCP port 47420 cannot be had"));
+  EXPECT_THAT(taken.error().text(), HasSubstr("Cannot listen on TCP port 47420"));
 }
 
 }  // namespace

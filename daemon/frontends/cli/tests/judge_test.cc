@@ -104,22 +104,22 @@ const std::vector<Fault> faults = {
      "runs 0.0.9, most nodes 0.1.0", "upgrade.md"},
     {"DeafOnOneNetwork",
      [](auto& n) { n.status.mutable_networks(0)->mutable_reachable_nodes()->RemoveLast(); }, "networks",
-     "hears nothing of n3 on network 'a'", "UDP port 7420"},
+     "no heartbeats from n3 on network 'a'", "UDP port 7420"},
     {"TcpIsFiltered", [](auto& n) { to_n3(n).set_tcp_error("no connection: Connection timed out"); },
-     "networks", "no TCP connection to n3 on network 'a'", "nft list ruleset"},
+     "networks", "TCP connection to n3 on network 'a'", "nft list ruleset"},
     {"PacketsAreLost", [](auto& n) { to_n3(n).set_answers(15); }, "networks", "5 of 20 pings to n3",
      "ethtool -S eth-a"},
     {"SlowNetwork", [](auto& n) { to_n3(n).set_round_trip_us(180'000); }, "networks", "takes 180 ms",
      "tracepath n3"},
     {"SmallerPackets", [](auto& n) { to_n3(n).set_path_mtu(1500); }, "networks",
-     "more than 1500 bytes do not get to n3", "ip link set dev eth-a mtu 1500"},
+     "more than 1500 bytes do not reach n3", "ip link set dev eth-a mtu 1500"},
     {"WrongClock", [](auto& n) { n.clock_ahead_ms = -60'000; }, "clock", "-60 s", "timedatectl"},
     {"QuorumIsAway",
      [](auto& n) {
        n.status.mutable_quorum()->set_state("unreachable");
        n.status.mutable_quorum()->set_reason("no route");
      },
-     "quorum", "does not reach the quorum LUN: no route", "holdfast --node n2 quorum status"},
+     "quorum", "reach the quorum LUN: no route", "holdfast --node n2 quorum status"},
     {"QuorumPathIsBroken",
      [](auto& n) {
        auto* path = n.status.mutable_quorum()->add_paths();
@@ -130,11 +130,11 @@ const std::vector<Fault> faults = {
     {"QuorumOfAnotherSize", [](auto& n) { n.node_preflight.mutable_disks(0)->set_size_bytes(64 << 20); },
      "disks", "the quorum LUN has 64 MiB there, and 20480 MiB", "--rescan"},
     {"AnotherQuorum", [](auto& n) { n.node_preflight.mutable_disks(0)->set_identity("naa.6001405cccc"); },
-     "disks", "the quorum LUN is naa.6001405cccc there", "same LUN"},
+     "disks", "is naa.6001405cccc on this node", "same LUN"},
     {"DiskIsNotThere", [](auto& n) { db(n).set_error("no disk with identity naa.6001405bbbb"); }, "disks",
-     "does not get at the disk of 'db'", "iscsiadm -m node --login"},
+     "Cannot access the disk of 'db'", "iscsiadm -m node --login"},
     {"AnotherDisk", [](auto& n) { db(n).set_identity("naa.6001405dddd"); }, "disks",
-     "the disk of 'db' is naa.6001405dddd there, and naa.6001405bbbb", "holdfast resource set db Device="},
+     "'db' is naa.6001405dddd on this node, but naa.6001405bbbb", "holdfast resource set db Device="},
     {"DiskOfAnotherSize", [](auto& n) { db(n).set_size_bytes(uint64_t{10} << 30); }, "disks",
      "10240 MiB there, and 20480 MiB", "holdfast disk grow db"},
     {"BrokenPath", [](auto& n) { db(n).set_working_paths(1); }, "disks", "1 of 2 paths", "multipath -ll"},
@@ -148,7 +148,7 @@ const std::vector<Fault> faults = {
     {"NoKernelModule", [](auto& n) { n.status.mutable_nodes(0)->set_protection("watchdog"); }, "protection",
      "no kernel module", "kernel-module.md"},
     {"NoWatchdog", [](auto& n) { n.status.mutable_nodes(0)->set_protection("write gate, watchdog missing"); },
-     "protection", "no such watchdog", "holdfast.toml"},
+     "protection", "watchdog device", "holdfast.toml"},
     {"CannotTakeAResource",
      [](auto& n) {
        auto& it = readiness_problem(n);
@@ -204,7 +204,7 @@ TEST(Validator, ReportsEachReasonOnce) {
       }
   const CheckReport report = validate_nodes(nodes);
   ASSERT_EQ(report.findings.size(), 1u);
-  EXPECT_THAT(report.findings[0].text, HasSubstr("hears nothing of n3 on network 'b'"));
+  EXPECT_THAT(report.findings[0].text, HasSubstr("no heartbeats from n3 on network 'b'"));
 }
 
 TEST(Validator, WhatANodeCannotTellIsNotLookedAt) {

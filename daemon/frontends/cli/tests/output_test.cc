@@ -174,7 +174,7 @@ TEST(Output, ShowAndList) {
   EXPECT_EQ(run({"cluster", "show"}), exit_ok);
   EXPECT_EQ(run({"version", "--json"}), exit_ok);
   EXPECT_EQ(run({"group", "show", "nothing"}), exit_failed);
-  EXPECT_NE(cli.err.str().find("there are: web"), std::string::npos);
+  EXPECT_NE(cli.err.str().find("one of: web"), std::string::npos);
 }
 
 TEST(Output, EventsOneALine) {

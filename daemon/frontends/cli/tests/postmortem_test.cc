@@ -38,7 +38,7 @@ TEST(Postmortem, FollowsAPowerLossFromTheFirstSignToTheLastResource) {
   EXPECT_EQ(f.id, "web@19700101T000001");
   EXPECT_EQ(f.from, "n1");
   EXPECT_NE(f.first_cause.find("was not heard"), std::string::npos);
-  EXPECT_EQ(f.counted_from, "the last sign of life of n1");
+  EXPECT_EQ(f.counted_from, "the last heartbeat of n1");
   EXPECT_EQ(f.ended_us - f.begun_us, 1'800'000) << "clients wait since then, not since somebody noticed";
   std::string steps;
   int64_t at = f.begun_us;

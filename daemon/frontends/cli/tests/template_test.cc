@@ -46,7 +46,7 @@ TEST(Templates, FillsInWhatIsGivenAndItsDefaults) {
   EXPECT_NE(made.error().text().find("needs Device"), std::string::npos) << made.error().text();
   made = fill_in(*one, "db", {"Device=naa.6001405", "Address=192.0.2.80", "Version=17", "Verson=16"});
   ASSERT_FALSE(made);
-  EXPECT_NE(made.error().text().find("'Verson' is no parameter"), std::string::npos) << made.error().text();
+  EXPECT_NE(made.error().text().find("Cannot use 'Verson'"), std::string::npos) << made.error().text();
 }
 
 TEST(Templates, WhatIsFilledInStaysText) {

@@ -34,7 +34,7 @@ std::string text(const api::Command& c) {
 TEST(Verbs, ATimeThatIsSurelyASlipIsAskedAbout) {
   CliRun cli;
   EXPECT_EQ(cli({"resource", "set", "web", "PendingTimeout=30"}), exit_usage);
-  EXPECT_NE(cli.err.str().find("give the unit: 30s, or 30ms"), std::string::npos) << cli.err.str();
+  EXPECT_NE(cli.err.str().find("30s or 30ms"), std::string::npos) << cli.err.str();
   for (const char* meant :
        {"PendingTimeout=30ms", "PendingTimeout=30s", "PendingTimeout=1000", "RestartThreshold=3",
         "RestartPeriod=0", "CommandTimeout=500", "IsAlivePollInterval=150"})
@@ -64,7 +64,7 @@ TEST(Verbs, OptionsTakeTimesAsPropertiesDo) {
 TEST(Verbs, AWordThatIsNoVerbIsTold) {
   CliRun cli;
   EXPECT_EQ(cli({"--socket", "/tmp/x", "group", "onlien", "web"}), exit_usage);
-  EXPECT_NE(cli.err.str().find("there is no 'onlien' here, did you mean 'online'?"), std::string::npos)
+  EXPECT_NE(cli.err.str().find("'online'"), std::string::npos)
       << cli.err.str();
 }
 
@@ -86,7 +86,7 @@ TEST(Verbs, ATypeTellsItsProperties) {
   ASSERT_NE(common, all.end());
   EXPECT_EQ((*common)["of_every_resource"], true);
   EXPECT_EQ(cli({"resource-type", "show", "filesystme"}), exit_failed);
-  EXPECT_NE(cli.err.str().find("did you mean 'filesystem'?"), std::string::npos) << cli.err.str();
+  EXPECT_NE(cli.err.str().find("Did you mean 'filesystem'?"), std::string::npos) << cli.err.str();
 }
 
 class VerbLines : public ::testing::TestWithParam<Line> {};
@@ -189,7 +189,7 @@ TEST(Verbs, WrongLinesAreUsageErrors) {
     EXPECT_NE(cli.err.str().find("next: "), std::string::npos) << cli.err.str();
   }
   EXPECT_EQ(cli({"cluster", "statsu"}), exit_usage);
-  EXPECT_NE(cli.err.str().find("did you mean 'status'?"), std::string::npos) << cli.err.str();
+  EXPECT_NE(cli.err.str().find("Did you mean 'status'?"), std::string::npos) << cli.err.str();
 }
 
 TEST(Verbs, EveryVerbTeachesWithAnExample) {
@@ -230,10 +230,10 @@ TEST(Verbs, NodeStandsBeforeTheVerbOrIsRefused) {
                                              {"disk", "dismount", "/dev/x"},
                                              {"report"}}) {
     here.insert(here.begin(), {"--node", "n2"});
-    EXPECT_NE(refused(here).find("is about the machine on which it runs"), std::string::npos)
+    EXPECT_NE(refused(here).find("without --node"), std::string::npos)
         << cli.err.str();
   }
-  EXPECT_NE(refused({"--socket", "/x", "--node", "n2", "group", "list"}).find("--socket and --node"),
+  EXPECT_NE(refused({"--socket", "/x", "--node", "n2", "group", "list"}).find("--socket with --node"),
             std::string::npos);
 }
 

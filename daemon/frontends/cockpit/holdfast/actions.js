@@ -8,7 +8,7 @@ const BEST = "";
 function moveText(move) {
     if (!move.to)
         return [el("strong", {}, move.group), " stays down: no node can take it"];
-    return [el("strong", {}, move.group), move.from ? ` goes from ${move.from} to ${move.to}` : ` goes to ${move.to}`];
+    return [el("strong", {}, move.group), move.from ? ` moves from ${move.from} to ${move.to}` : ` moves to ${move.to}`];
 }
 
 function moveItem(move) {
@@ -19,9 +19,9 @@ function moveItem(move) {
 function forecastView(forecast, rest) {
     const items = [...forecast.moves.map(moveItem), ...rest.concat(forecast.warnings ?? []).map(text => el("li", {}, text))];
     return [
-        el("h3", {}, "What will happen"),
+        el("h3", {}, "Preview"),
         el("ul", { class: "forecast" }, items),
-        !forecast.moves.length && el("p", {}, "No group changes its node."),
+        !forecast.moves.length && el("p", {}, "No group will move."),
     ];
 }
 
@@ -72,12 +72,12 @@ class Change {
 
     async act() {
         if (await this.look()) {
-            this.note = this.forecast && "The cluster has changed meanwhile. This is what would happen now.";
+            this.note = this.forecast && "The cluster has changed meanwhile. Review the new preview.";
             this.dialog.redraw();
             return;
         }
         this.isActing = true;
-        this.note = `${this.plan.title}: under way. You may close this; it goes on.`;
+        this.note = `${this.plan.title}: in progress. Closing this dialog does not cancel the operation.`;
         this.dialog.redraw();
         try {
             const remark = await this.cluster.command(this.plan.command(this.target));
@@ -103,7 +103,7 @@ class Change {
         return [
             this.plan.targets && this.targetField(),
             el("div", { "aria-live": "polite", "aria-busy": String(!!this.isLooking) },
-                this.forecast ? forecastView(this.forecast, this.plan.rest(this.forecast, this.target)) : !this.error && el("p", {}, "Asking what would come of it…"),
+                this.forecast ? forecastView(this.forecast, this.plan.rest(this.forecast, this.target)) : !this.error && el("p", {}, "Loading the preview…"),
                 this.note && el("p", { class: "note" }, this.note)),
             this.error && el("p", { class: "bad message", role: "alert" }, errorText(this.error)),
             el("footer", {},
@@ -144,7 +144,7 @@ export function groupActions(cluster, group, tell) {
         title: `Take ${name} offline`,
         button: () => `Take ${name} offline`,
         command: () => ["group-offline", name, "", []],
-        rest: () => [`${name} stops, and stays off until it is brought online: ${group.resources.join(", ") || "it has no resources"}`],
+        rest: () => [`${name} stops, and stays off until it is brought online: ${group.resources.join(", ") || "no resources"}`],
         done: () => `${name} is offline`,
     });
     const online = begin({

@@ -29,7 +29,7 @@ function changeText(change) {
 class Rollback {
     constructor(page, sequence) {
         Object.assign(this, { page, sequence });
-        this.dialog = openDialog(`Go back to update ${sequence}`, () => this.view());
+        this.dialog = openDialog(`Roll back to update ${sequence}`, () => this.view());
         this.look();
     }
 
@@ -54,7 +54,7 @@ class Rollback {
         this.dialog.redraw();
         if (!await this.look()) {
             this.isActing = false;
-            this.note = "The configuration has changed meanwhile. This is what would be changed now.";
+            this.note = "The configuration has changed meanwhile. Review the new list of changes.";
             this.dialog.redraw();
             return;
         }
@@ -73,10 +73,10 @@ class Rollback {
 
     stepsView() {
         if (!this.steps)
-            return !this.error && el("p", {}, "Asking what would change…");
+            return !this.error && el("p", {}, "Loading the changes…");
         return this.steps.length
             ? [el("h3", {}, `This makes ${count(this.steps.length, "change")} at once`), el("ul", { class: "forecast" }, this.steps.map(text => el("li", {}, text)))]
-            : el("p", {}, "Nothing to change: the cluster is configured so already.");
+            : el("p", {}, "Nothing to change: the cluster already has this configuration.");
     }
 
     view() {
@@ -85,7 +85,7 @@ class Rollback {
             this.error && el("p", { class: "bad message", role: "alert" }, errorText(this.error)),
             el("footer", {},
                 el("button", { type: "button", onclick: () => this.dialog.close() }, "Cancel"),
-                actButton("Change the configuration back", this.steps?.length > 0 && !this.isActing, () => this.act())),
+                actButton("Roll back the configuration", this.steps?.length > 0 && !this.isActing, () => this.act())),
         ];
     }
 }
@@ -95,7 +95,7 @@ function updateItem(page, update, isNewest) {
     const rest = texts.slice(CHANGES_SHOWN);
     return el("li", { "data-key": String(update.sequence) },
         el("div", { class: "title" }, el("strong", {}, `Update ${update.sequence}`), el("time", {}, dateAndTime(update.wall_time_ms)), update.node && `on ${update.node}`,
-            !isNewest && el("button", { type: "button", "aria-label": `Go back to update ${update.sequence}…`, onclick: () => new Rollback(page, update.sequence) }, "Go back to this…")),
+            !isNewest && el("button", { type: "button", "aria-label": `Roll back to update ${update.sequence}…`, onclick: () => new Rollback(page, update.sequence) }, "Roll back to this…")),
         el("div", {}, update.cause),
         el("ul", {}, texts.slice(0, CHANGES_SHOWN).map(text => el("li", {}, text))),
         rest.length > 0 && el("details", {}, el("summary", {}, `${rest.length} more`), el("ul", {}, rest.map(text => el("li", {}, text)))));
@@ -110,10 +110,10 @@ export function changesView(page) {
     const limit = page.memory.limit || PAGE;
     const version = `${limit} ${page.cluster.status.quorum.last_sequence}`;
     const log = page.answer("log", version, () => page.cluster.ask("Log", "stu", ["", 0, limit]));
-    return section("Changes of the configuration",
-        el("p", {}, "Newest first. Going back makes the configuration what it was just after that update; groups stay where they are unless the change moves them."),
+    return section("Configuration history",
+        el("p", {}, "Newest first. A rollback restores the configuration as of that update. Groups move only if that configuration requires it."),
         answerView(log, updates => [
-            updates.length ? el("ol", { class: "log" }, updates.map((update, i) => updateItem(page, update, i === 0))) : el("p", {}, "Nothing that this node knows of."),
+            updates.length ? el("ol", { class: "log" }, updates.map((update, i) => updateItem(page, update, i === 0))) : el("p", {}, "This node has no recorded changes."),
             updates.length >= limit && el("button", { type: "button", onclick: () => olderToo(page) }, "Show older changes"),
         ]));
 }

@@ -39,7 +39,7 @@ export class Cluster {
         this.seen = null; // when the status was true
         this.trouble = null; // why there is no newer one
         this.events = [];
-        this.past = "Asking what happened…"; // why there are no events to show
+        this.past = "Loading events…"; // why there are no events to show
         this.connect();
         this.followRights();
         setInterval(() => document.visibilityState === "visible" && this.refresh(), REFRESH_MS);
@@ -124,9 +124,9 @@ export class Cluster {
             const lines = await this.call("Events", "as", [KINDS]);
             this.addEvents(lines.split("\n").filter(Boolean).map(JSON.parse).map(({ wall_time_ms: time, kind, object, old_value: from, new_value: to, cause }) =>
                 ({ time, kind, object, from, to, cause })));
-            this.past = "Nothing has happened since the service started.";
+            this.past = "No events since holdfastd started.";
         } catch (error) {
-            this.past = `What happened before cannot be shown: ${errorText(error)}`;
+            this.past = `Cannot load earlier events: ${errorText(error)}`;
         }
         this.changed();
     }
@@ -141,7 +141,7 @@ export class Cluster {
         const begun = Date.now();
         const client = this.client;
         const slow = setTimeout(() => {
-            this.trouble = { message: "The cluster service of this node has not answered for some seconds." };
+            this.trouble = { message: "The local holdfastd has not answered for several seconds." };
             this.changed();
         }, SLOW_MS);
         try {

@@ -30,11 +30,11 @@ export function failoversView(page) {
             key: it.id,
             cells: [el("a", { href: page.link("failovers", it.id) }, it.group), timeOf(it.id), it.from, it.to, it.reason],
         })))
-        : el("p", {}, "No group has changed its node in the last seven days.")));
+        : el("p", {}, "No group has moved in the last seven days.")));
 }
 
 function story(failover, width) {
-    const took = failover.duration_us ? `Online after ${duration(failover.duration_us)}, counted from ${failover.counted_from}.` : "Nothing came online there.";
+    const took = failover.duration_us ? `Online after ${duration(failover.duration_us)}, counted from ${failover.counted_from}.` : "No resource came online on the new node.";
     const steps = failover.steps.map((step, i) => ({ key: String(i), cells: [step.name, duration(step.duration_us), step.text] }));
     const events = failover.timeline.map(event =>
         el("li", {}, el("time", {}, clock(event.time_us / 1000)), ` ${event.node} `, el("strong", {}, event.object), " ",
@@ -45,7 +45,7 @@ function story(failover, width) {
         timeline(failover, width),
         el("h3", {}, "Steps"),
         table("Steps", ["Step", "Took", "What"], steps),
-        el("details", {}, el("summary", {}, "What the nodes noted"), el("ol", { class: "events" }, events)),
+        el("details", {}, el("summary", {}, "Events on all nodes"), el("ol", { class: "events" }, events)),
     ];
 }
 

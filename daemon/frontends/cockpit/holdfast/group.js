@@ -16,9 +16,9 @@ function explanationView(why) {
     return [
         why.reason && el("p", {}, why.reason),
         why.because.length > 0 && el("ul", {}, why.because.map(text => el("li", {}, text))),
-        nodes.length > 0 && [el("h3", {}, "Where it could go, best first"), table("Where it could go", ["Node", "Could have it", "Why"], nodes)],
-        why.moves.length > 0 && [el("h3", {}, "How it came here"), happenings(why.moves)],
-        why.happened.length > 0 && el("details", { open: !!why.resource }, el("summary", {}, "What happened to it"), happenings(why.happened)),
+        nodes.length > 0 && [el("h3", {}, "Candidate nodes, best first"), table("Candidate nodes", ["Node", "Can run the group", "Why"], nodes)],
+        why.moves.length > 0 && [el("h3", {}, "Last placement"), happenings(why.moves)],
+        why.happened.length > 0 && el("details", { open: !!why.resource }, el("summary", {}, "Recent events"), happenings(why.happened)),
     ];
 }
 
@@ -51,7 +51,7 @@ function tree(page, resources) {
             el("div", { class: "resource" }, el("strong", {}, name), badge(resource.state_text), el("span", { class: "type" }, resource.type),
                 !isAgain && el("button", { type: "button", "aria-label": `Why is ${name} ${resource.state_text}?`, onclick: () => explainResource(page, resource) }, "Why?"),
                 !isAgain && resource.message && el("small", {}, resource.message)),
-            resource.dependencies.length > 0 && (isAgain ? el("small", {}, "needs what is shown above") : el("ul", { "aria-label": `${name} needs` }, resource.dependencies.map(branch))));
+            resource.dependencies.length > 0 && (isAgain ? el("small", {}, "dependencies shown above") : el("ul", { "aria-label": `${name} needs` }, resource.dependencies.map(branch))));
     };
     return el("ul", { class: "tree" }, resources.filter(resource => !needed.has(resource.name)).map(resource => branch(resource.name)));
 }
@@ -68,9 +68,9 @@ export function groupView(page, name) {
     return [
         back,
         el("div", { class: "title" }, el("h2", {}, name), badge(group.state_text), group.maintenance && badge("maintenance"),
-            el("span", {}, group.moving_to ? `on its way from ${group.owner} to ${group.moving_to}` : group.owner && `on ${group.owner}`),
+            el("span", {}, group.moving_to ? `moving from ${group.owner} to ${group.moving_to}` : group.owner && `on ${group.owner}`),
             actionButtons(groupActions(page.cluster, group, page.tell), name)),
-        section("What needs what", resources.length ? tree(page, resources) : el("p", {}, "It has no resources yet: holdfast resource create --help")),
-        section("Why it is there", answerView(why, explanationView)),
+        section("Dependencies", resources.length ? tree(page, resources) : el("p", {}, "The group has no resources. See: holdfast resource create --help")),
+        section("Placement", answerView(why, explanationView)),
     ];
 }

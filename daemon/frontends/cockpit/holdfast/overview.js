@@ -68,7 +68,7 @@ function groups(page) {
     }));
     return section("Groups", groups.length > 5 && find,
         el("p", { role: "status", class: "count" }, words.length ? `${found.length} of ${count(groups.length, "group")}` : count(groups.length, "group")),
-        found.length > 0 && table("Groups", ["Group", "State", "Node", "Why there", "Actions"], shown.map(group => groupRow(page, group))),
+        found.length > 0 && table("Groups", ["Group", "State", "Node", "Reason", "Actions"], shown.map(group => groupRow(page, group))),
         found.length > shown.length && el("button", { type: "button", onclick: () => page.remember({ all: true }) }, `Show all ${found.length} groups`));
 }
 

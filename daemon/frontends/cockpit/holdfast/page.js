@@ -103,9 +103,9 @@ class Page {
     doubts() {
         const { status, trouble, seen } = this.cluster;
         if (trouble)
-            return el("p", { class: "bad message" }, errorText(trouble), seen && ` What is shown is of ${clock(seen)}.`);
+            return el("p", { class: "bad message" }, errorText(trouble), seen && ` The page shows the state at ${clock(seen)}.`);
         return status && status.phase !== "member" &&
-            el("p", { class: "bad message" }, `${status.node_name} is not in the cluster (${status.phase}): ${status.phase_reason}. Another node knows more.`);
+            el("p", { class: "bad message" }, `${status.node_name} is not in the cluster (${status.phase}): ${status.phase_reason}. Open this page on another node.`);
     }
 
     draw() {
@@ -132,6 +132,6 @@ class Page {
 followTheme();
 const page = new Page();
 // Better than a page that looks true and is not.
-const onDefect = event => page.tell("bad", `This page has a defect: ${event.message || event.reason?.message}. Reload it; what it shows may be old.`);
+const onDefect = event => page.tell("bad", `This page has a defect: ${event.message || event.reason?.message}. Reload the page, because its data may be outdated.`);
 window.addEventListener("error", onDefect);
 window.addEventListener("unhandledrejection", onDefect);

@@ -13,7 +13,7 @@ const mebibytes = bytes => `${(bytes / 1048576).toFixed(1)} MiB`;
 function facts(quorum) {
     const all = {
         "Held by": quorum.owner_name,
-        "Lies on": quorum.device || quorum.kind,
+        "Device": quorum.device || quorum.kind,
         Epoch: String(quorum.epoch),
         "Last update": String(quorum.last_sequence),
         "Log": quorum.log_size_bytes ? `${mebibytes(quorum.log_used_bytes)} of ${mebibytes(quorum.log_size_bytes)}` : "",
@@ -30,6 +30,6 @@ export function quorumView({ cluster: { status } }) {
     return [
         section("Quorum", el("p", {}, badge(quorum.state), " ", quorum.reason), facts(quorum)),
         quorum.paths.length > 0 && section(`Paths from ${status.node_name}`, pathList(quorum.paths)),
-        section("Who reaches it", table("Who reaches the quorum", ["Node", "State", "Reaches it"], reach)),
+        section("Access by node", table("Access to the quorum disk", ["Node", "State", "Has access"], reach)),
     ];
 }

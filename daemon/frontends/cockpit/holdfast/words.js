@@ -43,6 +43,6 @@ export function errorText(error) {
     if (error.problem === "not-found" || /ServiceUnknown$/.test(error.name || ""))
         return `${text}. Is Holdfast installed here? See: systemctl status holdfast-dbus`;
     if (/UnknownMethod$/.test(error.name || ""))
-        return `${text}. The package holdfast is older here than this page: upgrade it, then: systemctl restart holdfast-dbus`;
+        return `${text}. The holdfast package is older than this page. Upgrade the package, then run: systemctl restart holdfast-dbus`;
     return text;
 }

@@ -124,7 +124,7 @@ TEST(Configuration, WhatWasWithheldIsNoValueOfANewResource) {
       if (command.object() == name) *apply.add_commands() = std::move(command);
     const auto plan = plan_apply(without, apply, context());
     ASSERT_FALSE(plan) << name;
-    EXPECT_NE(plan.error().message.find("withheld"), std::string::npos) << plan.error().text();
+    EXPECT_NE(plan.error().message.find("export"), std::string::npos) << plan.error().text();
   }
 }
 

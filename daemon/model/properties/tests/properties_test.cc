@@ -52,25 +52,20 @@ TEST(Properties, RefusalsNameTheWayOut) {
       {Scope::cluster, "", "HeartbeatInterval", in("5"),
        "a cluster has no property 'HeartbeatInterval' (did you mean HeartbeatIntervalMs?)"},
       {Scope::cluster, "", "HeartbeatIntervalMs", in("5"),
-       "'5' does not suit HeartbeatIntervalMs: it takes 20 to 2000 ms, or a time such as 30s, 5m, "
-       "2h"},
+       "Invalid value '5' for HeartbeatIntervalMs: expected 20 to 2000 ms, or a time such as 30s, 5m, 2h"},
       {Scope::cluster, "", "HeartbeatIntervalMs", in("soon"),
-       "'soon' does not suit HeartbeatIntervalMs: it takes 20 to 2000 ms, or a time such as 30s, 5m, "
-       "2h"},
+       "Invalid value 'soon' for HeartbeatIntervalMs: expected 20 to 2000 ms, or a time such as 30s, 5m, 2h"},
       {Scope::cluster, "", "HeartbeatIntervalMs", in("-1"),
-       "'-1' does not suit HeartbeatIntervalMs: it takes 20 to 2000 ms, or a time such as 30s, 5m, "
-       "2h"},
+       "Invalid value '-1' for HeartbeatIntervalMs: expected 20 to 2000 ms, or a time such as 30s, 5m, 2h"},
       {Scope::cluster, "", "HeartbeatIntervalMs", in("99999999999999999999"),
-       "'99999999999999999999' does not suit HeartbeatIntervalMs: it takes 20 to 2000 ms, or a time such as "
-       "30s, 5m, "
-       "2h"},
-      {Scope::cluster, "", "Name", in("x"), "Name cannot be set as a property (use: a new cluster)"},
+       "Invalid value '99999999999999999999' for HeartbeatIntervalMs: expected 20 to 2000 ms, or a time such as 30s, 5m, 2h"},
+      {Scope::cluster, "", "Name", in("x"), "Name cannot be set as a property (Use instead: a new cluster)"},
       {Scope::cluster, "", "SecurityLevel", in("2"),
-       "nothing would act on SecurityLevel: traffic between nodes is always encrypted"},
+       "Property SecurityLevel is not supported: traffic between nodes is always encrypted"},
       {Scope::group, "", "RestartAction", in("1"),
        "a group has no property 'RestartAction' (RestartAction is a property of a resource)"},
       {Scope::group, "", "AutoFailbackType", in("2"),
-       "'2' does not suit AutoFailbackType: it takes 0 to 1 (0=Prevent,1=Allow)"},
+       "Invalid value '2' for AutoFailbackType: expected 0 to 1 (0=Prevent,1=Allow)"},
       {Scope::group, "", "Zzzzz", in("2"),
        "a group has no property 'Zzzzz' (/usr/share/doc/holdfast/reference/properties.md lists all)"},
       {Scope::resource, "ip-address", "Zzzzz", in("2"),
@@ -83,7 +78,7 @@ TEST(Properties, RefusalsNameTheWayOut) {
       {Scope::resource, "my-type", "RestartThreshhold", in("1"),
        "a resource of type 'my-type' has no property 'RestartThreshhold' (did you mean RestartThreshold?)"},
       {Scope::resource, "ip-address", "FailOnCarrierLoss", in("2"),
-       "'2' does not suit FailOnCarrierLoss: it takes 0 or 1"},
+       "Invalid value '2' for FailOnCarrierLoss: expected 0 or 1"},
       {Scope::resource, "", "PossibleOwners", in("n1,,n2"),
        "'' does not suit PossibleOwners: it takes a list of non-empty items without control characters"},
   };

@@ -140,10 +140,7 @@ TEST(Timing, ReadsTheTreeAndHoldsTheRules) {
   ASSERT_FALSE(bad);
   EXPECT_EQ(
       bad.error().text(),
-      "HeartbeatTimeoutMs of 1000 ms is too short: at least 1200 ms is needed, three times "
-      "HeartbeatIntervalMs (400 ms), so that two lost datagrams are no failure (set HeartbeatTimeoutMs to "
-      "1200 or more and LeaseMarginMs to 400 or more and MonitorSilenceMs to 2400 or more in one command, or "
-      "HeartbeatIntervalMs to 300 or less)");
+      "HeartbeatTimeoutMs of 1000 ms is too short: at least 1200 ms is needed, three times HeartbeatIntervalMs (400 ms), so that two lost heartbeats do not cause a failover (set HeartbeatTimeoutMs to 1200 or more and LeaseMarginMs to 400 or more and MonitorSilenceMs to 2400 or more in one command, or HeartbeatIntervalMs to 300 or less)");
   bad = check_timing(Timing{.quorum_stall_max = Duration::seconds(2)});
   ASSERT_FALSE(bad);
   EXPECT_EQ(bad.error().text(),
@@ -258,7 +255,7 @@ TEST(Timing, IllegalSettingsAreRefusedWithAWayOut) {
     for (const auto& way : ways) EXPECT_TRUE(is_legal(way)) << error.text() << "\nat " << show(t);
     if (ways.empty()) {
       ++both;
-      EXPECT_NE(error.hint.find("change both"), std::string::npos) << error.hint;
+      EXPECT_NE(error.hint.find("Change both"), std::string::npos) << error.hint;
       // No stall is long enough for the timeout and the margin, so both have to change.
       Timing raised = t;
       raised.heartbeat_timeout = std::max(t.heartbeat_timeout, t.heartbeat_interval * 3);
@@ -280,7 +277,7 @@ TEST(Timing, ValuesOutsideOfTheirRangeAreRefused) {
       ASSERT_FALSE(status);
       const std::string value = std::to_string((t.*p.member).ms()) + " ms";
       EXPECT_TRUE(
-          status.error().message.starts_with(std::string(p.name) + " of " + value + " is out of its range"))
+          status.error().message.starts_with(std::string(p.name) + " of " + value + " is out of range"))
           << status.error().text();
       EXPECT_FALSE(is_legal(t));
     }

@@ -78,7 +78,7 @@ TEST(Parameters, AreCheckedAgainstTheMetaData) {
             std::string::npos);
   EXPECT_NE(read_parameters({"port=1"}, meta).error().text().find("needs its parameter ip"),
             std::string::npos);
-  EXPECT_NE(read_parameters({"ip"}, meta).error().text().find("no NAME=VALUE"), std::string::npos);
+  EXPECT_NE(read_parameters({"ip"}, meta).error().text().find("not NAME=VALUE"), std::string::npos);
 }
 
 TEST(ReturnCodes, AreSentences) {
@@ -110,9 +110,9 @@ TEST(Agents, AreFoundOrProposed) {
     ASSERT_TRUE(agent) << agent.error().text();
     EXPECT_EQ(agent->name(), "ocf:heartbeat:IPaddr2");
   }
-  EXPECT_NE(Agent::find("heartbeat:IPadr2", root).error().text().find("did you mean heartbeat:IPaddr2?"),
+  EXPECT_NE(Agent::find("heartbeat:IPadr2", root).error().text().find("Did you mean heartbeat:IPaddr2?"),
             std::string::npos);
-  EXPECT_NE(Agent::find("hartbeat:IPaddr2", root).error().text().find("did you mean heartbeat:IPaddr2?"),
+  EXPECT_NE(Agent::find("hartbeat:IPaddr2", root).error().text().find("Did you mean heartbeat:IPaddr2?"),
             std::string::npos);
   for (const char* bad : {"", "IPaddr2", "ocf:heartbeat", "lsb:a:b", "heartbeat:../../x", "a:"})
     EXPECT_EQ(Agent::find(bad, root).error().code, ErrorCode::invalid_argument) << bad;

@@ -133,7 +133,7 @@ TEST_F(ExerciseTest, ADiskWithDataIsNotFree) {
   block[510] = 0x55;
   block[511] = 0xaa;
   ASSERT_TRUE(watcher_->write(0, block.data(), block.size(), limit));
-  EXPECT_NE(why_not_free(*watcher_, tag, limit)->find("it holds data"), std::string::npos);
+  EXPECT_NE(why_not_free(*watcher_, tag, limit)->find("contains data"), std::string::npos);
 }
 
 }  // namespace

@@ -23,7 +23,7 @@ TEST(Output, CountsWhatItDropsOfABabbler) {
   }
   ASSERT_EQ(told.size(), 1001U);
   EXPECT_EQ(told[999], "line 999");
-  EXPECT_EQ(told[1000].find("500 lines are missing here"), 0U) << told[1000];
+  EXPECT_EQ(told[1000].find("Dropped 500 lines"), 0U) << told[1000];
 }
 
 TEST(Output, OfOneThatNeverStopsKeepsNoOtherWaiting) {

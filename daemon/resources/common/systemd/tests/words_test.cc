@@ -64,9 +64,9 @@ TEST(Words, WhyItIsNotUp) {
   text = what_happened(unit("deactivating", "signal", CLD_KILLED, 9));
   EXPECT_TRUE(says(text, "killed by signal 9 (KILL)")) << text;
   text = what_happened(unit("failed", "timeout"));
-  EXPECT_TRUE(says(text, "longer than its unit allows")) << text;
+  EXPECT_TRUE(says(text, "exceeded a timeout")) << text;
   text = what_happened(unit("failed", "exit-code"));
-  EXPECT_TRUE(says(text, "one of its commands did")) << text;
+  EXPECT_TRUE(says(text, "one of its commands failed")) << text;
   text = what_happened(unit("inactive", "success", CLD_EXITED, 0));
   EXPECT_TRUE(says(text, "RemainAfterExit")) << text;
   text = what_happened(unit("inactive", "success"));

@@ -1,5 +1,5 @@
 ---
-# Ansible writes what it starts into logs, and the configuration may hold passwords: only names are shown of what changes.
+# Ansible logs its commands, and the configuration may contain passwords. Show only the names of changed properties.
 - name: Compare the configuration
   ansible.builtin.command:
     argv: [holdfast, --json, apply, "-", --dry-run]
@@ -11,13 +11,13 @@
   failed_when: false
   no_log: true
 
-- name: See whether the cluster would take it
+- name: Check that the configuration is valid
   ansible.builtin.assert:
     that: holdfast_difference.rc == 0
     fail_msg: "{{ holdfast_difference.stderr }}"
     quiet: true
 
-- name: Show what differs
+- name: Show the differences
   ansible.builtin.debug:
     msg: "{{ (holdfast_difference.stdout | from_json).changes | map('regex_replace', '=[\\s\\S]*', '=…') | list }}"
   when: (holdfast_difference.stdout | from_json).changes | length > 0
@@ -33,7 +33,7 @@
   no_log: true
   when: (holdfast_difference.stdout | from_json).changes | length > 0
 
-- name: See whether it was applied
+- name: Check that the configuration was applied
   ansible.builtin.assert:
     that: holdfast_applied.rc | default(0) == 0
     fail_msg: "{{ holdfast_applied.stderr | default('') }}"

@@ -2,7 +2,7 @@
 - name: Get a token for this machine
   ansible.builtin.include_tasks: token.yml
 
-- name: Forget an earlier try that ended before it had joined
+- name: Remove the node entry of an unfinished join
   ansible.builtin.command:
     argv: [holdfast, --yes, node, evict, "{{ holdfast_node_name }}"]
   delegate_to: "{{ holdfast_first_node }}"
@@ -14,7 +14,7 @@
   ansible.builtin.include_tasks: token.yml
   when: holdfast_forgotten is not skipped
 
-- name: See whether there is one
+- name: Check that a token was issued
   ansible.builtin.assert:
     that: holdfast_invitation.rc == 0
     fail_msg: "{{ holdfast_invitation.stderr }}"
@@ -29,7 +29,7 @@
   failed_when: false
   no_log: true
 
-- name: See whether it has joined
+- name: Check that the node has joined
   ansible.builtin.assert:
     that: holdfast_joined.rc == 0
     fail_msg: "{{ holdfast_joined.stderr }}"

@@ -1,5 +1,5 @@
 ---
-- name: Look at what was given
+- name: Validate the variables
   ansible.builtin.assert:
     that:
       - holdfast_first_node in groups['all']
@@ -15,12 +15,12 @@
   ansible.builtin.include_tasks: package.yml
   when: holdfast_package | length > 0
 
-- name: See whether this machine is in a cluster
+- name: Check whether this machine is in a cluster
   ansible.builtin.stat:
     path: /etc/holdfast/holdfast.toml
   register: holdfast_there
 
-- name: Make the cluster
+- name: Create the cluster
   ansible.builtin.command:
     argv: "{{ ['holdfast', 'cluster', 'create', '--name', holdfast_cluster_name, '--node', holdfast_node_name, '--quorum', '-']
       + (holdfast_addresses | map('regex_replace', '^', '--address=') | list) }}"
@@ -31,7 +31,7 @@
   no_log: true  # the quorum's address may have a password in it
   when: inventory_hostname == holdfast_first_node
 
-- name: See whether it was made
+- name: Check that the cluster was created
   ansible.builtin.assert:
     that: holdfast_made.rc | default(0) == 0
     fail_msg: "{{ holdfast_made.stderr | default('') }}"
@@ -41,7 +41,7 @@
   ansible.builtin.include_tasks: join.yml
   when: inventory_hostname != holdfast_first_node and not holdfast_there.stat.exists and not ansible_check_mode
 
-- name: Say that this machine would join
+- name: Report that this machine would join
   ansible.builtin.debug:
     msg: "{{ holdfast_node_name }} would join {{ holdfast_cluster_name }}"
   changed_when: true

@@ -1,6 +1,6 @@
 ---
 # A service that runs is not restarted: 'holdfast cluster patch' does that, node by node.
-- name: Install it from APT
+- name: Install the package from APT
   ansible.builtin.apt:
     name: "{{ holdfast_package }}"
   when: not holdfast_package.endswith('.deb')
@@ -12,7 +12,7 @@
     mode: "0644"
   when: holdfast_package.endswith('.deb')
 
-- name: Install it from the file
+- name: Install the package from the file
   ansible.builtin.apt:
     deb: /var/cache/apt/archives/{{ holdfast_package | basename }}
   # In a dry run the file is not there.

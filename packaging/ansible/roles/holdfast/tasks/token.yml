@@ -6,6 +6,6 @@
   throttle: 1
   register: holdfast_invitation
   changed_when: true
-  # What it says is a secret; why it says nothing is told by whoever wants the token.
+  # The output is secret. The calling task reports errors.
   failed_when: false
   no_log: true

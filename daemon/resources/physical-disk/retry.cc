@@ -1,4 +1,4 @@
-#include "patience.h"
+#include "retry.h"
 
 #include "base/mutant.h"
 #include "base/time/clock.h"

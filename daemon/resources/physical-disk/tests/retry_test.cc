@@ -1,4 +1,4 @@
-#include "resources/physical-disk/patience.h"
+#include "resources/physical-disk/retry.h"
 
 #include <gtest/gtest.h>
 
