@@ -52,6 +52,7 @@ void collect_from_source(const std::filesystem::path& path, std::vector<Named>* 
   text = replaced(text, "\\\\n", "\n");
   const std::string name = path.lexically_relative(root);
   collect(text, "'holdfast ([^'\"\n]+)['\"]", name, out);
+  collect(text, ": holdfast ([a-z]+ [a-z-]+)", name, out);
   collect(text, "(?:\"|\n) *holdfast ([^\"\n]+)", name, out);
 }
 
