@@ -50,6 +50,13 @@ pid_t fork_child(const std::function<int()>& work) {
   return pid;
 }
 
+#ifdef __SANITIZE_THREAD__
+// The thread sanitizer treats clone() as fork(), which breaks a parent that shares its memory. It does not
+// intercept this alias.
+extern "C" int unobserved_clone(int (*)(void*), void*, int, void*, ...) noexcept __asm__("__clone");
+#define clone (flags & CLONE_VM ? unobserved_clone : clone)
+#endif
+
 pid_t clone_child(const std::function<int()>& work, int flags, size_t extra_stack) {
   // The stack is not on the heap, whose pages are locked and never returned.
   const size_t bytes = (size_t{512} * 1024 + extra_stack) & ~size_t{15};
