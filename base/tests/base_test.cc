@@ -35,7 +35,7 @@ TEST(ReadFile, SaysWhyNot) {
   EXPECT_EQ(read_file("/proc/self/status/x").error().code, ErrorCode::not_found);
   const auto folder = read_file("/tmp");
   ASSERT_FALSE(folder) << "not an empty file";
-  EXPECT_EQ(folder.error().text(), "cannot read /tmp: Is a directory");
+  EXPECT_EQ(folder.error().text(), "Cannot read /tmp: Is a directory");
   EXPECT_GT(read_file("/proc/self/status").value_or("").size(), 100u) << "its size is not known before";
 }
 

@@ -69,7 +69,8 @@ Status SgTransport::refuse_indirect(dev_t device) const {
   fs::path sys = "/sys/dev/block/" + std::to_string(major(device)) + ":" + std::to_string(minor(device));
   std::error_code ignored;
   if (fs::exists(sys / "partition", ignored))
-    return fail(ErrorCode::invalid_argument, fmt::format("Device {} is a partition", name_), 0, "Use the whole disk");
+    return fail(ErrorCode::invalid_argument, fmt::format("Device {} is a partition", name_), 0,
+                "Use the whole disk");
   if (!fs::exists(sys / "dm", ignored) && !fs::exists(sys / "md", ignored)) return {};
   std::string below;
   for (const auto& slave : fs::directory_iterator(sys / "slaves", ignored))
@@ -87,7 +88,8 @@ Status SgTransport::open(const Deadline&) {
     return fail(why == ENOENT ? ErrorCode::not_found : ErrorCode::unreachable,
                 fmt::format("Device {} cannot be found", name_), why);
   }
-  if (!S_ISBLK(about.st_mode)) return fail(ErrorCode::invalid_argument, fmt::format("{} is not a block device", name_));
+  if (!S_ISBLK(about.st_mode))
+    return fail(ErrorCode::invalid_argument, fmt::format("{} is not a block device", name_));
   RETURN_IF_ERROR(refuse_indirect(about.st_rdev));
   fd_ = ::open(name_.c_str(), O_RDWR | O_DIRECT | O_CLOEXEC | O_NONBLOCK);
   if (fd_ < 0) {

@@ -69,7 +69,7 @@ def test_a_disk_that_is_used_is_only_read():
         n1.cli("resource", "create", "disk", "--group", "db", "--type", "physical-disk", f"Device={disk}")
         for url, why in ((data, "contains data"), (disk, "belongs to resource 'disk'"), (c.target.url, "is the quorum LUN")):
             status, report = check(n1, "--disk", url)
-            assert status == 1 and f"was only read: {why}" in said(report), report
+            assert status == 1 and f"fencing was not tested: the disk {why}" in said(report), report
         assert (c.folder / "lun2.img").read_bytes().strip(b"\0") == b"somebody's data"
         assert probe(n1, disk)["keys"] == [] and probe(n1, data)["keys"] == []
 
@@ -79,7 +79,7 @@ def test_a_disk_that_is_used_is_only_read():
             ip_in(c.switch, "link", "set", "dev", port, "mtu", "1400")
         status, report = check(n1)
         assert status == 1 and {it["item"] for it in report["findings"]} == {"networks"}, report
-        assert "Packets of more than 1400 bytes do not get to n2 on network 'a'" in said(report)
+        assert "Packets of more than 1400 bytes do not reach n2 on network 'a'" in said(report)
         c.target.remove_lun(3)
         assert "n2 disks: Cannot access the disk of 'disk'" in said(check(n1)[1])
 

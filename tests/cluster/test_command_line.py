@@ -64,7 +64,7 @@ def test_an_empty_file_is_no_configuration(node):
 def test_a_group_from_a_template_is_there_at_once(node):
     template = str(ROOT / "packaging/templates/address.toml")
     made = node.cli("--yes", "group", "create", "proxy", "--template", template, "Address=127.0.0.80", "Unit=nginx", "FailoverThreshold=3").stdout
-    assert "next: 'holdfast group drill proxy'" in made, made
+    assert "holdfast group drill proxy" in made, made
     group = node.json("group", "show", "proxy")
     assert [group["resources"], group["properties"]["FailoverThreshold"]] == [["proxy-ip", "proxy-service"], "3"], group
     again = node.cli("--yes", "group", "create", "proxy", "--template", template, "Address=127.0.0.80", "Unit=nginx", check=False)
@@ -116,7 +116,7 @@ def test_it_says_where_and_what_is_left_to_do():
         add = ("--config", str(n1.config), "node", "add", "n3", "--address", "a=10.99.1.3", "--address", "b=10.99.2.3")
         n1.cli(*add)
         refused = n1.cli(*add, check=False).stderr
-        advice = re.search(r"'holdfast (node evict n3)'", refused)
+        advice = re.search(r"holdfast (node evict n3)", refused)
         assert advice, refused
         n1.cli(*advice[1].split(), "--yes")
         n1.cli(*add)

@@ -55,7 +55,7 @@ def test_a_name_server_that_refuses(three, name_server):
     first.cli("group", "online", "db", check=False)
     state = lambda: next(r["state_text"] for r in first.status()["resources"] if r["name"] == "name")  # noqa: E731
     wait_for("it fails", lambda: state() == "Failed", 30)
-    assert "did not take db.cluster.test" in message()
+    assert "did not accept db.cluster.test" in message()
 
 
 def test_a_name_leaves_nothing_behind(three, name_server):

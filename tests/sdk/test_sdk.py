@@ -51,7 +51,7 @@ class Sdk(unittest.TestCase):
                 ("leak-descriptor open", "nothing leaks", "descriptors leaked"),
                 ("leak-thread is_alive", "nothing leaks", "threads leaked"),
                 ("block looks_alive", "looks_alive within 5 ms", "call takes 5"),
-                ("garbage offline", "offline", "no end"),
+                ("garbage offline", "offline", "not terminated"),
                 ("fail terminate", "terminate what never was online", "told to fail"),
                 ("crash is_alive", "is_alive", "crashes in is_alive"),
                 ("hang hold", "hold and release", "does not return in hold"),

@@ -34,6 +34,7 @@ def play(histories):
     half = str(histories // 2)
     runs = [["--scenario", ROOT / "tests/simulation/scenarios"], ["--seed", "1", "--count", half],
             ["--seed", str(1 + histories // 2), "--count", half]]
+    runs += [["--seed", "1", "--count", str(histories // 10), kind] for kind in ("--administrator", "--policy", "--daily")]
     environment = dict(os.environ, LLVM_PROFILE_FILE=str(PROFILES / "%p.profraw"))
     with ThreadPoolExecutor(2) as pool:
         for done in pool.map(lambda what: subprocess.run([program, *what], stdin=subprocess.DEVNULL, capture_output=True, text=True,

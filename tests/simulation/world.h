@@ -44,8 +44,8 @@ class World final : private Witness, private Dependencies, private ServiceObserv
   explicit World(const WorldConfig& config);
   ~World() override;
 
-  // One line of the language in docs/internals/protocols/… : "power-off 2", "partition 1,2|3", "update 1". False: no
-  // such verb, or it makes no sense now; then nothing was done.
+  // One line of the language in docs/internals/protocols/… : "power-off 2", "partition 1,2|3", "update 1".
+  // False: no such verb, or it makes no sense now; then nothing was done.
   bool act(const std::string& line);
   void run(Duration d);
   // Runs until it holds, at most for `limit`; false when it does not.

@@ -2,6 +2,7 @@
 import clang_tidy
 import javascript
 import pytest
+import wording
 from lint_scope import EXEMPTIONS, exemption_problems, git
 
 MISTAKE = "#include <string>\ninline auto twice(std::string a) { auto b = std::move(a); return a + b; }\n"
@@ -58,3 +59,13 @@ def test_the_exemption_list_follows_moves_and_never_grows(tmp_path):
     assert not exemption_problems(tmp_path)
     listing.write_text("moved.cc\nnew.cc\n")
     assert "grown" in exemption_problems(tmp_path)[0]
+
+
+@pytest.mark.parametrize("name, source, exempt, count", [
+    ("a.cc", 'fail("it runs programs");', True, 1),
+    ("a.cc", 'fail("the patch goes "\n"on");', True, 1),
+    ("a.cc", "int kill_patience;", False, 1),
+    ("a.cc", "int kill_patience;", True, 0),
+    ("a.md", "Nobody reads `obstacles`.", False, 1)])
+def test_retired_wording(name, source, exempt, count):
+    assert len(wording.problems(name, source, exempt)) == count

@@ -43,7 +43,7 @@ def messages(source: str) -> Iterator[tuple[int, str]]:
 
 def problems(name: str, source: str, exempt: bool) -> list[str]:
     if name.endswith(".md"):  # Code spans quote names that cannot change.
-        source = re.sub(r"`[^`\n]+`", "``", source)
+        source = re.sub(r"(`+)[^`]+\1", lambda span: "``" + "\n" * span[0].count("\n"), source)
     is_code = matches(name, CODE)
     linted = is_code and not exempt and not name.startswith("kmod/")
     visible = list(messages(source)) if is_code and "tests/" not in name else []

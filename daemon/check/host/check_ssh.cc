@@ -52,10 +52,9 @@ void explain(const ProgramResult& result, CheckedHost* host) {
 CheckedHost ask(const Context& c, const std::string& name, const std::string& more, Duration limit) {
   CheckedHost out;
   out.name = name;
-  const ProgramResult result =
-      c.environment.run({"ssh", "-o", "BatchMode=yes", "-o", "ConnectTimeout=10", "--", name,
-                         fmt::format("holdfast host check --json{}", more)},
-                        limit);
+  const ProgramResult result = c.environment.run({"ssh", "-o", "BatchMode=yes", "-o", "ConnectTimeout=10",
+                                                  "--", name, "holdfast host check --json" + more},
+                                                 limit);
   auto facts = read_host_facts(result.output);
   if (!facts) {
     explain(result, &out);

@@ -116,7 +116,8 @@ Status Planner::node_add() {
   }
   RETURN_IF_ERROR(check_new_name(object_, taken));
   if (!is_alphanumeric(object_, "-._"))
-    return refuse(ErrorCode::invalid_argument, "the name is not allowed", "letters, digits, '-', '.', '_'");
+    return refuse(ErrorCode::invalid_argument, "the name is not allowed",
+                  "Use only letters, digits, '-', '.', '_'");
   HOLDFAST_TRY(auto addresses, new_addresses());
   RETURN_IF_ERROR(check_same_networks(addresses));
 
@@ -139,7 +140,7 @@ Status Planner::node_add() {
     if (!p || p->value().empty()) continue;
     if (!is_sha256(p->value()))
       return refuse(ErrorCode::invalid_argument, fmt::format("{} is not a SHA-256 hash", std::string(name)),
-                    "64 digits 0-9 a-f");
+                    "Use 64 hexadecimal digits");
     if (p->name() == node::Fingerprint) {
       if (tree_.exists("revoked/" + p->value()))
         return refuse(ErrorCode::permission, "the certificate was revoked",

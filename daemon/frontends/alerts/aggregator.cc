@@ -174,8 +174,8 @@ void Aggregator::look_at_warnings(const api::Status& status, Instant now, std::v
   std::erase_if(told_, [&](const std::string& warning) {
     if (warned_.contains(warning)) return false;
     out->push_back({id_of_warning(warning) + std::string(over_mark), Level::warning, "warning",
-                    object_of(warning), fmt::format("{}: this is over: {}", status.cluster_name(), warning), "",
-                    true});
+                    object_of(warning), fmt::format("{}: this is over: {}", status.cluster_name(), warning),
+                    "", true});
     return true;
   });
 }

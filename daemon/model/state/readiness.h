@@ -16,7 +16,8 @@ struct ReadinessProblem {
   bool operator==(const ReadinessProblem&) const = default;
 };
 
-// As the database keeps them (node::Unreachable, node::ReadinessProblems): names for placement, reasons for people.
+// As the database keeps them (node::Unreachable, node::ReadinessProblems): names for placement, reasons for
+// people.
 std::vector<std::string> names_of(const std::vector<ReadinessProblem>& readiness_problems);
 std::vector<std::string> reasons_of(const std::vector<ReadinessProblem>& readiness_problems);
 

@@ -132,8 +132,8 @@ TEST_F(Address, AwaitsAnOwnerThatStillAnswers) {
   MonitorProcess m(options());
   m.run(Order::OPEN, "ip", "ip-address", vip);
   uint64_t order = m.order(Order::ONLINE, "ip", "", vip);
-  auto waiting = m.wait_report(
-      [](const Report& r) { return r.message().find("still in use by") != std::string::npos; });
+  auto waiting =
+      m.wait_report([](const Report& r) { return r.message().find("still in use by") != std::string::npos; });
   ASSERT_TRUE(waiting);
   EXPECT_FALSE(has(node_, "10.7.0.77"));
   auto online = m.result_of(order);
@@ -329,8 +329,7 @@ TEST_F(Address, AnInterfaceOfThatNameIsNotTouched) {
   m.run(Order::OPEN, "ip", "ip-address", p);
   auto online = m.run(Order::ONLINE, "ip", "", p);
   EXPECT_EQ(online.state(), State::FAILED);
-  EXPECT_NE(online.message().find("db0 already exists"), std::string::npos)
-      << online.message();
+  EXPECT_NE(online.message().find("db0 already exists"), std::string::npos) << online.message();
   EXPECT_NE(output("ip -n " + node_ + " link show db0").find("db0@db1"), std::string::npos);
 }
 

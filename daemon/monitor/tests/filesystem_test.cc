@@ -145,9 +145,7 @@ TEST_F(Filesystem, FindsItsDeviceByTheNameOfItsFileSystem) {
   MonitorProcess m({});
   const Parameters nobody = {{"Device", "UUID=0123-4567"}, {"MountPoint", point()}};
   m.run(Order::OPEN, "fs", "filesystem", nobody);
-  EXPECT_NE(
-      m.run(Order::ONLINE, "fs", "", nobody).message().find("UUID=0123-4567"),
-      std::string::npos);
+  EXPECT_NE(m.run(Order::ONLINE, "fs", "", nobody).message().find("UUID=0123-4567"), std::string::npos);
 }
 
 TEST_F(Filesystem, TakesTheDeviceOfItsDisk) {
@@ -208,8 +206,7 @@ TEST_F(Filesystem, RefusesWhatIsMountedAlready) {
   m.run(Order::OPEN, "fs", "filesystem", parameters());
   auto r = m.run(Order::ONLINE, "fs", "", parameters());
   EXPECT_EQ(r.state(), State::FAILED);
-  EXPECT_NE(r.message().find("is already mounted on " + dir_.file("else")), std::string::npos)
-      << r.message();
+  EXPECT_NE(r.message().find("is already mounted on " + dir_.file("else")), std::string::npos) << r.message();
   EXPECT_EQ(umount2(dir_.file("else").c_str(), 0), 0) << "somebody else's mount was left alone";
 }
 
@@ -243,7 +240,8 @@ TEST_F(Filesystem, AdvisesToMakeOneOnAnEmptyDeviceOnly) {
                                   "echo precious | dd of=" + loop_ + " bs=512 seek=131071 status=none"}) {
     const std::string message = message_after(clear + " && " + used);
     EXPECT_EQ(message.find("group prepare"), std::string::npos) << message;
-    EXPECT_NE(message.find(used.starts_with("mkswap") ? "but swap" : "but unrecognized data"), std::string::npos)
+    EXPECT_NE(message.find(used.starts_with("mkswap") ? "but swap" : "but unrecognized data"),
+              std::string::npos)
         << message;
   }
 }

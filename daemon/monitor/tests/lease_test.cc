@@ -60,7 +60,7 @@ TEST(Lease, WhatCannotBeHeldIsTerminated) {
   m.bring_up_for(Duration::milliseconds(500), "r", "floating", {{"Hold", "fail"}});
   auto failed = m.wait_state("r", State::FAILED);
   ASSERT_TRUE(failed);
-  EXPECT_NE(failed->message().find("could not be held"), std::string::npos) << failed->message();
+  EXPECT_NE(failed->message().find("Cannot suspend"), std::string::npos) << failed->message();
 }
 
 TEST(Lease, RenewalsKeepEverythingAsItIs) {

@@ -69,7 +69,9 @@ TEST(Plugins, TellWhatWouldKeepThemFromStarting) {
   const auto done = run_program({MONITOR_PROGRAM, "--preflight", question, answer}, Duration::seconds(20));
   ASSERT_TRUE(done && done->exit_code == 0) << (done ? done->output : done.error().text());
   EXPECT_EQ(read_text(answer),
-            "a/two lines\n/the helper for the preflight of resource type 'crashes' was killed by signal 11\nd/the plug-in for resource type 'nosuch' is not installed (Copy the plug-in from another node. Find its file there with: holdfast resource-type list)\n");
+            "a/two lines\n/the helper for the preflight of resource type 'crashes' was killed by signal "
+            "11\nd/the plug-in for resource type 'nosuch' is not installed (Copy the plug-in from another "
+            "node. Find its file there with: holdfast resource-type list)\n");
   std::filesystem::remove(question);
   std::filesystem::remove(answer);
 }

@@ -110,7 +110,7 @@ TEST_F(Program, WhatCannotStartSaysWhy) {
     auto opened = m.run(Order::OPEN, "p", "generic-program", p);
     return opened.error() != 0 ? opened.message() : m.run(Order::ONLINE, "p", "", p).message();
   };
-  EXPECT_NE(message({{"CommandLine", "/nosuch/program x"}}).find("cannot execute /nosuch/program"),
+  EXPECT_NE(message({{"CommandLine", "/nosuch/program x"}}).find("Cannot execute /nosuch/program"),
             std::string::npos);
   EXPECT_NE(message({{"CommandLine", "/bin/true"}, {"CurrentDirectory", "/nosuch"}}).find("/nosuch"),
             std::string::npos);

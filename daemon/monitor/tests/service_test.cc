@@ -350,8 +350,8 @@ TEST_F(OcfAgent, IsCheckedAsDeepAsAskedFor) {
 
 TEST_F(OcfAgent, WrongParametersAreNamed) {
   MonitorProcess m({});
-  EXPECT_NE(start(m, "colour=red").message().find("did you mean color?"), std::string::npos);
-  EXPECT_NE(start(m, "color=").message().find("needs its parameter color"), std::string::npos);
+  EXPECT_NE(start(m, "colour=red").message().find("Did you mean color?"), std::string::npos);
+  EXPECT_NE(start(m, "color=").message().find("requires the parameter color"), std::string::npos);
   write("valid", "5");
   EXPECT_NE(start(m, "color=red").message().find("not installed on this node"), std::string::npos);
   EXPECT_EQ(asked("start"), 0);

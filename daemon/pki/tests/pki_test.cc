@@ -104,7 +104,7 @@ TEST(Pki, FilesThatFitNoNodeAreNamed) {
   const Credentials good{authority->certificate_pem, node.value()};
   EXPECT_TRUE(check_credentials(good, "/tls"));
   const auto file_of = [](const Credentials& c) {
-    return check_credentials(c, "/tls").error().message.substr(0, 13);
+    return check_credentials(c, "/tls").error().message.substr(std::string_view("Cannot use ").size(), 13);
   };
   Credentials bad = good;
   bad.own.private_key_pem = "garbage";

@@ -178,7 +178,7 @@ TEST_F(Names, WhatIsNoWholeDiskIsRefused) {
            {dev_ + "/sdd1", "a partition, not a disk"},
            {dev_ + "/dm-3", "the volume shop-data, not a disk"},
            {"dm-4", "a partition, not a disk"},
-           {dev_ + "/null", "is no disk"},
+           {dev_ + "/null", "is not a disk"},
            {"nvme0n1", "is an NVMe disk"},
            {"/mnt/sdb", "is no path below"},
            {dev_ + "/../../sdb", "is no path below"}})

@@ -67,7 +67,7 @@ TEST(Apply, IsAllOrNothing) {
   auto refused =
       plan_apply(tree, several({Asked(C::GROUP_CREATE, "more"), Asked(C::GROUP_DELETE, "web")}), context());
   ASSERT_FALSE(refused);
-  EXPECT_NE(refused.error().message.find("step 2 of 2"), std::string::npos) << refused.error().message;
+  EXPECT_NE(refused.error().message.find("Step 2 of 2"), std::string::npos) << refused.error().message;
 }
 
 TEST(Apply, LosesARaceWithConflict) {

@@ -89,7 +89,7 @@ TEST(Commands, NodeIdsAreNeverReused) {
                          context())
                 .error()
                 .text(),
-            "cannot add node 'n3': its certificate was revoked (let it make a new one)");
+            "Cannot add node 'n3': the certificate was revoked (Create a new certificate on that node)");
 }
 
 TEST(Commands, GenerationsContinueAfterADeletedGroup) {
@@ -210,8 +210,7 @@ TEST(Commands, ADatabaseOfAnEarlierReleaseComesBackAsItWas) {
   restore.set_stored(true);
   const auto plan = plan_apply(tree, restore, context());
   ASSERT_TRUE(plan) << plan.error().text();
-  EXPECT_NE(plan->remark.find("until you identify the disk '/dev/sdb'"),
-            std::string::npos);
+  EXPECT_NE(plan->remark.find("until you identify the disk '/dev/sdb'"), std::string::npos);
   apply(tree, plan->transaction);
   EXPECT_EQ(device_of(tree, "second"), "/dev/sdb");
   EXPECT_TRUE(check_schema(tree));
@@ -249,7 +248,7 @@ TEST(Commands, RawTransactionsKeepDisksApart) {
   };
   EXPECT_TRUE(judged("naa.7777"));
   EXPECT_EQ(judged("NAA.5000").error().code, ErrorCode::already_exists);
-  EXPECT_NE(judged("/dev/sdb").error().text().find("'holdfast resource set twin Device=/dev/sdb'"),
+  EXPECT_NE(judged("/dev/sdb").error().text().find("holdfast resource set twin Device=/dev/sdb"),
             std::string::npos);
 }
 
@@ -376,7 +375,7 @@ TEST(Commands, WhatADeadNodeHeldIsFreedByItsEvictionOnly) {
         Asked(C::RESOURCE_MOVE, stuck, "spare").force()}) {
     const Status refused = run(tree, deletion, others);
     ASSERT_FALSE(refused);
-    EXPECT_NE(refused.error().text().find("'holdfast node evict n1 --force'"), std::string::npos)
+    EXPECT_NE(refused.error().text().find("holdfast node evict n1 --force"), std::string::npos)
         << refused.error().text();
   }
   EXPECT_FALSE(run(tree, Asked(C::NODE_EVICT, "n1"), others)) << "it may be a slip";
@@ -602,11 +601,13 @@ TEST(Schema, FindsEveryBrokenInvariant) {
       {Edit().set("resources/disk", "Dependencies", std::vector<std::string>{"ip"}),
        "S6: the dependencies form a cycle: disk -> ip -> fs -> disk"},
       {Edit().set("resources/ip", "RestartAction", uint64_t{7}),
-       "S7: 'resources/ip': Invalid value '7' for RestartAction: expected 0 to 2 (0=DontRestart,1=RestartNoNotify,2=RestartNotify)"},
+       "S7: 'resources/ip': Invalid value '7' for RestartAction: expected 0 to 2 "
+       "(0=DontRestart,1=RestartNoNotify,2=RestartNotify)"},
       {Edit().set("resources/ip", "RestartAction", "2"),
        "S7: RestartAction of 'resources/ip' has the wrong type"},
       {Edit().set("cluster", "HeartbeatTimeoutMs", uint64_t{200}),
-       "S8: HeartbeatTimeoutMs of 200 ms is too short: at least 300 ms is needed, three times HeartbeatIntervalMs (100 ms), so that two lost heartbeats do not cause a failover"},
+       "S8: HeartbeatTimeoutMs of 200 ms is too short: at least 300 ms is needed, three times "
+       "HeartbeatIntervalMs (100 ms), so that two lost heartbeats do not cause a failover"},
   };
   for (const auto& c : cases) {
     Tree tree = small_cluster();

@@ -36,44 +36,48 @@ TEST(Refusals, Cluster) {
       small_cluster(),
       {
           {Asked(static_cast<C::Verb>(99), ""),
-           "this release does not know command 99 (the client may be newer than the cluster)"},
-          {Asked(C::CLUSTER_SET, ""), "cannot set properties of the cluster: no property is given"},
+           "Cannot run command 99: this release of holdfastd does not support it (Upgrade and restart "
+           "holdfastd)"},
+          {Asked(C::CLUSTER_SET, ""), "Cannot set properties of the cluster: no property was given"},
           {Asked(C::CLUSTER_SET, "").with("Id", "x"),
-           "cannot set properties of the cluster: Id cannot be set as a property (use: a new cluster)"},
+           "Cannot set properties of the cluster: Id cannot be set as a property (Use instead: a new "
+           "cluster)"},
           {Asked(C::CLUSTER_SET, "").with("Description", "x").with("Description", "y"),
-           "cannot set properties of the cluster: 'Description' is given twice"},
+           "Cannot set properties of the cluster: 'Description' is given twice"},
           {Asked(C::CLUSTER_SET, "").with("HeartbeatIntervalMs", "500"),
-           "cannot set properties of the cluster: HeartbeatTimeoutMs of 1000 ms is too short: at least 1500 "
-           "ms is needed, three times HeartbeatIntervalMs (500 ms), so that two lost datagrams are no "
-           "failure "
-           "(set HeartbeatTimeoutMs to 1500 or more and LeaseMarginMs to 500 or more and MonitorSilenceMs to "
-           "3000 or more in one command, or HeartbeatIntervalMs to 300 or less)"},
+           "Cannot set properties of the cluster: HeartbeatTimeoutMs of 1000 ms is too short: at least 1500 "
+           "ms is needed, three times HeartbeatIntervalMs (500 ms), so that two lost heartbeats do not cause "
+           "a failover (set HeartbeatTimeoutMs to 1500 or more and LeaseMarginMs to 500 or more and "
+           "MonitorSilenceMs to 3000 or more in one command, or HeartbeatIntervalMs to 300 or less)"
+
+          },
           {Asked(C::CLUSTER_SET, "").with("UpdateTimeoutMs", "500"),
-           "cannot set properties of the cluster: UpdateTimeoutMs of 500 ms is too short: at least 1000 ms "
-           "is "
-           "needed, as long as HeartbeatTimeoutMs (1000 ms), so that a dead node is found by its heartbeats, "
-           "not by its missing answer (set UpdateTimeoutMs to 1000 or more, or HeartbeatTimeoutMs to 500 or "
-           "less)"},
+           "Cannot set properties of the cluster: UpdateTimeoutMs of 500 ms is too short: at least 1000 ms "
+           "is needed, as long as HeartbeatTimeoutMs (1000 ms), so that heartbeats detect a failed node "
+           "before an update times out (set UpdateTimeoutMs to 1000 or more, or HeartbeatTimeoutMs to 500 or "
+           "less)"
+
+          },
           {Asked(C::CLUSTER_SET, "").with("QuorumStallMaxMs", "61000"),
-           "cannot set properties of the cluster: '61000' does not suit QuorumStallMaxMs: it takes 2000 to "
-           "60000 ms, or a time such as 30s, 5m, 2h"},
+           "Cannot set properties of the cluster: Invalid value '61000' for QuorumStallMaxMs: expected 2000 "
+           "to 60000 ms, or a time such as 30s, 5m, 2h"},
           {Asked(C::CLUSTER_MAINTENANCE, "disk"),
-           "cannot set maintenance of 'disk': it is no object that can be in maintenance (give nothing for "
-           "the cluster, group:NAME or resource:NAME)"},
+           "Cannot set maintenance of 'disk': this kind of object has no maintenance mode (Specify "
+           "group:NAME or resource:NAME, or no argument for the whole cluster)"},
           {Asked(C::CLUSTER_MAINTENANCE, "group:wep"),
-           "cannot set maintenance of 'group:wep': there is no group 'wep' (did you mean 'web'?)"},
+           "Cannot set maintenance of 'group:wep': there is no group 'wep' (Did you mean 'web'?)"},
           {Asked(C::QUORUM_MOVE, "", "n9"),
-           "cannot move the quorum to 'n9': there is no node 'n9' (nodes: n1, n2, n3)"},
+           "Cannot move the quorum to 'n9': there is no node 'n9' (Use one of these nodes: n1, n2, n3)"},
           {Asked(C::QUORUM_MOVE, "", "n3"),
-           "cannot move the quorum to 'n3': the node is down (choose a node that is up)", NodeSet(3)},
+           "Cannot move the quorum to 'n3': the node is down (Choose a node that is up)", NodeSet(3)},
       });
 }
 
 TEST(Refusals, WhatAnOlderNodeWouldNotObey) {
   expect_refusals(small_cluster(),
                   {{Asked(C::GROUP_SET, "web").with("FailbackDelay", "10m"),
-                    "cannot set properties of group 'web': FailbackDelay needs functional level 3 of the "
-                    "cluster, which has 2 ('holdfast cluster upgrade', once every node runs this release)"}});
+                    "Cannot set properties of group 'web': FailbackDelay needs functional level 3, but the "
+                    "cluster has level 2 (Upgrade all nodes, then run: holdfast cluster upgrade)"}});
 }
 
 TEST(Refusals, MaintenanceOfANode) {
@@ -81,37 +85,38 @@ TEST(Refusals, MaintenanceOfANode) {
   const auto ask = [](const char* seconds) {
     return Asked(C::NODE_MAINTENANCE, "n1").with("Seconds", seconds);
   };
-  const std::string cannot = "cannot set maintenance of node 'n1': ";
-  expect_refusals(tree, {{ask("600"), cannot + "that needs functional level 3 ('holdfast cluster upgrade', "
-                                               "once every node runs this release)"}});
+  const std::string cannot = "Cannot set maintenance of node 'n1': ";
+  expect_refusals(tree, {{ask("600"), cannot + "the cluster needs functional level 3 (Upgrade all nodes, "
+                                               "then run: holdfast cluster upgrade)"}});
   apply(tree, Edit().set("cluster", "FunctionalLevel", uint64_t{3}).done());
-  expect_refusals(tree, {{Asked(C::NODE_MAINTENANCE, "n1"), cannot + "it needs Seconds (0 ends it)"},
-                         {ask("9"), cannot + "it lasts 10 s at least"},
+  expect_refusals(tree, {{Asked(C::NODE_MAINTENANCE, "n1"),
+                          cannot + "Seconds is missing (Specify the duration, or 0 to leave maintenance)"},
+                         {ask("9"), cannot + "the duration must be at least 10 s"},
                          {ask("600"), cannot + "the node is down", NodeSet(6)}});
   EXPECT_FALSE(run(tree, ask("86401")));
   Edit edit;
   begin_maintenance(tree, NodeId{1}, Duration::seconds(600), 0, &edit);
   apply(tree, edit.done());
-  expect_refusals(tree, {{ask("0"),
-                          cannot + "the node is away, and its resources may run until thu 00:10 (start its "
-                                   "service; if that machine is switched off, use --force)",
-                          NodeSet(6)},
-                         {Asked(C::NODE_EVICT, "n1").force(),
-                          "cannot evict node 'n1': it is in maintenance until thu 00:10 (end that first: "
-                          "'holdfast node maintenance n1 --off')",
-                          NodeSet(6)},
-                         {ask("0").force(), "accepted: set maintenance of node 'n1', asked by root via test",
-                          NodeSet(6)}});
+  expect_refusals(
+      tree,
+      {{ask("0"),
+        cannot + "the node is unreachable, and its resources may run until thu 00:10 (Start "
+                 "holdfastd on that node. If the machine is switched off, add --force)",
+        NodeSet(6)},
+       {Asked(C::NODE_EVICT, "n1").force(),
+        "Cannot evict node 'n1': the node is in maintenance until thu 00:10 (Leave maintenance first: "
+        "holdfast node maintenance n1 --off)",
+        NodeSet(6)},
+       {ask("0").force(), "accepted: set maintenance of node 'n1', asked by root via test", NodeSet(6)}});
 }
 
 TEST(Refusals, ANodeThatNeverJoined) {
   Tree tree = small_cluster();
   const auto add = Asked(C::NODE_ADD, "n4").with("Addresses", "lan=192.0.2.4");
   ASSERT_TRUE(run(tree, add));
-  expect_refusals(
-      tree, {{add,
-              "cannot add node 'n4': 'n4' exists already, and has not joined yet (if its token is lost: "
-              "'holdfast node evict n4', then add it again)"}});
+  expect_refusals(tree, {{add,
+                          "Cannot add node 'n4': 'n4' already exists, and has not joined yet (If its token "
+                          "is lost, evict the node before you add it again: holdfast node evict n4)"}});
   ASSERT_TRUE(run(tree, Asked(C::NODE_EVICT, "n4")));
   EXPECT_TRUE(run(tree, add));
 }
@@ -122,68 +127,75 @@ TEST(Refusals, Nodes) {
       tree,
       {
           {Asked(C::NODE_ADD, "N2").with("Addresses", "lan=192.0.2.4"),
-           "cannot add node 'N2': 'n2' exists already (names must differ by more than the case of letters)"},
+           "Cannot add node 'N2': 'n2' already exists (Choose a name that differs by more than upper and "
+           "lower case)"},
           {Asked(C::NODE_ADD, "n2").with("Addresses", "lan=192.0.2.4"),
-           "cannot add node 'n2': 'n2' exists already (if its machine is replaced: 'holdfast node evict n2', "
-           "then add it again)"},
+           "Cannot add node 'n2': 'n2' already exists (If its machine is replaced, evict the node before you "
+           "add it again: holdfast node evict n2)"},
           {Asked(C::NODE_ADD, "a/b").with("Addresses", "lan=192.0.2.4"),
-           "cannot add node 'a/b': the name is not allowed (1 to 64 bytes, without '/', ',', '|', control "
-           "characters, and blanks at either end)"},
+           "Cannot add node 'a/b': the name is not allowed (Use 1 to 64 bytes, without '/', ',', '|', "
+           "control characters or outer spaces)"},
           {Asked(C::NODE_ADD, "a b").with("Addresses", "lan=192.0.2.4"),
-           "cannot add node 'a b': the name is not allowed (letters, digits, '-', '.', '_')"},
+           "Cannot add node 'a b': the name is not allowed (Use only letters, digits, '-', '.', '_')"},
           {Asked(C::NODE_ADD, "n4"),
-           "cannot add node 'n4': it has no Addresses (give network=address, one each network)"},
+           "Cannot add node 'n4': the node has no Addresses (Specify NETWORK=ADDRESS for each network)"},
           {Asked(C::NODE_ADD, "n4").with("Addresses", "lan=192.0.2"),
-           "cannot add node 'n4': 'lan=192.0.2' is no network=address (for example lan=192.0.2.7 or "
+           "Cannot add node 'n4': 'lan=192.0.2' is not NETWORK=ADDRESS (Write for example lan=192.0.2.7 or "
            "lan=2001:db8::7)"},
           {Asked(C::NODE_ADD, "n4").with("Addresses", "wan=192.0.2.4"),
-           "cannot add node 'n4': it has no address on network 'lan', where node 'n1' is (every node needs "
-           "one address on each network)"},
+           "Cannot add node 'n4': the node has no address on network 'lan', which node 'n1' uses (Give every "
+           "node one address on each network)"},
           {Asked(C::NODE_ADD, "n4").with("Addresses", "lan=192.0.2.4,x=10.0.0.1"),
-           "cannot add node 'n4': node 'n1' has no address on network 'x' (every node needs one address on "
+           "Cannot add node 'n4': node 'n1' has no address on network 'x' (Give every node one address on "
            "each network)"},
           {Asked(C::NODE_ADD, "n4").with("Addresses", "lan=2001:db8::4"),
-           "cannot add node 'n4': on network 'lan' node 'n1' has the other kind of address (IPv4, IPv6)"},
+           "Cannot add node 'n4': on network 'lan', node 'n1' uses the other IP version"},
           {Asked(C::NODE_ADD, "n4").with("Addresses", "lan=192.0.2.2"),
-           "cannot add node 'n4': node 'n2' has its address on network 'lan'"},
+           "Cannot add node 'n4': node 'n2' already has that address on network 'lan'"},
           {Asked(C::NODE_ADD, "n4").with("Addresses", "lan=192.0.2.4").with("Fingerprint", "ab"),
-           "cannot add node 'n4': Fingerprint is no SHA-256 (64 digits 0-9 a-f)"},
+           "Cannot add node 'n4': Fingerprint is not a SHA-256 hash (Use 64 hexadecimal digits)"},
           {Asked(C::NODE_ADD, "n4")
                .with("Addresses", "lan=192.0.2.4")
                .with("Fingerprint", std::string(64, 'b')),
-           "cannot add node 'n4': node 'n2' has this certificate"},
+           "Cannot add node 'n4': node 'n2' has this certificate"},
           {Asked(C::NODE_ADD, "n4").with("Addresses", "lan=192.0.2.4").with("Colour", "red"),
-           "cannot add node 'n4': it takes no 'Colour' (it takes: Addresses, Port, Fingerprint, "
-           "EnrollmentHash, EnrollmentExpires, Description)"},
+           "Cannot add node 'n4': the command does not accept 'Colour' (Use only: Addresses, Port, "
+           "Fingerprint, EnrollmentHash, EnrollmentExpires, Description)"},
           {Asked(C::NODE_ADD, "n4").with("Addresses", "lan=192.0.2.4").with("EnrollmentExpires", "7"),
-           "cannot add node 'n4': EnrollmentExpires is in the past (wall clock, milliseconds since 1970)"},
-          {Asked(C::NODE_PAUSE, "n9"), "cannot pause node 'n9': there is no node 'n9' (nodes: n1, n2, n3)"},
+           "Cannot add node 'n4': EnrollmentExpires is in the past (Specify a future time in milliseconds "
+           "since 1970)"},
+          {Asked(C::NODE_PAUSE, "n9"),
+           "Cannot pause node 'n9': there is no node 'n9' (Use one of these nodes: n1, n2, n3)"},
           {Asked(C::NODE_PAUSE, "n3").with("Drain", "1"),
-           "cannot pause node 'n3': the node is down, there is nothing to drain (pause it without drain)",
+           "Cannot pause node 'n3': the node is down, so it cannot be drained (Pause the node without "
+           "--drain)",
            NodeSet(3)},
           {Asked(C::NODE_PAUSE, "n1").with("Drain", "1"),
-           "cannot pause node 'n1': group 'web' has no other node to go to (make another node fit, take the "
-           "group offline, or use --force to leave it)",
+           "Cannot pause node 'n1': no other node can take group 'web' (Start or resume another node, take "
+           "the group offline, or add --force to leave it in place)",
            NodeSet(3)},
           {Asked(C::NODE_STOP, "n1"),
-           "cannot stop node 'n1': it is the last node that is up (use 'holdfast cluster shutdown')",
+           "Cannot stop node 'n1': the node is the last running node (Stop the whole cluster with: holdfast "
+           "cluster shutdown)",
            NodeSet(1)},
-          {Asked(C::NODE_STOP, "n3"), "cannot stop node 'n3': the node is down already", NodeSet(3)},
+          {Asked(C::NODE_STOP, "n3"), "Cannot stop node 'n3': the node is already down", NodeSet(3)},
           {Asked(C::NODE_EVICT, "n2"),
-           "cannot evict node 'n2': the node is up (stop it first: 'holdfast node stop n2', or use --force)"},
+           "Cannot evict node 'n2': the node is up (Add --force, or stop the node first: holdfast node stop "
+           "n2)"},
           {Asked(C::NODE_EVICT, "n1").force(),
-           "cannot evict node 'n1': it still owns 'web' (move them: 'holdfast group move web')"},
+           "Cannot evict node 'n1': the node still owns 'web' (Move each group away first: holdfast group "
+           "move web)"},
       });
   ASSERT_TRUE(run(tree, Asked(C::RESOURCE_SET, "dbd").with("PossibleOwners", "n3")));
   expect_refusals(tree, {{Asked(C::NODE_EVICT, "n3"),
-                          "cannot evict node 'n3': resource 'dbd' may run nowhere else (change its "
+                          "Cannot evict node 'n3': resource 'dbd' has no other possible owner (Change its "
                           "PossibleOwners first, or delete it)",
                           NodeSet(3)}});
   apply(tree, Edit().set("cluster", "NextNode", uint64_t{65}).done());
   expect_refusals(
       tree, {{Asked(C::NODE_ADD, "n4").with("Addresses", "lan=192.0.2.4"),
-              "cannot add node 'n4': all 64 node ids were given out, 61 of them to nodes that are gone (ids "
-              "are never used again, since keys on disks carry them; a new cluster starts anew)"}});
+              "Cannot add node 'n4': all 64 node ids are used, 61 of them by evicted nodes (Create a new "
+              "cluster and restore a backup. Node ids are part of disk keys, so they are never reused)"}});
 }
 
 TEST(Refusals, Groups) {
@@ -192,158 +204,160 @@ TEST(Refusals, Groups) {
       tree,
       {
           {Asked(C::GROUP_CREATE, "Web"),
-           "cannot create group 'Web': 'web' exists already (names must differ by more than the case of "
-           "letters)"},
+           "Cannot create group 'Web': 'web' already exists (Choose a name that differs by more than upper "
+           "and lower case)"},
           {Asked(C::GROUP_CREATE, std::string(65, 'x')),
-           "cannot create group 'xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx': the "
-           "name is not allowed (1 to 64 bytes, without '/', ',', '|', control characters, and blanks at "
-           "either "
-           "end)"},
+           "Cannot create group 'xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx': the "
+           "name is not allowed (Use 1 to 64 bytes, without '/', ',', '|', control characters or outer "
+           "spaces)"
+
+          },
           {Asked(C::GROUP_CREATE, "x").with("PreferredOwners", "n1,n7"),
-           "cannot create group 'x': PreferredOwners names the unknown node 'n7' (give names of nodes of the "
-           "cluster)"},
+           "Cannot create group 'x': PreferredOwners names the unknown node 'n7' (List the nodes with: "
+           "holdfast node list)"},
           {Asked(C::GROUP_CREATE, "x").with("PreferredOwners", "n1,n1"),
-           "cannot create group 'x': PreferredOwners names 'n1' twice"},
+           "Cannot create group 'x': PreferredOwners names 'n1' twice"},
           {Asked(C::GROUP_SET, "web").with("PersistentState", "1"),
-           "cannot set properties of group 'web': PersistentState cannot be set as a property (use: holdfast "
-           "group online | offline)"},
+           "Cannot set properties of group 'web': PersistentState cannot be set as a property (Use instead: "
+           "holdfast group online | offline)"},
           {Asked(C::GROUP_SET, "web").with("ResiliencyPeriod", "1"),
-           "cannot set properties of group 'web': nothing would act on ResiliencyPeriod: a node that is cut "
-           "off "
-           "may not write, so there is nothing to wait for"},
+           "Cannot set properties of group 'web': Property ResiliencyPeriod is not supported: an isolated "
+           "node cannot write, so the cluster does not wait for it"
+
+          },
           {Asked(C::GROUP_SET, "web").with("Dependencies", "web"),
-           "cannot set properties of group 'web': it cannot depend on itself"},
+           "Cannot set properties of group 'web': a group cannot depend on itself"},
           {Asked(C::GROUP_SET, "web").with("Dependencies", "nosuch"),
-           "cannot set properties of group 'web': there is no group 'nosuch' ('holdfast cluster status' "
-           "lists all "
-           "groups)"},
+           "Cannot set properties of group 'web': there is no group 'nosuch' (List the groups with: holdfast "
+           "group list)"
+
+          },
           {Asked(C::GROUP_SET, "web").with("FailoverTreshold", "1"),
-           "cannot set properties of group 'web': a group has no property 'FailoverTreshold' (did you mean "
+           "Cannot set properties of group 'web': a group has no property 'FailoverTreshold' (Did you mean "
            "FailoverThreshold?)"},
           {Asked(C::GROUP_DELETE, "web"),
-           "cannot delete group 'web': it still has the resources 'disk', 'fs', 'ip' (delete them first, or "
-           "use --force to delete all)"},
+           "Cannot delete group 'web': the group still has the resources 'disk', 'fs', 'ip' (Delete the "
+           "resources first, or add --force to delete them too)"},
           {Asked(C::GROUP_DELETE, "web").force(),
-           "cannot delete group 'web': its resource 'disk' is Online (take it offline first: 'holdfast group "
-           "offline web')"},
+           "Cannot delete group 'web': resource 'disk' is Online (Take the group offline first: holdfast "
+           "group offline web)"},
           {Asked(C::GROUP_DELETE, "we"),
-           "cannot delete group 'we': there is no group 'we' (did you mean 'web'?)"},
+           "Cannot delete group 'we': there is no group 'we' (Did you mean 'web'?)"},
           {Asked(C::GROUP_MOVE, ""),
-           "cannot move group '': no group is named ('holdfast cluster status' lists all groups)"},
+           "Cannot move group '': no group was specified (List the groups with: holdfast group list)"},
           {Asked(C::GROUP_MOVE, "web", "n9"),
-           "cannot move group 'web' to 'n9': there is no node 'n9' (nodes: n1, n2, n3)"},
+           "Cannot move group 'web' to 'n9': there is no node 'n9' (Use one of these nodes: n1, n2, n3)"},
           {Asked(C::GROUP_MOVE, "web", "n2"),
-           "cannot move group 'web' to 'n2': node 'n2' is no possible owner of resource 'disk' (nodes that "
-           "can take it: 'n1', 'n3')"},
+           "Cannot move group 'web' to 'n2': node 'n2' is not a possible owner of resource 'disk' (Choose "
+           "one of: 'n1', 'n3')"},
           {Asked(C::GROUP_MOVE, "web", "n3"),
-           "cannot move group 'web' to 'n3': node 'n3' is down (nodes that can take it: 'n1')", NodeSet(3)},
+           "Cannot move group 'web' to 'n3': node 'n3' is down (Choose one of: 'n1')", NodeSet(3)},
           {Asked(C::GROUP_MOVE, "web"),
-           "cannot move group 'web': no node can take it; n1: has it now; n3: is down; n2: is no possible "
-           "owner of "
-           "resource 'disk' ('holdfast why group web' tells more)",
+           "Cannot move group 'web': no node can take the group; n1: is the current owner; n3: is down; n2: "
+           "is not a possible owner of resource 'disk' (Show the reasons with: holdfast why group web)"
+
+           ,
            NodeSet(3)},
           {Asked(C::GROUP_ONLINE, "web"),
-           "cannot bring group 'web' online: no node that is up can own it now (check its PossibleOwners and "
-           "paused nodes; with --force it starts as soon as one can)",
+           "Cannot bring group 'web' online: no running node can own the group (Check PossibleOwners and "
+           "paused nodes. With --force, the group starts as soon as a node is available)",
            NodeSet(2)},
       });
   ASSERT_TRUE(run(tree, Asked(C::NODE_PAUSE, "n3")));
-  expect_refusals(tree,
-                  {{Asked(C::GROUP_MOVE, "web", "n3"),
-                    "cannot move group 'web' to 'n3': node 'n3' is paused (nodes that can take it: 'n1')"}});
+  expect_refusals(tree, {{Asked(C::GROUP_MOVE, "web", "n3"),
+                          "Cannot move group 'web' to 'n3': node 'n3' is paused (Choose one of: 'n1')"}});
   ASSERT_TRUE(run(tree, Asked(C::NODE_RESUME, "n3")));
   ASSERT_TRUE(run(tree, Asked(C::GROUP_MOVE, "web", "n3")));
-  expect_refusals(
-      tree, {{Asked(C::GROUP_MOVE, "web", "n1"),
-              "cannot move group 'web' to 'n1': it is being moved to 'n3' (wait for it, or use --force)"}});
+  expect_refusals(tree, {{Asked(C::GROUP_MOVE, "web", "n1"),
+                          "Cannot move group 'web' to 'n1': the group is being moved to 'n3' (Wait for that "
+                          "move, or add --force)"}});
 }
 
 TEST(Refusals, Resources) {
   expect_refusals(
       small_cluster(),
       {
-          {Asked(C::RESOURCE_CREATE, "x"),
-           "cannot create resource 'x': no Group is given (every resource belongs to a group: Group=NAME)"},
+          {Asked(C::RESOURCE_CREATE, "x"), "Cannot create resource 'x': no Group is given (Add Group=NAME)"},
           {Asked(C::RESOURCE_CREATE, "x").with("Group", "wwww"),
-           "cannot create resource 'x': there is no group 'wwww' ('holdfast cluster status' lists all "
-           "groups)"},
+           "Cannot create resource 'x': there is no group 'wwww' (List the groups with: holdfast group "
+           "list)"},
           {Asked(C::RESOURCE_CREATE, "x").with("Group", "web"),
-           "cannot create resource 'x': no Type is given (types: " + types() + ")"},
+           "Cannot create resource 'x': no Type is given (Use one of these types: " + types() + ")"},
           {Asked(C::RESOURCE_CREATE, "x").with("Group", "web").with("Type", "ip"),
-           "cannot create resource 'x': there is no resource type 'ip' (types: " + types() +
-               "; --force takes a type of a plug-in of "
-               "your own)"},
+           "Cannot create resource 'x': there is no resource type 'ip' (Use one of these types: " + types() +
+               ". For a custom plug-in, "
+               "add --force)"},
           {Asked(C::RESOURCE_SET, "disk")
                .with("Device", "/dev/sdq")
                .not_found("this machine has no disk '/dev/sdq'"),
-           "cannot set properties of resource 'disk': this machine has no disk '/dev/sdq' (any name that the "
-           "whole "
-           "disk has on this machine will do ('lsblk', 'multipath -ll'), and its identity "
-           "(/sys/block/*/device/wwid) also where it is not attached)"},
+           "Cannot set properties of resource 'disk': this machine has no disk '/dev/sdq' (Use a name of the "
+           "whole disk from 'lsblk' or 'multipath -ll', or its identity from /sys/block/*/device/wwid)"
+
+          },
           {Asked(C::RESOURCE_SET, "disk").with("Device", "/dev/sdb"),
-           "cannot set properties of resource 'disk': '/dev/sdb' may be another disk on each node, and the "
-           "client did not say which one it is (give its identity (/sys/block/*/device/wwid))"},
+           "Cannot set properties of resource 'disk': '/dev/sdb' may be a different disk on each node, and "
+           "the client did not identify it (Use the identity from /sys/block/*/device/wwid)"},
           {Asked(C::RESOURCE_CREATE, "x").with("Group", "web").with("Type", "ip-address"),
-           "cannot create resource 'x': a resource of type 'ip-address' needs Address (Address: IPv4 or IPv6 "
+           "Cannot create resource 'x': a resource of type 'ip-address' needs Address (Address: IPv4 or IPv6 "
            "address)"},
           {Asked(C::RESOURCE_CREATE, "x")
                .with("Group", "web")
                .with("Type", "ip-address")
                .with("Adress", "1.2.3.4"),
-           "cannot create resource 'x': a resource of type 'ip-address' has no property 'Adress' (did you "
+           "Cannot create resource 'x': a resource of type 'ip-address' has no property 'Adress' (Did you "
            "mean Address?)"},
           {Asked(C::RESOURCE_CREATE, "x").with("Group", "web").with("Type", "ip-address").with("Address", ""),
-           "cannot create resource 'x': Address is required and cannot be empty"},
+           "Cannot create resource 'x': Address is required and cannot be empty"},
           {Asked(C::RESOURCE_CREATE, "IP").with("Group", "web").with("Type", "ip-address"),
-           "cannot create resource 'IP': 'ip' exists already (names must differ by more than the case of "
-           "letters)"},
+           "Cannot create resource 'IP': 'ip' already exists (Choose a name that differs by more than upper "
+           "and lower case)"},
           {Asked(C::RESOURCE_CREATE, "x")
                .with("Group", "db")
                .with("Type", "generic-program")
                .with("Dependencies", "disk"),
-           "cannot create resource 'x': it depends on 'disk' of group 'web' (dependencies stay within group "
-           "'db'; move one of them first)"},
+           "Cannot create resource 'x': the dependency 'disk' belongs to group 'web' (Move the dependency "
+           "into group 'db' first)"},
           {Asked(C::RESOURCE_CREATE, "x")
                .with("Group", "db")
                .with("Type", "generic-program")
                .with("Dependencies", "y"),
-           "cannot create resource 'x': it depends on 'y', which does not exist (create 'y' first)"},
+           "Cannot create resource 'x': the dependency 'y' does not exist (Create 'y' first)"},
           {Asked(C::RESOURCE_SET, "disk").with("Dependencies", "ip"),
-           "cannot set properties of resource 'disk': the dependencies would go round: disk -> ip -> fs -> "
-           "disk (remove one of them)"},
+           "Cannot set properties of resource 'disk': the dependencies would form a cycle: disk -> ip -> fs "
+           "-> disk (Remove one of these dependencies)"},
           {Asked(C::RESOURCE_SET, "disk").with("Dependencies", "disk"),
-           "cannot set properties of resource 'disk': it cannot depend on itself"},
+           "Cannot set properties of resource 'disk': a resource cannot depend on itself"},
           {Asked(C::RESOURCE_SET, "ip").with("PossibleOwners", "n2"),
-           "cannot set properties of resource 'ip': no node could own group 'web' any more, since 'disk' "
+           "Cannot set properties of resource 'ip': no node could own group 'web' any more, since 'disk' "
            "runs only on 'n1', 'n3'"},
           {Asked(C::RESOURCE_SET, "ip").with("Group", "db"),
-           "cannot set properties of resource 'ip': Group cannot be set as a property (use: holdfast "
+           "Cannot set properties of resource 'ip': Group cannot be set as a property (Use instead: holdfast "
            "resource move)"},
           {Asked(C::RESOURCE_SET, "ip").with("RestartAction", "3"),
-           "cannot set properties of resource 'ip': '3' does not suit RestartAction: it takes 0 to 2 "
+           "Cannot set properties of resource 'ip': Invalid value '3' for RestartAction: expected 0 to 2 "
            "(0=DontRestart,1=RestartNoNotify,2=RestartNotify)"},
           {Asked(C::RESOURCE_DELETE, "ip"),
-           "cannot delete resource 'ip': it is Online (take it offline first: 'holdfast resource offline "
-           "ip')"},
+           "Cannot delete resource 'ip': the resource is Online (Take the resource offline first: holdfast "
+           "resource offline ip)"},
           {Asked(C::RESOURCE_DELETE, "ip").force(),
-           "cannot delete resource 'ip': it is Online (take it offline first: 'holdfast resource offline "
-           "ip')"},
+           "Cannot delete resource 'ip': the resource is Online (Take the resource offline first: holdfast "
+           "resource offline ip)"},
           {Asked(C::RESOURCE_MOVE, "ip", "db"),
-           "cannot move resource 'ip' to group 'db': it hangs together with other resources: 'disk', 'fs', "
-           "'ip' (use --force to move all of them, or remove the dependencies first)"},
+           "Cannot move resource 'ip' to group 'db': dependencies connect the resources 'disk', 'fs', 'ip' "
+           "(Add --force to move all of them, or remove the dependencies first)"},
           {Asked(C::RESOURCE_MOVE, "ip", "db").force(),
-           "cannot move resource 'ip' to group 'db': 'disk' is Online (take it offline first: 'holdfast "
-           "resource offline disk')"},
+           "Cannot move resource 'ip' to group 'db': 'disk' is Online (Take the resource offline first: "
+           "holdfast resource offline disk)"},
           {Asked(C::RESOURCE_FAIL, "dbd"),
-           "cannot fail resource 'dbd': it is Offline (only a resource that is Online can fail)"},
+           "Cannot fail resource 'dbd': the resource is Offline (Bring the resource online first)"},
           {Asked(C::RESOURCE_TYPE_SET, "ip-adress").with("SeparateMonitor", "1"),
-           "cannot set properties of resource type 'ip-adress': there is no such type (types: " + types() +
-               "; --force takes a type of a plug-in of your own)"},
+           "Cannot set properties of resource type 'ip-adress': the type does not exist (Use one of: " +
+               types() + ". For a custom plug-in, add --force)"},
           {Asked(C::RESOURCE_TYPE_SET, "ip-address").with("RestartAction", "1"),
-           "cannot set properties of resource type 'ip-address': a resource type has no property "
+           "Cannot set properties of resource type 'ip-address': a resource type has no property "
            "'RestartAction' (RestartAction is a property of a resource)"},
           {Asked(C::RESOURCE_ONLINE, "dbdd"),
-           "cannot bring resource 'dbdd' online: there is no resource 'dbdd' (did you mean 'dbd'?)"},
+           "Cannot bring resource 'dbdd' online: there is no resource 'dbdd' (Did you mean 'dbd'?)"},
       });
 }
 

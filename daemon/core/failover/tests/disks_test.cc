@@ -52,7 +52,7 @@ TEST_F(Disks, DoesNotGuessTheDiskOfAnOfflineResource) {
   for (auto& [id, node] : c.nodes)
     EXPECT_EQ(node.resources.count("disk1"), 0u) << "was ordered on node " << id;
   EXPECT_EQ(device(), "/dev/sdb");
-  EXPECT_NE(disk_question(c.tip(), "disk1").find("'holdfast resource set disk1 Device=NAME'"),
+  EXPECT_NE(disk_question(c.tip(), "disk1").find("holdfast resource set disk1 Device=NAME"),
             std::string::npos);
   EXPECT_EQ(c.tip().number("groups/g1", "Failed"), 0u) << "it waits for an answer, it has not failed";
   c.command(std::move(Edit().set(parameters, "Device", "naa.disk1")));
@@ -69,7 +69,7 @@ TEST_F(Disks, OneOfTwoResourcesForADiskIsToGo) {
   c.command(std::move(Edit().set(parameters, "Device", "/dev/sdb")));
   c.run(soon);
   EXPECT_EQ(device(), "/dev/sdb");
-  EXPECT_NE(disk_question(c.tip(), "disk1").find("belongs to resource 'other' as well"), std::string::npos);
+  EXPECT_NE(disk_question(c.tip(), "disk1").find("belongs to resource 'other'"), std::string::npos);
   c.command(std::move(Edit().remove("resources/other")));
   EXPECT_TRUE(c.run_until([&] { return device() == "naa.disk1"; }, soon)) << c.text();
 }

@@ -134,7 +134,7 @@ TEST_F(Policy, GroupWaitsForAPreferredOwnerWhenTheClusterStarts) {
     c.run(Duration::seconds(100));
     ASSERT_EQ(owner(c), last) << c.text();
     EXPECT_FALSE(c.online("g1"));
-    EXPECT_NE(reason(c).find("waits for a preferred owner, 'n2', 'n3'"), std::string::npos) << reason(c);
+    EXPECT_NE(reason(c).find("waits for a preferred owner: 'n2', 'n3'"), std::string::npos) << reason(c);
     if (comes) c.start(3);
     ASSERT_TRUE(comes_to(c, comes ? 3 : 1, Duration::seconds(30))) << c.text();
   }

@@ -146,9 +146,10 @@ TEST(Status, WarnsOfWhatIsWrong) {
   Tree tree = cluster();
   EXPECT_THAT(status_of(tree, NodeSet(1)).warnings(),
               ElementsAre("node 'n2' is down", "only one node is up, so no group can fail over"));
-  EXPECT_THAT(status_of(tree, NodeSet(2)).warnings(),
-              ElementsAre("node 'n1' is down", "group 'web' is wanted online and is offline: preferred owner",
-                          "only one node is up, so no group can fail over"));
+  EXPECT_THAT(
+      status_of(tree, NodeSet(2)).warnings(),
+      ElementsAre("node 'n1' is down", "group 'web' should be online, but is offline: preferred owner",
+                  "only one node is up, so no group can fail over"));
   tree.apply(Edit()
                  .set("resources/ip", "State", uint64_t{4})
                  .set("resources/ip", "Message", "no such interface")
@@ -161,10 +162,10 @@ TEST(Status, WarnsOfWhatIsWrong) {
   auto s = status_of(tree, NodeSet(3));
   EXPECT_EQ(s.nodes(1).state(), 2);
   EXPECT_EQ(s.groups(0).state(), 2);
-  EXPECT_THAT(s.warnings(),
-              ElementsAre("the cluster is in maintenance: failures cause no restart or failover. Leave it with: holdfast cluster maintenance --off",
-                          "group 'web' failed: 3 failovers in 6 hours",
-                          "resource 'ip' failed on 'n1': no such interface"));
+  EXPECT_THAT(s.warnings(), ElementsAre("the cluster is in maintenance: failures cause no restart or "
+                                        "failover. Leave it with: holdfast cluster maintenance --off",
+                                        "group 'web' failed: 3 failovers in 6 hours",
+                                        "resource 'ip' failed on 'n1': no such interface"));
 }
 
 TEST(Status, PassesOnWhatAResourceWarnsOf) {
@@ -194,7 +195,7 @@ TEST(Status, AsksWhichDiskIsMeant) {
                  .done(),
              Sequence{3});
   EXPECT_THAT(status_of(tree, NodeSet(3)).warnings(),
-              testing::Contains(testing::HasSubstr("'holdfast resource set disk Device=NAME'")));
+              testing::Contains(testing::HasSubstr("holdfast resource set disk Device=NAME")));
   tree.apply(Edit().set("resources/disk/Parameters", "Device", "naa.6001").done(), Sequence{4});
   EXPECT_THAT(status_of(tree, NodeSet(3)).warnings(),
               testing::Each(testing::Not(testing::HasSubstr("disk"))));

@@ -1,5 +1,6 @@
 // disk release: takes a disk out of the cluster's hands. A disk stays reserved when its resource goes offline
-// or is deleted (docs/internals/decisions/0004), so somebody has to say when it may be used for something else.
+// or is deleted (docs/internals/decisions/0004), so somebody has to say when it may be used for something
+// else.
 #include <strings.h>
 
 #include <algorithm>

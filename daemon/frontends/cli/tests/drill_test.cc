@@ -79,7 +79,8 @@ TEST(ScheduledDrill, OnlyTheOwnerOfTheQuorumSpeaks) {
   EXPECT_EQ(c.cli.out.str().find("'old'"), std::string::npos) << "the group is offline on purpose";
   const std::string told = c.told();
   EXPECT_THAT(told, HasSubstr("prod: the drill found that node n2 could not take group 'web'"));
-  EXPECT_EQ(told.find("the drill"), told.rfind("the drill")) << "one wants to hear of errors only";
+  EXPECT_EQ(told.find("the drill found"), told.rfind("the drill found"))
+      << "one wants to hear of errors only";
 }
 
 TEST(ScheduledDrill, ANodeThatIsKeptFromAGroupIsNoNews) {

@@ -63,7 +63,7 @@ TEST(SavedText, IsReadHoweverItWasSaved) {
     EXPECT_EQ(text_of(saved, "f").value_or("refused"), text);
   EXPECT_EQ(text_of("", "f").value_or("refused"), "");
   EXPECT_EQ(text_of("a = 1\rb = 2\r", "f").value_or("refused"), "a = 1\nb = 2\n");
-  EXPECT_EQ(json_trouble("{\"a\": 1,\n \"b\": NaN}", "f.json").message.substr(0, 26),
+  EXPECT_EQ(json_trouble("{\"a\": 1,\n \"b\": NaN}", "f.json").message.substr(0, 23),
             "f.json:2: invalid JSON:");
   const auto latin = text_of("a = 1\nb = \"gr\xfc\xdf\"\n", "f.toml");
   ASSERT_FALSE(latin);
@@ -83,8 +83,9 @@ TEST(ConfigurationFile, WhatIsWrongHasItsLine) {
   const auto old = parse_configuration(
       "[resources.db]\nType = \"script\"\nPendingTimeout = 30\nStopTimeout = \"30s\"\n", "f");
   ASSERT_TRUE(old) << old.error().text();
-  EXPECT_THAT(time_unit_warnings(*old),
-              ::testing::ElementsAre("PendingTimeout of 'db' is only 30 ms. If you meant seconds, write \"30s\""));
+  EXPECT_THAT(
+      time_unit_warnings(*old),
+      ::testing::ElementsAre("PendingTimeout of 'db' is only 30 ms. If you meant seconds, write \"30s\""));
 }
 
 TEST(TextDiff, IsAsPeopleKnowIt) {

@@ -189,7 +189,7 @@ TEST(Join, RefusesAndLeavesNothing) {
   refused("Cannot join");
   hosts.token = good;
   refused("203.0.113.9 is not on this host", {"--address", "lan=203.0.113.9"});
-  refused("without lan=2001:db8::11", {"--address", "lan=2001:db8::11"});
+  refused("does not list the address lan=2001:db8::11", {"--address", "lan=2001:db8::11"});
   EXPECT_NE(hosts.second.err.str().find("The token has been used"), std::string::npos);
   hosts.address = "203.0.113.7";
   refused("203.0.113.7 is not on this host");
@@ -198,7 +198,7 @@ TEST(Join, RefusesAndLeavesNothing) {
   ASSERT_TRUE(other);
   auto mine = hosts.authority;
   hosts.authority = *other;
-  refused("the authority is not the one");
+  refused("does not match the token");
   hosts.authority = mine;
   hosts.hash = "x";
   refused("the secret is wrong");

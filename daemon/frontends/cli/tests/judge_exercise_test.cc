@@ -59,7 +59,7 @@ TEST(JudgeExercise, ADiskThatIsUsedIsOnlyRead) {
   CheckReport report;
   EXPECT_FALSE(validate_spare_disk("/dev/sdx", {{"n1", used}, {"n2", used}, {"n3", unseen}}, &report));
   ASSERT_EQ(report.findings.size(), 2u) << "equal findings are merged";
-  EXPECT_THAT(report.findings[0].text, HasSubstr("was only read: it holds data"));
+  EXPECT_THAT(report.findings[0].text, HasSubstr("fencing was not tested: it holds data"));
   EXPECT_EQ(report.findings[1].node, "n3");
   CheckReport free;
   EXPECT_TRUE(validate_spare_disk("/dev/sdx", {{"n1", api::Exercise()}, {"n2", api::Exercise()}}, &free));

@@ -76,7 +76,7 @@ TEST(Output, StatusForPeopleFitsTheScreenAndTellsWhatMatters) {
   set_line_limit(cli.out, columns);
   ASSERT_EQ(cli({"cluster", "status", "--socket", service.path()}), exit_ok);
   std::string text = cli.out.str();
-  for (const char* part : {"Cluster prod, epoch 42, seen from n1 (member)", "Quorum held, owner n1",
+  for (const char* part : {"Cluster prod, seen from n1 (member)", "Quorum held, owner n1",
                            "WARNING: quorum log", "web ", "n1 is first among", "web-ip", "Down"})
     EXPECT_NE(text.find(part), std::string::npos) << part << "\n" << text;
   EXPECT_EQ(text.find('\x1b'), std::string::npos);  // a message may not drive the terminal

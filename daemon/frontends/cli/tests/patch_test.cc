@@ -175,7 +175,7 @@ TEST(Patch, ResumesOnAnotherNode) {
   PlayedCluster c;
   c.begin([](PatchRecord& r) { r.done = {"n2", "n3"}; });
   EXPECT_EQ(c.run({"--", "true"}), exit_failed);
-  EXPECT_THAT(c.cli.err.str(), HasSubstr("that was begun on n3, yesterday (sh -c "));
+  EXPECT_THAT(c.cli.err.str(), HasSubstr("that started on n3, yesterday (sh -c "));
   ASSERT_EQ(c.run({"--resume"}), exit_ok) << c.cli.err.str();
   EXPECT_THAT(c.orders, ElementsAre("drain n1", "resume n1"));
   EXPECT_EQ(c.runs(), 1u);
@@ -202,8 +202,7 @@ TEST(Patch, TheRebootOfThisNodeIsLeftToThePerson) {
   c.begin([](PatchRecord& r) { r.done = {"n2", "n3"}; });
   for (int i = 0; i < 2; ++i) {  // A repetition before the reboot gives the same result.
     ASSERT_EQ(c.run({"--resume"}), exit_ok) << c.cli.err.str();
-    EXPECT_THAT(c.cli.out.str(),
-                HasSubstr("holdfast cluster patch --resume"));
+    EXPECT_THAT(c.cli.out.str(), HasSubstr("holdfast cluster patch --resume"));
     EXPECT_THAT(c.orders, ElementsAre("drain n1"));
   }
   c.boot_id = "boot-2";

@@ -64,8 +64,7 @@ TEST(Verbs, OptionsTakeTimesAsPropertiesDo) {
 TEST(Verbs, AWordThatIsNoVerbIsTold) {
   CliRun cli;
   EXPECT_EQ(cli({"--socket", "/tmp/x", "group", "onlien", "web"}), exit_usage);
-  EXPECT_NE(cli.err.str().find("'online'"), std::string::npos)
-      << cli.err.str();
+  EXPECT_NE(cli.err.str().find("'online'"), std::string::npos) << cli.err.str();
 }
 
 TEST(Verbs, ATypeTellsItsProperties) {
@@ -189,7 +188,7 @@ TEST(Verbs, WrongLinesAreUsageErrors) {
     EXPECT_NE(cli.err.str().find("next: "), std::string::npos) << cli.err.str();
   }
   EXPECT_EQ(cli({"cluster", "statsu"}), exit_usage);
-  EXPECT_NE(cli.err.str().find("Did you mean 'status'?"), std::string::npos) << cli.err.str();
+  EXPECT_NE(cli.err.str().find("did you mean 'status'?"), std::string::npos) << cli.err.str();
 }
 
 TEST(Verbs, EveryVerbTeachesWithAnExample) {
@@ -221,8 +220,9 @@ TEST(Verbs, NodeStandsBeforeTheVerbOrIsRefused) {
     EXPECT_EQ(cli(line), exit_usage) << line.back();
     return cli.err.str();
   };
-  EXPECT_NE(refused({"group", "move", "web", "--node", "n2"}).find("before the verb"), std::string::npos);
-  EXPECT_NE(refused({"group", "list", "--node=n2"}).find("before the verb"), std::string::npos);
+  EXPECT_NE(refused({"group", "move", "web", "--node", "n2"}).find("put the option first"),
+            std::string::npos);
+  EXPECT_NE(refused({"group", "list", "--node=n2"}).find("put the option first"), std::string::npos);
   for (std::vector<std::string> here :
        std::vector<std::vector<std::string>>{{"node", "add", "n3", "--address", "lan=192.0.2.13"},
                                              {"cluster", "destroy"},
@@ -230,8 +230,7 @@ TEST(Verbs, NodeStandsBeforeTheVerbOrIsRefused) {
                                              {"disk", "dismount", "/dev/x"},
                                              {"report"}}) {
     here.insert(here.begin(), {"--node", "n2"});
-    EXPECT_NE(refused(here).find("without --node"), std::string::npos)
-        << cli.err.str();
+    EXPECT_NE(refused(here).find("without --node"), std::string::npos) << cli.err.str();
   }
   EXPECT_NE(refused({"--socket", "/x", "--node", "n2", "group", "list"}).find("--socket with --node"),
             std::string::npos);

@@ -50,7 +50,7 @@ TEST(Properties, RefusalsNameTheWayOut) {
   };
   const Case cases[] = {
       {Scope::cluster, "", "HeartbeatInterval", in("5"),
-       "a cluster has no property 'HeartbeatInterval' (did you mean HeartbeatIntervalMs?)"},
+       "a cluster has no property 'HeartbeatInterval' (Did you mean HeartbeatIntervalMs?)"},
       {Scope::cluster, "", "HeartbeatIntervalMs", in("5"),
        "Invalid value '5' for HeartbeatIntervalMs: expected 20 to 2000 ms, or a time such as 30s, 5m, 2h"},
       {Scope::cluster, "", "HeartbeatIntervalMs", in("soon"),
@@ -58,7 +58,8 @@ TEST(Properties, RefusalsNameTheWayOut) {
       {Scope::cluster, "", "HeartbeatIntervalMs", in("-1"),
        "Invalid value '-1' for HeartbeatIntervalMs: expected 20 to 2000 ms, or a time such as 30s, 5m, 2h"},
       {Scope::cluster, "", "HeartbeatIntervalMs", in("99999999999999999999"),
-       "Invalid value '99999999999999999999' for HeartbeatIntervalMs: expected 20 to 2000 ms, or a time such as 30s, 5m, 2h"},
+       "Invalid value '99999999999999999999' for HeartbeatIntervalMs: expected 20 to 2000 ms, or a time such "
+       "as 30s, 5m, 2h"},
       {Scope::cluster, "", "Name", in("x"), "Name cannot be set as a property (Use instead: a new cluster)"},
       {Scope::cluster, "", "SecurityLevel", in("2"),
        "Property SecurityLevel is not supported: traffic between nodes is always encrypted"},
@@ -67,20 +68,21 @@ TEST(Properties, RefusalsNameTheWayOut) {
       {Scope::group, "", "AutoFailbackType", in("2"),
        "Invalid value '2' for AutoFailbackType: expected 0 to 1 (0=Prevent,1=Allow)"},
       {Scope::group, "", "Zzzzz", in("2"),
-       "a group has no property 'Zzzzz' (/usr/share/doc/holdfast/reference/properties.md lists all)"},
+       "a group has no property 'Zzzzz' (/usr/share/doc/holdfast/reference/properties.md lists all "
+       "properties)"},
       {Scope::resource, "ip-address", "Zzzzz", in("2"),
-       "a resource of type 'ip-address' has no property 'Zzzzz' ('holdfast resource-type show ip-address "
-       "--all' lists all)"},
+       "a resource of type 'ip-address' has no property 'Zzzzz' (List the properties: holdfast resource-type "
+       "show ip-address --all)"},
       {Scope::group, "", "Description", in("a\nb"),
-       "'a\nb' does not suit Description: it takes text without control characters"},
+       "Invalid value 'a\nb' for Description: expected text without control characters"},
       {Scope::resource, "filesystem", "MountPint", in("/x"),
-       "a resource of type 'filesystem' has no property 'MountPint' (did you mean MountPoint?)"},
+       "a resource of type 'filesystem' has no property 'MountPint' (Did you mean MountPoint?)"},
       {Scope::resource, "my-type", "RestartThreshhold", in("1"),
-       "a resource of type 'my-type' has no property 'RestartThreshhold' (did you mean RestartThreshold?)"},
+       "a resource of type 'my-type' has no property 'RestartThreshhold' (Did you mean RestartThreshold?)"},
       {Scope::resource, "ip-address", "FailOnCarrierLoss", in("2"),
        "Invalid value '2' for FailOnCarrierLoss: expected 0 or 1"},
       {Scope::resource, "", "PossibleOwners", in("n1,,n2"),
-       "'' does not suit PossibleOwners: it takes a list of non-empty items without control characters"},
+       "Invalid value '' for PossibleOwners: expected a list of non-empty items without control characters"},
   };
   for (const auto& c : cases) EXPECT_EQ(refusal(c.scope, c.type, c.name, c.input), c.text);
 }

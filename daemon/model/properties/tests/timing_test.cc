@@ -138,9 +138,11 @@ TEST(Timing, ReadsTheTreeAndHoldsTheRules) {
   tree.apply(Edit().set("cluster", "HeartbeatIntervalMs", uint64_t{400}).done(), Sequence{1});
   auto bad = check_timing(timing_from(tree));
   ASSERT_FALSE(bad);
-  EXPECT_EQ(
-      bad.error().text(),
-      "HeartbeatTimeoutMs of 1000 ms is too short: at least 1200 ms is needed, three times HeartbeatIntervalMs (400 ms), so that two lost heartbeats do not cause a failover (set HeartbeatTimeoutMs to 1200 or more and LeaseMarginMs to 400 or more and MonitorSilenceMs to 2400 or more in one command, or HeartbeatIntervalMs to 300 or less)");
+  EXPECT_EQ(bad.error().text(),
+            "HeartbeatTimeoutMs of 1000 ms is too short: at least 1200 ms is needed, three times "
+            "HeartbeatIntervalMs (400 ms), so that two lost heartbeats do not cause a failover (set "
+            "HeartbeatTimeoutMs to 1200 or more and LeaseMarginMs to 400 or more and MonitorSilenceMs to "
+            "2400 or more in one command, or HeartbeatIntervalMs to 300 or less)");
   bad = check_timing(Timing{.quorum_stall_max = Duration::seconds(2)});
   ASSERT_FALSE(bad);
   EXPECT_EQ(bad.error().text(),

@@ -74,9 +74,9 @@ TEST(Parameters, AreCheckedAgainstTheMetaData) {
     EXPECT_EQ(read_parameters(cut, meta).value()["options"], "rw,data=ordered") << cut[1];
   EXPECT_EQ(read_parameters({"ip=\"1\"", "port=C:\\", "options=rw"}, meta).value()["ip"], "\"1\"")
       << "as it was set";
-  EXPECT_NE(read_parameters({"ip=1", "opions=x"}, meta).error().text().find("did you mean options?"),
+  EXPECT_NE(read_parameters({"ip=1", "opions=x"}, meta).error().text().find("Did you mean options?"),
             std::string::npos);
-  EXPECT_NE(read_parameters({"port=1"}, meta).error().text().find("needs its parameter ip"),
+  EXPECT_NE(read_parameters({"port=1"}, meta).error().text().find("requires the parameter ip"),
             std::string::npos);
   EXPECT_NE(read_parameters({"ip"}, meta).error().text().find("not NAME=VALUE"), std::string::npos);
 }

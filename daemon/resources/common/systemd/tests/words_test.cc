@@ -52,7 +52,7 @@ TEST(Words, WhatStartsAtBoot) {
   Unit u = unit("inactive", "success");
   EXPECT_TRUE(not_at_boot(u, {}));
   u.file_state = "enabled";
-  EXPECT_TRUE(says(not_at_boot(u, {"multi-user.target"}).error().text(), "(systemctl disable db.service)"));
+  EXPECT_TRUE(says(not_at_boot(u, {"multi-user.target"}).error().text(), "systemctl disable db.service"));
   u.file_state = "static";
   std::string text = not_at_boot(u, {"all.service", "multi-user.target"}).error().text();
   EXPECT_TRUE(says(text, "started by all.service, which is started by multi-user.target")) << text;
