@@ -27,7 +27,7 @@ FAULTS = {
     "mode": ("chmod -x shop", "shop is not executable", "chmod +x shop"),
     "interpreter": moved("shell", "shell is missing"),
     "directory": moved("work", "work is missing"),
-    "user": ("grep -v ^daemon: /etc/passwd >users; mount --bind users /etc/passwd", "user 'daemon' does not exist", "umount /etc/passwd"),
+    "user": ("grep -v ^daemon: /etc/passwd >users; mount --bind users /etc/passwd", "there is no user 'daemon'", "umount /etc/passwd"),
     "script": moved("init", "init is not installed"),
     "plug-in": hidden(f"{BUILD}/lib/holdfast/resources/script.so", "script.so"),
     "interface": ("ip link set dev public down", "interface public is missing, down", "ip link set dev public up"),
@@ -41,7 +41,7 @@ FAULTS = {
     "name-server": (DROP % "th dport 53", "the DNS server accepts no update", "nft delete table inet f"),
     "checkpoint-key": moved("$1/etc/tls/checkpoint.key", "files cannot be restored", "umask 77; openssl rand -hex 32 >$1/etc/tls/checkpoint.key"),
     "mount-point-file": ("touch /srv/data", "a file instead of a directory", "rm /srv/data"),
-    "mounted": ("mkdir /srv/data; mount -t tmpfs other /srv/data", "other is mounted on /srv/data", "umount /srv/data; rmdir /srv/data"),
+    "mounted": ("mkdir /srv/data; mount -t tmpfs other /srv/data", "other is already mounted on /srv/data", "umount /srv/data; rmdir /srv/data"),
     "e2fsck": hidden("/usr/sbin/e2fsck", "e2fsck is not installed"),
 }
 

@@ -138,7 +138,7 @@ def test_it_says_where_and_what_is_left_to_do():
         wait_for("it knows that it was evicted", lambda: "evicted" in n2.status()["phase_reason"], 60)
         n2.stop()
         said = n2.cli("cluster", "destroy", "--yes", "--config", str(n2.config)).stdout
-        assert "still list" not in said, said
+        assert "other nodes still list" not in said, said
 
 
 def test_a_pipe_gets_whole_lines(node):

@@ -37,5 +37,5 @@ def test_it_names_an_address_that_another_machine_has_taken(two):
 
 def test_a_number_is_no_user_of_a_program(two):
     two.nodes[0].cli("resource", "set", "program", "User=4711")
-    assert "user '4711' does not exist" in found(two)
+    assert "there is no user '4711'" in found(two)
     two.nodes[0].cli("resource", "set", "program", "User=daemon")

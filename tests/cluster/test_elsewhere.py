@@ -33,7 +33,7 @@ def test_another_node_answers(three):
 
     assert json.loads(ask(first, "--node", "n3", "cluster", "status", "--json").stdout)["node_name"] == "n3"
     unknown = ask(first, "--node", "n9", "cluster", "status", check=False)
-    assert unknown.returncode == 1 and "'n9': the node does not exist" in unknown.stderr and "n1, n2, n3" in unknown.stderr
+    assert unknown.returncode == 1 and "'n9': no such node" in unknown.stderr and "n1, n2, n3" in unknown.stderr
     # What only this machine's service can do says so.
     local = ask(first, "node", "add", "n4", "--address", "a=10.99.1.4", "--address", "b=10.99.2.4", check=False)
     assert local.returncode == 3 and str(first.socket) in local.stderr
@@ -57,7 +57,7 @@ def test_a_service_that_hangs_is_passed_over(three):
     first.signal_service(signal.SIGSTOP)
     three.wait_members([second, third], 30)
     changed = ask(first, "group", "create", "web")
-    assert "node n2 answers" in changed.stderr
+    assert "using node n2" in changed.stderr
     first.signal_service(signal.SIGCONT)
     three.wait_members(three.nodes, 60)
     assert ask(first, "group", "list").stderr == ""

@@ -68,7 +68,7 @@ void add_keys_and_values(CLI::App* root, Registry& r) {
         verb("watch", "Print each committed change of a key and its subkeys",
              "  holdfast db watch apps/shop\n  holdfast db watch apps/shop --json      one object per line",
              database_watch);
-    v->add_option("KEY", o->key, "nothing: everything");
+    v->add_option("KEY", o->key, "The key. Default: the whole database");
   }
   {
     auto [v, o] = verb("access", "Show or set which non-administrators may use a key and its subkeys",
@@ -82,7 +82,7 @@ void add_keys_and_values(CLI::App* root, Registry& r) {
   {
     auto [v, o] = verb("export", "Export a part of the database as JSON",
                        "  holdfast db export apps/shop >shop.json", database_export);
-    v->add_option("KEY", o->key, "nothing: everything");
+    v->add_option("KEY", o->key, "The key. Default: the whole database");
   }
   {
     auto [v, o] = verb("import", "Import an exported file atomically",
@@ -118,7 +118,7 @@ void add_checkpoints(CLI::App* root, Registry& r) {
              "they change while the resource runs, and restored before it starts elsewhere.",
              checkpoint_add);
     v->add_option("RESOURCE", o->resource, "Name of the resource")->required();
-    v->add_option("PATH", o->paths, "absolute")->required();
+    v->add_option("PATH", o->paths, "Absolute paths of files or directories")->required();
   }
   {
     auto [v, o] = verb("remove", "Stop checkpointing paths, and leave their files in place",

@@ -119,7 +119,7 @@ void add_group_verbs(CLI::App* root, Registry& r) {
   v = change(r, group, "online", "Start all resources of a group in dependency order",
              "  holdfast group online web\n  holdfast group online web --node n2 --wait 120", &o,
              group_online);
-  v->add_option("--node", o->target, "where");
+  v->add_option("--node", o->target, "Start the group on this node");
   v->add_flag("--force", o->force, "Accept the order even if no node can run the group yet");
   change(r, group, "offline", "Stop all resources of a group", "  holdfast group offline web --wait 300", &o,
          group_offline);
@@ -165,7 +165,7 @@ void add_resource_verbs(CLI::App* root, Registry& r) {
       "      'CommandLine=/usr/bin/app --port 80' Dependencies=web-fs,web-ip",
       &o, resource_create);
   v->add_option("--group", o->group, "Add the resource to this group")->required();
-  v->add_option("--type", o->type, "physical-disk, filesystem, ip-address, generic-program, …")->required();
+  v->add_option("--type", o->type, "The resource type, such as filesystem or ip-address")->required();
   v->add_flag("--force", o->force, "Accept a resource type that the cluster does not know yet");
   add_properties(v, o, false);
   v = change(r, resource, "delete", "Delete a resource that is offline",

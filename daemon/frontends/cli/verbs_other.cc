@@ -115,7 +115,7 @@ void add_other_verbs(CLI::App* root, Registry& r) {
       "  holdfast postmortem web          the newest of a group\n  holdfast postmortem web@20261220T020304",
       past, postmortem);
   r.here(v);  // it reads the journal
-  v->add_option("ID", past->id, "of --list, or a group");
+  v->add_option("ID", past->id, "A failover id from --list, or a group");
   v->add_flag("--list", past->list, "List all known failovers");
   v->add_option("--days", past->days, "Search this many days back")
       ->capture_default_str()
@@ -137,7 +137,7 @@ void add_other_verbs(CLI::App* root, Registry& r) {
   v->add_flag("--force", suppose->force, "Assume 'holdfast group move --force'");
   several("--set", suppose->set,
           "Assume a setting: Property=Value after cluster:, group:NAME: or resource:NAME:");
-  v->add_option("--at", suppose->at, "when: 03:00, or '2026-12-24 03:00'");
+  v->add_option("--at", suppose->at, "Assume this time, such as 03:00 or '2026-12-24 03:00'");
 
   auto output = std::make_shared<CollectOptions>();
   v = r.verb(root, "report", "Collect diagnostic data into a .tar.gz file, without secrets",
