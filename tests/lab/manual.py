@@ -5,7 +5,7 @@ from holdfast_lab import config
 
 POWER_CUT = "echo o >/proc/sysrq-trigger"
 #: A reader repeats these commands until they show the result.
-POLLED = ("holdfast node list", "holdfast group list", "lsblk")
+POLLED = ("holdfast node list", "holdfast group list", "holdfast cluster check", "lsblk")
 #: Guests have no Internet, so their packages are preinstalled. These units would start at a real installation.
 UNITS = {"postgresql": "postgresql", "mariadb-server": "mariadb", "nginx": "nginx", "multipath-tools": "multipathd", "nfs-kernel-server": "nfs-server"}
 

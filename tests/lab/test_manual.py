@@ -23,7 +23,7 @@ def reader(lab, deb):
 
 def test_the_first_cluster_is_protected_after_its_reboot(lab, reader):
     node = lab.nodes[0]
-    assert node.check("multipath -ll").count("active ready") == 4
+    node.wait("multipath has all paths", "test $(multipath -ll | grep -c 'active ready') = 4", 120)
     node.wait("both nodes are protected", "test $(holdfast --json node list | grep -oE '\"(watchdog|write-gate)\"' | wc -l) = 4")
 
 
