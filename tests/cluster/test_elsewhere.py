@@ -41,7 +41,7 @@ def test_another_node_answers(three):
     # The next one is tried when one hangs.
     second.signal_service(signal.SIGSTOP)
     try:
-        wait_for("the third answers", lambda: "node n3 answers" in ask(first, "group", "list").stderr, 30)
+        wait_for("the third answers", lambda: "using node n3" in ask(first, "group", "list").stderr, 30)
     finally:
         second.signal_service(signal.SIGCONT)
     three.wait_members([second, third], 60)
