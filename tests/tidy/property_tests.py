@@ -1,6 +1,5 @@
 #!/usr/bin/python3
-"""Every property that can be set has a test that sets it and looks at what comes of it. --list: which. docs/reference/properties.md says what is left out,
-and why."""
+"""Every property that can be set has a test that sets it and looks at what comes of it. --list: which. docs/reference/properties.md says which exist."""
 import pathlib
 import re
 import sys
