@@ -1,5 +1,5 @@
-// HOLDFAST_ASSERT: programmer errors only; on in release builds. Bytes from disk, wire or kernel are never
-// asserted.
+// HOLDFAST_ASSERT catches programming errors, also in release builds. Never use it to validate data from a
+// disk, the network or the kernel.
 #pragma once
 
 #include <cstdio>

@@ -36,15 +36,15 @@ inline size_t login_end(std::string_view rest) {
   return before_target != std::string_view::npos ? before_target : rest.rfind('@');
 }
 
-// A URL without the login that it may carry: the LUN is the same.
+// Returns the URL without its scheme and login, which do not identify the LUN.
 inline std::string_view without_login(std::string_view url) {
   const std::string_view rest = url.substr(url.find("//") + 2);
   const size_t at = login_end(rest);
   return at == std::string_view::npos ? rest : rest.substr(at + 1);
 }
 
-// A LUN may be reached by several portals: "iscsi://[LOGIN@]ADDRESS:PORT,ADDRESS:PORT/IQN/LUN". One URL for
-// each of them; anything else as it is.
+// Splits "iscsi://[LOGIN@]ADDRESS:PORT,ADDRESS:PORT/IQN/LUN" into one URL for each portal. Returns any other
+// text unchanged.
 inline std::vector<std::string> each_portal(std::string_view text) {
   if (!is_lun_url(text)) return {std::string(text)};
   const std::string_view rest = without_login(text);

@@ -21,14 +21,14 @@ enum class ErrorCode : uint16_t {
   already_exists = 3,
   conflict = 4,         // reservation conflict, or a precondition of a transaction does not hold
   unreachable = 5,      // device or peer does not answer; nothing was executed
-  timeout = 6,          // no answer within the deadline; the action MAY have happened
-  connection_lost = 7,  // session broke while the action was under way; it MAY have happened
+  timeout = 6,          // the deadline passed; the action MAY have happened
+  connection_lost = 7,  // the session broke during the action, which MAY have happened
   unit_attention = 8,   // the target reports a change; the command was not executed
   unsupported = 9,
-  corrupt = 10,  // bytes that fail their checks
-  foreign = 11,  // a device holds something that is not ours
+  corrupt = 10,  // data failed validation
+  foreign = 11,  // a device contains data that does not belong to this cluster
   permission = 12,
-  version = 13,  // the other side speaks no version that we do
+  version = 13,  // the two sides have no version in common
   busy = 14,
   not_member = 15,  // this node is not (or no longer) in the cluster
   no_quorum = 16,
@@ -40,7 +40,7 @@ enum class ErrorCode : uint16_t {
 
 enum class ErrorClass : uint8_t { retryable, uncertain, permanent, corrupt, fatal };
 
-// The class of each code; `uncertain` means that the action may have happened: read back before acting on it.
+// After an `uncertain` error the action may have happened, so read the state back before continuing.
 ErrorClass error_class(ErrorCode code);
 std::string_view to_string(ErrorCode code);
 // Converts the error number of a message. Returns `internal` for 0 and for numbers that this release does not
@@ -50,8 +50,8 @@ ErrorCode error_code_from(uint64_t number);
 struct Error {
   ErrorCode code = ErrorCode::internal;
   int os_errno = 0;     // 0 when no system call failed
-  std::string message;  // a sentence: what failed, on which object, why
-  std::string hint;     // what to do next; may be empty
+  std::string message;  // names the action, the object and the cause
+  std::string hint;     // the next step for the user; may be empty
 
   bool uncertain() const { return error_class(code) == ErrorClass::uncertain; }
   // "message: strerror (hint)".
@@ -84,7 +84,7 @@ using Status = Result<void>;
   if (!HOLDFAST_CONCAT(try_, __LINE__))                                          \
     return ::holdfast::fail(std::move(HOLDFAST_CONCAT(try_, __LINE__).error())); \
   decl = std::move(*HOLDFAST_CONCAT(try_, __LINE__))
-// The same for a Status.
+// Returns from this function if the Status `expr` is an error.
 #define RETURN_IF_ERROR(expr)                                                          \
   if (auto HOLDFAST_CONCAT(chk_, __LINE__) = (expr); !HOLDFAST_CONCAT(chk_, __LINE__)) \
   return ::holdfast::fail(std::move(HOLDFAST_CONCAT(chk_, __LINE__).error()))

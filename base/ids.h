@@ -17,7 +17,7 @@ struct StrongId {
   constexpr bool is_none() const { return value == 0; }
 };
 
-using NodeId = StrongId<struct NodeIdTag>;            // 1..64; 0 = none. Never reused while a cluster lives.
+using NodeId = StrongId<struct NodeIdTag>;            // 1..64; 0 = none. Never reused within a cluster.
 using Epoch = StrongId<struct EpochTag>;              // names a view; 40 bits are used
 using Incarnation = StrongId<struct IncarnationTag>;  // one membership of a node; random, never 0
 using Sequence = StrongId<struct SequenceTag>;        // position in the order of all updates, from 1

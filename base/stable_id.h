@@ -1,4 +1,4 @@
-// An identity that every node derives alike, for what clients have to recognize after a failover.
+// Derives the same id on every node, for objects that clients must recognize after a failover.
 #pragma once
 
 #include <cstdio>
@@ -9,8 +9,8 @@
 
 namespace holdfast {
 
-// 32 hexadecimal digits, the same ones for the same text. They hold 32 bits of difference: enough to tell
-// apart what one administrator names, and no protection from anybody.
+// Returns 32 hexadecimal digits that depend only on `text`. They contain just 32 bits of entropy, which is
+// enough for the names in one cluster, but not for security.
 inline std::string stable_id(const std::string& text) {
   std::string out;
   for (const char* part : {"a", "b", "c", "d"}) {

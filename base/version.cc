@@ -4,7 +4,7 @@
 
 #include "build_config.h"
 
-// Set only for the programs that play "the next release" in upgrade tests.
+// Set only for the programs that simulate a later release in upgrade tests.
 #ifndef HOLDFAST_VERSION_OFFSET
 #define HOLDFAST_VERSION_OFFSET 0
 #endif

@@ -2,8 +2,8 @@
 // cluster's *functional level* (in the database) decides which updates may be issued. N joins N-1, N and N+1;
 // N+2 is refused.
 //
-// Values are in version.cc alone, so that the programs of the upgrade tests, which play the next releases,
-// are these objects with that one exchanged.
+// Only version.cc has the values, so the upgrade tests can simulate later releases by replacing one object
+// file.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +13,7 @@ namespace holdfast {
 
 extern const uint32_t protocol_version_max;
 extern const uint32_t protocol_version_min;  // the previous release is still understood
-constexpr uint32_t client_version_min = 2;  // of the cluster API: a client of this one is understood for good
+constexpr uint32_t client_version_min = 2;   // clients of this API version are supported permanently
 extern const uint32_t functional_level_max;
 extern const uint32_t functional_level_min;
 

@@ -16,7 +16,7 @@
 namespace holdfast {
 namespace {
 
-// An address has room for 107 bytes, so it names the folder by a descriptor.
+// A socket address is limited to 107 bytes, so it refers to the directory through a descriptor.
 template <typename Use>
 Result<Descriptor> socket_in(const std::string& folder, const std::string& name, const char* what, Use use) {
   const Descriptor place(open(folder.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));

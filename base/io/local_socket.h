@@ -32,14 +32,14 @@ class Descriptor {
   int fd_;
 };
 
-// In the state folder of a resource monitor, during a maintenance.
+// This socket exists in the state directory of a resource monitor during node maintenance.
 inline constexpr const char* handover_socket = "monitor.sock";
 
 // Neither function blocks. listen_in() replaces an existing socket.
 Result<Descriptor> listen_in(const std::string& folder, const std::string& name);
 Result<Descriptor> connect_in(const std::string& folder, const std::string& name);
 
-// It needs a byte to travel with.
+// Sends `descriptor` attached to one byte of data.
 Status send_descriptor(int socket, char byte, int descriptor);
 // Reads exactly `bytes` bytes, and stores a passed descriptor in `descriptor`. Errors: timeout,
 // connection_lost.

@@ -24,7 +24,7 @@ Result<std::string> read_file(const std::string& path) {
   std::string text;
   char part[1024];  // a monitor has hundreds of threads, and their stacks are locked
   while (const size_t size = fread(part, 1, sizeof part, file.get())) text.append(part, size);
-  if (ferror(file.get())) return failed(path, errno);  // a folder too
+  if (ferror(file.get())) return failed(path, errno);  // also if the path is a directory
   return text;
 }
 

@@ -9,7 +9,7 @@
 
 namespace holdfast {
 
-// Blocks as long as the disk does. Errors name the path: not_found, permission, io.
+// Blocks without a timeout. Errors include the path: not_found, permission, io.
 Result<std::string> read_file(const std::string& path);
 
 // These are for /proc and /sys, where a file can vanish at any moment. They return nothing after an error.

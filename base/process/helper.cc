@@ -35,8 +35,8 @@ constexpr int sharing = CLONE_VM | CLONE_VFORK;
 
 thread_local uint64_t left_behind = 0;
 
-// A child that runs `work`. It has the stack and the errno of a thread that sleeps meanwhile, and that lives
-// as long as the child does, also when this object does not.
+// A child process that runs `work`. It borrows the stack and errno of a suspended thread. That thread lives
+// as long as the child, even if this object is destroyed first.
 class Helper {
  public:
   explicit Helper(std::function<int()> work) {
@@ -45,7 +45,7 @@ class Helper {
     lane_.post([spawn_arguments = spawn_arguments_] { spawn_child(*spawn_arguments); });
     while (sem_wait(&spawn_arguments_->known) != 0) continue;
   }
-  pid_t pid() const { return spawn_arguments_->pid; }  // -1: there is none
+  pid_t pid() const { return spawn_arguments_->pid; }  // -1 if the child could not be created
   int error() const { return spawn_arguments_->error; }
 
  private:
@@ -63,7 +63,7 @@ class Helper {
     return spawn_arguments.work() & 0xff;
   }
 
-  // Returns when the child has executed a program, or has ended.
+  // Returns when the child has called exec or has exited.
   static void spawn_child(SpawnArguments& spawn_arguments) {
     const pid_t pid = clone_child([&spawn_arguments] { return become(spawn_arguments); }, sharing);
     spawn_arguments.error = errno;
@@ -72,16 +72,16 @@ class Helper {
   }
 
   const std::shared_ptr<SpawnArguments> spawn_arguments_ = std::make_shared<SpawnArguments>();
-  WorkerThread lane_{"helper"};  // until the end: a program may ask to die with its parent thread
+  WorkerThread lane_{"helper"};  // stays alive, because a program may ask to die with its parent thread
 };
 
 enum class Waited { ended, late, cancelled };
 
-// Waits until the child ended (`status` is set) or the deadline passed; reads `pipe_fd` meanwhile.
+// Reads `pipe_fd` until the child exits or the deadline passes. Sets `status` if the child has exited.
 Waited wait_until(pid_t pid, int pipe_fd, Instant deadline, const KeepWaiting& keep_waiting,
                   const OutputSink& output, int* status) {
   bool open_pipe = pipe_fd >= 0;
-  int nap_ms = 1;  // without a pipe (its end may be kept by grandchildren) the child is polled
+  int nap_ms = 1;  // poll the child, because grandchildren may keep the pipe open
   while (true) {
     if (waitpid(pid, status, WNOHANG) == pid) return Waited::ended;
     int64_t left_ms = (deadline - uptime_now()).ms();
@@ -101,7 +101,7 @@ Waited wait_until(pid_t pid, int pipe_fd, Instant deadline, const KeepWaiting& k
   }
 }
 
-// Kills and gives it a moment to die. False = it cannot be killed now (it waits for a device).
+// Kills the helper and waits briefly. Returns false if the helper is blocked in the kernel.
 bool kill_helper(pid_t pid) {
   kill(pid, SIGKILL);
   int status = 0;
@@ -150,7 +150,7 @@ Result<Descriptor> open_input(const std::string& text) {
   return file;
 }
 
-// A helper that gets stuck must not keep the service's socket or a lock file open.
+// A helper that hangs must not keep holdfastd's socket or a lock file open.
 void close_inherited() {
   syscall(SYS_close_range, 3, ~0U, 0);
 }

@@ -22,7 +22,7 @@ char* begin_of(const dl_phdr_info& object, const Segment& segment) {
   return reinterpret_cast<char*>(object.dlpi_addr + segment.p_vaddr);
 }
 
-// The loader has bound all its symbols, and has written into none of its read-only pages.
+// True if the loader has bound all symbols of the object without modifying a read-only page.
 bool is_bound(const dl_phdr_info& object) {
   for (const Segment& segment : segments_of(object)) {
     if (segment.p_type != PT_DYNAMIC) continue;
@@ -33,18 +33,18 @@ bool is_bound(const dl_phdr_info& object) {
   return false;
 }
 
-// Tables of relocations, and libraries of libraries that are never called, would be locked only because the
-// loader has read them. What is used comes back from the page cache.
+// Drops pages that only the loader needed, such as relocation tables and unused libraries, so that they are
+// not locked. Pages that are used later come back from the page cache.
 int drop_loaders_pages(dl_phdr_info* library, size_t, void*) {
   if (*library->dlpi_name == '\0' || !is_bound(*library)) return 0;
   const auto page = static_cast<size_t>(sysconf(_SC_PAGESIZE));
   for (const Segment& segment : segments_of(*library))
     if (segment.p_type == PT_LOAD && (segment.p_flags & PF_W) == 0 && segment.p_vaddr % page == 0)
-      madvise(begin_of(*library, segment), segment.p_filesz / page * page, MADV_DONTNEED);  // or they stay
+      madvise(begin_of(*library, segment), segment.p_filesz / page * page, MADV_DONTNEED);  // best effort
   return 0;
 }
 
-// Called for the program, which comes first; a result other than 0 leaves out the libraries.
+// The executable is the first object. The non-zero result stops the iteration before the libraries.
 int read_in(dl_phdr_info* program, size_t, void* error) {
   for (const Segment& segment : segments_of(*program))
     if (segment.p_type == PT_LOAD && mlock(begin_of(*program, segment), segment.p_filesz) != 0)
@@ -55,8 +55,8 @@ int read_in(dl_phdr_info* program, size_t, void* error) {
 }  // namespace
 
 Status lock_memory() {
-  // A heap cannot give locked pages back, so what is large gets a mapping of its own. Left to itself glibc
-  // raises this limit to the size of each such block that is freed.
+  // The heap cannot release locked pages, so large blocks get their own mappings. By default, glibc would
+  // raise this threshold to the size of each large block that is freed.
   mallopt(M_MMAP_THRESHOLD, 128 << 10);
   dl_iterate_phdr(drop_loaders_pages, nullptr);
   int error = mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT) == 0 ? 0 : errno;

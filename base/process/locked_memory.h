@@ -5,8 +5,8 @@
 
 namespace holdfast {
 
-// Reads in the whole program, for a failover runs code that nothing has run before; and keeps every other
-// page from its first use on, so that stacks and the tables of libraries cost only what they need.
+// Loads and locks the whole executable, because a failover runs code that has never run before. Other pages
+// are locked at their first use, so unused parts of stacks and libraries cost no memory.
 Status lock_memory();
 
 }  // namespace holdfast

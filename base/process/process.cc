@@ -28,7 +28,7 @@ std::optional<std::string> read_small(const std::string& path, size_t limit) {
   return out;
 }
 
-// /proc/PID/stat, with the numbers in the places that proc(5) gives them. Those of older kernels are fewer.
+// /proc/PID/stat, indexed by the field numbers of proc(5). Older kernels have fewer fields.
 struct Stat {
   std::string command;
   char state = 0;
@@ -60,8 +60,7 @@ std::optional<Stat> read_stat(pid_t pid) {
   return out;
 }
 
-// A process that changes its program has no environment for a moment, but memory; a kernel thread and a
-// zombie have neither.
+// During exec, a process briefly has memory but no environment. Kernel threads and zombies have neither.
 constexpr Duration exec_max = Duration::milliseconds(50);
 bool is_in_exec(pid_t pid) {
   const auto stat = read_stat(pid);

@@ -15,10 +15,10 @@
 
 namespace holdfast {
 
-// What /proc/PID/stat says. `start_ticks` with the pid names a process for as long as the machine runs.
+// Fields of /proc/PID/stat. The pid and `start_ticks` together are unique until the next reboot.
 struct ProcessInfo {
   pid_t pid = 0;
-  char state = 0;  // 'Z' = ended, not yet waited for
+  char state = 0;  // 'Z' for a zombie
   pid_t parent = 0;
   pid_t group = 0;
   pid_t session = 0;
@@ -30,9 +30,9 @@ struct ProcessInfo {
 
 std::optional<ProcessInfo> read_process(pid_t pid);
 std::vector<pid_t> all_processes();
-// True when the process runs (a zombie does not) and is the one that started then.
+// True if the process with this pid and start time exists and is not a zombie.
 bool runs(pid_t pid, uint64_t start_ticks);
-// As /proc/PID/environ has it, once the process has executed its program.
+// Returns the contents of /proc/PID/environ. Waits briefly if an exec is in progress.
 std::string environment_of(pid_t pid);
 // True when the process was started with this environment entry ("NAME=VALUE").
 bool has_environment(pid_t pid, const std::string& entry);
@@ -49,16 +49,16 @@ using KeepWaiting = std::function<bool()>;
 Result<int> run_in_helper(const std::function<int()>& work, Duration limit, const std::string& what,
                           const KeepWaiting& keep_waiting = {});
 
-// The same in a forked copy of a process that has one thread: `work` may do anything.
+// Like run_in_helper(), but forks, so `work` has no restrictions. The process must be single-threaded.
 Result<int> run_in_copy(const std::function<int()>& work, Duration limit, const std::string& what);
-// In a child: as a program expects them, none blocked and none handled.
+// Unblocks all signals and removes all handlers. Call it in a child before exec.
 void reset_signals();
 
-// By the calling thread, so far.
+// Returns the number of unkillable helpers that the calling thread has abandoned.
 uint64_t helpers_left_behind();
 
-// For more than a number from a helper: plain data, zero at first. It is not given back when the helper was
-// left behind, whose call may still end.
+// Zero-initialized memory in which a helper returns plain data. It is deliberately leaked if the helper was
+// abandoned, because the system call may still complete.
 template <typename T>
 class SharedWithHelper {
  public:

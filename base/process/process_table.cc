@@ -12,7 +12,7 @@
 namespace holdfast {
 namespace {
 
-// What the cluster marks programs with, and systemd the processes of its services.
+// Holdfast and systemd mark the processes that they start with these environment variables.
 bool is_mark(std::string_view entry) {
   return entry.starts_with("HOLDFAST_") || entry.starts_with("INVOCATION_ID=");
 }
@@ -40,16 +40,16 @@ std::optional<clockid_t> cpu_clock_of(pid_t pid) {
   return clock_getcpuclockid(pid, &clock) == 0 ? std::optional(clock) : std::nullopt;
 }
 
-// In nanoseconds, and much cheaper than any file of /proc.
+// Has nanosecond resolution, and is much cheaper than reading a file in /proc.
 Duration read_cpu_clock(std::optional<clockid_t> clock) {
   timespec used{};
   if (!clock || clock_gettime(*clock, &used) != 0) return {};
   return Duration::seconds(used.tv_sec) + Duration{used.tv_nsec};
 }
 
-// A sleeper has to run in order to stop, end or become another program. The kernel counts that when it
-// leaves the processor, or at the next tick. Where the scheduler has no finer clock than the tick, a short
-// run is not counted at all.
+// True if the process has not run since `before`. A process must run to stop, exit or exec. The kernel
+// accounts for that time when the process leaves the CPU, or at the next tick. If the scheduler's clock has
+// only tick resolution, a short run is not counted, so the CPU time proves nothing.
 bool has_slept(const SeenProcess& before, Duration cpu_time) {
   static const int64_t tick_ns = [] {
     timespec tick{};
@@ -73,7 +73,7 @@ class Looks {
         continue;
       }
       if (looking_) {
-        // Ever more seldom: threads of real-time priority must leave the processor to the one they wait for.
+        // Back off, because real-time threads must leave the CPU to the scanning thread.
         changed_.wait_for(lock, meanwhile_every + std::chrono::nanoseconds((uptime_now() - asked).ns / 4));
         lock.unlock();
         meanwhile();
@@ -96,7 +96,7 @@ class Looks {
   }
 
  private:
-  // By one thread at a time.
+  // Only one thread scans at a time.
   ProcessTable look(const std::function<void()>& meanwhile) {
     ProcessTable::Processes out;
     auto pids = all_processes();
@@ -113,8 +113,8 @@ class Looks {
       auto process = read_process(pid);
       if (!process) continue;
       SeenProcess seen{std::move(*process), {}, clock, cpu_time};
-      // Each program that it executes gets another environment, at another place; where addresses are not
-      // randomized that may be the same one.
+      // An exec moves the environment. Without address randomization the address can repeat, so the command
+      // is compared too.
       const bool same = before != nullptr && seen.environment_at != 0 && before->command == seen.command &&
                         before->start_ticks == seen.start_ticks &&
                         before->environment_at == seen.environment_at;
@@ -125,7 +125,7 @@ class Looks {
     return ProcessTable(std::move(out));
   }
 
-  // An orphan gets another one in its sleep, and the number of the first may be given out again.
+  // An orphan gets a new parent without running, and the pid of the old parent may be reused.
   bool has_its_parent(const SeenProcess& process, const ProcessTable::Processes& present) const {
     const SeenProcess *before = newest_.find_living(process.parent), *now = living(present, process.parent);
     return before != nullptr && now != nullptr && before->start_ticks == now->start_ticks;
@@ -181,7 +181,7 @@ ProcessTable::Some ProcessTable::children(pid_t parent) const {
 }
 
 ProcessTable scan_processes(const std::function<void()>& meanwhile, Duration age) {
-  static Looks* looks = new Looks;  // threads may look until the process has ended
+  static Looks* looks = new Looks;  // never destroyed, because threads may scan during exit
   return looks->next(meanwhile, age);
 }
 

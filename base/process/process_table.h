@@ -16,9 +16,9 @@ namespace holdfast {
 
 struct SeenProcess : ProcessInfo {
   using Marks = std::vector<std::string>;  // "HOLDFAST_...=..." and "INVOCATION_ID=..." of its environment
-  std::shared_ptr<const Marks> marks;      // one table hands them on to the next; null: it has ended
+  std::shared_ptr<const Marks> marks;      // shared between snapshots; null if the process has exited
   std::optional<clockid_t> cpu_clock;      // of the process that now has this pid
-  Duration cpu_time;                       // just before it was read; 0: not known
+  Duration cpu_time;                       // sampled just before the other fields; 0 if unknown
   bool has(const std::string& mark) const;
   bool ended() const { return state == 'Z' || state == 'X'; }
 };
@@ -31,7 +31,7 @@ class ProcessTable {
   Processes::const_iterator begin() const { return shared_->processes.begin(); }
   Processes::const_iterator end() const { return shared_->processes.end(); }
   const SeenProcess* find_living(pid_t pid) const;  // or null
-  Some marked(const std::string& mark) const;       // living
+  Some marked(const std::string& mark) const;       // only living processes
   Some children(pid_t parent) const;
 
  private:

@@ -24,7 +24,7 @@ constexpr Duration poll_interval = Duration::milliseconds(5);
 // A killed process that is not blocked in the kernel exits within this time, even on a busy machine.
 constexpr Duration unkillable_after = Duration::seconds(1);
 
-// One thread, by /proc/PID/task/TID/status.
+// Checks one thread. `status_path` is /proc/PID/task/TID/status.
 bool can_run(const std::string& status_path) {
   bool known = false;
   for (auto& line : read_lines(status_path)) {
@@ -39,7 +39,7 @@ bool can_run(const std::string& status_path) {
   return known;
 }
 
-// The files of a process whose first thread has ended are seen in one that is left.
+// If the main thread has exited, only the remaining threads show the open files.
 bool has_locked(pid_t pid, const struct stat& file) {
   const std::string name = "/proc/" + std::to_string(pid) + "/task";
   for (const auto& task : entries_of(name)) {
@@ -54,7 +54,7 @@ bool has_locked(pid_t pid, const struct stat& file) {
       for (auto& line : read_lines(task / "fdinfo" / descriptor.filename()))
         if (line.starts_with("lock:") && line.find("FLOCK") != std::string::npos) return true;
     }
-    if (!files.empty()) return false;  // threads share them
+    if (!files.empty()) return false;  // all threads share the descriptors
   }
   return false;
 }

@@ -13,7 +13,7 @@ namespace holdfast {
 
 // Returns false if the process has exited, or if SIGKILL is pending for all its threads.
 bool can_act(pid_t pid);
-// Processes that have locked this file (flock), killed ones included.
+// Returns the processes that hold a flock on the file, including killed processes.
 std::vector<pid_t> lock_holders(const std::string& path);
 // Returns true if the file is locked only by processes that can no longer run.
 bool lock_is_abandoned(const std::string& path);

@@ -66,7 +66,7 @@ TEST(Utf8, KeepsCharactersWholeAndReplacesTheRest) {
 TEST(Error, NumbersOfMessagesBecomeCodesThatExist) {
   EXPECT_EQ(error_code_from(1), ErrorCode::invalid_argument);
   EXPECT_EQ(error_code_from(20), ErrorCode::cancelled);
-  // 65536 would be ok, in 16 bits.
+  // Truncated to 16 bits, 65536 would mean `ok`.
   for (uint64_t number : {uint64_t{0}, uint64_t{21}, uint64_t{65536}, UINT64_MAX})
     EXPECT_EQ(error_code_from(number), ErrorCode::internal) << number;
 }
@@ -90,7 +90,7 @@ TEST(ReservationKey, PacksItsParts) {
   EXPECT_EQ(key.tag(), 0xabcd);
 }
 
-// NTP clients steer CLOCK_MONOTONIC and CLOCK_BOOTTIME, so these drift away from it.
+// NTP clients slew CLOCK_MONOTONIC and CLOCK_BOOTTIME, so these clocks drift away from the lease clock.
 TEST(Clock, LeaseClockIsNotSlewed) {
   const auto read = [](clockid_t id) {
     timespec t{};

@@ -15,7 +15,7 @@ namespace {
 
 class Sleeper : public testing::Test {
  protected:
-  // A shell that waits for its child, and becomes another program when that has ended.
+  // Starts a shell that waits for its child and then calls exec.
   void SetUp() override {
     const std::string script = "sleep 100 & wait; " + mark_ + " exec sleep 100";
     shell_ = fork();
@@ -30,7 +30,7 @@ class Sleeper : public testing::Test {
         if (child->command == "sleep" && child->state == 'S') child_ = child->pid;
       return child_ != 0 && state_in(table, shell_) == 'S';
     }));
-    scan_processes();  // both are known as they sleep
+    scan_processes();  // caches both processes as sleeping
   }
   void TearDown() override {
     if (shell_ <= 0) return;

@@ -1,4 +1,4 @@
-// Random numbers of a test: the same seed, the same history on every machine.
+// Random numbers for tests. A seed gives the same sequence on every machine.
 #pragma once
 
 #include <cstdint>

@@ -27,7 +27,7 @@ size_t letters_between(std::string_view a, std::string_view b) {
 
 std::string nearest_word(std::string_view word, const std::vector<std::string>& known) {
   std::string best;
-  size_t best_distance = std::max<size_t>(2, word.size() / 2);  // more than half changed is another word
+  size_t best_distance = std::max<size_t>(2, word.size() / 2);  // at most half of the word may differ
   for (const auto& candidate : known) {
     bool contains = candidate.size() > 3 && word.find(candidate) != std::string_view::npos;
     size_t d = contains ? 1 : letters_between(word, candidate);

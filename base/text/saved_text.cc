@@ -26,7 +26,7 @@ void append(uint32_t character, std::string* out) {
   }
 }
 
-// What is cut off in the middle of a character is left out.
+// Drops an incomplete code unit at the end.
 std::string from_utf16(const std::string& bytes, size_t at, bool little) {
   std::string out;
   const auto unit = [&](size_t i) -> uint32_t {
@@ -53,7 +53,7 @@ Result<std::string> text_of(std::string bytes, const std::string& file) {
     bytes = from_utf16(bytes, 2, true);
   else if (bytes.starts_with("\xfe\xff"))
     bytes = from_utf16(bytes, 2, false);
-  else if (zero(1) && zero(3))  // without a mark; such a text begins with plain letters
+  else if (zero(1) && zero(3))  // no byte order mark, but the text starts with ASCII
     bytes = from_utf16(bytes, 0, true);
   else if (zero(0) && zero(2))
     bytes = from_utf16(bytes, 0, false);

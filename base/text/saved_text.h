@@ -1,4 +1,4 @@
-// Text files as people save them: with editors, on Windows, out of spreadsheets.
+// Reads text files in the encodings that editors, Windows tools and spreadsheets produce.
 #pragma once
 
 #include <string>
@@ -7,8 +7,8 @@
 
 namespace holdfast {
 
-// Their text as UTF-8, without a byte order mark. UTF-16 is recognised; of anything else the error names the
-// line.
+// Converts UTF-8 or UTF-16 to UTF-8 without a byte order mark. For other encodings, the error gives the first
+// invalid line.
 Result<std::string> text_of(std::string bytes, const std::string& file);
 
 // Returns the JSON syntax error, with its line.

@@ -6,8 +6,8 @@
 namespace holdfast {
 namespace {
 
-// Length of the character at the front of `text`, 0 when it is none (RFC 3629: no surrogates, nothing
-// overlong, nothing above U+10FFFF).
+// Returns the length of the first character, or 0 if it is invalid. RFC 3629 forbids surrogates, overlong
+// forms and values above U+10FFFF.
 size_t character_bytes(std::string_view text) {
   auto byte = [&](size_t i) { return i < text.size() ? static_cast<uint8_t>(text[i]) : uint8_t{0}; };
   auto follows = [&](size_t i, uint8_t low = 0x80, uint8_t high = 0xbf) {
@@ -34,7 +34,7 @@ uint32_t character_at_front(std::string_view text, size_t bytes) {
   return out;
 }
 
-// Unicode's Cc, its separators of lines and paragraphs, and Bidi_Control.
+// True for Unicode category Cc, line and paragraph separators, and Bidi_Control.
 bool deceives(uint32_t c) {
   return c < 0x20 || (c >= 0x7f && c < 0xa0) || c == 0x61c || c == 0x200e || c == 0x200f ||
          (c >= 0x2028 && c <= 0x202e) || (c >= 0x2066 && c <= 0x2069);

@@ -16,8 +16,8 @@ constexpr bool is_utf8_continuation(char c) {
 // Returns at most `bytes_max` bytes of valid UTF-8, cut between characters. Each invalid byte becomes '?'.
 std::string to_utf8(std::string_view text, size_t bytes_max = std::string_view::npos);
 
-// The same for people, in one line that is what it seems: control characters, ends of lines and marks that
-// turn the direction of writing are spelled out, as "\\n", "\\x1b" and "\\u202e".
+// Like to_utf8(), but safe to display on one line. Escapes control characters, line breaks and bidirectional
+// marks, for example as "\\n", "\\x1b" and "\\u202e".
 std::string in_one_line(std::string_view text, size_t bytes_max = std::string_view::npos);
 
 }  // namespace holdfast

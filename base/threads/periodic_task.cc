@@ -59,7 +59,7 @@ class PeriodicTask::Schedule {
     return task;
   }
 
-  // Null: none is due.
+  // Returns null if no task is due.
   PeriodicTask* take_due() {
     const Instant now = uptime_now();
     if (waiting_.empty() || waiting_.begin()->first > now) return nullptr;
@@ -97,7 +97,7 @@ class PeriodicTask::Schedule {
   std::mutex mutex_;
   std::condition_variable earlier_, stepped_;
   std::set<std::pair<Instant, PeriodicTask*>> waiting_;
-  Instant taken_at_;  // the last one of those
+  Instant taken_at_;  // when a task was last taken from `waiting_`
 };
 
 void PeriodicTask::wake(Instant at) {

@@ -10,13 +10,13 @@ namespace holdfast {
 
 class PeriodicTask {
  public:
-  // `step` returns when it is due next, and never runs beside itself. The first one waits for wake().
+  // `step` returns its next due time, and never runs concurrently with itself. Call wake() to start the task.
   explicit PeriodicTask(std::function<Instant()> step) : step_(std::move(step)) {}
   ~PeriodicTask() { stop(); }
   PeriodicTask(const PeriodicTask&) = delete;
   PeriodicTask& operator=(const PeriodicTask&) = delete;
 
-  // A step begins by then at the latest, or when the present one has ended. From any thread.
+  // Schedules a step no later than `at`, or after the running step returns. Thread-safe.
   void wake(Instant at = {});
   // Waits for the current step to finish. No step runs afterwards.
   void stop();
@@ -24,7 +24,7 @@ class PeriodicTask {
  private:
   class Schedule;
   const std::function<Instant()> step_;
-  // The schedule guards these.
+  // Guarded by the mutex of the schedule.
   Instant due_ = Instant::infinite();
   bool runs_ = false, stopped_ = false;
 };

@@ -20,7 +20,7 @@ inline const pthread_mutexattr_t* priority_inheritance() {
   return &attributes;
 }
 
-// Before its first use. Where the kernel cannot, it stays as it is.
+// Call this before the first use of the mutex. It has no effect if the kernel lacks support.
 inline void inherit_priority(std::mutex& mutex) {
   pthread_mutex_init(mutex.native_handle(), priority_inheritance());
 }
@@ -35,7 +35,7 @@ class WaitingRoom {
     sem_init(&called, 0, 0);
     waiting_.push_back(&called);
     lock.unlock();
-    while (sem_wait(&called) != 0) continue;  // a signal
+    while (sem_wait(&called) != 0) continue;  // interrupted by a signal
     lock.lock();
     sem_destroy(&called);
   }

@@ -13,7 +13,7 @@
 namespace holdfast {
 namespace {
 
-constexpr size_t stack_bytes = 1 << 20;  // memory is locked: not the default 8 MiB a thread
+constexpr size_t stack_bytes = 1 << 20;  // the default of 8 MiB is too much for locked memory
 
 bool make_real_time(pthread_t thread) {
   sched_param parameter{};
@@ -138,7 +138,7 @@ bool start_thread(const std::string& name, bool urgent, std::function<void()> wo
   pthread_attr_destroy(&attributes);
   if (error != 0) return false;
   (void)handed.release();
-  if (urgent) make_real_time(thread);  // it may wait long for the processor to do that itself
+  if (urgent) make_real_time(thread);  // the new thread might wait long for a CPU to do this itself
   pthread_setname_np(thread, name.substr(0, 15).c_str());
   pthread_detach(thread);
   return true;

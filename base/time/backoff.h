@@ -1,4 +1,4 @@
-// Backoff: pauses between attempts, each twice the last one.
+// Exponential backoff: each pause is twice the previous pause, up to a limit.
 #pragma once
 
 #include <algorithm>

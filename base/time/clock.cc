@@ -9,11 +9,11 @@
 namespace holdfast {
 namespace {
 
-// How long the machine has slept since it booted: CLOCK_BOOTTIME less CLOCK_MONOTONIC, which are steered
-// alike. It changes only when the machine sleeps, so what was found before holds as long as it fits.
+// Returns the time spent in suspend since boot: CLOCK_BOOTTIME minus CLOCK_MONOTONIC, which are slewed
+// equally. Only a suspend changes it, so the cached value is used while it agrees with the readings.
 int64_t asleep_ns() {
   constexpr int64_t exact_enough_ns = 20'000;
-  constexpr int attempts_max = 100;  // something may come in between two looks each time
+  constexpr int attempts_max = 100;  // each attempt can be interrupted between the readings
   static std::atomic<int64_t> known{0};
   for (int attempt = 1;; ++attempt) {
     const int64_t before = read_clock(CLOCK_MONOTONIC).ns, boot = read_clock(CLOCK_BOOTTIME).ns,

@@ -1,4 +1,4 @@
-// The clock of this machine as an Instant. Not for the core, which is handed its time.
+// Reads the clocks of this machine. The core must not use these functions: it receives the time as input.
 #pragma once
 
 #include <ctime>
@@ -11,19 +11,19 @@ namespace holdfast {
 Instant uptime_now();
 void sleep_for(Duration time);
 
-// `at` as CLOCK_BOOTTIME, by which the kernel's timers go, for what must happen then: never later, or never
-// earlier, however that clock is steered until then.
+// Converts `at` to CLOCK_BOOTTIME, which kernel timers use. The result is never later, or never earlier, than
+// `at`, however that clock is slewed.
 enum class Never { later, earlier };
 Instant to_kernel(Instant at, Never never);
-// What CLOCK_BOOTTIME called `at`, of a program that goes by it.
+// Converts a CLOCK_BOOTTIME value to the clock of uptime_now().
 Instant from_kernel(Instant at);
-// The same for a span of time.
+// Adjusts a duration for the maximum slew, as to_kernel() does.
 constexpr Duration steered(Duration left, Never never) {
   if (left.ns <= 0) return left;
   return never == Never::later ? left - left / 10 : left + left / 10;
 }
 
-// Where a thread has its time from, if not from the kernel: blocking code runs in virtual time by it.
+// Replaces the kernel's clocks for one thread, so that blocking code can run in virtual time.
 class TimeSource {
  public:
   virtual ~TimeSource() = default;

@@ -11,12 +11,12 @@ inline constexpr Duration monitor_silence_default = Duration::milliseconds(2000)
 
 // ip-address: the kernel removes an address that was not refreshed for this time (ValidLifetime) ...
 inline constexpr Duration address_lifetime_default = Duration::seconds(2);
-// ... and is that late at most: it looks once a second, by a clock that may be steered to run a tenth slower
+// The maximum delay of that removal. The kernel checks once a second, by a clock that may run 10% slow
 // (base/time/clock.h).
 inline constexpr Duration address_lifetime_slack =
     Duration::seconds(1) + (address_lifetime_default + Duration::seconds(1)) / 9;
-// Time between two refreshes (RefreshInterval): a quarter of the lifetime, so that one late refresh does not
-// cost the address, and never slower than this, so that a long lifetime still notices an address that went.
+// RefreshInterval is a quarter of the lifetime, so the address survives one late refresh. This upper limit
+// ensures that a missing address is detected quickly even with a long lifetime.
 inline constexpr Duration address_refresh_max = Duration::milliseconds(500);
 constexpr Duration address_refresh(Duration lifetime) {
   return lifetime / 4 < address_refresh_max ? lifetime / 4 : address_refresh_max;
@@ -32,7 +32,7 @@ inline constexpr Duration address_conflict_wait = Duration::milliseconds(3500);
 // a pair connects.
 inline constexpr Duration redial_max = Duration::seconds(1);
 
-// Terminate of a resource should take a second; after this the monitor says that it does not end.
+// A force-stop should take a second. After this time, the monitor reports that the resource failed to stop.
 inline constexpr Duration terminate_max = Duration::seconds(10);
 // A monitor exits if it receives no Hello within this time.
 inline constexpr Duration hello_max = Duration::seconds(10);

@@ -1,4 +1,4 @@
-// Times as people write them: "30s", "5m", "2 h".
+// Parses durations such as "30s", "5m" and "2 h".
 #pragma once
 
 #include <cstdint>
@@ -6,9 +6,9 @@
 
 namespace holdfast {
 
-// Of ms, s, m, min, h and d, however they are written; 0: it is no unit of time.
+// Accepts ms, s, m, min, h and d, ignoring case. Returns 0 for other units.
 uint64_t milliseconds_of_unit(std::string_view unit);
-// In `unit`, if that is a whole number. False: `text` is no time with a unit of its own.
+// Converts `text` to `unit`. Returns false if `text` has no time unit or the result is not a whole number.
 bool read_time(std::string_view text, std::string_view unit, uint64_t* out);
 
 }  // namespace holdfast

@@ -25,7 +25,7 @@ std::string encode_backup(const disk::Backup& backup) {
   const std::string payload = backup.SerializeAsString();
   std::string out(backup_header_bytes, '\0');
   out.replace(0, 8, backup_magic, 8);
-  // An older release takes what it can read, and refuses what it would lose.
+  // Use the old format if possible. An older release must reject a backup whose files it would lose.
   put_le(as_u8(out) + 8, backup.files().empty() ? format_without_files : format_with_files, 2);
   put_le(as_u8(out) + 12, crc32c(payload.data(), payload.size()), 4);
   put_le(as_u8(out) + 16, payload.size(), 8);

@@ -15,9 +15,10 @@ std::string encode_backup(const disk::Backup& backup);
 // Errors: corrupt if the file is not a complete, valid backup; version if a newer release wrote it.
 Result<disk::Backup> decode_backup(const std::string& bytes);
 
-// Other names for nodes, in the lists of owners; an empty one leaves the node out.
+// Renames nodes in the owner lists. An empty new name removes the node.
 void rename_nodes(const std::map<std::string, std::string>& names, Configuration* configuration);
-// `present`, but with this group and its resources as in `then`. not_found: `then` has no such group.
+// Returns `present` with this group and its resources taken from `then`. Fails with `not_found` if `then` has
+// no such group.
 Result<Configuration> with_group_of(const Configuration& then, const std::string& group,
                                     Configuration present);
 

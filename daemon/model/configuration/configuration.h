@@ -1,8 +1,7 @@
-// Configuration: what administrators decide, without what the cluster keeps about itself (states, owners,
-// counters). It can be written to a file and applied again, here or on another cluster, and two of them can
-// be compared.
+// The settings that administrators make, without runtime state such as owners and counters. A configuration
+// can be exported, compared, and applied to this or another cluster.
 //
-// Nodes are not part of it: they join with a token each.
+// It does not include nodes, because each node joins with its own token.
 #pragma once
 
 #include <map>
@@ -21,25 +20,25 @@ using Settings = std::map<std::string, Value, std::less<>>;
 struct Configuration {
   Settings cluster;
   std::map<std::string, Settings> types;
-  std::map<std::string, Settings> groups;     // PersistentState counts when the group is created
+  std::map<std::string, Settings> groups;     // PersistentState applies only when the group is created
   std::map<std::string, Settings> resources;  // with Group, Type and the parameters of the type
 };
 
 // Returns only the values that were set, without defaults.
 Configuration configuration_of(const Tree& tree);
-// A resource of `wanted` whose disk has the name by which `tree` knows that it was given gets that disk,
-// whatever has this name on the machine where `wanted` is read.
+// Replaces each Device in `wanted` that `tree` has already resolved with the resolved disk. The name may
+// refer to a different disk on the machine that reads `wanted`.
 void keep_given_disks(const Tree& tree, Configuration* wanted);
 
-// A value as a person wrote it. Errors: those of parse_property(), and S for what only a command may set.
+// Like parse_property(), but also accepts the properties that are given when an object is created.
 Result<Value> read_setting(Scope scope, std::string_view type, std::string_view name,
                            const PropertyInput& input);
 
-// Commands that lead from one to the other, in an order in which each is legal: nothing is deleted that
-// something needs, nothing is needed that does not exist yet. Empty: they are the same.
+// Returns the commands that turn `from` into `to`, or none if they are equal. The order respects
+// dependencies, so each command is valid when it runs.
 std::vector<api::Command> difference(const Configuration& from, const Configuration& to);
 
-// For people, one line a command: "set group 'web': FailoverThreshold=5".
+// Returns one line for display, such as "set group 'web': FailoverThreshold=5".
 std::string describe(const api::Command& command);
 
 }  // namespace holdfast::core

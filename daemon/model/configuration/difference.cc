@@ -45,7 +45,7 @@ void give(api::Command& command, std::string_view name, const Value& value) {
     p->set_value(display(value));
 }
 
-// An empty list says no more than none.
+// An empty list is equivalent to an absent value.
 bool says_nothing(const Value* value) {
   return !value || (value->has_list() && value->list().items().empty());
 }
@@ -58,7 +58,7 @@ bool contains(Names names, std::string_view name) {
   return is_in(name, names);
 }
 
-// What leads from one set of settings to the other, but for those that `skip` names.
+// Appends `set` to `out` if properties other than `skip` differ.
 void change(api::Command set, const Settings& from, const Settings& to, Names skip,
             std::vector<api::Command>* out) {
   for (const auto& [name, wanted] : to) {
@@ -109,7 +109,7 @@ class Difference {
   }
 
  private:
-  // One whose type changes is another resource.
+  // A change of type replaces the resource.
   bool stays(const std::string& name) const {
     auto now = to_.resources.find(name);
     return now != to_.resources.end() &&
@@ -152,7 +152,7 @@ class Difference {
         if (property != group::Dependencies && !says_nothing(&value)) give(create, property, value);
       out_.push_back(std::move(create));
     }
-    // When all of them exist.
+    // Set dependencies only after all groups exist.
     for (const auto& [name, settings] : to_.groups) {
       const Value* wanted = find(settings, group::Dependencies);
       if (same(find(settings_of(from_.groups, name), group::Dependencies), wanted)) continue;
@@ -173,8 +173,7 @@ class Difference {
     }
   }
 
-  // `names` in the order in which they can be created; reversed, in which they can be deleted. A circle is
-  // left to the cluster to refuse.
+  // Returns `names` in creation order, or in deletion order if `reversed`. The cluster rejects cycles later.
   static std::vector<std::string> providers_first(const Objects& all, const std::set<std::string>& names,
                                                   bool reversed) {
     std::vector<std::string> out;

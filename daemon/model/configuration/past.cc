@@ -8,7 +8,7 @@
 namespace holdfast::core {
 namespace {
 
-// "groups/web/History" -> {"groups", "web", "History"}; what is deeper stays in the last.
+// "groups/web/History" -> {"groups", "web", "History"}. Deeper components stay in `rest`.
 struct Parts {
   std::string_view root, object, rest;
 };
@@ -34,7 +34,7 @@ bool is_configuration(std::string_view key, std::string_view name) {
   const auto [root, object, rest] = parts_of(key);
   const bool itself = name.empty();
   if (root == "cluster") return rest.empty() && object.empty() && !itself && settable(Scope::cluster, name);
-  if (object.empty()) return false;  // "groups" itself comes and goes with its first and last child
+  if (object.empty()) return false;  // a root such as "groups" exists only for its children
   if (root == "types") return rest.empty() && (itself || settable(Scope::resource_type, name));
   if (root == "groups")
     return rest.empty() && (itself || name == group::PersistentState || settable(Scope::group, name));

@@ -11,7 +11,7 @@
 
 namespace holdfast::core {
 
-// Did a person decide this value of this key? `name` empty: the existence of the key.
+// True if administrators control this value, or the existence of the key if `name` is empty.
 bool is_configuration(std::string_view key, std::string_view name);
 
 struct Past {
@@ -19,10 +19,10 @@ struct Past {
 };
 Past past_of(const wire::Update& update, const std::vector<ChangeNotice>& notices);
 
-// What leads from one tree to the other, as if it had been one update.
+// Returns the differences between two trees as the notices of one update.
 std::vector<ChangeNotice> changes_between(const Tree& from, const Tree& to);
 
-// Puts back what `update` changed. Newest first, they lead back to any earlier configuration.
+// Reverts `update`. Revert updates newest first to reach an earlier configuration.
 void take_back(const tree::PastUpdate& update, Tree* tree);
 
 }  // namespace holdfast::core

@@ -12,7 +12,7 @@ struct Rights {
   bool read = false, write = false;
 };
 
-// nullopt: malformed.
+// Returns nullopt for a malformed entry.
 std::optional<std::pair<std::string_view, Rights>> parse_entry(std::string_view entry) {
   const size_t equals = entry.rfind('=');
   if (equals == std::string_view::npos) return std::nullopt;
@@ -29,7 +29,7 @@ bool names(std::string_view whom, const Asker& who) {
   return is_in(whom.substr(6), who.groups);
 }
 
-// The key whose `Access` counts for `path`, which need not exist; empty: none.
+// Returns the key whose `Access` applies to `path`, or an empty string. `path` need not exist.
 std::string guard_of(const Tree& tree, std::string_view path) {
   for (std::string key(path); !key.empty(); key = parent_path(key))
     if (tree.find_value(key, access_name)) return key;
@@ -47,7 +47,7 @@ Rights rights_by(const Value* access, const Asker& who) {
   return out;
 }
 
-// `own` finds the `Access` of one key: of the nearest one that has it, the rights count.
+// `own` returns the `Access` of one key, or null. The closest key with an `Access` decides.
 template <typename Own>
 bool may_read_by(std::string_view path, const Asker& who, Own&& own) {
   if (who.administrator || !is_application_key(path)) return true;
@@ -123,8 +123,8 @@ class Validator {
     return refuse(write ? "change" : "read", key);
   }
 
-  // Each key is looked at once, however many of the roots it is below; only one with an `Access` of its own
-  // can differ from its root.
+  // Visits each key once, even if roots are nested. Only a key with its own `Access` can differ from its
+  // root.
   Status need_below(const std::set<std::string>& roots, bool write) {
     const auto covered = [&](const std::string& root) {
       for (std::string above = root; !above.empty();)
@@ -143,7 +143,7 @@ class Validator {
     return {};
   }
 
-  // Before everything else: the refusal of another precondition tells what the value is.
+  // These preconditions go first, because the failure of another precondition reveals a value.
   void rely(Transaction* transaction) const {
     Edit rights;
     for (const auto& guard : relied_)
@@ -169,7 +169,7 @@ bool is_public(const Tree& tree, std::string_view key) {
 }
 
 AccessBefore::AccessBefore(const Tree& after, const std::vector<ChangeNotice>& notices) : after_(after) {
-  // The first notice of a key tells how it was.
+  // The first notice for a key has its state before the update.
   for (const auto& notice : notices) {
     if (notice.kind == ChangeNotice::Kind::key_deleted || notice.kind == ChangeNotice::Kind::key_created) {
       const auto held = notice.deleted.find(access_name);

@@ -1,11 +1,10 @@
-// Who may read and change the keys of applications.
+// Access control for application keys.
 //
-// The value `Access` of a key, a list, holds for it and for everything below it, up to a key that has its
-// own:
+// The list value `Access` applies to its key and to all descendants that have no closer `Access`:
 //   "user:postgres=rw"  "group:dba=r"  "*=r"
-// Where no key above has one, everybody may read and only administrators may change. Administrators (root and
-// the group holdfast-admin) may do everything, and only they set `Access`. The keys of the cluster itself can
-// be read by everybody and changed by administrators.
+// Without any `Access`, all users can read and only administrators can write. The same applies to the
+// cluster's own keys. Administrators (root and the group holdfast-admin) have all rights, and only they can
+// set `Access`.
 #pragma once
 
 #include <functional>
@@ -37,21 +36,21 @@ bool is_public(const Tree& tree, std::string_view key);
 // Read access before an update. Old values stay protected even if the same update removes the protection.
 class AccessBefore {
  public:
-  // `after`: the tree with the update, which the notices tell.
+  // `after` is the tree after the update that `notices` describe.
   AccessBefore(const Tree& after, const std::vector<ChangeNotice>& notices);
   bool may_read(std::string_view key, const Asker& who) const;
 
  private:
   const Tree& after_;
-  std::map<std::string, Value, std::less<>> changed_;  // `Access` as it was; without a kind: there was none
+  std::map<std::string, Value, std::less<>> changed_;  // the old `Access`; has no kind if there was none
 };
 
 // Maximum number of preconditions in a transaction of a non-administrator.
 inline constexpr int expectations_max = 4096;
 
-// permission when `who` may not do all of it; invalid_argument for an `Access` that cannot be understood;
-// full when it expects too much. What the answer relied on becomes a precondition, so that rights that are
-// being taken away do not count any more.
+// Fails with `permission` if `who` lacks a right, `invalid_argument` for a malformed `Access`, and `full` for
+// too many preconditions. Adds the consulted `Access` values as preconditions, so that a concurrent
+// revocation takes effect.
 Status hold_to_access(const Tree& tree, const Asker& who, Transaction* transaction);
 
 // Refuses the requests that only administrators may make. Transactions are checked key by key instead.

@@ -1,5 +1,5 @@
-// Fields: the values of the cluster's own keys by name, each with its type and with what its absence means.
-// model/properties/fields.h has all of them.
+// A field describes a value in the cluster's own keys: its name, type and default. model/properties/fields.h
+// defines all fields.
 #pragma once
 
 #include <cstdint>
@@ -19,11 +19,11 @@ Value text_value(std::string text);
 Value number_value(uint64_t number);
 Value list_value(std::vector<std::string> items);
 
-// Each is also its name, for questions that need no type.
+// Each field converts to its name, for functions that need no type.
 struct NumberField {
   std::string_view name;
   uint64_t fallback = 0;
-  uint64_t min = 0, max = UINT64_MAX;  // a raw transaction may have written anything; the nearest one counts
+  uint64_t min = 0, max = UINT64_MAX;  // reads are clamped, because a raw transaction can write any number
 
   constexpr operator std::string_view() const { return name; }
   static Value stored(uint64_t number) { return number_value(number); }
@@ -53,7 +53,7 @@ struct ListField {
   static Value stored(Value value) { return value; }
 };
 
-// Several of them, to do the same with each.
+// A list of fields of any type.
 using Names = std::initializer_list<std::string_view>;
 
 template <typename F>

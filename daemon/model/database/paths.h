@@ -17,7 +17,7 @@ inline std::string group_path(std::string_view group) {
 inline std::string resource_path(std::string_view resource) {
   return "resources/" + std::string(resource);
 }
-// What its plug-in is given.
+// The key with the values that the plug-in receives.
 inline std::string parameters_path(std::string_view resource) {
   return resource_path(resource) + "/Parameters";
 }

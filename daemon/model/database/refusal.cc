@@ -10,7 +10,7 @@ api::Response refusal(uint64_t request, const Error& error) {
   out.set_version(protocol_version_max);
   out.set_error(static_cast<uint32_t>(error.code));
   Error plain = error;
-  plain.hint.clear();  // it has a field of its own
+  plain.hint.clear();  // the hint has its own field
   out.set_message(plain.text());
   out.set_hint(error.hint);
   return out;

@@ -39,7 +39,7 @@ size_t value_bytes(const Value& v) {
   }
 }
 
-// What Protobuf adds at most: tags, lengths, and changed_at of a key.
+// The maximum Protobuf overhead: tags, lengths, and the changed_at of a key.
 constexpr size_t key_framing_bytes = 19, value_framing_bytes = 11;
 
 size_t written_bytes(std::string_view path) {
@@ -68,7 +68,7 @@ void digest_value(uint32_t& crc, const Value& v) {
     for (const auto& item : v.list().items()) digest_string(crc, item);
 }
 
-// A field of Protobuf that has a length: text, or a serialized message.
+// Appends a length-delimited Protobuf field.
 void append_field(std::string& to, uint32_t number, std::string_view bytes) {
   using Stream = google::protobuf::io::CodedOutputStream;
   constexpr uint32_t length_delimited = 2;
@@ -85,7 +85,7 @@ std::string_view parent_of(std::string_view path) {
 
 constexpr std::string_view resources_root = "resources", group_name = "Group";
 
-// What the index has of a key.
+// Returns the index entry for a key, if it has one.
 std::optional<std::pair<std::string, std::string>> indexed(std::string_view path, const Tree::Key& key) {
   if (parent_of(path) != resources_root) return std::nullopt;
   std::string group = key.text(group_name);
@@ -93,7 +93,7 @@ std::optional<std::pair<std::string, std::string>> indexed(std::string_view path
   return std::pair{std::move(group), std::string(path.substr(resources_root.size() + 1))};
 }
 
-// Parameters of a resource are kept as text, since plug-ins get them so.
+// Also accepts text, because resource parameters are stored in the form that plug-ins receive.
 bool read_number(const Value& v, uint64_t* out) {
   if (v.has_number()) return *out = v.number(), true;
   if (!v.has_text()) return false;
@@ -209,7 +209,7 @@ void Tree::visit(std::string_view path,
   std::string below;
   if (!path.empty()) {
     if (auto root = keys_.find(path); root != keys_.end() && !each(root->first, root->second)) return;
-    // Not those between: "a-b" stands before "a/b".
+    // Skip the siblings in between: "a-b" sorts before "a/b".
     below = std::string(path) + "/";
     it = keys_.lower_bound(below);
   }
@@ -327,9 +327,9 @@ Status Tree::check_change(const Change& c) const {
   return {};
 }
 
-// What is deleted does not count: a transaction that only replaces never grows.
+// Counts only growth: deletions give no credit, and a replacement of equal size always passes.
 Status Tree::check_growth(const Transaction& t) const {
-  // Far from the limits nothing has to be looked up: it fits even if all of it is new.
+  // Far from the limits, no lookups are needed: the transaction fits even if all its data is new.
   auto at_most = static_cast<size_t>(t.GetCachedSize());  // check() has measured it
   for (const auto& c : t.changes()) {
     at_most += value_framing_bytes;
@@ -339,7 +339,7 @@ Status Tree::check_growth(const Transaction& t) const {
   if (bytes() + at_most <= TreeLimits::application_bytes_max) return {};
   size_t growth = 0;
   bool of_applications = false;
-  std::set<std::string> fresh;  // keys that it creates, parents included
+  std::set<std::string> fresh;  // the new keys, including parents
   for (const auto& c : t.changes()) {
     if (c.kind() != Change::SET_VALUE && c.kind() != Change::CREATE_KEY) continue;
     of_applications = of_applications || is_application_key(c.key());
@@ -373,7 +373,7 @@ void Tree::touch(Keys::iterator key, Sequence sequence) {
   if (key->second.newest_below < sequence.value) mark_above(key->first, sequence.value);
 }
 
-// From `path` up to the root, as far as it is not known there.
+// Raises newest_below from `path` towards the root, until a key is already up to date.
 void Tree::mark_above(std::string_view path, uint64_t sequence) {
   while (!path.empty()) {
     auto it = keys_.find(path);
@@ -415,7 +415,7 @@ void Tree::erase(const std::string& path, Applying& update) {
                                 {},
                                 std::move(key.mapped().values)});
   };
-  // Children first. They stand together, before the name that has the next character in place of their '/'.
+  // Remove the descendants first. They are contiguous, and sort before `path` plus the character after '/'.
   const std::string below = path + '/';
   const auto end = keys_.lower_bound(path + static_cast<char>('/' + 1));
   while (std::prev(end)->first.starts_with(below)) remove(std::prev(end));
@@ -429,8 +429,8 @@ void Tree::erase(const std::string& path, Applying& update) {
 std::vector<ChangeNotice> Tree::apply(const Transaction& t, Sequence sequence, NoticeDetail tell) {
   Applying update{sequence, tell, {}};
   if (tell != NoticeDetail::nothing) update.notices.reserve(2 * static_cast<size_t>(t.changes_size()));
-  auto key = keys_.end();  // of the change before: those of one key mostly follow each other
-  // That a key is new says that all its values are.
+  auto key = keys_.end();  // the key of the previous change, which the next change usually shares
+  // The notice for a new key implies that all its values are new.
   Applying of_a_new_key{sequence, NoticeDetail::nothing, {}};
   bool told = false;
   const auto go_to = [&](const std::string& path) {
@@ -517,7 +517,7 @@ tree::Tree Tree::to_proto(std::string_view prefix) const {
 }
 
 std::string Tree::serialized_as_field(uint32_t number) const {
-  constexpr uint32_t entry_key = 1, entry_value = 2;  // of every map of Protobuf
+  constexpr uint32_t entry_key = 1, entry_value = 2;  // the field numbers of a Protobuf map entry
   std::string all, one, entry, bare;
   all.reserve(bytes());
   tree::Key head;
@@ -550,11 +550,11 @@ Status Tree::load(const tree::Tree& proto) {
       if (!valid_component(name) || value.kind_case() == Value::KIND_NOT_SET)
         return fail(ErrorCode::corrupt,
                     fmt::format("the database holds a malformed value in '{}'", k.path()));
-      // A key that is there twice counts once.
+      // A duplicate key counts once.
       if (key.values.emplace(name, value).second) fresh.bytes_of(k.path()) += written_bytes(name, value);
     }
   }
-  // A child that came after its parent has touched the parent: put the stored numbers back.
+  // Creating a child has modified its parent, so restore the stored sequence numbers.
   for (const auto& k : proto.keys()) {
     fresh.keys_.find(k.path())->second.changed_at = k.changed_at();
     fresh.mark_above(k.path(), k.changed_at());
@@ -578,7 +578,7 @@ uint32_t Tree::digest() const {
 }
 
 void Tree::check_invariants() const {
-  // Siblings stand together in the order of the keys: one look for all of them.
+  // Adjacent siblings share one lookup of their parent.
   std::string_view found;
   size_t in_groups = 0;
   for (const auto& [path, key] : keys_) {

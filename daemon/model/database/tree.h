@@ -1,8 +1,8 @@
 // Tree: the cluster configuration database in memory. Keys are paths, each holds named, typed values.
 //
 // Pure and deterministic: the same transactions in the same order give the same tree on every node, byte for
-// byte (see digest()). A transaction is judged once, by the locker, with check(); apply() of a transaction
-// that passed check() against the same tree cannot fail. Not thread-safe: the core's thread owns it.
+// byte (see digest()). The locker validates each transaction once, with check(). After that, apply() on the
+// same tree cannot fail. Not thread-safe: the core's thread owns the tree.
 //
 // Invariants:
 //   R1  every key's parent exists.
@@ -30,22 +30,21 @@ namespace holdfast::core {
 
 using tree::Transaction;
 
-// Limits of what a transaction may hold; check() names the one that is broken.
+// The limits that check() enforces.
 struct TreeLimits {
   static constexpr size_t path_bytes_max = 512;
   static constexpr size_t name_bytes_max = 128;
   static constexpr size_t value_bytes_max = 64 * 1024;
-  // A thousand groups with four thousand resources come back in one update.
+  // Enough to restore a thousand groups with four thousand resources in one update.
   static constexpr size_t changes_max = 65536, preconditions_max = 65536;
   static constexpr size_t transaction_bytes_max = 2816 * 1024;
-  // As it is written: a checkpoint slot of the quorum LUN has 10 MiB.
+  // The serialized size. A checkpoint slot on the quorum LUN has 10 MiB.
   static constexpr size_t tree_bytes_max = 9984 * 1024;
-  // Applications leave room for what the cluster has to write down about itself.
+  // Applications must leave room for the cluster's runtime state.
   static constexpr size_t application_bytes_max = 7680 * 1024;
 };
 
-// Most names of a key differ in their first letter, and a call of memcmp costs more than the rest of a
-// search.
+// Compares the first byte inline. It usually differs, and calling memcmp would dominate a lookup.
 struct ByName {
   using is_transparent = void;  // NOLINT(readability-identifier-naming): the standard library's word
   bool operator()(std::string_view a, std::string_view b) const {
@@ -55,7 +54,7 @@ struct ByName {
 };
 using NamedValues = std::map<std::string, Value, ByName>;
 
-// One changed thing, for notification. `name` is empty when the key itself was created or deleted.
+// Describes one change. `name` is empty if the key itself was created or deleted.
 struct ChangeNotice {
   enum class Kind : uint8_t { key_created, key_deleted, value_set, value_deleted };
   Kind kind;
@@ -63,10 +62,10 @@ struct ChangeNotice {
   std::string name;
   Value old_value;  // kind not set when there was none
   Value new_value;
-  NamedValues deleted;  // of key_deleted: what it held
+  NamedValues deleted;  // for key_deleted: the values of the key
 };
 
-// The same as a message.
+// Converts a notice to its Protobuf form.
 tree::PastChange past_change(const ChangeNotice& notice);
 
 class Tree {
@@ -80,14 +79,14 @@ class Tree {
     bool get(const FlagField& field) const;
     std::string get(const TextField& field) const;
     std::vector<std::string> get(const ListField& field) const;
-    // nullptr when absent; typed: the fallback when it is absent or of another kind.
+    // find() returns null for an absent value. The others return the fallback, also for the wrong type.
     const Value* find(std::string_view name) const;
     std::string text(std::string_view name, std::string_view fallback = {}) const;
     uint64_t number(std::string_view name, uint64_t fallback = 0) const;
     std::vector<std::string> list(std::string_view name) const;
   };
 
-  // nullptr when absent. The pointer lives until the next apply().
+  // Returns null if the key is absent. The pointer is valid until the next apply().
   const Key* find(std::string_view path) const;
   // Returns an empty key if the path does not exist.
   const Key& key(std::string_view path) const;
@@ -98,7 +97,8 @@ class Tree {
   auto get(std::string_view path, const F& field) const {
     return key(path).get(field);
   }
-  // Of names that are known only when it runs; the fallback when the value is absent or of another kind.
+  // These take names that are known only at run time. They return the fallback if the value is absent or has
+  // another type.
   std::string text(std::string_view path, std::string_view name, std::string_view fallback = {}) const;
   uint64_t number(std::string_view path, std::string_view name, uint64_t fallback = 0) const;
   std::vector<std::string> list(std::string_view path, std::string_view name) const;
@@ -108,34 +108,34 @@ class Tree {
   // Also passes the key of each child, which saves a lookup.
   void visit_children(std::string_view path,
                       const std::function<void(std::string_view name, const Key&)>& each) const;
-  // Of the children of "resources" those that name this group, in byte order, without a look at the others.
+  // Returns the resources of the group in byte order, from an index.
   std::vector<std::string> resources_of(std::string_view group) const;
   // All keys at or below `path`, in order.
   std::vector<std::string> subtree(std::string_view path) const;
-  // The same for a look at each, without copies, until `each` returns false.
+  // Visits the keys of subtree() without copying them, until `each` returns false.
   void visit(std::string_view path, const std::function<bool(const std::string&, const Key&)>& each) const;
 
-  // Do the preconditions hold, and is every change well formed and within the limits?
-  // conflict (precondition), invalid_argument (malformed), full (a limit).
+  // Fails with `conflict` for an unmet precondition, `invalid_argument` for a malformed change, and `full`
+  // for an exceeded limit.
   Status check(const Transaction& transaction) const;
   // Selects the notices of apply(). `without_new_values` omits the values of newly created keys.
   enum class NoticeDetail : uint8_t { nothing, without_new_values, everything };
-  // Applies all changes as update `sequence`; returns what really changed, in order. Setting a value to what
-  // it is already changes nothing and gives no notice. Malformed changes (never after check()) are skipped.
+  // Applies all changes as update `sequence`, and returns the effective changes in order. Setting a value to
+  // its current content gives no notice. Skips malformed changes, which check() would have rejected.
   std::vector<ChangeNotice> apply(const Transaction& transaction, Sequence sequence,
                                   NoticeDetail tell = NoticeDetail::everything);
 
   tree::Tree to_proto(std::string_view prefix = {}) const;
-  // A serialized message that has to_proto() as its field `number`, and nothing else: appended to another
-  // one it sets that field. It builds no message, which takes ten times as long.
+  // Returns to_proto(), serialized as field `number`. Append the result to a serialized message to set that
+  // field. This is ten times faster than building the message.
   std::string serialized_as_field(uint32_t number) const;
   static tree::Key to_proto(const std::string& path, const Key& key);
-  // Replaces everything. corrupt when a path is malformed.
+  // Replaces the whole tree. Fails with `corrupt` if a path is malformed.
   Status load(const tree::Tree& proto);
 
   // CRC32C over a canonical form: equal trees have equal digests.
   uint32_t digest() const;
-  // At least as many as to_proto() has when it is written out.
+  // Returns an upper bound on the serialized size of to_proto().
   size_t bytes() const { return cluster_bytes_ + application_bytes_; }
   size_t key_count() const { return keys_.size(); }
 
@@ -151,7 +151,7 @@ class Tree {
   };
   void set_value(Keys::iterator key, const tree::Change& change, Applying& update);
   void delete_value(const tree::Change& change, Applying& update);
-  Keys::iterator create(std::string_view path, Applying& update);  // or finds it
+  Keys::iterator create(std::string_view path, Applying& update);  // also returns an existing key
   void erase(const std::string& path, Applying& update);
   void index(const Keys::value_type& key);
   void unindex(const Keys::value_type& key);
@@ -164,26 +164,26 @@ class Tree {
   size_t& bytes_of(std::string_view path);
   Keys keys_;
   std::set<std::pair<std::string, std::string>> index_;  // group, resource
-  uint64_t newest_ = 0;                                  // newest_below of the root, which is no key
+  uint64_t newest_ = 0;                                  // newest_below of the root, which has no Key
   size_t cluster_bytes_ = 0, application_bytes_ = 0;
 };
 
-// Is `path` `root` or below it? Everything is below "".
+// True if `path` is `root` or a descendant. Every path is below "".
 bool at_or_below(std::string_view path, std::string_view root);
-// Below a root that the cluster does not use itself: free for applications and administrators.
+// True outside the cluster's own roots. Applications and administrators can use these keys freely.
 bool is_application_key(std::string_view path);
 
-// Paths: "groups/web": components without '/', control characters, leading or trailing blanks; not "." or
-// "..".
+// A path such as "groups/web" consists of components. A component has no '/', control characters, or leading
+// or trailing blanks, and is not "." or "..".
 bool valid_path(std::string_view path);
 bool valid_component(std::string_view name);
 std::string parent_path(std::string_view path);
 
 bool same_value(const Value& a, const Value& b);
-// For people: text as it is, lists joined with ",", binary as "<n bytes>".
+// Formats a value for users. Lists are joined with ",", and binary data becomes "<n bytes>".
 std::string display(const Value& value);
 
-// A builder that reads like the change: Edit().require_key(key).set(key, group::Owner, 2).done().
+// Builds a transaction: Edit().require_key(key).set(key, group::Owner, 2).done().
 class Edit {
  public:
   Edit& create(std::string key);

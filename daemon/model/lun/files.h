@@ -11,27 +11,27 @@ namespace holdfast::core {
 struct FileOrder {
   enum class Kind : uint8_t {
     watch,       // the resource runs: capture the files whenever they change
-    end,         // it has ended: capture them once more, and stop watching
-    restore,     // before it starts: make them what `data` says
+    end,         // the resource has stopped: capture once more, and stop watching
+    restore,     // the resource is about to start: restore the files from `data`
     forget,      // stop watching: another node has the resource, or it now has other `paths`
     stored,      // the capture in `data` has become a version
     not_stored,  // the resource has stopped with changes that the newest version lacks
   };
   Kind kind = Kind::watch;
   std::string resource;
-  uint64_t token = 0;  // answers name it
+  uint64_t token = 0;  // repeated in replies
   std::vector<std::string> paths;
   std::string data;
   std::string version;               // restore, not_stored: identifies the newest version
   std::vector<std::string> covered;  // watch: the paths that the newest version describes
 };
 
-// In one moment, all files of a resource as one archive.
+// A snapshot of all checkpointed files of a resource, as one archive.
 struct FilesCaptured {
   std::string resource;
-  uint64_t token = 0;  // of the order to which it belongs
+  uint64_t token = 0;  // from the order
   bool last = false;   // the answer to `end`
-  std::string data;    // empty: nothing has changed since the capture before
+  std::string data;    // empty if nothing has changed since the previous capture
   uint32_t files = 0;
   std::string error;                 // for the event log
   std::vector<std::string> covered;  // the paths that `data` describes

@@ -65,7 +65,7 @@ Result<disk::Superblock> decode_superblock(const void* block) {
   disk::Superblock superblock;
   if (!superblock.ParseFromString(*payload))
     return fail(ErrorCode::corrupt, "the superblock cannot be decoded");
-  // The upper limits bound what recovery reads into memory.
+  // The upper limits bound the memory that recovery needs.
   if (superblock.log_start_bytes() % block_bytes || superblock.log_size_bytes() < log_bytes_min ||
       superblock.log_size_bytes() > log_bytes_max || superblock.log_size_bytes() % block_bytes ||
       superblock.checkpoint_offset_bytes() % block_bytes ||

@@ -19,7 +19,7 @@ constexpr size_t block_bytes = 4096;
 constexpr uint32_t lun_format_version = 1;
 constexpr uint64_t superblock_offset_bytes = 0;  // two copies: blocks 0 and 1
 constexpr uint64_t disk_heartbeat_offset_bytes = 2 * block_bytes;
-constexpr uint64_t head_bytes = 3 * block_bytes;  // superblocks and beacon, read in one go
+constexpr uint64_t head_bytes = 3 * block_bytes;  // superblocks and disk heartbeat, read together
 constexpr uint64_t checkpoint_offset_bytes = 64 * 1024;
 constexpr uint64_t checkpoint_slot_bytes = 10 * 1024 * 1024;  // a full database fits: TreeLimits
 constexpr uint64_t log_offset_bytes = checkpoint_offset_bytes + 2 * checkpoint_slot_bytes;
@@ -28,18 +28,18 @@ constexpr uint64_t log_bytes_max = 64 * 1024 * 1024;
 constexpr uint64_t quorum_lun_bytes_min = 32 * 1024 * 1024;
 static_assert(log_offset_bytes + log_bytes_min <= quorum_lun_bytes_min);
 
-// Size of the log ring on a LUN of `lun_bytes`: half of what the fixed parts leave, within the limits.
+// Returns the size of the log ring: half of the space after the fixed parts, within the limits.
 uint64_t log_ring_bytes(uint64_t lun_bytes);
 
 // One 4 KiB block. `copy` is 0 or 1.
 std::string encode_superblock(const disk::Superblock& superblock, int copy);
 Result<disk::Superblock> decode_superblock(const void* block);
 
-struct HeadView {               // what the first three blocks say
+struct HeadView {               // the decoded start of the LUN
   bool valid = false;           // at least one good superblock copy
-  int bad_copies = 0;           // copies that fail their checks (torn or rotten)
+  int bad_copies = 0;           // torn or corrupt copies
   bool blank = false;           // both copies are all zero
-  disk::Superblock superblock;  // the newer good copy; of two alike the one that names another device
+  disk::Superblock superblock;  // the newer valid copy; in a tie, the copy with moved_to
 };
 HeadView decode_superblocks(const std::string& head);
 
@@ -48,16 +48,16 @@ struct DiskHeartbeat {
   NodeId node;
   Incarnation incarnation;
   uint64_t counter = 0;
-  uint64_t logged = 0;  // the log holds all updates up to this one, at least
+  uint64_t logged = 0;  // the log contains at least all updates up to this sequence
   bool operator==(const DiskHeartbeat&) const = default;
 };
 std::string encode_disk_heartbeat(const DiskHeartbeat& disk_heartbeat);
 Result<DiskHeartbeat> decode_disk_heartbeat(const void* block);
 
 // Checkpoint slot: one header block, then the payload padded to 4 KiB.
-// `more`: fields that are serialized already, its tree for one.
+// `more` contains fields that are already serialized, such as the tree.
 std::string encode_checkpoint(const disk::Checkpoint& checkpoint, std::string_view more = {});
-// `state` (sequence, epoch and tree) as the beginning of a log whose last view was `epoch`.
+// Turns `state` (sequence, epoch and tree) into the start of a log whose last view was `epoch`.
 disk::Checkpoint first_checkpoint(disk::Checkpoint state, uint64_t epoch);
 struct CheckpointHeader {
   uint64_t generation = 0;

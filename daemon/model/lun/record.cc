@@ -25,7 +25,7 @@ SerializedBatch::SerializedBatch(const disk::LogBatch& batch)
     updates = Sequences{batch.updates().begin()->sequence(), batch.updates().rbegin()->sequence()};
 }
 
-// Serialized messages that follow each other are read as one.
+// Protobuf parses concatenated messages as one merged message.
 void SerializedBatch::append(SerializedBatch next) {
   bytes = bytes.empty() ? std::move(next.bytes) : std::move(bytes) + next.bytes;
   epoch_start = epoch_start || next.epoch_start;

@@ -25,7 +25,7 @@ struct RecordId {
   bool operator==(const RecordId&) const = default;
 };
 
-// Where the next record goes, and what it has to name as its predecessor.
+// The position and the predecessor of the next record.
 struct LogCursor {
   uint64_t position_bytes = 0;
   RecordId previous;
@@ -35,12 +35,12 @@ struct LogCursor {
 constexpr size_t record_header_bytes = 80;
 
 struct EncodedRecord {
-  uint64_t position_bytes = 0;  // where it has to be written (after a jump over the end of the ring)
+  uint64_t position_bytes = 0;  // the write position, after any wrap at the end of the ring
   std::string bytes;            // whole blocks
   LogCursor next;
 };
 
-// A disk::LogBatch as it is written, with what the header of its record says of it.
+// A serialized disk::LogBatch, with the fields that the record header needs.
 struct SerializedBatch {
   SerializedBatch() = default;
   SerializedBatch(
@@ -67,20 +67,20 @@ struct DecodedRecord {
   uint64_t epoch = 0;
 };
 
-// A record that is whole, wherever it stands and whatever it follows.
+// An intact record whose position and predecessor have not been verified.
 struct LooseRecord {
-  uint64_t position_bytes = 0;  // as it says itself
+  uint64_t position_bytes = 0;  // according to its header
   uint64_t log_id = 0;
   RecordId id, previous;
-  uint64_t first_sequence = 0;  // of its first update; without updates: of its predecessor's last
+  uint64_t first_sequence = 0;  // without updates, the last sequence of the predecessor
   uint64_t size_bytes = 0;      // on disk, whole blocks
 };
-// corrupt: no record, torn or rotten. busy: it is longer than `available`; `needed` says how long.
+// Fails with `corrupt` for a missing or damaged record. Fails with `busy` and sets `needed` if the record is
+// longer than `available`.
 Result<LooseRecord> decode_loose_record(const char* bytes, size_t available, size_t* needed);
 
-// Decodes what stands at the cursor; `bytes` begins there. corrupt: no record, torn, rotten, of another log,
-// or not the successor of `at.previous`. busy: the record is longer than `available`; read more (`needed`
-// says how much).
+// Decodes the record at the cursor, where `bytes` must start. Fails like decode_loose_record(), and also with
+// `corrupt` if the record belongs to another log or does not follow `at.previous`.
 Result<DecodedRecord> decode_record(const char* bytes, size_t available, const LogCursor& at, size_t* needed);
 
 // The biggest record a ring takes.

@@ -25,7 +25,7 @@ bool newer(const Found& a, const Found& b) {
          std::pair(b.record.id.epoch, b.record.position_bytes);
 }
 
-// Every whole record that stands where it says.
+// Returns the intact records whose position matches their header.
 std::vector<Found> find_all(const std::string& ring, uint64_t log_id) {
   std::vector<Found> out;
   for (size_t place = 0; place < ring.size();) {
@@ -37,7 +37,7 @@ std::vector<Found> find_all(const std::string& ring, uint64_t log_id) {
   return out;
 }
 
-// The newest record and its predecessors, oldest first, as far back as they are whole.
+// Returns the newest record and its unbroken chain of predecessors, oldest first.
 std::vector<Found> newest_chain(const std::vector<Found>& all) {
   if (all.empty()) return {};
   std::map<Key, const Found*> by_id;
@@ -58,10 +58,10 @@ class Chain {
   Chain(const std::string& ring, std::vector<Found> records) : ring_(ring), records_(std::move(records)) {}
   bool empty() const { return records_.empty(); }
   const LooseRecord& last() const { return records_.back().record; }
-  // Everything after this update is there.
+  // The chain contains all updates after this record.
   const RecordId& begin() const { return records_.front().record.previous; }
 
-  // The updates behind a checkpoint; none when the checkpoint does not belong to this chain.
+  // Returns the updates after a checkpoint, or `not_found` if the checkpoint does not belong to this chain.
   Result<std::vector<wire::Update>> after(const disk::Checkpoint& checkpoint) const {
     const RecordId before{checkpoint.log_previous_epoch(), checkpoint.log_previous_sequence(),
                           checkpoint.log_previous_crc()};
@@ -70,14 +70,14 @@ class Chain {
     if (last().id == before) return std::vector<wire::Update>();
     return fail(ErrorCode::not_found, "");
   }
-  // The same for a state that knows only its own last update.
+  // Like after(), for a state that is identified only by its last update.
   Result<std::vector<wire::Update>> after_update(uint64_t sequence, uint64_t epoch) const {
-    // The last one before the chain. A cluster that was restored since never uses the epoch again.
+    // The state ends right before the chain. This is unambiguous, because a restore never reuses an epoch.
     if (sequence == begin().sequence && epoch == begin().epoch) return updates_from(0, sequence);
     for (size_t i = 0; i < records_.size(); ++i) {
       const auto& record = records_[i].record;
       if (sequence < record.first_sequence || sequence > record.id.sequence) continue;
-      // Its last one: what the record says need not be known, or readable.
+      // The state includes this whole record, so its payload need not be readable.
       if (sequence == record.id.sequence && epoch == record.id.epoch) return updates_from(i + 1, sequence);
       HOLDFAST_TRY(const auto batch, decode(i));
       for (const auto& update : batch.updates())
@@ -136,7 +136,7 @@ Result<Salvaged> salvage(const std::string& ring, uint64_t log_id,
     best->updates = std::move(*updates);
   };
   for (const auto& checkpoint : checkpoints) {
-    // Without any record there is nothing behind it, if there was none before it either.
+    // Without any records, a checkpoint is current only if no record preceded it either.
     const bool first = checkpoint.generation() <= 1 || checkpoint.log_previous_crc() == 0;
     if (!chain.empty())
       consider(checkpoint, chain.after(checkpoint));
@@ -148,7 +148,7 @@ Result<Salvaged> salvage(const std::string& ring, uint64_t log_id,
 
   uint64_t end = best ? best->checkpoint.sequence() : 0, end_epoch = best ? best->checkpoint.last_epoch() : 0;
   if (!chain.empty()) end = chain.last().id.sequence, end_epoch = chain.last().id.epoch;
-  // What a replica holds was committed. A cluster that was restored since has a newer epoch.
+  // A replica contains only committed updates. After a restore, the cluster would have a newer epoch.
   const bool archive_is_newer =
       archive && archive->sequence() > end && archive->last_epoch() >= end_epoch && (best || !chain.empty());
   if (archive_is_newer) {

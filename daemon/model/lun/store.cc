@@ -72,7 +72,7 @@ std::vector<std::string> paths_of(const Tree& tree, const std::string& resource)
 }
 
 std::vector<std::string> paths_covered(const FileVersion& version, const std::vector<std::string>& now) {
-  if (version.paths.empty()) return now;  // of an older release
+  if (version.paths.empty()) return now;  // written by an older release
   std::vector<std::string> out;
   for (const auto& path : now) {
     bool covered = false;

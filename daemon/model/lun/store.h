@@ -15,7 +15,7 @@
 namespace holdfast::core {
 
 struct Extent {
-  uint64_t offset_bytes = 0, size_bytes = 0;  // size: of the content; whole blocks are used
+  uint64_t offset_bytes = 0, size_bytes = 0;  // the size of the content, which occupies whole blocks
 };
 
 struct FileVersion {
@@ -23,25 +23,25 @@ struct FileVersion {
   Extent place;
   uint32_t crc = 0;  // CRC-32C of the content
   uint64_t token = 0;
-  NodeId node;  // where they were captured
+  NodeId node;  // the node that captured the files
   uint64_t wall_time_ms = 0;
   uint32_t files = 0;
-  std::vector<std::string> paths;  // of which these are all files
+  std::vector<std::string> paths;  // the version contains all files at or below these paths
   bool restored = false;           // an administrator chose this content, so `node` does not have it
 };
 
-// The part of the LUN that is there for them.
+// Returns the part of the LUN that stores checkpointed files.
 Extent file_region(const disk::Superblock& superblock, uint64_t lun_bytes);
-// Of one resource, oldest first.
+// Returns the versions of a resource, oldest first.
 std::vector<FileVersion> versions_of(const Tree& tree, const std::string& resource);
-// One of them; 0: the newest.
+// Returns version `number`, or the newest version for 0.
 std::optional<FileVersion> version_of(const Tree& tree, const std::string& resource, uint64_t number);
-// "/etc//shop/" is "/etc/shop".
+// Normalizes "/etc//shop/" to "/etc/shop".
 std::string plain_path(const std::string& path);
-// The files and folders that follow a resource, as plain paths.
+// Returns the normalized CheckpointFiles of a resource.
 std::vector<std::string> paths_of(const Tree& tree, const std::string& resource);
-// Where this version says which files there are, of the paths that follow the resource now. Others may have
-// been added or removed since.
+// Returns the parts of the current paths `now` that the version covers. Paths may have been added or removed
+// since the capture.
 std::vector<std::string> paths_covered(const FileVersion& version, const std::vector<std::string>& now);
 // Finds contiguous free space outside the recorded versions and `taken`. Returns nothing if there is not
 // enough.
@@ -64,11 +64,11 @@ std::optional<std::string> capture_report(const Tree& tree, const std::string& r
 // Returns a warning if that report names a problem, and an empty string otherwise.
 std::string unsaved_warning(const Tree& tree, const std::string& resource, uint64_t generation);
 
-// Writes it down as the newest version, and forgets those beyond `keep`.
+// Records `version` as the newest version, and removes the oldest versions beyond `keep`.
 void add_version(const Tree& tree, const std::string& resource, FileVersion version, uint64_t keep,
                  Edit* edit);
 
-// This version is of that content from now on, wherever it lies.
+// Sets the size and checksum of the version to those of `content`. The offset does not change.
 void name_content(const std::string& resource, const FileVersion& version, const std::string& content,
                   Sequence now, Tree* tree);
 
@@ -77,9 +77,9 @@ struct Relocation {
   std::string resource;
   FileVersion version;  // with its new place
 };
-// Leaves in `tree` only the versions that `holds` says are on the LUN, and those of which `has` says that
-// their content is known otherwise: they get a new place, which is returned, and have to be written there.
-// `gone`: resources without any version now.
+// Prepares `tree` for a rebuilt LUN. Keeps the versions that are still on the LUN (`holds`). Allocates new
+// space for the versions that are available elsewhere (`has`), and returns them for the caller to write.
+// Removes all other versions, and lists the resources that lose every version in `gone`.
 std::vector<Relocation> relocate_versions(
     Extent region, const std::function<bool(const FileVersion&)>& holds,
     const std::function<bool(const std::string& resource, const FileVersion&)>& has, Sequence now, Tree* tree,

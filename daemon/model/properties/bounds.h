@@ -13,7 +13,7 @@ namespace holdfast::core {
 
 // Oscillators of servers stay within 100 ppm of each other; ten times that covers virtual machines.
 inline constexpr int64_t clock_drift_ppm = 1000;
-// What another node's clock may make of `d`.
+// Returns the longest time that `d` can take on another node's clock.
 constexpr Duration with_drift(Duration d) {
   return d + d / (1'000'000 / clock_drift_ppm);
 }
@@ -38,16 +38,16 @@ inline constexpr Duration hold_each = Duration::microseconds(500);
 constexpr Duration old_lease_kept(Duration old_lease) {
   return old_lease * 2;
 }
-// The age of the newest heartbeat that everybody has echoed, in a cluster that loses nothing: it waits for
-// the peer's next heartbeat, and stays the newest until the one after it.
+// The maximum age of the newest heartbeat that all members have echoed, without packet loss. The echo waits
+// for the peer's next heartbeat, and stays the newest for one more interval.
 constexpr Duration echo_age_max(const Timing& t) {
   return t.heartbeat_interval * 2;
 }
-// Time between two grants of the lease to the resource monitor ...
+// The interval between lease grants to the resource monitor.
 constexpr Duration grant_pace(const Timing& t, bool in_regroup) {
   return t.heartbeat_interval * (in_regroup ? 1 : 2);
 }
-// ... which may go so much before their time, since most of an idle node's cost are wakeups.
+// A grant may be sent this much early, because wakeups are the main cost of an idle node.
 constexpr Duration grant_early(const Timing& t) {
   return t.heartbeat_interval / 2;
 }
@@ -55,7 +55,7 @@ constexpr Duration grant_early(const Timing& t) {
 constexpr Duration silence_limit(const Timing& t) {
   return std::max(t.monitor_silence, lease(t));
 }
-// From a node's last sign of life to the regroup that removes it, on a network that takes no longer than an
+// The time from a node's last heartbeat to the regroup that removes it, if the network delay is at most one
 // interval.
 constexpr Duration detection_max(const Timing& t) {
   return t.heartbeat_timeout + t.heartbeat_interval;
@@ -63,9 +63,9 @@ constexpr Duration detection_max(const Timing& t) {
 
 // --- Starvation ---
 
-// A core that ran later than this is worth a look at all.
+// The core ignores shorter scheduling delays.
 inline constexpr Duration lateness_noticed = Duration::milliseconds(50);
-// A node whose core was late by so much must listen before it accuses others ...
+// After a scheduling delay of this length, a node must listen before it suspects other nodes.
 constexpr Duration starved_after(const Timing& t) {
   return t.heartbeat_timeout / 2;
 }
@@ -76,12 +76,12 @@ constexpr Duration listening_time(const Timing& t) {
 
 // --- Regroup ---
 
-// Pace of datagrams in a regroup.
+// The interval between datagrams in a regroup.
 inline constexpr Duration regroup_tick = Duration::milliseconds(10);
 // The slower pace after a nomination is accepted and no news has arrived for this time. Arbitration may take
 // seconds, and its threads have lower priority than the heartbeats.
 inline constexpr Duration regroup_slow_tick = Duration::milliseconds(100);
-// How long a joining node is waited for in a regroup: it must not hold up the members.
+// How long a regroup waits for a joining node, which must not delay the members.
 inline constexpr Duration joiner_timeout = Duration::milliseconds(200);
 // Delay before the next attempt after a view has excluded a joining node.
 inline constexpr Duration join_pause = Duration::seconds(1);
@@ -89,12 +89,11 @@ inline constexpr Duration join_pause = Duration::seconds(1);
 inline constexpr Duration arrival_max = Duration::seconds(1);
 // A nominee that does not reach the quorum LUN, while another member does, is replaced after this time ...
 inline constexpr Duration nominee_timeout = Duration::seconds(3);
-// ... and so is an owner outside a regroup.
+// The same limit for the quorum owner outside a regroup.
 inline constexpr Duration owner_degraded_max = Duration::seconds(3);
 // Time allowed for arbitration on a responsive LUN, including the arbitration delay.
 inline constexpr Duration arbitration_allowance = Duration::seconds(1);
-// An ordinary regroup: two timeouts for the slowest opinion (its own death, and that of one more node on the
-// way), and the contest.
+// An ordinary regroup takes at most two timeouts, for the first failure and one more, plus the arbitration.
 constexpr Duration regroup_max(const Timing& t) {
   return t.heartbeat_timeout * 2 + arbitration_allowance;
 }
@@ -106,31 +105,31 @@ constexpr Duration regroup_give_up(const Timing& t) {
 constexpr Duration pruned_max(const Timing& t) {
   return t.heartbeat_timeout + arbitration_allowance;
 }
-// The write gate: a held one closes for good only after everything that could still open it again.
+// A blocked write gate closes permanently only after every event that could reopen it has timed out.
 constexpr Duration gate_held_max(const Timing& t) {
   return regroup_max(t) + t.quorum_stall_max + lease(t);
 }
 
 // --- Quorum (docs/internals/protocols/quorum.md) ---
 
-// One command to the quorum LUN; opening a session to it.
+// The timeouts for one command to the quorum LUN, and for opening a session.
 inline constexpr Duration lun_command_max = Duration::milliseconds(2000);
 inline constexpr Duration lun_open_max = Duration::milliseconds(1000);
-// A holder whose key was replaced learns within this time what came of it: a view with it or without it.
+// A quorum owner whose key was replaced learns within this time whether the new view includes it.
 inline constexpr Duration arbitration_known_within = Duration::seconds(10);
-// The owner's beacon, and how often the others look at it.
+// How often the quorum owner writes the disk heartbeat, and how often the other nodes read it.
 inline constexpr Duration disk_heartbeat_interval = Duration::milliseconds(200);
 inline constexpr Duration watch_interval = Duration::milliseconds(500);
 // There is no arbitration delay if the disk heartbeat has not changed for this time.
 inline constexpr Duration disk_heartbeat_stale_after = disk_heartbeat_interval * 2;
-// A worse set lets the better one win: one step for lacking the holder without being a majority, two for
-// being a minority.
+// A worse partition delays its arbitration so that a better partition wins. It waits one step if it has
+// neither the quorum owner nor a majority, and two steps if it is a minority.
 inline constexpr Duration arbitration_delay_step = Duration::milliseconds(150);
 inline constexpr Duration arbitration_delay_max = arbitration_delay_step * 3;
 // A LUN counts as unreachable if arbitration gets no response for this time: in a regroup, and when forming.
 inline constexpr Duration arbitration_timeout = Duration::seconds(2);
 inline constexpr Duration forming_timeout = Duration::seconds(5);
-// Pause between two rounds of a contest: at once a few times, since something changed meanwhile; then slowly.
+// The pauses between arbitration rounds. The first retries are quick, because the state has just changed.
 inline constexpr int arbitration_quick_rounds = 10;
 inline constexpr Duration arbitration_pause_quick = Duration::milliseconds(1);
 inline constexpr Duration arbitration_pause = Duration::milliseconds(100);
@@ -142,17 +141,17 @@ inline constexpr Duration arbitration_pause = Duration::milliseconds(100);
 constexpr Duration gathering_time(const Timing& t) {
   return t.heartbeat_interval * 3;
 }
-// Else it listens for a cluster to join: until every member has dialed it, and was heard.
+// Otherwise the node listens for an existing cluster until every member has had time to connect.
 constexpr Duration forming_grace(const Timing& t) {
   return redial_max + gathering_time(t);
 }
-// It challenges a quorum whose key and beacon stood still this long.
+// A forming node challenges the quorum owner if its key and disk heartbeat are unchanged for this time.
 constexpr Duration forming_wait(const Timing& t) {
   return t.quorum_stall_max + lease(t);
 }
-// What was read of the LUN before that is no news.
+// Forming ignores older reads of the LUN.
 inline constexpr Duration head_fresh_max = Duration::seconds(2);
-// After a failed attempt.
+// The pause after a failed attempt to form the cluster.
 inline constexpr Duration forming_pause = Duration::seconds(1);
 
 // --- Updates (docs/internals/protocols/updates.md) ---
@@ -162,7 +161,7 @@ inline constexpr Duration request_hold_max = Duration::seconds(15);
 inline constexpr Duration request_max = Duration::seconds(30);
 // Maximum time until a logged update is also in a checkpoint.
 inline constexpr Duration log_checkpoint_max = Duration::seconds(3600);
-// Recovery of a view: one timeout for the reports of the members, one for what they lacked.
+// The recovery of a view takes one timeout for the members' reports, and one for sending missing updates.
 constexpr Duration recovery_max(const Timing& t) {
   return t.update_timeout * 2;
 }
@@ -176,10 +175,10 @@ inline constexpr Duration terminate_report_max = terminate_max + report_slack;
 // A terminate hangs. Its monitor ends for it after DeadlockTimeout and is swept; this time after that at
 // most.
 inline constexpr Duration deadlock_slack = ending_lost.end + sweep_wait_max + report_slack;
-// A resource whose terminate failed is terminated again.
+// The pause before a failed force-stop is retried.
 inline constexpr Duration terminate_again_after = Duration::seconds(5);
-// While a group is on its way, states are published only when the way takes this long: a quick move needs one
-// update for all its resources instead of one for each step.
+// Intermediate states of a group are published only after this time, so a quick move needs one update instead
+// of one for each step.
 inline constexpr Duration publish_after = Duration::milliseconds(100);
 // An online order that was delayed for longer than this is refused.
 inline constexpr Duration order_valid = Duration::seconds(30);
@@ -199,21 +198,21 @@ inline constexpr Duration failback_recheck_after = Duration::seconds(10);
 inline constexpr Duration proven_after = Duration::seconds(10);
 // A command that starts resources succeeds only if they are still online after this time.
 inline constexpr Duration start_confirmed_after = Duration::milliseconds(250);
-// QuarantineThreshold counts departures without a word within this.
+// QuarantineThreshold counts the unexpected departures within this period.
 inline constexpr Duration departures_period = Duration::seconds(3600);
-// How long a maintenance of a node may be.
+// The allowed duration of node maintenance.
 inline constexpr Duration maintenance_min = Duration::seconds(10),
                           maintenance_max = Duration::seconds(86'400);
-// With less of it left a restart moves the groups away, as it does without one.
+// With less maintenance time left, a restart of holdfastd moves the groups away as usual.
 inline constexpr Duration restart_allowance = Duration::seconds(5);
 
-// --- An unplanned takeover, from the last sign of life of the old owner ---
+// --- An unplanned takeover, measured from the last heartbeat of the old owner ---
 
-// The new owner is committed. Supposes a LUN that answers, and no more than one more death, in the regroup.
+// The new owner is committed by then, if the LUN responds and at most one more node fails in the regroup.
 constexpr Duration takeover_decided_max(const Timing& t) {
   return detection_max(t) + regroup_max(t) + recovery_max(t) + t.update_timeout;
 }
-// What no reservation guards may start: its last heartbeat may be an interval under way.
+// Resources that are not disk-fenced may start then. The last heartbeat may be in transit for one interval.
 constexpr Duration takeover_unguarded_from(const Timing& t) {
   return t.heartbeat_interval + takeover_wait(t);
 }

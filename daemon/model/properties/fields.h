@@ -8,7 +8,7 @@
 
 namespace holdfast::core {
 
-// What the absence of a value means.
+// These derive a field, with its default, from a property.
 constexpr NumberField number_field(const Property& p) {
   return {p.name, p.has_default ? p.default_number : 0, p.min, p.max};
 }
@@ -93,11 +93,11 @@ inline constexpr TextField Reason{"Reason"}, Question{"Question"};
 namespace resource {
 inline constexpr NumberField KeyOffset{"KeyOffset"}, State{"State"}, StateGeneration{"StateGeneration"},
     Restarts{"Restarts"}, FailRequest{"FailRequest"};
-// Its owner had it online for a while then, and ended it when the group was released.
+// In this generation, the resource was online for a while, and its owner stopped it to release the group.
 inline constexpr NumberField EndedGeneration{"EndedGeneration"};
-// How long it took to come online the last time.
+// The duration of the last start.
 inline constexpr NumberField OnlineMs{"OnlineMs"};
-// Of a Device that was given as an iscsi:// URL: the identity that its LUN told then.
+// The identity that the LUN reported when Device was set to an iscsi:// URL.
 inline constexpr TextField LunIdentity{"LunIdentity"};
 // Objects that the resource was configured with and may still use. See model/schema/claims.h.
 inline constexpr ListField FormerClaims{"FormerClaims"};
@@ -114,7 +114,7 @@ inline constexpr NumberField RestartRequest{"RestartRequest"}, RestartGeneration
     RestartDone{"RestartDone"};
 // Properties that have changed since the resource started.
 inline constexpr ListField PendingChanges{"PendingChanges"};
-// What the plug-in has chosen by itself, such as a volume. See proto/published.h.
+// An object that the plug-in has chosen by itself, such as a volume. See proto/published.h.
 inline constexpr TextField Chosen{"Chosen"};
 }  // namespace resource
 

@@ -22,8 +22,8 @@ bool parse_ipv4(std::string_view text, uint8_t* out) {
   return false;
 }
 
-// Groups of one side of "::" (or of the whole); IPv4 at the end of the address counts as two. -1 when
-// malformed.
+// Parses a whole address or one side of "::". Returns the number of groups, or -1 for malformed text. A final
+// IPv4 address counts as two groups.
 int parse_groups(std::string_view text, uint8_t* out, int groups_max, bool ends_address = true) {
   int count = 0;
   while (!text.empty()) {

@@ -36,7 +36,7 @@ std::string range_text(const Property& p) {
   return out;
 }
 
-// "0=Prevent,1=Allow": the number of a label, or the label of a number.
+// Calls `visit` with each number and label in a text such as "0=Prevent,1=Allow".
 template <typename Visit>
 void each_label(std::string_view labels, Visit visit) {
   while (!labels.empty()) {
@@ -107,9 +107,9 @@ const Property* find_property(Scope scope, std::string_view type, std::string_vi
 
 std::string_view nearest_name(std::string_view name, std::span<const std::string_view> known) {
   std::string_view best;
-  size_t best_distance = std::max<size_t>(2, name.size() / 3) + 1;  // further away is no misspelling any more
+  size_t best_distance = std::max<size_t>(2, name.size() / 3) + 1;  // a greater distance is not a typo
   for (auto candidate : known) {
-    // Lengths that differ by so much need at least as many changes: the name may be megabytes long.
+    // The difference in length is a lower bound on the distance. This matters for a name of megabytes.
     if (name.size() > candidate.size() + best_distance) continue;
     if (size_t d = letters_between(name, candidate); d < best_distance && d < name.size())
       best = candidate, best_distance = d;
@@ -170,7 +170,7 @@ Result<Value> parse_property(Scope scope, std::string_view type, std::string_vie
           ? fmt::format("List the properties: holdfast resource-type show {} --all", std::string(type))
           : HOLDFAST_DOC_DIR "/reference/properties.md lists all properties";
   if (of_resource && !is_builtin_type(type)) {
-    // What is almost a common property is a misspelling of it, not a parameter of the plug-in.
+    // A name close to a common property is treated as a typo, not as a parameter of the plug-in.
     bool misspelt = !near.empty() && letters_between(near, name) <= 2;
     if (!misspelt && valid_component(name)) {
       Property unknown;

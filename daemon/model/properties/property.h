@@ -20,8 +20,8 @@ namespace holdfast::core {
 
 enum class Scope : uint8_t { cluster, node, group, resource, resource_type, parameter };
 enum class PropertyType : uint8_t { text, number, boolean, list };
-// open: may be set. by_command: shown, but only a command of its own changes it. left_out: a classic property
-// that nothing obeys here; it is refused with the reason.
+// An `open` property can be set. A `by_command` property is read-only or has its own command. A `left_out`
+// property exists only in Windows clusters: setting it fails with a reason, instead of having no effect.
 enum class PropertyAccess : uint8_t { open, by_command, left_out };
 
 // Whether a parameter identifies the object that its resource manages, and where that object is unique.
@@ -60,7 +60,7 @@ struct Property {
   bool required = false;    // parameters: must be given when the resource is created
   bool has_default = true;  // false: absent means "none"
   bool secret = false;      // only administrators see it
-  uint32_t since = 0;       // functional level of the cluster that it needs
+  uint32_t since = 0;       // the minimum functional level of the cluster
   Uniqueness uniqueness = Uniqueness::none;
   NameForm form = NameForm::ignore_case;
   uint64_t default_number = 0;
@@ -69,7 +69,7 @@ struct Property {
   uint64_t max = UINT32_MAX;
   std::string_view unit;
   std::string_view labels;   // "0=Prevent,1=Allow": names of numbers, accepted and shown
-  std::string_view command;  // by_command: what to use instead; left_out: why
+  std::string_view command;  // by_command: the command, or empty if read-only; left_out: the reason
   std::string_view help;     // one line
 
   // Builders, so that a row of the table reads as a sentence.
@@ -108,42 +108,40 @@ bool is_builtin_type(std::string_view type);
 // "group", and for parameters "parameter".
 std::string_view to_string(Scope scope);
 
-// nullptr when unknown. For Scope::resource also the parameters of `type` are searched: the scope of what is
-// returned says where the value is stored.
+// Returns null for an unknown name. Scope::resource includes the parameters of `type`, and the scope of the
+// result shows where the value is stored.
 const Property* find_property(Scope scope, std::string_view type, std::string_view name);
-// The known name most like `name`, or empty when none is similar.
+// Returns the property name that is most similar to `name`, or an empty string if none is close.
 std::string_view nearest_property(Scope scope, std::string_view type, std::string_view name);
-// The same for any list of names: what an error message proposes.
+// Like nearest_property(), for any list of names.
 std::string_view nearest_name(std::string_view name, std::span<const std::string_view> known);
 
 // Splits a list such as "n1, n2", and trims blanks around the items.
 std::vector<std::string> split_list(std::string_view text);
 
-// What a client sent: text, or a list.
+// The text or list that a client sent.
 struct PropertyInput {
   std::string text;
   std::vector<std::string> list;
   bool is_list = false;
 };
 
-// The typed value for the tree. A Value without a kind means: remove it ("none" of a property without
-// default). not_found: unknown name, names the nearest. unsupported: left out. permission: has its own
-// command. invalid_argument: wrong type or out of range; names range and unit. Of a type that is not in the
-// table every parameter passes as it is. Parameters are always stored as text or list, since plug-ins get
-// them so.
+// Returns the typed value to store. A Value without a kind means that the value must be removed. Parameters
+// are stored as text or lists, as plug-ins receive them, and an unknown type accepts any parameter. Fails
+// with `not_found` for an unknown name, `unsupported` for left_out, `permission` for by_command, and
+// `invalid_argument` for a wrong type or range.
 Result<Value> parse_property(Scope scope, std::string_view type, std::string_view name,
                              const PropertyInput& input);
-// Only the last step of it: does `input` suit the property? Used where a command may set what `by_command`
-// guards.
+// Like parse_property(), but ignores PropertyAccess, so that a command can set a `by_command` property.
 Result<Value> parse_value(const Property& property, const PropertyInput& input);
 
-// As people read it: "2 RestartNotify", "1000 ms", "none".
+// Formats a value for users: "2 RestartNotify", "1000 ms", "none".
 std::string display_property(const Property& property, const Value& value);
-// As it can be given back to parse_property.
+// Returns the default in a form that parse_property() accepts.
 Value default_value(const Property& property);
 
 std::string_view to_string(PropertyType kind);  // "number"
-// docs/reference/properties.md.
+// Returns one row of a Markdown table, with '|' escaped in the cells.
 std::string properties_markdown();
 
 }  // namespace holdfast::core

@@ -1,4 +1,4 @@
-// What a row of rows.inc is made of.
+// Constructors for the rows of rows.inc.
 #pragma once
 
 #include "base/time/resource_times.h"

@@ -29,7 +29,7 @@ bool holds_mark(const std::string& text) {
   return text.find(secret_shown) != std::string::npos;
 }
 
-// One item stands for one that looks like it, and the mark alone for all that are there.
+// A partly hidden item matches one current item with the same visible part. The bare mark matches all items.
 std::vector<std::string> items_with_hidden_of(std::vector<std::string> now,
                                               const std::vector<std::string>& shown) {
   std::vector<std::string> out;
@@ -44,7 +44,7 @@ std::vector<std::string> items_with_hidden_of(std::vector<std::string> now,
           return without_secrets(known) == item;
         });
     out.push_back(meant == now.end() ? item : *meant);
-    if (meant != now.end()) now.erase(meant);  // the next that looks so is the next one
+    if (meant != now.end()) now.erase(meant);  // each item matches only once
   }
   return out;
 }

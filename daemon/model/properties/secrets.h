@@ -20,12 +20,11 @@ inline constexpr std::string_view secret_shown = "(only administrators see it)";
 // "DB_PASSWORD", "AWS_SECRET_ACCESS_KEY", "api-token".
 bool names_a_secret(std::string_view name);
 
-// A parameter of a resource of this type as everybody may see it. Hidden are what the table of properties
-// calls secret, items of lists (NAME=VALUE, as in Environment) and parameters of unknown types whose names
-// say that they are, and the login in the address of a LUN.
-// It stays of the same kind, so that a file with it can be read.
+// Returns a resource parameter with its secrets hidden. This covers properties that the table marks as
+// secret, logins in LUN URLs, and NAME=VALUE items and unknown parameters that match names_a_secret(). The
+// value keeps its type, so that an export can be read back.
 Value for_everybody(std::string_view type, std::string_view name, const Value& value);
-// The same of any value of the database.
+// Hides the secrets in any value of the database.
 Value for_everybody(const Tree& tree, std::string_view key, std::string_view name, const Value& value);
 // Replaces the login of each URL in `text` with `mark`.
 std::string without_logins(std::string text, std::string_view mark = secret_shown);
@@ -37,12 +36,12 @@ void hide_secrets(api::Command* command);
 void hide_secrets(api::Status* status);
 void hide_secrets(tree::PastChange* change);
 
-// Is something hidden in it?
+// True if the value contains `secret_shown`.
 bool is_withheld(const Value& value);
 // Lists the omitted secrets, for example "Environment of app".
 std::vector<std::string> withheld_in(const Tree& tree);
-// The way back: `shown`, which people may have edited, with what was hidden of `now`. Still withheld is what
-// `now` does not have.
+// Restores the hidden parts of `shown`, which the user may have edited, from `now`. Parts that `now` lacks
+// stay hidden.
 Value with_hidden_of(const Value& now, const Value& shown);
 
 }  // namespace holdfast::core

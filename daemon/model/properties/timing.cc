@@ -14,7 +14,7 @@ std::string ms(Duration d) {
   return std::to_string(d.ms()) + " ms";
 }
 
-// `text` with its value after each property that it names.
+// Inserts the current value after each property name in `text`.
 std::string with_values(std::string_view text, const Timing& t) {
   std::string out(text);
   for (const auto& p : timing_properties)
@@ -31,10 +31,10 @@ std::string_view name_of(Duration Timing::*member) {
 
 enum class Direction { raise, lower };
 
-// The legal setting that comes of `t` by going in one direction only, no further than the rules ask for;
-// nothing when it ends outside of a range.
+// Returns the closest legal setting that only raises or only lowers values, or nullopt if that exceeds a
+// range.
 std::optional<Timing> nearest_legal(Timing t, Direction direction) {
-  // A change may break the rules that lead on from that property, but none leads back.
+  // A correction can violate further rules, but the rules have no cycle.
   for (size_t step = 0; step < std::size(timing_rules) * 2; ++step) {
     const TimingRule* rule = broken_rule(t);
     if (!rule) break;
@@ -98,7 +98,7 @@ Status check_timing(const Timing& t) {
 }
 
 Status keep_timing_legal(const Tree& tree, Transaction* transaction) {
-  // Also when nothing changes here: this node may not know yet what the others do.
+  // Check even a change that has no effect on this replica, because the replica may be behind.
   const auto concerns = [](const auto& change) {
     return change.key() == "cluster" &&
            (change.kind() == tree::Change::DELETE_KEY ||

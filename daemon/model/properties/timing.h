@@ -1,8 +1,8 @@
-// Timing: which combinations of the timing properties are legal, and why not. The properties themselves are
-// in timing_settings.h, what follows from them in bounds.h.
+// The rules for legal combinations of the timing properties. timing_settings.h has the properties, and
+// bounds.h has the derived times.
 //
-// The rules are constexpr, so that the compiler holds the argument for the defaults and at the extremes
-// (timing_catalog.cc) and `cluster set` holds it for everything else.
+// The rules are constexpr, so the compiler verifies the defaults and the extremes (timing_catalog.cc).
+// `cluster set` checks all other values.
 #pragma once
 
 #include "base/error.h"
@@ -70,20 +70,19 @@ constexpr const TimingRule* broken_rule(const Timing& t) {
   return nullptr;
 }
 
-// Each within its range, and no rule broken.
+// True if every property is in its range and all rules are satisfied.
 constexpr bool is_legal(const Timing& t) {
   for (const auto& p : timing_properties)
     if (t.*p.member < timing_least.*p.member || t.*p.member > timing_most.*p.member) return false;
   return broken_rule(t) == nullptr;
 }
 
-// The values in the tree, defaults where there is none.
+// Reads the timing properties, with defaults for absent values.
 Timing timing_from(const Tree& tree);
-// invalid_argument with the range or rule that is broken, the properties and values that break it, and as
-// hint what to set.
+// Fails with `invalid_argument` if a range or rule is violated. The hint suggests legal values.
 Status check_timing(const Timing& timing);
-// For transactions that no plan made: refuses one that changes the timing to an illegal one. One that changes
-// it is made to rely on all timing properties, since two changes may be legal each and illegal together.
+// Refuses a raw transaction that makes the timing illegal. A legal change gets preconditions on all timing
+// properties, because two concurrent legal changes can be illegal together.
 Status keep_timing_legal(const Tree& tree, Transaction* transaction);
 
 }  // namespace holdfast::core

@@ -259,7 +259,7 @@ static_assert(is_legal(timing_least), "and so are all the smallest values togeth
 static_assert(all_hold(between_fixed, Timing{}));
 static_assert(all_hold(relations, Timing{}));
 static_assert(all_hold(cautions, Timing{}));
-#ifndef __SANITIZE_ADDRESS__  // with UBSan GCC takes no comparison of a pointer with null for a constant
+#ifndef __SANITIZE_ADDRESS__  // with UBSan, GCC does not treat a comparison with null as constant
 static_assert(all_hold_at_corners());
 #endif
 

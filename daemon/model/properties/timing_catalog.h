@@ -10,9 +10,9 @@
 
 namespace holdfast::core {
 
-// `formula` is `value` in letters: those of timing_properties, and L = T + M, the lease; numbers are
-// milliseconds. A test evaluates it. `where`: the files, separated by blanks, that use the bound or promise
-// it; a test looks for its name in each. None: it only takes part in relations.
+// `formula` expresses `value` in milliseconds, with the letters of timing_properties and L = T + M. `where`
+// lists the files that use or document the bound, separated by blanks. It is empty if the bound appears only
+// in relations. Tests verify both fields.
 struct Bound {
   std::string_view name;
   std::string_view formula;
@@ -36,20 +36,19 @@ struct Relation {
   std::string_view why;
   bool (*holds)(const Timing&);
 };
-// They hold for every legal setting.
+// These relations are true for every legal setting.
 std::span<const Relation> timing_relations();
 // Relations between the fixed times.
 std::span<const Relation> fixed_relations();
-// They hold at the stock settings and most others, but not for every legal one. Nothing becomes unsafe, but
-// what the documents promise of availability does not hold there.
+// These relations are true for the defaults, but not for every legal setting. A violation reduces
+// availability, but not safety.
 std::span<const Relation> timing_cautions();
 
 // docs/reference/TIMING.md.
 std::string timing_markdown();
 
-// Calls `f` with legal settings at the ends of the ranges and rules: each bound is smallest at one of them,
-// and largest at another one, since it is a sum of the settings with positive factors (or the largest of
-// such).
+// Calls `f` with the legal settings at the extremes of the ranges and rules. Each bound has its minimum and
+// maximum among them, because it is a positively weighted sum of the settings, or a maximum of such sums.
 template <typename F>
 constexpr void each_legal_corner(F&& f) {
   const auto ms = [](int64_t n) { return Duration::milliseconds(n); };

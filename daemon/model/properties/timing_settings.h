@@ -1,5 +1,5 @@
-// The timing properties of the cluster: the few numbers that an administrator may set and from which every
-// bound (bounds.h) follows. They are in the database, so every node has the same.
+// The configurable timing properties, from which bounds.h derives all other times. They are stored in the
+// database, so all nodes use the same values.
 #pragma once
 
 #include "base/time/lifetimes.h"
@@ -7,7 +7,7 @@
 
 namespace holdfast::core {
 
-// The members are the defaults of the table (docs/reference/properties.md).
+// The initializers are the defaults of the properties.
 struct Timing {
   Duration heartbeat_interval = Duration::milliseconds(100);  // HeartbeatIntervalMs
   Duration heartbeat_timeout = Duration::milliseconds(1000);  // HeartbeatTimeoutMs

@@ -1,4 +1,4 @@
-// The database of a new cluster: what `quorum format` writes as the first checkpoint.
+// The database of a new cluster, which becomes the first checkpoint on the quorum LUN.
 #pragma once
 
 #include <cstdint>
@@ -22,9 +22,9 @@ struct InitialCluster {
   std::string time_zone;               // POSIX rule; empty: UTC
 };
 
-// To be applied to an empty tree as update 1. Requires that there is no cluster yet.
+// Returns update 1, which must be applied to an empty tree.
 Transaction initial_database(const InitialCluster& cluster);
-// invalid_argument when a name, an address or the functional level is not allowed. Ask before
+// Fails with `invalid_argument` for an invalid name, address or functional level. Call it before
 // initial_database().
 Status check_initial_cluster(const InitialCluster& cluster);
 

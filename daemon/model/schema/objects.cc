@@ -16,7 +16,7 @@ bool contains(const std::vector<std::string>& list, std::string_view item) {
   return is_in(item, list);
 }
 
-// Of a resource, alternatives included.
+// Includes all alternatives.
 std::vector<std::string> dependencies_of(const Tree& tree, const std::string& resource) {
   return failover::providers_named(tree.get(resource_path(resource), resource::Dependencies));
 }
@@ -95,7 +95,7 @@ NodeSet possible_owners(const Tree& tree, const std::vector<std::string>& resour
 namespace {
 std::string cycle_through(const std::string& start, const std::vector<std::string>& first,
                           const std::function<std::vector<std::string>(const std::string&)>& next) {
-  // Depth first; a way back to `start` is the only new circle there can be.
+  // Search depth first. Any new cycle must pass through `start`.
   std::vector<std::string> path;
   std::set<std::string> seen;
   auto reaches = [&](auto&& self, const std::string& from) -> bool {
@@ -148,7 +148,7 @@ std::vector<std::string> dependents_of(const Tree& tree, const std::string& reso
     return dependency.find(resource) != std::string::npos &&
            contains(failover::alternatives(dependency), resource);
   };
-  // Without copies: thousands may be deleted at once.
+  // Avoid copies, because one update can delete thousands of resources.
   tree.visit_children("resources", [&](std::string_view name, const Tree::Key& key) {
     const Value* all = key.find(resource::Dependencies);
     if (all != nullptr && std::any_of(all->list().items().begin(), all->list().items().end(), names_it))

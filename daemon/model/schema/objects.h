@@ -1,5 +1,5 @@
-// Reading cluster objects out of the tree: the questions that commands, waits, status and the schema check
-// share. Pure; everything is looked up in the tree that is handed in.
+// Queries on cluster objects, shared by commands, waits, status and the schema check. They read only the
+// given tree.
 #pragma once
 
 #include <array>
@@ -23,7 +23,7 @@ std::string_view to_string(GroupState state);
 
 constexpr size_t object_name_bytes_max = 64;  // fits a certificate's common name and a journal line
 
-// By name, else by id in decimal.
+// Finds a node by name, or else by its decimal id.
 std::optional<NodeRecord> find_node(const Tree& tree, std::string_view name_or_id);
 
 inline ResourceState effective_resource_state(const Tree& tree, NodeSet members, std::string_view resource) {
@@ -32,23 +32,23 @@ inline ResourceState effective_resource_state(const Tree& tree, NodeSet members,
 inline GroupState effective_group_state(const Tree& tree, NodeSet members, std::string_view group) {
   return derive_group_state(tree, group, members);
 }
-// Is it wanted online: its own PersistentState, or its group's.
+// Returns the PersistentState of the resource, or of its group if the resource has none.
 bool wanted_online(const Tree& tree, std::string_view resource);
 
 // Nodes that may own the group: the intersection of its resources' PossibleOwners.
 NodeSet possible_owners(const Tree& tree, std::string_view group);
 NodeSet possible_owners(const Tree& tree, const std::vector<std::string>& resources);
 NodeSet nodes_of_list(const Tree& tree, const std::vector<std::string>& names);  // unknown names are left out
-// "a -> b -> a" when `resource` with these dependencies closes a circle, else empty.
+// Returns "a -> b -> a" if these dependencies of `resource` would create a cycle, or else an empty string.
 std::string dependency_cycle(const Tree& tree, const std::string& resource,
                              const std::vector<std::string>& dependencies);
-// The same of a group that starts after others.
+// Like dependency_cycle(), for a group.
 std::string group_cycle(const Tree& tree, const std::string& group, const std::vector<std::string>& before);
-// Everything `resource` needs, itself not included, providers first.
+// Returns the direct and indirect dependencies of `resource`, providers first.
 std::vector<std::string> providers_of(const Tree& tree, const std::string& resource);
-// Resources that name it in their Dependencies.
+// Returns the resources that depend directly on `resource`.
 std::vector<std::string> dependents_of(const Tree& tree, const std::string& resource);
-// All resources that hang together with it through dependencies, itself included.
+// Returns `resource` and all resources that are connected to it through dependencies.
 std::vector<std::string> connected_with(const Tree& tree, const std::string& resource,
                                         bool providers_too = true);
 

@@ -144,7 +144,7 @@ Status check_resources(const Tree& tree) {
   return check_names(tree.children("resources"), "resources");
 }
 
-// S9 however a disk is written, for those that a change gives. What an earlier release let in stays.
+// Checks S9 for every spelling of each changed disk. Values that an earlier release accepted can stay.
 Status check_given_disks(const Tree& before, const Tree& after) {
   for (const auto& name : after.children("resources")) {
     const std::string key = resource_path(name);
@@ -206,7 +206,7 @@ Status hold_to_schema(const Tree& tree, Transaction* transaction) {
                     : sound.error().hint);
   RETURN_IF_ERROR(check_given_disks(tree, changed));
   RETURN_IF_ERROR(protect_runtime_state(tree, changed, transaction));
-  // As any command that changes how objects refer to each other: it was judged against this tree.
+  // The validation applies only to this tree, so exclude concurrent structural changes, as commands do.
   const Value* structure = tree.find_value("cluster", cluster::Structure);
   const uint64_t counter = tree.get("cluster", cluster::Structure);
   Edit rely;

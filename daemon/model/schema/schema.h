@@ -19,7 +19,7 @@
 
 namespace holdfast::core {
 
-// corrupt with the first invariant that does not hold, its number included.
+// Fails with `corrupt` and the number of the first violated invariant.
 Status check_schema(const Tree& tree);
 
 // Validates a raw API transaction. Returns invalid_argument if it would break a valid `tree`. A transaction

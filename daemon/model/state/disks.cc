@@ -11,7 +11,7 @@
 namespace holdfast::core {
 namespace {
 
-// What people gave; empty of any other type.
+// Returns Device, or an empty string for other resource types.
 std::string device_of(const Tree& tree, const std::string& resource) {
   const std::string path = resource_path(resource);
   return tree.get(path, resource::Type) == physical_disk::type_name
@@ -27,7 +27,7 @@ std::optional<std::string> found_by(const Tree& tree, const std::string& resourc
   return given[1];
 }
 
-// What it runs with, or ran with when its node died.
+// Returns the disk that the resource uses, or was using when its node failed.
 std::string published_disk(const Tree& tree, const std::string& resource) {
   return published_value(tree.get(resource_path(resource), resource::Published), "Identity");
 }

@@ -12,7 +12,7 @@ Duration ms(uint64_t number) {
   return Duration::milliseconds(static_cast<int64_t>(number));
 }
 
-// Its own, else that of its type, else the default.
+// Returns the value of the resource, or else of its type, or else the default.
 uint64_t common(const Tree::Key& resource, const Tree::Key& type, NumberField field) {
   field.fallback = type.get(field);
   return resource.get(field);
@@ -56,7 +56,7 @@ ResourceFacts read_resource(const Tree& tree, const std::string& resource) {
   const Tree::Key& type = tree.key(type_path(facts.type));
   facts.pending_timeout = ms(common(key, type, resource::PendingTimeout));
   facts.looks_alive_ms = common(key, type, resource::LooksAlivePollInterval);
-  // The check of a reservation is the disk's own interval, unless the common one is set.
+  // For a disk, DiskArbInterval is the default of IsAlivePollInterval.
   NumberField thorough = resource::IsAlivePollInterval;
   if (facts.type == physical_disk::type_name)
     thorough.fallback = tree.get(parameters_path(resource), physical_disk::DiskArbInterval) * 1000;

@@ -21,9 +21,9 @@ struct ResourceFacts {
   std::string name;
   std::string group;
   std::string type;
-  std::vector<std::vector<std::string>> needs;  // one of each must be online
-  std::vector<std::string> dependencies;        // all that these name
-  std::optional<bool> persistent;               // absent: as its group
+  std::vector<std::vector<std::string>> needs;  // one resource of each inner list must be online
+  std::vector<std::string> dependencies;        // all resources in `needs`
+  std::optional<bool> persistent;               // inherited from the group if absent
   bool maintenance = false;
   uint64_t restart_request = 0;  // see supervised.h
   uint64_t key_offset = 0;       // added to the group's generation in the keys of its disk
@@ -36,7 +36,7 @@ struct ResourceFacts {
   uint64_t is_alive_ms = 0;
   uint64_t retry_period_ms = 0;  // `infinite`: never
   Duration deadlock_timeout;
-  std::optional<bool> separate_monitor;  // absent: as its type
+  std::optional<bool> separate_monitor;  // inherited from the type if absent
 };
 
 struct GroupFacts {
@@ -47,16 +47,15 @@ struct GroupFacts {
   NodeId previous_owner;
   NodeId move_to;                    // none: no planned move
   uint64_t released_generation = 0;  // == generation: the owner has stopped all resources and starts none
-  uint64_t failover_requested = 0;   // == generation: the owner cannot run it any more
+  uint64_t failover_requested = 0;   // == generation: the owner can no longer run the group
   uint64_t stuck_generation = 0;     // == generation: the group failed because a resource failed to stop
-  // == generation - 1: when its last owner released it, no node that was removed before could run it any
-  // more.
+  // == generation - 1: when the previous owner released the group, no removed node could still be running it.
   uint64_t settled_generation = 0;
   bool persistent = false;
   bool failed = false;
   bool maintenance = false;  // of the group or of the whole cluster
   Duration start_delay;
-  std::vector<std::string> dependencies;  // groups that are online before it starts
+  std::vector<std::string> dependencies;  // groups that must be online before this group starts
   NodeId return_to;                       // none unless a planned move has yet to succeed; see supervised.h
   NodeSet move_failed_on;
   std::vector<std::string> repair;  // resources that run although the group has failed
@@ -65,24 +64,24 @@ struct GroupFacts {
   bool released() const { return generation != 0 && released_generation == generation; }
   bool failover_wanted() const { return generation != 0 && failover_requested == generation; }
   bool stuck() const { return failed && generation != 0 && stuck_generation == generation; }
-  // That of an evicted node's groups, which have none.
+  // The groups of an evicted node have only a previous owner.
   NodeId last_owner() const { return owner.is_none() ? previous_owner : owner; }
   bool settled() const { return settled_generation != 0 && settled_generation + 1 == generation; }
 };
 
 // One item of a resource's Dependencies: "disk" is one alternative, "ip1|ip2" are two.
 std::vector<std::string> alternatives(std::string_view dependency);
-// All that Dependencies name.
+// Returns all resources in Dependencies, including alternatives.
 std::vector<std::string> providers_named(const std::vector<std::string>& dependencies);
 
 ResourceFacts read_resource(const Tree& tree, const std::string& resource);
 GroupFacts read_group(const Tree& tree, const std::string& group);
-// Disks, and file systems on them: they are taken from a removed node at the target, whatever it still runs.
+// True for disks and the file systems on them. The target fences a removed node, even if it keeps running.
 bool guarded(const Tree& tree, const ResourceFacts& resource);
 // Returns the name of the monitor that runs the resource (local_monitors.h). With `alone`, the default is a
 // separate monitor.
 std::string monitor_of(const Tree& tree, const ResourceFacts& resource, bool alone);
-// Is any of its resources wanted online, or the group itself?
+// True if the group or any of its resources should be online.
 bool wanted_online(const Tree& tree, const GroupFacts& group, const std::vector<std::string>& resources);
 
 // group -> its resources, in byte order.

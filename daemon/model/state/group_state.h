@@ -1,5 +1,4 @@
-// States of resources and groups as everybody sees them, derived from the database (classic
-// numbers).
+// The visible states of resources and groups, derived from the database. The numbers match Windows clusters.
 #pragma once
 
 #include <cstdint>
@@ -20,14 +19,14 @@ enum class ResourceState : int32_t {
 };
 enum class GroupState : int32_t { online = 0, offline = 1, failed = 2, partial_online = 3, pending = 4 };
 
-// The last report when it was made in the present generation of the group's ownership; Offline otherwise:
-// whatever an earlier owner reported has ended with its ownership.
+// Returns the state that was reported in the group's current generation, or Offline. The reports of earlier
+// owners no longer apply.
 ResourceState resource_state(const Tree& tree, std::string_view resource);
-// The same, and Offline too when the owner is not in `members`.
+// Also returns Offline if the owner is neither in `members` nor in maintenance.
 ResourceState resource_state(const Tree& tree, std::string_view resource, NodeSet members);
 
-// Any resource Failed (or the group gave up): Failed; else any pending: Pending; else all online: Online;
-// else some online: PartialOnline; none online, or no resources: Offline.
+// The first match applies: Failed if the group or a resource has failed, Pending if a resource is pending,
+// Offline if no resource is online, Online if all are online, and otherwise PartialOnline.
 GroupState derive_group_state(const Tree& tree, std::string_view group);
 GroupState derive_group_state(const Tree& tree, std::string_view group, NodeSet members);
 // Faster overload for callers that already know the resources of the group.

@@ -21,11 +21,11 @@ struct LeftNote {
 std::string left_path(std::string_view resource, NodeId node);
 // True if the key `note` exists and was written by the present incarnation of `node`.
 bool is_current_note(const Tree& tree, const std::string& note, NodeId node);
-// What the database says of a resource. A node that was evicted says nothing any more.
+// Returns the current notes for a resource. Ignores the notes of evicted nodes.
 std::vector<LeftNote> read_left(const Tree& tree, const std::string& resource);
 // Returns the advice for the administrator.
 std::string left_remedy(const Tree& tree, NodeSet members, NodeId node);
-// All of it in one sentence: what, where, since when, and what to do.
+// Returns the complete warning, including the hint.
 std::string left_text(const Tree& tree, NodeSet members, const std::string& resource, const LeftNote& note);
 
 }  // namespace holdfast::core::failover

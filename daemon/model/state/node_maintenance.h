@@ -1,5 +1,4 @@
-// What the database says of the maintenance of a node. core/cluster/maintenance.h decides when it begins and
-// ends.
+// The stored state of node maintenance. core/cluster/maintenance.h decides when it begins and ends.
 #pragma once
 
 #include <string>
@@ -10,9 +9,9 @@
 
 namespace holdfast::core {
 
-// Its resources may run although it is no member.
+// If true, the node's resources may be running even while it is not a member.
 bool in_maintenance(const Tree& tree, NodeId node);
-// For people: "until tue 10:15".
+// Returns a text such as "until tue 10:15".
 std::string maintenance_end(const Tree& tree, NodeId node);
 
 // Each edit requires that the maintenance is unchanged since `tree`.

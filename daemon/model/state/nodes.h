@@ -17,9 +17,9 @@ struct NodeRecord {
   std::string key;  // "nodes/3"
 };
 
-// The id that is written in decimal as the database does ("7", not "07"); none for anything else.
+// Parses a canonical decimal id ("7", not "07"). Returns none for any other text.
 NodeId node_id_from(std::string_view text);
-// In order of id. Keys that are no id are left out; check_schema() reports them.
+// Returns the nodes in id order. Skips keys that are not ids, which check_schema() reports.
 std::vector<NodeRecord> all_nodes(const Tree& tree);
 NodeSet node_ids(const Tree& tree);
 // None when no node has this name.

@@ -13,7 +13,7 @@
 namespace holdfast::core {
 namespace {
 
-// The rest would say much the same.
+// Further entries would add little information.
 constexpr size_t reasons_kept = 100, groups_named = 3;
 constexpr size_t names_bytes_max = 32 << 10;  // a value has 64 KiB
 
@@ -90,7 +90,7 @@ std::vector<std::string> readiness_warnings(const Tree& tree, const std::string&
                                             const std::vector<ReadinessProblem>& readiness_problems) {
   const std::string name = tree.get(node_key, node::Name);
   std::vector<std::string> out;
-  std::map<std::string, std::vector<std::string>> groups;  // by what keeps them away
+  std::map<std::string, std::vector<std::string>> groups;  // by reason
   for (const auto& [resource, why] : readiness_problems) {
     if (resource.empty()) {
       out.push_back("node '" + name + "': " + why);

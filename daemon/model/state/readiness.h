@@ -11,8 +11,8 @@
 namespace holdfast::core {
 
 struct ReadinessProblem {
-  std::string resource;  // empty: it concerns the node as a whole, and no placement
-  std::string why;       // without numbers that change all the time: each new text is an update
+  std::string resource;  // empty for a problem of the whole node, which does not affect placement
+  std::string why;       // must not contain changing numbers, because each new text causes an update
   bool operator==(const ReadinessProblem&) const = default;
 };
 
@@ -22,14 +22,14 @@ std::vector<std::string> names_of(const std::vector<ReadinessProblem>& readiness
 std::vector<std::string> reasons_of(const std::vector<ReadinessProblem>& readiness_problems);
 
 std::vector<ReadinessProblem> read_readiness_problems(const Tree& tree, const std::string& node_key);
-// Texts as reasons_of() and `holdfast-monitor --preflight` write them; others are left out.
+// Parses the output of reasons_of() or `holdfast-monitor --preflight`. Skips malformed items.
 std::vector<ReadinessProblem> parse_readiness_problems(const std::vector<std::string>& reasons);
 
-// What a status says of a node that is up: one sentence for each reason, with the groups that it concerns.
+// Returns the status warnings for a running node: one for each reason, with the affected groups.
 std::vector<std::string> readiness_warnings(const Tree& tree, const std::string& node_key,
                                             const std::vector<ReadinessProblem>& readiness_problems);
 
-// Whether the node named so is among the possible owners of the resource.
+// True if the named node is a possible owner of the resource.
 bool may_own(const Tree& tree, const std::string& resource, const std::string& node);
 
 // Returns the resources that the node may have to start, for `holdfast-monitor --preflight`. A non-empty

@@ -1,7 +1,7 @@
-// Local time from a POSIX rule such as "CET-1CEST,M3.5.0,M10.5.0/3" (POSIX.1-2017, 8.3 "TZ", with the wider
-// hours of RFC 8536): hours that people set hold in the cluster's own zone on every node, whatever the clock
-// of a node shows. Pure: the C library's zones depend on the machine. The last line of each file below
-// /usr/share/zoneinfo is such a rule.
+// Computes local time from a POSIX rule such as "CET-1CEST,M3.5.0,M10.5.0/3" (POSIX.1-2017, 8.3 "TZ", with
+// the extended hours of RFC 8536). All nodes must interpret configured hours in the cluster's time zone, so
+// this code avoids the C library, whose zones depend on the machine. Each file in /usr/share/zoneinfo ends
+// with such a rule.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@
 
 namespace holdfast::core {
 
-// As people write them in FailbackDays; the index is LocalTime::weekday.
+// The names in FailbackDays, indexed by LocalTime::weekday.
 inline constexpr std::string_view day_names[] = {"sun", "mon", "tue", "wed", "thu", "fri", "sat"};
 
 struct LocalTime {
@@ -24,13 +24,13 @@ struct LocalTime {
 class TimeZone {
  public:
   TimeZone() = default;  // UTC
-  // invalid_argument says what is wrong with the rule. Empty: UTC.
+  // An empty rule means UTC. Fails with `invalid_argument` for a malformed rule.
   static Result<TimeZone> parse(std::string_view rule);
 
   LocalTime at(uint64_t wall_ms) const;
 
  private:
-  struct Change {                 // of the clock, once a year
+  struct Change {                 // a yearly clock change
     unsigned month = 0;           // "Mm.w.d": 1 to 12; 0: `day` counts from New Year
     unsigned week = 0;            // 1 to 5, 5 is the last
     unsigned day = 0;             // of the week, or of the year
@@ -45,7 +45,7 @@ class TimeZone {
   Change begins_, ends_;  // summer time
 };
 
-// For people: "tue 10:15". In UTC where the rule is none.
+// Returns a text such as "tue 10:15". Uses UTC if the rule is invalid.
 std::string day_and_time(std::string_view rule, uint64_t wall_ms);
 
 }  // namespace holdfast::core

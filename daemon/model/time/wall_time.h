@@ -16,7 +16,7 @@ constexpr Duration until_wall_time(uint64_t later_ms, uint64_t now_ms) {
   return Duration::milliseconds(static_cast<int64_t>(std::min<uint64_t>(later_ms - now_ms, 60'000)));
 }
 
-// 0: nothing has begun.
+// A `since_ms` of 0 means that no period has started.
 constexpr bool within_span(uint64_t since_ms, uint64_t length_ms, uint64_t now_ms) {
   const bool begun = since_ms != 0 && since_ms <= now_ms + clocks_apart_max_ms;
   return begun && (now_ms < since_ms || now_ms - since_ms < length_ms);

@@ -24,7 +24,7 @@ TEST(Backup, DamageIsFound) {
   for (size_t i = 0; i < good.size(); i += 1 + i / 50) {
     std::string bad = good;
     bad[i] = static_cast<char>(bad[i] ^ 4);
-    if (i == 10 || i == 11) continue;  // say nothing yet
+    if (i == 10 || i == 11) continue;  // reserved bytes
     EXPECT_FALSE(decode_backup(bad)) << i;
     EXPECT_FALSE(decode_backup(good.substr(0, i))) << i;
   }

@@ -13,7 +13,7 @@ namespace {
 
 using namespace testing_cluster;
 
-// What `holdfast apply` does, with everything offline, as a cluster that is being set up is.
+// Does the work of `holdfast apply` on a cluster whose resources are all offline.
 void lead(Tree& tree, const Configuration& to) {
   api::Apply apply;
   for (auto& command : difference(configuration_of(tree), to)) *apply.add_commands() = std::move(command);
@@ -53,7 +53,7 @@ TEST(Configuration, WhatWasWithheldStaysAsItIs) {
   EXPECT_EQ(changes[0].properties(0).list(1), "DB_PASSWORD=x");
 }
 
-// A program whose values are hidden as a whole, in part, and in the address of a LUN.
+// Has secrets in whole values, in list items and in the URL of a LUN.
 Tree cluster_with_secrets() {
   Tree tree = offline_cluster();
   using C = api::Command;
@@ -77,7 +77,7 @@ Tree cluster_with_secrets() {
   return tree;
 }
 
-// As a user who is no administrator reads it.
+// Returns the tree as a non-administrator sees it.
 Tree as_everybody_sees(const Tree& tree) {
   Tree out = tree;
   Edit hide;
@@ -102,7 +102,7 @@ TEST(Configuration, AnExportOfAnybodyTakesNothingAway) {
     EXPECT_EQ(seen.to_proto().SerializeAsString().find(secret), std::string::npos) << secret;
   auto wanted = configuration_of(seen);
   EXPECT_TRUE(difference(configuration_of(tree), wanted).empty());
-  // As earlier releases wrote a list, and with one more.
+  // Earlier releases exported a hidden list as text. The user may also add an item.
   wanted.resources["app"]["Environment"] = text_value(std::string(secret_shown));
   EXPECT_TRUE(difference(configuration_of(tree), wanted).empty());
   wanted.resources["app"]["Environment"] = list_value({std::string(secret_shown), "C=3"});
@@ -157,7 +157,7 @@ TEST(Configuration, OfNothingBuildsAllOfItInALegalOrder) {
 TEST(Configuration, WhatIsNeededIsExchanged) {
   Tree tree = offline_cluster();
   auto wanted = configuration_of(tree);
-  // "fs" depends on a new disk instead of the old one, which goes.
+  // "fs" gets a new disk, and the old disk is deleted.
   wanted.resources["disk2"] = wanted.resources["disk"];
   wanted.resources.erase("disk");
   wanted.resources["disk2"]["Device"] = text_value("naa.6000");
@@ -197,7 +197,7 @@ TEST(Configuration, HistoryLeadsBack) {
   EXPECT_TRUE(tree.exists("resources/ip"));
 }
 
-// One update, within the limits of one; the way back to an earlier configuration is of the same kind.
+// An apply or a rollback is a single update, so it must fit the limits of a transaction.
 TEST(Configuration, AThousandGroupsFitIntoOneUpdate) {
   Configuration wanted = configuration_of(offline_cluster());
   for (int group = 0; group < 1000; ++group) {
@@ -229,7 +229,7 @@ TEST(Past, ChangesBetweenTwoTreesLeadFromOneToTheOther) {
   EXPECT_TRUE(changes_between(before, before).empty());
 }
 
-// The same file, applied on each node, must not make the disk change with the node.
+// A file must select the same disk on whichever node it is applied.
 TEST(Configuration, AFileMeansTheDiskThatItMeantAtFirst) {
   Tree tree = small_cluster();
   auto file = configuration_of(tree);

@@ -57,13 +57,13 @@ TEST(Access, NoWayRound) {
   EXPECT_EQ(judged(owner, Edit().unset("apps/pg", "Access")), ErrorCode::permission);
   EXPECT_EQ(judged(owner, Edit().set("apps/pg/x", "Access", std::vector<std::string>{"*=rw"})),
             ErrorCode::permission);
-  // A precondition would tell what the value is.
+  // A precondition would reveal the value.
   EXPECT_EQ(judged(other, Edit().require_equal("apps/pg/secret", "Key", text_value("xyz"))),
             ErrorCode::permission);
   EXPECT_EQ(judged(other, Edit().require_unchanged("apps/pg", Sequence{1})), ErrorCode::permission);
 }
 
-// The refusal would tell the password.
+// The error would reveal the password.
 TEST(Access, UsersCannotGuessParameters) {
   const Edit guess = Edit().require_equal("resources/db/Parameters", "Password", text_value("xyz"));
   EXPECT_EQ(judged(owner, guess), ErrorCode::permission);
@@ -71,7 +71,7 @@ TEST(Access, UsersCannotGuessParameters) {
   EXPECT_EQ(judged(owner, Edit().require_equal("resources/db", "Type", text_value("script"))), ErrorCode::ok);
 }
 
-// The core judges it between two heartbeats.
+// The check runs on the core's thread, between two heartbeats.
 TEST(Access, ManyExpectationsLookAtEachKeyOnce) {
   Edit keys;
   for (int i = 0; i < 60'000; ++i) keys.create("apps/key" + std::to_string(i));

@@ -74,7 +74,7 @@ TEST(Tree, AKeyIsUnchangedWhenNothingBelowItChanged) {
   EXPECT_FALSE(judge(tree, "a", 7));
 }
 
-// What has no room in a checkpoint keeps the log from being emptied, and then stops all updates.
+// A tree that does not fit in a checkpoint prevents log truncation, which eventually blocks all updates.
 TEST(Tree, TinyValuesCountAsTheyAreWritten) {
   Tree tree;
   Status room;
@@ -142,7 +142,7 @@ TEST(Tree, IsSerializedWithoutAMessage) {
   EXPECT_EQ(copy.digest(), tree.digest());
 }
 
-// In the order of the keys they stand before, between and behind a key and its children.
+// These names sort before, between and after a key and its children.
 TEST(Tree, DeletesNoKeyWithASimilarName) {
   Tree tree, others;
   Edit similar;
@@ -156,7 +156,7 @@ TEST(Tree, DeletesNoKeyWithASimilarName) {
   EXPECT_EQ(tree.key("p/a").values.size(), 1u);
 }
 
-// Members that count differently would judge differently what is too much.
+// All members must compute the same size, or they would disagree about the limits.
 TEST(Tree, AKeyThatIsThereTwiceCountsOnce) {
   Tree tree, once, twice;
   tree.apply(Edit().set("a", "x", "1").done(), Sequence{1});

@@ -108,7 +108,7 @@ TEST(Properties, Display) {
   EXPECT_EQ(display_property(*find_property(Scope::group, "", "FailbackWindowEnd"), Value()), "none");
 }
 
-// The whole cluster waits while the locker looks for what a client may have meant.
+// The whole cluster waits while the locker searches for a spelling suggestion.
 TEST(Properties, NoNameIsTooLongToBeRefusedQuickly) {
   const auto begin = std::chrono::steady_clock::now();
   auto refused = parse_property(Scope::resource, "", std::string(2'000'000, 'x'), in("1"));

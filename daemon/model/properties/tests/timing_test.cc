@@ -1,4 +1,4 @@
-// Timing over all legal settings: at the ends of the ranges and rules, and at random ones from a fixed seed.
+// Tests the timing at the extremes of the ranges and rules, and with random settings from a fixed seed.
 #include "model/properties/timing.h"
 
 #include <gtest/gtest.h>
@@ -30,8 +30,7 @@ std::string show(const Timing& t) {
 
 class Random {
  public:
-  // In steps of a millisecond, small values as likely as large ones, and the ends often: there the rules
-  // break.
+  // Returns whole milliseconds with a log-uniform distribution. Favours the limits, where the rules break.
   Duration between(Duration least, Duration most) {
     const uint64_t kind = engine_() % 8;
     if (kind < 2) return least;
@@ -47,7 +46,7 @@ class Random {
       t.*p.member = between(timing_least.*p.member, timing_most.*p.member);
     return t;
   }
-  // Legal, made in the order in which the rules depend on each other.
+  // Returns a legal setting, by satisfying the rules in their dependency order.
   Timing legal() {
     while (true) {
       Timing t = any();
@@ -162,7 +161,7 @@ TEST(Timing, EveryLegalSettingKeepsTheRelations) {
   EXPECT_GT(judged, static_cast<size_t>(random_settings) + 400);
 }
 
-// The compiler judges the corners only: no bound leaves the span that it has there.
+// The compiler checks only the corners, so every bound must have its extremes there.
 TEST(Timing, BoundsAreSmallestAndLargestAtCorners) {
   std::map<std::string_view, std::pair<Duration, Duration>> span;
   each_legal_corner([&](const Timing& t) {
@@ -205,7 +204,7 @@ TEST(Timing, ATakeoverWaitsForTheLeaseByAnyClock) {
   });
 }
 
-// A hint is "set A to 1 or more and B to 2 or more in one command, or C to 3 or less": the ways out.
+// Returns the settings in a hint: "Set A to 1 or more and B to 2 or more in one command, or C to 3 or less".
 std::vector<Timing> ways_out(const Timing& from, const std::string& hint) {
   std::vector<Timing> out;
   if (!hint.starts_with("set ")) return out;
@@ -291,7 +290,7 @@ TEST(Timing, RawTransactionsKeepItLegal) {
   Transaction transaction = Edit().set("cluster", "HeartbeatIntervalMs", uint64_t{500}).done();
   EXPECT_FALSE(keep_timing_legal(tree, &transaction));
 
-  // Two changes that are legal each, and illegal together: the second one does not find what it relied on.
+  // Each change is legal alone, but not both together. The precondition of the second change must fail.
   Transaction slower = Edit().set("cluster", "HeartbeatIntervalMs", uint64_t{300}).done();
   Transaction shorter = Edit().set("cluster", "LeaseMarginMs", uint64_t{150}).done();
   ASSERT_TRUE(keep_timing_legal(tree, &slower));
@@ -301,7 +300,7 @@ TEST(Timing, RawTransactionsKeepItLegal) {
   tree.apply(slower, Sequence{2});
   EXPECT_FALSE(tree.check(shorter));
 
-  // What does not concern the timing is left alone.
+  // Other transactions get no preconditions.
   Transaction other = Edit().set("cluster", "Description", "x").set("groups/g", "Owner", uint64_t{1}).done();
   ASSERT_TRUE(keep_timing_legal(tree, &other));
   EXPECT_EQ(other.preconditions_size(), 0);
@@ -322,8 +321,7 @@ bool mentions(const std::string& text, const std::string& name) {
   return false;
 }
 
-// What docs/reference/TIMING.md says of where a bound is used stays true, and what is used nowhere takes part
-// in a relation at least.
+// Each bound must appear in the files that the catalog lists, or at least in a relation.
 TEST(Timing, BoundsAreUsedWhereTheCatalogSays) {
   std::string related;
   for (auto list : {timing_relations(), fixed_relations(), timing_cautions()})
@@ -340,7 +338,7 @@ TEST(Timing, BoundsAreUsedWhereTheCatalogSays) {
 }
 
 TEST(Timing, TheCatalogKnowsEveryBound) {
-  // Parts of others, which are in the catalog.
+  // These are parts of other bounds in the catalog.
   std::string known = "with_drift address_refresh address_probe_interval monitor_silence_default ";
   for (const auto& b : timing_bounds()) known += std::string(b.name) + " ";
   for (const auto& f : fixed_times()) known += std::string(f.name.substr(0, f.name.find('.'))) + " ";
