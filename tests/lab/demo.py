@@ -44,6 +44,7 @@ def timeline(cluster: LabCluster, survivors: list, cut_wall_ms: float, first_rec
     """
     rows = []
     for node in survivors:
+        owner = json.loads(node.check("holdfast --json cluster status"))["groups"][0]["owner"]
         asked = time.time() * 1000
         theirs = float(node.check("date +%s%3N").strip())
         offset = (asked + time.time() * 1000) / 2 - theirs
@@ -62,7 +63,7 @@ def timeline(cluster: LabCluster, survivors: list, cut_wall_ms: float, first_rec
                 rows.append((at, node.name, f"updates resume ({obj})"))
             elif kind == "GROUP_OWNER":
                 rows.append((at, node.name, f"group {obj} assigned to {new} ({e['cause']})"))
-            elif kind == "RESOURCE_STATE" and new == "Online":
+            elif kind == "RESOURCE_STATE" and new == "Online" and node.name == owner:
                 rows.append((at, node.name, f"{obj} online"))
     if first_record_ms is not None:
         rows.append((first_record_ms, "client", "first record served again"))
