@@ -11,12 +11,15 @@
 
 namespace holdfast {
 
-constexpr uint32_t version = 3 + HOLDFAST_VERSION_OFFSET;
+constexpr uint32_t version = 4 + HOLDFAST_VERSION_OFFSET;
+// The oldest version does not follow the newest: nodes of every release can join for an upgrade. Only the simulated
+// releases drop old versions, so that the tests can reach the refusal.
+constexpr uint32_t oldest_version = HOLDFAST_VERSION_OFFSET == 0 ? 2 : version - 1;
 
 const uint32_t protocol_version_max = version;
-const uint32_t protocol_version_min = version - 1;
+const uint32_t protocol_version_min = oldest_version;
 const uint32_t functional_level_max = version;
-const uint32_t functional_level_min = version - 1;
+const uint32_t functional_level_min = oldest_version;
 
 uint32_t common_version(uint32_t their_min, uint32_t their_max) {
   uint32_t top = std::min(their_max, version);
