@@ -1,6 +1,7 @@
 """The database as applications and administrators use it, its history, and a quorum LUN that is damaged."""
 from __future__ import annotations
 
+import concurrent.futures
 import json
 import select
 import subprocess
@@ -220,3 +221,22 @@ def test_a_damaged_lun_loses_nothing():
             node.start()
         two.wait_members(two.nodes, 60)
         wait_for("n1 has all of it", lambda: n1.json("db", "get", "apps/shop") == {"Number": "29"})
+
+
+def test_independent_commands_succeed_side_by_side():
+    with Cluster(2) as c:
+        def create(client):
+            node = c.nodes[client % 2]
+            for i in range(10):
+                node.cli("group", "create", f"g{client}-{i}")
+
+        with concurrent.futures.ThreadPoolExecutor(10) as pool:
+            list(pool.map(create, range(10)))
+            assert len(c.nodes[0].status()["groups"]) == 100
+            # Commands that contradict each other do not all succeed.
+            same = list(pool.map(lambda i: c.nodes[i % 2].cli("group", "create", "same", "--json", check=False), range(10)))
+            assert sorted(done.returncode for done in same) == [0] + [1] * 9
+            assert all("already-exists" in done.stdout + done.stderr for done in same if done.returncode)
+            claims = list(pool.map(lambda i: c.nodes[i % 2].cli("db", "set", "groups/same", f"Description={i}", "--if", "Description=", "--yes",
+                                                                check=False), range(10)))
+            assert sorted(done.returncode for done in claims) == [0] + [1] * 9

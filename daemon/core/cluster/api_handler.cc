@@ -10,6 +10,7 @@
 #include "core/status/status.h"
 #include "model/database/refusal.h"
 #include "model/properties/bounds.h"
+#include "model/properties/fields.h"
 #include "model/properties/secrets.h"
 #include "model/properties/timing.h"
 #include "model/schema/schema.h"
@@ -17,7 +18,10 @@
 namespace holdfast::core {
 namespace {
 
-constexpr int attempts_max = 10;
+// A command is planned again for this long. Clients wait 10 s for an answer.
+constexpr Duration conflict_timeout = Duration::seconds(8);
+// The conflicting update may never commit, for example after a regroup.
+constexpr Duration conflict_pause = Duration::milliseconds(100);
 constexpr int supposed_commands_max = 256;  // Each command examines the whole cluster.
 constexpr uint32_t wait_ms_max = 3'600'000;
 
@@ -49,6 +53,12 @@ auto planner_of(const api::Apply& apply) {
                   "Cannot apply the change: it contains text that is not valid UTF-8");
     return plan_apply(tree, read, context);
   };
+}
+
+bool changes_structure(const Transaction& transaction) {
+  return std::ranges::any_of(transaction.changes(), [](const tree::Change& change) {
+    return change.key() == "cluster" && change.name() == cluster::Structure;
+  });
 }
 
 // A change of the cluster's own keys is validated on a copy of the whole database.
@@ -100,6 +110,7 @@ void ApiHandler::answer_done(uint64_t client, uint64_t id, const Status& status,
 
 void ApiHandler::on_closed(uint64_t client) {
   std::erase_if(waiting_, [&](const Waiting& w) { return w.call.client == client; });
+  std::erase_if(conflicted_, [&](const Conflicted& c) { return c.call.client == client; });
 }
 
 bool ApiHandler::may_ask(const ApiRequested& e) {
@@ -314,7 +325,8 @@ void ApiHandler::take_command(const ApiRequested& e) {
 }
 
 void ApiHandler::start(Call call) {
-  ++call.attempts;
+  if (call.received.is_never()) call.received = now_;
+  call.planned_on = around_.updates.committed();
   CommandContext with = context(call.who);
   if (!call.plan) {
     auto plan = plan_command(around_.core.tree(), call.command, with);
@@ -334,20 +346,51 @@ void ApiHandler::on_planned(const Planned& e) {
 }
 
 void ApiHandler::order(Call call, Result<CommandPlan> plan) {
-  if (!plan) return answer_error(call.client, call.id, plan.error());
-  if (plan->transaction.changes_size() == 0)
+  if (!plan || plan->transaction.changes_size() == 0) {
+    if (call.retried) retrying_ = false;
+    if (!plan) return answer_error(call.client, call.id, plan.error());
     return committed({std::move(call), std::move(*plan), around_.updates.committed().value});
+  }
+  // A stream of quick commands would otherwise invalidate a slow plan again and again.
+  if (!call.retried && (retrying_ || !conflicted_.empty()) && changes_structure(plan->transaction))
+    return conflicted_.push_back({std::move(call), now_});
   Transaction transaction = std::move(plan->transaction);
   std::string cause = plan->cause;
   around_.updates.submit(std::move(transaction), std::move(cause), now_,
                          [this, call = std::move(call), plan = std::move(*plan)](const Status& status,
                                                                                  Sequence sequence) mutable {
+                           if (call.retried) retrying_ = false;
                            if (status) return committed({std::move(call), std::move(plan), sequence.value});
-                           // A concurrent update has invalidated the plan, so plan again.
-                           if (status.error().code == ErrorCode::conflict && call.attempts < attempts_max)
-                             return start(std::move(call));
+                           if (status.error().code == ErrorCode::conflict)
+                             return on_conflict(std::move(call), status.error());
                            answer_error(call.client, call.id, status.error());
                          });
+}
+
+// A condition that the user gave fails in the next plan, because planning checks it.
+void ApiHandler::on_conflict(Call call, const Error& error) {
+  if (call.retried && now_ - call.received >= conflict_timeout)
+    return answer_error(
+        call.client, call.id,
+        {ErrorCode::conflict, 0,
+         fmt::format("Cannot make the change: other changes kept interfering for {} s ({})",
+                     conflict_timeout.ms() / 1000, error.message),
+         "Repeat the command. Show the other changes with: holdfast log"});
+  const auto place = call.retried ? conflicted_.begin() : conflicted_.end();
+  conflicted_.insert(place, {std::move(call), now_});
+}
+
+// The quorum owner reports a conflict before the other update has committed. Until then, a new plan would be
+// the same.
+void ApiHandler::retry_conflicted() {
+  while (!retrying_ && !conflicted_.empty()) {
+    const Conflicted& first = conflicted_.front();
+    if (first.call.planned_on == around_.updates.committed() && now_ < first.since + conflict_pause) return;
+    Call call = std::move(conflicted_.front().call);
+    conflicted_.pop_front();
+    call.retried = retrying_ = true;
+    start(std::move(call));
+  }
 }
 
 void ApiHandler::committed(Waiting waiting) {
@@ -402,6 +445,7 @@ bool ApiHandler::judge_waiting(Waiting& w) {
 }
 
 void ApiHandler::on_time() {
+  retry_conflicted();
   // A wait may examine all groups, and most steps change nothing that it depends on.
   const StateVersion state_version{around_.updates.committed(), around_.core.membership().view().epoch,
                                    around_.updates.ready()};
@@ -413,6 +457,7 @@ void ApiHandler::on_time() {
 Instant ApiHandler::next_deadline() const {
   Instant next = Instant::infinite();
   for (const auto& w : waiting_) next = std::min(next, w.check_at);
+  if (!retrying_ && !conflicted_.empty()) next = std::min(next, conflicted_.front().since + conflict_pause);
   return next;
 }
 
@@ -425,6 +470,8 @@ void ApiHandler::close(const std::string& why, bool ended) {
   const auto left = fail(ErrorCode::not_member, fmt::format("this node left the cluster: {}", why));
   for (const auto& [number, call] : being_planned_) answer_error(call.client, call.id, left.value());
   being_planned_.clear();
+  for (const auto& [call, since] : conflicted_) answer_error(call.client, call.id, left.value());
+  conflicted_.clear();
   for (const auto& w : waiting_) {
     const Wait& wait = w.plan.wait;
     const bool reached =

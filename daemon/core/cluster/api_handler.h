@@ -2,6 +2,7 @@
 // another thread as Output::Question.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -60,7 +61,14 @@ class ApiHandler {
     std::function<Result<CommandPlan>(const Tree&, const CommandContext&)> plan;
     std::string who;
     Instant deadline;
-    int attempts = 0;
+    Instant received;
+    Sequence planned_on;   // the newest committed update when the plan was made
+    bool retried = false;  // Taken from `conflicted_`.
+  };
+  // A command whose plan was invalidated by another update.
+  struct Conflicted {
+    Call call;
+    Instant since;
   };
   // A committed command whose client waits for its effect.
   struct Waiting {
@@ -92,6 +100,8 @@ class ApiHandler {
   void take_command(const ApiRequested& e);
   void start(Call call);
   void order(Call call, Result<CommandPlan> plan);
+  void on_conflict(Call call, const Error& error);
+  void retry_conflicted();
   void committed(Waiting waiting);
   bool judge_waiting(Waiting& waiting);  // Returns true if the client was answered.
   WaitResult judge_departure(const Wait& wait) const;
@@ -104,6 +114,9 @@ class ApiHandler {
   StateVersion judged_on_;
   std::map<uint64_t, Call> being_planned_;  // by number
   uint64_t next_planning_ = 1;
+  // Retried in order, one at a time, so that the commands of this node do not invalidate each other again.
+  std::deque<Conflicted> conflicted_;
+  bool retrying_ = false;
 };
 
 }  // namespace holdfast::core
