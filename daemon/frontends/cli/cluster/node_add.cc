@@ -127,16 +127,22 @@ int node_replace(Context& context, const NodeAddOptions& typed) {
                    fmt::format("If the node was already evicted, run: holdfast node add {}", typed.name)});
   NodeAddOptions o = typed;
   if (o.addresses.empty()) o.addresses.assign(node->addresses().begin(), node->addresses().end());
-  if (const auto addition = addition_of(o); !addition) return refuse(addition.error());
+  const auto addition = addition_of(o);
+  if (!addition) return refuse(addition.error());
+  api::Command eviction;
+  eviction.set_verb(api::Command::NODE_EVICT);
+  eviction.set_object(o.name);
+  eviction.set_force(o.force);
+  api::Apply dry_run;
+  dry_run.set_only_judge(true);
+  *dry_run.add_commands() = eviction;
+  *dry_run.add_commands() = *addition;
+  if (const auto valid = client->apply(dry_run, service_timeout); !valid) return refuse(valid.error());
   if (int no =
           confirm(context, fmt::format("This permanently removes the machine of node '{}' and revokes its "
                                        "certificate. A new machine can then join with its name and addresses",
                                        o.name)))
     return no;
-  api::Command eviction;
-  eviction.set_verb(api::Command::NODE_EVICT);
-  eviction.set_object(o.name);
-  eviction.set_force(o.force);
   if (const auto evicted = client->command(eviction, service_timeout); !evicted)
     return refuse(evicted.error());
   return node_add(context, o);
