@@ -80,6 +80,7 @@ Status write_config_file(const std::string& text, const std::string& path);
 // there is no such file, or it cannot be read.
 std::string peers_path(const NodeConfig& config);
 std::string to_toml(const std::vector<NodeConfig::Peer>& peers);
+std::string to_toml(const std::vector<NodeConfig::Network>& networks);
 std::vector<NodeConfig::Peer> known_peers(const NodeConfig& config);
 
 // The quorum on another device: with the login and the initiator name of the present one.
@@ -88,6 +89,9 @@ NodeConfig::Quorum quorum_on(const NodeConfig& config, const std::string& device
 std::string with_quorum(const std::string& text, const NodeConfig::Quorum& quorum);
 // As save_node_config(), for that alone.
 Status save_quorum(const NodeConfig::Quorum& quorum, const std::string& path);
+
+// Writes the networks and peers of `config` into the file. Other sections and all comment lines stay.
+Status save_networks(const NodeConfig& config, const std::string& path);
 
 // For commands that open a LUN on a host without a cluster.
 inline constexpr const char* probe_initiator_name = "iqn.2026-11.io.holdfast:probe";

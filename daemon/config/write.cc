@@ -28,15 +28,20 @@ std::string to_toml(const std::vector<NodeConfig::Peer>& peers) {
   return out;
 }
 
+std::string to_toml(const std::vector<NodeConfig::Network>& networks) {
+  std::string out;
+  for (const auto& n : networks)
+    out += "\n[[network]]\n" + line("name", quoted(n.name)) + line("address", quoted(n.address)) +
+           line("port", std::to_string(n.port));
+  return out;
+}
+
 std::string to_toml(const NodeConfig& c) {
   std::string out =
       "# Holdfast node configuration. For all options, see " HOLDFAST_DOC_DIR "/holdfast.toml.sample\n\n";
   out += "[cluster]\n" + line("id", quoted(c.cluster_id)) + line("name", quoted(c.cluster_name));
   out += "\n[node]\n" + line("name", quoted(c.node_name)) + line("id", std::to_string(c.node.value));
-  for (const auto& n : c.networks)
-    out += "\n[[network]]\n" + line("name", quoted(n.name)) + line("address", quoted(n.address)) +
-           line("port", std::to_string(n.port));
-  out += to_toml(c.peers);
+  out += to_toml(c.networks) + to_toml(c.peers);
   out += "\n[quorum]\n" + line("kind", quoted(c.quorum.kind)) + line("device", quoted(c.quorum.device));
   if (!c.quorum.initiator_name.empty()) out += line("initiator_name", quoted(c.quorum.initiator_name));
   out += "\n[watchdog]\n" + line("device", quoted(c.watchdog.device)) +

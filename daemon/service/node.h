@@ -23,6 +23,8 @@ class Node final : private MachinePort, private StepObserver {
   // Fails if the quorum device, a certificate, an address or a port cannot be used.
   Status start(FailedStopsByDirectory left);
   NodeRuntime& runtime() { return runtime_; }
+  // Shows a warning in the status until `why` is empty.
+  void report_configuration_problem(const std::string& why) { preflight_.notice("configuration", why); }
 
  private:
   std::function<void(core::Event)> poster();

@@ -6,6 +6,13 @@
 namespace holdfast {
 namespace {
 
+std::vector<NetworkConfig> networks_of(const NodeConfig& config) {
+  std::vector<NetworkConfig> networks;
+  networks.reserve(config.networks.size());
+  for (const auto& n : config.networks) networks.push_back({n.name, n.address, n.port});
+  return networks;
+}
+
 TransportConfig transport_config(const NodeConfig& config, Incarnation incarnation,
                                  const pki::Credentials& credentials) {
   TransportConfig t;
@@ -13,7 +20,7 @@ TransportConfig transport_config(const NodeConfig& config, Incarnation incarnati
   t.self = config.node;
   t.self_name = config.node_name;
   t.incarnation = incarnation;
-  for (const auto& n : config.networks) t.networks.push_back({n.name, n.address, n.port});
+  t.networks = networks_of(config);
   t.authority_pem = credentials.authority_pem;
   t.certificate_pem = credentials.own.certificate_pem;
   t.private_key_pem = credentials.own.private_key_pem;
@@ -38,8 +45,7 @@ PeerNetwork::PeerNetwork(asio::io_context& io, NodeRuntime& runtime, const pki::
           [](const std::string& why) { log(Priority::warning, why + ", ignoring"); }),
       transport_(io, transport_config(runtime.config(), runtime.core().config().incarnation, credentials),
                  *this) {
-  if (grant)
-    panic_notification_.emplace(grant, transport_, static_cast<int>(runtime.config().networks.size()));
+  if (grant) panic_notification_.emplace(grant, transport_);
 }
 
 PeerNetwork::~PeerNetwork() {
@@ -59,7 +65,8 @@ void PeerNetwork::set_peers(const std::vector<NodeConfig::Peer>& peers, const st
   list.reserve(peers.size());
   for (const auto& peer : peers) list.push_back({peer.node, peer.name, peer.addresses, peer.port});
   transport_.set_revoked(revoked);
-  transport_.set_peers(std::move(list));
+  if (const Status opened = transport_.set_networks(networks_of(runtime_.config()), std::move(list)); !opened)
+    log(Priority::error, opened.error().text());
   if (from_database) save_peers(peers);
 }
 

@@ -64,6 +64,7 @@ class Service final : private Supervisor::Host {
     HOLDFAST_TRY(const auto credentials, pki::load_credentials(supervisor_.config().tls_dir));
     node_ = std::make_unique<Node>(io_, supervisor_, credentials, std::move(adopted_->monitors));
     RETURN_IF_ERROR(node_->start(std::move(left)));
+    node_->report_configuration_problem(networks_problem_);
     idle_reason_ = "Rejoining the cluster";
     notify("READY=1");  // the socket answers; membership follows when the other nodes answer
     return {};
@@ -71,11 +72,21 @@ class Service final : private Supervisor::Host {
 
   // The disk of the configuration can hang. If the write is lost, the old LUN still leads to the new LUN.
   void save_quorum(const NodeConfig::Quorum& quorum) override {
-    WorkerThread("save quorum").post([quorum, path = config_path_] {
+    saver_.run([quorum, path = config_path_] {
       if (const Status saved = holdfast::save_quorum(quorum, path); !saved)
         log(Priority::warning, fmt::format("Cannot save the new quorum device in the configuration file: {}",
                                            saved.error().text()));
     });
+  }
+
+  // If the write is lost, the node learns the change again over a network that it still shares.
+  void save_networks(const NodeConfig& config) override {
+    saver_.run([config, path = config_path_] { return holdfast::save_networks(config, path); },
+               [this](const Status& saved) {
+                 if (!saved) log(Priority::error, saved.error().text());
+                 networks_problem_ = saved ? "" : saved.error().text();
+                 if (node_) node_->report_configuration_problem(networks_problem_);
+               });
   }
 
   void report_problem(const std::string& text) override {
@@ -124,6 +135,8 @@ class Service final : private Supervisor::Host {
   Supervisor supervisor_;
   const std::string config_path_;
   Background cleaner_{"cleanup", io_};
+  Background saver_{"save config", io_};
+  std::string networks_problem_;  // why holdfast.toml lacks the current networks
   WorkerThread notifier_{"notify", true};
   std::shared_ptr<AdoptableMonitors> adopted_;
   std::unique_ptr<Node> node_;

@@ -117,6 +117,10 @@ class NodeHost final : public Endpoint,
   void clean_up(std::function<void(Result<FailedStopsByDirectory>)> done) override;
   Status start_incarnation(FailedStopsByDirectory left) override;
   void destroy_incarnation() override;
+  void save_networks(const NodeConfig& config) override {
+    config_.networks = config.networks;
+    config_.peers = config.peers;
+  }
   void save_quorum(const NodeConfig::Quorum& quorum) override { config_.quorum = quorum; }
   void report_problem(const std::string& text) override { log(Priority::error, text); }
   void exit() override;

@@ -43,8 +43,8 @@ uint64_t NodePreflight::fingerprint_of(const core::Tree& tree) {
   return sum;
 }
 
-NodePreflight::NodePreflight(asio::io_context& io, NodeConfig config, monitor::Hello hello)
-    : results_(io), config_(std::move(config)), hello_(std::move(hello)) {
+NodePreflight::NodePreflight(asio::io_context& io, const NodeConfig& config, monitor::Hello hello)
+    : results_(io), config_(config), hello_(std::move(hello)) {
   hello_.set_state_dir(config_.state_dir);
 }
 

@@ -24,8 +24,8 @@ namespace holdfast {
 class NodePreflight {
  public:
   using ReadinessProblems = std::vector<core::ReadinessProblem>;
-  // `hello`: as monitors get it.
-  NodePreflight(asio::io_context& io, NodeConfig config, monitor::Hello hello);
+  // `config` must outlive this object. `hello`: as monitors get it.
+  NodePreflight(asio::io_context& io, const NodeConfig& config, monitor::Hello hello);
   ~NodePreflight() { results_.close(); }
 
   // Of the last look, and `known` beside it; sorted. Begins another look when it is time to, or other
@@ -47,7 +47,7 @@ class NodePreflight {
                    const std::function<void(Result<ReadinessProblems>)>& done);
 
   LoopQueue results_;
-  const NodeConfig config_;
+  const NodeConfig& config_;
   monitor::Hello hello_;
   ReadinessProblems found_;
   std::map<std::string, std::string> noticed_;

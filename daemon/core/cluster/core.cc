@@ -210,6 +210,21 @@ void Core::learn_roster(NodeId from, const wire::Roster& roster) {
   config_.peers.erase(config_.self);
   configured_ = read_configured();
   out_.roster = roster.tree();
+  follow_addresses(known);
+}
+
+// `nodes` must be current. A replica or a replayed log could undo the administrator's repair of
+// holdfast.toml.
+void Core::follow_addresses(const Tree& nodes) {
+  if (!nodes.get(node_path(config_.self), node::FollowsAddresses)) return;
+  auto wanted = addresses_of(nodes, config_.self);
+  if (wanted.empty() || wanted.size() > networks_max) return;
+  decltype(config_.networks) networks;
+  for (const auto& [network, address] : wanted) networks.emplace_back(network, address);
+  if (networks == config_.networks) return;
+  config_.networks = std::move(networks);
+  network_up_.clear();
+  out_.networks = std::move(wanted);
 }
 
 void Core::handle(const PeerDisconnected& e) {
@@ -339,6 +354,7 @@ void Core::obey_database() {
   const std::string own = node_path(config_.self);
   if (!updates_.ready()) return;
   if (functional_level() > functional_level_max) on_must_leave(too_old(functional_level()));
+  follow_addresses(tree());
   if (const auto* serving = std::get_if<Serving>(&life_);
       serving != nullptr && knows_database_ && !serving->takes_back_stop && tree().get(own, node::Stopping)) {
     begin_stopping("an administrator stopped the node");

@@ -126,6 +126,7 @@ class Core : private QuorumEvents,
   Duration stop_limit() const;
   void obey_timing();
   void obey_database();
+  void follow_addresses(const Tree& nodes);
   void offer_roster(NodeSet to);
   static std::string too_old(uint64_t level);
   Instant deadline() const;

@@ -22,6 +22,7 @@
 #include "model/database/access.h"
 #include "model/database/tree.h"
 #include "model/lun/files.h"
+#include "model/state/nodes.h"
 #include "proto/api.pb.h"
 #include "proto/disk.pb.h"
 #include "proto/monitor.pb.h"
@@ -111,6 +112,7 @@ struct Output {
   std::vector<Subscription> subscriptions;
   std::optional<std::string> quorum_device;  // A new quorum device, which the node must store.
   std::optional<tree::Tree> roster;          // The node list, received as a non-member.
+  std::optional<std::vector<NodeAddress>> networks;  // New networks of this node, which it must store.
   bool nodes_changed = false;                // addresses, ports or fingerprints in the database changed
   // timers
   Instant next_deadline = Instant::infinite();

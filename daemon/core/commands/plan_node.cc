@@ -11,19 +11,6 @@
 namespace holdfast::core {
 namespace {
 
-struct NodeAddress {
-  std::string network;
-  IpBytes ip;
-};
-
-std::optional<NodeAddress> parse_address(std::string_view text) {
-  auto equals = text.find('=');
-  if (equals == std::string_view::npos || !valid_component(text.substr(0, equals))) return std::nullopt;
-  auto ip = parse_ip(text.substr(equals + 1));
-  if (!ip) return std::nullopt;
-  return NodeAddress{std::string(text.substr(0, equals)), *ip};
-}
-
 bool is_sha256(std::string_view text) {
   return text.size() == 64 && std::all_of(text.begin(), text.end(), [](char c) {
            return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f');
@@ -31,75 +18,6 @@ bool is_sha256(std::string_view text) {
 }
 
 }  // namespace
-
-Result<std::vector<std::string>> Planner::new_addresses() {
-  const api::Property* p = given(node::Addresses);
-  auto addresses = p ? items_of(*p) : std::vector<std::string>();
-  if (addresses.empty())
-    return refuse(ErrorCode::invalid_argument, "the node has no Addresses",
-                  "Specify NETWORK=ADDRESS for each network");
-  if (addresses.size() > networks_max)
-    return refuse(
-        ErrorCode::full,
-        fmt::format("the node has {} addresses, but at most 8 networks are supported", addresses.size()));
-  std::vector<NodeAddress> mine;
-  for (const auto& text : addresses) {
-    auto address = parse_address(text);
-    if (!address)
-      return refuse(ErrorCode::invalid_argument, fmt::format("'{}' is not NETWORK=ADDRESS", text),
-                    "Write for example lan=192.0.2.7 or lan=2001:db8::7");
-    for (const auto& other : mine)
-      if (other.network == address->network)
-        return refuse(ErrorCode::invalid_argument, fmt::format("network '{}' is given twice", other.network));
-    mine.push_back(*address);
-  }
-  return addresses;
-}
-
-Status Planner::check_same_networks(const std::vector<std::string>& addresses) {
-  std::vector<NodeAddress> mine;
-  for (const auto& text : addresses) mine.push_back(*parse_address(text));
-  for (const auto& resource : tree_.children("resources")) {
-    if (tree_.get(resource_path(resource), resource::Type) != ip_address::type_name) continue;
-    const auto served = parse_ip(tree_.get(parameters_path(resource), ip_address::Address));
-    for (const auto& m : mine)
-      if (served == m.ip)
-        return refuse(
-            ErrorCode::already_exists,
-            fmt::format("the address on network '{}' belongs to resource '{}'", m.network, resource));
-  }
-  change_structure();
-  for (const auto& node : all_nodes(tree_)) {
-    std::vector<std::string> theirs;
-    for (const auto& text : tree_.get(node.key, node::Addresses)) {
-      auto address = parse_address(text);
-      if (!address) continue;
-      theirs.push_back(address->network);
-      auto same = std::find_if(mine.begin(), mine.end(),
-                               [&](const auto& m) { return m.network == address->network; });
-      if (same == mine.end())
-        return refuse(ErrorCode::invalid_argument,
-                      fmt::format("the node has no address on network '{}', which node '{}' uses",
-                                  address->network, node.name),
-                      "Give every node one address on each network");
-      if (is_ipv4(same->ip) != is_ipv4(address->ip))
-        return refuse(
-            ErrorCode::invalid_argument,
-            fmt::format("on network '{}', node '{}' uses the other IP version", address->network, node.name));
-      for (const auto& m : mine)
-        if (m.ip == address->ip)
-          return refuse(
-              ErrorCode::already_exists,
-              fmt::format("node '{}' already has that address on network '{}'", node.name, m.network));
-    }
-    for (const auto& m : mine)
-      if (!is_in(m.network, theirs))
-        return refuse(ErrorCode::invalid_argument,
-                      fmt::format("node '{}' has no address on network '{}'", node.name, m.network),
-                      "Give every node one address on each network");
-  }
-  return {};
-}
 
 Status Planner::node_add() {
   RETURN_IF_ERROR(only_properties({node::Addresses, node::Port, node::Fingerprint, node::EnrollmentHash,
@@ -119,10 +37,8 @@ Status Planner::node_add() {
     return refuse(ErrorCode::invalid_argument, "the name is not allowed",
                   "Use only letters, digits, '-', '.', '_'");
   HOLDFAST_TRY(auto addresses, new_addresses());
-  RETURN_IF_ERROR(check_same_networks(addresses));
 
-  uint64_t id = tree_.number("cluster", cluster::NextNode, 1);
-  for (const auto& node : all_nodes(tree_)) id = std::max(id, node.id.value + 1);
+  const uint64_t id = next_node_id(tree_);
   if (id > nodes_max)
     return refuse(
         ErrorCode::full,

@@ -42,6 +42,9 @@ Result<CommandPlan> Planner::plan() {
       {C::NODE_STOP, &Planner::node_stop},
       {C::NODE_EVICT, &Planner::node_evict},
       {C::NODE_MAINTENANCE, &Planner::node_maintenance},
+      {C::NETWORK_ADD, &Planner::network_add},
+      {C::NETWORK_SET, &Planner::network_set},
+      {C::NETWORK_REMOVE, &Planner::network_remove},
       {C::GROUP_CREATE, &Planner::group_create},
       {C::GROUP_DELETE, &Planner::group_delete},
       {C::GROUP_SET, &Planner::group_set},
@@ -106,6 +109,12 @@ std::string Planner::describe() const {
       return "evict node" + name;
     case C::NODE_MAINTENANCE:
       return fmt::format("set maintenance of node{}", name);
+    case C::NETWORK_ADD:
+      return "add network" + name;
+    case C::NETWORK_SET:
+      return "change addresses on network" + name;
+    case C::NETWORK_REMOVE:
+      return "remove network" + name;
     case C::GROUP_CREATE:
       return "create group" + name;
     case C::GROUP_DELETE:

@@ -1,6 +1,7 @@
 // The shared part of all command plans. It is internal to core/commands; see plan.h.
 #pragma once
 
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -10,6 +11,7 @@
 #include "core/failover/placement/placement_snapshot.h"
 #include "model/properties/property.h"
 #include "model/schema/objects.h"
+#include "model/state/nodes.h"
 #include "model/state/supervised.h"
 
 namespace holdfast::core {
@@ -37,14 +39,23 @@ class Planner {
   Status node_stop();
   Status node_evict();
   void free_group(const std::string& group, NodeId node);
-  Result<std::vector<std::string>> new_addresses();
-  Status check_same_networks(const std::vector<std::string>& addresses);
   Status check_drain(const NodeRecord& node);
   void wait_for_drain(Wait::Kind kind, NodeId node);
   std::vector<std::string> places_of(const NodeRecord& node) const;
   void take_former_places(NodeId now);
   void take_former_place(NodeId now, const std::string& place);
   Status forget_in_lists(const NodeRecord& node);
+  // plan_network.cc
+  using AddressTable = std::map<std::string, std::vector<NodeAddress>>;  // by node name
+  Status network_add();
+  Status network_set();
+  Status network_remove();
+  Result<AddressTable> addresses_to_change(bool network_exists) const;
+  Status check_all_nodes_up() const;
+  Status take_given_addresses(AddressTable* table) const;
+  Status check_addresses(const AddressTable& table) const;
+  Status store_addresses(const AddressTable& table);
+  Result<std::vector<std::string>> new_addresses();
   // plan_maintenance.cc
   Status node_maintenance();
   Status owner_not_in_maintenance(const std::string& group) const;

@@ -49,6 +49,8 @@ inline constexpr NumberField MaintenanceAsked{"MaintenanceAsked"}, MaintenanceSe
 inline constexpr NumberField AuthorityStep{"AuthorityStep"}, BackupTime{"BackupTime"};
 // The incarnation that wrote Joins, and the last Joins that was counted as a return for failback.
 inline constexpr NumberField JoinedAs{"JoinedAs"}, ReturnedJoins{"ReturnedJoins"};
+// Set by the `network` commands. The node then takes its own addresses from the database.
+inline constexpr FlagField FollowsAddresses{"FollowsAddresses"};
 inline constexpr TextField BackupProblem{"BackupProblem"};
 inline constexpr FlagField Draining{"Draining"}, Stopping{"Stopping"}, HasAuthorityKey{"HasAuthorityKey"};
 // Hash of the used token and its certificate request. It lets an interrupted `cluster join` ask again.

@@ -32,7 +32,7 @@ NUMBER(cluster, DefaultNetworkRole, 3, "role of new networks", .range(0, 3).left
 NUMBER(cluster, SecurityLevel, 2, "traffic between nodes is always encrypted", .range(2, 2).left_out("traffic between nodes is always encrypted"))
 
 TEXT(node, Name, "", "Name of the node", .by("holdfast node add"))
-LIST(node, Addresses, "One \"network=address\" entry per network", .by("holdfast node add"))
+LIST(node, Addresses, "One \"network=address\" entry per network", .by("holdfast network add | set | remove"))
 NUMBER(node, Port, 7420, "UDP and TCP port of holdfastd", .range(1, 65535).by("holdfast node add"))
 TEXT(node, Fingerprint, "", "SHA-256 fingerprint of the node certificate", .by("holdfast cluster join"))
 BOOLEAN(node, Paused, false, "Whether the node refuses new groups. A paused node keeps its current groups", .by("holdfast node pause | resume"))

@@ -42,6 +42,7 @@ bool is_node_state(std::string_view name) {
                           MaintenanceChanges,
                           Protection,
                           ProtectionCodes,
+                          FollowsAddresses,
                           Unreachable,
                           ReadinessProblems,
                           Fingerprint,

@@ -44,4 +44,24 @@ std::string node_name(const Tree& tree, NodeId id) {
   return name.empty() ? "node " + std::to_string(id.value) : name;
 }
 
+uint64_t next_node_id(const Tree& tree) {
+  uint64_t id = tree.number("cluster", cluster::NextNode, 1);
+  for (const auto& node : all_nodes(tree)) id = std::max(id, node.id.value + 1);
+  return id;
+}
+
+std::vector<NodeAddress> addresses_of(const Tree& tree, NodeId id) {
+  std::vector<NodeAddress> out;
+  for (const auto& entry : tree.get(node_path(id), node::Addresses))
+    if (const size_t equals = entry.find('='); equals != std::string::npos)
+      out.push_back({entry.substr(0, equals), entry.substr(equals + 1)});
+  return out;
+}
+
+std::string address_on(const Tree& tree, NodeId id, std::string_view network) {
+  for (auto& own : addresses_of(tree, id))
+    if (own.network == network) return std::move(own.address);
+  return {};
+}
+
 }  // namespace holdfast::core

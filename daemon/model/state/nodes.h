@@ -22,10 +22,21 @@ NodeId node_id_from(std::string_view text);
 // Returns the nodes in id order. Skips keys that are not ids, which check_schema() reports.
 std::vector<NodeRecord> all_nodes(const Tree& tree);
 NodeSet node_ids(const Tree& tree);
+// Returns the id that the next new node gets. It exceeds nodes_max when all ids are used.
+uint64_t next_node_id(const Tree& tree);
 // None when no node has this name.
 NodeId node_named(const Tree& tree, std::string_view name);
 inline constexpr const char* no_node = "no node";  // a fixed value of GROUP_OWNER events
 // "n1", or "node 7" when it has no name, or "no node".
 std::string node_name(const Tree& tree, NodeId id);
+
+struct NodeAddress {
+  std::string network, address;
+  bool operator==(const NodeAddress&) const = default;
+};
+// Returns the Addresses of a node, in their stored order.
+std::vector<NodeAddress> addresses_of(const Tree& tree, NodeId id);
+// Returns an empty string if the node has no address on the network.
+std::string address_on(const Tree& tree, NodeId id, std::string_view network);
 
 }  // namespace holdfast::core

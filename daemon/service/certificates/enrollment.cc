@@ -5,6 +5,7 @@
 #include "model/state/nodes.h"
 #include "pki/certificate_life.h"
 #include "service/certificates/renewal.h"
+#include "service/runtime/peer_directory.h"
 
 namespace holdfast {
 namespace {
@@ -15,18 +16,6 @@ bool same_secret(const std::string& a, const std::string& b) {
   unsigned char difference = 0;
   for (size_t i = 0; i < a.size(); ++i) difference |= static_cast<unsigned char>(a[i] ^ b[i]);
   return difference == 0;
-}
-
-// Addresses of a node in the order of `networks`.
-std::vector<std::string> ordered_addresses(const core::Tree& tree, const std::string& key,
-                                           const std::vector<NodeConfig::Network>& networks) {
-  std::vector<std::string> out;
-  for (const auto& network : networks) {
-    out.emplace_back();
-    for (const auto& text : tree.get(key, core::node::Addresses))
-      if (text.rfind(network.name + "=", 0) == 0) out.back() = text.substr(network.name.size() + 1);
-  }
-  return out;
 }
 
 }  // namespace
@@ -71,21 +60,12 @@ Result<EnrollmentPlan> plan_enrollment(const pki::EnrollAsk& ask, const core::Tr
   config.node_name = ask.node_name;
   config.node = ask.node;
   config.peers.clear();
-  auto addresses = ordered_addresses(tree, key, own.networks);
-  for (size_t i = 0; i < config.networks.size(); ++i) {
-    config.networks[i].address = addresses[i];
-    if (uint64_t port = tree.number(key, core::node::Port); port != 0)
-      config.networks[i].port = static_cast<uint16_t>(port);
+  for (auto& network : config.networks) {
+    network.address = core::address_on(tree, ask.node, network.name);
+    if (uint64_t port = tree.number(key, core::node::Port); port != 0) network.port = static_cast<uint16_t>(port);
   }
-  for (const auto& node : core::all_nodes(tree)) {
-    if (node.id == ask.node) continue;
-    NodeConfig::Peer peer;
-    peer.name = node.name;
-    peer.node = node.id;
-    peer.addresses = ordered_addresses(tree, node.key, own.networks);
-    peer.port = static_cast<uint16_t>(tree.number(node.key, core::node::Port, default_port));
-    config.peers.push_back(std::move(peer));
-  }
+  for (auto& [id, peer] : known_nodes(own, tree))
+    if (id != ask.node) config.peers.push_back(std::move(peer));
   if (config.quorum.kind == "lun" && config.quorum.device.rfind("iscsi://", 0) == 0)
     config.quorum.initiator_name = default_initiator_name(own.cluster_name, ask.node_name);
   if (config.quorum.kind == "local")

@@ -53,8 +53,8 @@ struct PanicNotification::Kernel {
   }
 };
 
-PanicNotification::PanicNotification(std::shared_ptr<gates::Grant> grant, Transport& transport, int networks)
-    : kernel_(std::make_shared<Kernel>()), transport_(transport), networks_(networks), lane_("last-gasp") {
+PanicNotification::PanicNotification(std::shared_ptr<gates::Grant> grant, Transport& transport)
+    : kernel_(std::make_shared<Kernel>()), transport_(transport), lane_("last-gasp") {
   kernel_->grant = std::move(grant);
   if (!restarts_after_panic())
     log(Priority::warning,
@@ -71,7 +71,7 @@ void PanicNotification::on_heartbeat(NodeId to, const std::string& payload, Inst
       {gates::Grant::End::restart, last_words(payload, false)}};  // its programs still run
   if (words[0].second.empty()) return;
   sealed = {key, now + keep};
-  for (int network = 0; network < networks_; ++network) {
+  for (int network = 0; network < static_cast<int>(networks_max); ++network) {
     for (const auto& [end, text] : words) {
       auto datagram = transport_.seal_last_datagram(to, network, text);
       if (!datagram) continue;

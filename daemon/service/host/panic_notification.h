@@ -17,7 +17,7 @@ namespace holdfast {
 
 class PanicNotification {
  public:
-  PanicNotification(std::shared_ptr<gates::Grant> grant, Transport& transport, int networks);
+  PanicNotification(std::shared_ptr<gates::Grant> grant, Transport& transport);
 
   // Of each heartbeat that goes out. Never blocks: the kernel is told on a thread of its own.
   void on_heartbeat(NodeId to, const std::string& payload, Instant now);
@@ -28,7 +28,6 @@ class PanicNotification {
   struct Kernel;
   std::shared_ptr<Kernel> kernel_;  // used by the lane
   Transport& transport_;
-  int networks_;
   struct Sealed {
     uint32_t key = 0;
     Instant until;

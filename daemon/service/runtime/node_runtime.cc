@@ -106,7 +106,8 @@ void NodeRuntime::step(core::Event& event) {
     watchdog_deferred_ = false;
     monitors_->watch();
   }
-  if (output.roster || output.nodes_changed) peers_->configure(ports_->network);
+  if (output.networks) change_networks(*output.networks);
+  if (output.roster || output.nodes_changed || output.networks) peers_->configure(ports_->network);
   ports_->observer.after_step(event, output);
 }
 
@@ -147,6 +148,23 @@ void NodeRuntime::execute(core::Output& o) {
   if (alive()) machine.set_timer(o.next_deadline);
   each(o.trace, [&](auto& text) { machine.log(Priority::info, text); });
   if (o.incarnation_ended && alive()) leave(*o.incarnation_ended);
+}
+
+void NodeRuntime::change_networks(const std::vector<core::NodeAddress>& addresses) {
+  const core::Tree& tree = peers_->best_tree();
+  const auto port =
+      static_cast<uint16_t>(tree.number(core::node_path(config_.node), core::node::Port, default_port));
+  std::string text;
+  config_.networks.clear();
+  for (const auto& [network, address] : addresses) {
+    config_.networks.push_back({network, address, port});
+    append_item(text, ", ", NetworkAddress{network, address}.text());
+  }
+  config_.peers.clear();
+  for (auto& [id, peer] : known_nodes(config_, tree))
+    if (id != config_.node) config_.peers.push_back(std::move(peer));
+  ports_->machine.log(Priority::notice, fmt::format("This node now uses the networks {}", text));
+  supervisor_.on_networks_changed(config_);
 }
 
 void NodeRuntime::leave(const core::IncarnationEnded& end) {

@@ -48,10 +48,11 @@ class NodeRuntime {
  private:
   void step(core::Event& event);
   void execute(core::Output& output);
+  void change_networks(const std::vector<core::NodeAddress>& addresses);
   void leave(const core::IncarnationEnded& end);
 
   Supervisor& supervisor_;
-  const NodeConfig config_;
+  NodeConfig config_;
   Options options_;
   std::unique_ptr<core::Core> core_;
   std::optional<PeerDirectory> peers_;

@@ -60,6 +60,12 @@ void Supervisor::on_quorum_replaced(const std::string& device) {
   host_.save_quorum(config_.quorum);
 }
 
+void Supervisor::on_networks_changed(const NodeConfig& changed) {
+  config_.networks = changed.networks;
+  config_.peers = changed.peers;
+  host_.save_networks(config_);
+}
+
 void Supervisor::on_ended(const core::IncarnationEnded& end) {
   failures_ = 0;
   stood_still_ = end.stood_still;

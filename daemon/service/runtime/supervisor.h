@@ -23,6 +23,7 @@ class Supervisor {
     virtual Status start_incarnation(FailedStopsByDirectory left) = 0;
     virtual void destroy_incarnation() = 0;
     virtual void save_quorum(const NodeConfig::Quorum& quorum) = 0;
+    virtual void save_networks(const NodeConfig& config) = 0;
     virtual void report_problem(const std::string& text) = 0;
     virtual void exit() = 0;
   };
@@ -37,6 +38,8 @@ class Supervisor {
   const NodeConfig& config() const { return config_; }
   bool stood_still() const { return stood_still_; }  // see core::IncarnationEnded
   void on_quorum_replaced(const std::string& device);
+  // Takes the networks and peers of `changed`.
+  void on_networks_changed(const NodeConfig& changed);
   void on_ended(const core::IncarnationEnded& end);
 
  private:

@@ -16,6 +16,7 @@ class Listener : public std::enable_shared_from_this<Listener> {
       : context_(context), network_(network), acceptor_(context.io), pause_(context.io) {}
   Status open(const asio::ip::address& local, uint16_t port);
   void close();
+  void set_network(int network) { network_ = network; }
 
  private:
   void accept();
@@ -25,7 +26,7 @@ class Listener : public std::enable_shared_from_this<Listener> {
   bool has_room_for(const std::string& stranger) const;
 
   Context& context_;
-  const int network_;
+  int network_;
   asio::ip::tcp::acceptor acceptor_;
   asio::steady_timer pause_;
   bool closed_ = false;

@@ -178,8 +178,10 @@ Verdict Session::judge_identity() {
   if (dialer_ && peer->second != link_)
     return {"wrong-node", fmt::format("node '{}' answers at the address of node '{}'", identity_.node_name,
                                       link_->config().name)};
-  if (!dialer_ && identity_.node >= context_.config.self)
+  if (!dialer_ && identity_.node >= context_.config.self) {
+    if (seems_ != identity_.node && !peer->second->active()) tell_stranger();
     return {"wrong-direction", "the node with the lower id must open the connection"};
+  }
   link_ = peer->second;
   return {};
 }

@@ -25,6 +25,23 @@ constexpr Duration tick_interval = Duration::milliseconds(30);
 constexpr Duration tick_quiet = Duration::milliseconds(100);  // while every session is quiet
 constexpr Duration tick_late = Duration::milliseconds(100);
 
+// The sockets of one local address. Their number changes when an earlier network is removed.
+struct Endpoint {
+  int number = 0;
+  asio::ip::address address;
+  std::shared_ptr<HeartbeatSocket> socket;
+  std::shared_ptr<Listener> listener;
+
+  void close() const {
+    socket->close();
+    listener->close();
+  }
+};
+
+bool same_endpoint(const NetworkConfig& a, const NetworkConfig& b) {
+  return a.local_address == b.local_address && a.port == b.port;
+}
+
 }  // namespace
 
 class Transport::Impl : public std::enable_shared_from_this<Transport::Impl> {
@@ -36,11 +53,13 @@ class Transport::Impl : public std::enable_shared_from_this<Transport::Impl> {
 
   Status start();
   void stop();
-  Status open_network(int number, std::vector<asio::ip::address>& addresses);
+  Status open_network(size_t number);
+  void watch_links();
+  Status set_networks(std::vector<NetworkConfig> networks, std::vector<PeerConfig> peers);
   void schedule_tick();
   void tick(Instant at);
   void receive(int network, const uint8_t* bytes, size_t size);
-  const char* open_datagram(int network, const uint8_t* bytes, size_t size, std::shared_ptr<PeerLink>& link,
+  const char* open_datagram(const uint8_t* bytes, size_t size, std::shared_ptr<PeerLink>& link,
                             SessionKeysPtr& keys, std::string& payload);
   void send_datagram(NodeId to, int network, std::string_view payload);
   std::optional<KeptDatagram> seal_last_datagram(NodeId to, int network, std::string_view payload);
@@ -65,8 +84,7 @@ class Transport::Impl : public std::enable_shared_from_this<Transport::Impl> {
   Instant tick_due_;
   Duration tick_pause_;  // between the last tick and that one
   bool running_ = false;
-  std::vector<std::shared_ptr<HeartbeatSocket>> sockets_;
-  std::vector<std::shared_ptr<Listener>> listeners_;
+  std::vector<std::unique_ptr<Endpoint>> endpoints_;  // by network number
   std::shared_ptr<LinkWatch> watch_;
 };
 
@@ -90,38 +108,82 @@ Status Transport::Impl::start() {
                             identity.node_name, identity.node.value, identity.cluster_id));
   HOLDFAST_TRY(context_->tls,
                make_tls_context(config.authority_pem, config.certificate_pem, config.private_key_pem));
-  std::vector<asio::ip::address> addresses;
-  for (int i = 0; i < static_cast<int>(config.networks.size()); ++i) {
-    Status opened = open_network(i, addresses);
+  endpoints_.resize(config.networks.size());
+  for (size_t i = 0; i < config.networks.size(); ++i) {
+    Status opened = open_network(i);
     if (!opened) {
       stop();
       return opened;
     }
   }
   running_ = true;
+  watch_links();
+  schedule_tick();
+  return {};
+}
+
+void Transport::Impl::watch_links() {
+  if (watch_) watch_->close();
+  std::vector<asio::ip::address> addresses;
+  for (const auto& endpoint : endpoints_) addresses.push_back(endpoint->address);
   watch_ = std::make_shared<LinkWatch>(context_->io, std::move(addresses),
                                        [context = context_](int network, bool up) {
                                          if (!context->stopped) context->events.on_network_state(network, up);
                                        });
   watch_->start();
-  schedule_tick();
-  return {};
 }
 
-Status Transport::Impl::open_network(int number, std::vector<asio::ip::address>& addresses) {
-  const NetworkConfig& network = context_->config.networks[static_cast<size_t>(number)];
+// Creates the endpoint even if it cannot be opened.
+Status Transport::Impl::open_network(size_t number) {
+  const NetworkConfig& network = context_->config.networks[number];
+  Endpoint& endpoint = *(endpoints_[number] = std::make_unique<Endpoint>());
+  endpoint.number = static_cast<int>(number);
+  endpoint.socket = std::make_shared<HeartbeatSocket>(
+      *context_, [this, &endpoint](const uint8_t* bytes, size_t size) { receive(endpoint.number, bytes, size); });
+  endpoint.listener = std::make_shared<Listener>(*context_, endpoint.number);
   asio::error_code error;
-  auto local = asio::ip::make_address(network.local_address, error);
+  endpoint.address = asio::ip::make_address(network.local_address, error);
   if (error)
     return fail(ErrorCode::invalid_argument,
                 fmt::format("the address '{}' of network '{}' is not an IP address", network.local_address,
                             network.name));
-  addresses.push_back(local);
-  sockets_.push_back(std::make_shared<HeartbeatSocket>(
-      *context_, [this, number](const uint8_t* bytes, size_t size) { receive(number, bytes, size); }));
-  RETURN_IF_ERROR(sockets_.back()->open(local, network.port));
-  listeners_.push_back(std::make_shared<Listener>(*context_, number));
-  return listeners_.back()->open(local, network.port);
+  Status opened = endpoint.socket->open(endpoint.address, network.port);
+  if (opened) opened = endpoint.listener->open(endpoint.address, network.port);
+  if (!opened) endpoint.close();
+  return opened;
+}
+
+Status Transport::Impl::set_networks(std::vector<NetworkConfig> networks, std::vector<PeerConfig> peers) {
+  if (!running_ || networks == context_->config.networks) {
+    set_peers(std::move(peers));
+    return {};
+  }
+  const auto before = std::exchange(context_->config.networks, networks);
+  auto old_endpoints = std::exchange(endpoints_, decltype(endpoints_)(networks.size()));
+  for (size_t old = 0; old < before.size(); ++old) {
+    const auto kept = std::ranges::find_if(networks, [&](const auto& n) { return same_endpoint(n, before[old]); });
+    if (kept == networks.end()) {
+      old_endpoints[old]->close();
+      continue;
+    }
+    const auto number = static_cast<int>(kept - networks.begin());
+    old_endpoints[old]->number = number;
+    old_endpoints[old]->listener->set_network(number);
+    endpoints_[static_cast<size_t>(number)] = std::move(old_endpoints[old]);
+  }
+  Status result;
+  for (size_t i = 0; i < endpoints_.size(); ++i)
+    if (Status opened = endpoints_[i] ? Status() : open_network(i); !opened) result = std::move(opened);
+  watch_links();
+  // Closing a session dials again, so the peers need their new addresses first.
+  const auto sessions = context_->sessions;
+  set_peers(std::move(peers));
+  for (const auto& session : sessions) {
+    const auto number = static_cast<size_t>(session->network());
+    if (number >= std::min(networks.size(), before.size()) || !same_endpoint(networks[number], before[number]))
+      session->close("the networks of this node have changed");
+  }
+  return result;
 }
 
 void Transport::Impl::stop() {
@@ -129,8 +191,8 @@ void Transport::Impl::stop() {
   running_ = false;
   tick_.cancel();
   if (watch_) watch_->close();
-  for (auto& socket : sockets_) socket->close();
-  for (auto& listener : listeners_) listener->close();
+  for (const auto& endpoint : endpoints_)
+    if (endpoint) endpoint->close();
   for_each_peer([](PeerLink& link) { link.stop(); });
   auto sessions = context_->sessions;
   for (auto& session : sessions) session->close("this node is stopping");
@@ -162,7 +224,7 @@ void Transport::Impl::receive(int network, const uint8_t* bytes, size_t size) {
   std::shared_ptr<PeerLink> link;
   SessionKeysPtr keys;
   std::string payload;
-  if (const char* refused = open_datagram(network, bytes, size, link, keys, payload))
+  if (const char* refused = open_datagram(bytes, size, link, keys, payload))
     return context_->count(refused);
   Instant at = now();
   link->heard(network, at, keys->window.reveals(keys->last_counter));
@@ -175,7 +237,7 @@ void Transport::Impl::receive(int network, const uint8_t* bytes, size_t size) {
 }
 
 // Null: it is genuine. Otherwise the counter of the reason.
-const char* Transport::Impl::open_datagram(int network, const uint8_t* bytes, size_t size,
+const char* Transport::Impl::open_datagram(const uint8_t* bytes, size_t size,
                                            std::shared_ptr<PeerLink>& link, SessionKeysPtr& keys,
                                            std::string& payload) {
   DatagramHeader header;
@@ -190,7 +252,6 @@ const char* Transport::Impl::open_datagram(int network, const uint8_t* bytes, si
   if (size > datagram_header_size + datagram_payload_max + datagram_tag_size) return "datagram-malformed";
   if (header.cluster_tag != cluster_tag_) return "datagram-wrong-cluster";
   if (header.to != context_->config.self) return "datagram-wrong-destination";
-  if (header.network != network) return "datagram-wrong-network";
   link = find(header.from);
   if (!link) return "datagram-unknown-node";
   keys = link->keys().find(header.key_id);
@@ -212,7 +273,7 @@ DatagramHeader Transport::Impl::header_to(NodeId to, int network) const {
 
 void Transport::Impl::send_datagram(NodeId to, int network, std::string_view payload) {
   auto link = find(to);
-  if (!running_ || !link || network < 0 || network >= static_cast<int>(sockets_.size()) ||
+  if (!running_ || !link || network < 0 || network >= static_cast<int>(endpoints_.size()) ||
       !link->address(network))
     return context_->count("datagram-not-sent-no-address");
   const SessionKeysPtr& keys = link->keys().sending();
@@ -220,7 +281,7 @@ void Transport::Impl::send_datagram(NodeId to, int network, std::string_view pay
   if (payload.size() > datagram_payload_max) return context_->count("datagram-not-sent-too-long");
   std::string datagram;
   keys->send.seal(header_to(to, network), payload, datagram);
-  sockets_[static_cast<size_t>(network)]->send(*link->address(network), link->config().port, datagram);
+  endpoints_[static_cast<size_t>(network)]->socket->send(*link->address(network), link->config().port, datagram);
 }
 
 std::optional<KeptDatagram> Transport::Impl::seal_last_datagram(NodeId to, int network,
@@ -272,6 +333,10 @@ void Transport::stop() {
 }
 void Transport::set_peers(std::vector<PeerConfig> peers) {
   impl_->set_peers(std::move(peers));
+}
+
+Status Transport::set_networks(std::vector<NetworkConfig> networks, std::vector<PeerConfig> peers) {
+  return impl_->set_networks(std::move(networks), std::move(peers));
 }
 
 void Transport::set_revoked(std::set<std::string> fingerprints) {

@@ -31,11 +31,12 @@ namespace holdfast {
 
 class ApiStream;
 
-// The index in TransportConfig::networks is the network's number, the same on all nodes of the cluster.
+// The index in TransportConfig::networks is the network's number on this node.
 struct NetworkConfig {
   std::string name;
   std::string local_address;  // IPv4 or IPv6 literal
   uint16_t port = 0;          // UDP and TCP
+  bool operator==(const NetworkConfig&) const = default;
 };
 
 struct PeerConfig {
@@ -93,7 +94,8 @@ class TransportEvents {
   // seconds.
   virtual void on_peer_refused(const std::string& who, const std::string& why) = 0;
   // Somebody was turned away who is not in the list, though its certificate says that it belongs to the
-  // cluster. It is known by the address from which it came; its port is taken to be this node's.
+  // cluster. It is known by the address from which it came; its port is taken to be this node's. Also called
+  // when a listed node without a session calls from an unlisted address.
   virtual void on_unknown_peer(const PeerConfig& stranger) = 0;
   // Once for every network after start(), then at each change of its interface or address.
   virtual void on_network_state(int network, bool carrier_up) = 0;
@@ -125,6 +127,9 @@ class Transport {
   // Replaces the list of nodes that may talk to this one. Sessions and keys of those that are gone end at
   // once.
   void set_peers(std::vector<PeerConfig> peers);
+  // Like set_peers(), but first replaces the networks of a started transport. Heartbeats continue on each
+  // address that stays. A network whose port cannot be opened carries nothing, and gives the error.
+  Status set_networks(std::vector<NetworkConfig> networks, std::vector<PeerConfig> peers);
   // Certificates that no longer count, by fingerprint. Their sessions and keys end at once.
   void set_revoked(std::set<std::string> fingerprints);
   // Replaces this node's certificate for new sessions; running ones go on.

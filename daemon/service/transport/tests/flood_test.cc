@@ -111,7 +111,7 @@ TEST(Flood, EachRefusalHasItsCounter) {
     const char* counter;
   } cases[] = {{0, 1, "datagram-malformed"},
                {4, 2, "datagram-version"},
-               {5, 1, "datagram-wrong-network"},
+               {5, 1, "datagram-bad-tag"},
                {6, 1, "datagram-wrong-cluster"},
                {9, 1, "datagram-wrong-destination"},
                {8, 4, "datagram-unknown-node"},
