@@ -96,6 +96,16 @@ std::string maintenance_warning(const Tree& tree, const NodeRecord& node, bool m
       head, end, node.name);
 }
 
+void warn_of_few_node_ids(const Tree& tree, api::Status* status) {
+  constexpr uint64_t spare_ids_min = 8;
+  const uint64_t used = std::min(next_node_id(tree) - 1, nodes_max);
+  if (nodes_max - used >= spare_ids_min) return;
+  warn(status, warning::node_ids_low, {},
+       fmt::format("the cluster has {} of its {} node ids left. Each added or replaced node uses a new id, "
+                   "so plan the move to a new cluster. Save the configuration with: holdfast cluster export",
+                   nodes_max - used, nodes_max));
+}
+
 void fill_nodes(const Tree& tree, NodeSet members, NodeId quorum_owner, api::Status* status) {
   for (const auto& node : all_nodes(tree)) {
     auto* out = status->add_nodes();
@@ -400,6 +410,7 @@ void fill_status(const Tree& tree, NodeSet members, NodeId self, NodeId quorum_o
     status->add_unsafe_settings(warning);
   }
   warn_of_lost_ca_key(tree, status);
+  warn_of_few_node_ids(tree, status);
   warn_of_missing_gates(status);
   warn_of_unprotected(tree, status);
   if (members.size() == 1 && all_nodes(tree).size() > 1)

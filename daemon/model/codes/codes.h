@@ -30,6 +30,7 @@ inline constexpr const char* new_resource_failed = "new-resource-failed";
 inline constexpr const char* node_away = "node-away";
 inline constexpr const char* node_down = "node-down";
 inline constexpr const char* node_draining = "node-draining";
+inline constexpr const char* node_ids_low = "node-ids-low";
 inline constexpr const char* node_leaving = "node-leaving";
 inline constexpr const char* node_maintenance = "node-maintenance";
 inline constexpr const char* node_not_joined = "node-not-joined";

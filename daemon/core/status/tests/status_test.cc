@@ -46,6 +46,20 @@ api::Status status_of(const Tree& tree, NodeSet members) {
   return status;
 }
 
+TEST(Status, WarnsWhenFewerThanEightNodeIdsRemain) {
+  const auto warning_with = [](uint64_t next_id) {
+    Tree tree = cluster();
+    tree.apply(Edit().set("cluster", "NextNode", next_id).done(), Sequence{3});
+    const api::Status status = status_of(tree, NodeSet(3));
+    for (const auto& warning : status.warning_details())
+      if (warning.code() == "node-ids-low") return warning.text();
+    return std::string();
+  };
+  EXPECT_EQ(warning_with(57), "");
+  EXPECT_THAT(warning_with(58), testing::HasSubstr("7 of its 64"));
+  EXPECT_THAT(warning_with(65), testing::HasSubstr("0 of its 64"));
+}
+
 TEST(Status, ANodeThatWasStoppedDoesNotLeaveForEver) {
   Tree tree = cluster();
   tree.apply(Edit().set("nodes/2", "Stopping", uint64_t{1}).done(), Sequence{3});
