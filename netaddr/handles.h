@@ -42,4 +42,9 @@ inline Result<Owned<nl_sock>> connect() {
   return socket;
 }
 
+inline tl::unexpected<Error> netlink_out_of_memory() {
+  return fail(ErrorCode::internal, "Cannot change the network configuration: this node is out of memory", 0,
+              "Check the memory with: free -h");
+}
+
 }  // namespace holdfast::netaddr::handles

@@ -17,7 +17,7 @@ namespace {
 
 Status take_up(nl_sock* socket, const Interface& interface) {
   Owned<rtnl_link> now(rtnl_link_alloc()), wanted(rtnl_link_alloc());
-  if (!now || !wanted) return fail(ErrorCode::internal, "Cannot allocate a netlink message");
+  if (!now || !wanted) return netlink_out_of_memory();
   rtnl_link_set_ifindex(now.get(), interface.index);
   rtnl_link_set_flags(wanted.get(), IFF_UP);
   if (int e = rtnl_link_change(socket, now.get(), wanted.get(), 0); e < 0)
@@ -54,7 +54,7 @@ Result<Interface> make_macvlan(const Interface& parent, const std::string& name,
   HOLDFAST_TRY(auto socket, connect());
   Owned<rtnl_link> link(rtnl_link_macvlan_alloc());
   Owned<nl_addr> address(nl_addr_build(AF_LLC, mac.data(), mac.size()));
-  if (!link || !address) return fail(ErrorCode::internal, "Cannot allocate a netlink message");
+  if (!link || !address) return netlink_out_of_memory();
   rtnl_link_set_link(link.get(), parent.index);
   rtnl_link_set_name(link.get(), name.c_str());
   rtnl_link_set_addr(link.get(), address.get());
@@ -80,7 +80,7 @@ Status delete_macvlan(const std::string& name, const std::string& mac) {
                 0, "Choose another name for OwnInterface");
   HOLDFAST_TRY(auto socket, connect());
   Owned<rtnl_link> link(rtnl_link_alloc());
-  if (!link) return fail(ErrorCode::internal, "Cannot allocate a netlink message");
+  if (!link) return netlink_out_of_memory();
   rtnl_link_set_ifindex(link.get(), there->index);
   if (int e = rtnl_link_delete(socket.get(), link.get()); e < 0 && -e != NLE_OBJ_NOTFOUND && -e != NLE_NODEV)
     return failed(fmt::format("Cannot delete interface {}", name), e);

@@ -50,7 +50,7 @@ Result<Interface> get_link(int index, const char* name) {
 Result<Owned<rtnl_addr>> make(int index, const Address& address, unsigned prefix) {
   Owned<rtnl_addr> out(rtnl_addr_alloc());
   Owned<nl_addr> local(nl_addr_build(address.family, address.bytes.data(), address.size()));
-  if (!out || !local) return fail(ErrorCode::internal, "Cannot allocate a netlink message");
+  if (!out || !local) return netlink_out_of_memory();
   nl_addr_set_prefixlen(local.get(), static_cast<int>(prefix));
   rtnl_addr_set_ifindex(out.get(), index);
   rtnl_addr_set_family(out.get(), address.family);
@@ -89,7 +89,7 @@ Result<Owned<rtnl_route>> route_to(nl_sock* socket, nl_addr* to) {
   head.rtm_dst_len = static_cast<uint8_t>(nl_addr_get_prefixlen(to));
   if (!question || nlmsg_append(question.get(), &head, sizeof head, NLMSG_ALIGNTO) < 0 ||
       nla_put_addr(question.get(), RTA_DST, to) < 0)
-    return fail(ErrorCode::internal, "Cannot allocate a netlink message");
+    return netlink_out_of_memory();
   rtnl_route* raw = nullptr;
   nl_socket_modify_cb(socket, NL_CB_VALID, NL_CB_CUSTOM, keep_route, &raw);
   int e = nl_send_auto(socket, question.get());
@@ -106,7 +106,7 @@ Result<Owned<rtnl_route>> route_to(nl_sock* socket, nl_addr* to) {
 Result<NextHop> next_hop(const Address& to) {
   HOLDFAST_TRY(auto socket, connect());
   Owned<nl_addr> target(nl_addr_build(to.family, to.bytes.data(), to.size()));
-  if (!target) return fail(ErrorCode::internal, "Cannot allocate a netlink address");
+  if (!target) return netlink_out_of_memory();
   HOLDFAST_TRY(auto route, route_to(socket.get(), target.get()));
   rtnl_nexthop* hop = rtnl_route_nexthop_n(route.get(), 0);
   nl_addr* gateway = rtnl_route_nh_get_gateway(hop);

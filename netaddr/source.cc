@@ -88,7 +88,7 @@ Found sort_routes(const std::vector<Owned<rtnl_route>>& all, const Interface& in
 
 Status add_twin(nl_sock* socket, rtnl_route* route, uint32_t priority, nl_addr* source) {
   Owned<rtnl_route> twin(reinterpret_cast<rtnl_route*>(nl_object_clone(reinterpret_cast<nl_object*>(route))));
-  if (!twin) return fail(ErrorCode::internal, "Cannot allocate a route");
+  if (!twin) return netlink_out_of_memory();
   rtnl_route_set_pref_src(twin.get(), source);
   rtnl_route_set_priority(twin.get(), priority);
   rtnl_route_set_protocol(twin.get(), made_by_us);
@@ -103,7 +103,7 @@ Status add_twin(nl_sock* socket, rtnl_route* route, uint32_t priority, nl_addr* 
 Status prefer_as_source(const Interface& interface, const Address& address) {
   HOLDFAST_TRY(auto socket, connect());
   Owned<nl_addr> source(nl_addr_build(address.family, address.bytes.data(), address.size()));
-  if (!source) return fail(ErrorCode::internal, "Cannot allocate a netlink address");
+  if (!source) return netlink_out_of_memory();
   HOLDFAST_TRY(const auto all, list_routes());
   Found found = sort_routes(all, interface, source.get());
   for (rtnl_route* route : found.ways) {

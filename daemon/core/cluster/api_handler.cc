@@ -432,7 +432,7 @@ bool ApiHandler::judge_waiting(Waiting& w) {
     answer(call.client, std::move(r));
   } else if (verdict.kind == WaitResult::Kind::failed) {
     answer_error(call.client, call.id,
-                 {ErrorCode::io, 0, w.plan.cause + ": " + verdict.why,
+                 {ErrorCode::io, 0, fmt::format("Cannot {}: {}", w.plan.cause, verdict.why),
                   "Check the state with: holdfast cluster status"});
   } else {
     answer_error(call.client, call.id,

@@ -12,9 +12,7 @@ Status remove_address(const LedgerEntry& entry) {
   fields >> interface >> slashed;
   size_t slash = slashed.find('/');
   if (slash == std::string::npos)
-    return fail(
-        ErrorCode::corrupt,
-        fmt::format("Cannot clean up: the cleanup record has an address without a prefix: {}", entry.key));
+    return damaged_cleanup_record(fmt::format("an address without a prefix: {}", entry.key));
   HOLDFAST_TRY(auto address, netaddr::Address::parse(slashed.substr(0, slash)));
   return netaddr::delete_address(interface, address,
                                  static_cast<unsigned>(atoi(slashed.c_str() + slash + 1)));
@@ -23,9 +21,7 @@ Status remove_address(const LedgerEntry& entry) {
 Status remove_interface(const LedgerEntry& entry) {
   const size_t space = entry.key.find(' ');
   if (space == std::string::npos)
-    return fail(
-        ErrorCode::corrupt,
-        fmt::format("Cannot clean up: the cleanup record has an interface without a MAC: {}", entry.key));
+    return damaged_cleanup_record(fmt::format("an interface without a MAC: {}", entry.key));
   return netaddr::delete_macvlan(entry.key.substr(0, space), entry.key.substr(space + 1));
 }
 

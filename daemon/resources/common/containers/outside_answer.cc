@@ -6,6 +6,7 @@
 #include "base/time/clock.h"
 #include "resources/common/containers/outside.h"
 #include "resources/common/containers/who.h"
+#include "sdk/cleanup.h"
 
 namespace holdfast::units {
 namespace {
@@ -84,8 +85,7 @@ Result<std::unique_ptr<Outside>> Outside::of_request(const std::string& note) {
       text.is_array() && text.size() > 3 && text[2].is_number_unsigned() &&
       std::all_of(text.begin() + 3, text.end(), [](const auto& word) { return word.is_string(); });
   if (!whole || !text[0].is_string() || !text[1].is_string())
-    return fail(ErrorCode::corrupt,
-                "Cannot clean up: the cleanup record has an unreadable container request");
+    return damaged_cleanup_record("an unreadable container request");
   Asked asked;
   asked.client = text[0].get<std::string>();
   asked.process.command = text[1].get<std::string>();

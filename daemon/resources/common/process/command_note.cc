@@ -1,4 +1,5 @@
 #include "resources/common/process/command_note.h"
+#include "sdk/cleanup.h"
 
 namespace holdfast::program {
 
@@ -18,11 +19,11 @@ Result<CommandNote> CommandNote::parse(const std::string& text) {
   for (auto& line : split(text, '\n')) {
     const char kind = line.empty() ? '\0' : line[0];
     if (kind != 'a' && kind != 'e')
-      return fail(ErrorCode::corrupt, "Cannot clean up: the cleanup record has an unreadable command");
+      return damaged_cleanup_record("an unreadable command");
     (kind == 'a' ? out.argv : out.environment).push_back(line.substr(1));
   }
   if (out.argv.empty() || !out.argv.front().starts_with("/"))
-    return fail(ErrorCode::corrupt, "Cannot clean up: the cleanup record has a command without a program");
+    return damaged_cleanup_record("a command without a program");
   return out;
 }
 
