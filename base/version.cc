@@ -12,8 +12,8 @@
 namespace holdfast {
 
 constexpr uint32_t version = 4 + HOLDFAST_VERSION_OFFSET;
-// The oldest version does not follow the newest: nodes of every release can join for an upgrade. Only the simulated
-// releases drop old versions, so that the tests can reach the refusal.
+// The oldest version does not follow the newest: nodes of every release can join for an upgrade. Only the
+// simulated releases drop old versions, so that the tests can reach the refusal.
 constexpr uint32_t oldest_version = HOLDFAST_VERSION_OFFSET == 0 ? 2 : version - 1;
 
 const uint32_t protocol_version_max = version;

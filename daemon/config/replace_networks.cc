@@ -46,8 +46,8 @@ Status save_networks(const NodeConfig& config, const std::string& path) {
   const Status written = write_networks(config, path);
   if (written) return {};
   return fail(written.error().code,
-              fmt::format("Cannot save the new networks in {}: {}. Edit the file, and restart holdfastd", path,
-                          written.error().text()));
+              fmt::format("Cannot save the new networks in {}: {}. Edit the file, and restart holdfastd",
+                          path, written.error().text()));
 }
 
 }  // namespace holdfast

@@ -115,10 +115,16 @@ Result<std::string> BoxKeys::seal(const std::string& bytes) const {
 
 Result<std::string> BoxKeys::open(const std::string& box) const {
   const char* restore_hint = "Restore the data from an earlier version or from a backup";
-  if (!is_box(box)) return fail(ErrorCode::corrupt, "Cannot decrypt checkpointed files or the CA key: the encrypted data has no valid header", 0, restore_hint);
+  if (!is_box(box))
+    return fail(ErrorCode::corrupt,
+                "Cannot decrypt checkpointed files or the CA key: the encrypted data has no valid header", 0,
+                restore_hint);
   if (box.size() < box_overhead_bytes || box.size() > content_bytes_max + box_overhead_bytes)
     return fail(ErrorCode::corrupt,
-                fmt::format("Cannot decrypt checkpointed files or the CA key: the encrypted data has an invalid size of {} bytes", box.size()), 0, restore_hint);
+                fmt::format("Cannot decrypt checkpointed files or the CA key: the encrypted data has an "
+                            "invalid size of {} bytes",
+                            box.size()),
+                0, restore_hint);
   if (const uint64_t version = get_le(as_u8(box) + 8, 2); version != format_version)
     return fail(ErrorCode::version,
                 fmt::format("the data is encrypted in format {}, but this release reads only format {}",
@@ -146,7 +152,10 @@ Result<std::string> BoxKeys::open(const std::string& box) const {
   if (EVP_CIPHER_CTX_ctrl(cipher.get(), EVP_CTRL_GCM_SET_TAG, tag_bytes, tag.data()) != 1 ||
       EVP_CipherFinal_ex(cipher.get(), none, &rest) != 1) {
     (void)openssl_error();  // there is none: the tag is simply another
-    return fail(ErrorCode::corrupt, "Cannot decrypt checkpointed files or the CA key: the encrypted data is damaged or was modified", 0, restore_hint);
+    return fail(
+        ErrorCode::corrupt,
+        "Cannot decrypt checkpointed files or the CA key: the encrypted data is damaged or was modified", 0,
+        restore_hint);
   }
   return out;
 }

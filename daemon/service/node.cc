@@ -69,7 +69,10 @@ std::shared_ptr<gates::Grant> open_grant(std::vector<AdoptableMonitor>& adopted)
     grant = gates::Grant::adopt(adopted.front().gates.release());
   if (grant) return std::move(*grant);
   log(Priority::notice,
-      fmt::format("Running without the kernel module's write gates, so an isolated node can write until the next owner reserves its disks: {}. To use the gates, run 'modprobe holdfast' and restart holdfastd outside node maintenance", grant.error().text()));
+      fmt::format("Running without the kernel module's write gates, so an isolated node can write until the "
+                  "next owner reserves its disks: {}. To use the gates, run 'modprobe holdfast' and restart "
+                  "holdfastd outside node maintenance",
+                  grant.error().text()));
   return nullptr;
 }
 

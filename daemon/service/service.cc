@@ -47,7 +47,9 @@ class Service final : private Supervisor::Host {
         return hello.cluster_id() == config.cluster_id && hello.node_id() == config.node.value;
       });
       for (const auto& why : adopted->lost)
-        log(Priority::error, fmt::format("{}. holdfastd stops the resources of that monitor, and starts its own groups again. Check them with: holdfast status", why));
+        log(Priority::error, fmt::format("{}. holdfastd stops the resources of that monitor, and starts its "
+                                         "own groups again. Check them with: holdfast status",
+                                         why));
       auto left =
           clear_all(config.monitor_program, config.monitor_dir(), config.state_dir, adopted->directories());
       // An online disk of an adopted monitor can look unused.

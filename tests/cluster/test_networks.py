@@ -102,7 +102,7 @@ def test_changed_networks_survive_restarts_and_reach_absent_and_new_nodes():
         n3.start()
         c.wait_members(c.nodes)
         wait_networks(c.nodes, {"b": "up", "c": "up"})
-        assert n3.json("cluster", "check")
+        assert n3.json("--config", str(n3.config), "cluster", "check")["sound"]
         for node in c.nodes:
             node.power_loss()
         add_subnet(c.nodes, "a", "10.98.1")

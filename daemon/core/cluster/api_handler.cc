@@ -370,12 +370,11 @@ void ApiHandler::order(Call call, Result<CommandPlan> plan) {
 // A condition that the user gave fails in the next plan, because planning checks it.
 void ApiHandler::on_conflict(Call call, const Error& error) {
   if (call.retried && now_ - call.received >= conflict_timeout)
-    return answer_error(
-        call.client, call.id,
-        {ErrorCode::conflict, 0,
-         fmt::format("Cannot make the change: other changes kept interfering for {} s ({})",
-                     conflict_timeout.ms() / 1000, error.message),
-         "Repeat the command. Show the other changes with: holdfast log"});
+    return answer_error(call.client, call.id,
+                        {ErrorCode::conflict, 0,
+                         fmt::format("Cannot make the change: other changes kept interfering for {} s ({})",
+                                     conflict_timeout.ms() / 1000, error.message),
+                         "Repeat the command. Show the other changes with: holdfast log"});
   const auto place = call.retried ? conflicted_.begin() : conflicted_.end();
   conflicted_.insert(place, {std::move(call), now_});
 }

@@ -110,10 +110,10 @@ struct Output {
   std::vector<Question> questions;
   std::vector<Planning> plannings;
   std::vector<Subscription> subscriptions;
-  std::optional<std::string> quorum_device;  // A new quorum device, which the node must store.
-  std::optional<tree::Tree> roster;          // The node list, received as a non-member.
+  std::optional<std::string> quorum_device;          // A new quorum device, which the node must store.
+  std::optional<tree::Tree> roster;                  // The node list, received as a non-member.
   std::optional<std::vector<NodeAddress>> networks;  // New networks of this node, which it must store.
-  bool nodes_changed = false;                // addresses, ports or fingerprints in the database changed
+  bool nodes_changed = false;  // addresses, ports or fingerprints in the database changed
   // timers
   Instant next_deadline = Instant::infinite();
   // trace

@@ -28,19 +28,19 @@ Status check_same_networks(const std::string& node, const std::vector<NodeAddres
   for (const auto& [network, address] : theirs) {
     const auto same = find_network(own, network);
     if (same == own.end())
-      return fail(ErrorCode::invalid_argument,
-                  fmt::format("node '{}' has no address on network '{}', which node '{}' uses", node, network,
-                              other),
-                  0,
-                  "Give every node one address on each network. To add a network, see: holdfast network add "
-                  "--help");
+      return fail(
+          ErrorCode::invalid_argument,
+          fmt::format("node '{}' has no address on network '{}', which node '{}' uses", node, network, other),
+          0,
+          "Give every node one address on each network. To add a network, see: holdfast network add "
+          "--help");
     const auto own_ip = parse_ip(same->address);
     const auto their_ip = parse_ip(address);
     if (own_ip && their_ip && is_ipv4(*own_ip) != is_ipv4(*their_ip))
-      return fail(ErrorCode::invalid_argument,
-                  fmt::format("nodes '{}' and '{}' use different IP versions on network '{}'", node, other,
-                              network),
-                  0, "Use only IPv4 or only IPv6 addresses on one network");
+      return fail(
+          ErrorCode::invalid_argument,
+          fmt::format("nodes '{}' and '{}' use different IP versions on network '{}'", node, other, network),
+          0, "Use only IPv4 or only IPv6 addresses on one network");
   }
   return {};
 }
@@ -56,8 +56,9 @@ Status Planner::check_addresses(const AddressTable& table) const {
         users[*ip] = fmt::format("resource '{}'", resource);
   for (const auto& [node, addresses] : table) {
     if (addresses.size() > networks_max)
-      return refuse(ErrorCode::full, fmt::format("the cluster would have {} networks, but at most {} are supported",
-                                                 addresses.size(), networks_max));
+      return refuse(ErrorCode::full,
+                    fmt::format("the cluster would have {} networks, but at most {} are supported",
+                                addresses.size(), networks_max));
     for (const auto& [network, address] : addresses) {
       const auto ip = parse_ip(address);
       if (!ip)
@@ -114,8 +115,9 @@ Result<Planner::AddressTable> Planner::addresses_to_change(bool network_exists) 
     exists = exists || find_network(own, object_) != own.end();
   }
   if (exists && !network_exists)
-    return refuse(ErrorCode::already_exists, "the network already exists",
-                  fmt::format("Change its addresses with: holdfast network set {} NODE=ADDRESS", shell_word(object_)));
+    return refuse(
+        ErrorCode::already_exists, "the network already exists",
+        fmt::format("Change its addresses with: holdfast network set {} NODE=ADDRESS", shell_word(object_)));
   if (!exists && network_exists)
     return refuse(ErrorCode::not_found, "the network does not exist",
                   "List the networks with: holdfast network list");
@@ -180,7 +182,8 @@ Status Planner::network_set() {
 Status Planner::network_remove() {
   RETURN_IF_ERROR(only_properties({}));
   HOLDFAST_TRY(auto table, addresses_to_change(true));
-  for (auto& [node, own] : table) std::erase_if(own, [&](const NodeAddress& a) { return a.network == object_; });
+  for (auto& [node, own] : table)
+    std::erase_if(own, [&](const NodeAddress& a) { return a.network == object_; });
   RETURN_IF_ERROR(store_addresses(table));
   return check_all_nodes_up();
 }

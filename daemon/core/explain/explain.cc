@@ -170,7 +170,10 @@ void fill_moves(const Tree& tree, const std::string& group, api::Explanation* ou
     if (change.question.empty()) continue;
     out->set_question(change.question);
     auto question = parse_question(change.question);
-    out->set_answer(question ? place(*question).text() : fmt::format("{}. Another release may have written it. Only this explanation is affected, so no action is needed", question.error().text()));
+    out->set_answer(question ? place(*question).text()
+                             : fmt::format("{}. Another release may have written it. Only this explanation "
+                                           "is affected, so no action is needed",
+                                           question.error().text()));
   }
 }
 

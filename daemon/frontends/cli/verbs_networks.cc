@@ -4,7 +4,8 @@
 namespace holdfast::cli {
 
 void add_network_verbs(CLI::App* root, Registry& registry) {
-  CLI::App* network = registry.noun(root, "network", "Add, renumber and remove the networks between the nodes");
+  CLI::App* network =
+      registry.noun(root, "network", "Add, renumber and remove the networks between the nodes");
   const auto options = std::make_shared<NetworkOptions>();
   const auto change = [&](const char* name, const char* help, const char* examples, auto action) {
     CLI::App* verb = registry.verb(network, name, help, examples, options, action);
@@ -20,7 +21,8 @@ void add_network_verbs(CLI::App* root, Registry& registry) {
       ->required();
   CLI::App* set = change("set", "Change the addresses of nodes on a network",
                          "  holdfast network set lan n1=203.0.113.11 n2=203.0.113.12", network_set);
-  set->add_option("ADDRESS", options->addresses, "NODE=ADDRESS for each node whose address changes")->required();
+  set->add_option("ADDRESS", options->addresses, "NODE=ADDRESS for each node whose address changes")
+      ->required();
   set->add_flag("--force", options->force, force);
   change("remove", "Stop using a network for heartbeats and updates", "  holdfast network remove backup",
          network_remove)

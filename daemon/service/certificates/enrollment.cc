@@ -62,7 +62,8 @@ Result<EnrollmentPlan> plan_enrollment(const pki::EnrollAsk& ask, const core::Tr
   config.peers.clear();
   for (auto& network : config.networks) {
     network.address = core::address_on(tree, ask.node, network.name);
-    if (uint64_t port = tree.number(key, core::node::Port); port != 0) network.port = static_cast<uint16_t>(port);
+    if (uint64_t port = tree.number(key, core::node::Port); port != 0)
+      network.port = static_cast<uint16_t>(port);
   }
   for (auto& [id, peer] : known_nodes(own, tree))
     if (id != ask.node) config.peers.push_back(std::move(peer));

@@ -38,7 +38,8 @@ bool PeerDirectory::add_unknown_peer(const NodeConfig::Peer& peer) {
   auto& addresses = known->second.addresses;
   bool changed = added;
   for (size_t i = 0; i < std::min(addresses.size(), peer.addresses.size()); ++i)
-    if (!peer.addresses[i].empty()) changed |= std::exchange(addresses[i], peer.addresses[i]) != peer.addresses[i];
+    if (!peer.addresses[i].empty())
+      changed |= std::exchange(addresses[i], peer.addresses[i]) != peer.addresses[i];
   if (changed) unknown_[peer.node] = known->second;
   return changed;
 }

@@ -17,7 +17,8 @@ class PeerDirectory {
   const core::Tree& best_tree() const { return live_.exists("nodes") ? live_ : stored_; }
   std::string name_of(NodeId id) const;
   Status learn_roster(const tree::Tree& roster);
-  // Accepts a node that was added or renumbered while this node was away. Returns false if that changes nothing.
+  // Accepts a node that was added or renumbered while this node was away. Returns false if that changes
+  // nothing.
   bool add_unknown_peer(const NodeConfig::Peer& peer);
   void configure(NetworkPort& network) const;
 

@@ -139,7 +139,8 @@ Status Transport::Impl::open_network(size_t number) {
   Endpoint& endpoint = *(endpoints_[number] = std::make_unique<Endpoint>());
   endpoint.number = static_cast<int>(number);
   endpoint.socket = std::make_shared<HeartbeatSocket>(
-      *context_, [this, &endpoint](const uint8_t* bytes, size_t size) { receive(endpoint.number, bytes, size); });
+      *context_,
+      [this, &endpoint](const uint8_t* bytes, size_t size) { receive(endpoint.number, bytes, size); });
   endpoint.listener = std::make_shared<Listener>(*context_, endpoint.number);
   asio::error_code error;
   endpoint.address = asio::ip::make_address(network.local_address, error);
@@ -161,7 +162,8 @@ Status Transport::Impl::set_networks(std::vector<NetworkConfig> networks, std::v
   const auto before = std::exchange(context_->config.networks, networks);
   auto old_endpoints = std::exchange(endpoints_, decltype(endpoints_)(networks.size()));
   for (size_t old = 0; old < before.size(); ++old) {
-    const auto kept = std::ranges::find_if(networks, [&](const auto& n) { return same_endpoint(n, before[old]); });
+    const auto kept =
+        std::ranges::find_if(networks, [&](const auto& n) { return same_endpoint(n, before[old]); });
     if (kept == networks.end()) {
       old_endpoints[old]->close();
       continue;
@@ -180,7 +182,8 @@ Status Transport::Impl::set_networks(std::vector<NetworkConfig> networks, std::v
   set_peers(std::move(peers));
   for (const auto& session : sessions) {
     const auto number = static_cast<size_t>(session->network());
-    if (number >= std::min(networks.size(), before.size()) || !same_endpoint(networks[number], before[number]))
+    if (number >= std::min(networks.size(), before.size()) ||
+        !same_endpoint(networks[number], before[number]))
       session->close("the networks of this node have changed");
   }
   return result;
@@ -224,8 +227,7 @@ void Transport::Impl::receive(int network, const uint8_t* bytes, size_t size) {
   std::shared_ptr<PeerLink> link;
   SessionKeysPtr keys;
   std::string payload;
-  if (const char* refused = open_datagram(bytes, size, link, keys, payload))
-    return context_->count(refused);
+  if (const char* refused = open_datagram(bytes, size, link, keys, payload)) return context_->count(refused);
   Instant at = now();
   link->heard(network, at, keys->window.reveals(keys->last_counter));
   keys->window.mark(keys->last_counter);
@@ -237,9 +239,8 @@ void Transport::Impl::receive(int network, const uint8_t* bytes, size_t size) {
 }
 
 // Null: it is genuine. Otherwise the counter of the reason.
-const char* Transport::Impl::open_datagram(const uint8_t* bytes, size_t size,
-                                           std::shared_ptr<PeerLink>& link, SessionKeysPtr& keys,
-                                           std::string& payload) {
+const char* Transport::Impl::open_datagram(const uint8_t* bytes, size_t size, std::shared_ptr<PeerLink>& link,
+                                           SessionKeysPtr& keys, std::string& payload) {
   DatagramHeader header;
   switch (decode_datagram_header(bytes, size, header)) {
     case DatagramCheck::malformed:
@@ -281,7 +282,8 @@ void Transport::Impl::send_datagram(NodeId to, int network, std::string_view pay
   if (payload.size() > datagram_payload_max) return context_->count("datagram-not-sent-too-long");
   std::string datagram;
   keys->send.seal(header_to(to, network), payload, datagram);
-  endpoints_[static_cast<size_t>(network)]->socket->send(*link->address(network), link->config().port, datagram);
+  endpoints_[static_cast<size_t>(network)]->socket->send(*link->address(network), link->config().port,
+                                                         datagram);
 }
 
 std::optional<KeptDatagram> Transport::Impl::seal_last_datagram(NodeId to, int network,

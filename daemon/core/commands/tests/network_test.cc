@@ -47,7 +47,8 @@ TEST(Networks, NeedOneUnusedAddressOnEachNode) {
     EXPECT_EQ(refusal_code(tree, network_with("san", unusable)), ErrorCode::invalid_argument) << unusable;
   for (const char* name : {"", "-san", "a=b", "a b"})
     EXPECT_EQ(refusal_code(tree, network_with(name, "10.0.0.3")), ErrorCode::invalid_argument) << name;
-  EXPECT_EQ(refusal_code(tree, Asked(Verb::NETWORK_ADD, "san").with("n1", "10.0.0.1")), ErrorCode::invalid_argument);
+  EXPECT_EQ(refusal_code(tree, Asked(Verb::NETWORK_ADD, "san").with("n1", "10.0.0.1")),
+            ErrorCode::invalid_argument);
   EXPECT_EQ(refusal_code(tree, Asked(Verb::NETWORK_SET, "lan").with("n9", "10.0.0.1")), ErrorCode::not_found);
   EXPECT_EQ(refusal_code(tree, Asked(Verb::NETWORK_REMOVE, "san")), ErrorCode::not_found);
 }

@@ -143,15 +143,17 @@ TEST(Refusals, Nodes) {
            "Cannot add node 'n4': 'lan=192.0.2' is not NETWORK=ADDRESS (Write for example lan=192.0.2.7 or "
            "lan=2001:db8::7)"},
           {Asked(C::NODE_ADD, "n4").with("Addresses", "wan=192.0.2.4"),
-           "Cannot add node 'n4': the node has no address on network 'lan', which node 'n1' uses (Give every "
-           "node one address on each network)"},
+           "Cannot add node 'n4': node 'n1' has no address on network 'wan', which node 'n4' uses (Give "
+           "every node one address on each network. To add a network, see: holdfast network add --help)"},
           {Asked(C::NODE_ADD, "n4").with("Addresses", "lan=192.0.2.4,x=10.0.0.1"),
-           "Cannot add node 'n4': node 'n1' has no address on network 'x' (Give every node one address on "
-           "each network)"},
+           "Cannot add node 'n4': node 'n1' has no address on network 'x', which node 'n4' uses (Give every "
+           "node one address on each network. To add a network, see: holdfast network add --help)"},
           {Asked(C::NODE_ADD, "n4").with("Addresses", "lan=2001:db8::4"),
-           "Cannot add node 'n4': on network 'lan', node 'n1' uses the other IP version"},
+           "Cannot add node 'n4': nodes 'n1' and 'n4' use different IP versions on network 'lan' (Use only "
+           "IPv4 or only IPv6 addresses on one network)"},
           {Asked(C::NODE_ADD, "n4").with("Addresses", "lan=192.0.2.2"),
-           "Cannot add node 'n4': node 'n2' already has that address on network 'lan'"},
+           "Cannot add node 'n4': address 192.0.2.2 would belong to node 'n2' on network 'lan' and to node "
+           "'n4' on network 'lan' (Choose an unused address)"},
           {Asked(C::NODE_ADD, "n4").with("Addresses", "lan=192.0.2.4").with("Fingerprint", "ab"),
            "Cannot add node 'n4': Fingerprint is not a SHA-256 hash (Use 64 hexadecimal digits)"},
           {Asked(C::NODE_ADD, "n4")

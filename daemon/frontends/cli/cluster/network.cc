@@ -30,8 +30,8 @@ Result<NodeAddresses> parse_node_addresses(const std::vector<std::string>& words
   for (const auto& word : words) {
     const size_t equals = word.find('=');
     if (equals == std::string::npos || equals == 0)
-      return fail(ErrorCode::invalid_argument, fmt::format("Cannot parse '{}': expected NODE=ADDRESS", word), 0,
-                  "Write for example n1=192.0.2.11");
+      return fail(ErrorCode::invalid_argument, fmt::format("Cannot parse '{}': expected NODE=ADDRESS", word),
+                  0, "Write for example n1=192.0.2.11");
     HOLDFAST_TRY(const auto parsed, parse_network_address("network" + word.substr(equals)));
     if (!out.emplace(word.substr(0, equals), parsed.address).second)
       return fail(ErrorCode::invalid_argument,
@@ -48,8 +48,8 @@ NodeAddresses addresses_on(const api::Status& status, const std::string& network
   return out;
 }
 
-api::Command network_command(api::Command::Verb verb, const std::string& network, const NodeAddresses& addresses,
-                             bool force) {
+api::Command network_command(api::Command::Verb verb, const std::string& network,
+                             const NodeAddresses& addresses, bool force) {
   api::Command command;
   command.set_verb(verb);
   command.set_object(network);
@@ -73,8 +73,9 @@ class NetworkChange {
     if (options_.force) return client_.command(command, service_timeout);
     HOLDFAST_TRY(const auto status, validate(command));
     const NodeAddresses before = addresses_on(status, options_.name);
-    const auto changed = std::ranges::count_if(
-        before, [&](const auto& old) { return addresses.contains(old.first) && addresses.at(old.first) != old.second; });
+    const auto changed = std::ranges::count_if(before, [&](const auto& old) {
+      return addresses.contains(old.first) && addresses.at(old.first) != old.second;
+    });
     if (changed == 0 && client::find_named(status.networks(), trial_network) == nullptr)
       return client_.command(command, service_timeout);
     if (addresses_on(status, trial_network) == addresses) return finish_renumbering(command);
@@ -88,7 +89,8 @@ class NetworkChange {
   Result<api::Response> remove(const NodeAddresses& /*addresses*/) {
     const auto command = network_command(api::Command::NETWORK_REMOVE, options_.name, {}, options_.force);
     HOLDFAST_TRY(const auto status, validate(command));
-    if (!options_.force && status.nodes_size() > 1 && !has_other_network(status)) return no_other_network("remove");
+    if (!options_.force && status.nodes_size() > 1 && !has_other_network(status))
+      return no_other_network("remove");
     return client_.command(command, service_timeout);
   }
 
@@ -112,9 +114,10 @@ class NetworkChange {
   }
 
   tl::unexpected<Error> no_other_network(const char* action) const {
-    return fail(ErrorCode::busy,
-                fmt::format("Cannot {} network '{}': no other network reaches all nodes", action, options_.name), 0,
-                "Add or repair another network first. Show the networks with: holdfast network list");
+    return fail(
+        ErrorCode::busy,
+        fmt::format("Cannot {} network '{}': no other network reaches all nodes", action, options_.name), 0,
+        "Add or repair another network first. Show the networks with: holdfast network list");
   }
 
   Result<api::Response> add_and_try(const std::string& network, const NodeAddresses& addresses) {
@@ -137,8 +140,9 @@ class NetworkChange {
     HOLDFAST_TRY(const bool works, wait_until_up(command.object()));
     if (works) return response;
     if (const auto undone = client_.command(undo, service_timeout); !undone)
-      return fail(fmt::format("Cannot undo the change of network '{}', which does not work", command.object()),
-                  undone.error());
+      return fail(
+          fmt::format("Cannot undo the change of network '{}', which does not work", command.object()),
+          undone.error());
     return fail(ErrorCode::io,
                 fmt::format("Cannot use the new addresses for network '{}': {}. The change was undone",
                             options_.name, problem_),
@@ -153,11 +157,13 @@ class NetworkChange {
     // Heartbeats from the earlier addresses count until they time out.
     const Instant settled = uptime_now() + core::timing_from(tree).heartbeat_timeout + network_poll;
     for (;;) {
-      std::this_thread::sleep_for(std::chrono::nanoseconds(std::max(network_poll, settled - uptime_now()).ns));
+      std::this_thread::sleep_for(
+          std::chrono::nanoseconds(std::max(network_poll, settled - uptime_now()).ns));
       HOLDFAST_TRY(const auto status, client_.overview(service_timeout));
       const api::NetworkStatus* network = client::find_named(status.networks(), name);
       if (network == nullptr)
-        return fail(ErrorCode::conflict, fmt::format("Cannot test network '{}': another command removed it", name));
+        return fail(ErrorCode::conflict,
+                    fmt::format("Cannot test network '{}': another command removed it", name));
       if (network->state() == "up") return true;
       problem_ = describe_problem(status, *network);
       if (uptime_now() > settled + network_trial) return false;

@@ -6,7 +6,7 @@
 #include "base/time/clock.h"
 #include "resources/common/containers/outside.h"
 #include "resources/common/containers/who.h"
-#include "sdk/cleanup.h"
+#include "resources/sdk/cxx/sdk/cleanup.h"
 
 namespace holdfast::units {
 namespace {

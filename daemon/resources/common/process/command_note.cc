@@ -1,5 +1,5 @@
 #include "resources/common/process/command_note.h"
-#include "sdk/cleanup.h"
+#include "resources/sdk/cxx/sdk/cleanup.h"
 
 namespace holdfast::program {
 
@@ -18,8 +18,7 @@ Result<CommandNote> CommandNote::parse(const std::string& text) {
   CommandNote out;
   for (auto& line : split(text, '\n')) {
     const char kind = line.empty() ? '\0' : line[0];
-    if (kind != 'a' && kind != 'e')
-      return damaged_cleanup_record("an unreadable command");
+    if (kind != 'a' && kind != 'e') return damaged_cleanup_record("an unreadable command");
     (kind == 'a' ? out.argv : out.environment).push_back(line.substr(1));
   }
   if (out.argv.empty() || !out.argv.front().starts_with("/"))
