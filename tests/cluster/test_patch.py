@@ -47,7 +47,7 @@ def test_it_stops_at_the_first_failure_and_says_how_to_go_on():
         broken = 'test ! -e "$HERE/broken" || { echo "no space left"; exit 100; }'
         n3.folder.joinpath("broken").touch()
         stopped = machines.holdfast(n1, "--yes", "cluster", "patch", "--no-reboot", "--", "sh", "-c", broken)
-        assert stopped.returncode == 1 and "node n3: the command exited with 100" in stopped.stderr, stopped
+        assert stopped.returncode == 1 and "node n3: the command exited with 100; done: n2" in stopped.stderr, stopped
         assert "n3 | no space left" in stopped.stdout and "--resume" in stopped.stderr
         assert {n["name"]: n["state_text"] for n in n1.status()["nodes"]} == {"n1": "Up", "n2": "Up", "n3": "Paused"}
         second = machines.holdfast(n2, "--yes", "cluster", "patch", "--", "true")

@@ -103,7 +103,7 @@ TEST(Forecast, IsWhatTheDirectorWouldDoAndChangesNothing) {
   fail_it.add_fail("n2");
   EXPECT_THAT(ask(fail_it), HasSubstr("no node would be left"));
   fail_it.add_fail("n9");
-  EXPECT_THAT(ask(fail_it), HasSubstr("'n9'"));
+  EXPECT_THAT(ask(fail_it), HasSubstr("there is no node 'n9'"));
 
   api::WhatIf order;
   *order.add_commands() = Asked(C::GROUP_MOVE, "web", "n3").command;

@@ -95,7 +95,7 @@ const std::vector<HostFault> host_faults = {
      "networks", "no address in 10.0.1.0/24", "ip -br address"},
     {"DiskIsNotSeen", [](auto& h) { h.facts.disks.erase(h.facts.disks.begin()); }, "disks",
      "does not see disk naa.6001aa", "iscsiadm"},
-    {"DiskOfAnotherSize", [](auto& h) { h.facts.disks[0].size_bytes = gib; }, "disks", "has 1024 MiB",
+    {"DiskOfAnotherSize", [](auto& h) { h.facts.disks[0].size_bytes = gib; }, "disks", "has 1024 MiB, but 20480 MiB",
      "--rescan"},
     {"FewerPaths", [](auto& h) { h.facts.disks[0].working_paths = 1; }, "disks", "1 working paths",
      "multipath"},

@@ -188,7 +188,7 @@ TEST(Patch, ACommandThatFailsLeavesTheNodeAwayAndCanBeSkipped) {
   c.end_with("100");
   c.begin([](PatchRecord& r) { r.done = {"n2", "n3"}; });
   EXPECT_EQ(c.run({"--resume"}), exit_failed);
-  EXPECT_THAT(c.cli.err.str(), HasSubstr("node n1: the command exited with 100"));
+  EXPECT_THAT(c.cli.err.str(), HasSubstr("node n1: the command exited with 100; done: n2, n3"));
   EXPECT_THAT(c.orders, ElementsAre("drain n1"));
   EXPECT_EQ(c.tree.text("patch", "Away"), "n1");
   ASSERT_EQ(c.run({"--skip"}), exit_ok) << c.cli.err.str();

@@ -64,7 +64,7 @@ TEST(Verbs, OptionsTakeTimesAsPropertiesDo) {
 TEST(Verbs, AWordThatIsNoVerbIsTold) {
   CliRun cli;
   EXPECT_EQ(cli({"--socket", "/tmp/x", "group", "onlien", "web"}), exit_usage);
-  EXPECT_NE(cli.err.str().find("'online'"), std::string::npos) << cli.err.str();
+  EXPECT_NE(cli.err.str().find("did you mean 'online'"), std::string::npos) << cli.err.str();
 }
 
 TEST(Verbs, ATypeTellsItsProperties) {
