@@ -43,7 +43,7 @@ def test_every_size(two, desk, pictures, width, dark):
     two.nodes[0].cli("group", "move", "web")
     desk.browser.size(width, 900, dark)
     page = desk.open()
-    views = {"": "Last events", "groups/web": "Candidate nodes", "failovers": "moved as an administrator asked", "changes": "Update",
+    views = {"": "Last events", "groups/web": "Candidate nodes", "failovers": "moved by an administrator", "changes": "Update",
              "quorum": "Registered keys", "check": "Check now"}
     for place, text in views.items():
         page.run(f"location.hash = '#/{place}'")
