@@ -124,7 +124,7 @@ TEST_F(NfsExport, IsNothingWithoutTheDaemonThatLetsClientsIn) {
   end_mountd();
   EXPECT_TRUE(m.wait_state("nfs", State::FAILED));
   const auto refused = online(m, {"*"});
-  EXPECT_NE(refused.message().find("rpc.mountd"), std::string::npos) << refused.message();
+  EXPECT_NE(refused.message().find("Cannot start rpc.mountd"), std::string::npos) << refused.message();
 }
 
 TEST_F(NfsExport, TheSweepTakesBackWhatAKilledMonitorLeft) {
