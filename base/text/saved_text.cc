@@ -2,8 +2,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <nlohmann/json.hpp>
-#include <sstream>
 
 #include "base/text/utf8.h"
 
@@ -27,15 +25,16 @@ void append(uint32_t character, std::string* out) {
 }
 
 // Drops an incomplete code unit at the end.
-std::string from_utf16(const std::string& bytes, size_t at, bool little) {
+std::string from_utf16(const std::string& bytes, bool little) {
   std::string out;
   const auto unit = [&](size_t i) -> uint32_t {
     const auto first = static_cast<uint8_t>(bytes[i]), second = static_cast<uint8_t>(bytes[i + 1]);
     return little ? first | second << 8 : first << 8 | second;
   };
-  for (; at + 1 < bytes.size(); at += 2) {
+  for (size_t at = 0; at + 1 < bytes.size(); at += 2) {
     uint32_t character = unit(at);
-    if (character >= 0xd800 && character < 0xdc00 && at + 3 < bytes.size()) {
+    // A surrogate without its partner becomes invalid UTF-8, which the caller refuses.
+    if ((character & 0xfc00) == 0xd800 && at + 3 < bytes.size() && (unit(at + 2) & 0xfc00) == 0xdc00) {
       at += 2;
       character = 0x10000 + ((character - 0xd800) << 10) + (unit(at) - 0xdc00);
     }
@@ -44,55 +43,62 @@ std::string from_utf16(const std::string& bytes, size_t at, bool little) {
   return out;
 }
 
+// Replaces "\r\n" and a single '\r' by '\n'.
+void unify_line_ends(std::string* text) {
+  size_t kept = text->find('\r');
+  if (kept == std::string::npos) return;
+  char* const data = text->data();
+  for (size_t at = kept; at < text->size(); ++at) {
+    if (data[at] != '\r')
+      data[kept++] = data[at];
+    else if (data[at + 1] != '\n')
+      data[kept++] = '\n';
+  }
+  text->resize(kept);
+}
+
 }  // namespace
 
 Result<std::string> text_of(std::string bytes, const std::string& file) {
-  if (bytes.starts_with("\xef\xbb\xbf")) bytes.erase(0, 3);
+  constexpr std::string_view byte_order_mark = "\xef\xbb\xbf";
   const auto zero = [&](size_t i) { return i < bytes.size() && bytes[i] == 0; };
-  if (bytes.starts_with("\xff\xfe"))
-    bytes = from_utf16(bytes, 2, true);
-  else if (bytes.starts_with("\xfe\xff"))
-    bytes = from_utf16(bytes, 2, false);
-  else if (zero(1) && zero(3))  // no byte order mark, but the text starts with ASCII
-    bytes = from_utf16(bytes, 0, true);
-  else if (zero(0) && zero(2))
-    bytes = from_utf16(bytes, 0, false);
-  // Lines that end with a carriage return alone, as old systems save them.
-  if (bytes.find('\n') == std::string::npos) std::replace(bytes.begin(), bytes.end(), '\r', '\n');
+  // Without a byte order mark, UTF-16 is recognized by the ASCII characters at its start.
+  const bool little = bytes.starts_with("\xff\xfe") || (!zero(0) && zero(1) && zero(3));
+  const bool big = bytes.starts_with("\xfe\xff") || (zero(0) && !zero(1) && zero(2));
+  if (little || big) bytes = from_utf16(bytes, little);
+  size_t marks = 0;
+  while (std::string_view(bytes).substr(marks).starts_with(byte_order_mark)) marks += byte_order_mark.size();
+  bytes.erase(0, marks);
+  unify_line_ends(&bytes);
+  const auto refuse = [&](size_t at, const char* problem) {
+    const auto line = 1 + std::ranges::count(std::string_view(bytes).substr(0, at), '\n');
+    return fail(error_at(file, static_cast<size_t>(line), problem, "Save the file as UTF-8 text"));
+  };
+  if (const size_t at = bytes.find('\0'); at != std::string::npos)
+    return refuse(at, "expected text, found a zero byte");
   const std::string readable = to_utf8(bytes);
   if (readable == bytes) return bytes;
-  const auto wrong = std::mismatch(bytes.begin(), bytes.end(), readable.begin()).first;
-  return fail(ErrorCode::invalid_argument,
-              fmt::format("{}:{}: invalid UTF-8", file, 1 + std::count(bytes.begin(), wrong, '\n')), 0,
-              "Save the file as UTF-8");
+  return refuse(static_cast<size_t>(std::ranges::mismatch(bytes, readable).in1 - bytes.begin()),
+                "invalid UTF-8");
 }
 
-Error json_trouble(const std::string& text, const std::string& file) {
-  std::string what = "invalid JSON";
-  size_t at = 0;
-  try {
-    [[maybe_unused]] const auto parsed = nlohmann::json::parse(text);
-  } catch (const nlohmann::json::parse_error& error) {
-    const std::string_view said = error.what();
-    at = std::min(error.byte, text.size());
-    // "[json.exception…] parse error at line 1, column 9: syntax error while parsing value - unexpected …"
-    if (const size_t detail = said.find(" - "); detail != said.npos)
-      what += ": " + std::string(said.substr(detail + 3));
+std::vector<TextLine> nonblank_lines(std::string_view text) {
+  std::vector<TextLine> lines;
+  for (size_t number = 1; !text.empty(); ++number) {
+    const std::string_view line = text.substr(0, text.find('\n'));
+    if (!trim(line).empty()) lines.push_back({number, std::string(line)});
+    text.remove_prefix(std::min(line.size() + 1, text.size()));
   }
-  const auto line = 1 + std::count(text.begin(), text.begin() + static_cast<ptrdiff_t>(at), '\n');
-  return {ErrorCode::invalid_argument, 0, file + ":" + std::to_string(line) + ": " + what, ""};
+  return lines;
 }
 
-Error toml_trouble(const std::string& text, const std::string& file, size_t line, const std::string& said) {
-  std::istringstream lines(text);
-  std::string wrong;
-  for (size_t i = 0; i < line; ++i) std::getline(lines, wrong);
-  const bool plain =
-      std::all_of(wrong.begin(), wrong.end(), [](char c) { return static_cast<unsigned char>(c) < 0x80; });
-  return {ErrorCode::invalid_argument, 0, file + ":" + std::to_string(line) + ": " + said,
-          plain
-              ? "Use TOML syntax: [section], name = \"text\", lists in [ ]"
-              : "Use ASCII for names and numbers, and plain quotes (\" or ') instead of typographic quotes"};
+Error error_at(const std::string& file, size_t line, const std::string& problem, std::string hint) {
+  return {ErrorCode::invalid_argument, 0, fmt::format("{}:{}: {}", file, line, problem), std::move(hint)};
+}
+
+std::string excerpt(std::string_view value) {
+  constexpr size_t bytes_max = 100;
+  return to_utf8(value, bytes_max) + (value.size() > bytes_max ? "…" : "");
 }
 
 }  // namespace holdfast

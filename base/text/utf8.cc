@@ -1,5 +1,6 @@
 #include "base/text/utf8.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <cstdio>
 
@@ -40,11 +41,23 @@ bool deceives(uint32_t c) {
          (c >= 0x2028 && c <= 0x202e) || (c >= 0x2066 && c <= 0x2069);
 }
 
+// Moves the leading bytes from `lowest` to '~' to `out`. Most text is ASCII, and needs no decoding.
+void move_ascii(char lowest, std::string_view* text, std::string* out, size_t bytes_max) {
+  const char* const begin = text->data();
+  const char* const limit = begin + std::min(text->size(), bytes_max - out->size());
+  const char* end = begin;
+  while (end != limit && *end >= lowest && *end <= '~') ++end;
+  out->append(begin, end);
+  text->remove_prefix(static_cast<size_t>(end - begin));
+}
+
 }  // namespace
 
 std::string to_utf8(std::string_view text, size_t bytes_max) {
   std::string out;
   while (!text.empty()) {
+    move_ascii('\t', &text, &out, bytes_max);
+    if (text.empty()) break;
     const size_t known = character_bytes(text), size = known == 0 ? 1 : known;
     if (out.size() + size > bytes_max) break;
     if (known == 0)
@@ -59,6 +72,8 @@ std::string to_utf8(std::string_view text, size_t bytes_max) {
 std::string in_one_line(std::string_view text, size_t bytes_max) {
   std::string out;
   for (std::string_view left = text; !left.empty();) {
+    move_ascii(' ', &left, &out, bytes_max);
+    if (left.empty()) break;
     const size_t known = character_bytes(left), size = known == 0 ? 1 : known;
     std::string shown = known == 0 ? "?" : std::string(left.substr(0, size));
     if (const uint32_t c = known == 0 ? 0x3f : character_at_front(left, size); deceives(c)) {

@@ -1,9 +1,8 @@
 #include <cstring>
 #include <set>
 
-#include "base/io/read_file.h"
+#include "base/io/user_file.h"
 #include "base/text/nearest.h"
-#include "base/text/saved_text.h"
 #include "base/time/time_units.h"
 #include "config/node_config.h"
 #include "config/toml.h"
@@ -80,7 +79,7 @@ class Reader {
       return fallback;
     }
     if (!node->is_string()) {
-      reject(node, fmt::format("option '{}' must be a quoted string", name));
+      reject(node, fmt::format("option '{}' must be a quoted string, found {}", name, toml_spelling(*node)));
       return fallback;
     }
     std::string value = **node->as_string();
@@ -96,7 +95,8 @@ class Reader {
       return fallback;
     }
     if (!node->is_integer() || **node->as_integer() < low || **node->as_integer() > high) {
-      reject(node, fmt::format("option '{}' must be a number from {} to {}", name, low, high));
+      reject(node, fmt::format("option '{}' must be a number from {} to {}, found {}", name, low, high,
+                               toml_spelling(*node)));
       return fallback;
     }
     return **node->as_integer();
@@ -113,8 +113,9 @@ class Reader {
       given = 0;
     if (given >= static_cast<uint64_t>(low) && given <= static_cast<uint64_t>(high))
       return static_cast<int64_t>(given);
-    reject(node, fmt::format("option '{}' must be a time from {} to {} seconds, such as 60 or \"2m\"", name,
-                             low, high));
+    reject(node,
+           fmt::format("option '{}' must be a time from {} to {} seconds, such as 60 or \"2m\", found {}",
+                       name, low, high, toml_spelling(*node)));
     return fallback;
   }
 
@@ -128,14 +129,16 @@ class Reader {
     std::vector<std::string> out;
     const toml::array* array = node->as_array();
     if (!array) {
-      reject(node, fmt::format("option '{}' must be a list, written [\"…\", \"…\"]", name));
+      reject(node, fmt::format("option '{}' must be a list, written [\"…\", \"…\"], found {}", name,
+                               toml_spelling(*node)));
       return fallback;
     }
     for (auto&& item : *array) {
       if (item.is_string())
         out.push_back(**item.as_string());
       else
-        reject(&item, fmt::format("option '{}' must contain only quoted strings", name));
+        reject(&item, fmt::format("option '{}' must contain only quoted strings, found {}", name,
+                                  toml_spelling(item)));
     }
     return out;
   }
@@ -308,13 +311,7 @@ void read_paths(Reader& r, const toml::table& root, NodeConfig& c) {
 }  // namespace
 
 Result<NodeConfig> parse_node_config(std::string_view text, const std::string& name_for_errors) {
-  toml::parse_result parsed = toml::parse(text, name_for_errors);
-  if (!parsed) {
-    const auto& e = parsed.error();
-    return fail(toml_trouble(std::string(text), name_for_errors, e.source().begin.line,
-                             std::string(e.description())));
-  }
-  const toml::table& root = parsed.table();
+  HOLDFAST_TRY(const toml::table root, parse_toml(text, name_for_errors));
   Reader r(name_for_errors);
   NodeConfig c;
   r.only_known(root, "", {"cluster", "node", "network", "peer", "quorum", "watchdog", "paths", "log"});
@@ -334,25 +331,22 @@ std::string peers_path(const NodeConfig& config) {
 
 std::vector<NodeConfig::Peer> known_peers(const NodeConfig& config) {
   const std::string path = peers_path(config);
-  const auto text = read_file(path);
+  const auto text = read_text(path);
   if (!text || text->empty()) return config.peers;  // empty: a crash took what was in it
-  toml::parse_result parsed = toml::parse(*text, path);
+  const auto parsed = parse_toml(*text, path);
   if (!parsed) return config.peers;
   NodeConfig known = config;
   known.peers.clear();
   Reader r(path);
-  r.only_known(parsed.table(), "", {"peer"});
-  read_peers(r, parsed.table(), known);
+  r.only_known(*parsed, "", {"peer"});
+  read_peers(r, *parsed, known);
   return r.error() ? config.peers : known.peers;
 }
 
 Result<NodeConfig> load_node_config(const std::string& path) {
-  auto bytes = read_file(path);
-  if (bytes) {
-    HOLDFAST_TRY(const std::string text, text_of(std::move(*bytes), path));
-    return parse_node_config(text, path);
-  }
-  if (bytes.error().code != ErrorCode::not_found) return fail(bytes.error());
+  const auto text = read_text(path);
+  if (text) return parse_node_config(*text, path);
+  if (text.error().code != ErrorCode::not_found) return fail(text.error());
   return fail(
       ErrorCode::not_found,
       fmt::format("This host is not a cluster node: the configuration file {} does not exist", path), 0,

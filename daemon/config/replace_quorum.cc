@@ -3,8 +3,7 @@
 #include <sstream>
 
 #include "base/disk_identity.h"
-#include "base/io/read_file.h"
-#include "base/text/saved_text.h"
+#include "base/io/user_file.h"
 #include "config/node_config.h"
 #include "config/toml_text.h"
 
@@ -62,8 +61,7 @@ std::string with_quorum(const std::string& text, const NodeConfig::Quorum& quoru
 }
 
 Status save_quorum(const NodeConfig::Quorum& quorum, const std::string& path) {
-  HOLDFAST_TRY(auto bytes, read_file(path));
-  HOLDFAST_TRY(const std::string text, text_of(std::move(bytes), path));
+  HOLDFAST_TRY(const std::string text, read_text(path));
   const std::string changed = with_quorum(text, quorum);
   HOLDFAST_TRY(auto read_back, parse_node_config(changed, path));
   if (read_back.quorum.device != quorum.device)

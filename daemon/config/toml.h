@@ -22,3 +22,14 @@
 #undef TOML_UNREACHABLE
 #define TOML_UNREACHABLE __builtin_unreachable()
 #include <toml++/toml.h>
+
+#include "base/error.h"
+
+namespace holdfast {
+
+// Checks the limits of base/text/nesting.h, and parses. Errors start with "FILE:LINE: ".
+Result<toml::table> parse_toml(std::string_view text, const std::string& file);
+// Returns the value for an error message, such as 5.0, "text" or "a list".
+std::string toml_spelling(const toml::node& node);
+
+}  // namespace holdfast
