@@ -2,6 +2,7 @@
 #include <charconv>
 
 #include "base/text/nearest.h"
+#include "base/text/saved_text.h"
 #include "base/time/time_units.h"
 #include "build_config.h"
 #include "model/properties/fields.h"
@@ -69,8 +70,9 @@ bool read_number(const Property& p, std::string_view s, uint64_t* out) {
 }
 
 tl::unexpected<Error> unsuitable(const Property& p, const std::string& given, std::string_view wanted) {
-  return fail(ErrorCode::invalid_argument, fmt::format("Invalid value '{}' for {}: expected {}", given,
-                                                       std::string(p.name), std::string(wanted)));
+  return fail(ErrorCode::invalid_argument,
+              fmt::format("Invalid value '{}' for {}: expected {}", excerpt(given), std::string(p.name),
+                          std::string(wanted)));
 }
 
 Result<Value> parse_number(const Property& p, const PropertyInput& input) {
@@ -83,8 +85,32 @@ Result<Value> parse_number(const Property& p, const PropertyInput& input) {
   return p.scope == Scope::parameter ? text_value(std::to_string(number)) : number_value(number);
 }
 
+// Like split_list(), but an item without '=' stays part of the NAME=VALUE before it, with its comma and
+// blanks.
+std::vector<std::string> split_assignments(std::string_view text) {
+  std::vector<std::string> items;
+  bool in_value = false;
+  for (auto& part : split(text, ',')) {
+    const bool assigns = part.find('=') != std::string::npos;
+    if (in_value && !assigns) {
+      items.back().append(",").append(part);
+      continue;
+    }
+    if (!items.empty()) {
+      items.back().erase(items.back().find_last_not_of(' ') + 1);
+      part.erase(0, part.find_first_not_of(' '));
+    }
+    items.push_back(std::move(part));
+    in_value = assigns;
+  }
+  return items;
+}
+
 Result<Value> parse_list(const Property& p, const PropertyInput& input) {
-  std::vector<std::string> items = input.is_list ? input.list : split_list(input.text);
+  const bool of_assignments = p.name == generic_program::Environment || p.name == ocf_agent::Parameters;
+  std::vector<std::string> items = input.is_list    ? input.list
+                                   : of_assignments ? split_assignments(input.text)
+                                                    : split_list(input.text);
   for (const auto& item : items)
     if (item.empty() || !printable(item))
       return unsuitable(p, item, "a list of non-empty items without control characters");

@@ -22,6 +22,17 @@ std::string refusal(Scope scope, std::string_view type, std::string_view name, c
   return value ? "accepted: " + display(*value) : value.error().text();
 }
 
+TEST(Properties, AnItemWithoutAnEqualsSignContinuesTheValue) {
+  const auto items = [](std::string_view type, std::string_view name, const PropertyInput& input) {
+    return join(parse_property(Scope::resource, type, name, input).value().list().items(), "|");
+  };
+  EXPECT_EQ(items("ocf-agent", "Parameters", in("text=Hello, world")), "text=Hello, world");
+  EXPECT_EQ(items("ocf-agent", "Parameters", in("a=1 , 2,,3 , b=4")), "a=1 , 2,,3|b=4");
+  EXPECT_EQ(items("script", "Environment", in("HOSTS=a,b,PORT=1")), "HOSTS=a,b|PORT=1");
+  EXPECT_EQ(items("script", "Environment", in(std::vector<std::string>{"A=1", "b"})), "A=1|b") << "as stored";
+  EXPECT_EQ(items("script", "CheckpointFiles", in("/srv/a=1, /srv/b")), "/srv/a=1|/srv/b");
+}
+
 TEST(Properties, ParsesByType) {
   EXPECT_EQ(parse_property(Scope::group, "", "FailoverThreshold", in("nodes-1"))->number(), 0xFFFFFFFFu);
   EXPECT_EQ(parse_property(Scope::group, "", "FailoverThreshold", in("0xA"))->number(), 10u);
