@@ -1,9 +1,13 @@
 #include <algorithm>
+#include <map>
 #include <set>
 
 #include "core/commands/confirmation.h"
-#include "core/commands/plan.h"
+#include "core/commands/planner.h"
+#include "model/properties/fields.h"
 #include "model/schema/conflicts.h"
+#include "model/state/dependency_graph.h"
+#include "model/state/facts.h"
 
 namespace holdfast::core {
 namespace {
@@ -17,20 +21,88 @@ bool holds(const Tree& tree, const tree::Precondition& precondition) {
   return tree.check(alone).has_value();
 }
 
-// A counter that several commands increment is written only once.
-void add_change(Transaction& to, const Change& change) {
-  if (change.kind() == Change::SET_VALUE && change.key() == "cluster")
-    for (auto& earlier : *to.mutable_changes())
-      if (earlier.kind() == Change::SET_VALUE && earlier.key() == "cluster" &&
-          earlier.name() == change.name()) {
-        earlier = change;
-        return;
+// Merges the transactions of the commands into one.
+class MergedUpdate {
+ public:
+  explicit MergedUpdate(const Tree& before) : before_(before) {}
+
+  void add(const Transaction& step) {
+    for (const auto& precondition : step.preconditions())
+      if (holds(before_, precondition) && required_.insert(precondition.SerializeAsString()).second) {
+        *merged_.add_preconditions() = precondition;
+        bytes_ += precondition.ByteSizeLong() + framing_bytes;
       }
-  // Setting a value also creates its key.
-  if (change.kind() == Change::SET_VALUE && !to.changes().empty() &&
-      to.changes().rbegin()->kind() == Change::CREATE_KEY && to.changes().rbegin()->key() == change.key())
-    to.mutable_changes()->RemoveLast();
-  *to.add_changes() = change;
+    for (const auto& change : step.changes()) add(change);
+  }
+  // Lets the caller stop early. Tree::check() decides the cases close to the limit.
+  bool too_large() const {
+    return bytes_ > TreeLimits::transaction_bytes_max ||
+           static_cast<size_t>(merged_.changes_size()) > TreeLimits::changes_max;
+  }
+  Transaction& transaction() { return merged_; }
+
+ private:
+  static constexpr size_t framing_bytes = 2;  // at least, for a tag and a length
+
+  void add(const Change& change) {
+    const bool sets = change.kind() == Change::SET_VALUE;
+    // A counter that several commands increment is written only once.
+    if (sets && change.key() == "cluster") {
+      const auto [earlier, is_new] = cluster_values_.emplace(change.name(), merged_.changes_size());
+      *(is_new ? merged_.add_changes() : merged_.mutable_changes(earlier->second)) = change;
+      return;
+    }
+    if (change.key() == "cluster") cluster_values_.erase(change.name());
+    // Setting a value also creates its key.
+    if (sets && !merged_.changes().empty()) {
+      const Change& last = *merged_.changes().rbegin();
+      if (last.kind() == Change::CREATE_KEY && last.key() == change.key()) {
+        bytes_ -= last.ByteSizeLong() + framing_bytes;
+        merged_.mutable_changes()->RemoveLast();
+      }
+    }
+    *merged_.add_changes() = change;
+    bytes_ += change.ByteSizeLong() + framing_bytes;
+  }
+
+  const Tree& before_;
+  Transaction merged_;
+  size_t bytes_ = 0;                           // a lower bound
+  std::set<std::string> required_;             // Most commands share their preconditions.
+  std::map<std::string, int> cluster_values_;  // the position of each change
+};
+
+// Returns a cycle among the dependencies of "groups" or "resources" as "a -> b -> a", or an empty string.
+std::string find_cycle(const Tree& tree, const std::string& root) {
+  const auto names = tree.children(root);
+  const failover::DependencyGraph graph(names, [&](size_t i) {
+    const Tree::Key& key = tree.key(root + "/" + names[i]);
+    return root == "groups" ? key.get(group::Dependencies)
+                            : failover::providers_named(key.get(resource::Dependencies));
+  });
+  if (graph.providers_first.size() == names.size()) return {};
+  std::vector<bool> ordered(names.size());
+  for (const size_t i : graph.providers_first) ordered[i] = true;
+  // Each object that could not be ordered has such a provider, so following them ends in a cycle.
+  const auto next = [&](size_t i) {
+    return *std::ranges::find_if(graph.providers[i], [&](size_t provider) { return !ordered[provider]; });
+  };
+  auto start = static_cast<size_t>(std::find(ordered.begin(), ordered.end(), false) - ordered.begin());
+  for (std::vector<bool> seen(names.size()); !seen[start]; start = next(start)) seen[start] = true;
+  std::string cycle = names[start];
+  for (size_t i = next(start); i != start; i = next(i)) cycle += " -> " + names[i];
+  return cycle + " -> " + names[start];
+}
+
+Status check_no_cycles(const Tree& before, const Tree& after) {
+  for (const std::string root : {"groups", "resources"})
+    if (const auto cycle = find_cycle(after, root); !cycle.empty() && cycle != find_cycle(before, root))
+      return fail(
+          ErrorCode::invalid_argument,
+          fmt::format("Cannot apply the configuration: the dependencies of the {} would form a cycle: {}",
+                      root, cycle),
+          0, "Remove one of these dependencies");
+  return {};
 }
 
 uint64_t newest_change(const Tree& tree) {
@@ -54,13 +126,15 @@ Result<CommandPlan> plan_apply(const Tree& tree, const api::Apply& apply, const 
   // A newer sequence would hide concurrent updates from KEY_UNCHANGED preconditions.
   const Sequence now{newest_change(tree)};
   int number = 0;
-  std::set<std::string> required;  // Most commands share their preconditions.
+  ObjectLookup lookup(scratch);
+  lookup.begin_batch();
+  MergedUpdate update(tree);
   for (const auto& command : apply.commands()) {
     ++number;
     // A template creates its resources without `force`, and gets the checks of `resource create`.
     context.whole_configuration =
         command.verb() != api::Command::RESOURCE_CREATE || command.force() || context.stored;
-    auto plan = plan_command(scratch, command, context);
+    auto plan = Planner(scratch, command, context, lookup).plan();
     if (plan)
       if (auto legal = scratch.check(plan->transaction); !legal) plan = fail(legal.error());
     if (!plan) {
@@ -69,13 +143,22 @@ Result<CommandPlan> plan_apply(const Tree& tree, const api::Apply& apply, const 
                                   apply.commands_size(), error.message);
       return fail(error);
     }
-    for (const auto& p : plan->transaction.preconditions())
-      if (holds(tree, p) && required.insert(p.SerializeAsString()).second)
-        *out.transaction.add_preconditions() = p;
-    for (const auto& change : plan->transaction.changes()) add_change(out.transaction, change);
+    update.add(plan->transaction);
+    if (update.too_large())
+      return fail(
+          ErrorCode::full,
+          fmt::format("Cannot apply the configuration: step {} of {} exceeds the limit of one update, which "
+                      "is {} values and 2.75 MiB",
+                      number, apply.commands_size(), TreeLimits::changes_max),
+          0,
+          "Apply a part of the changes first. To restore a backup of any size, use: holdfast quorum "
+          "rebuild --from FILE");
     scratch.apply(plan->transaction, now, Tree::NoticeDetail::nothing);
+    lookup.update(plan->transaction);
     if (!plan->remark.empty()) append_item(out.remark, "; ", command.object() + ": " + plan->remark);
   }
+  RETURN_IF_ERROR(check_no_cycles(tree, scratch));
+  out.transaction = std::move(update.transaction());
   if (const auto unsafe = new_unsafe_settings(tree, scratch); !unsafe.empty())
     append_item(out.remark, "; ", unsafe);
   out.cause =

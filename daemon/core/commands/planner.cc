@@ -16,8 +16,9 @@ std::vector<std::string> items_of(const api::Property& p) {
   return split_list(p.value());
 }
 
-Planner::Planner(const Tree& tree, const api::Command& command, const CommandContext& context)
-    : tree_(tree), command_(command), context_(context), object_(command.object()) {}
+Planner::Planner(const Tree& tree, const api::Command& command, const CommandContext& context,
+                 ObjectLookup& lookup)
+    : tree_(tree), command_(command), context_(context), lookup_(lookup), object_(command.object()) {}
 
 Result<CommandPlan> Planner::plan() {
   std::set<std::string> seen;
@@ -335,7 +336,8 @@ void Planner::drop(const std::string& key, std::string_view name) {
 
 Result<CommandPlan> plan_command(const Tree& tree, const api::Command& command,
                                  const CommandContext& context) {
-  return Planner(tree, command, context).plan();
+  ObjectLookup lookup(tree);
+  return Planner(tree, command, context, lookup).plan();
 }
 
 }  // namespace holdfast::core

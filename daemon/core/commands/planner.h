@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "core/commands/object_lookup.h"
 #include "core/commands/plan.h"
 #include "core/failover/placement/placement_snapshot.h"
 #include "model/properties/property.h"
@@ -18,7 +19,7 @@ using namespace objects;
 
 class Planner {
  public:
-  Planner(const Tree& tree, const api::Command& command, const CommandContext& context);
+  Planner(const Tree& tree, const api::Command& command, const CommandContext& context, ObjectLookup& lookup);
   Result<CommandPlan> plan();
 
  private:
@@ -140,6 +141,7 @@ class Planner {
   const Tree& tree_;
   const api::Command& command_;
   const CommandContext& context_;
+  ObjectLookup& lookup_;
   const std::string& object_;  // command_.object()
   Edit edit_;
   CommandPlan plan_;

@@ -70,6 +70,50 @@ TEST(Apply, IsAllOrNothing) {
   EXPECT_NE(refused.error().message.find("Step 2 of 2"), std::string::npos) << refused.error().message;
 }
 
+TEST(Apply, RefusesOnlyACycleThatRemainsAtTheEnd) {
+  const Tree tree = small_cluster();
+  const Asked reverse = Asked(C::RESOURCE_SET, "disk").with("Dependencies", "fs");
+  const auto cycle = plan_apply(tree, several({reverse}), context());
+  ASSERT_FALSE(cycle);
+  EXPECT_NE(cycle.error().message.find("disk -> fs -> disk"), std::string::npos) << cycle.error().message;
+  EXPECT_TRUE(
+      plan_apply(tree, several({reverse, Asked(C::RESOURCE_SET, "fs").with("Dependencies", "")}), context()));
+  EXPECT_FALSE(plan_apply(tree,
+                          several({Asked(C::GROUP_SET, "web").with("Dependencies", "db"),
+                                   Asked(C::GROUP_SET, "db").with("Dependencies", "web")}),
+                          context()));
+}
+
+TEST(Apply, FindsAnotherSpellingOfADiskOrAddress) {
+  const auto pair_is_refused = [](const char* type, const char* name, const char* first, const char* second) {
+    const auto create = [&](const char* resource, const char* value) {
+      return Asked(C::RESOURCE_CREATE, resource)
+          .with("Group", "db")
+          .with("Type", type)
+          .with(name, value)
+          .force();
+    };
+    const auto plan =
+        plan_apply(small_cluster(), several({create("a", first), create("b", second)}), context());
+    return !plan && plan.error().code == ErrorCode::already_exists;
+  };
+  EXPECT_TRUE(pair_is_refused("ip-address", "Address", "fd00::1", "FD00:0::1"));
+  EXPECT_TRUE(pair_is_refused("physical-disk", "Device", "naa.ab", "NAA.AB"));
+  EXPECT_TRUE(pair_is_refused("physical-disk", "Device", "iscsi://h1,h2/iqn.t/1", "iscsi://u%p@H2/iqn.t/1"));
+  EXPECT_FALSE(pair_is_refused("physical-disk", "Device", "iscsi://h1/iqn.t/1", "iscsi://h1/iqn.t/2"));
+}
+
+TEST(Apply, StopsAtTheStepThatExceedsTheUpdateLimit) {
+  api::Apply apply;
+  for (int i = 0; i < 100; ++i)
+    *apply.add_commands() =
+        Asked(C::GROUP_CREATE, "g" + std::to_string(i)).with("Description", std::string(60'000, 'x')).command;
+  const auto plan = plan_apply(small_cluster(), apply, context());
+  ASSERT_FALSE(plan);
+  EXPECT_EQ(plan.error().code, ErrorCode::full);
+  EXPECT_NE(plan.error().message.find("step 48 of 100"), std::string::npos) << plan.error().message;
+}
+
 TEST(Apply, LosesARaceWithConflict) {
   Tree tree = small_cluster();
   auto plan =

@@ -5,6 +5,7 @@
 #include <map>
 #include <vector>
 
+#include "core/commands/planner.h"
 #include "core/commands/tests/test_cluster.h"
 #include "model/schema/objects.h"
 #include "model/schema/schema.h"
@@ -209,6 +210,35 @@ void run_seed(uint64_t seed, Tally* out) {
     }
   }
   tree.check_invariants();
+}
+
+// A batch answers its queries from an index, which must follow every change of the tree.
+TEST(RandomCommands, HaveTheSamePlanInABatch) {
+  int accepted = 0;
+  for (uint64_t seed = 1; seed <= 40; ++seed) {
+    Random random(seed);
+    Tree tree = small_cluster();
+    for (int batch = 0; batch < 10; ++batch) {
+      const CommandContext with = context(node_ids(tree));
+      play_the_rest(tree, random, with.members);
+      ObjectLookup lookup(tree);
+      lookup.begin_batch();
+      for (int step = 0; step < 60; ++step) {
+        const api::Command command = random_command(random);
+        const auto alone = plan_command(tree, command, with);
+        if (!alone && alone.error().message.find("cycle") != std::string::npos) continue;
+        const auto batched = Planner(tree, command, with, lookup).plan();
+        ASSERT_EQ(batched.has_value(), alone.has_value()) << "seed " << seed << ": " << command.verb();
+        if (!alone) continue;
+        ASSERT_EQ(batched->transaction.SerializeAsString(), alone->transaction.SerializeAsString())
+            << "seed " << seed << ": " << alone->cause;
+        apply(tree, alone->transaction);
+        lookup.update(alone->transaction);
+        ++accepted;
+      }
+    }
+  }
+  EXPECT_GT(accepted, 1000);
 }
 
 TEST(RandomCommands, KeepTheSchema) {
