@@ -16,7 +16,7 @@ Status Planner::set_group_dependencies(const std::vector<std::string>& names) {
     if (name == object_) return refuse(ErrorCode::invalid_argument, "a group cannot depend on itself");
     RETURN_IF_ERROR(need_group(name));
   }
-  if (auto cycle = group_cycle(tree_, object_, names); !cycle.empty())
+  if (auto cycle = lookup_.in_batch() ? "" : group_cycle(tree_, object_, names); !cycle.empty())
     return refuse(ErrorCode::invalid_argument, fmt::format("the dependencies would form a cycle: {}", cycle),
                   "Remove one of these dependencies");
   change_structure();
@@ -25,7 +25,7 @@ Status Planner::set_group_dependencies(const std::vector<std::string>& names) {
 }
 
 Status Planner::group_create() {
-  RETURN_IF_ERROR(check_new_name(object_, tree_.children("groups")));
+  RETURN_IF_ERROR(check_new_name(object_, lookup_.maybe_named("groups", object_)));
   std::string key = group_path(object_);
   change_structure();
   edit_.require_absent(key);
@@ -84,7 +84,7 @@ Status Planner::group_delete() {
     say_that_disk_stays_reserved(resource);
     edit_.remove(resource_path(resource));
   }
-  for (const auto& other : tree_.children("groups")) {
+  for (const auto& other : lookup_.maybe_after_group(object_)) {
     auto before = tree_.get(group_path(other), group::Dependencies);
     if (std::erase(before, object_) != 0) edit_.set(group_path(other), group::Dependencies, before);
   }

@@ -29,7 +29,9 @@ Status Planner::set_dependencies(const std::string& resource, const std::string&
                     fmt::format("Move the dependency into group '{}' first", group));
   }
   // Nothing depends on a new resource, so it cannot close a cycle.
-  if (auto cycle = tree_.exists(resource_path(resource)) ? dependency_cycle(tree_, resource, names) : "";
+  if (auto cycle = !lookup_.in_batch() && tree_.exists(resource_path(resource))
+                       ? dependency_cycle(tree_, resource, names)
+                       : "";
       !cycle.empty())
     return refuse(ErrorCode::invalid_argument, fmt::format("the dependencies would form a cycle: {}", cycle),
                   "Remove one of these dependencies");
@@ -44,9 +46,9 @@ Status Planner::set_possible_owners(const std::string& resource, const std::stri
   NodeSet left;
   for (const auto& node : all_nodes(tree_)) left.add(node.id);
   if (!names.empty()) left = nodes_of_list(tree_, names);
-  for (const auto& other : tree_.resources_of(group)) {
+  for (const auto& other : lookup_.limiting_owners(group, resource)) {
     auto theirs = tree_.get(resource_path(other), resource::PossibleOwners);
-    if (other == resource || theirs.empty()) continue;
+    if (theirs.empty()) continue;
     if ((left & nodes_of_list(tree_, theirs)).empty())
       return refuse(ErrorCode::invalid_argument,
                     fmt::format("no node could own group '{}' any more, since '{}' runs only on {}", group,
@@ -67,7 +69,7 @@ Status Planner::set_possible_owners(const std::string& resource, const std::stri
 // Disk keys follow the generation of the group. A second resource on the disk would mistake the first one's
 // owner for a predecessor, and preempt it.
 Status Planner::check_disk_is_free(const std::string& resource, const std::string& device) {
-  if (const auto other = other_with_disk(tree_, resource, device); !device.empty() && !other.empty())
+  if (const auto other = lookup_.other_with_disk(resource, device); !device.empty() && !other.empty())
     return refuse(ErrorCode::already_exists, fmt::format("disk '{}' belongs to resource '{}'", device, other),
                   fmt::format("Move resource '{}' into this group, or delete it", other));
   change_structure();  // Two concurrent commands must not both find the disk free.
@@ -129,7 +131,7 @@ Status Planner::check_address_is_free(const std::string& resource, const std::st
   if (!wanted)
     return refuse(ErrorCode::invalid_argument, fmt::format("'{}' is not an IP address", address),
                   "Write for example 192.0.2.7 or 2001:db8::7, and set the prefix with PrefixLength");
-  for (const auto& other : tree_.children("resources")) {
+  for (const auto& other : lookup_.maybe_with_address(*wanted)) {
     if (other == resource || tree_.get(resource_path(other), resource::Type) != ip_address::type_name)
       continue;
     if (parse_ip(tree_.get(parameters_path(other), ip_address::Address)) == wanted)
@@ -221,14 +223,13 @@ Status Planner::check_can_stop(const std::vector<std::string>& resources) {
 }
 
 Status Planner::resource_create() {
-  RETURN_IF_ERROR(check_new_name(object_, tree_.children("resources")));
+  RETURN_IF_ERROR(check_new_name(object_, lookup_.maybe_named("resources", object_)));
   std::string group = given(resource::Group) ? given(resource::Group)->value() : "",
               type = given(resource::Type) ? given(resource::Type)->value() : "";
   if (group.empty()) return refuse(ErrorCode::invalid_argument, "no Group is given", "Add Group=NAME");
   RETURN_IF_ERROR(need_group(group));
-  const auto types = known_types();
-  if (type.empty() || !valid_component(type) || (!is_in(type, types) && !command_.force())) {
-    std::string known = join(types, ", ");
+  if (!valid_component(type) || (!command_.force() && !is_in(type, known_types()))) {
+    std::string known = join(known_types(), ", ");
     return refuse(
         ErrorCode::not_found,
         type.empty() ? "no Type is given" : fmt::format("there is no resource type '{}'", type),
@@ -246,7 +247,7 @@ Status Planner::resource_create() {
       return refuse(ErrorCode::invalid_argument,
                     fmt::format("a resource of type '{}' needs {}", type, std::string(p.name)),
                     std::string(p.name) + ": " + std::string(p.help));
-  if (failover::protects_from_new_resources(tree_, group))
+  if (lookup_.protects_from_new_resources(group))
     edit_.set(key, resource::Unproven, tree_.get(group_path(group), group::Generation));
   const bool starts = edited(key).number(resource::PersistentState,
                                          tree_.number(group_path(group), group::PersistentState)) != 0;
@@ -284,7 +285,7 @@ Status Planner::resource_delete() {
     return refuse(ErrorCode::busy, "the resource is set to be online and may start at any moment",
                   fmt::format("Add --force, or take the resource offline first: holdfast resource offline {}",
                               shell_word(object_)));
-  auto dependents = dependents_of(tree_, object_);
+  auto dependents = lookup_.dependents_of(object_);
   if (!dependents.empty() && !command_.force())
     return refuse(ErrorCode::busy, fmt::format("the resource is needed by {}", quoted_list(dependents)),
                   "Delete the dependents first, or add --force to remove the dependency from them");
@@ -416,10 +417,10 @@ Status Planner::resource_offline() {
   RETURN_IF_ERROR(only_properties({}));
   RETURN_IF_ERROR(need_resource(object_));
   std::string key = resource_path(object_), group = tree_.get(key, resource::Group);
-  RETURN_IF_ERROR(check_can_stop(connected_with(tree_, object_, false)));
+  RETURN_IF_ERROR(check_can_stop(lookup_.connected_with(object_, false)));
   rely_on(key, resource::Group);
   put(key, resource::PersistentState, 0);
-  auto dependents = dependents_of(tree_, object_);
+  auto dependents = lookup_.dependents_of(object_);
   const auto has_alternative = [&](const std::string& need) {
     const auto either = failover::alternatives(need);
     return !is_in(object_, either) || std::ranges::any_of(either, [&](const auto& name) {
@@ -446,11 +447,11 @@ Status Planner::resource_move() {
     return {};
   }
   RETURN_IF_ERROR(owner_not_in_maintenance(from));
-  auto moved = connected_with(tree_, object_);  // Dependencies cannot cross groups.
+  auto moved = lookup_.connected_with(object_);  // Dependencies cannot cross groups.
   if (moved.size() > 1 && !command_.force())
     return refuse(ErrorCode::busy, fmt::format("dependencies connect the resources {}", quoted_list(moved)),
                   "Add --force to move all of them, or remove the dependencies first");
-  NodeSet owners = possible_owners(tree_, to);
+  NodeSet owners = possible_owners(tree_, lookup_.limiting_owners(to));
   change_structure();
   edit_.require_key(group_path(to));
   for (const auto& name : moved) {
@@ -473,7 +474,7 @@ Status Planner::resource_move() {
       rely_on(key, value);
     edit_.set(key, resource::Group, to);
     drop(key, resource::RestartRequest);
-    if (failover::protects_from_new_resources(tree_, to))
+    if (lookup_.protects_from_new_resources(to))
       put(key, resource::Unproven, tree_.get(group_path(to), group::Generation));
     continue_keys_above(name, to, key_counter(name));
     // The resource stays offline in the new group. An old report must not count for the new generation.

@@ -17,14 +17,15 @@ std::vector<std::string> Planner::known_types() const {
 // Also registers the type, so that its resources can be created without --force.
 Status Planner::resource_type_set() {
   if (command_.properties().empty()) return refuse(ErrorCode::invalid_argument, "no property was given");
-  const auto types = known_types();
-  const auto resources = tree_.children("resources");
-  const bool known =
-      is_in(object_, types) || std::any_of(resources.begin(), resources.end(), [&](const auto& name) {
-        return tree_.get(resource_path(name), resource::Type) == object_;
-      });
-  if (!valid_component(object_) || object_.size() > object_name_bytes_max || (!known && !command_.force())) {
-    std::string all = join(types, ", ");
+  const auto is_known = [&] {
+    return is_in(object_, known_types()) ||
+           std::ranges::any_of(tree_.children("resources"), [&](const auto& name) {
+             return tree_.get(resource_path(name), resource::Type) == object_;
+           });
+  };
+  if (!valid_component(object_) || object_.size() > object_name_bytes_max ||
+      (!command_.force() && !is_known())) {
+    std::string all = join(known_types(), ", ");
     return refuse(ErrorCode::not_found, "the type does not exist",
                   fmt::format("Use one of: {}. For a custom plug-in, add --force", all));
   }
