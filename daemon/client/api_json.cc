@@ -1,6 +1,8 @@
 #include <nlohmann/json.hpp>
 #include <ostream>
+#include <set>
 
+#include "base/bytes.h"
 #include "holdfast/api_json.h"
 #include "model/codes/released_text.h"
 
@@ -47,13 +49,8 @@ Json value_json(const tree::Value& value) {
       return value.text();
     case tree::Value::kNumber:
       return value.number();
-    case tree::Value::kBinary: {
-      std::string digits;
-      for (unsigned char c : value.binary()) {
-        digits += fmt::format("{:02x}", c);
-      }
-      return Json{{"binary", digits}};
-    }
+    case tree::Value::kBinary:
+      return Json{{"binary", to_hex(as_u8(value.binary()), value.binary().size())}};
     case tree::Value::kList:
       return list(value.list().items());
     default:
@@ -61,48 +58,19 @@ Json value_json(const tree::Value& value) {
   }
 }
 
-Result<tree::Value> value_from_json(const Json& json) {
-  tree::Value out;
-  const auto refuse = [] {
-    return fail(
-        ErrorCode::invalid_argument, "the JSON value has a type that the cluster database cannot store", 0,
-        "Use a string, a non-negative integer, a list of strings, or {\"binary\": \"<hexadecimal>\"}");
-  };
-  if (json.is_string()) {
-    out.set_text(json.get<std::string>());
-  } else if (json.is_number_unsigned()) {
-    out.set_number(json.get<uint64_t>());
-  } else if (json.is_array()) {
-    out.mutable_list();
-    for (const auto& item : json) {
-      if (!item.is_string()) return refuse();
-      out.mutable_list()->add_items(item.get<std::string>());
-    }
-  } else if (json.is_object() && json.size() == 1 && json.contains("binary") && json["binary"].is_string()) {
-    const auto digits = json["binary"].get<std::string>();
-    std::string bytes;
-    for (size_t i = 0; i + 1 < digits.size(); i += 2) {
-      const std::string two = digits.substr(i, 2);
-      if (two.find_first_not_of("0123456789abcdefABCDEF") != std::string::npos) return refuse();
-      bytes += static_cast<char>(std::stoi(two, nullptr, 16));
-    }
-    if (digits.size() % 2 != 0) return refuse();
-    out.set_binary(std::move(bytes));
-  } else {
-    return refuse();
-  }
-  return out;
+void append_member(Json& object, const std::string& name, Json value) {
+  object.get_ref<Json::object_t&>().emplace_back(name, std::move(value));
 }
 
 Json to_json(const google::protobuf::RepeatedPtrField<api::Property>& properties) {
   Json out = Json::object();
+  std::set<std::string_view> seen;
   for (const auto& p : properties) {
-    if (p.unset())
-      out[p.name()] = nullptr;
-    else if (p.is_list())
-      out[p.name()] = list(p.list());
+    Json value = p.unset() ? Json() : p.is_list() ? list(p.list()) : Json(p.value());
+    if (seen.insert(p.name()).second)
+      append_member(out, p.name(), std::move(value));
     else
-      out[p.name()] = p.value();
+      out[p.name()] = std::move(value);
   }
   return out;
 }
@@ -253,17 +221,15 @@ Json to_json(const api::Event& e) {
 
 Json to_json(const tree::Tree& tree) {
   Json out = Json::object();
-  // Its operator[] looks through all keys, and there may be a hundred thousand. Those of a tree are unique.
-  auto& members = out.get_ref<Json::object_t&>();
-  members.reserve(static_cast<size_t>(tree.keys_size()));
+  out.get_ref<Json::object_t&>().reserve(static_cast<size_t>(tree.keys_size()));
   for (const auto& key : tree.keys()) {
     // Protobuf maps have no order; a dump must be comparable.
     std::vector<std::string> names;
     for (const auto& entry : key.values()) names.push_back(entry.first);
     std::sort(names.begin(), names.end());
     Json values = Json::object();
-    for (const auto& name : names) values[name] = value_json(key.values().at(name));
-    members.emplace_back(key.path(), std::move(values));
+    for (const auto& name : names) append_member(values, name, value_json(key.values().at(name)));
+    append_member(out, key.path(), std::move(values));
   }
   return out;
 }

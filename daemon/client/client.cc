@@ -5,6 +5,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
@@ -20,6 +21,7 @@ namespace holdfast::client {
 namespace {
 
 constexpr size_t frame_bytes_max = 64 << 20;  // a status of 64 nodes and 5000 resources is about 8 MiB
+constexpr Duration advance_check_interval = Duration::seconds(2);
 
 Error cannot_connect(const std::string& socket, int why) {
   if (why == EACCES || why == EPERM)
@@ -47,6 +49,7 @@ struct Client::Connection {
   std::optional<pki::TlsClient> remote;  // to another node
   std::string node, program, received;
   uint64_t next_id = 1;
+  std::function<bool()> advances;
 
   ~Connection() { drop(); }
   void drop() {
@@ -155,6 +158,10 @@ const std::string& Client::node() const {
   return connection_->node;
 }
 
+void Client::while_waiting(std::function<bool()> advances) {
+  connection_->advances = std::move(advances);
+}
+
 Result<api::Response> Client::call(api::Request request, Duration timeout) {
   Instant deadline = uptime_now() + timeout;
   Connection& c = *connection_;
@@ -165,7 +172,12 @@ Result<api::Response> Client::call(api::Request request, Duration timeout) {
   if (c.remote) disk::find_named_disks(&request);  // the service of this machine does it for its clients
   RETURN_IF_ERROR(c.send_frame(request.SerializeAsString(), deadline));
   for (;;) {
-    auto response = c.receive(deadline);
+    const Instant until = c.advances ? std::min(deadline, uptime_now() + advance_check_interval) : deadline;
+    auto response = c.receive(until);
+    if (!response && response.error().code == ErrorCode::timeout && until < deadline) {
+      if (c.advances()) deadline = uptime_now() + timeout;
+      continue;
+    }
     if (!response) {
       c.drop();  // its late answer must not be taken for the next one
       return response;

@@ -4,6 +4,7 @@
 
 #include <filesystem>
 #include <fstream>
+#include <future>
 
 #include "base/version.h"
 #include "fake_service.h"
@@ -21,6 +22,25 @@ TEST(Client, SaysHowToStartAServiceThatIsNotThere) {
   EXPECT_EQ(c.error().code, ErrorCode::unreachable);
   EXPECT_NE(c.error().hint.find("systemctl"), std::string::npos);
   EXPECT_EQ(Client::connect(std::string(200, 'x'), soon, "t").error().code, ErrorCode::invalid_argument);
+}
+
+TEST(Client, WaitsBeyondItsTimeoutOnlyWhileTheRequestAdvances) {
+  for (const bool advances : {true, false}) {
+    std::promise<void> finished;
+    FakeService service([&](const api::Request&) {
+      finished.get_future().wait();
+      return std::vector<api::Response>(1);
+    });
+    auto c = Client::connect(service.path(), soon, "test");
+    ASSERT_TRUE(c);
+    int checks = 0;
+    c->while_waiting([&] {
+      if (++checks == 2) finished.set_value();  // after 4 s
+      return advances;
+    });
+    EXPECT_EQ(c->apply({}, Duration::seconds(3)).has_value(), advances);
+    if (checks < 2) finished.set_value();
+  }
 }
 
 TEST(Client, SendsVersionsAndGetsTheStatus) {

@@ -32,14 +32,21 @@ std::string encode_backup(const disk::Backup& backup) {
   return out + payload;
 }
 
-Result<disk::Backup> decode_backup(const std::string& bytes) {
-  if (bytes.size() < backup_header_bytes || bytes.compare(0, 8, backup_magic, 8) != 0)
+Status check_backup_header(std::string_view head) {
+  const std::string header(head.substr(0, backup_header_bytes));
+  if (header.size() < backup_header_bytes || !header.starts_with(backup_magic))
     return fail(ErrorCode::corrupt, "the file is not a Holdfast backup", 0,
                 "Create a backup: holdfast backup create FILE");
-  const uint64_t version = get_le(as_u8(bytes) + 8, 2), size = get_le(as_u8(bytes) + 16, 8);
+  const uint64_t version = get_le(as_u8(header) + 8, 2);
   if (version < format_without_files || version > format_with_files)
     return fail(ErrorCode::version, fmt::format("the backup has format {}, this release reads up to {}",
                                                 version, format_with_files));
+  return {};
+}
+
+Result<disk::Backup> decode_backup(const std::string& bytes) {
+  RETURN_IF_ERROR(check_backup_header(bytes));
+  const uint64_t size = get_le(as_u8(bytes) + 16, 8);
   if (size != bytes.size() - backup_header_bytes)
     return fail(ErrorCode::corrupt, fmt::format("the backup is incomplete: found {} of {} bytes",
                                                 bytes.size(), size + backup_header_bytes));

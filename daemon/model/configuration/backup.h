@@ -12,6 +12,8 @@
 namespace holdfast::core {
 
 std::string encode_backup(const disk::Backup& backup);
+// Checks the first bytes of a file, before the rest is read. The errors are those of decode_backup().
+Status check_backup_header(std::string_view head);
 // Errors: corrupt if the file is not a complete, valid backup; version if a newer release wrote it.
 Result<disk::Backup> decode_backup(const std::string& bytes);
 

@@ -1,21 +1,24 @@
 #include "ops/backup/backup.h"
+#include "base/io/user_file.h"
 #include "base/version.h"
 #include "model/configuration/backup.h"
 #include "ops/configuration/file_versions.h"
 #include "ops/session/output.h"
+#include "ops/session/progress.h"
 #include "ops/session/service.h"
 
 namespace holdfast::ops {
 namespace {
 
-constexpr uint64_t files_bytes_max = 1 << 30;  // a backup is one message
+constexpr uint64_t files_bytes_max = 1 << 30;            // a backup is one message
+constexpr size_t backup_bytes_max = size_t{1100} << 20;  // the files and the database
 constexpr int attempts_max = 3;
 
 Result<disk::Backup> read_state(Context& c, client::Client& client) {
   api::Request request;
   request.mutable_read_tree();
   HOLDFAST_TRY(auto answer, client.call(std::move(request), service_timeout));
-  HOLDFAST_TRY(const auto status, client.status(service_timeout));
+  HOLDFAST_TRY(const auto status, client.brief_status(service_timeout));
   if (answer.tree().keys().empty())
     return fail(ErrorCode::not_member,
                 fmt::format("Cannot create a backup: this node is {} and has not loaded the database",
@@ -33,13 +36,14 @@ Result<disk::Backup> read_state(Context& c, client::Client& client) {
 
 // Adds the newest files of each resource. They are stored unencrypted, so that another cluster can restore
 // them, and the backup's database describes them in that form.
-Status add_files(client::Client& client, disk::Backup* backup) {
+Status add_files(client::Client& client, Progress& progress, disk::Backup* backup) {
   core::Tree tree = tree_of(*backup);
   uint64_t total = 0;
   Status complete;
   for (const auto& resource : tree.children("resources")) {
     const auto version = core::version_of(tree, resource, 0);
     if (!version) continue;
+    progress.next(fmt::format("Reading the files of resource '{}'", resource));
     auto read = total + version->place.size_bytes > files_bytes_max
                     ? fail(ErrorCode::full, "a backup holds at most 1 GiB of files")
                     : read_version(client, resource, version->number);
@@ -64,6 +68,14 @@ Status add_files(client::Client& client, disk::Backup* backup) {
 
 }  // namespace
 
+Result<disk::Backup> read_backup(const std::string& file) {
+  const auto with_path = [&](Error error) { return fail(file, std::move(error)).value(); };
+  HOLDFAST_TRY(const auto bytes, read_bytes(file, backup_bytes_max, [&](std::string_view head) {
+                 return core::check_backup_header(head).map_error(with_path);
+               }));
+  return core::decode_backup(bytes).map_error(with_path);
+}
+
 core::Tree tree_of(const disk::Backup& backup) {
   core::Tree tree;
   (void)tree.load(backup.state().tree());  // decode_backup() has already validated the tree.
@@ -72,18 +84,19 @@ core::Tree tree_of(const disk::Backup& backup) {
 
 Result<disk::Backup> read_cluster(Context& c, client::Client& client, bool with_files, Status* complete) {
   for (int attempt = 1;; ++attempt) {
+    Progress progress(c, client, "Reading the database");
     HOLDFAST_TRY(auto backup, read_state(c, client));
-    *complete = with_files ? add_files(client, &backup) : Status();
+    *complete = with_files ? add_files(client, progress, &backup) : Status();
     // A running resource may have replaced a version during the read.
     if (*complete || attempt == attempts_max || client.descriptor() < 0) return backup;
   }
 }
 
 void warn_of_missing_files(Context& c, const disk::Backup& backup) {
+  const core::Tree tree = backup.missing_files().empty() ? core::Tree() : tree_of(backup);
   for (const auto& resource : backup.missing_files())
     c.err << fmt::format("holdfast: The backup is incomplete: it lacks the files of resource '{}' ({})\n",
-                         in_one_line(resource),
-                         in_one_line(join(core::paths_of(tree_of(backup), resource), ", ")));
+                         in_one_line(resource), in_one_line(join(core::paths_of(tree, resource), ", ")));
 }
 
 }  // namespace holdfast::ops

@@ -8,6 +8,8 @@
 
 namespace holdfast::ops {
 
+// Reads and validates a backup file. Errors include the path.
+Result<disk::Backup> read_backup(const std::string& file);
 core::Tree tree_of(const disk::Backup& backup);
 // The database as of one update and, `with_files`, the newest files of each resource.
 // Leaves out the files that cannot be read, and sets `complete` to an error that names them.

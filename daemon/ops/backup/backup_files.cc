@@ -6,6 +6,7 @@
 #include "base/text/shell_word.h"
 #include "model/lun/store.h"
 #include "ops/configuration/file_versions.h"
+#include "ops/session/progress.h"
 #include "ops/session/read.h"
 #include "ops/session/service.h"
 
@@ -78,11 +79,13 @@ int FileRestore::run(Json* told) {
   const auto status = client_.status(service_timeout);
   if (!status) return report_service(c_, status.error());
   int exit_code = exit_ok;
+  Progress progress(c_, client_, "");
   for (const auto& files : backup_.files()) {
     const std::string& name = files.resource();
     const bool there = present->exists("resources/" + name), fresh = held_back_.count(name) != 0;
     if (!options_.group.empty() && then_.text("resources/" + name, "Group") != options_.group) continue;
     if (!there && !fresh) continue;
+    progress.next(fmt::format("Restoring the files of resource '{}'", name));
     const std::string stays = why_they_stay(*present, *status, files);
     const bool back = stays.empty() && !options_.apply.dry_run;
     told->push_back({{"resource", name}, {"done", back}, {"remark", stays}});

@@ -4,7 +4,6 @@
 #include <filesystem>
 #include <iostream>
 
-#include "base/io/read_file.h"
 #include "base/text/utf8.h"
 #include "config/node_config.h"
 #include "model/configuration/backup.h"
@@ -26,7 +25,7 @@ constexpr uint64_t level_of_notes = 3;
 constexpr std::string_view time_like = "20261224T180000Z";
 
 bool is_complete_backup(const files::path& file) {
-  const auto backup = read_file(file).and_then(core::decode_backup);
+  const auto backup = read_backup(file);
   return backup && backup->missing_files().empty();
 }
 

@@ -4,11 +4,43 @@
 #include "ops/session/service.h"
 
 namespace holdfast::ops {
+namespace {
+
+// Refuses new objects that cannot fit into one update, before holdfastd spends time on them.
+Status check_new_objects(const core::Configuration& present, const core::Configuration& wanted) {
+  constexpr size_t framing_bytes = 8;  // at least, for the fields of one change
+  size_t values = 0;
+  size_t bytes = 0;
+  for (const bool groups : {true, false})
+    for (const auto& [name, settings] : groups ? wanted.groups : wanted.resources) {
+      if ((groups ? present.groups : present.resources).contains(name)) continue;
+      const size_t path_bytes = (groups ? core::group_path(name) : core::resource_path(name)).size();
+      // A new group also gets an Owner and a Generation.
+      if (groups) values += 2;
+      for (const auto& [property, value] : settings) {
+        if (value.has_list() && value.list().items().empty()) continue;
+        ++values;
+        bytes += path_bytes + property.size() + value.ByteSizeLong() + framing_bytes;
+      }
+    }
+  if (values <= core::TreeLimits::changes_max && bytes <= core::TreeLimits::transaction_bytes_max) return {};
+  return fail(
+      ErrorCode::full,
+      fmt::format("Cannot apply the configuration: the new objects need at least {} values and {} KiB, but "
+                  "the limit of one update is {} values and 2.75 MiB",
+                  values, bytes >> 10, core::TreeLimits::changes_max),
+      0,
+      "Apply a part of the changes first. To restore a backup of any size, use: holdfast quorum rebuild "
+      "--from FILE");
+}
+
+}  // namespace
 
 Result<api::Apply> plan_changes(client::Client& client, core::Configuration wanted,
                                 const ApplyOptions& options) {
   HOLDFAST_TRY(const auto tree, read_database(client));
   const auto present = core::configuration_of(tree);
+  RETURN_IF_ERROR(check_new_objects(present, wanted));
   core::keep_given_disks(tree, &wanted);
   api::Apply changes;
   changes.set_stored(options.stored);

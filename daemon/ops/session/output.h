@@ -13,23 +13,27 @@
 
 namespace holdfast::ops {
 
+using client::append_member;
 using client::Json;
 using client::node_name;
 using client::print_json;
 using client::to_json;
-using client::value_from_json;
 using client::value_json;
 
 // How many characters a line on this stream may have; 0, as long as nobody says otherwise: as many as it has.
 // Only a screen is narrow: whoever reads a pipe or a file wants all of it.
 void set_line_limit(std::ostream& out, size_t columns);
 size_t line_limit(std::ostream& out);
+// Marks the rest of the output as data for a program, so that control characters are escaped only on a
+// terminal.
+void keep_exact(std::ostream& out);
+bool is_exact(std::ostream& out);
 
 // Columns as wide as needed. Where lines have a limit the last column is cut to keep it.
 class Table {
  public:
   explicit Table(std::vector<std::string> head) : head_(std::move(head)) {}
-  void row(std::vector<std::string> cells) { rows_.push_back(std::move(cells)); }
+  void row(std::vector<std::string> cells);  // escapes control characters
   bool empty() const { return rows_.empty(); }
   void print(std::ostream& out, const std::string& indent = "") const;
 

@@ -1,9 +1,5 @@
 #include "ops/session/read.h"
 
-#include <istream>
-#include <iterator>
-
-#include "base/io/read_file.h"
 #include "base/text/saved_text.h"
 #include "model/configuration/past.h"
 #include "ops/session/service.h"
@@ -17,21 +13,17 @@ Result<core::Tree> read_database(client::Client& client, const std::string& key,
   return tree;
 }
 
-Result<std::string> read_input(Context& context, const std::string& file) {
-  if (file == "-")
-    return text_of(std::string(std::istreambuf_iterator<char>(context.in), {}), "standard input");
-  HOLDFAST_TRY(std::string bytes, read_file(file));
-  return text_of(std::move(bytes), file);
+Result<std::string> read_input(Context& context, const std::string& file, size_t bytes_max) {
+  return file == "-" ? read_text(context.in, "standard input", bytes_max) : read_text(file, bytes_max);
 }
 
 Result<std::string> read_word(Context& context, const std::string& word) {
   if (word != "-") return word;
-  HOLDFAST_TRY(const std::string text, read_input(context, word));
-  const std::string line = text.substr(0, text.find_first_of("\r\n"));
-  if (line.empty())
-    return fail(ErrorCode::invalid_argument,
-                "Cannot read the value: the first line of standard input is empty");
-  return line;
+  HOLDFAST_TRY(const std::string text, read_input(context, word, small_file_bytes_max));
+  const auto lines = nonblank_lines(text);
+  if (lines.empty())
+    return fail(ErrorCode::invalid_argument, "Cannot read the value: standard input is empty");
+  return lines.front().text;
 }
 
 Status go_back(client::Client& client, uint64_t sequence, const std::string& key, bool applications,

@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "base/io/user_file.h"
 #include "holdfast/client.h"
 #include "model/database/tree.h"
 #include "ops/session/context.h"
@@ -11,10 +12,11 @@ namespace holdfast::ops {
 
 // The keys at and below `key`, as far as this user may read them; depth 1: down to its children, 0: all.
 Result<core::Tree> read_database(client::Client& client, const std::string& key = {}, uint32_t depth = 0);
-// "-": standard input.
-Result<std::string> read_input(Context& context, const std::string& file);
+// Reads a text file, or standard input for "-". base/io/user_file.h has the limits.
+Result<std::string> read_input(Context& context, const std::string& file, size_t bytes_max);
 
-// A word that may be a secret: "-" is the first line of standard input, which no list of processes shows.
+// A word that may be a secret: "-" is the first line of standard input that is not blank. No list of
+// processes shows it.
 Result<std::string> read_word(Context& context, const std::string& word);
 
 // Leads `tree` back to how it was after update `sequence`: the configuration, or the keys of `applications`,

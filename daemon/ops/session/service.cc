@@ -11,6 +11,7 @@ namespace holdfast::ops {
 
 int report(Context& context, const Error& error, int exit_code) {
   if (context.json) {
+    keep_exact(context.err);
     print_json(context.err, Json{{"error", std::string(to_string(error.code))},
                                  {"message", error.message},
                                  {"errno", error.os_errno},
@@ -20,9 +21,16 @@ int report(Context& context, const Error& error, int exit_code) {
   }
   Error plain = error;
   plain.hint.clear();
-  context.err << "holdfast: " << plain.text() << "\n";
-  if (!error.hint.empty()) context.err << "  next: " << error.hint << "\n";
+  context.err << "holdfast: " << in_one_line(plain.text()) << "\n";
+  if (!error.hint.empty()) context.err << "  next: " << in_one_line(error.hint) << "\n";
   return exit_code;
+}
+
+void print_warning(Context& context, const std::string& text) {
+  if (context.json)
+    context.err << Json{{"warning", text}}.dump(-1, ' ', false, Json::error_handler_t::replace) << "\n";
+  else
+    context.err << "holdfast: Warning: " << in_one_line(text) << "\n";
 }
 
 int confirm(Context& context, const std::string& question) {
@@ -33,7 +41,7 @@ int confirm(Context& context, const std::string& question) {
                    fmt::format("{}. Cannot ask for confirmation without a terminal", question),
                    "Repeat the command with --yes"},
                   exit_usage);
-  context.err << fmt::format("{}. Continue? [y/N] ", question) << std::flush;
+  context.err << fmt::format("{}. Continue? [y/N] ", in_one_line(question)) << std::flush;
   std::string answer;
   std::getline(context.in, answer);
   if (answer == "y" || answer == "Y" || answer == "yes") return exit_ok;
@@ -61,7 +69,7 @@ void say_who_answers(Context& context, const std::string& node, const std::strin
     context.err << Json{{"node", node}, {"notice", text}}.dump(-1, ' ', false, Json::error_handler_t::replace)
                 << "\n";
   else
-    context.err << "holdfast: " << text << "\n";
+    context.err << "holdfast: " << in_one_line(text) << "\n";
 }
 
 }  // namespace
@@ -157,13 +165,13 @@ int run_command(Context& context, api::Command command, bool waits, const std::s
     return exit_ok;
   }
   bool asked_only = waits && context.wait_seconds == 0;
-  context.out << done;
+  context.out << in_one_line(done);
   if (asked_only) context.out << "(requested, without waiting for the result)";
   // A node that was stopped may have been the one that answered; then it has been said all the same.
   if (where && !asked_only)
     if (const auto remark = where(*client)) context.out << in_one_line(*remark);
   context.out << "\n";
-  if (!response->message().empty()) context.out << "  " << response->message() << "\n";
+  if (!response->message().empty()) context.out << "  " << in_one_line(response->message()) << "\n";
   return exit_ok;
 }
 

@@ -24,6 +24,8 @@ std::string own_name(const Context& context, const api::Status& status);
 // The right exit code of an error that came through the client.
 int exit_code_of(const Error& error);
 int report_service(Context& context, const Error& error);
+// Prints one line to stderr, which is a JSON object with --json.
+void print_warning(Context& context, const std::string& text);
 
 // "Name=Value" to properties; the value may hold anything, also '='. Lists stay text ("a,b"): the service
 // knows which properties are lists.

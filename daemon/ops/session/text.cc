@@ -51,7 +51,7 @@ std::string resource_remark(const api::ResourceStatus& r) {
   return text + r.message();
 }
 
-const int limit_slot = std::ios_base::xalloc();
+const int limit_slot = std::ios_base::xalloc(), exact_slot = std::ios_base::xalloc();
 
 std::string fit(std::ostream& out, const std::string& text) {
   return line_limit(out) == 0 ? text : cut(text, line_limit(out));
@@ -66,6 +66,13 @@ size_t line_limit(std::ostream& out) {
   return static_cast<size_t>(out.iword(limit_slot));
 }
 
+void keep_exact(std::ostream& out) {
+  out.iword(exact_slot) = 1;
+}
+bool is_exact(std::ostream& out) {
+  return out.iword(exact_slot) != 0;
+}
+
 std::string wall_time(uint64_t wall_ms) {
   return fmt::format("{}.{:03}", format_local(static_cast<int64_t>(wall_ms / 1000)), wall_ms % 1000);
 }
@@ -77,6 +84,11 @@ std::string cut(const std::string& text, size_t limit) {
   for (size_t seen = 0; end < text.size(); ++end)
     if (!is_utf8_continuation(text[end]) && ++seen == limit) break;
   return text.substr(0, end) + "…";
+}
+
+void Table::row(std::vector<std::string> cells) {
+  for (auto& cell : cells) cell = in_one_line(cell);
+  rows_.push_back(std::move(cells));
 }
 
 void Table::print(std::ostream& out, const std::string& indent) const {
@@ -94,7 +106,7 @@ void Table::print(std::ostream& out, const std::string& indent) const {
     for (size_t i = 0; i < cells.size(); ++i) {
       bool last = i + 1 == cells.size();
       size_t room = used >= limit ? 0 : limit - used;
-      std::string cell = cut(in_one_line(cells[i]), last ? room : std::min(widths[i], room));
+      std::string cell = cut(cells[i], last ? room : std::min(widths[i], room));
       text += cell;
       if (!last) text += std::string(widths[i] - width(cell) + 2, ' ');
       used += widths[i] + 2;

@@ -30,8 +30,8 @@ Json to_json(const tree::PastChange& change);
 Json to_json(const google::protobuf::RepeatedPtrField<api::Property>& properties);
 // A value of the database: text, number, list, or {"binary": "<hexadecimal>"}.
 Json value_json(const tree::Value& value);
-// And back. invalid_argument: it is none of these.
-Result<tree::Value> value_from_json(const Json& json);
+// Adds a member that the object does not have yet. Unlike operator[], this does not search the object.
+void append_member(Json& object, const std::string& name, Json value);
 // "n1", or "node 3" when it is not known, "none" for 0.
 std::string node_name(const api::Status& status, uint32_t id);
 void print_json(std::ostream& out, const Json& json);  // indented, one final newline

@@ -46,6 +46,9 @@ class Client {
   // have happened, and this connection is closed.
   Result<api::Response> call(api::Request request, Duration timeout);
 
+  // call() asks `advances` every two seconds while it waits. A true result restarts the timeout of that call.
+  void while_waiting(std::function<bool()> advances);
+
   Result<api::Status> status(Duration timeout);
   // Without the properties of groups and resources: much quicker in a large cluster.
   Result<api::Status> overview(Duration timeout);

@@ -1,5 +1,6 @@
 // Implements the interactive `holdfast group drill`.
 #include <iostream>
+#include <map>
 #include <nlohmann/json.hpp>
 
 #include "check/cluster/drill.h"
@@ -10,6 +11,7 @@
 #include "ops/history/failovers.h"
 #include "ops/history/takeover_time.h"
 #include "ops/session/output.h"
+#include "ops/session/progress.h"
 #include "ops/session/read.h"
 #include "ops/session/service.h"
 
@@ -84,20 +86,25 @@ int group_drill(Context& c, const DrillOptions& o) {
     if (o.group.empty() || group.name() == o.group) groups.push_back(group);
   if (groups.empty() && !o.group.empty())
     groups.emplace_back().set_name(o.group);  // holdfastd then suggests a similar name.
+  std::map<std::string, std::vector<const api::ResourceStatus*>> changed;  // by group
+  for (const auto& resource : status->resources())
+    if (!resource.pending_changes().empty()) changed[resource.group()].push_back(&resource);
+  Progress progress(c, *client, "");
   bool ready = true;
   Json all = Json::array();
   for (const auto& group : groups) {
+    progress.next(fmt::format("Checking group {} of {}", all.size() + 1, groups.size()));
     const auto verdicts = drill(c, *client, group);
     if (!verdicts) return report_service(c, verdicts.error());
     for (const auto& v : *verdicts) ready = ready && v.ready;
     Json pending = Json::object();
     if (!c.json) print(c.out, group.name(), *verdicts, measured->of(group.name()));
-    for (const auto& resource : status->resources()) {
-      if (resource.group() != group.name() || resource.pending_changes().empty()) continue;
-      for (const auto& name : resource.pending_changes()) pending[resource.name()].push_back(name);
+    for (const auto* resource : changed[group.name()]) {
+      const auto& names = resource->pending_changes();
+      append_member(pending, resource->name(), std::vector<std::string>(names.begin(), names.end()));
       if (!c.json)
         c.out << in_one_line(fmt::format("  Resource '{}' has never started with its new value of {}",
-                                         resource.name(), join(resource.pending_changes())))
+                                         resource->name(), join(names)))
               << "\n";
     }
     all.push_back(to_json(group.name(), *verdicts, measured->of(group.name())));

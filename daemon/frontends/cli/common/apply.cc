@@ -10,6 +10,7 @@
 #include "model/configuration/past.h"
 #include "model/properties/secrets.h"
 #include "ops/session/output.h"
+#include "ops/session/progress.h"
 #include "ops/session/read.h"
 #include "ops/session/service.h"
 
@@ -26,25 +27,29 @@ int confirm_and_apply(Context& c, client::Client& client, const Result<api::Appl
   };
   if (changes->commands().empty())
     return finish(0, "There is nothing to change: the configuration already matches");
-  if (!c.json)
+  const std::string count =
+      fmt::format("{} change{}", changes->commands_size(), changes->commands_size() == 1 ? "" : "s");
+  const auto submit = [&](bool only_validate) {
+    const Progress progress(c, client, (only_validate ? "Validating " : "Applying ") + count);
+    return submit_changes(client, *changes, only_validate);
+  };
+  const auto valid = submit(true);
+  if (!c.json && (valid || valid.error().code != ErrorCode::full))
     for (api::Command command : changes->commands()) {
       core::hide_secrets(&command);
-      c.out << "  " << core::describe(command) << "\n";
+      c.out << "  " << in_one_line(core::describe(command)) << "\n";
     }
-  const auto valid = submit_changes(client, *changes, true);
   if (!valid) return report(c, valid.error());
   if (!valid->message().empty() && (dry_run || c.json || !c.yes))
     c.err << "holdfast: " << in_one_line(valid->message()) << "\n";
   if (dry_run) return finish(0, "Dry run: the changes are valid, and nothing was changed");
 
-  const std::string count = std::to_string(changes->commands_size());
-  if (int no =
-          confirm(c, fmt::format("This makes {}{}", count, count == "1" ? " change" : " changes at once")))
+  if (int no = confirm(c, "This makes " + count + (changes->commands_size() == 1 ? "" : " at once")))
     return no;
-  const auto response = submit_changes(client, *changes, false);
+  const auto response = submit(false);
   if (!response) return report_service(c, response.error());
-  std::string text = fmt::format("{}, as update {}", done, response->sequence());
-  if (!response->message().empty()) text += "\n  " + response->message();
+  std::string text = fmt::format("{}, as update {}", in_one_line(done), response->sequence());
+  if (!response->message().empty()) text += "\n  " + in_one_line(response->message());
   if (changes->confirm_s() != 0)
     text += fmt::format("\n  The change is undone after {} s unless you run: holdfast confirm",
                         changes->confirm_s());
@@ -66,6 +71,7 @@ int cluster_export(Context& c, const NoOptions&) {
   auto tree = read_database(*client);
   if (!tree) return report_service(c, tree.error());
   tell_withheld(c, *tree);
+  keep_exact(c.out);
   const auto configuration = core::configuration_of(*tree);
   if (c.json)
     print_json(c.out, to_json(configuration));
@@ -75,11 +81,11 @@ int cluster_export(Context& c, const NoOptions&) {
 }
 
 int apply_file(Context& c, const ApplyOptions& o) {
-  auto text = read_input(c, o.file);
+  auto text = read_input(c, o.file, document_bytes_max);
   if (!text) return report(c, text.error());
   auto wanted = parse_configuration(*text, o.file);
   if (!wanted) return report(c, wanted.error());
-  for (const auto& slip : time_unit_warnings(*wanted)) c.err << "holdfast: " << in_one_line(slip) << "\n";
+  for (const auto& slip : time_unit_warnings(*wanted)) print_warning(c, slip);
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
   return confirm_and_apply(c, *client, plan_changes(*client, *wanted, o), o.dry_run,
@@ -106,7 +112,7 @@ int show_log(Context& c, const LogOptions& o) {
     for (auto& change : *update.mutable_changes()) core::hide_secrets(&change);
     const std::string node = log->origin(update);
     c.out << update.sequence() << "  " << wall_time(update.wall_time_ms())
-          << (node.empty() ? "" : "  " + node) << "  " << update.cause() << "\n";
+          << (node.empty() ? "" : "  " + node) << "  " << in_one_line(update.cause()) << "\n";
     for (const auto& change : update.changes()) c.out << "      " << change_text(c.out, change) << "\n";
   }
   if (log->history.updates().empty()) c.out << "This node has no matching log entries.\n";

@@ -4,10 +4,10 @@
 #include <nlohmann/json.hpp>
 
 #include "base/text/saved_text.h"
-#include "config/toml.h"
 #include "config/toml_text.h"
-#include "frontends/cli/common/json_lines.h"
+#include "frontends/cli/common/document.h"
 #include "frontends/cli/common/time_zone.h"
+#include "ops/session/output.h"
 
 namespace holdfast::cli {
 namespace {
@@ -30,104 +30,77 @@ void add_table(const std::string& head, const Settings& settings, std::string* o
 
 Json settings_json(const Settings& settings) {
   Json out = Json::object();
-  for (const auto& [name, value] : settings) out[name] = value_json(value);
+  for (const auto& [name, value] : settings) append_member(out, name, value_json(value));
   return out;
 }
 
-Json from_toml(const toml::node& node, const std::string& path, Lines* lines) {
-  (*lines)[path] = node.source().begin.line;
-  if (const auto* table = node.as_table()) {
-    Json out = Json::object();
-    for (const auto& [name, value] : *table) {
-      const std::string key(name.str());
-      out[key] = from_toml(value, path.empty() ? key : path + "." + key, lines);
-    }
-    return out;
-  }
-  if (const auto* array = node.as_array()) {
-    Json out = Json::array();
-    for (const auto& item : *array) out.push_back(from_toml(item, path, lines));
-    return out;
-  }
-  if (const auto* text = node.as_string()) return text->get();
-  if (const auto* number = node.as_integer()) return number->get();
-  if (const auto* flag = node.as_boolean()) return flag->get();
-  return nullptr;  // dates and fractions: no property is one
-}
-
-Result<Json> parse(const std::string& text, const std::string& file, Lines* lines) {
-  const size_t first = text.find_first_not_of(" \t\r\n");
-  if (first != std::string::npos && text[first] == '{') {
-    HOLDFAST_TRY(auto json, parse_json<Json>(text, file, lines));
-    if (json.is_discarded()) return fail(json_trouble(text, file));
-    return json;
-  }
-  auto parsed = toml::parse(text);
-  if (!parsed)
-    return fail(toml_trouble(text, file, parsed.error().source().begin.line,
-                             std::string(parsed.error().description())));
-  return from_toml(parsed.table(), "", lines);
-}
-
-Result<core::PropertyInput> input_from(const Json& value) {
-  core::PropertyInput out;
-  if (value.is_string()) {
-    out.text = value.get<std::string>();
-  } else if (value.is_number_unsigned() || (value.is_number_integer() && value.get<int64_t>() >= 0)) {
-    out.text = std::to_string(value.get<uint64_t>());
-  } else if (value.is_boolean()) {
-    out.text = value.get<bool>() ? "1" : "0";
-  } else if (value.is_array()) {
-    out.is_list = true;
-    for (const auto& item : value) {
-      if (!item.is_string()) return fail(ErrorCode::invalid_argument, "a list may contain only strings");
-      out.list.push_back(item.get<std::string>());
-    }
-  } else {
-    return fail(ErrorCode::invalid_argument, "expected a string, an integer or a list of strings");
-  }
+Json objects_json(const std::map<std::string, Settings>& objects) {
+  Json out = Json::object();
+  for (const auto& [name, settings] : objects) append_member(out, name, settings_json(settings));
   return out;
 }
 
 class Reader {
  public:
-  Reader(std::string file, Lines lines) : file_(std::move(file)), lines_(std::move(lines)) {}
+  explicit Reader(std::string file) : file_(std::move(file)) {}
 
-  Status settings(const Json& from, Scope scope, const std::string& where, Settings* out) {
-    if (!from.is_object()) return wrong(where, "expected a table");
-    const std::string type =
-        from.contains("Type") && from["Type"].is_string() ? from["Type"].get<std::string>() : "";
-    if (scope == Scope::resource && type.empty()) return wrong(where, "the resource has no Type");
-    for (const auto& [name, value] : from.items()) {
-      auto input = input_from(value);
-      if (input && scope == Scope::cluster && name == "TimeZone" && !input->text.empty())
-        input->text = time_zone_rule(input->text);
-      auto read =
-          input ? core::read_setting(scope, type, name, *input) : Result<tree::Value>(fail(input.error()));
-      if (!read) return wrong(where + "." + name, read.error().message, read.error().hint);
-      if (read->kind_case() != tree::Value::KIND_NOT_SET) (*out)[name] = std::move(*read);
+  Status settings(const DocumentValue& from, Scope scope, const std::string& where, Settings* out) const {
+    if (from.kind != Kind::table) return unexpected(from, where, "a table");
+    const DocumentValue* type = from.find("Type");
+    if (scope == Scope::resource && type != nullptr && type->kind != Kind::text)
+      return unexpected(*type, where + ".Type", "a string");
+    if (scope == Scope::resource && (type == nullptr || type->text.empty()))
+      return wrong(from, where, "the resource has no Type");
+    for (const auto& member : from.children) {
+      HOLDFAST_TRY(auto value, setting(member, scope, scope == Scope::resource ? type->text : "",
+                                       where + "." + excerpt(member.name)));
+      if (value.kind_case() != tree::Value::KIND_NOT_SET) (*out)[member.name] = std::move(value);
     }
     return {};
   }
-  Status objects(const Json& from, Scope scope, const std::string& where,
-                 std::map<std::string, Settings>* out) {
-    if (!from.is_object()) return wrong(where, "expected a table");
-    for (const auto& [name, value] : from.items())
-      RETURN_IF_ERROR(settings(value, scope, where + "." + name, &(*out)[name]));
+  Status objects(const DocumentValue& from, Scope scope, std::map<std::string, Settings>* out) const {
+    if (from.kind != Kind::table) return unexpected(from, from.name, "a table");
+    for (const auto& object : from.children)
+      RETURN_IF_ERROR(settings(object, scope, from.name + "." + excerpt(object.name), &(*out)[object.name]));
     return {};
   }
-  tl::unexpected<Error> wrong(const std::string& where, const std::string& what,
+  tl::unexpected<Error> wrong(const DocumentValue& at, const std::string& where, const std::string& what,
                               const std::string& hint = {}) const {
-    const auto line = lines_.find(where);
-    return fail(
-        ErrorCode::invalid_argument,
-        file_ + (line == lines_.end() ? "" : ":" + std::to_string(line->second)) + ": " + where + ": " + what,
-        0, hint);
+    return fail(error_at(file_, at.line, where + ": " + what, hint));
   }
 
  private:
+  using Kind = DocumentValue::Kind;
+
+  tl::unexpected<Error> unexpected(const DocumentValue& at, const std::string& where,
+                                   const char* expected) const {
+    return wrong(at, where, fmt::format("expected {}, found {}", expected, at.found()));
+  }
+
+  Result<tree::Value> setting(const DocumentValue& from, Scope scope, const std::string& type,
+                              const std::string& where) const {
+    core::PropertyInput input{from.text, {}, from.kind == Kind::list};
+    size_t bytes = from.text.size();
+    if (from.kind == Kind::boolean) input.text = from.text == "true" ? "1" : "0";
+    if (from.kind == Kind::table) return unexpected(from, where, "a string, a number or a list");
+    for (const auto& item : from.children) {
+      if (item.kind != Kind::text) return unexpected(item, where, "a string in the list");
+      input.list.push_back(item.text);
+      bytes += item.text.size();
+    }
+    if (bytes > core::TreeLimits::value_bytes_max)
+      return wrong(from, where, fmt::format("the value has {} bytes, but the limit is 64 KiB", bytes));
+    if (scope == Scope::cluster && from.name == "TimeZone" && from.kind == Kind::text && !input.text.empty())
+      input.text = time_zone_rule(input.text);
+    // A numeric property explains its own range. Any other property would take 5.0 or null as text.
+    auto read = core::read_setting(scope, type, from.name, input);
+    if (!read) return wrong(from, where, read.error().message, read.error().hint);
+    if (from.kind == Kind::other && read->kind_case() != tree::Value::KIND_NOT_SET)
+      return unexpected(from, where, read->has_list() ? "a list of strings" : "a string in quotes");
+    return read;
+  }
+
   const std::string file_;
-  const Lines lines_;
 };
 
 }  // namespace
@@ -143,38 +116,35 @@ std::string to_toml(const core::Configuration& c) {
 }
 
 Json to_json(const core::Configuration& c) {
-  Json out = {{"cluster", settings_json(c.cluster)},
-              {"types", Json::object()},
-              {"groups", Json::object()},
-              {"resources", Json::object()}};
-  for (const auto& [name, settings] : c.types) out["types"][name] = settings_json(settings);
-  for (const auto& [name, settings] : c.groups) out["groups"][name] = settings_json(settings);
-  for (const auto& [name, settings] : c.resources) out["resources"][name] = settings_json(settings);
-  return out;
+  return {{"cluster", settings_json(c.cluster)},
+          {"types", objects_json(c.types)},
+          {"groups", objects_json(c.groups)},
+          {"resources", objects_json(c.resources)}};
 }
 
 Result<core::Configuration> parse_configuration(const std::string& text, const std::string& file) {
-  Lines lines;
-  HOLDFAST_TRY(const Json json, parse(text, file, &lines));
+  HOLDFAST_TRY(const DocumentValue root, parse_document(text, file));
   // An export that failed leaves an empty file, and a configuration without groups deletes them all.
-  if (json.empty())
+  if (root.children.empty())
     return fail(ErrorCode::invalid_argument,
                 fmt::format("Cannot apply {}: the file contains no configuration", file), 0,
                 "Write at least the table [cluster], or start from the output of: holdfast cluster export");
-  Reader reader(file, std::move(lines));
+  const Reader reader(file);
   core::Configuration out;
-  for (const auto& [name, value] : json.items()) {
+  for (const auto& value : root.children) {
+    const std::string& name = value.name;
     Status read;
     if (name == "cluster")
       read = reader.settings(value, Scope::cluster, name, &out.cluster);
     else if (name == "types")
-      read = reader.objects(value, Scope::resource_type, name, &out.types);
+      read = reader.objects(value, Scope::resource_type, &out.types);
     else if (name == "groups")
-      read = reader.objects(value, Scope::group, name, &out.groups);
+      read = reader.objects(value, Scope::group, &out.groups);
     else if (name == "resources")
-      read = reader.objects(value, Scope::resource, name, &out.resources);
+      read = reader.objects(value, Scope::resource, &out.resources);
     else
-      read = reader.wrong(name, "unknown table", "cluster, types, groups, resources");
+      read = reader.wrong(value, excerpt(name), "unknown table",
+                          "Use one of: cluster, types, groups, resources");
     RETURN_IF_ERROR(read);
   }
   return out;

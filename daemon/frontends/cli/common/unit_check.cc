@@ -24,8 +24,9 @@ bool is_short(uint64_t given, const core::Property& p) {
 
 }  // namespace
 
-std::optional<Error> check_time_unit(core::Scope scope, const std::string& type,
-                                     const std::vector<api::Property>& properties) {
+std::vector<std::string> time_unit_warnings(core::Scope scope, const std::string& type,
+                                            const std::vector<api::Property>& properties) {
+  std::vector<std::string> out;
   for (const auto& p : properties) {
     const std::string& text = p.value();
     if (text.empty() || text.size() > 3 || text.find_first_not_of("0123456789") != std::string::npos)
@@ -39,12 +40,11 @@ std::optional<Error> check_time_unit(core::Scope scope, const std::string& type,
       known = true;
       slip = slip && is_short(given, one);
     }
-    if (!known || !slip) continue;
-    return Error{ErrorCode::invalid_argument, 0,
-                 fmt::format("{}={} means {} ms, which is unusually short", p.name(), text, text),
-                 fmt::format("Specify the unit: {}s or {}ms", text, text)};
+    if (known && slip)
+      out.push_back(fmt::format(
+          "{0}={1} means {1} ms, which is unusually short. Specify the unit: {1}s or {1}ms", p.name(), text));
   }
-  return std::nullopt;
+  return out;
 }
 
 std::vector<std::string> time_unit_warnings(const core::Configuration& configuration) {

@@ -2,7 +2,6 @@
 // fail at once.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -12,11 +11,11 @@
 
 namespace holdfast::cli {
 
-// Of what is typed: it is refused. Without a type of the resource a parameter is known by its name: every
-// type that has it must find the value too short.
-std::optional<Error> check_time_unit(core::Scope scope, const std::string& type,
-                                     const std::vector<api::Property>& properties);
-// Of a file that may be older than this rule: it is taken, with a remark for each.
+// Returns a warning for each short time that was typed without a unit. If `type` is empty, a parameter is
+// known only by its name, and every type that has it must find the value too short.
+std::vector<std::string> time_unit_warnings(core::Scope scope, const std::string& type,
+                                            const std::vector<api::Property>& properties);
+// Returns a warning for each short time in a file.
 std::vector<std::string> time_unit_warnings(const core::Configuration& configuration);
 
 }  // namespace holdfast::cli

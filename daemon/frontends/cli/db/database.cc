@@ -4,11 +4,10 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "base/io/read_file.h"
-#include "base/text/saved_text.h"
+#include "base/io/user_file.h"
 #include "base/text/shell_word.h"
 #include "frontends/cli/common/actions.h"
-#include "frontends/cli/common/json_lines.h"
+#include "frontends/cli/db/export_file.h"
 #include "model/configuration/past.h"
 #include "model/database/access.h"
 #include "model/properties/fields.h"
@@ -16,6 +15,7 @@
 #include "model/properties/secrets.h"
 #include "model/schema/raw_changes.h"
 #include "ops/session/output.h"
+#include "ops/session/progress.h"
 #include "ops/session/read.h"
 #include "ops/session/service.h"
 
@@ -61,6 +61,7 @@ int no_such_key(Context& c, const std::string& key) {
 
 int change(Context& c, client::Client& client, const tree::Transaction& transaction,
            const std::string& done) {
+  const Progress progress(c, client, "Changing the database");
   auto response = client.transact(transaction, "", service_timeout);
   if (!response) {
     Error error = response.error();
@@ -71,44 +72,18 @@ int change(Context& c, client::Client& client, const tree::Transaction& transact
   if (c.json)
     print_json(c.out, Json{{"done", true}, {"sequence", response->sequence()}});
   else
-    c.out << fmt::format("{}, as update {}\n", done, response->sequence());
+    c.out << fmt::format("{}, as update {}\n", in_one_line(done), response->sequence());
   return exit_ok;
 }
 
 void print_values(std::ostream& out, const core::Tree::Key& key, const std::string& indent) {
-  for (const auto& [name, value] : key.values) out << indent << name << " = " << core::display(value) << "\n";
+  for (const auto& [name, value] : key.values)
+    out << indent << name << " = " << in_one_line(core::display(value)) << "\n";
 }
 
-// What an exported file holds, as a tree.
-Result<core::Tree> parse_export(const std::string& text, const std::string& file) {
-  Lines lines;
-  HOLDFAST_TRY(const auto json, parse_json<nlohmann::json>(text, file, &lines));
-  if (json.is_discarded() && !text.empty()) return fail(json_trouble(text, file));
-  if (!json.is_object())
-    return fail(ErrorCode::invalid_argument,
-                fmt::format("Cannot import {}: the file is not a database export", file), 0,
-                "Create an export with: holdfast db export");
-  tree::Tree proto;
-  for (const auto& [path, values] : json.items()) {
-    auto* key = proto.add_keys();
-    key->set_path(path);
-    if (!values.is_object())
-      return fail(ErrorCode::invalid_argument,
-                  fmt::format("{}:{}: key '{}' must be an object of values", file, lines[path], path));
-    for (const auto& [name, value] : values.items()) {
-      auto read = value_from_json(value);
-      if (!read) {
-        Error error = read.error();
-        error.message =
-            fmt::format("{}:{}: '{}' of '{}': {}", file, lines[path + "." + name], name, path, error.message);
-        return fail(error);
-      }
-      (*key->mutable_values())[name] = std::move(*read);
-    }
-  }
-  core::Tree tree;
-  RETURN_IF_ERROR(tree.load(proto));
-  return tree;
+Result<tree::Tree> read_keys(Context& c, client::Client& client, const std::string& key, uint32_t depth = 0) {
+  const Progress progress(c, client, "Reading the database");
+  return client.read_tree(key, service_timeout, depth);
 }
 
 // What the file says that the database does not; with `exact` also what it does not say.
@@ -133,24 +108,26 @@ struct Compared {
 };
 Result<Compared> compare(Context& c, const DatabaseOptions& o, int* exit_code) {
   *exit_code = exit_failed;
-  HOLDFAST_TRY(const auto text, read_input(c, o.file));
+  HOLDFAST_TRY(const auto text, read_input(c, o.file, document_bytes_max));
   HOLDFAST_TRY(const auto wanted, parse_export(text, o.file));
   auto client = connect(c);
   if (!client) *exit_code = exit_code_of(client.error());
   if (!client) return fail(client.error());
   // The file speaks of what is below its keys, and of nothing else.
+  HOLDFAST_TRY(auto all, read_keys(c, *client, wanted.common_root()));
+  tree::Tree covered;
+  for (auto& key : *all.mutable_keys())
+    if (wanted.covers(key.path())) *covered.add_keys() = std::move(key);
   core::Tree present;
-  tree::Tree proto;
-  std::string last;
-  for (const auto& key : wanted.subtree("")) {
-    if (!last.empty() && core::at_or_below(key, last)) continue;
-    if (wanted.key(key).values.empty() && !wanted.children(key).empty() && !o.exact) continue;
-    last = key;
-    HOLDFAST_TRY(const auto part, client->read_tree(key, service_timeout));
-    proto.MergeFrom(part);
-  }
-  RETURN_IF_ERROR(present.load(proto));
-  return Compared{std::move(*client), changes_to(present, wanted, o.exact)};
+  RETURN_IF_ERROR(present.load(covered));
+  return Compared{std::move(*client), changes_to(present, wanted.tree, o.exact)};
+}
+
+// Also tells a dry run that holdfastd would refuse the update.
+Status check_update_size(const tree::Transaction& update) {
+  const bool fits = static_cast<size_t>(update.changes_size()) <= core::TreeLimits::changes_max &&
+                    update.ByteSizeLong() <= core::TreeLimits::transaction_bytes_max;
+  return fits ? Status() : core::Tree().check(update);
 }
 
 // Shows the changes and makes them; `edit` holds what has to be true.
@@ -158,12 +135,19 @@ int make_changes(Context& c, client::Client& client, const std::vector<core::Cha
                  Edit edit, bool dry_run, const std::string& done) {
   using Kind = core::ChangeNotice::Kind;
   for (const auto& n : changes) {
-    if (!c.json) c.out << change_text(c.out, core::past_change(n)) << "\n";
-    if (n.kind == Kind::key_created) edit.create(n.key);
+    // A new value or subkey also creates the key, and the size of an update is limited.
+    const core::ChangeNotice* next = &n == &changes.back() ? nullptr : &n + 1;
+    const bool implied = next != nullptr &&
+                         (next->kind == Kind::key_created || next->kind == Kind::value_set) &&
+                         core::at_or_below(next->key, n.key);
+    if (n.kind == Kind::key_created && !implied) edit.create(n.key);
     if (n.kind == Kind::key_deleted) edit.remove(n.key);
     if (n.kind == Kind::value_deleted) edit.unset(n.key, n.name);
     if (n.kind == Kind::value_set) edit.set(n.key, n.name, n.new_value);
   }
+  if (const Status fits = check_update_size(edit.done()); !fits) return report(c, fits.error());
+  if (!c.json)
+    for (const auto& n : changes) c.out << change_text(c.out, core::past_change(n)) << "\n";
   if (edit.empty() || dry_run) {
     if (c.json)
       print_json(c.out, Json{{"done", edit.empty()}, {"sequence", 0}});
@@ -186,7 +170,7 @@ int make_changes(Context& c, client::Client& client, const std::vector<core::Cha
 int database_list(Context& c, const DatabaseOptions& o) {
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
-  auto proto = client->read_tree(o.key, service_timeout, o.recursive ? 0 : 1);
+  auto proto = read_keys(c, *client, o.key, o.recursive ? 0 : 1);
   if (!proto) return report(c, proto.error());
   if (c.json) {
     print_json(c.out, to_json(*proto));
@@ -216,7 +200,8 @@ int database_get(Context& c, const DatabaseOptions& o) {
   if (!key) return no_such_key(c, o.key);
   Json values = Json::object();
   for (const auto& [name, value] : key->values)
-    if (o.items.empty() || is_in(name, o.items)) values[name] = value_json(value);
+    if (o.items.empty() || is_in(name, o.items)) append_member(values, name, value_json(value));
+  if (!o.items.empty()) keep_exact(c.out);
   for (const auto& name : o.items) {
     const tree::Value* value = key->find(name);
     if (!value)
@@ -260,7 +245,9 @@ int database_set(Context& c, const DatabaseOptions& o) {
       return report(
           c, {ErrorCode::invalid_argument, 0, fmt::format("Cannot parse '{}': expected Name=FILE", text), ""},
           exit_usage);
-    auto content = read_file(text.substr(equals + 1));
+    auto content = read_bytes(text.substr(equals + 1), core::TreeLimits::value_bytes_max);
+    if (!content && content.error().code == ErrorCode::invalid_argument)
+      content.error().code = ErrorCode::full;
     if (!content) return report(c, content.error());
     tree::Value value;
     value.set_binary(*content);
@@ -312,8 +299,8 @@ int database_watch(Context& c, const DatabaseOptions& o) {
     if (c.json)
       c.out << to_json(event).dump(-1, ' ', false, Json::error_handler_t::replace) << "\n";
     else
-      c.out << event.sequence() << " " << change_text(c.out, event.change()) << "  (" << event.cause()
-            << ")\n";
+      c.out << event.sequence() << " " << change_text(c.out, event.change()) << "  ("
+            << in_one_line(event.cause()) << ")\n";
     c.out << std::flush;
     return static_cast<bool>(c.out);
   });
@@ -338,7 +325,7 @@ int database_access(Context& c, const DatabaseOptions& o) {
     print_json(c.out, Json(entries));
     return exit_ok;
   }
-  for (const auto& entry : entries) c.out << entry << "\n";
+  for (const auto& entry : entries) c.out << in_one_line(entry) << "\n";
   if (entries.empty()) c.out << "The key inherits the access list of its parent.\n";
   return exit_ok;
 }
@@ -346,9 +333,10 @@ int database_access(Context& c, const DatabaseOptions& o) {
 int database_export(Context& c, const DatabaseOptions& o) {
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
-  auto proto = client->read_tree(o.key, service_timeout);
+  auto proto = read_keys(c, *client, o.key);
   if (!proto) return report(c, proto.error());
   if (proto->keys().empty()) return no_such_key(c, o.key);
+  keep_exact(c.out);
   print_json(c.out, to_json(*proto));
   return exit_ok;
 }

@@ -1,6 +1,8 @@
 #include <algorithm>
 #include <optional>
 
+#include "base/text/env_file.h"
+#include "base/text/saved_text.h"
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/common/time_zone.h"
 #include "frontends/cli/common/unit_check.h"
@@ -47,18 +49,19 @@ Status add_from_file(Context& context, const std::string& given, std::vector<api
   if (equals == std::string::npos || equals == 0)
     return fail(ErrorCode::invalid_argument, fmt::format("Cannot parse '{}': expected Name=FILE", given), 0,
                 "Write for example --from-file Environment=/root/shop.env, or use - for standard input");
-  HOLDFAST_TRY(const std::string text, read_input(context, given.substr(equals + 1)));
+  const std::string name = given.substr(0, equals), file = given.substr(equals + 1);
+  HOLDFAST_TRY(const std::string text, read_input(context, file, small_file_bytes_max));
   std::vector<std::string> lines;
-  for (auto& line : split(text, '\n')) {
-    if (line.ends_with('\r')) line.pop_back();
-    if (!line.empty()) lines.push_back(line);
+  if (name == core::generic_program::Environment) {
+    HOLDFAST_TRY(lines, parse_env_file(text, file));
+  } else {
+    for (auto& line : nonblank_lines(text)) lines.push_back(std::move(line.text));
   }
   if (lines.empty())
-    return fail(ErrorCode::invalid_argument,
-                fmt::format("Cannot read the value: {} is empty", given.substr(equals + 1)), 0,
+    return fail(ErrorCode::invalid_argument, fmt::format("Cannot read the value: {} is empty", file), 0,
                 "Use --unset to return to the default");
   api::Property& p = out->emplace_back();
-  p.set_name(given.substr(0, equals));
+  p.set_name(name);
   p.set_is_list(lines.size() > 1 || is_list(p.name()));
   if (!p.is_list())
     p.set_value(lines.front());
@@ -126,12 +129,14 @@ int run(Context& context, api::Command command, const ChangeOptions& o, bool wai
   const bool of_group = command.verb() == C::GROUP_CREATE || command.verb() == C::GROUP_SET;
   const bool of_resource = command.verb() == C::RESOURCE_CREATE || command.verb() == C::RESOURCE_SET ||
                            command.verb() == C::RESOURCE_TYPE_SET;
+  std::vector<std::string> warnings;
   if (of_group || of_resource)
-    if (auto slip =
-            check_time_unit(of_group ? core::Scope::group : core::Scope::resource, o.type, *properties))
-      return report(context, *slip, exit_usage);
+    warnings = time_unit_warnings(of_group ? core::Scope::group : core::Scope::resource, o.type, *properties);
   for (auto& p : *properties) *command.add_properties() = std::move(p);
-  return run_command(context, std::move(command), waits, done, where);
+  const int exit_code = run_command(context, std::move(command), waits, done, where);
+  if (exit_code == exit_ok)
+    for (const auto& warning : warnings) print_warning(context, warning);
+  return exit_code;
 }
 
 int set(Context& context, C::Verb verb, const ChangeOptions& o, const std::string& what) {

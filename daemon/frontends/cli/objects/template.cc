@@ -5,9 +5,10 @@
 #include <filesystem>
 #include <map>
 #include <set>
-#include <sstream>
 
 #include "base/io/read_file.h"
+#include "base/io/user_file.h"
+#include "base/text/saved_text.h"
 #include "base/text/shell_word.h"
 #include "build_config.h"
 #include "config/toml.h"
@@ -30,8 +31,11 @@ std::vector<files::path> folders() {
 
 std::string comment_at_the_head(const std::string& text) {
   std::string out;
-  std::istringstream lines(text);
-  for (std::string line; std::getline(lines, line) && line.starts_with('#');) {
+  size_t previous = 0;
+  for (const auto& [number, line] : nonblank_lines(text)) {
+    // A blank line ends the description.
+    if (!line.starts_with('#') || (!out.empty() && number != previous + 1)) break;
+    previous = number;
     const size_t begin = line.find_first_not_of("# \t");
     if (begin != std::string::npos) append_item(out, " ", line.substr(begin));
   }
@@ -43,7 +47,8 @@ std::string without_parameters(const std::string& text) {
   std::string out;
   bool within = false;
   for (auto& line : split(text, '\n')) {
-    if (line.starts_with('[')) within = line.starts_with(table_of_parameters);
+    if (const std::string bare = trim(line); bare.starts_with('['))
+      within = bare.starts_with(table_of_parameters);
     out += (within ? "" : line) + "\n";
   }
   return out;
@@ -56,9 +61,10 @@ Result<Template::Parameter> parameter_of(const std::string& file, const std::str
   const auto* help = table == nullptr ? nullptr : table->get_as<std::string>("help");
   const auto* standard = table == nullptr ? nullptr : table->get_as<std::string>("default");
   if (help == nullptr || standard == nullptr)
-    return fail(ErrorCode::invalid_argument,
-                fmt::format("{}: parameter '{}' must be a string or {{ help = \"…\", default = \"…\" }}",
-                            file, name));
+    return fail(error_at(
+        file, node.source().begin.line,
+        fmt::format("parameter '{}' must be a string or {{ help = \"…\", default = \"…\" }}, found {}", name,
+                    toml_spelling(node))));
   return Template::Parameter{name, help->get(), standard->get()};
 }
 
@@ -82,6 +88,10 @@ Result<std::string> replace(const std::string& text, const Values& values, bool 
                   fmt::format("{}: {{{}}} is not a parameter of this template", file, name));
     const std::string inside = quoted ? toml_text::quoted(value->second) : "";
     out += quoted ? inside.substr(1, inside.size() - 2) : value->second;
+    // A short template can repeat a long value.
+    if (out.size() > document_bytes_max)
+      return fail(ErrorCode::invalid_argument,
+                  fmt::format("Cannot use the template {}: the result is larger than 64 MiB", file));
     at = end + 1;
   }
   return out;
@@ -118,12 +128,9 @@ Result<core::Settings> settings_of_group(const Template& from, Values rest) {
 }  // namespace
 
 Result<Template> parse_template(const std::string& text, const std::string& file) {
-  const auto parsed = toml::parse(text);
-  if (!parsed)
-    return fail(ErrorCode::invalid_argument, file + ":" + std::to_string(parsed.error().source().begin.line) +
-                                                 ": " + std::string(parsed.error().description()));
+  HOLDFAST_TRY(const toml::table root, parse_toml(text, file));
   Template out{files::path(file).stem(), file, comment_at_the_head(text), {}, without_parameters(text)};
-  const auto* parameters = parsed.table().get_as<toml::table>("parameters");
+  const auto* parameters = root.get_as<toml::table>("parameters");
   if (parameters == nullptr)
     return fail(
         ErrorCode::invalid_argument,
@@ -144,7 +151,7 @@ std::vector<Template> all_templates() {
       if (entry.extension() == ".toml") found.push_back(entry);
     std::sort(found.begin(), found.end());
     for (const auto& path : found)
-      if (auto text = read_file(path); text && known.insert(path.stem()).second)
+      if (auto text = read_text(path); text && known.insert(path.stem()).second)
         if (auto one = parse_template(*text, path)) out.push_back(std::move(*one));
   }
   return out;
@@ -152,13 +159,15 @@ std::vector<Template> all_templates() {
 
 Result<Template> find_template(const std::string& name) {
   if (name.find('/') != std::string::npos) {
-    const auto text = read_file(name);
-    if (!text) return fail(ErrorCode::not_found, fmt::format("Cannot read the template {}", name));
-    return parse_template(*text, name);
+    HOLDFAST_TRY(const std::string text, read_text(name));
+    return parse_template(text, name);
   }
-  for (const auto& folder : folders())
-    if (const auto text = read_file(folder / (name + ".toml")))
-      return parse_template(*text, folder / (name + ".toml"));
+  for (const auto& folder : folders()) {
+    const std::string path = folder / (name + ".toml");
+    const auto text = read_text(path);
+    if (text) return parse_template(*text, path);
+    if (text.error().code == ErrorCode::invalid_argument) return fail(text.error());
+  }
   std::string known;
   for (const auto& one : all_templates()) append_item(known, ", ", one.name);
   return fail(ErrorCode::not_found, fmt::format("Cannot find the template '{}'", name), 0,

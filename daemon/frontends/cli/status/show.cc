@@ -6,6 +6,7 @@
 #include "ops/history/event_kinds.h"
 #include "ops/history/events.h"
 #include "ops/session/output.h"
+#include "ops/session/progress.h"
 #include "ops/session/service.h"
 
 namespace holdfast::cli {
@@ -16,6 +17,7 @@ template <typename Use>
 int with_status(Context& context, Use use, Whom whom = Whom::member, bool properties = true) {
   auto client = connect(context, whom);
   if (!client) return report_service(context, client.error());
+  const Progress progress(context, *client, "Reading the status");
   auto status = properties ? client->status(service_timeout) : client->overview(service_timeout);
   if (!status) return report_service(context, status.error());
   return use(*status);

@@ -56,15 +56,13 @@ std::string utf16(const std::u16string& text, bool little) {
 }
 
 TEST(SavedText, IsReadHoweverItWasSaved) {
-  const std::string text = "{\"Description\": \"gr\xc3\xbc\xc3\x9f \xf0\x9f\x98\x80\"}\r\n";
+  const std::string text = "{\"Description\": \"gr\xc3\xbc\xc3\x9f \xf0\x9f\x98\x80\"}\n";
   const std::u16string wide = u"{\"Description\": \"gr\u00fc\u00df \U0001F600\"}\r\n";
   for (const std::string& saved : {text, "\xef\xbb\xbf" + text, "\xff\xfe" + utf16(wide, true),
                                    "\xfe\xff" + utf16(wide, false), utf16(wide, true), utf16(wide, false)})
     EXPECT_EQ(text_of(saved, "f").value_or("refused"), text);
   EXPECT_EQ(text_of("", "f").value_or("refused"), "");
   EXPECT_EQ(text_of("a = 1\rb = 2\r", "f").value_or("refused"), "a = 1\nb = 2\n");
-  EXPECT_EQ(json_trouble("{\"a\": 1,\n \"b\": NaN}", "f.json").message.substr(0, 23),
-            "f.json:2: invalid JSON:");
   const auto latin = text_of("a = 1\nb = \"gr\xfc\xdf\"\n", "f.toml");
   ASSERT_FALSE(latin);
   EXPECT_EQ(latin.error().message, "f.toml:2: invalid UTF-8");

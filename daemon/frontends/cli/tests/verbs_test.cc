@@ -31,24 +31,30 @@ std::string text(const api::Command& c) {
   return out;
 }
 
-TEST(Verbs, ATimeThatIsSurelyASlipIsAskedAbout) {
+TEST(Verbs, AShortTimeIsAcceptedWithAWarning) {
+  FakeService service([](const api::Request&) { return std::vector<api::Response>(1); });
   CliRun cli;
-  EXPECT_EQ(cli({"resource", "set", "web", "PendingTimeout=30"}), exit_usage);
+  const auto warns = [&](std::vector<std::string> words) {
+    words.insert(words.end(), {"--socket", service.path()});
+    EXPECT_EQ(cli(words), exit_ok) << cli.err.str();
+    return cli.err.str().find("unusually short") != std::string::npos;
+  };
+  EXPECT_TRUE(warns({"resource", "set", "web", "PendingTimeout=30"}));
   EXPECT_NE(cli.err.str().find("30s or 30ms"), std::string::npos) << cli.err.str();
+  EXPECT_EQ(service.requests().back().command().properties(0).value(), "30");
   for (const char* meant :
        {"PendingTimeout=30ms", "PendingTimeout=30s", "PendingTimeout=1000", "RestartThreshold=3",
         "RestartPeriod=0", "CommandTimeout=500", "IsAlivePollInterval=150"})
-    EXPECT_NE(cli({"resource", "set", "web", meant}), exit_usage) << meant;
+    EXPECT_FALSE(warns({"resource", "set", "web", meant})) << meant;
   // Parameters of a type as well, whether it is known or not.
   for (const char* type : {"script", "ocf-agent"})
-    EXPECT_EQ(cli({"resource", "create", "x", "--group", "g", "--type", type, "StopTimeout=60"}), exit_usage)
-        << type;
+    EXPECT_TRUE(warns({"resource", "create", "x", "--group", "g", "--type", type, "StopTimeout=60"})) << type;
   for (const char* slip :
        {"CheckTimeout=600", "IsAlivePollInterval=60", "HolderNotice=30", "UnreachableTolerance=45"})
-    EXPECT_EQ(cli({"resource", "set", "web", slip}), exit_usage) << slip;
-  EXPECT_EQ(cli({"group", "set", "web", "GroupStartDelay=30"}), exit_usage);
-  EXPECT_NE(cli({"resource", "create", "d", "--group", "g", "--type", "physical-disk", "CommandTimeout=500"}),
-            exit_usage);
+    EXPECT_TRUE(warns({"resource", "set", "web", slip})) << slip;
+  EXPECT_TRUE(warns({"group", "set", "web", "GroupStartDelay=30"}));
+  EXPECT_FALSE(
+      warns({"resource", "create", "d", "--group", "g", "--type", "physical-disk", "CommandTimeout=500"}));
 }
 
 TEST(Verbs, OptionsTakeTimesAsPropertiesDo) {
