@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <iostream>
+#include <new>
 
 #include "frontends/cli/common/cli.h"
 #include "frontends/cli/screen.h"
@@ -39,5 +40,10 @@ int main(int argc, char** argv) {
   holdfast::cli::Context context{.out = std::cout, .err = std::cerr, .in = std::cin};
   context.interactive = isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
   context.environment = holdfast::cli::real_environment();
-  return written(context, holdfast::cli::run_cli(std::vector<std::string>(argv + 1, argv + argc), context));
+  try {
+    return written(context, holdfast::cli::run_cli(std::vector<std::string>(argv + 1, argv + argc), context));
+  } catch (const std::bad_alloc&) {
+    return holdfast::cli::report(context, {holdfast::ErrorCode::full, ENOMEM, "Cannot finish the command",
+                                           "Free some memory, or raise the limit that 'ulimit -v' shows"});
+  }
 }

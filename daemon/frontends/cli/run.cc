@@ -9,6 +9,7 @@
 #include "frontends/cli/complete.h"
 #include "frontends/cli/time_option.h"
 #include "frontends/cli/verbs.h"
+#include "ops/session/output.h"
 
 namespace holdfast::cli {
 namespace {
@@ -128,6 +129,8 @@ int run_cli(std::vector<std::string> arguments, Context& context) {
         {ErrorCode::invalid_argument, 0, what.empty() ? error.what() : what, "Add --help to see the usage"},
         exit_usage);
   }
+  if (context.json)
+    for (std::ostream* stream : {&context.out, &context.err}) keep_exact(*stream);
   if (!context.node.empty())
     if (auto refused = misplaced_node(app, registry, words)) return report(context, *refused, exit_usage);
   return registry.chosen();

@@ -31,15 +31,13 @@ size_t character_bytes(char first) {
 }
 }  // namespace
 
-Screen::Screen(std::ostream& stream, int descriptor) : stream_(stream) {
-  if (isatty(descriptor) == 0) return;
-  set_line_limit(stream, columns(descriptor));
-  below_ = stream.rdbuf(this);
+Screen::Screen(std::ostream& stream, int descriptor)
+    : stream_(stream), terminal_(isatty(descriptor) != 0), below_(stream.rdbuf(this)) {
+  if (terminal_) set_line_limit(stream, columns(descriptor));
 }
 
 Screen::~Screen() {
-  if (below_ == nullptr) return;
-  show();
+  show(begun_);
   sync();
   stream_.rdbuf(below_);
 }
@@ -47,16 +45,31 @@ Screen::~Screen() {
 int Screen::overflow(int c) {
   if (c == traits_type::eof()) return sync() == 0 ? 0 : traits_type::eof();
   const char byte = traits_type::to_char_type(c);
-  if (!is_utf8_continuation(byte) && !show()) return traits_type::eof();  // the one before was cut off
-  begun_ += byte;
-  return begun_.size() < character_bytes(begun_[0]) || show() ? c : traits_type::eof();
+  return xsputn(&byte, 1) == 1 ? c : traits_type::eof();
 }
 
-bool Screen::show() {
-  std::string text = std::exchange(begun_, {});
-  if (text != "\n" && text != "\t") text = in_one_line(text);
-  const auto size = static_cast<std::streamsize>(text.size());
-  return below_->sputn(text.data(), size) == size;
+std::streamsize Screen::xsputn(const char* text, std::streamsize size) {
+  if (!terminal_ && is_exact(stream_)) return below_->sputn(text, size);
+  std::string all = std::exchange(begun_, {}).append(text, static_cast<size_t>(size));
+  size_t last = all.size();  // the start of the last character
+  while (last > 0 && is_utf8_continuation(all[--last])) {
+  }
+  if (!all.empty() && last + character_bytes(all[last]) > all.size()) {
+    begun_ = all.substr(last);
+    all.resize(last);
+  }
+  return show(all) ? size : 0;
+}
+
+bool Screen::show(std::string_view text) {
+  std::string escaped;
+  while (!text.empty()) {
+    const size_t end = std::min(text.find_first_of("\n\t"), text.size());
+    escaped.append(in_one_line(text.substr(0, end))).append(text.substr(end, 1));
+    text.remove_prefix(std::min(end + 1, text.size()));
+  }
+  const auto size = static_cast<std::streamsize>(escaped.size());
+  return below_->sputn(escaped.data(), size) == size;
 }
 
 int Screen::sync() {

@@ -1,18 +1,18 @@
-// Screen: what is written to a terminal. Names, messages and values come from people, programs and devices:
-// they are shown there, and never drive it.
+// Screen: what is written to stdout and stderr. Names, messages and values come from people, programs and
+// devices. They must not control a terminal, even if they reach it through a pipe.
 #pragma once
 
 #include <ostream>
 #include <streambuf>
 #include <string>
+#include <string_view>
 
 namespace holdfast::cli {
 
 class Screen : public std::streambuf {
  public:
-  // For as long as it lives, and only if `descriptor` is a terminal: characters that are not what they seem
-  // are spelled out (in_one_line), but the end of a line and the tabulator, and lines of tables have the
-  // width of the screen (set_line_limit).
+  // For as long as it lives, escapes the characters of `stream` with in_one_line(), except newlines and tabs.
+  // Only keep_exact() turns that off. On a terminal, tables get the width of the screen (set_line_limit).
   Screen(std::ostream& stream, int descriptor);
   ~Screen() override;
   Screen(const Screen&) = delete;
@@ -20,12 +20,14 @@ class Screen : public std::streambuf {
 
  private:
   int overflow(int c) override;
+  std::streamsize xsputn(const char* text, std::streamsize size) override;
   int sync() override;
-  bool show();
+  bool show(std::string_view text);
 
   std::ostream& stream_;
-  std::streambuf* below_ = nullptr;  // null: it is no terminal
-  std::string begun_;                // the bytes of a character that are there
+  const bool terminal_;
+  std::streambuf* const below_;
+  std::string begun_;  // the bytes of an incomplete character
 };
 
 }  // namespace holdfast::cli

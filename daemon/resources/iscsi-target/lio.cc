@@ -8,7 +8,7 @@
 #include <sstream>
 
 #include "base/crc32c.h"
-#include "base/io/read_file.h"
+#include "base/io/user_file.h"
 #include "base/text/saved_text.h"
 
 namespace holdfast::lio {
@@ -107,7 +107,7 @@ Status run(const char* verb, const std::string& name, const std::vector<std::str
 
 // 'USER PASSWORD' of a file, however an editor saved it.
 Result<std::string> read_login(const std::string& file) {
-  HOLDFAST_TRY(const std::string bytes, read_file(file));
+  HOLDFAST_TRY(const std::string bytes, read_bytes(file, small_file_bytes_max));
   const std::string text = text_of(bytes, file).value_or(bytes);  // the kernel minds no character set
   for (auto& line : split(text, '\n')) {
     if (line.ends_with('\r')) line.pop_back();

@@ -1,15 +1,13 @@
 #include "storage/files/file_seal.h"
 
-#include "base/io/read_file.h"
-#include "base/text/saved_text.h"
+#include "base/io/user_file.h"
 #include "base/text/shell_word.h"
 #include "build_config.h"
 
 namespace holdfast {
 
 Status FileSeal::refresh() {
-  auto text = read_file(path_);
-  if (text) text = text_of(std::move(*text), path_);
+  auto text = read_text(path_);
   // A cluster that was created without one.
   if (!text && text.error().code == ErrorCode::not_found && keys_.empty()) {
     usable_ = Status();

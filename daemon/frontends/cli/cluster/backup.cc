@@ -4,7 +4,6 @@
 #include <iostream>
 #include <nlohmann/json.hpp>
 
-#include "base/io/read_file.h"
 #include "base/version.h"
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/common/apply.h"
@@ -19,15 +18,6 @@
 
 namespace holdfast::cli {
 namespace {
-
-Result<disk::Backup> read_backup(const std::string& file) {
-  HOLDFAST_TRY(const auto bytes, read_file(file));
-  auto backup = core::decode_backup(bytes);
-  if (backup) return backup;
-  Error error = backup.error();
-  error.message = file + ": " + error.message;
-  return fail(error);
-}
 
 Json names_of(const core::Tree& tree, const char* root) {
   return Json(tree.children(root));

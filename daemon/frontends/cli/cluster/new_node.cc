@@ -199,7 +199,7 @@ Status wait_until_member(const Context& context, const NodeConfig& config) {
 
 int give_up(Context& context, const std::string& doing, Error error, Undo& undo) {
   error.message = doing + ": " + error.message;
-  for (const auto& line : undo.run()) error.message += "\n  " + line;
+  for (const auto& line : undo.run()) error.message += "; " + line;
   return report(context, error, error.code == ErrorCode::timeout ? exit_timeout : exit_failed);
 }
 

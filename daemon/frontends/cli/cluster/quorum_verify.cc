@@ -2,7 +2,6 @@
 #include <iostream>
 #include <nlohmann/json.hpp>
 
-#include "base/io/read_file.h"
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/common/apply.h"
 #include "model/configuration/backup.h"
@@ -48,8 +47,7 @@ Result<disk::Backup> read_state(const NodeConfig& config, const std::string& fil
   if (file.empty()) {
     HOLDFAST_TRY(*backup.mutable_state(), Replica::load(config.replica_path()));
   } else {
-    HOLDFAST_TRY(const auto bytes, read_file(file));
-    HOLDFAST_TRY(backup, core::decode_backup(bytes));
+    HOLDFAST_TRY(backup, read_backup(file));
   }
   core::Tree tree;
   RETURN_IF_ERROR(tree.load(backup.state().tree()));
