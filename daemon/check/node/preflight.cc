@@ -19,6 +19,7 @@ namespace {
 // Whoever mends something wants to see it soon; what is well is looked at less often.
 constexpr Duration every = Duration::seconds(300), every_with_obstacles = Duration::seconds(20);
 constexpr Duration preflight_pause_min = Duration::seconds(5);
+constexpr Duration drill_pause = Duration::seconds(1);
 constexpr Duration preflight_timeout = Duration::seconds(60);
 // A client waits for 70 s. With a plug-in that hangs nothing else is looked at.
 constexpr Duration both_limit = Duration::seconds(65), close_limit = Duration::seconds(30),
@@ -75,27 +76,28 @@ void NodePreflight::look(std::shared_ptr<const core::Tree> tree, const api::Fore
   auto seen = std::make_shared<api::NodePreflight>();
   const auto beside = [config = config_, group = wanted.group(), closely = wanted.closely(), seen,
                        until = uptime_now() + both_limit](const core::Tree& all, ReadinessProblems* out) {
-    for (auto& missing : out_of_reach(all))
-      if (group.empty() || all.get(core::resource_path(missing.resource), core::resource::Group) == group)
-        out->push_back(std::move(missing));
+    for (auto& missing : out_of_reach(all, group)) out->push_back(std::move(missing));
     for (auto& used : addresses_in_use(all, group)) out->push_back(std::move(used));
     const Duration left = std::min(until - uptime_now(), close_limit);
     if (closely && left >= close_limit_min) *seen = look_closely(all, config, left);
   };
-  ask_plugins(std::move(tree), wanted.group(), beside, [this, done, seen](Result<ReadinessProblems> found) {
-    next_ = {};  // the status is to say the same
-    if (!found) return done(fail(found.error()));
-    for (const auto& [topic, why] : noticed_) found->push_back({"", why});
-    seen->set_node(config_.node_name);
-    seen->set_wall_time_ms(wall_clock_ms());
-    seen->set_clock_unsynchronized(!wall_clock_is_synchronized());
-    for (const auto& [resource, why] : *found) {
-      auto* readiness_problem = seen->add_readiness_problems();
-      readiness_problem->set_resource(resource);
-      readiness_problem->set_why(why);
-    }
-    done(std::move(*seen));
-  });
+  ask_plugins(std::move(tree), wanted.group(), beside,
+              [this, done, seen, whole = wanted.group().empty()](Result<ReadinessProblems> found) {
+                // The status must show the same. A drill asks for one group after another, and needs only one
+                // full check.
+                next_ = whole ? Instant{} : uptime_now() + drill_pause;
+                if (!found) return done(fail(found.error()));
+                for (const auto& [topic, why] : noticed_) found->push_back({"", why});
+                seen->set_node(config_.node_name);
+                seen->set_wall_time_ms(wall_clock_ms());
+                seen->set_clock_unsynchronized(!wall_clock_is_synchronized());
+                for (const auto& [resource, why] : *found) {
+                  auto* readiness_problem = seen->add_readiness_problems();
+                  readiness_problem->set_resource(resource);
+                  readiness_problem->set_why(why);
+                }
+                done(std::move(*seen));
+              });
 }
 
 NodePreflight::ReadinessProblems NodePreflight::with(ReadinessProblems known,

@@ -100,10 +100,10 @@ class Reach {
 
 }  // namespace
 
-std::vector<core::ReadinessProblem> out_of_reach(const core::Tree& tree) {
+std::vector<core::ReadinessProblem> out_of_reach(const core::Tree& tree, const std::string& group) {
   Reach reach;
   std::vector<core::ReadinessProblem> out;
-  for (const auto& name : tree.children("resources")) {
+  for (const auto& name : group.empty() ? tree.children("resources") : tree.resources_of(group)) {
     const std::string type = tree.get(core::resource_path(name), core::resource::Type),
                       parameters = core::parameters_path(name);
     std::string why;

@@ -9,7 +9,8 @@
 namespace holdfast {
 
 // Of the resources whose disk or network is missing here, sorted. Reads the kernel's tables, no disk.
-std::vector<core::ReadinessProblem> out_of_reach(const core::Tree& tree);
+// An empty `group` selects all groups.
+std::vector<core::ReadinessProblem> out_of_reach(const core::Tree& tree, const std::string& group = {});
 // Addresses of the group that are offline, and that some machine answers for. Asks the network.
 std::vector<core::ReadinessProblem> addresses_in_use(const core::Tree& tree, const std::string& group);
 

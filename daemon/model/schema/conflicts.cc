@@ -57,7 +57,8 @@ std::vector<std::string> unsafe_settings(const Tree& tree) {
     const failover::Claim claim = failover::claim_of(tree, name);
     if (claim.object.empty() || allows_sharing(tree, name, claim)) continue;
     for (auto [other, end] = claimed.equal_range(claim.object); other != end; ++other) {
-      if (other->second == name || !collides(tree, claim, nodes_running(tree, name), other->second)) continue;
+      const NodeSet owners = claim.uniqueness == Uniqueness::node ? nodes_running(tree, name) : NodeSet();
+      if (other->second == name || !collides(tree, claim, owners, other->second)) continue;
       const bool former = failover::claim_of(tree, other->second).object != claim.object;
       warnings.push_back(fmt::format(
           "resources '{}' and '{}' have the same {}{}", other->second, name, claim.description,

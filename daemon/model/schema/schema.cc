@@ -23,11 +23,9 @@ tl::unexpected<Error> broken(const char* invariant, std::string what) {
 }
 
 template <typename Item>
-bool has_twice(const std::vector<Item>& list) {
-  for (size_t i = 0; i < list.size(); ++i)
-    for (size_t k = 0; k < i; ++k)
-      if (list[i] == list[k]) return true;
-  return false;
+bool has_twice(std::vector<Item> list) {
+  std::ranges::sort(list);
+  return std::ranges::adjacent_find(list) != list.end();
 }
 
 Status check_names(std::vector<std::string> names, const char* what) {

@@ -110,15 +110,15 @@ std::vector<std::string> readiness_warnings(const Tree& tree, const std::string&
 std::vector<monitor::Order> preflight_orders(const Tree& tree, NodeId node, const std::string& group) {
   std::vector<monitor::Order> out;
   const std::string node_here = node_name(tree, node);
-  const auto groups = failover::index_groups(tree);
+  const auto groups =
+      group.empty() ? failover::index_groups(tree) : failover::GroupIndex{{group, tree.resources_of(group)}};
   auto without_programs = groups;
   for (auto& entry : without_programs)
     std::erase_if(entry.second, [&](const auto& name) {
       return traits_of(tree.get(resource_path(name), resource::Type)).provides_no_files;
     });
-  for (const auto& name : tree.children("resources")) {
+  for (const auto& name : group.empty() ? tree.children("resources") : tree.resources_of(group)) {
     const std::string path = resource_path(name), its_group = tree.get(path, resource::Group);
-    if (!group.empty() && its_group != group) continue;
     const auto state = resource_state(tree, name, NodeSet::of(node));
     const bool idle = state == ResourceState::offline || state == ResourceState::failed;
     if (!idle || !may_own(tree, name, node_here)) continue;

@@ -26,16 +26,15 @@ PlacementSnapshot::PlacementSnapshot(const Tree& tree, NodeSet members, uint64_t
       unreachable_[node.id] = std::move(missing);
     nodes_.push_back(std::move(node));
   }
-  for (const auto& name : tree.children("groups")) {
-    const Tree::Key& key = tree.key(group_path(name));
+  tree.visit_children("groups", [&](std::string_view name, const Tree::Key& key) {
     GroupHere group;
     const NodeId moving{key.get(group::MoveTo)}, owner{key.get(group::Owner)};
     group.at = moving.is_none() ? owner : moving;
     if (!members.contains(group.at)) group.at = {};
     group.counts = key.number(group::PersistentState) != 0 && !key.get(group::Failed);
     group.classes = key.get(group::AntiAffinityClassNames);
-    count(groups_.emplace(name, std::move(group)).first->second, 1);
-  }
+    count(groups_.emplace_hint(groups_.end(), name, std::move(group))->second, 1);
+  });
 }
 
 void PlacementSnapshot::count(const GroupHere& group, int by) {
