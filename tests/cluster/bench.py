@@ -1,9 +1,9 @@
 """The figures of the release, measured in network namespaces: `./run bench [SECTION …] [--rounds N] [--json FILE]`.
 
 Sections: move powerloss groups smallest arbitration join killed hung partition frozen forgot locker away garbage idle updates keys files stress
-groups500 drain among sweep idle100 floor short-timeouts short-timeouts-stress sixteen scrape.
-Without a section: all but `smallest`, `stress` and `short-timeouts-stress` (half an hour each). Every section prints its figure and fails loudly;
-the exit status is the number of sections that failed. Run it on a machine that does nothing else.
+groups500 drain among sweep idle100 floor short-timeouts short-timeouts-stress sixteen scrape scale.
+Without a section: all but `scale`, `smallest`, `stress` and `short-timeouts-stress` (up to half an hour each). Every section prints its figure
+and fails loudly; the exit status is the number of sections that failed. Run it on a machine that does nothing else.
 """
 from __future__ import annotations
 
@@ -21,6 +21,7 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
 from bench_groups import drain, floor, groups, groups500, idle100, one_among, scrape, sweep  # noqa: E402
+from bench_scale import scale  # noqa: E402
 from figures import FIGURES, idle_cost, must, report, spread  # noqa: E402
 from hfcluster import Cluster, Failure, Node, Prober, boot_now, run, wait_for  # noqa: E402
 from scenario import PORT, make_group, never_twice, online_on  # noqa: E402
@@ -607,9 +608,9 @@ ALL = {"move": (move, 20), "powerloss": (powerloss, 20), "groups": (groups, 10),
        "partition": (partition, 5), "frozen": (frozen, 20), "forgot": (forgot, 20), "locker": (locker, 50), "away": (away, 1000), "garbage": (garbage, 100_000),
        "idle": (idle, 60), "updates": (updates, 10), "keys": (keys, 100_000), "files": (files, 10_000), "smallest": (smallest, 20), "stress": (stress, 1800),
        "groups500": (groups500, 10), "drain": (drain, 10), "idle100": (idle100, 60), "short-timeouts": (short_timeouts, 20),
-       "sixteen": (sixteen, 10), "scrape": (scrape, 21),
+       "sixteen": (sixteen, 10), "scrape": (scrape, 21), "scale": (scale, 5000),
        "among": (one_among, 40), "sweep": (sweep, 3), "floor": (floor, 60), "short-timeouts-stress": (short_timeouts_stress, 1800)}
-LONG = ("smallest", "stress", "short-timeouts-stress")
+LONG = ("scale", "smallest", "stress", "short-timeouts-stress")
 
 
 def main() -> int:
