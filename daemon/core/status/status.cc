@@ -360,6 +360,14 @@ void warn_of_unprotected(const Tree& tree, api::Status* status) {
                    quoted_list(nodes), quoted_list(resources)));
 }
 
+// holdfast-alert stores the failures. The cause may be confidential, and every user can read the status.
+void warn_of_undelivered_alerts(const Tree& tree, api::Status* status) {
+  for (const auto& name : tree.children("alerts/failures"))
+    warn(status, warning::alert_delivery_failed, {},
+         fmt::format("alerts cannot be delivered to recipient '{}'. Show the cause with: holdfast alert list",
+                     name));
+}
+
 }  // namespace
 
 void fill_status(const Tree& tree, NodeSet members, NodeId self, NodeId quorum_owner, bool properties,
@@ -402,6 +410,7 @@ void fill_status(const Tree& tree, NodeSet members, NodeId self, NodeId quorum_o
   warn_of_lost_ca_key(tree, status);
   warn_of_missing_gates(status);
   warn_of_unprotected(tree, status);
+  warn_of_undelivered_alerts(tree, status);
   if (members.size() == 1 && all_nodes(tree).size() > 1)
     warn(status, warning::single_node, {}, "only one node is up, so no group can fail over");
 }

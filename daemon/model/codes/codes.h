@@ -9,6 +9,7 @@ namespace holdfast::core {
 
 namespace warning {
 inline constexpr const char* address_order = "address-order";
+inline constexpr const char* alert_delivery_failed = "alert-delivery-failed";
 inline constexpr const char* backup_failed = "backup-failed";
 inline constexpr const char* backup_old = "backup-old";
 inline constexpr const char* ca_key_lost = "ca-key-lost";
