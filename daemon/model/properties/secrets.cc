@@ -59,9 +59,9 @@ Value hide_outside_parameters(std::string_view key, std::string_view name, const
   const bool recipient = key.starts_with("alerts/recipients/");
   if (recipient && name == "To" && public_address(value.text()) != value.text())
     return text_value(public_address(value.text()) + " " + std::string(secret_shown));
+  const bool setting = recipient && name != "To" && name != "Way" && name != "Level";
   // The undo record holds commands with the earlier values of parameters.
-  if ((recipient && name == "Argument") || (key == "unconfirmed" && value.has_binary()))
-    return text_value(std::string(secret_shown));
+  if (setting || (key == "unconfirmed" && value.has_binary())) return text_value(std::string(secret_shown));
   return value;
 }
 
