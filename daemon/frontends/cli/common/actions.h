@@ -88,13 +88,6 @@ int events(Context&, const EventsOptions&);
 
 int postmortem(Context&, const PostmortemOptions&);
 
-struct AlertOptions {
-  std::string name, way, to, argument, level = "warning";
-};
-int alert_add(Context&, const AlertOptions&);
-int alert_remove(Context&, const AlertOptions&);
-int alert_list(Context&, const NoOptions&);
-int alert_test(Context&, const AlertOptions&);
 int cluster_check(Context&, const CheckOptions&);
 int watch(Context&, const NoOptions&);
 
