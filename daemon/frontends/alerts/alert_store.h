@@ -1,38 +1,36 @@
-// The alert store in the cluster database: the recipients and the ids of sent alerts. Only administrators can
-// read it.
+// Keeps the recipients and the alerts below the database key `alerts`. Only administrators can read them.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
 #include "base/error.h"
-#include "frontends/alerts/alert.h"
+#include "frontends/alerts/state/alert_state.h"
 #include "holdfast/client.h"
 
 namespace holdfast::alerts {
 
-struct Recipient {
-  std::string name;
-  std::string way;       // one of `ways`
-  std::string to;        // address, URL, host, or path of the program
-  std::string argument;  // passed to the program as its recipient
-  Level level = Level::warning;
-};
-
-constexpr const char* ways[] = {"mail", "webhook", "slack", "alertmanager", "snmp", "program"};
-
-Result<Level> level_named(const std::string& name);
-const char* name_of(Level level);
-
 struct AlertStore {
   std::vector<Recipient> recipients;
-  std::vector<std::string> told;  // ids of alerts, oldest first
+  AlertState state;
+  std::string writer;                       // identifies the process that last changed `state`
+  std::map<std::string, Problems> reports;  // by node: the lasting warnings of its own status
+  std::vector<std::string> released_ids;    // see AlertState::import_released()
 };
 
 Result<AlertStore> read_alert_store(client::Client& client);
+// Adds or replaces a recipient.
 Status write_recipient(client::Client& client, const Recipient& recipient);
-// not_found when there is none of this name.
+// Fails with `not_found` if the recipient does not exist.
 Status remove_recipient(client::Client& client, const std::string& name);
-Status record_sent(client::Client& client, const AlertStore& book, const std::vector<std::string>& ids);
+
+// Stores the differences between `store.state` and `state`, and removes the released ids. A changed text
+// alone is not stored. Fails with `conflict` if another process has written since `store` was read.
+Status write_state(client::Client& client, const AlertStore& store, const AlertState& state,
+                   const std::string& writer);
+Status write_report(client::Client& client, const std::string& node, const Problems& warnings);
+// Hands an event to holdfast-alert, which retries it until the recipients accept it.
+Status queue_event(client::Client& client, const Alert& event, const std::vector<Recipient>& recipients);
 
 }  // namespace holdfast::alerts

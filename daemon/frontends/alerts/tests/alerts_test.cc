@@ -7,125 +7,13 @@
 #include <fstream>
 
 #include "base/io/read_file.h"
-#include "frontends/alerts/aggregator.h"
+#include "frontends/alerts/channels/mail.h"
 #include "frontends/alerts/deliver.h"
-#include "frontends/alerts/mail.h"
 
 namespace holdfast::alerts {
 namespace {
 
 using ::testing::HasSubstr;
-using ::testing::IsEmpty;
-
-class StoryTest : public ::testing::Test {
- protected:
-  StoryTest() {
-    status.set_cluster_name("prod");
-    for (const char* name : {"n1", "n2"}) {
-      auto* node = status.add_nodes();
-      node->set_name(name);
-      node->set_incarnation(7);
-    }
-    for (const char* name : {"db", "web"}) {
-      auto* group = status.add_groups();
-      group->set_name(name);
-      group->set_owner("n1");
-      group->set_state_text("Online");
-    }
-    look(0);
-  }
-  std::vector<Alert> look(int64_t s) { return story.look(status, Instant{} + Duration::seconds(1000 + s)); }
-  void lose_n1() {
-    status.mutable_nodes(0)->set_state(1);
-    status.add_warnings("node 'n1' is down");
-  }
-  void take_over(int group, const char* state) {
-    status.mutable_groups(group)->set_owner("n2");
-    status.mutable_groups(group)->set_state_text(state);
-  }
-
-  api::Status status;
-  Aggregator story;
-};
-
-TEST_F(StoryTest, AFailoverIsOneAlertWhenItHasEnded) {
-  lose_n1();
-  status.mutable_nodes(0)->set_heartbeat_age_ms(700);
-  take_over(0, "Online");
-  take_over(1, "Pending");
-  EXPECT_THAT(look(1), IsEmpty());
-  EXPECT_TRUE(story.unfinished());
-  take_over(1, "Online");
-  const auto alerts = look(3);
-  ASSERT_EQ(alerts.size(), 1u);
-  EXPECT_EQ(alerts[0].subject, "node n1 of prod is down; its 2 groups run elsewhere after 2.7 s");
-  EXPECT_EQ(alerts[0].level, Level::warning);
-  EXPECT_THAT(alerts[0].text, HasSubstr("web runs on n2\n"));
-  EXPECT_THAT(look(4), IsEmpty());
-  status.mutable_nodes(0)->set_state(0);
-  const auto back = look(90);
-  ASSERT_EQ(back.size(), 1u);
-  EXPECT_TRUE(back[0].over);
-}
-
-TEST_F(StoryTest, ReportsDownGroupsAfterAMinute) {
-  lose_n1();
-  take_over(0, "Online");
-  EXPECT_THAT(look(1), IsEmpty());
-  EXPECT_THAT(look(59), IsEmpty());
-  const auto alerts = look(61);
-  ASSERT_EQ(alerts.size(), 1u);
-  EXPECT_EQ(alerts[0].level, Level::error);
-  EXPECT_THAT(alerts[0].subject, HasSubstr("1 of its 2 groups"));
-}
-
-TEST_F(StoryTest, ANodeThatDoesNotComeBackWithinItsMaintenanceIsLost) {
-  status.mutable_nodes(0)->set_maintenance_until_ms(1);
-  status.add_warnings("node 'n1' is in maintenance until thu 10:00");
-  EXPECT_THAT(look(1), IsEmpty());
-  EXPECT_THAT(look(200), IsEmpty());
-  status.mutable_nodes(0)->set_state(1);
-  status.set_warnings(0, "node 'n1' is away in maintenance until thu 10:00");
-  EXPECT_THAT(look(201), IsEmpty());
-  status.mutable_nodes(0)->set_maintenance_until_ms(0);
-  status.clear_warnings();
-  lose_n1();
-  take_over(0, "Online");
-  take_over(1, "Online");
-  const auto alerts = look(202);
-  ASSERT_EQ(alerts.size(), 1u);
-  EXPECT_THAT(alerts[0].subject, HasSubstr("its 2 groups run elsewhere"));
-}
-
-TEST_F(StoryTest, ANodeThatWasStoppedAndAPlannedMoveAreNoNews) {
-  status.mutable_nodes(0)->set_state(1);
-  status.add_warnings("node 'n1' is down: it was stopped; 'systemctl start holdfastd' there brings it back");
-  take_over(0, "Online");
-  take_over(1, "Online");
-  EXPECT_THAT(look(1), IsEmpty());
-  EXPECT_THAT(look(200), IsEmpty());
-  status.mutable_nodes(0)->set_state(0);
-  EXPECT_THAT(look(201), IsEmpty());
-}
-
-TEST_F(StoryTest, ReportsALastingWarning) {
-  status.add_warnings("the quorum LUN does not answer");
-  EXPECT_THAT(look(1), IsEmpty());
-  status.clear_warnings();
-  look(100);
-  status.add_warnings("the quorum LUN does not answer");
-  EXPECT_THAT(look(130), IsEmpty());
-  const auto begun = look(251);
-  ASSERT_EQ(begun.size(), 1u);
-  EXPECT_THAT(look(400), IsEmpty());
-  status.clear_warnings();
-  const auto ended = look(401);
-  ASSERT_EQ(ended.size(), 1u);
-  EXPECT_TRUE(ended[0].over && begun[0].lasts);
-  EXPECT_EQ(ended[0].id, begun[0].id + "/over");
-  EXPECT_EQ(ended[0].object, begun[0].object);
-  EXPECT_THAT(look(402), IsEmpty());
-}
 
 TEST(Deliver, AnAgentOfPacemakerFindsItsVariables) {
   const std::string program = testing::TempDir() + "agent-" + std::to_string(getpid()),
@@ -160,6 +48,62 @@ TEST(Deliver, WrongRecipientsAreRefused) {
         Recipient{"a", "slack", "example.com/x", "", Level::info},
         Recipient{"a", "program", "tell", "", Level::info}, Recipient{"a", "pigeon", "x", "", Level::info}})
     EXPECT_FALSE(check(wrong)) << wrong.way << " " << wrong.to;
+}
+
+TEST(Deliver, UnreachableAddressesAreRefused) {
+  for (const char* name : {"", "ops/night", " ops", "a\nb", ".."})
+    EXPECT_FALSE(check({name, "program", "/bin/true", ""})) << name;
+  for (const char* url :
+       {"http://", "https:///x", "http://host:0", "http://host:99999", "http://a b/", "http://h/a b"})
+    EXPECT_FALSE(check({"a", "webhook", url, ""})) << url;
+  for (const char* url : {"http://host", "https://u:p@host:8443/a@b?c#d", "http://[::1]:9093/"})
+    EXPECT_TRUE(check({"a", "webhook", url, ""})) << url;
+  for (const char* host : {"", "-V", "a b", "host:trap", "host:70000", "udp:", "http://host"})
+    EXPECT_FALSE(check({"a", "snmp", host, ""})) << host;
+  for (const char* host : {"host", "192.0.2.9:1162", "tcp:host:162", "udp6:[::1]:162", "2001:db8::1"})
+    EXPECT_TRUE(check({"a", "snmp", host, ""})) << host;
+  for (const char* address : {"@", "ops@", "@example.com"})
+    EXPECT_FALSE(check({"a", "mail", address, ""})) << address;
+  EXPECT_FALSE(check({"a", "webhook", "http://host/" + std::string(100'000, 'x'), ""}));
+  EXPECT_TRUE(check({"a", "webhook", "http://host/" + std::string(4000, 'x'), ""}));
+}
+
+TEST(Deliver, SettingsMustFitTheChannelAndTheFunctionalLevel) {
+  Recipient v3{"a", "snmp", "host", ""};
+  EXPECT_TRUE(check_functional_level(v3, 2));
+  v3.snmp = {"user", "SHA", "long enough", "AES", "long enough", "0x8000000001", "1.3.6.1.4.1.5"};
+  EXPECT_TRUE(check(v3));
+  EXPECT_TRUE(check_functional_level(v3, 4));
+  EXPECT_FALSE(check_functional_level(v3, 3));
+  const std::vector<std::function<void(Recipient&)>> mistakes{
+      [](auto& r) { r.snmp.user = ""; },
+      [](auto& r) { r.snmp.auth_password = "short"; },
+      [](auto& r) { r.snmp.auth_password = ""; },
+      [](auto& r) { r.snmp.privacy_password = "two\nlines of text"; },
+      [](auto& r) { r.snmp.auth_protocol = "CRC"; },
+      [](auto& r) { r.snmp.engine_id = "0x80"; },
+      [](auto& r) { r.snmp.inform = true; },
+      [](auto& r) { r.snmp.oid = "enterprises.5"; },
+      [](auto& r) { r.argument = "public"; },
+      [](auto& r) { r.proxy = "http://proxy"; },
+      [](auto& r) { r.environment = {"A=1"}; }};
+  for (size_t i = 0; i < mistakes.size(); ++i) {
+    Recipient wrong = v3;
+    mistakes[i](wrong);
+    EXPECT_FALSE(check(wrong)) << i;
+  }
+}
+
+TEST(Deliver, TextStaysTextAndErrorsHideSecrets) {
+  const std::string program = testing::TempDir() + "echo-" + std::to_string(getpid());
+  std::ofstream(program)
+      << "#!/bin/sh\necho \"$CRM_alert_recipient $KEY $HOLDFAST_ALERT_SUBJECT\"; cat; exit 1\n";
+  std::filesystem::permissions(program, std::filesystem::perms::owner_all);
+  const Recipient r{"own", "program", program, "hidden1", Level::info, "", {"KEY=hidden2"}};
+  const auto sent = deliver(r, {"id", Level::warning, "group", "g", "a\nb", "\033[31mred\n"}, {"prod", "n1"});
+  std::filesystem::remove(program);
+  ASSERT_FALSE(sent);
+  EXPECT_THAT(sent.error().message, HasSubstr("*** *** a\\nb\\n\\x1b[31mred"));
 }
 
 // tests/cluster/test_alert_ways.py reads one as a mail program does.

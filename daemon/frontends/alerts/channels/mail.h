@@ -3,8 +3,7 @@
 
 #include <string>
 
-#include "frontends/alerts/alert.h"
-#include "frontends/alerts/deliver.h"
+#include "frontends/alerts/state/alert.h"
 
 namespace holdfast::alerts {
 

@@ -1,4 +1,4 @@
-#include "frontends/alerts/mail.h"
+#include "frontends/alerts/channels/mail.h"
 
 #include <cctype>
 
