@@ -34,7 +34,7 @@ Result<std::vector<std::string>> find_trouble(const Context& c, client::Client& 
   return out;
 }
 
-// Sends the findings to the alert recipients. Returns false if a delivery fails.
+// Sends the findings to the alert recipients. Returns false if a delivery fails; holdfast-alert retries it.
 bool tell(Context& c, client::Client& client, const api::Status& status,
           const std::vector<std::string>& trouble) {
   const auto book = alerts::read_alert_store(client);
@@ -52,16 +52,20 @@ bool tell(Context& c, client::Client& client, const api::Status& status,
                               trouble.size() > 1 ? fmt::format(", and {} more", trouble.size() - 1) : "");
   for (const auto& line : trouble) alert.text += line + "\n";
   alert.text += "Repeat the drill with: holdfast group drill\n";
-  bool all = true;
+  std::vector<alerts::Recipient> failed;
   for (const auto& recipient : book->recipients) {
     if (alert.level < recipient.level) continue;
     const auto told = alerts::deliver(recipient, alert, {status.cluster_name(), status.node_name()});
     if (told) continue;
-    all = false;
+    failed.push_back(recipient);
     c.err << fmt::format("{}Cannot notify '{}': {}\n", as_warning, in_one_line(recipient.name),
                          in_one_line(told.error().text()));
   }
-  return all;
+  if (failed.empty()) return true;
+  if (const auto queued = alerts::queue_event(client, alert, failed); !queued)
+    c.err << fmt::format("{}Cannot queue the alert for a retry: {}\n", as_warning,
+                         in_one_line(queued.error().text()));
+  return false;
 }
 
 }  // namespace
