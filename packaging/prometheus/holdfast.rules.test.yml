@@ -59,3 +59,42 @@ tests:
             exp_annotations:
               summary: "No node of prod has made a backup for three days"
               description: "See: journalctl -u holdfast-backup"
+  # n1 loses its power after 3 minutes, and n2 after 10. The job `web` is not a cluster.
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="prod", instance="n1"}', values: "1x2 0x30"}
+      - {series: 'holdfast_up{job="prod", instance="n1"}', values: "1x2 stale"}
+      - {series: 'holdfast_member{job="prod", instance="n1"}', values: "1x2 stale"}
+      - {series: 'up{job="prod", instance="n2"}', values: "1x9 0x20"}
+      - {series: 'holdfast_up{job="prod", instance="n2"}', values: "1x9 stale"}
+      - {series: 'holdfast_member{job="prod", instance="n2"}', values: "1x9 stale"}
+      - {series: 'up{job="web", instance="w1"}', values: "0x30"}
+      - {series: 'node_textfile_mtime_seconds{job="node", instance="n3", file="/textfiles/holdfast.prom"}', values: "0+60x9 540x20"}
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: HoldfastExporterDown
+        exp_alerts:
+          - exp_labels: {severity: warning, job: prod, instance: n1}
+            exp_annotations:
+              summary: "n1 sends no Holdfast metrics"
+              description: "Run on that node: systemctl status holdfast-metrics"
+      - eval_time: 8m
+        alertname: HoldfastClusterDown
+        exp_alerts: []
+      - eval_time: 12m
+        alertname: HoldfastClusterDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: prod}
+            exp_annotations:
+              summary: "No node of prod reports that it is a member"
+              description: "Check the power and the network of the nodes. Then run on each node: systemctl status holdfastd holdfast-metrics"
+      - eval_time: 12m
+        alertname: HoldfastTextfileOld
+        exp_alerts: []
+      - eval_time: 15m
+        alertname: HoldfastTextfileOld
+        exp_alerts:
+          - exp_labels: {severity: warning, job: node, instance: n3}
+            exp_annotations:
+              summary: "The Holdfast metrics of n3 are older than five minutes"
+              description: "Run on that node: systemctl status holdfast-metrics"

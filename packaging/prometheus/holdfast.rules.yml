@@ -36,6 +36,27 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is not a member of its cluster"
           description: "Run on that node: systemctl status holdfastd"
+      # A dead node reports nothing, so these two rules compare the present with the last seven days.
+      - alert: HoldfastClusterDown
+        expr: count by (job) (max_over_time(holdfast_up[7d])) unless on (job) holdfast_member == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No node of {{ $labels.job }} reports that it is a member"
+          description: "Check the power and the network of the nodes. Then run on each node: systemctl status holdfastd holdfast-metrics"
+      - alert: HoldfastExporterDown
+        expr: count by (job, instance) (max_over_time(holdfast_up[7d])) and on (job, instance) up unless on (job, instance) holdfast_up
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} sends no Holdfast metrics"
+          description: "Run on that node: systemctl status holdfast-metrics"
+      - alert: HoldfastTextfileOld
+        expr: time() - max by (job, instance) (node_textfile_mtime_seconds{file=~"(.*/)?holdfast[.]prom"}) > 300
+        labels: {severity: warning}
+        annotations:
+          summary: "The Holdfast metrics of {{ $labels.instance }} are older than five minutes"
+          description: "Run on that node: systemctl status holdfast-metrics"
       - alert: HoldfastNotReady
         expr: max by (job, node) (holdfast_node_obstacles) > 0
         for: 10m

@@ -4,9 +4,11 @@ from __future__ import annotations
 import json
 import pathlib
 import re
+import shutil
 import subprocess
 
 import pytest
+from alerting import on_switch
 from hfcluster import BUILD, ROOT, Cluster, Node, run, wait_for
 from scenario import make_group
 from unpacked import Unpacked
@@ -90,3 +92,59 @@ def test_rules_and_dashboard_are_what_prometheus_understands(promtool, tmp_path:
     known = set(re.findall(r'"(holdfast_\w+)"', (ROOT / "daemon/frontends/metrics/families.cc").read_text()))
     asked = set(re.findall(r"holdfast_\w+", " ".join(expressions) + (SHIPPED / "holdfast.rules.yml").read_text()))
     assert {re.sub(r"_(count|sum|bucket)$", "", name) for name in asked} <= known
+
+
+IDLE_CLIENTS = f"""
+import socket, urllib.request
+idle = [socket.create_connection(("127.0.0.1", {PORT})) for _ in range(100)]
+for connection in idle[::2]:
+    connection.send(b"GET /metr")
+print(urllib.request.urlopen("http://127.0.0.1:{PORT}/metrics", timeout=10).read().decode())
+"""
+
+
+def test_idle_connections_do_not_block_a_scrape():
+    with Cluster(1) as c:
+        (node,) = c.nodes
+        subprocess.Popen([*node.inside, BUILD / "bin/holdfast-metrics", "--socket", node.socket])
+        wait_for("the exporter answers", lambda: scrape(node))
+        assert value(node.exec("python3", "-c", IDLE_CLIENTS).stdout, "holdfast_up") == 1
+
+
+def test_the_textfile_needs_the_group_of_the_manual():
+    with Cluster(1) as c:
+        (node,) = c.nodes
+        c.folder.chmod(0o755)
+        directory, group = c.folder / "textfiles", 61185
+        directory.mkdir(0o755)
+        exporter = [shutil.copy(BUILD / "bin/holdfast-metrics", c.folder), "--socket", node.socket, "--file", directory / "holdfast.prom"]
+        dynamic_user = ["setpriv", "--reuid=61184", "--regid=61184"]
+        refused = node.exec(*dynamic_user, "--clear-groups", *exporter, check=False)
+        assert refused.returncode == 1 and "Permission denied" in refused.stderr
+        shutil.chown(directory, group=group)
+        directory.chmod(0o775)
+        subprocess.Popen([*node.inside, *dynamic_user, f"--groups={group}", *exporter], umask=0o077)
+        wait_for("the file is written", lambda: value((directory / "holdfast.prom").read_text(), "holdfast_up") == 1)
+        assert (directory / "holdfast.prom").stat().st_mode & 0o004
+
+
+@pytest.mark.long
+def test_prometheus_notices_that_all_nodes_are_down(promtool):
+    with Cluster(2) as c:
+        for node in c.nodes:
+            subprocess.Popen([*node.inside, BUILD / "bin/holdfast-metrics", "--socket", node.socket, "--listen", f"0.0.0.0:{PORT}"])
+        job = {"job_name": "prod", "static_configs": [{"targets": [f"{node.address['a']}:{PORT}" for node in c.nodes]}]}
+        (c.folder / "prometheus.yml").write_text(json.dumps({"global": {"scrape_interval": "2s", "evaluation_interval": "2s"},
+                                                             "rule_files": [str(SHIPPED / "holdfast.rules.yml")], "scrape_configs": [job]}))
+
+        def query(expression: str) -> list:
+            answer = run("ip", "netns", "exec", c.switch, promtool, "query", "instant", "-o", "json", "http://127.0.0.1:9090", expression)
+            return json.loads(answer.stdout)
+
+        with on_switch(c, pathlib.Path(promtool).with_name("prometheus"), f"--config.file={c.folder}/prometheus.yml",
+                       f"--storage.tsdb.path={c.folder}/data", "--web.listen-address=127.0.0.1:9090", "--log.level=warn"):
+            wait_for("both nodes are scraped", lambda: len(query("holdfast_member == 1")) == 2, 60, every=1)
+            assert not query('ALERTS{alertname="HoldfastClusterDown"}')
+            for node in c.nodes:
+                node.power_loss()
+            wait_for("the rule fires", lambda: query('ALERTS{alertname="HoldfastClusterDown", alertstate="firing"}'), 120, every=2)

@@ -2,6 +2,7 @@
 // Prometheus, at http://ADDRESS:PORT/metrics, or as a file for the textfile collector of node_exporter.
 #include <signal.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <cstdio>
 #include <exception>
@@ -9,6 +10,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include "build_config.h"
 #include "frontends/metrics/scrape_handler.h"
 #include "frontends/metrics/source.h"
 #include "holdfast/client.h"
@@ -20,11 +22,15 @@ using holdfast::metrics::Source;
 // Whoever reads it gets the old file or the new one.
 bool write_file(const Source& source, const std::string& path) {
   const std::string fresh = path + ".new";
+  unlink(fresh.c_str());  // an earlier run may have had another dynamic user
   std::ofstream out(fresh, std::ios::binary | std::ios::trunc);
   out << source.collect();
   out.close();
   if (out && chmod(fresh.c_str(), 0644) == 0 && rename(fresh.c_str(), path.c_str()) == 0) return true;
-  fprintf(stderr, "holdfast-metrics: Cannot write %s: %m\n", path.c_str());
+  fprintf(stderr,
+          "holdfast-metrics: Cannot write %s: %m\n  next: Give the exporter write access to the directory. "
+          "See " HOLDFAST_DOC_DIR "/reference/metrics.md\n",
+          path.c_str());
   return false;
 }
 
@@ -59,14 +65,15 @@ int main(int argc, char** argv) {
   pthread_sigmask(SIG_BLOCK, &ends, nullptr);
   const Source source(socket);
   if (!file.empty()) {
-    bool written = true;
-    do written = write_file(source, file);
-    while (!wait(ends, every_s));
-    return written ? 0 : 1;
+    // An exit makes the failure visible in systemd, which restarts the exporter.
+    while (write_file(source, file))
+      if (wait(ends, every_s)) return 0;
+    return 1;
   }
   try {
     holdfast::metrics::ScrapeHandler handler(source);
-    CivetServer server({"listening_ports", listen, "num_threads", "2"});
+    // A connection occupies a thread until its request arrives, so idle connections must expire quickly.
+    CivetServer server({"listening_ports", listen, "num_threads", "64", "request_timeout_ms", "2000"});
     server.addHandler("/metrics", handler);
     while (!wait(ends, 3600)) {
     }

@@ -39,7 +39,9 @@ bool takes_gzip(const mg_connection* connection) {
 }  // namespace
 
 bool ScrapeHandler::handleGet(CivetServer* /*server*/, mg_connection* connection) {
+  std::unique_lock slot(query_slots_.at(requests_++ % query_slots_.size()));
   const std::string text = source_.collect();
+  slot.unlock();
   const auto packed = takes_gzip(connection) ? gzip(text) : std::nullopt;
   const std::string& body = packed ? *packed : text;
   // Write errors are ignored. A client detects a partial answer by its length.

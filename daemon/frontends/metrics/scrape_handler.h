@@ -3,6 +3,10 @@
 
 #include <CivetServer.h>
 
+#include <array>
+#include <atomic>
+#include <mutex>
+
 #include "frontends/metrics/source.h"
 
 namespace holdfast::metrics {
@@ -14,6 +18,9 @@ class ScrapeHandler final : public CivetHandler {
 
  private:
   const Source& source_;
+  // The server has many threads, but holdfastd gets only this many queries at a time.
+  std::array<std::mutex, 2> query_slots_;
+  std::atomic<size_t> requests_ = 0;
 };
 
 }  // namespace holdfast::metrics
