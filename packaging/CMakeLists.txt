@@ -5,6 +5,7 @@ install(TARGETS holdfast-monitor holdfast-dbus holdfast-metrics holdfast-alert R
 install(DIRECTORY templates DESTINATION ${CMAKE_INSTALL_DATADIR}/holdfast)
 holdfast_install_adapted(holdfast.toml DESTINATION ${CMAKE_INSTALL_DOCDIR} RENAME holdfast.toml.sample)
 install(FILES prometheus/holdfast.rules.yml prometheus/holdfast-dashboard.json DESTINATION ${CMAKE_INSTALL_DOCDIR}/prometheus)
+install(FILES snmp/HOLDFAST-MIB.txt DESTINATION ${CMAKE_INSTALL_DATAROOTDIR}/snmp/mibs)
 install(DIRECTORY ${CMAKE_SOURCE_DIR}/docs/ DESTINATION ${CMAKE_INSTALL_DOCDIR} FILES_MATCHING PATTERN "*.md" PATTERN "*.png")
 # Older nodes and copied alert rules refer to the released paths of the pages.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS moved-pages.txt)
