@@ -17,7 +17,7 @@ class Unpacked:
         for each in folder, archives, archives / "partial":
             each.chmod(0o777)
         run("apt-get", "install", "-y", "-qq", "--no-install-recommends", "--download-only", "-o", f"Dir::Cache::archives={archives}",
-            *packages, timeout=300)
+            "-o", "DPkg::Lock::Timeout=240", *packages, timeout=300)
         for package in archives.glob("*.deb"):
             run("dpkg", "-x", str(package), str(folder))
         libraries = {str(library.parent) for library in folder.rglob("*.so*")}
