@@ -42,23 +42,6 @@ tests:
             exp_annotations:
               summary: "A group of prod has moved to another node (node)"
               description: "See: holdfast postmortem"
-  - interval: 1d
-    input_series:
-      - series: 'holdfast_backup_timestamp_seconds{job="prod", instance="n1", node="n1"}'
-        values: "0x5"
-      - series: 'holdfast_backup_timestamp_seconds{job="prod", instance="n1", node="n2"}'
-        values: "0 86400x4"
-    alert_rule_test:
-      - eval_time: 4d
-        alertname: HoldfastBackupOld
-        exp_alerts: []
-      - eval_time: 5d
-        alertname: HoldfastBackupOld
-        exp_alerts:
-          - exp_labels: {severity: warning, job: prod}
-            exp_annotations:
-              summary: "No node of prod has made a backup for three days"
-              description: "See: journalctl -u holdfast-backup"
   # n1 loses its power after 3 minutes, and n2 after 10. The job `web` is not a cluster.
   - interval: 1m
     input_series:

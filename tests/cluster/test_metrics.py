@@ -82,7 +82,7 @@ def test_lost_heartbeats_and_round_trips():
 
 
 def test_rules_and_dashboard_are_what_prometheus_understands(promtool, tmp_path: pathlib.Path):
-    run(promtool, "test", "rules", str(SHIPPED / "holdfast.rules.test.yml"))
+    run(promtool, "test", "rules", SHIPPED / "holdfast.rules.test.yml", SHIPPED / "holdfast.backup-rule.test.yml")
     panels = json.loads((SHIPPED / "holdfast-dashboard.json").read_text())["panels"]
     expressions = [target["expr"].replace("$job", "prod") for panel in panels for target in panel["targets"]]
     rules = {"groups": [{"name": "panels", "rules": [{"record": f"panel:{i}", "expr": e} for i, e in enumerate(expressions)]}]}
