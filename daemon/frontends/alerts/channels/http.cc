@@ -39,7 +39,11 @@ Status post(const Recipient& recipient, const std::string& url, const Json& body
                           curl_option("output", "/dev/null") + curl_option("write-out", "%{http_code}");
     if (!recipient.proxy.empty())
       options += curl_option("proxy", recipient.proxy) + curl_option("noproxy", "");
-    return run_command({{"curl", "--config", "-"}, {}, options}, keep_waiting).and_then(check_http_status);
+    Status posted =
+        run_command({{"curl", "--config", "-"}, {}, options}, keep_waiting).and_then(check_http_status);
+    // Without an answer, curl prints the status 000 after its error.
+    if (!posted) posted.error().message = replace_all(posted.error().message, "\n000", "");
+    return posted;
   });
 }
 

@@ -72,8 +72,10 @@ std::vector<Alert> moves_after_failures(const api::Status& before, const api::St
     const auto was = earlier.find(group.name());
     if (was == earlier.end() || group.owner().empty() || group.owner() == was->second->owner()) continue;
     const auto* left = find_named(status.nodes(), was->second->owner());
-    if (!left || left->state() == state_down || core::owner_cause_of(group) != core::owner_cause::resource)
-      continue;
+    const std::string cause = core::owner_cause_of(group);
+    const bool expected =
+        cause.empty() || cause == core::owner_cause::planned || cause == core::owner_cause::node;
+    if (!left || left->state() == state_down || expected) continue;
     events.push_back({fmt::format("group/{}/{}/moved", group.name(), group.generation()), Level::warning,
                       "group", group.name(),
                       fmt::format("group {} of {} has moved from {} to {}", group.name(),

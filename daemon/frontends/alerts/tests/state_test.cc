@@ -175,6 +175,17 @@ TEST_F(StoryTest, EachFailureOnTheSameNodeIsANewAlert) {
   }
 }
 
+TEST_F(StoryTest, AMoveAfterAnyKindOfFailureIsOneEvent) {
+  int64_t s = 0;
+  for (const std::string cause : {"resource", "future-cause", "planned"}) {
+    auto* group = status.mutable_groups(0);
+    group->set_owner(group->owner() == "n1" ? "n2" : "n1");
+    group->set_owner_cause(cause);
+    EXPECT_THAT(look(++s), SizeIs(cause == "planned" ? 0 : 1)) << cause;
+    EXPECT_THAT(look(++s), IsEmpty());
+  }
+}
+
 TEST_F(StoryTest, DeletingAFailedGroupResolvesItsAlert) {
   set_state(1, "Failed");
   core::warn(&status, core::warning::group_failed, {.group = "web"}, "failed");
