@@ -107,3 +107,8 @@ HOLDFAST_MUTANT(failed_move_stays, "a group that cannot start after a planned mo
 HOLDFAST_MUTANT(drain_repeats_failed_move, "a drain moves a group to the same broken node again and again")
 HOLDFAST_MUTANT(drain_does_not_wait, "a drain succeeds before its groups run elsewhere")
 HOLDFAST_MUTANT(repair_is_interrupted, "RetryPeriodOnFailure restarts a group that is under repair")
+// Caught with --network.
+HOLDFAST_MUTANT(unhealthy_side_wins, "a node without links or gateway arbitrates as early as a healthy node")
+HOLDFAST_MUTANT(moves_unconfirmed, "a group moves to a node that has not confirmed its connectivity")
+HOLDFAST_MUTANT(flapping_not_damped, "a check that flaps recovers as quickly as the first time")
+HOLDFAST_MUTANT(gateway_forgotten, "a restarted node ignores a dead gateway that once answered")

@@ -119,6 +119,17 @@ std::vector<core::ReadinessProblem> out_of_reach(const core::Tree& tree) {
   return out;
 }
 
+std::vector<std::string> interfaces_of(const core::Tree& tree, const std::vector<std::string>& resources) {
+  Reach reach;
+  std::vector<std::string> out;
+  for (const auto& name : resources) {
+    const auto& parameters = tree.key(core::parameters_path(name));
+    const auto address = netaddr::Address::parse(parameters.get(core::ip_address::Address));
+    out.push_back(address ? reach.network_of(*address, parameters) : "");
+  }
+  return out;
+}
+
 std::vector<core::ReadinessProblem> addresses_in_use(const core::Tree& tree, const std::string& group) {
   Reach reach;
   std::vector<core::ReadinessProblem> out;

@@ -86,6 +86,7 @@ struct Property {
   constexpr Property named(std::string_view l) const { return with(&Property::labels, l); }
   constexpr Property none() const { return with(&Property::has_default, false); }
   constexpr Property next_online() const { return with(&Property::live, false); }
+  constexpr Property at_once() const { return with(&Property::live, true); }
   constexpr Property must() const { return with(&Property::required, true); }
   constexpr Property hidden() const { return with(&Property::secret, true); }
   constexpr Property from_level(uint32_t level) const { return with(&Property::since, level); }
