@@ -82,13 +82,17 @@ int keep_route(nl_msg* answer, void* to) {
 }
 
 // The kernel's own choice, as of `ip route get`.
-Result<Owned<rtnl_route>> route_to(nl_sock* socket, nl_addr* to) {
+Result<Owned<rtnl_route>> route_to(nl_sock* socket, nl_addr* to, const InterfaceAddress* from = nullptr) {
   Owned<nl_msg> question(nlmsg_alloc_simple(RTM_GETROUTE, 0));
   rtmsg head{};
   head.rtm_family = static_cast<uint8_t>(nl_addr_get_family(to));
   head.rtm_dst_len = static_cast<uint8_t>(nl_addr_get_prefixlen(to));
+  if (from != nullptr) head.rtm_src_len = head.rtm_dst_len;
   if (!question || nlmsg_append(question.get(), &head, sizeof head, NLMSG_ALIGNTO) < 0 ||
-      nla_put_addr(question.get(), RTA_DST, to) < 0)
+      nla_put_addr(question.get(), RTA_DST, to) < 0 ||
+      (from != nullptr && (nla_put_u32(question.get(), RTA_OIF, static_cast<uint32_t>(from->interface)) < 0 ||
+                           nla_put(question.get(), RTA_SRC, static_cast<int>(from->address.size()),
+                                   from->address.bytes.data()) < 0)))
     return fail(ErrorCode::internal, "Cannot allocate a netlink message");
   rtnl_route* raw = nullptr;
   nl_socket_modify_cb(socket, NL_CB_VALID, NL_CB_CUSTOM, keep_route, &raw);
@@ -125,6 +129,24 @@ Result<NextHop> next_hop(const Address& to) {
                 fmt::format("{} has no neighbour entry on {}", to.to_string(), out.interface.name));
   memcpy(out.mac.data(), nl_addr_get_binary_addr(mac), out.mac.size());
   return out;
+}
+
+// Looks up the route to documentation addresses, because a routing table can be too large to list. This sends
+// no packet. A test network may use one of these addresses itself.
+std::optional<Address> default_gateway(const InterfaceAddress& source) {
+  const bool is_v4 = source.address.family == AF_INET;
+  for (const char* text : {is_v4 ? "203.0.113.1" : "2001:db8:ffff::1", is_v4 ? "198.51.100.1" : "3fff::1"}) {
+    Address address = Address::parse(text).value();
+    const Owned<nl_addr> target(nl_addr_build(address.family, address.bytes.data(), address.size()));
+    const auto socket = connect();
+    if (!target || !socket) return std::nullopt;
+    const auto route = route_to(socket->get(), target.get(), &source);
+    nl_addr* gateway = route ? rtnl_route_nh_get_gateway(rtnl_route_nexthop_n(route->get(), 0)) : nullptr;
+    if (gateway == nullptr || nl_addr_get_len(gateway) != address.size()) continue;
+    memcpy(address.bytes.data(), nl_addr_get_binary_addr(gateway), address.size());
+    return address;
+  }
+  return std::nullopt;
 }
 
 Result<Interface> find_interface(const std::string& name) {

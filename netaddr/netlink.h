@@ -3,6 +3,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -71,6 +72,10 @@ struct NextHop {
 };
 // not_found: there is no route, or the station has not answered lately.
 Result<NextHop> next_hop(const Address& to);
+
+// Returns the gateway of the default route through the interface, or nothing. `source` is an address of this
+// machine, and selects the routing policy.
+std::optional<Address> default_gateway(const InterfaceAddress& source);
 
 // Reports changes of links, or of IPv4 routes. Not of addresses: each that is refreshed would wake all who
 // watch.

@@ -39,14 +39,6 @@ int64_t arrival_ns(msghdr& message) {
   return read_clock(CLOCK_REALTIME).ns;
 }
 
-uint16_t checksum(const std::vector<uint8_t>& bytes) {
-  uint32_t sum = 0;
-  for (size_t i = 0; i + 1 < bytes.size(); i += 2) sum += static_cast<uint32_t>(bytes[i] << 8 | bytes[i + 1]);
-  if (bytes.size() % 2 != 0) sum += static_cast<uint32_t>(bytes.back() << 8);
-  while (sum >> 16 != 0) sum = (sum & 0xffff) + (sum >> 16);
-  return static_cast<uint16_t>(~sum);
-}
-
 class Pinger {
  public:
   Pinger(int family, const std::vector<Address>& targets)
@@ -117,11 +109,7 @@ class Pinger {
     out[6] = static_cast<uint8_t>(number >> 8);
     out[7] = static_cast<uint8_t>(number);
     memcpy(&out[icmp_bytes], &id_, sizeof id_);
-    if (is_v4_) {  // The kernel computes the ICMPv6 checksum.
-      const uint16_t sum = checksum(out);
-      out[2] = static_cast<uint8_t>(sum >> 8);
-      out[3] = static_cast<uint8_t>(sum);
-    }
+    if (is_v4_) set_icmp_checksum(out);  // The kernel computes the ICMPv6 checksum.
     return out;
   }
 
@@ -166,6 +154,14 @@ class Pinger {
 };
 
 }  // namespace
+
+void set_icmp_checksum(std::vector<uint8_t>& packet) {
+  uint32_t sum = 0;
+  for (size_t i = 0; i < packet.size(); ++i) sum += static_cast<uint32_t>(packet[i] << (i % 2 == 0 ? 8 : 0));
+  while (sum >> 16 != 0) sum = (sum & 0xffff) + (sum >> 16);
+  packet[2] = static_cast<uint8_t>(~sum >> 8);
+  packet[3] = static_cast<uint8_t>(~sum);
+}
 
 Result<std::vector<Ping>> ping(const Address& source, unsigned mtu, const std::vector<Address>& targets) {
   Pinger pinger(source.family, targets);

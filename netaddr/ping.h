@@ -18,4 +18,7 @@ struct Ping {
 // only be filtering pings.
 Result<std::vector<Ping>> ping(const Address& source, unsigned mtu, const std::vector<Address>& targets);
 
+// Fills in the checksum of an ICMPv4 packet, in which that field must be zero.
+void set_icmp_checksum(std::vector<uint8_t>& packet);
+
 }  // namespace holdfast::netaddr
