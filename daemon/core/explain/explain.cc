@@ -143,6 +143,28 @@ std::string failback_wait(const ClusterContext& around, const std::string& group
   return fmt::format("a failback to '{}' is waiting: {}", node_name(around.tree, to), cause);
 }
 
+void explain_connectivity(const ClusterContext& around, const std::string& group, api::Explanation* out) {
+  const auto facts = failover::read_group(around.tree, group);
+  for (const NodeId node : around.members) {
+    const GroupConnectivity reported = by_group(read_connectivity(around.tree, node))[group];
+    if (reported.why.empty()) continue;
+    std::string text =
+        fmt::format("node '{}' has poor connectivity: {}", node_name(around.tree, node), reported.why);
+    if (node == facts.owner && !facts.moving()) {
+      const auto resources = around.tree.resources_of(group);
+      std::string cause = failover::connectivity_move_problem(around.tree, facts, resources);
+      const PlacementSnapshot snapshot(around.tree, around.members, around.wall_ms, around.load_of);
+      if (cause.empty())
+        cause = place(snapshot.question(group, resources, PlacementCause::connectivity, NodeSet::of(node)))
+                        .chosen.is_none()
+                    ? "no available node has confirmed a better connectivity"
+                    : "it has recently returned from the better node";
+      text += "; the group stays because " + cause;
+    }
+    out->add_because(std::move(text));
+  }
+}
+
 void fill_nodes(const ClusterContext& around, const std::string& group, api::Explanation* out) {
   const NodeId owner{around.tree.get(group_path(group), group::Owner)};
   const bool up = around.members.contains(owner);
@@ -244,6 +266,7 @@ Result<api::Explanation> explain(const ClusterContext& around, const api::WhyReq
     for (const auto& name : resource.empty() ? resources : std::vector<std::string>{resource})
       say_why_not_online(around, name, out.mutable_because());
   }
+  explain_connectivity(around, group, &out);
   if (auto waiting = failback_wait(around, group); !waiting.empty()) out.add_because(std::move(waiting));
   fill_nodes(around, group, &out);
   fill_moves(tree, group, &out);

@@ -66,6 +66,8 @@ class MembershipEvents {
   // True if the replica of a joining node has updates that the cluster lacks.
   virtual bool has_diverged(const wire::ReplicaState&) const { return false; }
   virtual bool runs_resources() const { return false; }
+  // True if this node has lost its links or its gateway, and one of `rivals` may not have.
+  virtual bool may_be_worse_than(NodeSet /*rivals*/) const { return false; }
   virtual void trace(const std::string& text) = 0;
   std::string node_names(NodeSet nodes) const;  // Returns names such as "n1, n2".
 };
@@ -253,6 +255,7 @@ class Membership {
   Row& own_row() { return regroup_->rows[self_]; }
   NodeSet participants() const;
   NodeSet reaching() const;
+  NodeSet rivals_of(NodeSet set) const;
   Duration arbitration_delay(NodeSet set) const;
 
   // forming.cc

@@ -305,20 +305,26 @@ void Membership::accept(const wire::Nomination& n, Instant now) {
   broadcast(now);
 }
 
+// Returns the members outside `set` that may still compete for the quorum.
+NodeSet Membership::rivals_of(NodeSet set) const {
+  NodeSet rivals = view_.set() - set;
+  for (const auto& [id, peer] : peers_)
+    if (peer.going || !view_.contains(id, peer.incarnation)) rivals.remove(id);
+  const auto& seen = quorum_.observation();
+  if (!seen || seen->read_at - seen->changed_at > disk_heartbeat_stale_after) rivals.remove(view_.owner);
+  return rivals;
+}
+
+// Lets the better partition arbitrate first. No partition abstains, and safety does not depend on the delay.
 Duration Membership::arbitration_delay(NodeSet set) const {
   const int before = static_cast<int>(view_.members.size());
-  int steps = 2 * set.size() < before ? 2 : 0;
-  // A minority waits, so that the majority wins.
-  if (view_.owner != self_ && 2 * (set & view_.set()).size() <= before) {
-    auto owner = peers_.find(view_.owner);
-    const bool gone = owner != peers_.end() &&
-                      (owner->second.going || owner->second.incarnation != view_.members.at(view_.owner));
-    const auto& seen = quorum_.observation();
-    const bool in_set = set.contains(view_.owner);
-    const bool stale = !seen || seen->read_at - seen->changed_at > disk_heartbeat_stale_after;
-    if (!gone && !in_set && !stale) ++steps;
-  }
-  return arbitration_delay_step * steps;
+  const bool is_majority = 2 * (set & view_.set()).size() > before;
+  const NodeSet rivals = rivals_of(set);
+  Duration delay = arbitration_delay_step * (2 * set.size() < before ? 2 : 0);
+  if (is_majority) return delay;
+  if (events_.may_be_worse_than(rivals) && !mutant(Mutant::unhealthy_side_wins))
+    delay = poor_connectivity_delay(timing_);
+  return rivals.contains(view_.owner) ? delay + arbitration_delay_step : delay;
 }
 
 void Membership::arbitrate_if_all_accepted(Instant now) {
@@ -337,6 +343,8 @@ void Membership::arbitrate_if_all_accepted(Instant now) {
   request.configured = events_.configured();
   request.arbitration_delay = arbitration_delay(view.set());
   request.time_limit = arbitration_timeout;
+  if (request.arbitration_delay > arbitration_delay_max)  // The limit includes the delay.
+    request.time_limit = request.time_limit + request.arbitration_delay;
   events_.trace(fmt::format(
       "contests the quorum for {}{}", view.text(),
       request.arbitration_delay.ns ? fmt::format(" after {} ms", request.arbitration_delay.ms()) : ""));

@@ -6,6 +6,7 @@
 #include "build_config.h"
 #include "core/failover/placement/failover_time.h"
 #include "core/failover/placement/policy.h"
+#include "core/status/connectivity_status.h"
 #include "model/codes/released_text.h"
 #include "model/lun/store.h"
 #include "model/properties/fields.h"
@@ -392,6 +393,7 @@ void fill_status(const Tree& tree, NodeSet members, NodeId self, NodeId quorum_o
          "the certificate authority is being replaced, which needs all nodes. Show the progress with: "
          "holdfast cluster authority");
   fill_nodes(tree, members, quorum_owner, status);
+  fill_connectivity(tree, members, status);
   fill_groups(tree, members, properties, status);
   fill_resources(tree, members, properties, status);
   fill_left(tree, members, status);

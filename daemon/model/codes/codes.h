@@ -17,6 +17,7 @@ inline constexpr const char* change_unconfirmed = "change-unconfirmed";
 inline constexpr const char* changes_pending = "changes-pending";
 inline constexpr const char* cluster_maintenance = "cluster-maintenance";
 inline constexpr const char* cluster_shutdown = "cluster-shutdown";
+inline constexpr const char* connectivity_lost = "connectivity-lost";
 inline constexpr const char* disk_unclear = "disk-unclear";
 inline constexpr const char* failback_window_incomplete = "failback-window-incomplete";
 inline constexpr const char* files_unsaved = "files-unsaved";
@@ -61,8 +62,9 @@ void warn(api::Status* status, const char* code, const WarningSubject& subject, 
 
 // Why a group has its present owner. The values are also labels of the failover metrics.
 namespace owner_cause {
-inline constexpr const char* node = "node";          // the previous owner left the cluster
-inline constexpr const char* resource = "resource";  // a resource failed on the previous owner
+inline constexpr const char* node = "node";                  // the previous owner left the cluster
+inline constexpr const char* resource = "resource";          // a resource failed on the previous owner
+inline constexpr const char* connectivity = "connectivity";  // the previous owner was poorly connected
 inline constexpr const char* planned = "planned";
 }  // namespace owner_cause
 

@@ -126,6 +126,11 @@ inline constexpr Duration disk_heartbeat_stale_after = disk_heartbeat_interval *
 // neither the quorum owner nor a majority, and two steps if it is a minority.
 inline constexpr Duration arbitration_delay_step = Duration::milliseconds(150);
 inline constexpr Duration arbitration_delay_max = arbitration_delay_step * 3;
+// A partition without a majority that has lost its connectivity waits this long instead, plus the step for
+// the quorum owner. The nodes detect a partition up to one heartbeat interval apart.
+constexpr Duration poor_connectivity_delay(const Timing& t) {
+  return Duration::milliseconds(500) + t.heartbeat_interval;
+}
 // A LUN counts as unreachable if arbitration gets no response for this time: in a regroup, and when forming.
 inline constexpr Duration arbitration_timeout = Duration::seconds(2);
 inline constexpr Duration forming_timeout = Duration::seconds(5);
@@ -133,6 +138,27 @@ inline constexpr Duration forming_timeout = Duration::seconds(5);
 inline constexpr int arbitration_quick_rounds = 10;
 inline constexpr Duration arbitration_pause_quick = Duration::milliseconds(1);
 inline constexpr Duration arbitration_pause = Duration::milliseconds(100);
+
+// --- Connectivity (docs/internals/protocols/connectivity.md) ---
+
+// The time between rounds of probes, and how long a round waits for answers.
+inline constexpr Duration probe_interval = Duration::seconds(1);
+inline constexpr Duration probe_timeout = Duration::milliseconds(200);
+// After this silence of a member, a round begins every probe_timeout, so that arbitration has current
+// results.
+constexpr Duration quick_probes_after(const Timing& t) {
+  return t.heartbeat_interval * 5 / 2;
+}
+// A check fails after this number of bad results in a row, which must also span this time.
+inline constexpr int connectivity_results_min = 3;
+inline constexpr Duration connectivity_failed_after = Duration::seconds(3);
+// A failed check must pass for this time. The time doubles with each failure that follows a recovery within
+// `connectivity_flap_memory`.
+inline constexpr Duration connectivity_recovery_min = Duration::seconds(5);
+inline constexpr Duration connectivity_recovery_max = Duration::seconds(320);
+inline constexpr Duration connectivity_flap_memory = Duration::seconds(600);
+// If a group returns from a better connected node, it does not try that node again for this time.
+inline constexpr Duration connectivity_retry_after = Duration::seconds(600);
 
 // --- Forming ---
 

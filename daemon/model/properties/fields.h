@@ -57,6 +57,10 @@ inline constexpr TextField EnrollmentHash{"EnrollmentHash"}, CertificateRequest{
     Certificate{"Certificate"};
 inline constexpr ListField Unreachable{"Unreachable"}, ReadinessProblems{"Obstacles"},
     FormerFingerprints{"FormerFingerprints"}, ProtectionCodes{"ProtectionCodes"};
+// See model/state/connectivity.h.
+inline constexpr ListField ConnectivityProblems{"ConnectivityProblems"},
+    ConnectivityConfirmed{"ConnectivityConfirmed"}, Gateways{"Gateways"};
+inline constexpr NumberField ConnectivityJoins{"ConnectivityJoins"};
 }  // namespace node
 
 namespace revoked {

@@ -57,6 +57,8 @@ NUMBER(group, Priority, 2000, "Placement order, highest first. With 0, the group
 NUMBER(group, ColdStartSetting, 0, "If 1, the group does not start with the cluster. 2 means the same as 0", .range(0, 2).named("0=Always,1=DoNotStart,2=Allowed"))
 NUMBER(group, GroupStartDelay, 0, "Delay before a new owner starts the group", .range(0, 1'800'000).in("ms"))
 LIST(group, Dependencies, "Groups that must be online before this group starts. This group keeps running if they stop")
+TEXT(group, HealthProgram, "", "Shell command that every possible owner runs as root. After three failures in a row, the group moves to a node where the command succeeds", .from_level(4))
+NUMBER(group, HealthInterval, 5, "Time between two runs of HealthProgram, and the timeout of each run", .range(1, 3600).in("s").from_level(4))
 NUMBER(group, ResiliencyPeriod, 0, "wait for an isolated owner", .in("s").left_out("an isolated node cannot write, so the cluster does not wait for it"))
 NUMBER(group, DefaultOwner, 0, "ID of the node that runs the group first if PreferredOwners is empty", .none().range(1, 64))
 

@@ -50,9 +50,12 @@ bool failure_moves_group(const Tree& tree, const GroupFacts& group, const Resour
 
 StartSettings start_settings(const Tree& tree, const std::string& resource) {
   StartSettings settings;
-  for (const auto& [name, value] : tree.key(parameters_path(resource)).values)
-    settings[name] = value.SerializeAsString();
   const Tree::Key& key = tree.key(resource_path(resource));
+  const std::string type = key.get(resource::Type);
+  for (const auto& [name, value] : tree.key(parameters_path(resource)).values)
+    if (const Property* known = find_property(Scope::parameter, type, name);
+        known == nullptr || known->scope != Scope::parameter || !known->live)
+      settings[name] = value.SerializeAsString();
   for (const Property& property : all_properties())
     if (property.scope == Scope::resource && !property.live)
       if (const Value* value = key.find(property.name))

@@ -14,4 +14,5 @@ NUMBER(ip_address, AnnounceInterval, 500, "Time between two announcements", .ran
 NUMBER(ip_address, AnnouncePeriod, 60, "Time between later announcements. 0 disables them", .range(0, 86400).in("s"))
 BOOLEAN(ip_address, SourceAddress, false, "Whether outgoing connections on the interface use this address")
 TEXT(ip_address, OwnInterface, "", "Name of a macvlan interface to create, so that the MAC address moves with the IP address")
-BOOLEAN(ip_address, FailOnCarrierLoss, true, "Whether the resource fails when the interface loses its carrier")
+BOOLEAN(ip_address, FailOnCarrierLoss, true, "Whether the resource fails when the interface loses its carrier. If false, the gateway and the heartbeats are not checked either")
+LIST(ip_address, ProbeHosts, "IP addresses that every possible owner pings through the interface. One answer is enough. If empty, the gateway and the heartbeats are checked", .at_once().from_level(4))

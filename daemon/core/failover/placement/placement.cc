@@ -30,6 +30,7 @@ std::vector<const CandidateNode*> walk(const PlacementQuestion& q) {
 
 std::string penalty_text(const CandidateNode& node) {
   if (!node.out_of_reach.empty()) return fmt::format("is not ready for resource '{}'", node.out_of_reach);
+  if (node.connectivity != 0) return fmt::format("has poor connectivity ({})", node.connectivity_text);
   if (node.quarantined) return "is quarantined after repeated failures";
   if (node.neighbour) return "runs a group of the same anti-affinity class";
   return fmt::format("has a score of {} from {}", node.score, node.score_text);
@@ -54,8 +55,9 @@ bool lighter(const CandidateNode* a, const CandidateNode* b) {
 }  // namespace
 
 int CandidateNode::penalties() const {
-  return (out_of_reach.empty() ? 0 : 8) + (quarantined ? 4 : 0) + (neighbour ? 2 : 0) +
-         (score < score_good ? 1 : 0);
+  constexpr uint32_t connectivity_max = 127;
+  return (out_of_reach.empty() ? 0 : 1024) + static_cast<int>(std::min(connectivity, connectivity_max)) * 8 +
+         (quarantined ? 4 : 0) + (neighbour ? 2 : 0) + (score < score_good ? 1 : 0);
 }
 
 std::string Fitness::text() const {
@@ -78,6 +80,8 @@ std::string Fitness::text() const {
       return fmt::format("is vetoed by {}", detail);
     case Unfit::excluded:
       return "is the current owner";
+    case Unfit::no_better:
+      return "has not confirmed a better connectivity";
   }
   return "cannot own the group";
 }

@@ -17,6 +17,7 @@ enum class PlacementCause : uint8_t {
   resource_failure,  // The owner cannot run the group.
   manual,            // An administrator asked for the best node.
   drain,             // The owner is being drained.
+  connectivity,      // The owner fails a connectivity check.
 };
 
 // The reasons that exclude a node.
@@ -30,6 +31,7 @@ enum class Unfit : uint8_t {
   not_possible,  // PossibleOwners of the resource `detail`
   vetoed,        // `detail` has the resource and its reason.
   excluded,      // The node is the current owner.
+  no_better,     // The node has not confirmed a better connectivity than the owner's.
 };
 
 struct Fitness {
@@ -51,7 +53,9 @@ struct CandidateNode {
   uint64_t groups = 0;  // Its other current and incoming groups that should be online.
   Load load;
   // Penalties. A node with a penalty is chosen only if no better node is left.
-  std::string out_of_reach;     // A resource with a readiness problem, if any.
+  std::string out_of_reach;   // A resource with a readiness problem, if any.
+  uint32_t connectivity = 0;  // The severity of its connectivity problems for the group.
+  std::string connectivity_text;
   bool quarantined = false;     // The node has crashed too often.
   bool neighbour = false;       // The node runs a group of the same anti-affinity class.
   uint32_t score = score_best;  // The lowest score from any resource of the group.

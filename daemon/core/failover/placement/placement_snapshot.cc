@@ -24,6 +24,7 @@ PlacementSnapshot::PlacementSnapshot(const Tree& tree, NodeSet members, uint64_t
     ids_.emplace(node.name, node.id);
     if (auto missing = tree.get(record.key, node::Unreachable); !missing.empty())
       unreachable_[node.id] = std::move(missing);
+    if (members.contains(record.id)) connectivity_[record.id] = by_group(read_connectivity(tree, record.id));
     nodes_.push_back(std::move(node));
   }
   for (const auto& name : tree.children("groups")) {
@@ -51,6 +52,13 @@ void PlacementSnapshot::decided(const std::string& group, NodeId to) {
   count(it->second, -1);
   it->second.at = to;
   count(it->second, 1);
+}
+
+GroupConnectivity PlacementSnapshot::connectivity(const std::string& group, NodeId node) const {
+  const auto report = connectivity_.find(node);
+  if (report == connectivity_.end()) return {};
+  const auto entry = report->second.find(group);
+  return entry == report->second.end() ? GroupConnectivity() : entry->second;
 }
 
 Fitness PlacementSnapshot::general_fitness(NodeId id, NodeSet members) const {
@@ -129,10 +137,18 @@ PlacementQuestion PlacementSnapshot::question(const std::string& group,
     if (auto it = ids_.find(name); it != ids_.end()) q.preferred.push_back(it->second);
   const auto demands = demands_of(resources);
   const auto self = groups_.find(group);
+  const uint32_t owner_severity = connectivity(group, q.owner).current_severity;
   q.nodes = nodes_;
   for (auto& node : q.nodes) {
     judge(&node, demands);
     if (node.fitness.ok() && excluded.contains(node.id)) node.fitness = {Unfit::excluded, {}};
+    const GroupConnectivity reported = connectivity(group, node.id);
+    node.connectivity = reported.severity;
+    if (reported.severity != 0) node.connectivity_text = reported.why;
+    const bool is_better = (reported.confirmed || mutant(Mutant::moves_unconfirmed)) &&
+                           reported.severity < owner_severity && node.out_of_reach.empty();
+    if (cause == PlacementCause::connectivity && node.fitness.ok() && !is_better)
+      node.fitness = {Unfit::no_better, {}};
     const NodeHere& here = here_[node.id.value];
     const bool is_here = self != groups_.end() && self->second.at == node.id;
     node.groups = here.groups - (is_here && self->second.counts ? 1 : 0);

@@ -11,6 +11,7 @@
 
 #include "core/failover/placement/placement.h"
 #include "model/database/tree.h"
+#include "model/state/connectivity.h"
 
 namespace holdfast::core {
 
@@ -27,6 +28,7 @@ class PlacementSnapshot {
   // `excluded` contains the current owner if the group must leave it.
   PlacementQuestion question(const std::string& group, const std::vector<std::string>& resources,
                              PlacementCause cause, NodeSet excluded) const;
+  GroupConnectivity connectivity(const std::string& group, NodeId node) const;
   void decided(const std::string& group, NodeId to);
 
  private:
@@ -55,6 +57,7 @@ class PlacementSnapshot {
   std::vector<CandidateNode> nodes_;                        // The facts that do not depend on the group.
   std::map<std::string, NodeId, std::less<>> ids_;          // by name
   std::map<NodeId, std::vector<std::string>> unreachable_;  // The resources that each node is not ready for.
+  std::map<NodeId, ConnectivityByGroup> connectivity_;      // of members
   std::array<NodeHere, nodes_max + 1> here_;
   std::map<std::string, GroupHere, std::less<>> groups_;
 };

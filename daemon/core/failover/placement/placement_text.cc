@@ -13,6 +13,7 @@ constexpr std::pair<PlacementCause, std::string_view> causes[] = {
     {PlacementCause::resource_failure, "resource-failure"},
     {PlacementCause::manual, "manual"},
     {PlacementCause::drain, "drain"},
+    {PlacementCause::connectivity, "connectivity"},
 };
 constexpr std::pair<Unfit, std::string_view> unfits[] = {
     {Unfit::unconfigured, "unconfigured"},
@@ -23,6 +24,7 @@ constexpr std::pair<Unfit, std::string_view> unfits[] = {
     {Unfit::not_possible, "not-possible"},
     {Unfit::vetoed, "vetoed"},
     {Unfit::excluded, "has-it"},
+    {Unfit::no_better, "no-better"},
 };
 
 bool plain(std::string_view word) {
@@ -112,6 +114,9 @@ Status read_node_word(const Word& word, CandidateNode* node) {
     node->load.memory_percent = percent;
   } else if (word[0] == "pressure") {
     node->load.pressure_percent = percent;
+  } else if (word[0] == "connectivity") {
+    node->connectivity = static_cast<uint32_t>(std::min<uint64_t>(number, UINT32_MAX));
+    if (word.size() > 2) node->connectivity_text = word[2];
   } else if (word[0] == "score") {
     node->score = percent;
     if (word.size() > 2) node->score_text = word[2];
@@ -148,6 +153,8 @@ std::string to_text(const PlacementQuestion& q) {
       if (unfit == node.fitness.unfit)
         out += " " + std::string(name) + (node.fitness.detail.empty() ? "" : "=" + word(node.fitness.detail));
     if (!node.out_of_reach.empty()) out += " out-of-reach=" + word(node.out_of_reach);
+    say("connectivity", node.connectivity);
+    if (node.connectivity != 0 && !node.connectivity_text.empty()) out += "=" + word(node.connectivity_text);
     if (node.quarantined) out += " quarantined";
     if (node.neighbour) out += " neighbour";
     say("groups", node.groups);

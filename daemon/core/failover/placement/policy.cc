@@ -60,6 +60,16 @@ Instant next_veto_check(const Tree& tree, const std::vector<std::string>& resour
   return next;
 }
 
+std::string connectivity_move_problem(const Tree& tree, const GroupFacts& group,
+                                      const std::vector<std::string>& resources) {
+  if (group.maintenance || in_maintenance(tree, group.owner) ||
+      !running_in_maintenance(tree, resources).empty())
+    return "maintenance prevents moves";
+  if (group.stuck()) return "a resource failed to stop";
+  if (tree.get(group_path(group.name), group::FailoverThreshold) == 0) return "FailoverThreshold is 0";
+  return {};
+}
+
 bool is_quarantined(const Tree& tree, NodeId node, uint64_t wall_ms) {
   const uint64_t until = tree.get(node_path(node), node::QuarantinedUntil);
   return wall_ms < until &&

@@ -40,6 +40,10 @@ NodeSet failback_nodes(const Tree& tree, const std::string& group);
 // Stores those of `nodes` that the group prefers to `owner`, which may be none.
 void set_failback_nodes(const Tree& tree, const std::string& group, NodeSet nodes, NodeId owner, Edit* edit);
 
+// Returns why poor connectivity must not move the group, or an empty string.
+std::string connectivity_move_problem(const Tree& tree, const GroupFacts& group,
+                                      const std::vector<std::string>& resources);
+
 // A flapping node must not move its groups forever.
 constexpr uint64_t failback_attempts_max = 3;
 bool failback_limit_reached(const Tree::Key& group, uint64_t wall_ms);

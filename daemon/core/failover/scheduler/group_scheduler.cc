@@ -52,9 +52,10 @@ void GroupScheduler::on_view(NodeSet previous, NodeSet removed, NodeSet members,
 
 void GroupScheduler::on_committed(const std::vector<ChangeNotice>& notices, Instant now) {
   dirty_groups_.add_changed(host_.database(), notices);
-  // The end of a drain counts as a return, so FailbackDelay starts again.
+  // The end of a drain or of poor connectivity counts as a return, so FailbackDelay starts again.
   for (const auto& notice : notices)
-    if (notice.name == node::Draining && notice.kind == ChangeNotice::Kind::value_deleted)
+    if ((notice.name == node::Draining || notice.name == node::ConnectivityProblems) &&
+        notice.kind == ChangeNotice::Kind::value_deleted)
       for (auto& [id, since] : member_since_)
         if (notice.key == node_path(id)) since = now;
 }
@@ -182,9 +183,9 @@ void GroupScheduler::finish_move(const GroupFacts& group, NodeId to, const std::
   Edit edit;
   for (const auto name : Names{group::MoveTo, group::ReleasedGeneration})
     rely_on(edit, host_.database(), group_path(group.name), name);  // R2
-  const bool planned =
-      host_.database().get(group_path(group.name), group::OwnerCauseGeneration) != group.generation + 1;
-  supervise_move(edit, group, to, planned);
+  const Tree::Key& key = host_.database().key(group_path(group.name));
+  const bool planned = key.get(group::OwnerCauseGeneration) != group.generation + 1;
+  supervise_move(edit, group, to, planned || key.get(group::OwnerCause) == owner_cause::connectivity);
   if (planned) set_owner_cause(edit, group, owner_cause::planned);
   change_owner(group, to, reason, std::move(edit));
 }
@@ -213,6 +214,7 @@ void GroupScheduler::evaluate_group(const std::string& name, const Resources& re
   const GroupFacts group = failover::read_group(tree, name);
   question_.clear();
   if (!group.failed) lacked_.erase(name);
+  forget_connectivity_attempt(name, now);
   if (!group.exists || group.maintenance) return;
   const bool wanted = failover::wanted_online(tree, group, resources);
   // Without DrainOnShutdown, a stopping node only stops its groups. Other nodes take them after it has left.
@@ -246,6 +248,8 @@ void GroupScheduler::evaluate_group(const std::string& name, const Resources& re
     if (!busy_.contains(name) && group.failover_wanted()) evaluate_failover_request(group, resources);
     if (!busy_.contains(name) && group.failed && wanted && !group.stuck())
       evaluate_failed(group, resources, now);
+  } else if (wanted && moves_for_connectivity(group, resources, now)) {
+    // The move has been proposed.
   } else if (group.failed) {
     if (wanted && !group.stuck()) evaluate_failed(group, resources, now);
   } else if (!tree.get(node_path(group.owner), node::Stopping) &&

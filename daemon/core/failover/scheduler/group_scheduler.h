@@ -64,6 +64,10 @@ class GroupScheduler {
   void evaluate_failed_move(const failover::GroupFacts& group, const Resources& resources);
   bool may_return(const failover::GroupFacts& group, const Resources& resources);
 
+  // connectivity_moves.cc
+  bool moves_for_connectivity(const failover::GroupFacts& group, const Resources& resources, Instant now);
+  void forget_connectivity_attempt(const std::string& group, Instant now);
+
   // failback.cc
   void evaluate_failback(const failover::GroupFacts& group, const Resources& resources, Instant now);
   void record_returns();
@@ -96,6 +100,14 @@ class GroupScheduler {
   Instant arrivals_until_;                      // decisions wait for arriving members until then
   std::map<std::string, NodeSet> lacked_;       // The nodes that were not ready since each group failed.
   std::map<std::string, std::string> remarks_;  // The last Reason that was proposed on its own.
+  struct ConnectivityAttempt {
+    NodeId from;
+    uint64_t generation = 0;  // before the last move
+    NodeId to;                // of the last move
+    NodeSet tried;            // the nodes from which the group has returned
+    Instant until;
+  };
+  std::map<std::string, ConnectivityAttempt> connectivity_attempts_;  // by group
   Instant wake_at_ = Instant::infinite();
 };
 
