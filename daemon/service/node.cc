@@ -14,6 +14,7 @@ struct Sample {
   core::Load load;
   NodePreflight::ReadinessProblems unreachable;
   uint64_t fingerprint;
+  ProbePlan probes;
   ApiService::Snapshot tree;
 };
 
@@ -39,7 +40,9 @@ const char* name_of_event(const core::Event& event) {
                                           "a stop request",
                                           "a file checkpoint",
                                           "a file restore",
-                                          "a planned change"};
+                                          "a planned change",
+                                          "a connectivity probe",
+                                          "a health program result"};
   static_assert(std::size(names) == std::variant_size_v<core::Event>);
   return names[event.index()];
 }
@@ -118,6 +121,7 @@ Node::Node(asio::io_context& io, Supervisor& supervisor, const pki::Credentials&
                    [post = poster()](auto change, auto cause, auto done) {
                      post(core::TransactionAsked{std::move(change), std::move(cause), std::move(done)});
                    }),
+      prober_(runtime_.config().node_name, poster()),
       sampler_("sampler", io),
       timer_(io) {}
 
@@ -156,11 +160,13 @@ void Node::poll() {
 }
 
 void Node::sample(ApiService::Snapshot tree) {
-  auto measure = [load = load_, tree = std::move(tree)]() mutable {
-    return Sample{load->sample(), out_of_reach(*tree), NodePreflight::fingerprint_of(*tree), std::move(tree)};
+  auto measure = [load = load_, config = runtime_.config(), tree = std::move(tree)]() mutable {
+    return Sample{load->sample(), out_of_reach(*tree), NodePreflight::fingerprint_of(*tree),
+                  plan_probes(*tree, config), std::move(tree)};
   };
   sampler_.run(std::move(measure), [this](Sample sample) {
     runtime_.deliver(core::LoadSampled{sample.load});
+    prober_.set_plan(std::move(sample.probes));
     if (runtime_.core().takes_part())
       runtime_.deliver(core::ReadinessChecked{
           preflight_.with(std::move(sample.unreachable), sample.tree, sample.fingerprint, uptime_now())});
@@ -185,6 +191,7 @@ void Node::before_output(const core::Event&, const core::Output& output) {
 
 void Node::after_step(const core::Event& event, const core::Output& output) {
   if (output.incarnation_ended) stall_watch_.reset();
+  prober_.set_quick(runtime_.core().wants_quick_probes());
   StallWatch::done(name_of_event(event));
 }
 

@@ -3,6 +3,7 @@
 #include <asio/steady_timer.hpp>
 #include "service/api/api_service.h"
 #include "service/certificates/certificates.h"
+#include "service/host/connectivity_prober.h"
 #include "service/host/load.h"
 #include "service/host/name_keeper.h"
 #include "service/host/stall_watch.h"
@@ -53,6 +54,7 @@ class Node final : private MachinePort, private StepObserver {
   Certificates certificates_;
   ApiService api_;
   NameKeeper dns_cleanup_;
+  ConnectivityProber prober_;
 
   Background sampler_;  // a sample can wait for a driver that holds the kernel's network lock
   const std::shared_ptr<LoadSampler> load_ = std::make_shared<LoadSampler>();

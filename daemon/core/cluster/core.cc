@@ -37,6 +37,7 @@ Core::Core(CoreConfig config)
                    config_.quorum_device),
       lease_enforcement_(membership_),
       maintenance_(*this, membership_, lease_enforcement_),
+      connectivity_(*this, membership_, config_.networks),
       api_handler_({*this, updates_, checkpoints_, [this](NodeId id) { return load_of(id); }, &out_}),
       configured_(read_configured()) {
   updates_.set_bulk_items(config_.bulk_items);
@@ -86,6 +87,7 @@ void Core::run_timers() {
   leave_for_reset();
   if (!leaving()) {
     maintenance_.on_time(now_);
+    connectivity_.on_time(now_);
     confirmation_.on_time(now_);
     checkpoints_.on_time(now_);
     replacement_.on_time(now_);

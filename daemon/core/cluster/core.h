@@ -21,6 +21,7 @@
 #include "core/cluster/output.h"
 #include "core/cluster/quorum_replacement.h"
 #include "core/commands/confirmation.h"
+#include "core/connectivity/connectivity.h"
 #include "core/failover/failover_manager.h"
 #include "core/membership/membership.h"
 #include "core/update/update_manager.h"
@@ -72,6 +73,8 @@ class Core : private QuorumEvents,
   bool knows_database() const { return knows_database_; }
   // True for a member that knows the database, and therefore serves requests.
   bool takes_part() const;
+  // True while connectivity must be probed every probe_timeout.
+  bool wants_quick_probes() const { return connectivity_.wants_quick_probes(now_); }
   // The phase for users. A member that is still loading the database is shown as joining.
   std::string phase_text() const;
   std::string phase_reason() const;
@@ -108,6 +111,8 @@ class Core : private QuorumEvents,
   void handle(const FilesCaptured& e) { checkpoints_.on_captured(e, now_); }
   void handle(const FilesRestored& e) { checkpoints_.on_restored(e, now_); }
   void handle(const Planned& e) { api_handler_.on_planned(e); }
+  void handle(const ConnectivityProbed& e) { connectivity_.on_probed(e, now_); }
+  void handle(const HealthChecked& e) { connectivity_.on_health_checked(e, now_); }
   void learn_roster(NodeId from, const wire::Roster& roster);
   void run_timers();
   std::optional<uint64_t> logged() const;
@@ -150,6 +155,7 @@ class Core : private QuorumEvents,
   NodeSet read_configured() const;
   bool has_diverged(const wire::ReplicaState& replica) const override;
   bool runs_resources() const override { return !failover_.all_stopped(); }
+  bool may_be_worse_than(NodeSet rivals) const override;
   uint32_t functional_level() const override {
     return static_cast<uint32_t>(tree().get("cluster", cluster::FunctionalLevel));
   }
@@ -226,6 +232,7 @@ class Core : private QuorumEvents,
   QuorumReplacement replacement_;
   LeaseEnforcement lease_enforcement_;
   Maintenance maintenance_;
+  Connectivity connectivity_;
   ApiHandler api_handler_;
   NodeSet configured_;  // Cached from the tree, because every heartbeat needs it.
 

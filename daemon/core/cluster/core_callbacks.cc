@@ -82,6 +82,13 @@ void Core::on_view_installed(const View& previous, const View& now, NodeSet remo
   updates_.on_view(now, now.owner == config_.self ? &superblock : nullptr, now_);
 }
 
+bool Core::may_be_worse_than(NodeSet rivals) const {
+  bool has_link = config_.networks.empty();
+  for (int i = 0; i < static_cast<int>(config_.networks.size()); ++i)
+    has_link = has_link || !network_up_.contains(i) || network_up_.at(i);
+  return connectivity_.may_be_worse_than(rivals, has_link, now_);
+}
+
 NodeSet Core::read_configured() const {
   NodeSet set = NodeSet::of(config_.self) | node_ids(tree());
   if (tree().exists("nodes")) return set;
@@ -127,6 +134,7 @@ void Core::on_committed_update(wire::Update update, std::vector<ChangeNotice> no
   if (nodes) {
     out_.nodes_changed = roster_due_ = true;
     maintenance_.look_again();
+    connectivity_.look_again();
     configured_ = read_configured();
   }
   if (!leaving()) failover_.on_committed(notices, now_);

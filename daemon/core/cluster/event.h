@@ -14,6 +14,7 @@
 #include "core/quorum/lun_op.h"
 #include "model/database/access.h"
 #include "model/lun/files.h"
+#include "model/state/connectivity.h"
 #include "model/state/load.h"
 #include "model/state/readiness.h"
 #include "proto/api.pb.h"
@@ -101,6 +102,6 @@ using Event =
     std::variant<Started, TimeReached, DatagramReceived, MessageReceived, PeerConnected, PeerDisconnected,
                  NetworkChanged, LunCompleted, QuorumPathsSeen, MonitorStarted, MonitorDied, LeftSwept,
                  MonitorSaid, ApiRequested, ApiClosed, LoadSampled, ReadinessChecked, TransactionAsked,
-                 StopRequested, FilesCaptured, FilesRestored, Planned>;
+                 StopRequested, FilesCaptured, FilesRestored, Planned, ConnectivityProbed, HealthChecked>;
 
 }  // namespace holdfast::core

@@ -167,6 +167,19 @@ Status Planner::set_resource_properties(const std::string& resource, const std::
       if (type == ip_address::type_name && p.name() == ip_address::Address && !p.unset() &&
           !p.value().empty())
         RETURN_IF_ERROR(check_address_is_free(resource, p.value()));
+      if (type == ip_address::type_name && p.name() == ip_address::ProbeHosts) {
+        constexpr size_t hosts_max = 16;
+        if (items.size() > hosts_max)
+          return refuse(
+              ErrorCode::invalid_argument,
+              fmt::format("ProbeHosts has {} entries, and the limit is {}", items.size(), hosts_max),
+              "List fewer hosts. One answer is enough");
+        for (const auto& host : items)
+          if (!parse_ip(host))
+            return refuse(ErrorCode::invalid_argument,
+                          fmt::format("probe host '{}' is not an IP address", host),
+                          "Write for example ProbeHosts=192.0.2.1,192.0.2.2");
+      }
       RETURN_IF_ERROR(set_property(Scope::resource, type, resource_path(resource), p));
     }
   }
