@@ -111,6 +111,12 @@ Json to_json(const api::NodeStatus& n) {
   Json readiness_problems = Json::array();
   for (const auto& o : n.readiness_problems())
     readiness_problems.push_back({{"resource", o.resource()}, {"why", o.why()}});
+  Json connectivity_problems = Json::array();
+  for (const auto& p : n.connectivity_problems())
+    connectivity_problems.push_back({{"why", p.why()},
+                                     {"groups", list(p.groups())},
+                                     {"severity", p.severity()},
+                                     {"recovering", p.recovering()}});
   return {{"id", n.id()},
           {"name", n.name()},
           {"state", n.state()},
@@ -125,6 +131,7 @@ Json to_json(const api::NodeStatus& n) {
           {"protection", n.protection()},
           {"protection_codes", core::protection_of(n)},
           {"obstacles", readiness_problems},
+          {"connectivity_problems", connectivity_problems},
           {"maintenance_until_ms", n.maintenance_until_ms()},
           {"backup_time_ms", n.backup_time_ms()}};
 }

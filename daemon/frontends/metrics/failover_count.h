@@ -39,7 +39,7 @@ class FailoverCount {
   std::map<std::string, std::string> owners_;  // of groups that are online
   std::map<std::string, Move> moves_;          // of groups that were, and are not yet elsewhere
   Instant stirred_at_, heard_at_;              // the first event since all was quiet, and the last
-  std::map<std::string, Cause> causes_{{"node", {}}, {"planned", {}}, {"resource", {}}};
+  std::map<std::string, Cause> causes_{{"connectivity", {}}, {"node", {}}, {"planned", {}}, {"resource", {}}};
 };
 
 }  // namespace holdfast::metrics

@@ -15,6 +15,8 @@ void add_nodes(const api::Status& s, Exposition& out) {
   out.gauge("holdfast_node_obstacles",
             "Number of readiness problems that would keep the node from starting resources.");
   for (const auto& n : s.nodes()) out.add({{"node", n.name()}}, n.readiness_problems_size());
+  out.gauge("holdfast_node_connectivity_problems", "Number of connectivity checks that fail on the node.");
+  for (const auto& n : s.nodes()) out.add({{"node", n.name()}}, n.connectivity_problems_size());
   out.gauge("holdfast_node_maintenance",
             "1 if the node is in maintenance, so that its groups do not fail over.");
   for (const auto& n : s.nodes()) out.add({{"node", n.name()}}, n.maintenance_until_ms() != 0 ? 1 : 0);
