@@ -14,6 +14,7 @@
 #include "simulation/daily_history.h"
 #include "simulation/diagram.h"
 #include "simulation/history.h"
+#include "simulation/network_history.h"
 #include "simulation/policy_history.h"
 #include "simulation/scenario.h"
 
@@ -164,7 +165,7 @@ int main(int argc, char** argv) {
   double budget_s = 0;
   bool verbose = false, live = false, twice = false, no_shrink = false, first = false, list = false;
   bool update = false, conforms = false, conforming = false, administrator = false, policy = false,
-       daily = false;
+       daily = false, network = false;
   std::string mutant_name = "none";
   std::vector<std::string> scenarios;
   app.add_option("--seed", seed, "the first seed");
@@ -188,6 +189,9 @@ int main(int argc, char** argv) {
   app.add_flag("--daily", daily,
                "Check moves, drains, restarts and repairs with resources that cannot start on some nodes")
       ->excludes("--conform", "--administrator", "--twice", "--policy");
+  app.add_flag("--network", network,
+               "Add lost links, dead uplinks, dead gateways and failing health programs")
+      ->excludes("--administrator", "--twice", "--policy", "--daily");
   app.add_flag("--conforms", conforms,
                "the same, and: all of the model occurs, and falsified histories are refused");
   app.add_flag("--update", update, "write the traces of scenarios anew");
@@ -211,7 +215,9 @@ int main(int argc, char** argv) {
   uint64_t failed = 0, played = 0, acknowledged = 0, steps = 0;
   double simulated_s = 0;
   for (uint64_t s = seed; s < seed + count && (budget_s <= 0 || passed_s() < budget_s); ++s) {
-    Plan plan = policy || daily ? Plan() : random_plan(s, nodes);
+    const bool only_network = network && s % 2 == 0;
+    Plan plan = policy || daily || only_network ? Plan() : random_plan(s, nodes);
+    if (network && !only_network) add_network_faults(&plan);
     if (administrator) add_administrator(&plan);
     if (first) {  // an assertion ends the process: the seed has to be known
       printf("\rseed %llu ", static_cast<unsigned long long>(s));
@@ -220,9 +226,10 @@ int main(int argc, char** argv) {
     plan.world.keep_log = verbose;
     plan.world.live = live;
     plan.world.conformance.on = conforming;
-    Outcome outcome = daily    ? play_daily_history(s, verbose)
-                      : policy ? play_policy_history(s, verbose)
-                               : play(plan);
+    Outcome outcome = daily          ? play_daily_history(s, verbose)
+                      : only_network ? play_network_history(s, verbose)
+                      : policy       ? play_policy_history(s, verbose)
+                                     : play(plan);
     ++played;
     acknowledged += outcome.acknowledged;
     steps += outcome.steps;

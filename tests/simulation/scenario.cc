@@ -102,7 +102,7 @@ class Play {
   }
 
   // world nodes=3 spares=0 networks=2 disks=1 seed=1 abort=0|1 nexus=same|new memory=kept|lost log=empty|full
-  // gates=0|1 quorum=kernel|libiscsi paths=1|2
+  // gates=0|1 quorum=kernel|libiscsi paths=1|2 clients=NETWORK
   std::string make_world(std::istream& words) {
     if (world_) return "the world exists already";
     config_.keep_log = true;
@@ -116,6 +116,8 @@ class Play {
         config_.spares = atoi(value.c_str());
       else if (name == "networks")
         config_.networks = atoi(value.c_str());
+      else if (name == "clients")
+        config_.client_network = atoi(value.c_str());
       else if (name == "disks")
         config_.disks = atoi(value.c_str());
       else if (name == "seed")
@@ -238,6 +240,7 @@ class Play {
     if (kind == "owner") return owner_of(a) == atoi(b.c_str());
     if (kind == "online") return state_is(a, core::GroupState::online);
     if (kind == "offline") return state_is(a, core::GroupState::offline);
+    if (kind == "served") return world_->serves(a);
     if (kind == "address")
       return holders([&](int id) { return world_->machine(id).answers_for(a); }) == ids_of(b);
     if (kind == "mounted") {

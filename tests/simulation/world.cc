@@ -89,6 +89,10 @@ World::World(const WorldConfig& config)
     services_.back()->use_quorum_paths(static_cast<uint32_t>(config.quorum_paths));
     machines_.back()->on_resume = [this, id] { services_[static_cast<size_t>(id)]->machine_resumed(); };
   }
+  if (config.client_network >= 0)
+    uplinks_.emplace(
+        time_, *network_, [this](int node) -> NodeHost& { return service(node); }, config.nodes,
+        config.client_network, config.seed);
   tick();
 }
 
@@ -404,7 +408,7 @@ bool World::act(const std::string& line) {
   words >> verb;
   say("> " + line);
   return act_on_node(verb, words) || act_on_network(verb, words) || act_on_disk(verb, words) ||
-         act_as_administrator(verb, words);
+         (uplinks_ && uplinks_->act(verb, words)) || act_as_administrator(verb, words);
 }
 
 bool World::act_on_node(const std::string& verb, std::istream& words) {
@@ -799,6 +803,7 @@ bool World::act_as_administrator(const std::string& verb, std::istream& words) {
 // --- the end of a history ---
 
 void World::heal() {
+  if (uplinks_) uplinks_->heal();
   act("heal-network");
   for (const std::string name : {"quorum-1", "quorum-2", "1", "2", "3", "4"})
     if (Target* t = target(name)) {
@@ -878,6 +883,14 @@ bool World::is_online(const std::string& group) const {
   const core::Core* core = wisest();
   return core != nullptr && core::derive_group_state(core->tree(), group, core->membership().view().set()) ==
                                 core::GroupState::online;
+}
+
+bool World::serves(const std::string& address) const {
+  for (int id = 1; id <= config_.nodes; ++id)
+    if (machines_[static_cast<size_t>(id)]->answers_for(address) &&
+        (!uplinks_ || uplinks_->reaches_clients(id)))
+      return true;
+  return false;
 }
 
 bool World::groups_online() const {

@@ -17,6 +17,7 @@
 #include "simulation/quorum_watch.h"
 #include "simulation/scheduler.h"
 #include "simulation/target.h"
+#include "simulation/uplinks.h"
 
 namespace holdfast::sim {
 
@@ -25,7 +26,8 @@ struct WorldConfig {
   int nodes = 3;   // machines
   int spares = 0;  // the last of them: not in the cluster before somebody adds them
   int networks = 2;
-  int disks = 1;  // data LUNs
+  int client_network = -1;  // see uplinks.h; -1: the nodes do not check their connectivity
+  int disks = 1;            // data LUNs
   TargetKind kind;
   bool full_log = false;                      // on the quorum LUN, in the beginning
   int bulk_items = core::bulk_items_default;  // of a transaction that takes a step for each stage
@@ -80,6 +82,8 @@ class World final : private Witness, private Dependencies, private ServiceObserv
   bool together() const;
   bool groups_online() const;
   bool is_online(const std::string& group) const;
+  // True if clients reach a node that answers for the address.
+  bool serves(const std::string& address) const;
   std::set<std::string> groups() const;  // that have something to run
   // "" = every acknowledged update is there, on every node (`members_only`: that is a member now).
   std::string missing_updates(bool members_only = false) const;
@@ -172,6 +176,7 @@ class World final : private Witness, private Dependencies, private ServiceObserv
   std::unique_ptr<Network> network_;
   std::vector<std::unique_ptr<Machine>> machines_;  // by node; 0 is nobody
   std::vector<std::unique_ptr<NodeHost>> services_;
+  std::optional<Uplinks> uplinks_;
   std::map<uint64_t, Asked> asked_;
   std::map<int, uint64_t> told_;           // by node: the newest update that it acknowledged, in any life
   std::map<std::string, uint64_t> acked_;  // key -> sequence
