@@ -118,7 +118,8 @@ STANDARD = {("ifdown", 2, "a"), ("uplink", 2, "ab")}
 
 
 @pytest.mark.parametrize("fault, nodes, networks", [
-    pytest.param(*case, marks=[] if case in STANDARD else [long]) for case in itertools.product(("ifdown", "cable", "uplink", "only-arp"), (2, 3), ("a", "ab"))])
+    pytest.param(*case, marks=[] if case in STANDARD else [long])
+    for case in itertools.product(("ifdown", "cable", "uplink", "only-arp"), (2, 3), ("a", "ab"))])
 def test_clients_are_served_after_the_owner_is_cut_off(fault, nodes, networks, record_property):
     with serving(nodes, networks, has_gateway=nodes == 2) as (c, client):
         n1, n2 = c.nodes[:2]

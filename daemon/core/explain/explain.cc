@@ -158,7 +158,7 @@ void explain_connectivity(const ClusterContext& around, const std::string& group
         cause = place(snapshot.question(group, resources, PlacementCause::connectivity, NodeSet::of(node)))
                         .chosen.is_none()
                     ? "no available node has confirmed a better connectivity"
-                    : "it has recently returned from the better node";
+                    : "a recent move to the better node was undone";
       text += "; the group stays because " + cause;
     }
     out->add_because(std::move(text));
