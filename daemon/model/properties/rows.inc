@@ -72,6 +72,7 @@ BOOLEAN(resource, PersistentState, false, "Whether the resource should be online
 BOOLEAN(resource, Maintenance, false, "Maintenance mode: keep monitoring, but do not restart or move resources", .by("holdfast cluster maintenance resource:NAME"))
 NUMBER(resource, LooksAlivePollInterval, rows::in_ms(looks_alive_default), "Time between quick checks", .range(10, infinite).in("ms").next_online())
 NUMBER(resource, IsAlivePollInterval, rows::in_ms(is_alive_default), "Time between thorough checks", .range(10, infinite).in("ms").next_online())
+NUMBER(resource, ToleratedCheckFailures, 0, "Number of failed or timed-out checks in a row that are only logged. Never applies to a service that is not running, or to a lost reservation", .range(0, 100).from_level(4))
 NUMBER(resource, PendingTimeout, rows::in_ms(pending_timeout_default), "Maximum time without progress while the resource starts or stops", .range(10, infinite).in("ms"))
 NUMBER(resource, RestartAction, 2, "Action after a failure: none, restart, or restart and then fail over", .range(0, 2).named("0=DontRestart,1=RestartNoNotify,2=RestartNotify"))
 NUMBER(resource, RestartThreshold, 3, "Maximum number of restarts within RestartPeriod", .range(0, infinite))

@@ -61,6 +61,7 @@ ResourceFacts read_resource(const Tree& tree, const std::string& resource) {
   if (facts.type == physical_disk::type_name)
     thorough.fallback = tree.get(parameters_path(resource), physical_disk::DiskArbInterval) * 1000;
   facts.is_alive_ms = common(key, type, thorough);
+  facts.tolerated_check_failures = key.get(resource::ToleratedCheckFailures);
   facts.restart_request = restart_request(tree, key);
   facts.retry_period_ms = key.get(resource::RetryPeriodOnFailure);
   facts.deadlock_timeout = ms(common(key, type, resource::DeadlockTimeout));

@@ -34,6 +34,7 @@ struct ResourceFacts {
   Duration pending_timeout;
   uint64_t looks_alive_ms = 0;
   uint64_t is_alive_ms = 0;
+  uint64_t tolerated_check_failures = 0;
   uint64_t retry_period_ms = 0;  // `infinite`: never
   Duration deadlock_timeout;
   std::optional<bool> separate_monitor;  // inherited from the type if absent
