@@ -25,6 +25,7 @@ HostGlue::HostGlue(std::string resource, Ledger& ledger, const Lease& lease, Glu
     glue.wake_.notify_all();
   };
   host_.fail = [](const holdfast_host* h, const char* text) { of(h).sinks_.failed(text_of(text)); };
+  host_.request_check = [](const holdfast_host* h) { of(h).sinks_.request_check(); };
   host_.publish = [](const holdfast_host* h, const char* name, const char* value) {
     HostGlue& glue = of(h);
     std::lock_guard lock(glue.mutex_);

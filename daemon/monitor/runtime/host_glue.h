@@ -19,6 +19,7 @@ struct GlueSinks {  // called on plug-in threads; they post into the main loop
   std::function<void(std::string)> progress;
   std::function<void(std::string)> failed;
   std::function<void(int, std::string)> log;
+  std::function<void()> request_check = [] {};
 };
 
 class HostGlue {

@@ -56,7 +56,7 @@ bool Resource::incomplete() const {
 std::optional<Report> Resource::describe() const {
   if (closed() || (call_ && call_->step == Step::close)) return std::nullopt;
   // An online may follow on an open by itself.
-  const bool unclear = ending() != nullptr || incomplete() || (call_ && !active());
+  const bool unclear = ending() != nullptr || stops_after_failure() || incomplete() || (call_ && !active());
   const auto* up = std::get_if<Up>(&life_);
   return make_report(current_.order(), state(), 0, up != nullptr ? up->said : failure_, unclear);
 }
@@ -233,13 +233,18 @@ void Resource::make_lanes() {
               if (!r.call_ || r.call_->given_up || !takes_long(r.call_->step)) return;
               r.call_->deadline = uptime_now() + r.pending_timeout_;
               ++r.progress_;
-              r.report(r.current_.order(), r.state(), 0, text);
+              r.report(r.stops_after_failure() ? 0 : r.current_.order(), r.state(), 0, text);
             });
           },
           [on_main](std::string text) { on_main([text](Resource& r) { r.failed(text, uptime_now()); }); },
           [on_main](int priority, std::string text) {
             on_main([priority, text](Resource& r) {
               r.around_.log(static_cast<uint32_t>(priority), r.name_, text);
+            });
+          },
+          [on_main] {
+            on_main([](Resource& r) {
+              if (auto* up = std::get_if<Up>(&r.life_)) up->is_alive_at = uptime_now();
             });
           }});
 }
@@ -298,12 +303,12 @@ void Resource::offline(const Order& order, Instant now) {
          .state = State::OFFLINE,
          .message = "The resource was stopped by force, because it was suspended after the lease expired."},
         now);
-  call_offline("", now);
+  life_ = GoingDown{};
+  call_offline(now);
   report(order.order(), State::OFFLINE_PENDING, 0, "");
 }
 
-void Resource::call_offline(std::string failure, Instant now) {
-  life_ = GoingDown{std::move(failure)};
+void Resource::call_offline(Instant now) {
   call(Step::offline, now, [work = entry(plugin_.table->offline), glue = glue_] {
     Outcome outcome = work();
     if (outcome.code == HOLDFAST_PENDING) outcome.code = glue->wait_completion(&outcome.text);
@@ -417,6 +422,11 @@ void Resource::finished(uint64_t number, Outcome outcome) {
       report(order, State::OFFLINE, 0, "The resource is closed.");
       break;
   }
+  if (auto* down = std::get_if<GoingDown>(&life_);
+      down != nullptr && !call_ && std::exchange(down->awaits_call, false)) {
+    glue_->set_cancelled(false);
+    call_offline(now);
+  }
   next(now);
 }
 
@@ -457,17 +467,13 @@ void Resource::finished_online(Outcome outcome, Instant now) {
 }
 
 void Resource::finished_offline(const Outcome& outcome, Instant now) {
-  if (const auto* down = std::get_if<GoingDown>(&life_); down != nullptr && !down->failure.empty())
-    return terminate(
-        {.state = State::FAILED, .error = HOLDFAST_IO, .message = trim(down->failure + " " + outcome.text)},
-        now);
   if (outcome.code != HOLDFAST_OK)
-    return terminate({.order = current_.order(),
-                      .state = State::OFFLINE,
-                      .error = static_cast<uint32_t>(outcome.code),
-                      .message = fmt::format(
-                          "The orderly stop failed, so the resource was stopped by force: {}", outcome.text)},
-                     now);
+    return terminate(
+        interrupted(
+            static_cast<uint32_t>(outcome.code),
+            fmt::format("The orderly stop failed, so the resource was stopped by force: {}", outcome.text)),
+        now);
+  if (stops_after_failure()) return terminate(interrupted(0, outcome.text), now);
   life_ = Down{};
   glue_->clear_published();
   report(current_.order(), State::OFFLINE, 0, outcome.text, outcome.dirty);

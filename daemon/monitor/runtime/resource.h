@@ -74,11 +74,14 @@ struct ResourceLife {
     enum class Event : uint8_t { awaited, fired, told } event = Event::awaited;
     Instant event_deadline;  // fired: another call may delay the question for its reason so long
     Instant looks_alive_at, is_alive_at, review_at;
-    std::string said;  // when it came online
+    uint32_t failed_checks = 0;    // tolerated in a row
+    bool thorough_failed = false;  // a quick check that passes does not end the row
+    std::string said;              // when it came online
     std::map<std::string, std::string> published;
   };
   struct GoingDown {
-    std::string failure;  // set if the stop began outside the cluster
+    std::optional<Verdict> failure;  // set if a failure caused the stop, and not an order
+    bool awaits_call = false;        // offline begins when the cancelled call has returned
   };
   struct Ending {  // by force
     State as;      // reported meanwhile
@@ -191,8 +194,12 @@ class Resource : private ResourceLife, public std::enable_shared_from_this<Resou
   void finished_review(const Outcome& outcome);
   void set_finding(std::string_view name, const std::string& text);
   void report_published();
-  void call_offline(std::string failure, Instant now);
-  void failed(const std::string& why, Instant now, uint32_t error = HOLDFAST_IO);
+  void call_offline(Instant now);
+  bool tolerates(Step step, const std::string& why);
+  void failed(const std::string& why, Instant now, uint32_t error = HOLDFAST_IO, bool is_stopping = false);
+  bool stops_after_failure() const;
+  // The verdict for a terminate that interrupts the current state for the reason `why`.
+  Verdict interrupted(uint32_t error, const std::string& why) const;
   void terminate(Verdict verdict, Instant now);
   void call_terminate(Instant now);
   void terminated(const Outcome& outcome, Instant now);

@@ -1,4 +1,5 @@
 // The checks of an online resource, and their consequences.
+#include <syslog.h>
 #include <algorithm>
 #include "base/time/resource_times.h"
 #include "monitor/runtime/context.h"
@@ -6,6 +7,12 @@
 #include "proto/published.h"
 
 namespace holdfast::monitor {
+namespace {
+
+// After a failure, the time for a cancelled call to return and make way for offline.
+constexpr Duration cancel_timeout = Duration::seconds(4);
+
+}  // namespace
 
 // A check may run up to a tenth early to share a wake-up, which costs more than most checks.
 Instant Resource::next_check(Instant now, Duration every) {
@@ -20,6 +27,7 @@ void Resource::check(Instant now) {
     return failed("The resource reported a failure.", now);
   if (call_ || grip_ != Grip::free) return;
   if (now >= up->is_alive_at) {
+    up->is_alive_at = Instant::infinite();  // The plug-in can request another check meanwhile.
     call(Step::is_alive, now, entry(plugin_.table->is_alive));
   } else if (up->event_fd < 0 && now >= up->looks_alive_at) {
     call(Step::looks_alive, now, entry(plugin_.table->looks_alive));
@@ -31,9 +39,11 @@ void Resource::check(Instant now) {
 void Resource::finished_check(Step step, const Outcome& outcome, Instant now) {
   auto* up = std::get_if<Up>(&life_);
   if (up == nullptr) return;
-  if (step == Step::is_alive) up->is_alive_at = next_check(now, is_alive_every_);
+  if (step == Step::is_alive) up->is_alive_at = std::min(up->is_alive_at, next_check(now, is_alive_every_));
   up->looks_alive_at = next_check(now, looks_alive_every_);
   if (outcome.code == HOLDFAST_OK && step != Step::event) {
+    if (step == Step::is_alive) up->thorough_failed = false;
+    if (!up->thorough_failed) up->failed_checks = 0;
     if (step == Step::looks_alive) return report_published();
     // Only the thorough check shows that a resource has recovered in maintenance.
     if (up->event == Up::Event::told) up->event = Up::Event::awaited;
@@ -43,13 +53,28 @@ void Resource::finished_check(Step step, const Outcome& outcome, Instant now) {
   std::string why = outcome.text;
   if (why.empty())
     why = step == Step::event ? "The resource reported a failure." : "The health check failed.";
-  if (outcome.code == HOLDFAST_PENDING && !configured_.maintenance() && grip_ == Grip::free)
-    return call_offline(why, now);
+  const bool is_stopping = outcome.code == HOLDFAST_PENDING;
+  const bool is_certain =
+      is_stopping || outcome.code == HOLDFAST_NOT_FOUND || outcome.code == HOLDFAST_CONFLICT;
+  if (!is_certain && tolerates(step, why)) return;
   const bool has_code = outcome.code == HOLDFAST_CONFLICT || (step != Step::event && outcome.code > 0);
-  failed(why, now, has_code ? outcome.code : HOLDFAST_IO);
+  failed(why, now, has_code ? outcome.code : HOLDFAST_IO, is_stopping);
 }
 
-void Resource::failed(const std::string& why, Instant now, uint32_t error) {
+// Counts a failed check. Returns true if the resource stays online.
+bool Resource::tolerates(Step step, const std::string& why) {
+  auto* up = std::get_if<Up>(&life_);
+  const uint32_t limit = configured_.tolerated_check_failures();
+  if (up == nullptr || step == Step::event || up->failed_checks >= limit) return false;
+  up->thorough_failed = up->thorough_failed || step == Step::is_alive;
+  around_.log(LOG_WARNING, name_,
+              fmt::format("Tolerating failed check {} of {} (ToleratedCheckFailures): {}",
+                          ++up->failed_checks, limit, why));
+  return true;
+}
+
+// `is_stopping`: the resource has begun an orderly stop by itself.
+void Resource::failed(const std::string& why, Instant now, uint32_t error, bool is_stopping) {
   auto* up = std::get_if<Up>(&life_);
   if (up == nullptr) return;
   // A conflict means that another node has taken the disk or the address.
@@ -61,7 +86,14 @@ void Resource::failed(const std::string& why, Instant now, uint32_t error) {
   // Report at once, so that holdfastd can prepare. Failed follows when the resource has stopped.
   ++progress_;
   report(0, State::OFFLINE_PENDING, error, why);
-  terminate({.order = 0, .state = State::FAILED, .error = error, .message = why}, now);
+  Verdict verdict = interrupted(error, why);
+  if (!(is_stopping || configured_.offline_after_failure()) || error == HOLDFAST_CONFLICT ||
+      grip_ != Grip::free || !around_.lease.valid(now))
+    return terminate(std::move(verdict), now);
+  life_ = GoingDown{.failure = std::move(verdict), .awaits_call = call_.has_value()};
+  if (!call_) return call_offline(now);
+  glue_->set_cancelled(true);
+  call_->deadline = now + cancel_timeout;
 }
 
 void Resource::refresh(const Order& order, Instant now) {

@@ -20,6 +20,21 @@ constexpr Duration second_look = Duration::seconds(1);
 
 }  // namespace
 
+bool Resource::stops_after_failure() const {
+  const auto* down = std::get_if<GoingDown>(&life_);
+  return down != nullptr && down->failure.has_value();
+}
+
+Resource::Verdict Resource::interrupted(uint32_t error, const std::string& why) const {
+  const auto* down = std::get_if<GoingDown>(&life_);
+  if (down == nullptr) return {.state = State::FAILED, .error = error, .message = why};
+  if (!down->failure)
+    return {.order = current_.order(), .state = State::OFFLINE, .error = error, .message = why};
+  Verdict verdict = *down->failure;
+  if (!why.empty()) append_item(verdict.message, verdict.message.ends_with('.') ? " " : ". ", why);
+  return verdict;
+}
+
 void Resource::terminate(Verdict verdict, Instant now) {
   if (call_) {
     // It was told to stop, and gets time for that.
@@ -154,6 +169,9 @@ void Resource::tick(Instant now) {
 void Resource::give_up_call(Instant now) {
   const std::string limit = fmt::format(" for {} ms", pending_timeout_.ms());
   const uint32_t error = code_of(ErrorCode::timeout);
+  if (const auto* down = std::get_if<GoingDown>(&life_); down != nullptr && down->awaits_call)
+    return terminate(interrupted(error, "The orderly stop was skipped, because a call of the plug-in hangs."),
+                     now);
   switch (call_->step) {
     case Step::online:
       return terminate(
@@ -164,17 +182,20 @@ void Resource::give_up_call(Instant now) {
           now);
     case Step::offline:
       return terminate(
-          {.order = current_.order(),
-           .state = State::OFFLINE,
-           .error = error,
-           .message = fmt::format(
-               "The stop made no progress{} (PendingTimeout), so the resource was stopped by force.", limit)},
+          interrupted(
+              error,
+              fmt::format(
+                  "The stop made no progress{} (PendingTimeout), so the resource was stopped by force.",
+                  limit)),
           now);
     case Step::looks_alive:
     case Step::is_alive:
-    case Step::event:
-      if (configured_.maintenance()) call_->deadline = now + pending_timeout_;
-      return failed(fmt::format("The health check has not answered{}.", limit), now, error);
+    case Step::event: {
+      const std::string why = fmt::format("The health check has not answered{}.", limit);
+      call_->deadline = now + pending_timeout_;
+      if (!tolerates(call_->step, why)) failed(why, now, error);
+      return;
+    }
     case Step::review:
       call_->deadline = Instant::infinite();
       return finished_review(
@@ -242,12 +263,13 @@ void Resource::grip(Instant now) {
   if (ending() != nullptr || instance_ == nullptr) return;
   if (stop_with_lease_ && active() && !around_.lease.valid(now)) {
     touch();
-    const bool stopping = std::holds_alternative<GoingDown>(life_);
     return terminate(
-        {.order = stopping ? current_.order() : 0,
-         .state = stopping ? State::OFFLINE : State::FAILED,
-         .message = "Stopped because the lease expired and no reservation fences this resource."},
-        now);
+        interrupted(0, "Stopped because the lease expired and no reservation fences this resource."), now);
+  }
+  // An unguarded resource is suspended first, because only that has a short time bound.
+  if (stops_after_failure() && !around_.lease.valid(now) && (grip_ == Grip::held || !plugin_.unguarded())) {
+    touch();
+    return terminate(interrupted(0, "The orderly stop was cancelled, because the lease expired."), now);
   }
   const bool holds = grip_ == Grip::free && must_be_held(now);
   if (!holds && (grip_ != Grip::held || must_be_held(now) || !around_.lease.valid(now))) return;
@@ -266,13 +288,8 @@ void Resource::gripped(bool holds, const Outcome& outcome, Instant now) {
     const std::string text =
         fmt::format("Cannot {} the resource: {}", holds ? "suspend" : "resume", outcome.text);
     const auto error = static_cast<uint32_t>(outcome.code);
-    const bool stopping = std::holds_alternative<GoingDown>(life_);
-    report(0, State::OFFLINE_PENDING, error, text);
-    return terminate({.order = stopping ? current_.order() : 0,
-                      .state = stopping ? State::OFFLINE : State::FAILED,
-                      .error = error,
-                      .message = text},
-                     now);
+    if (!std::holds_alternative<GoingDown>(life_)) report(0, State::OFFLINE_PENDING, error, text);
+    return terminate(interrupted(error, text), now);
   }
   if (active())
     report(0, state(), 0,

@@ -127,6 +127,7 @@ uint64_t MonitorProcess::order(Order::Action action, const std::string& resource
   order->set_action(action);
   order->set_resource(resource);
   order->set_type(type);
+  if (type == "physical-disk" || type == "filesystem") storage_.insert(resource);
   for (const auto& [name, value] : parameters) {
     auto* p = order->add_parameters();
     p->set_name(name);
@@ -139,6 +140,7 @@ uint64_t MonitorProcess::order(Order::Action action, const std::string& resource
   order->set_pending_timeout_ms(20000);
   order->set_looks_alive_ms(60000);
   order->set_is_alive_ms(60000);
+  order->set_offline_after_failure(!storage_.contains(resource));
   if (edit) edit(*order);
   uint64_t number = order->order();
   send(message);

@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -103,6 +104,7 @@ class MonitorProcess {
   std::string culprit_;
   uint64_t pong_ = 0;
   std::string unwatched_;
+  std::set<std::string> storage_;  // resources that holdfastd would have terminated at once after a failure
   uint64_t next_order_ = 1;
 };
 

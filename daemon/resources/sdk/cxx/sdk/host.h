@@ -15,6 +15,10 @@ class Host {
   explicit Host(const holdfast_host* host) : h_(host) {}
   void progress(const std::string& text) const { h_->progress(h_, text.c_str()); }
   void failed(const std::string& text) const { h_->fail(h_, text.c_str()); }
+  // Under the monitor of an earlier release, the next periodic check must do.
+  void request_check() const {
+    if (h_->size > offsetof(holdfast_host, request_check)) h_->request_check(h_);
+  }
   void publish(const char* name, const std::string& value) const { h_->publish(h_, name, value.c_str()); }
   // An empty value withdraws the name.
   void publish_if_set(const char* name, const std::string& value) const {

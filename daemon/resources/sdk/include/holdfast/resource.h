@@ -115,7 +115,7 @@ struct holdfast_host {
   void (*progress)(const struct holdfast_host*, const char* text);
   /* Ends an online or offline that returned HOLDFAST_PENDING. */
   void (*complete)(const struct holdfast_host*, int result, const char* text);
-  /* An online resource has failed: the monitor terminates it and reports it as Failed. */
+  /* An online resource has failed: the monitor stops it and reports it as Failed. Never tolerated. */
   void (*fail)(const struct holdfast_host*, const char* text);
   /* A value for dependents and for the database; NULL withdraws it. Cleared when the resource goes offline.
    */
@@ -124,7 +124,7 @@ struct holdfast_host {
   void (*log)(const struct holdfast_host*, int priority, const char* text);
   /* Milliseconds left of the node's working lease; <= 0 when it has lapsed. Cheap, never blocks. */
   int64_t (*lease_remaining_ms)(const struct holdfast_host*);
-  /* Not 0 when terminate was asked for: the running call should return soon. */
+  /* Not 0 when terminate was asked for, or the resource has failed: the running call should return soon. */
   int (*cancelled)(const struct holdfast_host*);
   /* Notes what could outlive a killed monitor, *before* it is brought up; `holdfast-monitor --sweep` removes
    * it. kind "address": key = "INTERFACE ADDRESS/PREFIX". kind "process": key = "PID START_TICKS" ("0 0":
@@ -139,6 +139,8 @@ struct holdfast_host {
    * written: do not go on then. */
   int (*record)(const struct holdfast_host*, const char* kind, const char* key, const char* detail);
   void (*forget)(const struct holdfast_host*, const char* kind, const char* key);
+  /* Asks for an is_alive call as soon as possible. Older monitors lack this function: check `size`. */
+  void (*request_check)(const struct holdfast_host*);
 };
 
 struct holdfast_plugin {
@@ -165,10 +167,14 @@ struct holdfast_plugin {
    * says what. May be called twice and on a resource that never came online. */
   int (*terminate)(void* instance, struct holdfast_answer*);
 
-  /* Cheap and thorough check of an online resource; anything but HOLDFAST_OK = failed. After the event
-   * descriptor fired is_alive is called once for its sentence. HOLDFAST_PENDING means that the resource has
-   * begun to stop in an orderly way: the monitor calls offline before terminate. In maintenance the checks
-   * continue after any failure except HOLDFAST_CONFLICT. */
+  /* Cheap and thorough check of an online resource; anything but HOLDFAST_OK = failed. Return
+   * HOLDFAST_NOT_FOUND if it is not running, HOLDFAST_CONFLICT if another node has taken it, and
+   * HOLDFAST_PENDING if it has begun to stop. ToleratedCheckFailures applies to all other errors. After the
+   * event descriptor fired is_alive is called once for its sentence. In maintenance the checks continue after
+   * any failure except HOLDFAST_CONFLICT.
+   *
+   * After a failure the monitor calls offline, and then terminate. It omits or cancels offline after
+   * HOLDFAST_CONFLICT, when the lease expires, and when storage below the resource fails. */
   int (*looks_alive)(void* instance, struct holdfast_answer*);
   int (*is_alive)(void* instance, struct holdfast_answer*);
 
