@@ -409,6 +409,10 @@ void Executor::drive(const GroupRun& run, size_t i, Instant now) {
       }
       return;
     case Phase::offline_pending:
+      // Without its storage, an orderly stop saves nothing and can hang until its timeout.
+      if (failing(local) && storage_has_failed(run, i))
+        send(resource.name, local, monitor::Order::TERMINATE, now);
+      return;
     case Phase::terminating:
     case Phase::stuck:
       return;

@@ -122,6 +122,8 @@ class Executor {
     return l.phase == Phase::online_pending || l.phase == Phase::offline_pending ||
            l.phase == Phase::terminating;
   }
+  // True while the monitor stops the resource after a failure.
+  static bool failing(const Local& l) { return l.phase == Phase::offline_pending && l.count_failure; }
 
   using Resources = std::vector<failover::ResourceFacts>;  // The resources of one group.
 
@@ -164,6 +166,7 @@ class Executor {
   void add_states(Edit& edit, std::string& what, const failover::GroupFacts& group,
                   const std::vector<std::string>& resources) const;
   void fail_resource(const std::string& name, Local& local, const std::string& why, Instant now);
+  void on_failing(Local& local, const monitor::Report& report, Instant deadline);
   void on_offline(const std::string& name, Local& local, const monitor::Report& report, Instant now);
   void on_failed(const std::string& name, Local& local, const monitor::Report& report, Instant now);
   bool still_hangs(const std::string& name, Local& local, const monitor::Report& report, Instant now);
@@ -184,6 +187,8 @@ class Executor {
   static bool is_sound(const GroupRun& run, size_t i);
   static bool provided(const GroupRun& run, size_t i);
   static bool needed(const GroupRun& run, size_t i);
+  static bool is_storage(const failover::ResourceFacts& resource);
+  static bool storage_has_failed(const GroupRun& run, size_t i);
   bool alternative_comes(const failover::ResourceFacts& resource) const;
   static bool is_wanted(const GroupRun& run, size_t i);
   static bool restart_is_due(const GroupRun& run, size_t i);

@@ -115,6 +115,28 @@ bool Executor::needed(const GroupRun& run, size_t i) {
   return false;
 }
 
+bool Executor::is_storage(const ResourceFacts& resource) {
+  const TypeTraits traits = traits_of(resource.type);
+  return traits.disk_fenced || traits.fenced_by_provider;
+}
+
+// True if a disk, volume group or file system has failed on which resource `i` depends, also indirectly.
+bool Executor::storage_has_failed(const GroupRun& run, size_t i) {
+  std::set<size_t> seen;
+  for (std::vector<size_t> open = {i}; !open.empty();) {
+    const size_t dependent = open.back();
+    open.pop_back();
+    for (const size_t provider : run.graph.providers[dependent]) {
+      if (!seen.insert(provider).second) continue;
+      const Local& local = *run.locals[provider];
+      const bool failed = local.count_failure || local.restarting || local.phase == Phase::failed;
+      if (failed && is_storage(run.resources[provider])) return true;
+      open.push_back(provider);
+    }
+  }
+  return false;
+}
+
 // A resource that needs one of two addresses waits for both if both are starting.
 bool Executor::alternative_comes(const ResourceFacts& resource) const {
   return std::any_of(resource.needs.begin(), resource.needs.end(), [&](const auto& either) {

@@ -63,7 +63,8 @@ void Executor::monitor_died(const MonitorDied& death, Instant now) {
       continue;
     }
     const bool cannot_start = !ran && !death.asked && local.wanted && !death.monitor.empty();
-    const bool counts = local.phase == Phase::online || local.phase == Phase::online_pending || cannot_start;
+    const bool counts = local.phase == Phase::online || local.phase == Phase::online_pending ||
+                        failing(local) || cannot_start;
     // The next monitor opens a failed resource at its next start.
     local.order = 0;
     if (local.phase != Phase::failed) local.phase = Phase::closed;

@@ -26,6 +26,8 @@ void Executor::fill_online(monitor::Order& order, const std::string& name) const
   order.set_starts_first(traits_of(facts.type).starts_first);
   order.set_needs_stop_command(traits_of(facts.type).needs_stop_command);
   order.set_maintenance(group.maintenance || facts.maintenance);
+  order.set_offline_after_failure(!is_storage(facts));
+  order.set_tolerated_check_failures(static_cast<uint32_t>(facts.tolerated_check_failures));
   order.set_pending_timeout_ms(
       static_cast<uint32_t>(std::min<int64_t>(facts.pending_timeout.ms(), INT32_MAX)));
   order.set_looks_alive_ms(static_cast<uint32_t>(std::min<uint64_t>(facts.looks_alive_ms, UINT32_MAX)));
@@ -68,6 +70,7 @@ void Executor::fill_online(monitor::Order& order, const std::string& name) const
 // Covers the parts of an order that can change while the resource is online.
 size_t Executor::context_hash(const monitor::Order& order) {
   std::string context = order.maintenance() ? "maintenance" : "";
+  context += std::to_string(order.tolerated_check_failures());
   for (const auto& parameter : order.parameters()) parameter.AppendToString(&context);
   for (const auto& provider : order.providers()) provider.AppendToString(&context);
   return std::hash<std::string>()(context);

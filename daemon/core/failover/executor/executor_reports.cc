@@ -59,6 +59,7 @@ void Executor::on_report(monitor::Report report, Instant now) {
         local.held ? "this node has lost contact with the cluster (lease expired)" : "the lease was renewed");
   }
   const Phase before = local.phase;
+  const bool was_failing = failing(local);
   switch (report.state()) {
     case monitor::ONLINE:
       if (local.phase != Phase::online_pending && local.phase != Phase::online) return;
@@ -77,6 +78,8 @@ void Executor::on_report(monitor::Report report, Instant now) {
     case monitor::ONLINE_PENDING:
     case monitor::OFFLINE_PENDING: {  // Progress. If unsolicited, a Failed report follows.
       const auto facts = failover::read_resource(host_.database(), report.resource());
+      if (report.order() == 0 && report.error() != 0)
+        on_failing(local, report, now + facts.pending_timeout + report_slack);
       if (local.phase == Phase::online_pending || local.phase == Phase::offline_pending)
         local.deadline = std::max(local.deadline, now + facts.pending_timeout);
       return;
@@ -90,11 +93,22 @@ void Executor::on_report(monitor::Report report, Instant now) {
     default:
       return;
   }
-  const bool succeeded = (before == Phase::online_pending && local.phase == Phase::online) ||
-                         (before == Phase::offline_pending && report.state() == monitor::OFFLINE);
+  const bool succeeded =
+      (before == Phase::online_pending && local.phase == Phase::online) ||
+      (before == Phase::offline_pending && report.state() == monitor::OFFLINE && !was_failing);
   if (!succeeded) runs_.erase(local.group);
   if (before != local.phase)
     host_.event("RESOURCE_STATE", report.resource(), "", state_name(report.state()), report.message());
+}
+
+// The monitor has begun to stop a failed resource, which can take as long as an orderly stop.
+void Executor::on_failing(Local& local, const monitor::Report& report, Instant deadline) {
+  if (local.phase != Phase::online && local.phase != Phase::offline_pending) return;
+  local.phase = Phase::offline_pending;
+  local.count_failure = true;
+  local.message = report.message();
+  local.deadline = deadline;
+  runs_.erase(local.group);
 }
 
 void Executor::on_offline(const std::string& name, Local& local, const monitor::Report& report, Instant now) {
@@ -116,7 +130,7 @@ void Executor::on_offline(const std::string& name, Local& local, const monitor::
     case Phase::terminating:
       // Only the answer to the order counts, because an unsolicited report may be older. After a reported
       // hang, any report counts.
-      if (report.order() == 0 && !local.hangs) return;
+      if (report.order() == 0 && !local.hangs && !failing(local)) return;
       break;
     case Phase::stuck:
       break;
@@ -138,7 +152,7 @@ void Executor::on_offline(const std::string& name, Local& local, const monitor::
 }
 
 void Executor::on_failed(const std::string& name, Local& local, const monitor::Report& report, Instant now) {
-  switch (local.phase) {
+  switch (failing(local) ? Phase::online : local.phase) {
     case Phase::offline_pending:
       if (report.order() == 0) {  // The resource had just failed, and its monitor has stopped it.
         if (!report.dirty()) fail_resource(name, local, report.message(), now);
