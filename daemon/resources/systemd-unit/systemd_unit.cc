@@ -174,7 +174,7 @@ class SystemdUnit : public sdk::Instance {
       units::Unit unit = units::unit_from(name_, *end);
       if (end->empty())  // it ended while systemd could not tell
         if (auto now = units::read_unit(name_, check_patience)) unit = *now;
-      return fail(ErrorCode::io, units::what_happened(unit));
+      return fail(ErrorCode::not_found, units::what_happened(unit));
     }
     auto state = units::read_state(name_, check_patience);
     if (state) {
@@ -189,16 +189,17 @@ class SystemdUnit : public sdk::Instance {
           if (uptime_now() >= files_due_) publish_files();
           return {};
         }
-        return fail(ErrorCode::io,
+        return fail(ErrorCode::not_found,
                     fmt::format("All processes of {} have exited, although systemd reports it as {}.", name_,
                                 state->active));
       }
       auto whole = units::read_unit(name_, check_patience);
-      return fail(ErrorCode::io, whole ? units::what_happened(*whole) : name_ + " is " + state->active + ".");
+      return fail(ErrorCode::not_found,
+                  whole ? units::what_happened(*whole) : name_ + " is " + state->active + ".");
     }
     // systemd is busy (daemon-reload, daemon-reexec) or in trouble. The service is not, as long as it runs.
     if (had_processes_ && !units::ControlGroup(control_group()).populated())
-      return fail(ErrorCode::io,
+      return fail(ErrorCode::not_found,
                   fmt::format("All processes of {} have exited, and systemd does not answer: {}", name_,
                               state.error().text()));
     if (!silent_.exchange(true))
