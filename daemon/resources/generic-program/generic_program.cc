@@ -83,11 +83,14 @@ class GenericProgram : public sdk::Instance {
 
   Result<sdk::Ended> offline() override {
     pid_t leader;
+    std::shared_ptr<units::Outside> outside;
     {
       std::lock_guard lock(mutex_);
       leader = tree_.leader;
+      if (tree_.control_group.path().empty()) outside = outside_;
     }
     if (leader == 0) return sdk::Ended{};
+    if (outside) outside->look();  // Workers are identified by their parent, which is about to exit.
     kill(-leader, stop_signal_);
     Instant until = uptime_now() + stop_timeout_, next_progress = uptime_now() + progress_every;
     bool in_time = false;
@@ -136,8 +139,8 @@ class GenericProgram : public sdk::Instance {
     // WNOWAIT: the number must stay taken until the group has been killed.
     if (waitid(P_PID, static_cast<id_t>(tree_.leader), &info, WEXITED | WNOHANG | WNOWAIT) == 0 &&
         info.si_pid != 0)
-      return fail(ErrorCode::io, settings_.argv[0] + " (process " + std::to_string(tree_.leader) + ") " +
-                                     how_it_ended(info) + ".");
+      return fail(ErrorCode::not_found, settings_.argv[0] + " (process " + std::to_string(tree_.leader) +
+                                            ") " + how_it_ended(info) + ".");
     if (outside_) warning_.tell(host_, *outside_);
     return {};
   }
@@ -183,11 +186,9 @@ class GenericProgram : public sdk::Instance {
     record_key_ = std::to_string(child) + " " + std::to_string(info->start_ticks);
     std::lock_guard lock(mutex_);
     RETURN_IF_ERROR(host_.record("process", record_key_, settings_.mark));
-    tree_ = {child, settings_.mark, {}};
-    if (!control_group.path().empty() && control_group.add(child)) {
-      tree_.control_group = control_group;
-      RETURN_IF_ERROR(host_.record("cgroup", control_group.path()));
-    }
+    tree_ = {child, settings_.mark, control_group};
+    if (!tree_.add(child)) tree_.control_group = {};
+    if (!tree_.control_group.path().empty()) RETURN_IF_ERROR(host_.record("cgroup", control_group.path()));
     outside_ = look_outside(host_, tree_);
     if (host_.cancelled()) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
     if (held_) return tree_.freeze(true);

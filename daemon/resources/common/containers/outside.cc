@@ -9,6 +9,7 @@
 
 #include "base/io/read_file.h"
 #include "base/time/clock.h"
+#include "resources/common/containers/limit_mark.h"
 #include "resources/common/containers/new_processes.h"
 #include "resources/common/containers/starting.h"
 #include "resources/common/containers/who.h"
@@ -27,6 +28,10 @@ constexpr Duration look_again = Duration::milliseconds(200);  // for what was as
 // The interpreter of a script comes before it.
 bool is_program(const std::string& word, const std::string& command) {
   return word.substr(word.rfind('/') + 1) == command;
+}
+
+bool is_resource_mark(const std::string& entry) {
+  return entry.starts_with("HOLDFAST_MARK=");
 }
 
 // All resources look at the same moments, and so at the same table of processes.
@@ -216,6 +221,28 @@ bool Outside::is_inside(const std::string& group) const {
   return owner_.group.empty() ? group == home_ : lies_in(group, home_);
 }
 
+// Returns the tracked processes, and the orphans of this monitor that have the resource's limit mark or share
+// a session with its processes.
+std::vector<pid_t> Outside::unmarked_roots(const ProcessTable& table) const {
+  std::vector<pid_t> out;
+  const uint64_t limit = limit_mark_for(mark_);
+  for (const SeenProcess* child : table.children(getpid())) {
+    if (child->ended() || (child->marks && std::ranges::any_of(*child->marks, is_resource_mark))) continue;
+    // A session id may have been reused since the last look, so every other sign takes precedence.
+    const uint64_t found = limit_mark_of(child->pid);
+    if (found != 0 ? found == limit
+                   : child->session != child->pid && sessions_.contains(child->session) &&
+                         group_of(child->pid) == home_)
+      out.push_back(child->pid);
+  }
+  const std::lock_guard lock(mutex_);
+  for (const auto& [pid, start] : processes_)
+    if (const SeenProcess* process = table.find_living(pid);
+        process != nullptr && process->start_ticks == start)
+      out.push_back(pid);
+  return out;
+}
+
 // Descendants, and who left the group.
 void Outside::follow(const ProcessTable& table) {
   if (const std::string mark = owner_.mark(); !mark.empty()) mark_ = mark;
@@ -223,6 +250,9 @@ void Outside::follow(const ProcessTable& table) {
   for (const auto& [pid, start] : seen_) ours.insert(pid);
   for (const SeenProcess* process : table.marked(mark_)) marked.insert(process->pid);
   ours.insert(marked.begin(), marked.end());
+  if (lacks_group())
+    for (const pid_t pid : unmarked_roots(table)) ours.insert(pid);
+  sessions_.clear();
   ours.erase(getpid());
   std::vector<pid_t> parents(ours.begin(), ours.end());
   for (size_t next = 0; next < parents.size(); ++next)
@@ -232,7 +262,12 @@ void Outside::follow(const ProcessTable& table) {
     const SeenProcess* process = table.find_living(pid);
     if (process == nullptr) continue;
     const std::string group = group_of(pid);
-    if (group.empty() || is_inside(group) || is_companion(group)) continue;
+    const bool is_home = group.empty() || is_inside(group);
+    if (is_home && lacks_group()) {
+      if (process->session != getsid(0)) sessions_.insert(process->session);
+      if (!marked.contains(pid)) add(*process);
+    }
+    if (is_home || is_companion(group)) continue;
     if (!marked.contains(pid) && is_login_of_a_person(group)) continue;
     const std::string whole = is_session(group) ? "" : enclosing(group);
     if (whole.find("/machine-") != std::string::npos) continue;  // libvirt lets its machines outlive itself

@@ -1,5 +1,6 @@
 // What a resource runs outside of its own control group: containers, virtual machines and units that it has
-// others start, and processes that left the group.
+// others start, and processes that left the group. Without a control group, this includes every process
+// that has lost the mark in its environment.
 //
 // Only what is certainly the resource's counts: descendants of its processes, whoever was in its group before
 // or carries its mark, and what one of its processes asked an engine for (request.h), when the engine names
@@ -51,6 +52,8 @@ class Outside {
   void settle(Duration limit, const KeepWaiting& keep_waiting);
   // For people; empty: nothing runs.
   std::string running() const;
+  // True for a process that only this object can identify as the resource's.
+  bool tracks(pid_t pid) const;
   // What of it are units of systemd, such as the scopes of containers.
   std::vector<std::string> units() const;
   void freeze();
@@ -104,6 +107,8 @@ class Outside {
   void look(Duration age);
   void listen_meanwhile();
   void follow(const ProcessTable& table);
+  std::vector<pid_t> unmarked_roots(const ProcessTable& table) const;
+  bool lacks_group() const { return owner_.group.empty() && !mark_.empty(); }  // needs `looking_`
   void answer(const ProcessTable& table);
   void answer_containers();
   bool ask_engine();
@@ -123,6 +128,7 @@ class Outside {
   void drop_ended();
   static void freeze(const std::string& path, Group& group, bool frozen);
   void freeze_all(bool frozen);
+  bool has_processes() const;
   void kill_known();
   void tell_makers();
   void forget_all();
@@ -135,6 +141,7 @@ class Outside {
   std::mutex looking_;  // guards what follows
   std::string mark_;    // the last one that it had
   std::map<pid_t, uint64_t> seen_;
+  std::set<pid_t> sessions_;  // without a control group: the sessions of its processes at the last look
   Instant listened_;
   std::map<pid_t, Instant> heard_;  // members of its group, and when each was heard of first
   std::vector<Asked> asked_;

@@ -157,12 +157,15 @@ std::string Outside::kill(Duration limit) {
     // Asked first: what becomes known after that is killed in the next round.
     const bool more = expects();
     const Instant begun = uptime_now();
-    if (more) look();
+    if (more || owner_.group.empty()) look();
+    // Without a control group, only another look shows whether a killed process had just forked.
+    const bool may_have_forked = owner_.group.empty() && has_processes();
     const Duration pause = pause_after(begun, between_looks);
     kill_known();
     tell_makers();
     std::string left = running();
     if (left.empty() && !more) {
+      if (may_have_forked) continue;
       forget_all();
       return left;
     }
@@ -214,6 +217,16 @@ std::string Outside::running() const {
   for (const auto& [pid, start] : processes_)
     if (runs(pid, start)) append_item(out, ", ", ("pid " + std::to_string(pid)));
   return out;
+}
+
+bool Outside::tracks(pid_t pid) const {
+  const std::lock_guard lock(mutex_);
+  return processes_.contains(pid);
+}
+
+bool Outside::has_processes() const {
+  const std::lock_guard lock(mutex_);
+  return !processes_.empty();
 }
 
 std::vector<std::string> Outside::units() const {

@@ -43,7 +43,10 @@ Adopted& adopted() {
 
 }  // namespace
 
-Orphans::Orphans() : changed_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)), stopped_(eventfd(0, EFD_CLOEXEC)) {}
+Orphans::Orphans(std::weak_ptr<const units::Outside> outside)
+    : outside_(std::move(outside)),
+      changed_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
+      stopped_(eventfd(0, EFD_CLOEXEC)) {}
 
 Orphans::~Orphans() {
   for (auto [pid, fd] : known_) {
@@ -59,9 +62,12 @@ size_t Orphans::tend(const ProcessTree& tree, pid_t direct) {
   // Whom a subreaper adopts becomes a child of its first thread.
   const std::string self = std::to_string(getpid());
   std::ifstream children("/proc/self/task/" + self + "/children");
+  const auto outside = outside_.lock();
   for (pid_t pid; children >> pid;) {
     if (pid == direct || adopted().contains(pid)) continue;
-    if (!tree.control_group.contains(pid) && !has_environment(pid, tree.mark)) continue;
+    if (!tree.control_group.contains(pid) && !(outside && outside->tracks(pid)) &&
+        !has_environment(pid, tree.mark))
+      continue;
     const int fd = static_cast<int>(syscall(SYS_pidfd_open, pid, 0));
     if (fd < 0) continue;
     known_[pid] = fd;

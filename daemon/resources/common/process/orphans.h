@@ -6,9 +6,11 @@
 #include <sys/types.h>
 
 #include <map>
+#include <memory>
 #include <mutex>
 
 #include "base/time/time.h"
+#include "resources/common/containers/outside.h"
 #include "resources/common/process/process_tree.h"
 
 namespace holdfast::program {
@@ -16,7 +18,8 @@ namespace holdfast::program {
 // Safe from any thread.
 class Orphans {
  public:
-  Orphans();
+  // `outside` identifies the daemons that have neither the control group nor the mark.
+  explicit Orphans(std::weak_ptr<const units::Outside> outside);
   ~Orphans();
   Orphans(const Orphans&) = delete;
   Orphans& operator=(const Orphans&) = delete;
@@ -31,6 +34,7 @@ class Orphans {
   void stop();
 
  private:
+  const std::weak_ptr<const units::Outside> outside_;
   mutable std::mutex mutex_;
   std::map<pid_t, int> known_;  // with their pidfds
   bool ended_ = false;

@@ -13,6 +13,7 @@
 #include "base/process/process_table.h"
 #include "base/time/clock.h"
 #include "resources/common/containers/control_group.h"
+#include "resources/common/containers/limit_mark.h"
 
 namespace holdfast::program {
 namespace {
@@ -98,6 +99,12 @@ bool ControlGroup::populated() const {
 void ControlGroup::remove() {
   if (!path_.empty()) rmdir(path_.c_str());
   path_.clear();
+}
+
+bool ProcessTree::add(pid_t child) const {
+  if (!control_group.path().empty() && control_group.add(child)) return true;
+  units::set_limit_mark(child, mark);  // If this fails, ancestry and sessions still identify most processes.
+  return false;
 }
 
 std::vector<ProcessInfo> ProcessTree::processes() const {

@@ -24,8 +24,8 @@ void let_killed_end(Instant killed);
 // than that of any other resource.
 std::string file_name(const std::string& resource);
 
-// A control group (version 2) for one resource. Without one its processes are found by their mark, which one
-// that got another environment (su -, sudo) no longer has.
+// A control group (version 2) for one resource. Without one its processes are found by their mark, and
+// units::Outside tracks the processes that have lost the mark.
 class ControlGroup {
  public:
   // `setting`: "auto" = below this process's own group unless that is the root; "off"; or a directory to make
@@ -52,6 +52,8 @@ struct ProcessTree {
   ControlGroup control_group;
 
   bool empty() const { return leader == 0 && mark.empty(); }
+  // Adds a child that has not executed its program yet. Returns true if it is in the control group.
+  bool add(pid_t child) const;
   // Everybody who runs.
   std::vector<ProcessInfo> processes() const;
   Status freeze(bool frozen) const;

@@ -22,6 +22,10 @@ constexpr Duration between_looks = Duration::milliseconds(200);
 // For the sweep file: the mark alone tells whose a process is.
 constexpr const char* any_process = "0 0";
 
+// Without a control group, "start" runs below this shell, which adopts its daemons. The shell stops itself
+// before it exits, so that the daemons can be identified as its descendants.
+constexpr const char* start_wrapper = R"("$@"; status=$?; kill -STOP $$; exit $status)";
+
 }  // namespace
 
 Result<OnLapse> parse_on_lapse(const std::string& text) {
@@ -54,13 +58,13 @@ Status Service::prepare(const sdk::Context& context, Plan made) {
     std::lock_guard lock(mutex_);
     plan_ = std::make_shared<const Plan>(std::move(made));
     tree_ = {0, fresh_mark(), ControlGroup::make(plan_->control_group, context.resource())};
-    orphans_ = std::make_shared<Orphans>();
     outside_ = look_outside(host_, tree_);
+    orphans_ = std::make_shared<Orphans>(outside_);
     start_group_ = 0;
     running_ = false;
   }
   stop_failed_ = false;
-  checked_at_.assign(plan_->checks.size(), uptime_now());
+  due_at_.assign(plan_->checks.size(), uptime_now());
   RETURN_IF_ERROR(host_.record("process", any_process, tree_.mark));
   if (!tree_.control_group.path().empty())
     RETURN_IF_ERROR(host_.record("cgroup", tree_.control_group.path()));
@@ -127,11 +131,18 @@ Result<ActionEnd> Service::run(Verb verb, const Call& call, Output& output, cons
   ProgramSettings settings{call.argv, call.environment, "/", "", tree_.mark};
   if (!call.limit_name.empty())
     settings.environment.push_back(call.limit_name + "=" + std::to_string(call.limit.ms()));
+  const bool wrapped = verb == Verb::start && tree_.control_group.path().empty();
+  if (wrapped) settings.argv.insert(settings.argv.begin(), {"/bin/sh", "-c", start_wrapper, "sh"});
+  settings.adopts_orphans = wrapped;
   pid_t direct = 0;
   ActionHooks hooks;
   hooks.admit = [&](pid_t child) { return admit(direct = child, verb); };
-  hooks.meanwhile = [&] { orphans_->tend(tree_, direct); };
+  hooks.meanwhile = [&] {
+    if (wrapped) track_daemons(direct);
+    orphans_->tend(tree_, direct);
+  };
   hooks.leave = [&] {
+    if (wrapped) outside_->look();  // A start that has not finished is killed next.
     orphans_->tend(tree_, direct);  // a quick verb has ended before anybody waited for it
     std::lock_guard lock(mutex_);
     action_ = 0;
@@ -143,6 +154,14 @@ Result<ActionEnd> Service::run(Verb verb, const Call& call, Output& output, cons
                     std::string(names[static_cast<int>(verb)]) + " of " + plan_->what, hooks);
 }
 
+// Lets the start wrapper exit once its descendants are known.
+void Service::track_daemons(pid_t wrapper) {
+  if (const auto process = read_process(wrapper); !process || process->state != 'T' || frozen()) return;
+  outside_->look();
+  const std::lock_guard lock(mutex_);
+  if (!frozen()) kill(wrapper, SIGCONT);
+}
+
 Status Service::check(const Call& call, const KeepWaiting& keep_waiting) {
   HOLDFAST_TRY(auto output, Output::make({}));
   HOLDFAST_TRY(auto end, run(Verb::check, call, *output, keep_waiting));
@@ -152,6 +171,8 @@ Status Service::check(const Call& call, const KeepWaiting& keep_waiting) {
 Status Service::stop(Duration limit, const KeepWaiting& keep_waiting) {
   Call call = plan_->stop;
   call.limit = limit;
+  // Workers are identified by their parent, which is about to exit.
+  if (tree_.control_group.path().empty()) outside_->look();
   HOLDFAST_TRY(auto output, Output::make([host = host_](const std::string& line) { host.info(line); }));
   HOLDFAST_TRY(auto end, run(Verb::stop, call, *output, keep_waiting));
   return plan_->judge(Verb::stop, end);
@@ -178,18 +199,23 @@ Status Service::is_alive() {
   if (host_.cancelled()) return fail(ErrorCode::cancelled, "The health check was cancelled by a forced stop");
   if (!plan_) return fail(ErrorCode::not_found, "The service is not running.");
   warning_.tell(host_, *outside_);
-  return check(due_check(), [this] { return !host_.cancelled(); });
-}
-
-// The usual check; a deeper one when its time has come.
-const Call& Service::due_check() {
-  const Instant now = uptime_now();
+  const KeepWaiting keep_waiting = [this] { return !host_.cancelled(); };
   for (size_t i = plan_->checks.size() - 1; i > 0; --i) {
-    if (now - checked_at_[i] < plan_->checks[i].every) continue;
-    checked_at_[i] = now;
-    return plan_->checks[i];
+    if (uptime_now() < due_at_[i]) continue;
+    const Call& deeper = plan_->checks[i];
+    const Status alive = check(deeper, keep_waiting);
+    // A failed check stays due. Otherwise the usual check would pass, and hide a lasting failure.
+    if (alive) due_at_[i] = uptime_now() + deeper.every;
+    if (alive || !deeper.optional ||
+        (alive.error().code != ErrorCode::invalid_argument && alive.error().code != ErrorCode::unsupported))
+      return alive;
+    due_at_[i] = Instant::infinite();
+    const std::string warning = fmt::format(
+        "CheckLevel has no effect, because the deeper check was rejected: {}", alive.error().text());
+    host_.warn(warning);
+    host_.publish("Warning", warning);
   }
-  return plan_->checks.front();
+  return check(plan_->checks.front(), keep_waiting);
 }
 
 // Empty when terminate came meanwhile.
@@ -213,7 +239,7 @@ void Service::forget() {
   running_ = false;
 }
 
-// A daemon that ends is no failure by itself (a helper of "start" may end late): the usual check decides.
+// A daemon that ends is no failure by itself (a helper of "start" may end late): a check decides.
 void Service::watch() {
   while (watching_) {
     if (!orphans_->take_ended()) {
@@ -224,13 +250,7 @@ void Service::watch() {
       }());
       continue;
     }
-    Lock actions(actions_, std::defer_lock);
-    while (watching_ && !actions.try_lock_for(std::chrono::milliseconds(20))) {
-    }
-    if (!watching_) return;
-    const Status alive = check(plan_->checks.front(), [this] { return watching_ && !host_.cancelled(); });
-    actions.unlock();
-    if (!alive && watching_ && !held_) host_.failed(alive.error().text());
+    host_.request_check();
     // Whose processes come and go all the time is not checked all the time.
     for (const Instant until = uptime_now() + checks_apart; watching_ && uptime_now() < until;)
       usleep(20'000);

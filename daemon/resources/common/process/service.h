@@ -41,6 +41,7 @@ struct Call {
   Duration limit;
   std::string limit_name;  // environment entry that tells it the limit in ms; may be empty
   Duration every;          // of deeper checks: the time between two
+  bool optional = false;   // of deeper checks: dropped with a warning if the executable rejects it
 };
 
 struct Plan {
@@ -95,14 +96,14 @@ class Service : public sdk::Instance {
   bool frozen() const { return held_ && plan_->on_lapse != OnLapse::keep; }
 
   Lock wait_for_action() const;
-  const Call& due_check();
+  void track_daemons(pid_t wrapper);
   void begin_watch();
   void watch();
   void end_watch();
 
   mutable std::timed_mutex actions_;  // one verb at a time; guards what follows
   std::unique_ptr<Output> output_;    // of "start": what it leaves running still writes to it
-  std::vector<Instant> checked_at_;
+  std::vector<Instant> due_at_;       // for each of the plan's checks
   bool stop_failed_ = false;
   std::unique_ptr<std::thread> watch_;
 

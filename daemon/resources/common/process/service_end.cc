@@ -80,7 +80,7 @@ Status Service::admit(pid_t child, Verb verb) {
   action_ = child;
   if (verb == Verb::start) start_group_ = child;
   const ControlGroup& group = tree_.control_group;
-  const bool grouped = !group.path().empty() && group.add(child);
+  const bool grouped = tree_.add(child);
   if (!frozen()) return {};
   if (!grouped || !group.freeze(true)) kill(child, SIGSTOP);
   return {};

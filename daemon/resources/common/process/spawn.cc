@@ -5,6 +5,7 @@
 #include <sched.h>
 #include <signal.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -63,6 +64,7 @@ struct Birth {
   const char* directory;
   const User* account;    // null: as the monitor
   const char* host_name;  // null: the machine's
+  bool adopts_orphans;
   int output_fd;
   int ends[2];  // of a socket: the monitor's, the child's
   // What failed.
@@ -125,6 +127,7 @@ int become(Birth& birth) {
   if (send(STDIN_FILENO, &pid, sizeof pid, MSG_NOSIGNAL) != sizeof pid || read(STDIN_FILENO, &go, 1) != 1)
     _exit(127);
   become_ordinary();
+  if (birth.adopts_orphans) prctl(PR_SET_CHILD_SUBREAPER, 1);
   if (birth.account != nullptr) take_ordinary_limits();
   dup2(open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO);
   if (birth.host_name != nullptr &&
@@ -157,6 +160,7 @@ Result<pid_t> spawn(const ProgramSettings& settings, int output_fd,
               directory.c_str(),
               settings.user.empty() ? nullptr : &account,
               settings.host_name.empty() ? nullptr : settings.host_name.c_str(),
+              settings.adopts_orphans,
               output_fd,
               {}};
   if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, birth.ends) != 0)

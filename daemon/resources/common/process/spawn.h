@@ -18,6 +18,7 @@ struct ProgramSettings {
   std::string user;                      // "" = as the monitor
   std::string mark;                      // one more environment entry
   std::string host_name;                 // what it takes for its machine's name; "" = that
+  bool adopts_orphans = false;           // becomes the subreaper of its descendants
 };
 
 // Calls `prepare(pid)`, on another thread, while the child waits, then lets it execute the program; its

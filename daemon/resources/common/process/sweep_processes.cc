@@ -12,6 +12,7 @@
 #include "base/process/unkillable.h"
 #include "base/time/clock.h"
 #include "resources/common/containers/control_group.h"
+#include "resources/common/containers/limit_mark.h"
 
 namespace holdfast::program {
 namespace {
@@ -43,9 +44,11 @@ ProcessSweep::ProcessSweep(const std::vector<LedgerEntry>& entries) {
 std::vector<ProcessSweep::Found> ProcessSweep::find_all() const {
   std::multimap<pid_t, const LedgerEntry*> by_leader;
   std::multimap<std::string_view, const LedgerEntry*> by_mark;
+  std::multimap<uint64_t, const LedgerEntry*> by_limit;
   for (const auto& entry : programs_) {
     if (const pid_t leader = leader_of(entry)) by_leader.emplace(leader, &entry);
     if (!entry.detail.empty()) by_mark.emplace(entry.detail, &entry);
+    if (const uint64_t limit = units::limit_mark_for(entry.detail)) by_limit.emplace(limit, &entry);
   }
   std::vector<Found> out;
   for (const pid_t pid : all_processes()) {
@@ -55,6 +58,8 @@ std::vector<ProcessSweep::Found> ProcessSweep::find_all() const {
       for (; range.first != range.second; ++range.first) out.push_back({*process, range.first->second});
     };
     take(by_leader.equal_range(process->group));
+    if (process->group != pid) take(by_leader.equal_range(pid));
+    if (!by_limit.empty()) take(by_limit.equal_range(units::limit_mark_of(pid)));
     for (auto& variable : split(by_mark.empty() ? "" : environment_of(pid), '\0'))
       take(by_mark.equal_range(variable));
   }
