@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "agent.h"
+#include "base/pacemaker_agents.h"
 #include "meta_data.h"
 #include "parameters.h"
 #include "resources/common/process/service.h"
@@ -42,12 +43,20 @@ Result<MetaData> ask_meta_data(const Agent& agent, const std::vector<std::string
   return parsed;
 }
 
+std::optional<PacemakerNeed> need_of(const sdk::Context& context) {
+  return pacemaker_need(context.text("Agent"), context.list("Parameters"));
+}
+
+Status refuse_pacemaker_agent(const sdk::Context& context) {
+  const auto need = need_of(context);
+  return need && !need->starts ? fail(ErrorCode::unsupported, need->problem, 0, need->hint) : Status();
+}
+
 class OcfAgent : public program::Service {
  public:
   static Result<std::unique_ptr<OcfAgent>> open(sdk::Host host, const sdk::Context& context) {
     std::unique_ptr<OcfAgent> made(new OcfAgent(host));
-    HOLDFAST_TRY(auto plan, made->plan(context));
-    RETURN_IF_ERROR(made->validate(plan));
+    RETURN_IF_ERROR(made->plan(context));
     return made;
   }
 
@@ -55,17 +64,21 @@ class OcfAgent : public program::Service {
     HOLDFAST_TRY(auto text, Service::online(context, event_fd));
     // For those that lie on it in turn.
     if (guarded_) host_.publish("Guarded", "1");
-    return text;
+    if (const auto need = need_of(context))
+      host_.publish("Warning", fmt::format("{} ({})", need->problem, need->hint));
+    return remarks_.empty() ? text : fmt::format("{} Warning: {}", text, remarks_);
   }
 
   static Status preflight(const sdk::Context& context) {
     HOLDFAST_TRY(const std::string name, context.required("Agent"));
+    RETURN_IF_ERROR(refuse_pacemaker_agent(context));
     return Agent::find(name, ocf_root()).map([](auto&&) {});
   }
 
  protected:
   Result<program::Plan> plan(const sdk::Context& context) override {
     HOLDFAST_TRY(std::string name, context.required("Agent"));
+    RETURN_IF_ERROR(refuse_pacemaker_agent(context));
     HOLDFAST_TRY(agent_, Agent::find(name, ocf_root()));
     mkdir(scratch, 01755);
     const auto common = environment(context);
@@ -93,6 +106,13 @@ class OcfAgent : public program::Service {
       plan.on_lapse = program::OnLapse::keep;
     guarded_ = plan.on_lapse == program::OnLapse::keep;
     plan.control_group = context.text("ControlGroup", "auto");
+    if (validated_ != given_) {
+      HOLDFAST_TRY(remarks_, validate(plan));
+      if (const auto undeclared = undeclared_warning(parameters, meta_); !undeclared.empty())
+        append_item(remarks_, ". ", undeclared);
+      if (!remarks_.empty()) host_.warn(remarks_);
+      validated_ = given_;
+    }
     return plan;
   }
 
@@ -124,6 +144,7 @@ class OcfAgent : public program::Service {
     if (version == meta_version_) return {};
     HOLDFAST_TRY(meta_, ask_meta_data(agent_, environment, [this] { return !host_.cancelled(); }));
     meta_version_ = version;
+    validated_.clear();
     return {};
   }
 
@@ -135,7 +156,7 @@ class OcfAgent : public program::Service {
     out.environment.push_back("OCF_RESKEY_CRM_meta_name=" + action);
     out.environment.push_back("OCF_RESKEY_CRM_meta_interval=" + std::to_string(interval.ms()));
     out.environment.push_back("OCF_CHECK_LEVEL=" + std::to_string(depth));
-    const Duration suggested = meta_.timeout(action, action_limit, depth);
+    const Duration suggested = meta_.timeout(action, meta_.timeout(action, action_limit), depth);
     HOLDFAST_TRY(out.limit, context.milliseconds(property, suggested.ms(), 1, 86400000));
     out.limit_name = "OCF_RESKEY_CRM_meta_timeout";
     out.every = interval;
@@ -150,31 +171,32 @@ class OcfAgent : public program::Service {
       if (action.name == "monitor" && action.depth <= level) monitors.push_back(action);
     std::sort(monitors.begin(), monitors.end(), [](auto& a, auto& b) { return a.depth < b.depth; });
     if (monitors.empty() || monitors.front().depth != 0) monitors.insert(monitors.begin(), {"monitor"});
+    // Most agents that have deeper checks list only depth 0.
+    const bool is_unlisted = level > 0 && monitors.back().depth == 0;
+    if (is_unlisted) monitors.push_back({"monitor", static_cast<int>(level), {}, monitors.front().interval});
     for (const auto& monitor : monitors) {
       Duration interval = monitor.interval.value_or(deep_interval);
       if (interval.ns <= 0) interval = deep_interval;
       HOLDFAST_TRY(auto made, call(context, "monitor", "MonitorTimeout", interval, monitor.depth));
       plan.checks.push_back(std::move(made));
     }
+    plan.checks.back().optional = is_unlisted;
     return {};
   }
 
-  // What the agent has against its parameters. Only what is certain to prevent a start counts: some agents
-  // ask here for more than they need.
-  Status validate(const program::Plan& plan) {
+  // Returns the complaint of validate-all, or an empty string. Pacemaker does not run that action before a
+  // start, so many agents demand more there than they need.
+  Result<std::string> validate(const program::Plan& plan) {
     HOLDFAST_TRY(auto output, program::Output::make({}));
     const std::string what = "validate-all of " + agent_.name();
     // Agents suggest 5 s, which a node that starts many groups at once does not always keep.
     const Duration limit = std::max(meta_.timeout("validate-all", action_limit), action_limit);
     auto end = program::run_action(
         {{agent_.path, "validate-all"}, plan.probe.environment, "/", "", program::fresh_mark()}, *output,
-        limit, what, {.keep_waiting = [this] { return !host_.cancelled(); }});
+        limit, what, {.keep_waiting = host_.pending("Validating the parameters of " + agent_.name() + ".")});
     if (!end && end.error().code != ErrorCode::timeout) return fail(end.error());
     const Status judged = end ? judge(agent_.name(), "validate-all", *end) : fail(end.error());
-    if (judged || (end && end->status == 3)) return {};
-    if (end && (end->status == 2 || end->status == 5 || end->status == 6)) return judged;
-    host_.warn(judged.error().text() + ", ignoring");
-    return {};
+    return judged || (end && end->status == 3) ? "" : judged.error().text();
   }
 
   // Of the worker lane only.
@@ -182,6 +204,8 @@ class OcfAgent : public program::Service {
   MetaData meta_;
   std::string meta_version_;
   std::vector<std::string> given_;
+  std::vector<std::string> validated_;  // the environment that `remarks_` is about
+  std::string remarks_;
   bool guarded_ = false;
 };
 

@@ -22,6 +22,27 @@ bool goes_on(std::string& value, const std::string& item) {
   return true;
 }
 
+bool is_declared(const std::string& name, const MetaData& meta) {
+  return std::ranges::any_of(meta.parameters, [&](const auto& p) { return p.name == name; });
+}
+
+// The shell library reads these for every agent.
+bool is_common(const std::string& name) {
+  return name == "trace_ra" || name == "trace_dir";
+}
+
+// A misspelled path or port would silently start the service with the agent's default.
+Status check_spelling(const std::map<std::string, std::string>& parameters, const MetaData& meta) {
+  for (const auto& [name, value] : parameters) {
+    if (is_declared(name, meta) || is_common(name)) continue;
+    for (const auto& p : meta.parameters)
+      if (!parameters.contains(p.name) && letters_between(name, p.name) <= (name.size() < 6 ? 1U : 2U))
+        return fail(ErrorCode::invalid_argument, fmt::format("the agent has no parameter '{}'", name), 0,
+                    fmt::format("Did you mean {}? If not, set {} too", p.name, p.name));
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<std::map<std::string, std::string>> read_parameters(const std::vector<std::string>& list,
@@ -38,29 +59,29 @@ Result<std::map<std::string, std::string>> read_parameters(const std::vector<std
     if (equals == std::string::npos || name.empty())
       return fail(ErrorCode::invalid_argument,
                   fmt::format("Cannot use Parameters: '{}' is not NAME=VALUE", item));
-    const bool known = std::any_of(meta.parameters.begin(), meta.parameters.end(),
-                                   [&](const auto& p) { return p.name == name; });
-    if (!known && before != nullptr && goes_on(*before, item)) continue;
-    if (!known) {
-      std::vector<std::string> names;
-      std::string all;
-      for (const auto& p : meta.parameters) {
-        names.push_back(p.name);
-        append_item(all, ", ", p.name);
-      }
-      const std::string near = nearest_word(name, names);
-      return fail(ErrorCode::invalid_argument, fmt::format("the agent has no parameter '{}'", name), 0,
-                  !near.empty() ? fmt::format("Did you mean {}?", near)
-                  : all.empty() ? "Unset Parameters, because this agent has none"
-                                : fmt::format("Use one of: {}. Write a comma within a value as \\,", all));
-    }
+    if (!is_declared(name, meta) && !is_common(name) && before != nullptr && goes_on(*before, item)) continue;
     before = &(out[name] = item.substr(equals + 1));
   }
+  RETURN_IF_ERROR(check_spelling(out, meta));
   for (const auto& p : meta.parameters)
     if (p.required && (!out.contains(p.name) || out[p.name].empty()))
       return fail(ErrorCode::invalid_argument, fmt::format("the agent requires the parameter {}", p.name), 0,
                   fmt::format("Add {}=VALUE to Parameters", p.name));
+  // VirtualDomain would try to store its size in Pacemaker at every check.
+  for (const auto& p : meta.parameters)
+    if (p.name.starts_with("autoset_utilization_")) out.emplace(p.name, "false");
   return out;
+}
+
+std::string undeclared_warning(const std::map<std::string, std::string>& parameters, const MetaData& meta) {
+  std::string names;
+  for (const auto& [name, value] : parameters)
+    if (!is_declared(name, meta) && !is_common(name)) append_item(names, ", ", name);
+  if (names.empty()) return {};
+  return fmt::format(
+      "The agent does not declare these parameters, and may ignore them: {} (Write a comma within a value as "
+      "\\,)",
+      names);
 }
 
 }  // namespace holdfast::ocf

@@ -11,8 +11,12 @@ namespace holdfast::ocf {
 
 // From the list "NAME=VALUE". An item without '=' belongs to the value before it, which had a comma there. So
 // does one whose name the agent does not know, behind a value that ends with a backslash or whose quote is
-// still open. invalid_argument: an unknown name (the nearest is proposed), or a required one that is missing.
+// still open. Undeclared parameters are passed on. invalid_argument: a required parameter is missing, or a
+// name is a misspelling of a declared parameter that is not set.
 Result<std::map<std::string, std::string>> read_parameters(const std::vector<std::string>& list,
                                                            const MetaData& meta);
+
+// Names the parameters that neither the agent nor its shell library declares. Empty if there are none.
+std::string undeclared_warning(const std::map<std::string, std::string>& parameters, const MetaData& meta);
 
 }  // namespace holdfast::ocf

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include <algorithm>
 #include <vector>
 
 namespace holdfast::ocf {
@@ -25,6 +26,8 @@ constexpr Meaning meanings[] = {
     {7, ErrorCode::not_found, "the service does not run", ""},
     {8, ErrorCode::io, "the service runs in the promoted role", "Use an agent without promotion"},
     {9, ErrorCode::io, "the service failed in the promoted role", "Use an agent without promotion"},
+    {126, ErrorCode::io, "a command cannot be executed", ""},
+    {127, ErrorCode::io, "a command was not found", ""},
     {191, ErrorCode::io, "the service runs in the promoted role, degraded", "Use an agent without promotion"},
 };
 constexpr int degraded = 190;  // it runs, but may fail soon
@@ -37,6 +40,20 @@ std::string reason(const program::ActionEnd& end) {
   for (const auto& line : end.said)
     if (line.starts_with(reason_prefix)) append_item(given, "; ", line.substr(reason_prefix.size()));
   return given.empty() ? end.text() : given;
+}
+
+// Returns the Pacemaker command that the agent could not run, or an empty string.
+std::string_view missing_pacemaker_command(const program::ActionEnd& end) {
+  static constexpr std::string_view commands[] = {"attrd_updater", "cibadmin", "crm_attribute", "crm_master",
+                                                  "crm_mon",       "crm_node", "crm_resource"};
+  static constexpr std::string_view complaints[] = {"not found", "No such file", "find command",
+                                                    "not connect"};
+  for (const auto& line : end.said) {
+    const auto in_line = [&](std::string_view text) { return line.find(text) != std::string::npos; };
+    const auto* command = std::ranges::find_if(commands, in_line);
+    if (command != std::end(commands) && std::ranges::any_of(complaints, in_line)) return *command;
+  }
+  return {};
 }
 
 }  // namespace
@@ -53,8 +70,14 @@ Status judge(const std::string& agent, const std::string& action, const program:
     text = signal != nullptr ? fmt::format("killed by signal {}", signal)
                              : std::string("a status that OCF does not define");
   }
+  const std::string_view missing = end.status == 7 ? "" : missing_pacemaker_command(end);
+  if (!missing.empty() && (end.status == 127 || end.status == 5))
+    return fail(meaning.code,
+                fmt::format("{} needs Pacemaker, because its {} action calls {}", agent, action, missing), 0,
+                "Use another agent, or run the service as a systemd-unit resource");
   text = fmt::format("{}: {} returned {}, {}", agent, action, end.status, text);
   if (const std::string why = reason(end); !why.empty()) text += ": " + why;
+  if (!missing.empty()) text += fmt::format(". The agent calls {}, so it may need Pacemaker", missing);
   return fail(meaning.code, text, 0, meaning.hint);
 }
 

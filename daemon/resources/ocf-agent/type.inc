@@ -5,6 +5,6 @@ LIST(ocf_agent, Parameters, "Agent parameters as \"name=value\" entries", .hidde
 NUMBER(ocf_agent, StartTimeout, 0, "Timeout for start. If unset, the agent's suggested timeout", .none().range(1, 86400000).in("ms"))
 NUMBER(ocf_agent, StopTimeout, 0, "Timeout for stop. If unset, the agent's suggested timeout", .none().range(1, 86400000).in("ms"))
 NUMBER(ocf_agent, MonitorTimeout, 0, "Timeout for monitor. If unset, the agent's suggested timeout", .none().range(1, 86400000).in("ms"))
-NUMBER(ocf_agent, CheckLevel, 0, "Highest OCF_CHECK_LEVEL to run, at the interval that the agent suggests", .range(0, 1000))
+NUMBER(ocf_agent, CheckLevel, 0, "Depth of the additional, deeper check (OCF_CHECK_LEVEL). 0 disables the deeper check", .range(0, 1000))
 TEXT(ocf_agent, OnLeaseLapse, "auto", "Action when the lease of the node expires: auto, freeze, stop or keep")
 TEXT(ocf_agent, ControlGroup, "auto", "Control group that is used to suspend the processes")

@@ -81,6 +81,23 @@ TEST(Parameters, AreCheckedAgainstTheMetaData) {
   EXPECT_NE(read_parameters({"ip"}, meta).error().text().find("not NAME=VALUE"), std::string::npos);
 }
 
+TEST(Parameters, UndeclaredOnesArePassedOn) {
+  const MetaData meta = *parse_meta_data(text);
+  auto read = read_parameters({"ip=1", "trace_ra=1", "vendor_flag=x"}, meta).value();
+  EXPECT_EQ(read["trace_ra"], "1");
+  EXPECT_EQ(read["vendor_flag"], "x");
+  EXPECT_NE(undeclared_warning(read, meta).find(": vendor_flag ("), std::string::npos);
+  read.erase("vendor_flag");
+  EXPECT_EQ(undeclared_warning(read, meta), "");
+  EXPECT_TRUE(read_parameters({"ip=1", "port=1", "port2=2"}, meta)) << "not a misspelling of port";
+}
+
+TEST(Parameters, UtilizationIsNotReportedUnlessRequested) {
+  const MetaData meta{.parameters = {{"autoset_utilization_cpu"}}};
+  EXPECT_EQ(read_parameters({}, meta).value()["autoset_utilization_cpu"], "false");
+  EXPECT_EQ(read_parameters({"autoset_utilization_cpu=1"}, meta).value()["autoset_utilization_cpu"], "1");
+}
+
 TEST(ReturnCodes, AreSentences) {
   auto said = [](const char* action, int status, std::vector<std::string> lines = {}) {
     const Status verdict = judge("ocf:x:y", action, {status, std::move(lines)});
