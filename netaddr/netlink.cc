@@ -7,8 +7,11 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
+#include <tuple>
 
+#include "base/time/lifetimes.h"
 #include "netaddr/handles.h"
 #include "netaddr/kernel_setting.h"
 
@@ -164,11 +167,29 @@ unsigned prefix_around(const Address& address, const std::vector<InterfaceAddres
   return best != nullptr ? best->prefix : address.family == AF_INET ? 24 : 64;
 }
 
+const InterfaceAddress* address_in_subnet(const Address& address, unsigned prefix,
+                                          const std::vector<InterfaceAddress>& own) {
+  constexpr int loopback = 1;
+  const auto rank = [&](const InterfaceAddress& item) {
+    const bool contains = item.address.same_subnet(address, item.prefix);
+    // A virtual IP has a short lifetime, and can have any prefix.
+    const bool lasts = item.valid_s > address_lifetime_default.ms() / 1000;
+    return std::tuple(item.prefix == prefix, contains, lasts, item.prefix);
+  };
+  const InterfaceAddress* best = nullptr;
+  for (const auto& item : own) {
+    if (item.address == address || item.prefix == 0 ||
+        (item.interface == loopback && item.prefix != prefix) ||
+        !item.address.same_subnet(address, std::min(prefix, item.prefix)))
+      continue;
+    if (best == nullptr || rank(item) > rank(*best)) best = &item;
+  }
+  return best;
+}
+
 Result<Interface> find_interface_of_subnet(const Address& address, unsigned prefix) {
   HOLDFAST_TRY(auto all, list_addresses());
-  for (const auto& item : all)
-    if (item.address != address && item.prefix == prefix && item.address.same_subnet(address, prefix))
-      return get_link(item.interface, nullptr);
+  if (const auto* item = address_in_subnet(address, prefix, all)) return get_link(item->interface, nullptr);
   return fail(ErrorCode::not_found, fmt::format("no interface has an address in the subnet of {}/{} (Set the "
                                                 "property Network to an interface name)",
                                                 address.to_string(), prefix));

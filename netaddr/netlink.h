@@ -31,12 +31,17 @@ struct InterfaceAddress {
 
 Result<Interface> find_interface(const std::string& name);
 Result<Interface> find_interface(int index);
-// The interface that already has an address in the subnet; the error says which subnet was looked for.
+// The interface that address_in_subnet() finds; the error says which subnet was looked for.
 Result<Interface> find_interface_of_subnet(const Address& address, unsigned prefix);
 Result<std::vector<InterfaceAddress>> list_addresses();
 // The prefix of the network that `address` lies in, as `own`, the addresses of this machine, have it: on this
 // interface, or on any (0). Where none does, 24, and 64 for IPv6.
 unsigned prefix_around(const Address& address, const std::vector<InterfaceAddress>& own, int interface = 0);
+// The item of `own` whose interface `address` belongs on, or null. The best match has the same subnet. Next
+// come a subnet that contains the address, and an address within `address`/`prefix`, such as a /128 from
+// DHCPv6.
+const InterfaceAddress* address_in_subnet(const Address& address, unsigned prefix,
+                                          const std::vector<InterfaceAddress>& own);
 
 // Adds an address, or renews its lifetime: the request is made once, and only an error is answered. The
 // kernel removes the address by itself after `valid_s` seconds (UINT32_MAX = never). No duplicate detection

@@ -75,13 +75,10 @@ class Reach {
   }
 
   std::string interface_of_subnet(const netaddr::Address& address, unsigned prefix) {
-    for (const auto& item : own_addresses()) {
-      char name[IF_NAMESIZE];
-      if (item.address != address && item.prefix == prefix && item.address.same_subnet(address, prefix) &&
-          if_indextoname(static_cast<unsigned>(item.interface), name) != nullptr)
-        return name;
-    }
-    return {};
+    const auto* item = netaddr::address_in_subnet(address, prefix, own_addresses());
+    char name[IF_NAMESIZE];
+    return item != nullptr && if_indextoname(static_cast<unsigned>(item->interface), name) != nullptr ? name
+                                                                                                      : "";
   }
 
   bool interface(const std::string& name) {
