@@ -128,7 +128,7 @@ Status Planner::check_address_is_free(const std::string& resource, const std::st
   const auto wanted = parse_ip(address);
   if (!wanted)
     return refuse(ErrorCode::invalid_argument, fmt::format("'{}' is not an IP address", address),
-                  "Write for example 192.0.2.7 or 2001:db8::7, and set the prefix with PrefixLength");
+                  "Write for example 192.0.2.7, 192.0.2.7/24 or 2001:db8::7/64");
   for (const auto& other : tree_.children("resources")) {
     if (other == resource || tree_.get(resource_path(other), resource::Type) != ip_address::type_name)
       continue;
@@ -149,7 +149,8 @@ Status Planner::check_address_is_free(const std::string& resource, const std::st
 
 Status Planner::set_resource_properties(const std::string& resource, const std::string& group,
                                         const std::string& type, bool creating) {
-  for (const auto& p : command_.properties()) {
+  HOLDFAST_TRY(const auto properties, normalized_properties(type));
+  for (const auto& p : properties) {
     if (creating && (p.name() == resource::Group || p.name() == resource::Type)) continue;
     auto items = p.unset() ? std::vector<std::string>() : items_of(p);
     if (p.name() == resource::Dependencies) {
@@ -170,6 +171,7 @@ Status Planner::set_resource_properties(const std::string& resource, const std::
       RETURN_IF_ERROR(set_property(Scope::resource, type, resource_path(resource), p));
     }
   }
+  RETURN_IF_ERROR(check_parameters(type));
   return check_claim(group, type);
 }
 

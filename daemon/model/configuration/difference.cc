@@ -2,6 +2,7 @@
 #include <set>
 
 #include "model/configuration/configuration.h"
+#include "model/properties/address_notation.h"
 #include "model/properties/fields.h"
 #include "model/properties/secrets.h"
 #include "model/state/dependency_graph.h"
@@ -74,6 +75,22 @@ void change(api::Command set, const Settings& from, const Settings& to, Names sk
       p->set_unset(true);
     }
   if (!set.properties().empty()) out->push_back(std::move(set));
+}
+
+// Gives each address the form in which it is stored, so that a second apply finds no difference. The cluster
+// reports invalid values later.
+Configuration with_normal_addresses(Configuration configuration) {
+  for (auto& [resource, settings] : configuration.resources) {
+    if (text(settings, resource::Type) != ip_address::type_name) continue;
+    AddressProperties written;
+    for (const auto& [name, value] : settings) written[name] = display(value);
+    const auto normal = normalize_address(written);
+    if (!normal) continue;
+    std::erase_if(settings, [&](const auto& setting) { return !normal->contains(setting.first); });
+    for (const auto& [name, value] : *normal)
+      if (written[name] != value) settings[name] = text_value(value);
+  }
+  return configuration;
 }
 
 class Difference {
@@ -198,7 +215,7 @@ class Difference {
 }  // namespace
 
 std::vector<api::Command> difference(const Configuration& from, const Configuration& to) {
-  return Difference(from, to).run();
+  return Difference(from, with_normal_addresses(to)).run();
 }
 
 std::string describe(const api::Command& command) {

@@ -1,0 +1,82 @@
+// Rules for the parameters of the types ip-address and ocf-agent.
+#include "base/pacemaker_agents.h"
+#include "core/commands/planner.h"
+#include "model/properties/address_notation.h"
+#include "model/properties/fields.h"
+
+namespace holdfast::core {
+namespace {
+
+bool is_address_property(std::string_view name) {
+  return is_in(name, Names{ip_address::Address, ip_address::SubnetMask, ip_address::PrefixLength,
+                           ip_address::Network});
+}
+
+bool is_link_local(const objects::IpBytes& ip) {
+  return ip[0] == 0xfe && (ip[1] & 0xc0U) == 0x80;
+}
+
+}  // namespace
+
+// A whole configuration may come from an earlier release, which accepted the value.
+Status Planner::refuse_new(const std::string& problem, const std::string& hint) {
+  if (!context_.whole_configuration && !context_.stored)
+    return refuse(ErrorCode::invalid_argument, problem, hint);
+  add_remark("Warning: " + problem);
+  return {};
+}
+
+// Returns the properties of the command, with an address in its stored form.
+Result<std::vector<api::Property>> Planner::normalized_properties(const std::string& type) {
+  std::vector<api::Property> out(command_.properties().begin(), command_.properties().end());
+  if (type != ip_address::type_name) return out;
+  AddressProperties written;
+  for (const auto& p : out)
+    if (is_address_property(p.name()) && !p.unset() && !p.is_list()) written[p.name()] = p.value();
+  auto normal = normalize_address(written);
+  if (!normal) {
+    RETURN_IF_ERROR(refuse_new(normal.error().message, normal.error().hint));
+    return out;
+  }
+  // The plug-in prefers SubnetMask, so a stored mask would hide the new prefix.
+  if (normal->contains(ip_address::PrefixLength.name) && !context_.whole_configuration)
+    normal->emplace(ip_address::SubnetMask.name, "");
+  for (const auto& [name, value] : written) normal->emplace(name, "");
+  for (const auto& [name, value] : *normal) {
+    const auto before = written.find(name);
+    if (before != written.end() && before->second == value) continue;
+    std::erase_if(out, [&name = name](const api::Property& p) { return p.name() == name; });
+    api::Property& p = out.emplace_back();
+    p.set_name(name);
+    p.set_value(value);
+    p.set_unset(value.empty());
+  }
+  return out;
+}
+
+// Checks the parameters as they will be after the command.
+Status Planner::check_parameters(const std::string& type) {
+  const Tree::Key parameters = edited(parameters_path(object_));
+  if (type == ocf_agent::type_name && (given(ocf_agent::Agent) || given(ocf_agent::Parameters))) {
+    const auto need = pacemaker_need(parameters.get(ocf_agent::Agent), parameters.get(ocf_agent::Parameters));
+    return need ? refuse_new(need->problem, need->hint) : Status();
+  }
+  const auto& properties = command_.properties();
+  if (type != ip_address::type_name || std::none_of(properties.begin(), properties.end(), [](const auto& p) {
+        return is_address_property(p.name());
+      }))
+    return {};
+  const std::string address = parameters.get(ip_address::Address);
+  const auto ip = objects::parse_ip(address);
+  if (!ip) return {};
+  if (const uint64_t prefix = parameters.get(ip_address::PrefixLength); objects::is_ipv4(*ip) && prefix > 32)
+    return refuse_new(
+        fmt::format("the prefix length {} is too long for the IPv4 address {}", prefix, address),
+        "Set PrefixLength to at most 32");
+  if (is_link_local(*ip) && parameters.get(ip_address::Network).empty())
+    return refuse_new(fmt::format("the link-local address {} fits every interface", address),
+                      fmt::format("Name the interface, for example: Address={}%eth0", address));
+  return {};
+}
+
+}  // namespace holdfast::core

@@ -1,0 +1,93 @@
+// The parameters of the types ip-address and ocf-agent.
+#include <gtest/gtest.h>
+
+#include "core/commands/tests/test_cluster.h"
+
+namespace holdfast::core {
+namespace {
+
+using namespace testing_cluster;
+using Written = std::vector<std::pair<std::string, std::string>>;
+
+Asked new_resource(const std::string& type, const Written& properties) {
+  Asked asked = Asked(api::Command::RESOURCE_CREATE, "r").with("Group", "db").with("Type", type);
+  for (const auto& [name, value] : properties) asked.with(name, value);
+  return asked;
+}
+
+std::string stored_parameters(const Tree& tree) {
+  std::string out;
+  for (const auto& [name, value] : tree.key("resources/r/Parameters").values)
+    append_item(out, " ", name + "=" + display(value));
+  return out;
+}
+
+std::string stored_address(const Written& properties) {
+  Tree tree = small_cluster();
+  const Status created = run(tree, new_resource("ip-address", properties));
+  return created ? stored_parameters(tree) : created.error().text();
+}
+
+TEST(AddressNotation, IsStoredAsEveryReleaseReadsIt) {
+  for (const char* text : {"10.0.0.5/24", "10.0.0.5/255.255.255.0", "10.0.0.5/0xffffff00", " 10.0.0.5/24 ",
+                           "::ffff:10.0.0.5/24", "::FFFF:a00:5/120"})
+    EXPECT_EQ(stored_address({{"Address", text}}), "Address=10.0.0.5 PrefixLength=24") << text;
+  for (const char* text : {"fd00::5/64", "[fd00::5]/64", "[fd00::5/64]", "fd00::5/ffff:ffff:ffff:ffff::"})
+    EXPECT_EQ(stored_address({{"Address", text}}), "Address=fd00::5 PrefixLength=64") << text;
+  for (const char* text : {"fe80::5%eth0.7/64", "fe80::5/64%eth0.7", "[fe80::5%eth0.7]/64"})
+    EXPECT_EQ(stored_address({{"Address", text}}), "Address=fe80::5 Network=eth0.7 PrefixLength=64") << text;
+  for (const char* mask : {"24", "/24", "0xffffff00"})
+    EXPECT_EQ(stored_address({{"Address", "10.0.0.5"}, {"SubnetMask", mask}}),
+              "Address=10.0.0.5 PrefixLength=24")
+        << mask;
+  EXPECT_EQ(stored_address({{"Address", "10.0.0.5"}, {"SubnetMask", "255.255.0.0"}}),
+            "Address=10.0.0.5 SubnetMask=255.255.0.0");
+  EXPECT_EQ(stored_address({{"Address", "10.0.0.5/32"}, {"PrefixLength", "32"}}),
+            "Address=10.0.0.5 PrefixLength=32");
+}
+
+TEST(AddressNotation, MistakesAreRefused) {
+  const std::vector<std::pair<Written, std::string>> mistakes = {
+      {{{"Address", "10.0.0.5/"}}, "not a prefix length"},
+      {{{"Address", "10.0.0.5/0"}}, "not a prefix length"},
+      {{{"Address", "fd00::5/129"}}, "not a prefix length"},
+      {{{"Address", "10.0.0.5/255.0.255.0"}}, "contiguous"},
+      {{{"Address", "10.0.0.5/33"}}, "too long"},
+      {{{"Address", "10.0.0.5/24/24"}}, "not an IP address"},
+      {{{"Address", "fe80::5%"}}, "not an IP address"},
+      {{{"Address", "fe80::5"}}, "%eth0"},
+      {{{"Address", "192.0.2.9/24"}}, "belongs to resource 'ip'"},
+      {{{"Address", "10.0.0.5/24"}, {"PrefixLength", "16"}}, "contradicts"},
+      {{{"Address", "10.0.0.5/24"}, {"SubnetMask", "255.0.0.0"}}, "contradicts"},
+      {{{"Address", "fe80::5%a"}, {"Network", "b"}}, "contradicts"}};
+  for (const auto& [properties, cause] : mistakes)
+    EXPECT_NE(stored_address(properties).find(cause), std::string::npos) << stored_address(properties);
+}
+
+TEST(AddressNotation, ANewPrefixReplacesTheOldMask) {
+  Tree tree = small_cluster();
+  ASSERT_TRUE(run(tree, new_resource("ip-address", {{"Address", "10.0.0.5"}, {"SubnetMask", "255.0.0.0"}})));
+  ASSERT_TRUE(run(tree, Asked(api::Command::RESOURCE_SET, "r").with("Address", "10.0.0.5/24")));
+  EXPECT_EQ(stored_parameters(tree), "Address=10.0.0.5 PrefixLength=24");
+}
+
+TEST(NewRefusals, OnlyWarnInAWholeConfiguration) {
+  const Tree tree = small_cluster();
+  CommandContext restore = context();
+  restore.whole_configuration = true;
+  for (const Asked& asked :
+       {new_resource("ocf-agent", {{"Agent", "ocf:heartbeat:galera"}}),
+        new_resource("ocf-agent", {{"Agent", "heartbeat:pgsql"}, {"Parameters", "rep_mode=sync"}}),
+        new_resource("ip-address", {{"Address", "fe80::5"}}),
+        new_resource("ip-address",
+                     {{"Address", "10.0.0.5"}, {"PrefixLength", "8"}, {"SubnetMask", "255.255.0.0"}})}) {
+    EXPECT_FALSE(plan_command(tree, asked.command, context()));
+    EXPECT_TRUE(plan_command(tree, asked.command, restore).value().remark.starts_with("Warning: "));
+  }
+  const Asked standalone =
+      new_resource("ocf-agent", {{"Agent", "heartbeat:pgsql"}, {"Parameters", "rep_mode=none"}});
+  EXPECT_TRUE(plan_command(tree, standalone.command, context()));
+}
+
+}  // namespace
+}  // namespace holdfast::core
