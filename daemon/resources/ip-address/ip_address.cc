@@ -233,7 +233,9 @@ class IpAddress : public sdk::Instance, private AddressRefresher::Kept {
     RETURN_IF_ERROR(host_.record("interface", own_key_));
     HOLDFAST_TRY(interface_, netaddr::make_macvlan(network_, settings_.own_interface, settings_.own_mac));
     // Others of the subnet are reached as before; a second route to them would only be in the way.
-    if (netaddr::find_interface_of_subnet(settings_.address, settings_.prefix))
+    HOLDFAST_TRY(const auto own, netaddr::list_addresses());
+    if (const auto* neighbour = netaddr::address_in_subnet(settings_.address, settings_.prefix, own);
+        neighbour != nullptr && neighbour->prefix <= settings_.prefix)
       settings_.prefix = settings_.address.prefix_max();
     return {};
   }
