@@ -20,6 +20,7 @@
 #include "base/io/local_socket.h"
 #include "base/process/child.h"
 #include "base/process/process.h"
+#include "base/strings.h"
 #include "base/threads/thread_pool.h"
 #include "base/time/clock.h"
 
@@ -107,6 +108,23 @@ bool kill_helper(pid_t pid) {
   int status = 0;
   return wait_until(pid, -1, uptime_now() + Duration::milliseconds(200), {}, nullptr, &status) ==
          Waited::ended;
+}
+
+// Kills the descendants of a program, which would otherwise keep its devices and files open. Each process is
+// stopped before its children are listed, so that it cannot start another.
+void kill_descendants(pid_t program) {
+  std::vector<pid_t> family{program};
+  kill(program, SIGSTOP);
+  for (size_t known = 0; known < family.size();) {
+    known = family.size();
+    for (const pid_t pid : all_processes()) {
+      const auto process = read_process(pid);
+      if (!process || !is_in(process->parent, family) || is_in(pid, family)) continue;
+      kill(pid, SIGSTOP);
+      family.push_back(pid);
+    }
+  }
+  for (size_t i = family.size() - 1; i > 0; --i) kill(family[i], SIGKILL);
 }
 
 tl::unexpected<Error> not_ended(Waited how, pid_t pid, Duration limit, const std::string& what) {
@@ -226,8 +244,10 @@ Result<ProgramOutcome> run_program(const std::vector<std::string>& argv, Duratio
   };
   int status = 0;
   if (auto how = wait_until(helper.pid(), output.get(), uptime_now() + limit, keep_waiting, collect, &status);
-      how != Waited::ended)
+      how != Waited::ended) {
+    kill_descendants(helper.pid());
     return not_ended(how, helper.pid(), limit, argv[0]);
+  }
   // Read only what is in the pipe now: a process that the program left behind may write for ever.
   int pending = 0;
   ioctl(output.get(), FIONREAD, &pending);

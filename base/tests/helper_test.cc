@@ -66,5 +66,21 @@ TEST(Helper, ProgramsRunSideBySide) {
   EXPECT_EQ(run_program({"no-such-program"}, time_limit).error().code, ErrorCode::not_found);
 }
 
+TEST(Helper, KillsTheDescendantsOfAProgramThatItKills) {
+  std::string output;
+  ProgramOptions options;
+  options.on_output = [&](std::string_view part) { output += part; };
+  const auto ran = run_program(
+      {"sh", "-c", "(sleep 1000 & echo $!; wait) & wait"}, time_limit,
+      [&] { return !output.ends_with('\n'); }, options);
+  ASSERT_EQ(ran.error().code, ErrorCode::cancelled);
+  const auto is_running = [pid = std::stoi(output)] {
+    const auto process = read_process(pid);
+    return process && process->state != 'Z';
+  };
+  for (int wait = 0; wait < 10'000 && is_running(); ++wait) usleep(1000);
+  EXPECT_FALSE(is_running());
+}
+
 }  // namespace
 }  // namespace holdfast
