@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <mutex>
 
+#include "base/text/shell_word.h"
 #include "iscsi/block/disk_name.h"
 #include "iscsi/block/partitions.h"
 #include "kmod/user/gate.h"
@@ -63,6 +64,7 @@ class VolumeGroupResource : public sdk::Instance {
     }
     // Of an attempt that ended half way, or activated behind the cluster's back when the disks appeared.
     RETURN_IF_ERROR(remove_volumes(found.id, left_over_limit, [this] { return !host_.cancelled(); }));
+    remove_unfinished_volumes(found.id, left_over_limit);
     RETURN_IF_ERROR(host_.record("volumes", found.id, settings.group));
     set_current(settings, found);
     // Where lvm.conf names the groups that a boot may activate (volume_list), LVM would leave this one out
@@ -75,6 +77,11 @@ class VolumeGroupResource : public sdk::Instance {
       set_current(settings, found);
       return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
     }
+    if (!activated && activated.error().code == ErrorCode::timeout)
+      activated.error().hint = fmt::format(
+          "The check of a large thin pool takes longer. Raise the timeout with: holdfast resource set {} "
+          "CommandTimeout={}",
+          shell_word(context.resource()), std::min<int64_t>(settings.limit.ms() * 4, 3600000));
     if (!activated) return fail(activated.error());
     // Some are left out on purpose: snapshots of thin volumes, and what 'lvchange --setactivationskip y' was
     // said of.

@@ -84,6 +84,20 @@ Status remove_volumes(const std::string& group_id, Duration limit, const KeepWai
   }
 }
 
+void remove_unfinished_volumes(const std::string& group_id, Duration limit) {
+  if (group_id.size() != id_size) return;
+  const auto listed = run_program({"dmsetup", "info", "--columns", "--noheadings", "--options", "name",
+                                   "--select", fmt::format("uuid=~'^LVM-{}'", group_id)},
+                                  limit);
+  // If a device remains, the activation fails and names it.
+  if (!listed || listed->exit_code != 0) return;
+  std::vector<Volume> unfinished;
+  for (const auto& line : split(listed->output, '\n'))
+    if (const std::string name = trim(line); !name.empty() && name.find(' ') == std::string::npos)
+      unfinished.push_back({"", name});
+  dmsetup({"remove"}, unfinished, limit, {});
+}
+
 Status cut_off_volumes(const std::string& group_id, Duration limit) {
   const Instant until = uptime_now() + limit;
   if (remove_volumes(group_id, std::min(limit, first_try_max))) return {};

@@ -25,8 +25,12 @@ std::vector<Volume> active_volumes(const std::string& group_id, const std::strin
 // Removes them all. busy names one that is in use.
 Status remove_volumes(const std::string& group_id, Duration limit, const KeepWaiting& keep_waiting = {});
 
-// As above, by force: whoever still uses one gets errors from now on, and it goes when nobody does any more.
-// The disks below are free at once. busy: even that did not work within `limit`.
+// Removes the devices that a killed lvm created without loading a table. Since Linux 5.15, /sys does not list
+// them, but LVM considers them active and refuses to activate their pool.
+void remove_unfinished_volumes(const std::string& group_id, Duration limit);
+
+// Like remove_volumes(), by force: whoever still uses one gets errors from now on, and it goes when nobody
+// does any more. The disks below are free at once. busy: even that did not work within `limit`.
 Status cut_off_volumes(const std::string& group_id, Duration limit);
 
 }  // namespace holdfast::volumes
