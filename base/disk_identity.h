@@ -27,10 +27,15 @@ inline bool is_known_everywhere(std::string_view disk) {
   return mutant(Mutant::disk_by_its_name) || is_lun_url(disk) || is_disk_identity(disk);
 }
 
+// A login is "USER%PASSWORD", or a list of named fields that starts with "user=".
+inline bool starts_with_login(std::string_view rest) {
+  return rest.find_first_of("%@") < rest.find('/') || rest.starts_with("user=") ||
+         rest.starts_with("password=") || rest.starts_with("target_");
+}
+
 // Returns the position of the '@' in "LOGIN@PORTAL/IQN/LUN", or npos. A password can contain '@' and '/'.
 inline size_t login_end(std::string_view rest) {
-  const bool has_login = rest.find_first_of("%@") < rest.find('/');
-  if (!has_login) return std::string_view::npos;
+  if (!starts_with_login(rest)) return std::string_view::npos;
   // A target name can contain '@' too.
   const size_t before_target = rest.rfind('@', rest.substr(0, rest.rfind('/')).rfind('/'));
   return before_target != std::string_view::npos ? before_target : rest.rfind('@');
@@ -41,6 +46,23 @@ inline std::string_view without_login(std::string_view url) {
   const std::string_view rest = url.substr(url.find("//") + 2);
   const size_t at = login_end(rest);
   return at == std::string_view::npos ? rest : rest.substr(at + 1);
+}
+
+// True if the URL has a login with named fields, which releases before 0.3.0 cannot read.
+inline bool has_named_login(std::string_view url) {
+  if (!url.starts_with("iscsi://user=")) return false;
+  return url.substr(0, url.size() - without_login(url).size()).find(",password=") != std::string_view::npos;
+}
+
+// Returns a device name for messages. The login is hidden also if the URL is malformed.
+inline std::string shown_device(std::string_view device) {
+  if (device.starts_with('/') || is_disk_identity(device)) return std::string(device);
+  const size_t scheme = is_lun_url(device) ? device.find("//") + 2 : 0;
+  const std::string_view rest = device.substr(scheme);
+  if (scheme != 0 && !starts_with_login(rest)) return std::string(device);
+  const size_t at = scheme != 0 ? login_end(rest) : rest.rfind('@');
+  if (scheme == 0 && at == std::string_view::npos) return std::string(device);
+  return std::string(device.substr(0, scheme)) + "***" + std::string(rest.substr(std::min(at, rest.size())));
 }
 
 // Splits "iscsi://[LOGIN@]ADDRESS:PORT,ADDRESS:PORT/IQN/LUN" into one URL for each portal. Returns any other

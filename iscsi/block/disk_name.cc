@@ -120,7 +120,8 @@ Result<std::string> identify(const std::string& text, const std::string& sys, co
   // Elsewhere a look at a link may hang, as on a network file system.
   const bool below_dev = files::path(text).lexically_normal().string().starts_with(dev + "/");
   if (text.find('/') != std::string::npos && !below_dev)
-    return fail(ErrorCode::invalid_argument, fmt::format("'{}' is no path below {}", text, dev));
+    return fail(ErrorCode::invalid_argument,
+                fmt::format("'{}' is no path below {}", shown_device(text), dev));
   if (const std::string name = kernel_name(text, sys, dev); !name.empty())
     return identity_behind(name, text, sys);
   if (auto identity = spelled_otherwise(files::path(text).filename()); !identity.empty()) return identity;

@@ -1,6 +1,7 @@
 #include <arpa/inet.h>
 
 #include <charconv>
+#include <map>
 
 #include "base/disk_identity.h"
 #include "iscsi/scsi/lun.h"
@@ -19,8 +20,8 @@ bool is_numeric_address(const std::string& host, bool bracketed) {
 }
 
 template <typename T>
-bool read_number(std::string_view text, T& value) {
-  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+bool read_number(std::string_view text, T& value, int base = 10) {
+  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value, base);
   return error == std::errc{} && end == text.data() + text.size();
 }
 
@@ -43,7 +44,54 @@ tl::unexpected<Error> malformed(const char* why) {
       "Write iscsi://[user%password@]ADDRESS:PORT/IQN/LUN with a numeric address, or /dev/disk/by-id/NAME");
 }
 
-Result<Attachment> parse_iscsi(std::string_view rest) {
+Status read_plain_login(std::string_view login, Attachment& out) {
+  const size_t percent = login.find('%');
+  if (percent == std::string_view::npos || percent == 0)
+    return malformed("the login is neither USER%PASSWORD nor user=USER,password=PASSWORD");
+  out.user = std::string(login.substr(0, percent));
+  out.password = std::string(login.substr(percent + 1));
+  return {};
+}
+
+Result<std::string> decode_field(std::string_view text) {
+  constexpr size_t field_bytes_max = 255;  // libiscsi silently truncates longer values
+  std::string out;
+  for (size_t at = 0; at < text.size(); ++at) {
+    auto byte = static_cast<uint8_t>(text[at]);
+    if (byte == '%') {
+      const std::string_view digits = text.substr(at + 1, 2);
+      if (digits.size() != 2 || !read_number(digits, byte, 16))
+        return malformed("a '%' in the login is not followed by two hexadecimal digits; write '%' as %25");
+      at += 2;
+    }
+    out += static_cast<char>(byte);
+  }
+  if (out.empty() || out.size() > field_bytes_max || out.find('\0') != std::string::npos)
+    return malformed("each field of the login must have 1 to 255 bytes, and no zero byte");
+  return out;
+}
+
+Status read_named_login(std::string_view login, Attachment& out) {
+  const std::map<std::string, std::string*> fields{{"user", &out.user},
+                                                   {"password", &out.password},
+                                                   {"target_user", &out.target_user},
+                                                   {"target_password", &out.target_password}};
+  for (const std::string& item : split(std::string(login), ',')) {
+    const size_t equals = item.find('=');
+    const auto field = fields.find(item.substr(0, equals));
+    if (equals == std::string::npos || field == fields.end() || !field->second->empty())
+      return malformed(
+          "the login has an unknown or repeated field. The fields are user, password, target_user and "
+          "target_password; write ',' as %2C");
+    HOLDFAST_TRY(*field->second, decode_field(std::string_view(item).substr(equals + 1)));
+  }
+  if (out.target_user.empty() != out.target_password.empty())
+    return malformed("mutual CHAP needs both target_user and target_password");
+  return {};
+}
+
+Result<Attachment> parse_iscsi(std::string_view url) {
+  const std::string_view rest = url.substr(iscsi_scheme.size());
   Attachment out;
   out.kind = Attachment::Kind::iscsi;
   const size_t login_size = login_end(rest);
@@ -52,11 +100,8 @@ Result<Attachment> parse_iscsi(std::string_view rest) {
   std::string_view authority = rest.substr(0, slash);
   // The address cannot contain '@', a password can.
   if (size_t at = authority.rfind('@'); at != std::string_view::npos) {
-    std::string_view login = authority.substr(0, at);
-    size_t percent = login.find('%');
-    if (percent == std::string_view::npos || percent == 0) return malformed("the login is not user%password");
-    out.user = std::string(login.substr(0, percent));
-    out.password = std::string(login.substr(percent + 1));
+    const std::string_view login = authority.substr(0, at);
+    RETURN_IF_ERROR(has_named_login(url) ? read_named_login(login, out) : read_plain_login(login, out));
     authority.remove_prefix(at + 1);
   }
   if (!read_portal(authority, out)) return malformed("the portal is not a numeric address with a port");
@@ -75,7 +120,7 @@ Result<Attachment> parse_iscsi(std::string_view rest) {
 }  // namespace
 
 Result<Attachment> Attachment::parse(std::string_view text) {
-  if (text.starts_with(iscsi_scheme)) return parse_iscsi(text.substr(iscsi_scheme.size()));
+  if (text.starts_with(iscsi_scheme)) return parse_iscsi(text);
   if (text.starts_with("/dev/")) {
     Attachment out;
     out.kind = Kind::block_device;

@@ -1,9 +1,9 @@
 // Lun: one nexus to one logical unit, as the quorum and the disks use it: persistent reservations, LUN reset,
 // block I/O.
 //
-// It reports what happened and decides nothing: it never reconnects, never replays, and repeats a command
-// only when the target said that it was not executed (unit attention). Rules and outcomes:
-// docs/internals/protocols/reservations.md.
+// It reports what happened and decides nothing: it never reconnects and never replays. It repeats a command
+// only if the command changes nothing, or if the target reported that it was not executed. Rules and
+// outcomes: docs/internals/protocols/reservations.md.
 #pragma once
 
 #include <cstddef>
@@ -89,9 +89,10 @@ struct Capabilities {
 struct Attachment {
   enum class Kind : uint8_t { none, iscsi, block_device };
 
-  // Reads "iscsi://[user%pass@]HOST:PORT/IQN/LUN" (numeric host, IPv6 in brackets: a name look-up would
-  // block) or
-  // "/dev/…" (a whole SCSI disk). Errors: invalid_argument.
+  // Reads "iscsi://[LOGIN@]HOST:PORT/IQN/LUN" or "/dev/…" (a whole SCSI disk). The host is numeric, because a
+  // name lookup would block. LOGIN is "USER%PASSWORD", or
+  // "user=…,password=…[,target_user=…,target_password=…]" with percent-encoded values. Errors:
+  // invalid_argument, which never quotes the text.
   static Result<Attachment> parse(std::string_view text);
 
   // The same, and "iscsi://[user%pass@]HOST:PORT,HOST:PORT/IQN/LUN": one for each portal.
@@ -103,8 +104,9 @@ struct Attachment {
   bool is_one_of_several = false;  // there are other paths: a silent one is given up sooner
   std::string target;
   uint16_t lun = 0;
-  std::string user, password;  // CHAP; both empty = none
-  std::string device;          // block device: the path as given
+  std::string user, password;                // CHAP; both empty = none
+  std::string target_user, target_password;  // mutual CHAP: the credentials that the target must present
+  std::string device;                        // block device: the path as given
 
   // iSCSI only. Together they name our end of the nexus, so they must differ between nodes and between the
   // paths of one node, and must be the same after every restart: a registration belongs to them.
@@ -156,6 +158,7 @@ class Lun {
   virtual Result<Reservation> read_reservation(Duration deadline) = 0;
   virtual Result<std::vector<FullStatusEntry>> read_full_status(Duration deadline) = 0;
   // LOGICAL UNIT RESET: every command in flight, of every initiator, is gone when it returns.
+  // unsupported: the target or the host adapter has no reset, or refuses it.
   virtual Status lun_reset(Duration deadline) = 0;
 
   // `offset_bytes` and `size` are multiples of 4096 and inside the LUN, else invalid_argument.

@@ -134,6 +134,12 @@ bool TgtdTarget::configure() {
            {"--op", "new", "--mode", "account", "--user", options_.user, "--password", options_.password}) ||
        !tgtadm({"--op", "bind", "--mode", "account", "--tid", "1", "--user", options_.user})))
     return false;
+  if (!options_.target_user.empty() &&
+      (!tgtadm({"--op", "new", "--mode", "account", "--user", options_.target_user, "--password",
+                options_.target_password}) ||
+       !tgtadm({"--op", "bind", "--mode", "account", "--tid", "1", "--user", options_.target_user,
+                "--outgoing"})))
+    return false;
   return tgtadm({"--op", "bind", "--mode", "target", "--tid", "1", "-I", "ALL"});
 }
 

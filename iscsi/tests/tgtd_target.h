@@ -19,6 +19,7 @@ class TgtdTarget {
   struct Options {
     std::vector<uint64_t> lun_bytes = {64 << 20};  // one LUN each, numbered from 1
     std::string user, password;                    // CHAP when set
+    std::string target_user, target_password;      // mutual CHAP when set
     std::string address = "127.0.0.1";
     int first_lun = 1;
   };

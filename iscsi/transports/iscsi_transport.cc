@@ -74,6 +74,15 @@ void on_task_management(iscsi_context*, int status, void* response, void* pendin
   p->done = true;
 }
 
+// libiscsi verifies a CHAP response of the target, but also accepts a target that skips authentication. Only
+// its log shows whether a response arrived, and the log function has no context argument.
+constexpr int log_level_of_login_replies = 6;
+thread_local bool target_sent_chap_response = false;
+
+void on_login_log(int, const char* message) {
+  if (std::string_view(message).starts_with("TargetLoginReply: CHAP_R=")) target_sent_chap_response = true;
+}
+
 struct TaskDeleter {
   void operator()(scsi_task* task) const { scsi_free_scsi_task(task); }
 };
@@ -101,6 +110,7 @@ class IscsiTransport : public Transport {
   Result<std::string> redirected();
   Status learn_address(const Deadline& deadline);
   tl::unexpected<Error> login_refused();
+  tl::unexpected<Error> target_not_authentic();
   // Closes, and says how the command ended.
   tl::unexpected<Error> lost(Wait outcome, const std::string& what);
 
@@ -176,7 +186,21 @@ Status IscsiTransport::configure() {
                         attachment_.isid_qualifier & 0xffff);
   if (!attachment_.user.empty())
     iscsi_set_initiator_username_pwd(context_, attachment_.user.c_str(), attachment_.password.c_str());
+  if (!attachment_.target_user.empty()) {
+    iscsi_set_target_username_pwd(context_, attachment_.target_user.c_str(),
+                                  attachment_.target_password.c_str());
+    target_sent_chap_response = false;
+    iscsi_set_log_fn(context_, on_login_log);
+    iscsi_set_log_level(context_, log_level_of_login_replies);
+  }
   return {};
+}
+
+tl::unexpected<Error> IscsiTransport::target_not_authentic() {
+  close();
+  return fail(ErrorCode::permission,
+              fmt::format("Cannot log in to LUN {}: the target failed mutual CHAP authentication", name_), 0,
+              "Check target_user and target_password against the outgoing account of the target");
 }
 
 tl::unexpected<Error> IscsiTransport::login_refused() {
@@ -185,6 +209,8 @@ tl::unexpected<Error> IscsiTransport::login_refused() {
   close();
   std::string message = fmt::format("The iSCSI target of LUN {} refused the login: {}", name_,
                                     why.empty() ? "no reason was given" : why);
+  if (!attachment_.target_user.empty() && why.find("CHAP") != std::string::npos)
+    return target_not_authentic();
   // libiscsi prints the status class and detail of the login response in parentheses (RFC 7143, 11.13.5).
   if (why.find("(513)") != std::string::npos || why.find("(514)") != std::string::npos)
     return fail(ErrorCode::permission, message, 0,
@@ -225,6 +251,8 @@ Result<std::string> IscsiTransport::log_in(const std::string& portal, const Dead
   Wait outcome = Wait::broken;
   if (iscsi_login_async(context_, on_done, &login) == 0) outcome = wait(login, deadline);
   if (outcome == Wait::done && login.status == SCSI_STATUS_GOOD) {
+    iscsi_set_log_level(context_, 0);
+    if (!attachment_.target_user.empty() && !target_sent_chap_response) return target_not_authentic();
     logged_in_ = true;
     return std::string();
   }
@@ -325,10 +353,8 @@ Status IscsiTransport::lun_reset(const Deadline& deadline) {
   if (Wait outcome = wait(pending, deadline); outcome != Wait::done) return lost(outcome, what);
   if (pending.status != SCSI_STATUS_GOOD) return lost(Wait::broken, what);
   if (pending.response == ISCSI_TMR_FUNC_COMPLETE) return {};
-  bool absent = pending.response == ISCSI_TMR_TMF_NOT_SUPPORTED;
-  return fail(
-      absent ? ErrorCode::unsupported : ErrorCode::permission,
-      fmt::format("{} on LUN {} was refused with response {}", std::string(what), name_, pending.response));
+  return fail(ErrorCode::unsupported, fmt::format("{} on LUN {} was refused with response {}",
+                                                  std::string(what), name_, pending.response));
 }
 
 }  // namespace

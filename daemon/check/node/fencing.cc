@@ -32,7 +32,8 @@ Result<monitor::Exercise> question(const core::Tree& tree, const NodeConfig& con
                                    const api::ExerciseRequest& wanted) {
   if (!is_known_everywhere(wanted.disk()))
     return fail(ErrorCode::invalid_argument,
-                fmt::format("Cannot test '{}': expected a disk identity or an iscsi:// URL", wanted.disk()));
+                fmt::format("Cannot test '{}': expected a disk identity or an iscsi:// URL",
+                            shown_device(wanted.disk())));
   const NodeId other{wanted.other_node()};
   if (wanted.part() != api::ExerciseRequest::LOOK &&
       (other == config.node || !core::node_ids(tree).contains(other)))

@@ -11,11 +11,11 @@
 #include <sstream>
 
 #include "base/crc32c.h"
+#include "base/disk_identity.h"
 #include "core/log/log_manager.h"
 #include "iscsi/probe/probe.h"
 #include "iscsi/scsi/reset.h"
 #include "model/lun/store.h"
-#include "model/properties/secrets.h"
 #include "storage/quorum/open_lun.h"
 
 namespace holdfast {
@@ -30,7 +30,7 @@ class Device {
  public:
   static Result<std::unique_ptr<Device>> open(const NodeConfig& c) {
     auto d = std::make_unique<Device>();
-    d->name_ = core::without_logins(c.quorum.device, "***");
+    d->name_ = shown_device(c.quorum.device);
     if (c.quorum.kind == "local") {
       d->path_ = c.quorum.device;
       return d;

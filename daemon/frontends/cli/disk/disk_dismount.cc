@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 #include <ostream>
 
+#include "base/disk_identity.h"
 #include "base/text/shell_word.h"
 #include "frontends/cli/common/actions.h"
 #include "fs-hooks/dismount/above.h"
@@ -97,9 +98,12 @@ Result<std::string> resource_with(Context& context, dev_t device) {
 
 int disk_dismount(Context& context, const DismountOptions& o) {
   auto refuse = [&](Error error) {
-    error.message = fmt::format("Cannot dismount {}: {}", o.device, error.message);
+    error.message = fmt::format("Cannot dismount {}: {}", shown_device(o.device), error.message);
     return report(context, error);
   };
+  if (is_lun_url(o.device))
+    return refuse(
+        {ErrorCode::invalid_argument, 0, "an iscsi:// URL has no block device", "Specify a device in /dev"});
   auto device = fs::block_device_number(o.device);
   if (!device) {
     if (device.error().hint.empty())

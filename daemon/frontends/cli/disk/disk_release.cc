@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 #include <ostream>
 
+#include "base/disk_identity.h"
 #include "base/text/shell_word.h"
 #include "frontends/cli/common/actions.h"
 #include "iscsi/block/disk.h"
@@ -76,7 +77,7 @@ Status check(Context& context, const ReleaseOptions& o, uint16_t tag, const scsi
 }  // namespace
 
 int disk_release(Context& context, const ReleaseOptions& o) {
-  const std::string shown = redact(o.device);
+  const std::string shown = shown_device(o.device);
   auto refuse = [&](Error error) {
     error.message = fmt::format("Cannot release {}: {}", shown, error.message);
     return report(context, error);
