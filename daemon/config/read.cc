@@ -1,6 +1,7 @@
 #include <cstring>
 #include <set>
 
+#include "base/disk_identity.h"
 #include "base/io/read_file.h"
 #include "base/text/nearest.h"
 #include "base/text/saved_text.h"
@@ -250,7 +251,8 @@ void read_quorum(Reader& r, const toml::table& root, NodeConfig& c) {
   } else if (q.kind == "lun") {
     if (!iscsi && q.device.rfind("/dev/", 0) != 0)
       r.reject(t->get("device"),
-               fmt::format("quorum device '{}' is neither an iSCSI URL nor a path in /dev", q.device),
+               fmt::format("quorum device '{}' is neither an iSCSI URL nor a path in /dev",
+                           shown_device(q.device)),
                "Use iscsi://ADDRESS:3260/TARGET/LUN, or /dev/disk/by-id/… for a disk that the kernel has "
                "attached");
     if (iscsi && q.initiator_name.empty())

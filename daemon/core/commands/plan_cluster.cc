@@ -124,7 +124,7 @@ Status Planner::quorum_replace() {
   const std::string& device = command_.target();
   if (!device.starts_with("iscsi://") && !device.starts_with("/dev/"))
     return refuse(ErrorCode::invalid_argument,
-                  fmt::format("'{}' does not identify the same LUN on every node", device),
+                  fmt::format("'{}' does not identify the same LUN on every node", shown_device(device)),
                   "Use iscsi://ADDRESS:PORT/TARGET/LUN or /dev/disk/by-id/…");
   if (device.starts_with("iscsi://") && device.find('@') != std::string::npos)
     return refuse(ErrorCode::invalid_argument, "the URL contains a secret, which all users could then read",

@@ -77,6 +77,11 @@ Status Planner::check_disk_is_free(const std::string& resource, const std::strin
 // Replaces the name by the identity that the client's machine found. A stored value is accepted unchanged.
 Result<api::Property> Planner::identified(const api::Property& given) const {
   api::Property device = given;
+  constexpr uint64_t level_of_named_logins = 4;
+  if (has_named_login(given.value()) && !context_.stored &&
+      tree_.get("cluster", cluster::FunctionalLevel) < level_of_named_logins)
+    return refuse(ErrorCode::unsupported, "an earlier release cannot read a login with named fields",
+                  "Upgrade all nodes, then run: holdfast cluster upgrade");
   if (is_lun_url(given.value())) return device;
   if (!given.disk().empty() && is_known_everywhere(given.disk())) device.set_value(given.disk());
   const std::string& value = device.value();

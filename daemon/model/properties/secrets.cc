@@ -14,6 +14,7 @@ namespace holdfast::core {
 namespace {
 
 constexpr std::string_view parameters = "/Parameters";
+constexpr size_t chap_login_bytes_max = 4096;  // four percent-encoded fields of 255 bytes
 
 std::string without_secrets(const std::string& text) {
   if (is_lun_url(text)) {
@@ -78,7 +79,15 @@ Value hide_parameter(std::string_view name, const Value& value) {
 std::string without_logins(std::string text, std::string_view mark) {
   for (size_t at = text.find("://"); at != std::string::npos; at = text.find("://", at)) {
     at += 3;
-    const size_t end = std::min({text.find_first_of(" \t\n", at), text.find("://", at), text.size()});
+    // A CHAP secret can contain spaces and "://", so an iSCSI login extends to the next '@' of the line.
+    size_t from = at;
+    const std::string_view rest = std::string_view(text).substr(at);
+    if (at >= 8 && is_lun_url(std::string_view(text).substr(at - 8)) &&
+        starts_with_login(rest.substr(0, std::min(rest.find_first_of(" \t\n"), chap_login_bytes_max))))
+      if (const size_t stop = rest.substr(0, chap_login_bytes_max).find_first_of("@\n");
+          stop != std::string_view::npos && rest[stop] == '@')
+        from += stop;
+    const size_t end = std::min({text.find_first_of(" \t\n", from), text.find("://", from), text.size()});
     const size_t login = login_end(std::string_view(text).substr(at, end - at));
     if (login != std::string::npos) text.replace(at, login, mark);
   }
