@@ -3,6 +3,7 @@
 #include <iterator>
 
 #include "iscsi/scsi/scsi_lun.h"
+#include "iscsi/scsi/sense.h"
 
 namespace holdfast::scsi {
 namespace {
@@ -16,11 +17,19 @@ constexpr ReservationKey nobodys_victim{0x0000'5d1e'77aa'0002};
 // Asks with a key that this nexus never has: a target that knows the service action must answer with a
 // conflict, and nothing changes. REPORT SUPPORTED OPERATION CODES would be the polite way, but LIO 6.1 lacks
 // it and tgtd says yes to what it then refuses.
-bool ScsiLun::probe_preempt_and_abort(const Deadline& deadline) {
+Status ScsiLun::probe_preempt_and_abort(const Deadline& deadline) {
   std::vector<uint8_t> list;
   ReserveOutParameters nobody{nobodys_key, nobodys_victim, ReservationType::write_exclusive};
-  auto answer = run(reserve_out_command(ReserveOut::preempt_and_abort, nobody, list), deadline);
-  return !answer && answer.error().code == ErrorCode::conflict;
+  Command ask = reserve_out_command(ReserveOut::preempt_and_abort, nobody, list);
+  ask.changes_nothing = true;
+  auto answer = run(ask, deadline);
+  if (answer) return fail(ErrorCode::unsupported, "the target accepted an unregistered key");
+  return answer.error().code == ErrorCode::conflict ? Status{} : fail(std::move(answer.error()));
+}
+
+Result<bool> ScsiLun::is_supported(const Status& result) const {
+  if (!result && is_open() && (is_deferred(last_) || is_unit_attention(last_))) return fail(result.error());
+  return result.has_value();
 }
 
 Result<Capabilities> ScsiLun::capabilities(Duration limit) {
@@ -28,15 +37,23 @@ Result<Capabilities> ScsiLun::capabilities(Duration limit) {
   Deadline deadline(limit);
   Capabilities out = basics_;
   std::vector<uint8_t> answer;
-  if (fetch(vital_page_command(0x83, answer), answer, deadline)) out.identities = decode_identities(answer);
-  if (fetch(vital_page_command(0x80, answer), answer, deadline)) out.serial = decode_serial(answer);
+  const auto has_page = [&](uint8_t page) {
+    return is_supported(fetch(vital_page_command(page, answer), answer, deadline));
+  };
+  const auto has_action = [&](ReserveIn action) {
+    return is_supported(fetch_reserve_in(action, answer, deadline));
+  };
+  HOLDFAST_TRY(const bool has_identities, has_page(0x83));
+  if (has_identities) out.identities = decode_identities(answer);
+  HOLDFAST_TRY(const bool has_serial, has_page(0x80));
+  if (has_serial) out.serial = decode_serial(answer);
 
-  out.persistent_reservations = fetch_reserve_in(ReserveIn::read_keys, answer, deadline).has_value();
+  HOLDFAST_TRY(out.persistent_reservations, has_action(ReserveIn::read_keys));
   if (out.persistent_reservations) {
-    if (fetch_reserve_in(ReserveIn::report_capabilities, answer, deadline))
-      decode_pr_capabilities(answer, out);
-    out.read_full_status = fetch_reserve_in(ReserveIn::read_full_status, answer, deadline).has_value();
-    out.preempt_and_abort = probe_preempt_and_abort(deadline);
+    HOLDFAST_TRY(const bool reports, has_action(ReserveIn::report_capabilities));
+    if (reports) decode_pr_capabilities(answer, out);
+    HOLDFAST_TRY(out.read_full_status, has_action(ReserveIn::read_full_status));
+    HOLDFAST_TRY(out.preempt_and_abort, is_supported(probe_preempt_and_abort(deadline)));
   }
   // Unsupported questions are answers; a broken session is not.
   if (!is_open())

@@ -13,6 +13,9 @@ namespace {
 constexpr int attempts_max = 5;
 // A new nexus may find a whole queue of them.
 constexpr int attempts_at_open_max = 32;
+// A transient condition is retried after 5, 10, 20, 40 and 80 ms. Callers handle longer conditions.
+constexpr Duration first_pause = Duration::milliseconds(5);
+constexpr int pauses_max = 5;
 // Larger transfers are split: targets and libiscsi both have limits from 1 MiB on.
 constexpr size_t chunk_bytes = 512 * 1024;
 constexpr size_t alignment_bytes = 4096;
@@ -30,14 +33,22 @@ tl::unexpected<Error> ScsiLun::drop_if_uncertain(Error error) {
 }
 
 Result<size_t> ScsiLun::run(const Command& command, const Deadline& deadline, int attempts) {
-  for (int attempt = 1;; ++attempt) {
+  const bool reads = command.direction == Direction::in || command.changes_nothing;
+  for (int attempt = 1, pauses = 0;;) {
     Result<Completion> answer = transport_->execute(command, deadline);
     if (!answer) return drop_if_uncertain(std::move(answer.error()));
     last_ = *answer;
     if (is_unit_attention(*answer)) {
       ++unit_attentions_;
       shaken_ = shaken_ || shakes_reservation(*answer);
-      if (attempt < attempts && !deadline.passed()) continue;
+      if (attempt++ < attempts && !deadline.passed()) continue;
+    } else if (is_deferred(*answer) || (reads && is_interrupted(*answer))) {
+      // Half of the remaining time stays for the command itself.
+      if (const Duration pause = first_pause * (1 << pauses);
+          pauses++ < pauses_max && pause * 2 < deadline.left()) {
+        sleep_for(pause);
+        continue;
+      }
     }
     Status verdict = judge(*answer, command.name, name_);
     if (!verdict) return drop_if_uncertain(std::move(verdict.error()));
@@ -93,10 +104,10 @@ Status ScsiLun::open(Duration limit) {
 // A path that stands by refuses this, and takes reservations all the same (SPC-4, 5.15.2.4.4).
 Status ScsiLun::become_ready(const Deadline& deadline) {
   stands_by_ = false;
-  auto ready = run(test_unit_ready_command(), deadline, attempts_at_open_max);
+  Status ready = ask_if_ready(deadline, attempts_at_open_max);
   if (ready) return {};
   stands_by_ = transport_->is_open() && is_standby(last_);
-  return stands_by_ ? Status{} : fail(std::move(ready.error()));
+  return stands_by_ ? Status{} : ready;
 }
 
 Status ScsiLun::learn_basics(const Deadline& deadline) {
@@ -165,9 +176,17 @@ void ScsiLun::learn_persistence(const Deadline& deadline) {
     decode_pr_capabilities(answer, basics_);
 }
 
+// Some arrays answer with a reservation conflict if another initiator holds the LUN. The LUN is then ready.
+Status ScsiLun::ask_if_ready(const Deadline& deadline, int attempts) {
+  Command ask = test_unit_ready_command();
+  ask.changes_nothing = true;
+  auto ready = run(ask, deadline, attempts);
+  if (ready || ready.error().code == ErrorCode::conflict) return {};
+  return fail(std::move(ready.error()));
+}
+
 Status ScsiLun::test_unit_ready(Duration limit) {
-  HOLDFAST_TRY([[maybe_unused]] size_t got, run(test_unit_ready_command(), Deadline(limit)));
-  return {};
+  return ask_if_ready(Deadline(limit), attempts_max);
 }
 
 Status ScsiLun::reserve_out(ReserveOut action, const ReserveOutParameters& parameters, Duration limit) {

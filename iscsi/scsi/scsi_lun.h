@@ -36,8 +36,8 @@ class ScsiLun : public Lun {
   uint64_t unit_attention_count() const override { return unit_attentions_; }
 
  private:
-  // Runs a command; repeats it while it is answered with a unit attention. Ok: how many bytes were
-  // transferred.
+  // Runs a command; repeats it after a unit attention or another transient condition, where that is safe.
+  // Ok: how many bytes were transferred.
   Result<size_t> run(const Command& command, const Deadline& deadline, int attempts);
   Result<size_t> run(const Command& command, const Deadline& deadline);
   // As above, but not repeated after a unit attention that says that the reservation may be gone.
@@ -50,12 +50,15 @@ class ScsiLun : public Lun {
   tl::unexpected<Error> drop_if_uncertain(Error error);
 
   Status become_ready(const Deadline& deadline);
+  Status ask_if_ready(const Deadline& deadline, int attempts);
   Status learn_basics(const Deadline& deadline);
   Status learn_size(const Deadline& deadline);
   void learn_caching(const Deadline& deadline);
   void learn_limits(const Deadline& deadline);
   void learn_persistence(const Deadline& deadline);
-  bool probe_preempt_and_abort(const Deadline& deadline);
+  // Turns the result of an optional command into yes or no. A transient condition stays an error.
+  Result<bool> is_supported(const Status& result) const;
+  Status probe_preempt_and_abort(const Deadline& deadline);
 
   Status check_range(uint64_t offset_bytes, size_t size) const;
   size_t transfer_bytes_max() const;

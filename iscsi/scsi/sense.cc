@@ -1,5 +1,7 @@
 #include "iscsi/scsi/sense.h"
 
+#include <algorithm>
+#include <array>
 #include <cstdio>
 
 namespace holdfast::scsi {
@@ -11,6 +13,7 @@ enum SenseKey : uint8_t {
   illegal_request = 0x5,
   unit_attention = 0x6,
   data_protect = 0x7,
+  aborted_command = 0xb,
   miscompare = 0xe,
 };
 
@@ -72,7 +75,26 @@ bool shakes_reservation(const Completion& completion) {
           completion.sense_code == 0x2a04 || completion.sense_code == 0x2a05);
 }
 
+bool is_deferred(const Completion& completion) {
+  // Becoming ready, format, rebuild, recalculation, operation, long write, self-test, ALUA transition,
+  // spin-up, space allocation, start or stop, sanitize, configuration.
+  static constexpr std::array<uint16_t, 13> in_progress{
+      0x0401, 0x0404, 0x0405, 0x0406, 0x0407, 0x0408, 0x0409, 0x040a, 0x0411, 0x0414, 0x041a, 0x041b, 0x041d};
+  if (completion.status == status_busy || completion.status == status_task_set_full) return true;
+  return completion.status == status_check_condition && completion.sense_key == not_ready &&
+         std::ranges::count(in_progress, completion.sense_code) != 0;
+}
+
+bool is_interrupted(const Completion& completion) {
+  return completion.host_status != 0 || completion.status == status_task_aborted ||
+         (completion.status == status_check_condition && completion.sense_key == aborted_command);
+}
+
 Status judge(const Completion& completion, const std::string& command, const std::string& lun) {
+  if (completion.host_status != 0)
+    return fail(ErrorCode::connection_lost,
+                fmt::format("{} on LUN {} failed: the host adapter reported host status {}", command, lun,
+                            completion.host_status));
   Meaning meaning{};
   char detail[64] = "";
   switch (completion.status) {

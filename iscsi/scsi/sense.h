@@ -24,6 +24,11 @@ bool is_unit_attention(const Completion& completion);
 // preempted or released (2Ah 03h to 05h; SPC-4 annex D).
 bool shakes_reservation(const Completion& completion);
 
+// The target is busy or becoming ready, and did not execute the command. Linux retries these conditions.
+bool is_deferred(const Completion& completion);
+// The command was aborted, and may have been executed in part or in full. Linux retries these conditions.
+bool is_interrupted(const Completion& completion);
+
 // Ok for GOOD, else the error that names the LUN, the command and the sense.
 Status judge(const Completion& completion, const std::string& command, const std::string& lun);
 

@@ -23,6 +23,7 @@ struct Command {
   Direction direction = Direction::none;
   void* data = nullptr;  // `size` bytes; a Direction::out command only reads them
   size_t size = 0;
+  bool changes_nothing = false;  // for a command that is not Direction::in, but as safe to repeat
 };
 
 // What the target answered. Every answer is a Completion, also a refusal.
@@ -31,6 +32,7 @@ struct Completion {
   uint8_t sense_key = 0;    // valid with CHECK CONDITION
   uint16_t sense_code = 0;  // ASC << 8 | ASCQ
   size_t transferred = 0;
+  uint8_t host_status = 0;  // not 0: the host adapter interrupted the command, and the path still works
 };
 
 class Transport {

@@ -29,8 +29,9 @@ namespace {
 
 // Host status bytes of include/scsi/scsi_status.h, which user space does not get.
 constexpr unsigned host_no_connect = 0x01;
-constexpr unsigned host_bus_busy = 0x02;
 constexpr unsigned host_time_out = 0x03;
+// Bus busy, parity error, internal error, reset, soft error, immediate retry and requeue.
+constexpr std::array<unsigned, 7> host_interruptions{0x02, 0x06, 0x07, 0x08, 0x0b, 0x0c, 0x0d};
 constexpr unsigned driver_sense = 0x08;
 // Of the kernel's scsi/sg.h; the header of the C library is older.
 constexpr int reset_no_escalate = 0x100;
@@ -158,7 +159,11 @@ Result<Completion> SgTransport::execute(const Command& command, const Deadline& 
     }
     return out;
   }
-  if (io.host_status == host_no_connect || io.host_status == host_bus_busy)
+  if (std::ranges::count(host_interruptions, io.host_status) != 0) {
+    out.host_status = static_cast<uint8_t>(io.host_status);
+    return out;
+  }
+  if (io.host_status == host_no_connect)
     return lost(ErrorCode::connection_lost, command.name, "the path to the disk is down");
   if (io.host_status == host_time_out)
     return lost(ErrorCode::timeout, command.name, "no answer in time; it may have been executed");

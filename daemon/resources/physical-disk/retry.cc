@@ -8,13 +8,13 @@ namespace {
 
 constexpr Duration between = Duration::milliseconds(200);
 
-bool went_silent(ErrorCode code) {
+bool is_transient(ErrorCode code) {
   return code == ErrorCode::timeout || code == ErrorCode::connection_lost || code == ErrorCode::unreachable ||
-         code == ErrorCode::busy;
+         code == ErrorCode::busy || code == ErrorCode::io || code == ErrorCode::cancelled;
 }
 
 int likelihood(const Error& error) {
-  return error.code == ErrorCode::busy ? 2 : went_silent(error.code) ? 1 : 0;
+  return error.code == ErrorCode::busy ? 2 : is_transient(error.code) ? 1 : 0;
 }
 
 }  // namespace
@@ -44,8 +44,9 @@ Status take_patiently(const Attempt& attempt, Duration limit, const KeepWaiting&
   while (true) {
     const Status taken = attempt(until - uptime_now(), &answered);
     // A controller that takes over from the other one says that it is busy, for up to a minute.
-    const bool asks_to_wait = !taken && taken.error().code == ErrorCode::busy;
-    if (taken || (!asks_to_wait && (!answered || !went_silent(taken.error().code)))) return taken;
+    const bool asks_to_wait =
+        !taken && (taken.error().code == ErrorCode::busy || taken.error().code == ErrorCode::unit_attention);
+    if (taken || (!asks_to_wait && (!answered || !is_transient(taken.error().code)))) return taken;
     if (uptime_now() >= until) return taken;
     if (!keep_waiting()) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
     sleep_for(between);

@@ -15,8 +15,8 @@ namespace holdfast::disk {
 using Attempt = std::function<Status(Duration limit, bool* answered)>;
 
 // Tries again, for at most `limit`, as long as the disk says that it is busy, or answers and then goes
-// silent. `keep_waiting` is asked between attempts. Any other error is returned at once: a disk that never
-// answers may do so on another node.
+// silent or aborts a command. Each attempt must start by reading the reservation. `keep_waiting` is asked
+// between attempts. Any other error is returned at once: a disk that never answers may do so on another node.
 Status take_patiently(const Attempt& attempt, Duration limit, const KeepWaiting& keep_waiting);
 
 // Calls `drain` until it reports that this node has no pending write for the disk, for at most 10 s. The node
