@@ -318,6 +318,7 @@ void Conformance::read_holder(int node, Node& n, ReservationKey holder) {
   } else if (holder.is_none() && n.judged) {
     n.act = Step::reserve;
     n.commands = {enter, {Kind::reserve, own, {}}, {Kind::lun_reset, {}, {}}};
+    if (n.abort_known) n.commands.insert(n.commands.begin(), {Kind::lun_reset, {}, {}});
   } else if (!holder.is_none() && expected && here && holder == n.key) {
     n.act = Step::defend;
     n.commands = {{Kind::preempt, holder, holder, false}, {Kind::register_key, holder, own}};
@@ -385,6 +386,14 @@ void Conformance::ordered(int node, Node& n, const Op& op) {
     ordered_in_contest(node, n, op);
 }
 
+// The commands of Round::withdraw().
+bool Conformance::withdraws(int node, const Node& n, const Op& op) const {
+  if (op.kind == Kind::read_reservation || op.kind == Kind::lun_reset)
+    return n.abort_known && !n.key.is_none();
+  return op.kind == Kind::register_key && op.own == n.key &&
+         (op.other.is_none() || (n.abort_known && op.other == key_of(n, node, 0)));
+}
+
 void Conformance::ordered_in_contest(int node, Node& n, const Op& op) {
   auto wrong = [&](const char* wanted) {
     refuse(node,
@@ -396,7 +405,7 @@ void Conformance::ordered_in_contest(int node, Node& n, const Op& op) {
   switch (n.at) {
     case At::read_head:
       // Between two rounds patience may end: what was registered goes.
-      if (op.kind == Kind::register_key && op.own == n.key && op.other.is_none()) return;
+      if (withdraws(node, n, op)) return;
       if (!is_head(op)) wrong("read_head");
       return;
     case At::read_holder:
@@ -449,7 +458,7 @@ void Conformance::ordered_in_contest(int node, Node& n, const Op& op) {
     case At::must_lose:
       if (is_head(op))
         n.at = At::read_head;
-      else if (op.kind != Kind::register_key || op.own != n.key || !op.other.is_none())
+      else if (!withdraws(node, n, op))
         wrong("lost");
       return;
     case At::must_win:
@@ -519,12 +528,14 @@ void Conformance::done(int node, Node& n, const core::LunResult& result) {
     if (!(n.ready && sequence > n.durable && forge(Forgery::committed_early)))
       n.durable = std::max(n.durable, sequence);
   }
-  if (op.kind == Kind::register_key && op.other.is_none()) n.key = {};
+  if (op.kind == Kind::register_key && op.other.counter() == 0) n.key = {};
   if (n.at != At::idle && n.begun) advance(node, n, op, result);
 }
 
 void Conformance::advance(int node, Node& n, const Op& op, const core::LunResult& result) {
-  if (op.kind == Kind::register_key && op.other.is_none()) return;  // the outcome follows
+  // The outcome follows.
+  if (op.kind == Kind::register_key && op.other.counter() == 0) return;
+  if (n.at == At::read_head && (op.kind == Kind::read_reservation || op.kind == Kind::lun_reset)) return;
   const bool harmless = op.kind == Kind::open || op.kind == Kind::close || op.kind == Kind::read_keys ||
                         (op.kind == Kind::read && !is_head(op));
   if (harmless) return;
@@ -541,6 +552,11 @@ void Conformance::advance(int node, Node& n, const Op& op, const core::LunResult
       return read_holder(node, n, result.holder);
     case At::act: {
       const Command c = n.commands.front();
+      if (c.kind == Kind::lun_reset && result.code == ErrorCode::unsupported && n.abort_known &&
+          n.act != Step::reserve) {
+        n.commands = {{Kind::preempt, own, own}};  // storage without a reset
+        return;
+      }
       if (!result.ok() && c.must) {
         if (c.kind == Kind::register_key) n.key = {};
         return repeat();

@@ -138,6 +138,7 @@ class Conformance {
 
   void ordered(int node, Node& n, const Op& op);
   void ordered_idle(int node, Node& n, const Op& op);
+  bool withdraws(int node, const Node& n, const Op& op) const;
   void ordered_in_contest(int node, Node& n, const Op& op);
   void done(int node, Node& n, const core::LunResult& result);
   void advance(int node, Node& n, const Op& op, const core::LunResult& result);

@@ -20,6 +20,7 @@ class Author {
     plan_.world.kind.preempt_and_abort = random_.chance(50);
     plan_.world.kind.same_nexus = random_.chance(50);
     plan_.world.kind.persistent = random_.chance(50);
+    plan_.world.kind.has_reset = !plan_.world.kind.preempt_and_abort || seed % 3 != 0;
     n_ = plan_.world.nodes;
     if (n_ > 2 && random_.chance(20)) plan_.world.spares = 1;
     damages_ = random_.chance(8);

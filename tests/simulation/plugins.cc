@@ -142,6 +142,7 @@ class Disk final : public Simulated {
     luns_.push_back(std::make_unique<scsi::ScsiLun>(
         scsi::Attachment{}, make_transport(monitor_, machine().disk(*target_), "", true)));
     disk::Claim claim{own_, {context.victim_key()}, device, command_limit, nullptr};
+    claim.is_first_use = context.text("FirstStart") == "1";
     const auto attempt = [&](Duration, bool* answered) {
       claim.answered = std::make_shared<std::atomic<bool>>(false);
       disk::Taken paths;

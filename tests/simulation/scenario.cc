@@ -122,6 +122,8 @@ class Play {
         config_.seed = strtoull(value.c_str(), nullptr, 10);
       else if (name == "abort")
         config_.kind.preempt_and_abort = value == "1";
+      else if (name == "reset")
+        config_.reserves_by_itself = config_.kind.has_reset = value == "1";
       else if (name == "nexus")
         config_.kind.same_nexus = value == "same";
       else if (name == "memory")

@@ -47,6 +47,7 @@ World::World(const WorldConfig& config)
     checker_.broken("I3: the quorum was written to a data disk");
   };
   format_cluster(quorum_.target->lun, config.nodes - config.spares, config.networks, config.full_log);
+  if (!config.kind.has_reset) reserve_if_idle(*quorum_.target);  // as 'holdfast cluster create' does
   for (int d = 1; d <= config.disks; ++d) {
     auto disk =
         std::make_unique<Target>(time_, random_.next(), data_disk_bytes, config.kind, "600" + number(d));
@@ -102,7 +103,24 @@ void World::make_quorum(Quorum& quorum, uint64_t seed) {
   };
 }
 
+bool World::reserve_if_idle(Target& target) {
+  if (!target.lun.holder_key().is_none() || !target.lun.flying().empty()) return false;
+  const bool quorum = &target == quorum_.target.get() || &target == second_quorum_.target.get();
+  target.lun.reserve_idle(ReservationKey::make(cluster_tag("c1"), 0, NodeId{1}),
+                          quorum ? scsi::ReservationType::write_exclusive
+                                 : scsi::ReservationType::write_exclusive_registrants_only);
+  return true;
+}
+
 void World::tick() {
+  // On storage without a reset, the administrator reserves each LUN that has lost its reservation.
+  if (!config_.kind.has_reset && (config_.reserves_by_itself || healed_) &&
+      random_.below(stale_after_ticks) == 0) {
+    reserve_if_idle(*quorum_.target);
+    reserve_if_idle(*second_quorum_.target);
+    for (auto& disk : disks_)
+      if (disk->boots() > 0) reserve_if_idle(*disk);
+  }
   network_->tick();
   if (random_.below(stale_after_ticks) == 0) {
     quorum_.target->remember();
@@ -567,7 +585,7 @@ bool World::act_on_disk(const std::string& verb, std::istream& words) {
   }
   static const std::set<std::string> verbs = {"freeze",   "remember",   "restart-target", "lun-cut",
                                               "lun-mend", "path-cut",   "path-mend",      "lun-faults",
-                                              "damage",   "lose-reset", "stall-writes"};
+                                              "damage",   "lose-reset", "stall-writes",   "reserve"};
   if (!verbs.count(verb)) return false;
   std::string name;
   words >> name;
@@ -579,6 +597,8 @@ bool World::act_on_disk(const std::string& verb, std::istream& words) {
     if (t->frozen()) return false;
     t->freeze();
     time_.after(Duration::milliseconds(ms), [t] { t->thaw(); });
+  } else if (verb == "reserve") {  // TARGET: the administrator runs 'holdfast disk reserve'
+    return reserve_if_idle(*t);
   } else if (verb == "remember") {  // TARGET: with this memory it comes back from a stale restart
     t->remember(true);
   } else if (verb == "restart-target") {  // TARGET kept|forgotten|stale [writes]: what is in flight survives
@@ -800,6 +820,7 @@ bool World::act_as_administrator(const std::string& verb, std::istream& words) {
 
 void World::heal() {
   act("heal-network");
+  healed_ = true;
   for (const std::string name : {"quorum-1", "quorum-2", "1", "2", "3", "4"})
     if (Target* t = target(name)) {
       t->thaw();

@@ -30,7 +30,8 @@ struct WorldConfig {
   bool full_log = false;                      // on the quorum LUN, in the beginning
   int bulk_items = core::bulk_items_default;  // of a transaction that takes a step for each stage
   bool gates = false;                         // the kernels have write gates
-  bool kernel_quorum = false;                 // the quorum LUN is a disk of the kernels, not one of libiscsi
+  bool reserves_by_itself = true;  // the administrator runs 'holdfast disk reserve' without a scripted step
+  bool kernel_quorum = false;      // the quorum LUN is a disk of the kernels, not one of libiscsi
   int quorum_paths = 1;
   bool administrator = false;  // see administrator.h
   bool keep_log = false;
@@ -151,8 +152,11 @@ class World final : private Witness, private Dependencies, private ServiceObserv
   void try_something(int node, Random& random);
   const core::Core* wisest() const;
   void tick();
+  // Plays 'holdfast disk reserve' by an administrator who waits until no write is in flight.
+  bool reserve_if_idle(Target& target);
 
   const WorldConfig config_;
+  bool healed_ = false;
   Scheduler time_;
   Random random_;
   Checker checker_;

@@ -175,8 +175,12 @@ Task<Status> QuorumReplacement::simple(LunOp::Kind kind, ReservationKey own, Res
   op.kind = kind;
   op.own = own;
   op.other = other;
+  op.abort = kind == LunOp::Kind::preempt && parts_.successor.preempt_and_abort;
   op.deadline = lun_command_max;
   auto result = co_await parts_.successor.run(std::move(op));
+  if (kind == LunOp::Kind::lun_reset && result.code == ErrorCode::unsupported)
+    co_return fail(result.code, "the new LUN has no LUN reset", 0,
+                   "Test it with: holdfast disk probe --exercise DEVICE");
   if (!result.ok()) co_return trouble("the new LUN cannot be reserved", result);
   co_return Status{};
 }
@@ -203,6 +207,18 @@ Task<Status> QuorumReplacement::take(ReservationKey own) {
     co_return fail(ErrorCode::busy, fmt::format("the new LUN is reserved by key {}. If no host uses it any "
                                                 "more, run: holdfast disk release --force DEVICE",
                                                 to_string(*held)));
+  const auto needs_abort = [this](const Status& reset) {
+    return !reset && reset.error().code == ErrorCode::unsupported && parts_.successor.preempt_and_abort;
+  };
+  // PREEMPT AND ABORT cannot end the writes of a nexus that has lost its registration.
+  if (held->is_none() && parts_.successor.preempt_and_abort) {
+    const Status reset = co_await simple(LunOp::Kind::lun_reset);
+    if (needs_abort(reset))
+      co_return fail(ErrorCode::unsupported,
+                     "the new LUN is not reserved, and has no LUN reset to stop earlier writes", 0,
+                     "When no host writes to it, run: holdfast disk reserve --quorum DEVICE");
+    if (!reset) co_return reset;
+  }
   Status ok = co_await simple(LunOp::Kind::register_ignore, own);
   if (!ok) co_return ok;
   // The outcome is read back below. The reset aborts writes in flight.
@@ -211,6 +227,7 @@ Task<Status> QuorumReplacement::take(ReservationKey own) {
   else
     co_await simple(LunOp::Kind::preempt, own, *held);
   ok = co_await simple(LunOp::Kind::lun_reset);
+  if (needs_abort(ok) && !held->is_none()) ok = co_await simple(LunOp::Kind::preempt, own, own);
   if (!ok) co_return ok;
   auto now = co_await holder();
   if (!now) co_return fail(now.error());

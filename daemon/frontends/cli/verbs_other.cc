@@ -40,7 +40,7 @@ void add_other_verbs(CLI::App* root, Registry& r) {
   v->add_option("--from", rebuild->from, "Use this backup file instead of the replica");
   v->add_flag("--force", rebuild->force, "Overwrite the device even if it does not belong to this cluster");
 
-  CLI::App* disk = r.noun(root, "disk", "Probe, grow, release and dismount shared disks");
+  CLI::App* disk = r.noun(root, "disk", "Probe, grow, reserve, release and dismount shared disks");
   auto probe = std::make_shared<ProbeOptions>();
   v = r.verb(disk, "probe", "Check whether disks are suitable, and show their contents",
              "  holdfast disk probe /dev/disk/by-id/wwn-0x6001405…\n"
@@ -51,7 +51,7 @@ void add_other_verbs(CLI::App* root, Registry& r) {
   v->add_option("--initiator", probe->initiator,
                 "Use this iSCSI initiator name. Default: the configured name");
   v->add_flag("--exercise", probe->exercise,
-              "Test reservations with temporary keys. The disk must have no registered keys");
+              "Test all commands that a cluster needs, over every path. The disk must be empty and unused");
 
   auto release = std::make_shared<ReleaseOptions>();
   v = r.verb(disk, "release", "Remove the reservation of a disk that no resource uses any more",
@@ -62,6 +62,16 @@ void add_other_verbs(CLI::App* root, Registry& r) {
                 "Use this iSCSI initiator name. Default: the configured name");
   v->add_flag("--force", release->force,
               "Release the disk even if another cluster reserved it, or if holdfastd does not answer");
+
+  auto reserve = std::make_shared<ReserveOptions>();
+  v = r.verb(disk, "reserve",
+             "Reserve a disk again after storage without a LUN reset has lost its reservations",
+             "  holdfast disk reserve /dev/disk/by-id/wwn-0x6001405…", reserve, disk_reserve);
+  r.here(v);
+  v->add_option("DEVICE", reserve->device, "/dev/… or iscsi://…")->required();
+  v->add_option("--initiator", reserve->initiator,
+                "Use this iSCSI initiator name. Default: the configured name");
+  v->add_flag("--quorum", reserve->quorum, "Reserve an empty disk for 'holdfast quorum replace'");
 
   auto grow = std::make_shared<GrowOptions>();
   v = r.verb(disk, "grow", "Grow an online disk and its file system after the LUN was enlarged",

@@ -1,6 +1,7 @@
 #include "model/state/parameters.h"
 
 #include "model/database/paths.h"
+#include "model/properties/fields.h"
 #include "model/state/storage_stack.h"
 
 namespace holdfast::core {
@@ -21,6 +22,14 @@ void add_parameters(const Tree& tree, const std::string& resource, monitor::Orde
     else
       p->set_value(display(value));
   }
+}
+
+void add_first_start(const Tree& tree, const std::string& resource, monitor::Order* order) {
+  const Tree::Key& key = tree.key(resource_path(resource));
+  if (key.get(resource::Type) != physical_disk::type_name || key.find(resource::OnlineMs) != nullptr) return;
+  auto* first = order->add_parameters();
+  first->set_name("FirstStart");
+  first->set_value("1");
 }
 
 }  // namespace holdfast::core

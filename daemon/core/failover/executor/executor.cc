@@ -12,6 +12,7 @@
 #include "model/state/disks.h"
 #include "model/state/group_state.h"
 #include "model/state/left.h"
+#include "model/state/parameters.h"
 #include "model/state/storage_stack.h"
 
 namespace holdfast::core {
@@ -444,6 +445,7 @@ void Executor::send(const std::string& name, Local& local, monitor::Order::Actio
       local.handed_over = order.handed_over();
       local.ordered_at = now;
       local.context = context_hash(order);
+      add_first_start(host_.database(), name, &order);  // after the hash, because it must cause no refresh
       local.settings = failover::start_settings(host_.database(), name);
       local.claim = failover::claim_of(host_.database(), name).object;
       break;

@@ -242,6 +242,11 @@ struct ReleaseOptions {
   bool force = false;
 };
 int disk_release(Context&, const ReleaseOptions&);
+struct ReserveOptions {
+  std::string device, initiator;
+  bool quorum = false;
+};
+int disk_reserve(Context&, const ReserveOptions&);
 struct GrowOptions {
   std::string resource;
 };
