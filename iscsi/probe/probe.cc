@@ -1,16 +1,15 @@
 #include "iscsi/probe/probe.h"
 
 #include <algorithm>
+#include <set>
+
 #include "iscsi/scsi/deadline.h"
 
 namespace holdfast::scsi {
 namespace {
 
 constexpr uint64_t quorum_bytes_min = 32 * 1024 * 1024;  // quorum_lun_bytes_min of the log layout
-// Tag 0 belongs to no cluster (ids.h), so these collide with nobody.
-constexpr ReservationKey scratch_key{0x0000'5d1e'77aa'0003};
-constexpr ReservationKey second_scratch_key{0x0000'5d1e'77aa'0004};
-constexpr ReservationKey absent_key{0x0000'5d1e'77aa'0005};
+constexpr uint16_t probe_tag = 0;                        // no cluster has this tag (ids.h)
 
 void judge_common(const ProbeReport& report, ReservationType type, Verdict& out) {
   const Capabilities& c = report.capabilities;
@@ -27,6 +26,13 @@ void judge_common(const ProbeReport& report, ReservationType type, Verdict& out)
   for (const ExerciseStep& step : report.exercise)
     if (!step.passed)
       out.reasons.push_back(fmt::format("the exercise failed at \"{}\": {}", step.name, step.detail));
+  for (const std::string& path : report.unshared_paths)
+    out.reasons.push_back(
+        fmt::format("path {} does not share reservations with path {}", path, report.paths.front()));
+  if (report.lacks_reset)
+    out.warnings.emplace_back(
+        "the storage has no LUN reset. If it loses its reservations, you must run: holdfast disk reserve "
+        "DEVICE");
 }
 
 Verdict validate_quorum(const ProbeReport& report) {
@@ -62,61 +68,50 @@ Verdict judge_data_disk(const ProbeReport& report) {
   return out;
 }
 
-struct Exercise {
-  Lun& lun;
-  const Deadline& deadline;
-  std::vector<ExerciseStep>& steps;
+// Returns true if `other` shows other registrations, while those of `first` do not change.
+Result<bool> differs(Lun& first, Lun& other, Duration limit) {
+  const Deadline deadline(limit);
+  if (!other.is_open()) RETURN_IF_ERROR(other.open(deadline.left()));
+  HOLDFAST_TRY(const auto before, first.read_keys(deadline.left()));
+  HOLDFAST_TRY(const auto there, other.read_keys(deadline.left()));
+  HOLDFAST_TRY(const auto after, first.read_keys(deadline.left()));
+  return before.generation == after.generation &&
+         std::set(before.keys.begin(), before.keys.end()) != std::set(there.keys.begin(), there.keys.end());
+}
 
-  bool step(const char* name, const Status& result) {
-    steps.push_back({name, result.has_value(), result ? "" : result.error().text()});
-    return result.has_value();
-  }
-  bool holder_is(const char* name, ReservationKey key, ReservationType type) {
-    auto seen = lun.read_reservation(deadline.left());
-    if (!seen) return step(name, fail(seen.error()));
-    if (seen->key == key && seen->type == type) return step(name, {});
-    return step(
-        name, fail(ErrorCode::conflict, fmt::format("the target shows key {}, type {}", to_string(seen->key),
-                                                    std::string(to_string(seen->type)))));
-  }
-  bool run_type(ReservationType type) {
-    return step("register", lun.register_ignore(scratch_key, deadline.left())) &&
-           step("reserve", lun.reserve(scratch_key, type, deadline.left())) &&
-           holder_is("the holder is shown", scratch_key, type) &&
-           step("change the key while holding",
-                lun.register_key(scratch_key, second_scratch_key, deadline.left())) &&
-           holder_is("the holder follows the key", second_scratch_key, type) &&
-           refused("a stale key is refused", lun.register_key(scratch_key, absent_key, deadline.left())) &&
-           refused("preempting an absent key is refused",
-                   lun.preempt(second_scratch_key, absent_key, type, false, deadline.left())) &&
-           step("preempt",
-                lun.preempt(second_scratch_key, second_scratch_key, type, false, deadline.left())) &&
-           step("release", lun.release(second_scratch_key, type, deadline.left())) &&
-           step("unregister", lun.register_key(second_scratch_key, {}, deadline.left()));
-  }
-  bool refused(const char* name, const Status& result) {
-    if (!result && result.error().code == ErrorCode::conflict) return step(name, {});
-    return step(name, result ? fail(ErrorCode::conflict, "the target accepted the command") : result);
-  }
-};
-
-void run_exercise(Lun& lun, const Deadline& deadline, ProbeReport& report) {
-  Exercise exercise{lun, deadline, report.exercise};
-  if (!report.registered.keys.empty() || report.reservation.held()) {
-    exercise.step("nobody is registered",
-                  fail(ErrorCode::busy, "the test would disturb the current user of the LUN"));
-    return;
-  }
-  bool passed = exercise.run_type(ReservationType::write_exclusive) &&
-                exercise.run_type(ReservationType::write_exclusive_registrants_only);
-  // Leave nothing behind; what fails here is visible in the next probe.
-  if (!passed && lun.is_open() && lun.register_ignore(scratch_key, deadline.left())) {
-    if (lun.clear(scratch_key, deadline.left())) return;
-    exercise.step("clean up", fail(ErrorCode::io, "temporary keys may still be registered"));
+void compare_paths(const std::vector<ProbePath>& paths, Duration limit, ProbeReport& report) {
+  for (size_t i = 1; i < paths.size(); ++i) {
+    const auto different = differs(*paths.front().lun, *paths[i].lun, limit);
+    if (!different)
+      report.not_tested.push_back(fmt::format("path {}: {}", paths[i].name, different.error().message));
+    else if (*different)
+      report.unshared_paths.push_back(paths[i].name);
   }
 }
 
-Status examine(Lun& lun, const Deadline& deadline, const ProbeOptions& options, ProbeReport& report) {
+void run_exercise(const std::vector<ProbePath>& paths, const ProbeOptions& options, ProbeReport& report) {
+  const bool registered = !report.registered.keys.empty() || report.reservation.held();
+  if (options.exercise && registered)
+    report.exercise.push_back({"nobody is registered", false,
+                               "the test would disturb the current user of the LUN", paths.front().name});
+  if (options.exercise && !registered && report.contents.empty()) {
+    CommandTest test = test_commands(paths, report.capabilities, probe_tag, options.deadline);
+    report.exercise = std::move(test.steps);
+    report.lacks_reset = test.lacks_reset;
+  } else {
+    const char* remedy = registered || !report.contents.empty()
+                             ? "Run --exercise on an unused LUN of the same array"
+                             : "Add --exercise";
+    report.not_tested.push_back(fmt::format("register, reserve, preempt, LUN reset and write. {}", remedy));
+    if (paths.size() > 1 && !registered)
+      report.not_tested.push_back(fmt::format("whether all paths share reservations. {}", remedy));
+  }
+  report.not_tested.emplace_back(
+      "whether the writes of another node are refused. Run on an unused LUN: holdfast cluster check --disk "
+      "DEVICE");
+}
+
+Status examine(Lun& lun, const Deadline& deadline, ProbeReport& report) {
   report.size_bytes = lun.size_bytes();
   HOLDFAST_TRY(report.capabilities, lun.capabilities(deadline.left()));
   if (report.capabilities.persistent_reservations) {
@@ -127,20 +122,28 @@ Status examine(Lun& lun, const Deadline& deadline, const ProbeOptions& options, 
     }
   }
   HOLDFAST_TRY(report.contents, read_contents(lun, deadline.left()));
-  if (options.exercise && report.capabilities.persistent_reservations) run_exercise(lun, deadline, report);
   return {};
 }
 
 }  // namespace
 
 ProbeReport probe(Lun& lun, const ProbeOptions& options) {
+  return probe({{"", &lun}}, options);
+}
+
+ProbeReport probe(const std::vector<ProbePath>& paths, const ProbeOptions& options) {
   ProbeReport report;
+  for (const ProbePath& path : paths) report.paths.push_back(path.name);
   Deadline deadline(options.deadline);
-  if (Status done = examine(lun, deadline, options, report); !done) {
+  if (Status done = examine(*paths.front().lun, deadline, report); !done) {
     report.error = done.error();
     report.quorum.reasons.push_back(report.error->text());
     report.data_disk.reasons.push_back(report.error->text());
     return report;
+  }
+  if (report.capabilities.persistent_reservations) {
+    compare_paths(paths, options.deadline, report);
+    run_exercise(paths, options, report);
   }
   report.quorum = validate_quorum(report);
   report.data_disk = judge_data_disk(report);

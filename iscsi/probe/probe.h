@@ -7,13 +7,14 @@
 #include <vector>
 
 #include "iscsi/block/signatures.h"
+#include "iscsi/probe/exercise.h"
 #include "iscsi/scsi/lun.h"
 
 namespace holdfast::scsi {
 
 struct ProbeOptions {
-  Duration deadline = Duration::seconds(10);  // for the whole probe
-  // Registers, reserves, preempts and releases with scratch keys. Refused when anybody is registered.
+  Duration deadline = Duration::seconds(10);  // for reading one path, and for each command of the exercise
+  // Runs test_commands() if the LUN has neither registrations nor content.
   bool exercise = false;
 };
 
@@ -21,12 +22,6 @@ struct Verdict {
   bool suitable = false;
   std::vector<std::string> reasons;   // why not
   std::vector<std::string> warnings;  // what to know although it is suitable
-};
-
-struct ExerciseStep {
-  std::string name;
-  bool passed = false;
-  std::string detail;  // the error when it did not
 };
 
 struct ProbeReport {
@@ -37,11 +32,17 @@ struct ProbeReport {
   Reservation reservation;
   std::vector<FullStatusEntry> full_status;
   std::vector<Content> contents;
+  std::vector<std::string> paths;
+  std::vector<std::string> unshared_paths;  // These show other registrations than the first path.
   std::vector<ExerciseStep> exercise;
+  bool lacks_reset = false;             // known only after an exercise
+  std::vector<std::string> not_tested;  // what the cluster needs, and this probe did not try
   Verdict quorum;
   Verdict data_disk;
 };
 
+// The first path must be open and active. The others are opened as needed.
+ProbeReport probe(const std::vector<ProbePath>& paths, const ProbeOptions& options);
 // `lun` must be open.
 ProbeReport probe(Lun& lun, const ProbeOptions& options = {});
 

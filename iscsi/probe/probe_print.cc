@@ -71,8 +71,14 @@ std::string to_text(const ProbeReport& report) {
   out += std::string("compare and write: ") + yes_no(c.compare_and_write) + "\n";
   if (report.contents.empty() && !report.error) out += "content: none (both ends are zero)\n";
   for (const Content& content : report.contents) out += "content: " + content.text() + "\n";
-  for (const ExerciseStep& step : report.exercise)
+  const std::string* path = nullptr;
+  for (const ExerciseStep& step : report.exercise) {
+    if (report.paths.size() > 1 && (path == nullptr || *path != step.path))
+      out += "path: " + step.path + "\n";
+    path = &step.path;
     out += "exercise: " + step.name + ": " + (step.passed ? "passed" : "FAILED: " + step.detail) + "\n";
+  }
+  for (const std::string& item : report.not_tested) out += "not tested: " + item + "\n";
   print_verdict(out, "can carry a quorum", report.quorum);
   print_verdict(out, "can be a data disk", report.data_disk);
   return out;
@@ -121,7 +127,10 @@ std::string to_json(const ProbeReport& report) {
                                {"offset_bytes", content.offset_bytes}});
   out["exercise"] = json::array();
   for (const ExerciseStep& step : report.exercise)
-    out["exercise"].push_back({{"name", step.name}, {"passed", step.passed}, {"detail", step.detail}});
+    out["exercise"].push_back(
+        {{"name", step.name}, {"passed", step.passed}, {"detail", step.detail}, {"path", step.path}});
+  out["paths"] = report.paths;
+  out["not_tested"] = report.not_tested;
   out["error"] = report.error ? json(report.error->text()) : json(nullptr);
   // Names come from the target; whatever is not UTF-8 must not make the report fail.
   return out.dump(2, ' ', false, json::error_handler_t::replace);

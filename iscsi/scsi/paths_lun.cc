@@ -69,6 +69,16 @@ std::vector<PathState> PathBoard::read() const {
   return states_;
 }
 
+void PathBoard::note_holder(ReservationKey key) {
+  const std::lock_guard lock(mutex_);
+  holder_ = {key, now()};
+}
+
+PathBoard::Holder PathBoard::holder() const {
+  const std::lock_guard lock(mutex_);
+  return holder_;
+}
+
 template <typename T>
 T PathsLun::watched(T result) {
   if (!result && lun_ && !lun_->is_open() && !path_.empty()) {
@@ -153,7 +163,10 @@ Result<RegisteredKeys> PathsLun::read_keys(Duration limit) {
   return lun_ ? watched(lun_->read_keys(limit)) : closed();
 }
 Result<Reservation> PathsLun::read_reservation(Duration limit) {
-  return lun_ ? watched(lun_->read_reservation(limit)) : closed();
+  if (!lun_) return closed();
+  auto held = watched(lun_->read_reservation(limit));
+  if (held) board_->note_holder(held->key);
+  return held;
 }
 Result<std::vector<FullStatusEntry>> PathsLun::read_full_status(Duration limit) {
   return lun_ ? watched(lun_->read_full_status(limit)) : closed();

@@ -31,6 +31,13 @@ class PathBoard {
   void use(const std::string& path);  // empty: none
   void report(const std::string& path, const std::string& error);
   std::vector<PathState> read() const;
+  // The holder that the path in use showed last, and when.
+  struct Holder {
+    ReservationKey key;
+    Instant seen_at;
+  };
+  void note_holder(ReservationKey key);
+  Holder holder() const;
   // Looks for new ones; returns those that nobody uses.
   std::vector<Attachment> look_around();
 
@@ -39,6 +46,7 @@ class PathBoard {
   mutable std::mutex mutex_;
   std::vector<PathState> states_;
   FindPaths find_;
+  Holder holder_;
 };
 
 class PathsLun : public Lun {

@@ -1,4 +1,5 @@
-// LOGICAL UNIT RESET for those who have to go on with the unit at once.
+// LOGICAL UNIT RESET for callers that continue with the unit at once, and its substitute on storage without a
+// reset (docs/internals/protocols/reservations.md, "Storage without a reset").
 #pragma once
 
 #include "iscsi/scsi/lun.h"
@@ -14,5 +15,13 @@ Status come_back(Lun& lun, Duration limit);
 // that the reset has ended and whose answer arrives all the same; it logs in again within seconds, as the
 // same nexus.
 Status reset_and_come_back(Lun& lun, Duration limit);
+
+// Like reset_and_come_back(), but returns false if the storage has no reset and PREEMPT AND ABORT can be used
+// instead. Errors: unsupported if the storage has neither.
+Result<bool> reset_if_possible(Lun& lun, const Capabilities& can, Duration limit);
+
+// Reserves an unreserved LUN with `key`. The caller must know that no host has a write in flight, because
+// storage without a reset cannot end such a write. Errors: conflict if the LUN is reserved.
+Status reserve_idle(Lun& lun, ReservationKey key, ReservationType type, Duration limit);
 
 }  // namespace holdfast::scsi

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "iscsi/probe/probe.h"
+#include "iscsi/tests/altered_transport.h"
 #include "iscsi/tests/conformance_fixture.h"
 
 namespace holdfast::scsi {
@@ -145,6 +146,60 @@ TEST_F(ProbeTest, ExerciseLeavesUsedLunsAlone) {
   ProbeReport report = probe(*lun, options);
   EXPECT_FALSE(report.quorum.suitable);
   EXPECT_EQ(owner->read_keys(soon).value().keys, std::vector<ReservationKey>{key_of(1, 2)});
+}
+
+TEST_F(ProbeTest, OnlyReadsWithoutTheExerciseOrWithContent) {
+  Alterations how;
+  const auto lun = make_altered_lun(attach(url(), 1), how);
+  ASSERT_OK(lun->open(soon));
+  for (const bool exercise : {false, true}) {
+    const ProbeReport report = probe(*lun, {.exercise = exercise});
+    EXPECT_TRUE(report.exercise.empty());
+    EXPECT_NE(to_text(report).find("not tested: register, reserve, preempt, LUN reset"), std::string::npos);
+    put(70000, "data");
+  }
+  EXPECT_TRUE(
+      std::ranges::none_of(how.executed, [](const auto& one) { return one.direction == Direction::out; }));
+}
+
+TEST_F(ProbeTest, StorageNeedsAResetOrAnAbort) {
+  for (const bool has_abort : {false, true}) {
+    Alterations how{.has_reset = false, .has_abort = has_abort};
+    const auto lun = make_altered_lun(attach(url(), 1), how);
+    ASSERT_OK(lun->open(soon));
+    const ProbeReport report = probe(*lun, {.exercise = true});
+    EXPECT_EQ(report.quorum.suitable, has_abort) << to_text(report);
+    EXPECT_EQ(report.data_disk.suitable, has_abort) << to_text(report);
+    EXPECT_EQ(report.lacks_reset, has_abort);
+    EXPECT_TRUE(lun->read_keys(soon).value().keys.empty());
+  }
+}
+
+TEST_F(ProbeTest, EveryPathMustWrite) {
+  Alterations read_only;
+  const auto first = connect(1), second = make_altered_lun(attach(url(), 2), read_only);
+  const std::vector<ProbePath> paths{{"a", first.get()}, {"b", second.get()}};
+  EXPECT_TRUE(probe(paths, {.exercise = true}).quorum.suitable);
+  read_only.before = [](const Command& command) {
+    return command.cdb[0] == 0x8a ? std::optional(Completion{2, 0x7, 0x2700}) : std::nullopt;
+  };
+  const ProbeReport report = probe(paths, {.exercise = true});
+  EXPECT_FALSE(report.quorum.suitable);
+  EXPECT_EQ(report.exercise.back().path, "b");
+  EXPECT_TRUE(first->read_keys(soon).value().keys.empty());
+}
+
+TEST_F(ProbeTest, FindsGatewaysWithSeparateReservations) {
+  const TgtdTarget other;
+  const auto first = connect(1), second = make_lun(attach(other.url(), 1));
+  const std::vector<ProbePath> paths{{"a", first.get()}, {"b", second.get()}};
+  EXPECT_NE(to_text(probe(paths, {})).find("not tested: whether all paths share"), std::string::npos);
+  EXPECT_FALSE(probe(paths, {.exercise = true}).quorum.suitable);
+  EXPECT_FAILS(ErrorCode::unsupported, check_shared_reservations(paths, key_of(0, 1), soon));
+  EXPECT_TRUE(first->read_keys(soon).value().keys.empty());
+  // Reading is enough on a LUN that is in use.
+  ASSERT_OK(first->register_ignore(key_of(1, 1), soon));
+  EXPECT_EQ(probe(paths, {}).unshared_paths, std::vector<std::string>{"b"});
 }
 
 }  // namespace

@@ -92,7 +92,29 @@ inline tell_attention(n) {
   :: else
   fi
 }
+#ifdef NO_RESET
+inline lun_reset() { skip }
+#else
 inline lun_reset() { tell_attention(0); tell_attention(1); tell_attention(2) }
+#endif
+
+/* PREEMPT AND ABORT of the holder's key. Only the holder's nexus can have a write in flight, unless the target forgot it. */
+inline abort_holder() {
+#ifdef NO_RESET
+  e_ = KEY_NODE(holder);
+  if
+  :: e_ != NOBODY -> tell_attention(e_)
+  :: else
+  fi;
+  if
+  :: late_epoch != 0 && OWNER(late_view) == e_ -> NOTHING_LATE
+  :: else
+  fi;
+  e_ = 0
+#else
+  skip
+#endif
+}
 
 /* Registering over a nexus that holds the reservation changes the key that holds. */
 inline register_own() {
@@ -111,12 +133,17 @@ inline perform() {
   :: at[me].act == OWN -> STEP(own_key)
     register_own();
     if
-    :: holder == KEY(at[me].own_epoch, me) -> hold(holder)  /* a dead twin gives it to this nexus */
+    :: holder == KEY(at[me].own_epoch, me) ->
+#ifndef M_NO_OWN_ABORT
+      abort_holder();
+#endif
+      hold(holder)  /* a dead twin gives it to this nexus */
     :: else
     fi;
     lun_reset();
     ok = 1
   :: at[me].act == RESERVE -> STEP(reserve)
+#if !defined(NO_RESET) || defined(M_RESERVE_ANYWAY)
     register_own();
     if
     :: holder == 0 -> hold(KEY(at[me].own_epoch, me))
@@ -126,6 +153,9 @@ inline perform() {
     :: MY_NEXUS_HOLDS -> lun_reset(); ok = 1
     :: else
     fi
+#else
+    skip
+#endif
   :: at[me].act == DEFEND -> STEP(defend)
     if
     :: i && MY_NEXUS_HOLDS && holder == at[me].victim -> hold(KEY(at[me].own_epoch, me)); ok = 1
@@ -135,6 +165,7 @@ inline perform() {
     register_own();
     if
     :: holder == at[me].victim ->
+      abort_holder();
       hold(KEY(at[me].own_epoch, me));
       lun_reset();  /* the abort, or the reset, tells the victim as well */
       ok = 1
@@ -221,7 +252,7 @@ inline declare_won() {
 inline lose_contest(key) {
   STEP(lost)
   if
-  :: BIT(session, me) && MY_NEXUS_HOLDS -> unreserve()
+  :: BIT(session, me) && MY_NEXUS_HOLDS -> withdraw()
   :: else
   fi;
   OFF(session, me);

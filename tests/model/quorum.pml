@@ -40,6 +40,14 @@
 #define NOTHING_LATE skip
 #endif
 
+/* NO_RESET, with LATE and without STALES: the storage has PREEMPT AND ABORT, but no reset. A late write ends only when the
+   key of its nexus is preempted. It survives a change of that key, and a target that forgets its reservations. */
+#ifdef NO_RESET
+#define RESET_ENDS_LATE skip
+#else
+#define RESET_ENDS_LATE NOTHING_LATE
+#endif
+
 #define ANY 99        /* as many as you like: no count is kept */
 
 #include "state.pml"
@@ -146,7 +154,7 @@ end:
     :: BIT(session, me) ->
       SPEND(lost, LOST);
       if
-      :: MY_NEXUS_HOLDS -> unreserve()
+      :: MY_NEXUS_HOLDS -> withdraw()
       :: else
       fi;
       OFF(session, me)

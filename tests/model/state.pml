@@ -8,7 +8,8 @@
 
 /* A key is epoch and node; 0 is none. */
 #define KEY(e, n) (((e) << 2) | (n))
-#define KEY_EPOCH(k) ((k) >> 2)
+#define IDLE_KEY(n) KEY(7, n)  /* epoch 0, which differs from none */
+#define KEY_EPOCH(k) (((k) >> 2) % 7)
 #define KEY_NODE(k) ((k) & 3)
 /* A view without its epoch: members, the life of each (a bit), owner. */
 #define VIEW(set, lives, owner) ((set) | ((lives) << 3) | ((owner) << 6))
@@ -134,13 +135,21 @@ byte ok, nominee_;
 inline hold(k) {
   holder = k;
   holder_lives = 1;
-  NOTHING_LATE;
+  RESET_ENDS_LATE;
 #if STALES
   images = images | (1 << (3 * (KEY_EPOCH(k) - 1) + KEY_NODE(k)));
 #endif
 }
 /* Without a holder nothing is left of it. */
-inline unreserve() { holder = 0; holder_lives = 0; NOTHING_LATE; }
+inline unreserve() { holder = 0; holder_lives = 0; RESET_ENDS_LATE; }
+/* The holder's nexus has not won. Without a reset, it keeps the LUN reserved under an idle key. */
+inline withdraw() {
+#ifdef NO_RESET
+  holder = IDLE_KEY(me)
+#else
+  unreserve()
+#endif
+}
 
 inline lose_session(n) {
   OFF(session, n);

@@ -38,6 +38,10 @@ end:
 #if FORGETS
   :: d_step { LEFT(forgets, FORGETS) -> SPEND(forgets, FORGETS); sessions_end(); unreserve() }
 #endif
+#ifdef NO_RESET
+  /* holdfast disk reserve, by an administrator who has waited for the writes in flight */
+  :: d_step { holder == 0 && late_epoch == 0 -> holder = IDLE_KEY(NOBODY) }
+#endif
 #if STALES
   IMAGE(0) IMAGE(1) IMAGE(2) IMAGE(3) IMAGE(4) IMAGE(5) IMAGE(6) IMAGE(7) IMAGE(8) IMAGE(9) IMAGE(10) IMAGE(11)
 #endif

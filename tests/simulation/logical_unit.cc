@@ -270,8 +270,12 @@ Answer LogicalUnit::preempt(Nexus nexus, ReservationKey victim, ReservationType 
   ++generation_;
   const bool takes =
       type_ != ReservationType::none && std::find(found.begin(), found.end(), holder_) != found.end();
-  for (Nexus other : found)
-    if (other != nexus) drop(other, abort);
+  for (Nexus other : found) {
+    if (other != nexus)
+      drop(other, abort);
+    else if (abort && !kind_.has_reset)
+      std::erase_if(flying_, [&](const auto& write) { return write.second.nexus == nexus; });
+  }
   if (takes) {
     if (holder_ != nexus) owes_reset_ = abort ? 0 : nexus;
     holder_ = nexus;
@@ -338,6 +342,14 @@ void LogicalUnit::give_away() {
   holder_ = 0;
   type_ = ReservationType::none;
   keys_.clear();
+}
+
+void LogicalUnit::reserve_idle(ReservationKey key, ReservationType type) {
+  constexpr Nexus command_line = 1'000'000;
+  if (type_ != ReservationType::none) return;
+  enroll(command_line, key);
+  holder_ = command_line;
+  type_ = type;
 }
 
 void LogicalUnit::restart(const Image* image, bool writes_survive) {

@@ -30,6 +30,9 @@ struct TargetKind {
   bool same_nexus = true;  // a session that comes back with its ISID is the same nexus; else the old one is a
                            // dead twin that stays registered
   bool persistent = false;  // APTPL: reservations survive a restart
+  // False: the host adapter has no LUN reset. PREEMPT AND ABORT of the sender's own key then also aborts the
+  // sender's writes. Other targets are assumed not to do that, because Holdfast must not rely on it there.
+  bool has_reset = true;
 };
 
 // Memory of a disk, all zero in the beginning. It goes from one world to the next, and only what was written
@@ -108,6 +111,8 @@ class LogicalUnit {
   // What the reservation says.
   ReservationKey holder_key() const;
   void give_away();
+  // What 'holdfast disk reserve' does. Does nothing if the LUN is reserved.
+  void reserve_idle(ReservationKey key, scsi::ReservationType type);
 
   // The target restarts. `image`: the reservations it comes back with, null = none. What is in flight is
   // gone, unless the other half of a redundant controller has it and puts it down.

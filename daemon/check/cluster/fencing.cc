@@ -5,10 +5,10 @@
 #include <set>
 #include <tuple>
 
+#include "base/disk_identity.h"
 #include "base/text/shell_word.h"
 #include "iscsi/block/disk_name.h"
 #include "ops/nodes/preflight.h"
-#include "ops/session/redact.h"
 #include "ops/session/service.h"
 
 namespace holdfast::ops {
@@ -65,6 +65,26 @@ Error trouble_of(const DiskPart& part) {
   return {ErrorCode::ok, 0, "", ""};
 }
 
+// Reports the test that a node has run alone, over each of its paths.
+void validate_commands(const std::string& disk, const DiskPart& part, CheckReport* report) {
+  const auto add = [&](const std::string& text, const std::string& remedy) {
+    report->add(part.node, item, text, remedy);
+  };
+  if (const Error trouble = trouble_of(part); trouble.code != ErrorCode::ok)
+    return add(fmt::format("The command test of {} failed: {}", disk, trouble.message),
+               fmt::format("Run on that node: holdfast disk probe --exercise {}", shell_word(disk)));
+  const api::DiskSight& seen = part.answer->disk();
+  if (seen.working_paths() < seen.paths())
+    add(fmt::format("Only {} of {} paths to {} work, and the others were not tested", seen.working_paths(),
+                    seen.paths(), disk),
+        "Check the cables, switches and array ports: multipath -ll; iscsiadm -m session -P 3");
+  if (part.answer->steps().empty())
+    report->remarks.push_back(fmt::format(
+        "{} runs an earlier release, which does not test the LUN reset or the quorum's commands", part.node));
+  for (const auto& step : part.answer->steps())
+    if (!step.text().empty()) report->remarks.push_back(fmt::format("On {}, {}", part.node, step.text()));
+}
+
 }  // namespace
 
 bool validate_spare_disk(const std::string& disk, const std::vector<DiskPart>& looks, CheckReport* report) {
@@ -114,7 +134,7 @@ void validate_exercise(const std::string& disk, const DiskPart& held, const Disk
 Status exercise_disk(const Context& context, const std::vector<CheckedNode>& nodes, const std::string& disk,
                      CheckReport* report) {
   HOLDFAST_TRY(const std::string identity, disk::identify(disk));
-  const std::string shown = redact(disk);
+  const std::string shown = shown_device(disk);
   report->items.emplace_back(item);
   std::vector<CheckedNode> members;
   std::copy_if(nodes.begin(), nodes.end(), std::back_inserter(members),
@@ -125,8 +145,13 @@ Status exercise_disk(const Context& context, const std::vector<CheckedNode>& nod
   std::vector<DiskPart> looks;
   for (auto& answer : asked) looks.push_back(answer.get());
   if (!validate_spare_disk(shown, looks, report)) return {};
-  // After a failure the disk may stay reserved on purpose, and another round would clear that.
+  // A LOOK that names the node itself as the partner runs the command test. Earlier releases only read.
   const size_t sound = report->findings.size();
+  for (const CheckedNode& node : members)
+    validate_commands(shown,
+                      begin(context, node, identity, api::ExerciseRequest::LOOK, node.status.node_id()).get(),
+                      report);
+  // After a failure the disk may stay reserved on purpose, and another round would clear that.
   for (size_t i = 0; i < members.size() && report->findings.size() == sound; ++i) {
     const CheckedNode &holder = members[i], &taker = members[(i + 1) % members.size()];
     auto held = begin(context, holder, identity, api::ExerciseRequest::HOLD, taker.status.node_id());

@@ -96,12 +96,19 @@ Status run(const Exercise& asked, api::Exercise* out) {
     looked = look(asked, luns, out);
   }
   RETURN_IF_ERROR(looked);
-  if (!out->in_use().empty() || asked.part() == api::ExerciseRequest::LOOK) return {};
+  const bool looks = asked.part() == api::ExerciseRequest::LOOK;
+  if (!out->in_use().empty() || (looks && asked.other_node() != asked.node())) return {};
   disk::ExerciseOrder order;
   order.tag = static_cast<uint16_t>(asked.cluster_tag());
   order.self = NodeId{asked.node()};
   order.other = NodeId{asked.other_node()};
   order.identity = device.identity;
+  if (looks) {
+    std::vector<std::string> names;
+    for (const auto& path : device.paths) names.push_back(shown_device(path));
+    add_steps(disk::test_alone(luns, names, order), out);
+    return {};
+  }
   add_steps(asked.part() == api::ExerciseRequest::HOLD ? disk::hold_and_lose(luns, order)
                                                        : disk::take_from_other(luns, order),
             out);

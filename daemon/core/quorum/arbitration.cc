@@ -104,8 +104,8 @@ Task<void> QuorumManager::arbitration_job(ArbitrationRequest request) {
                                                                          : arbitration_pause);
   }
   if (result.outcome != ArbitrationResult::Outcome::won && keyed()) {
-    co_await simple(LunOp::Kind::register_key, key_, ReservationKey{});
-    key_ = {};
+    Round last(*this, request, result);
+    co_await last.withdraw();
   }
   result.contest = lane_.now() - contest;
   last_arbitration_ = result.contest;

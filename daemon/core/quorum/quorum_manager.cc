@@ -262,7 +262,8 @@ Task<void> QuorumManager::disk_heartbeat_job() {
     co_return;
   }
   const bool own = head.valid && written.holder == key_of(Epoch{head.superblock.epoch()}, config_.self);
-  if (written.holder.is_none() || own) {
+  const bool idle = written.holder.tag() == config_.tag && written.holder.counter() == 0;
+  if (written.holder.is_none() || idle || own) {
     degrade(own ? "an arbitration of this node is unfinished" : "the target forgot the reservation");
     ask_for_rekey();
     co_return;

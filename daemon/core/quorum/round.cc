@@ -118,13 +118,24 @@ auto QuorumManager::Round::resume() -> Task<Outcome> {
   const auto registered = co_await quorum_.simple(LunOp::Kind::register_ignore, own_);
   if (!registered.ok()) co_return Outcome::retry;
   co_await quorum_.simple(LunOp::Kind::preempt, own_, own_);
-  co_return co_await reset_lun();
+  co_return co_await end_own_writes();
 }
 
 // The target has lost its reservations.
 auto QuorumManager::Round::reserve() -> Task<Outcome> {
   if (!entitles_us())
     co_return lose("the target forgot its reservations, and the quorum LUN names another owner");
+  // PREEMPT AND ABORT cannot end the writes of a nexus that has lost its registration. Without a reset the
+  // LUN must stay unreserved, because the next challenger would trust the reservation.
+  if (quorum_.lane_.preempt_and_abort) {
+    const auto reset = co_await quorum_.simple(LunOp::Kind::lun_reset);
+    const bool missing = reset.code == ErrorCode::unsupported;
+    if (missing)
+      quorum_.lane_.last_error =
+          "the quorum LUN has lost its reservation, and the storage has no LUN reset to stop earlier writes. "
+          "When no write is pending on the array, run: holdfast disk reserve DEVICE";
+    if (!reset.ok() && !(missing && mutant(Mutant::reserves_without_reset))) co_return Outcome::retry;
+  }
   const auto registered = co_await quorum_.simple(LunOp::Kind::register_ignore, own_);
   if (!registered.ok()) co_return Outcome::retry;
   const auto reserved = co_await quorum_.simple(LunOp::Kind::reserve, own_);
@@ -151,16 +162,43 @@ auto QuorumManager::Round::challenge(ReservationKey victim) -> Task<Outcome> {
   const auto taken = co_await quorum_.simple(LunOp::Kind::preempt, own_, victim);
   if (taken.session_lost() && mutant(Mutant::preempt_unknown_is_won)) co_return Outcome::passed;
   if (!taken.ok()) co_return Outcome::retry;
-  // A plain PREEMPT does not stop writes in flight. Neither does an abort of this node's own earlier key:
-  // a nexus never aborts itself, and a stale registration of the key lets the command succeed.
+  // A plain PREEMPT does not stop writes in flight. An abort of this node's own earlier key misses the writes
+  // of this nexus, which has the new key by now. A stale registration of the key lets the command succeed.
   const bool aborted = quorum_.lane_.preempt_and_abort && victim.node() != own_.node();
   if (aborted || mutant(Mutant::no_reset_after_preempt)) co_return Outcome::passed;
-  co_return co_await reset_lun();
+  co_return co_await end_own_writes();
 }
 
 auto QuorumManager::Round::reset_lun() -> Task<Outcome> {
   const auto reset = co_await quorum_.simple(LunOp::Kind::lun_reset);
   co_return reset.ok() ? Outcome::passed : Outcome::retry;
+}
+
+// Ends the writes in flight on a LUN that this node's key holds. Without a reset, all of them belong to a
+// nexus with that key: docs/internals/protocols/reservations.md, "Storage without a reset".
+auto QuorumManager::Round::end_own_writes() -> Task<Outcome> {
+  const auto reset = co_await quorum_.simple(LunOp::Kind::lun_reset);
+  if (reset.code != ErrorCode::unsupported || !quorum_.lane_.preempt_and_abort)
+    co_return reset.ok() ? Outcome::passed : Outcome::retry;
+  if (mutant(Mutant::no_abort_without_reset)) co_return Outcome::passed;
+  const auto aborted = co_await quorum_.simple(LunOp::Kind::preempt, own_, own_);
+  co_return aborted.ok() ? Outcome::passed : Outcome::retry;
+}
+
+// Unregistering the holder releases the LUN, and only a reset makes it safe to reserve it again. Without a
+// reset, the holder changes to an idle key (epoch 0) instead, which the rightful owner can preempt.
+Task<void> QuorumManager::Round::withdraw() {
+  const ReservationKey key = quorum_.key_;
+  ReservationKey next;
+  if (quorum_.lane_.preempt_and_abort) {
+    const auto read = co_await quorum_.simple(LunOp::Kind::read_reservation);
+    if (quorum_.keyed() && (!read.ok() || read.holder == key)) {
+      const auto reset = co_await quorum_.simple(LunOp::Kind::lun_reset);
+      if (reset.code == ErrorCode::unsupported) next = quorum_.key_of(Epoch{0}, quorum_.config_.self);
+    }
+  }
+  if (quorum_.keyed()) co_await quorum_.simple(LunOp::Kind::register_key, key, next);
+  quorum_.key_ = {};
 }
 
 auto QuorumManager::Round::yield_to(ReservationKey holder) -> Outcome {

@@ -17,6 +17,8 @@ class QuorumManager::Round {
 
   Round(QuorumManager& quorum, ArbitrationRequest& request, ArbitrationResult& result);
   Task<Outcome> run();
+  // Removes this session's key after an arbitration that was not won.
+  Task<void> withdraw();
   // The superblock that a winning round has written.
   const disk::Superblock& superblock() const { return wanted_; }
 
@@ -34,6 +36,7 @@ class QuorumManager::Round {
   Task<Outcome> defend();
   Task<Outcome> challenge(ReservationKey victim);
   Task<Outcome> reset_lun();
+  Task<Outcome> end_own_writes();
   Outcome yield_to(ReservationKey holder);
 
   // These evaluate the superblock that was read last.

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/mutant.h"
+#include "base/text/shell_word.h"
 #include "iscsi/scsi/reset.h"
 #include "retry.h"
 
@@ -70,20 +71,65 @@ Status preempt(scsi::Lun& lun, ReservationKey own, ReservationKey holder, bool c
 }
 
 Status join(scsi::Lun& lun, const Claim& claim) {
-  return claim.is_registered ? lun.register_key(claim.own, claim.own, claim.command_limit)
-                             : lun.register_ignore(claim.own, claim.command_limit);
+  if (!claim.is_registered) return lun.register_ignore(claim.own, claim.command_limit);
+  Status kept = lun.register_key(claim.own, claim.own, claim.command_limit);
+  if (kept || kept.error().code != ErrorCode::conflict) return kept;
+  return lun.register_key({}, claim.own, claim.command_limit);  // end_writes() unregisters the other paths
 }
 
-Status take(scsi::Lun& lun, const Claim& claim, const scsi::Capabilities& can) {
+// PREEMPT AND ABORT cannot end the writes of a node that has lost its registration. Without a reset the disk
+// must stay unreserved, because the next owner would trust the reservation. Returns true if only a reset can
+// follow the RESERVE.
+Result<bool> check_may_reserve(scsi::Lun& lun, const Claim& claim, const scsi::Capabilities& can) {
+  if (claim.is_first_use || !can.may_abort() || mutant(Mutant::reserves_without_reset)) return false;
+  HOLDFAST_TRY(const bool reset, scsi::reset_if_possible(lun, can, claim.command_limit));
+  if (reset) return true;
+  return fail(
+      ErrorCode::unsupported,
+      "Cannot reserve the disk: it has lost its reservation, and the storage has no LUN reset to stop "
+      "the writes of the last owner",
+      0,
+      fmt::format("When the last owner has stopped writing, run: holdfast disk reserve {}",
+                  shell_word(claim.identity)));
+}
+
+// Ends the writes in flight on a disk that only `own` is registered on. Without a reset, all of them belong
+// to a path with that key: docs/internals/protocols/reservations.md, "Storage without a reset".
+Status end_writes(scsi::Lun& lun, const Claim& claim, const scsi::Capabilities& can, bool only_reset) {
+  HOLDFAST_TRY(const bool reset, scsi::reset_if_possible(lun, can, claim.command_limit));
+  if (reset || mutant(Mutant::no_abort_without_reset)) return {};
+  if (only_reset) {
+    RETURN_IF_ERROR(lun.register_key(claim.own, {}, claim.command_limit));
+    return fail(ErrorCode::io, "Cannot fence the disk: the LUN reset failed");
+  }
+  return lun.preempt(claim.own, claim.own, our_type, true, claim.command_limit);
+}
+
+// Refuses a new disk whose paths keep separate reservations. `lun` must be registered.
+Status check_paths_share(Luns& luns, const scsi::Lun& lun, const Claim& claim) {
+  for (const auto& other : luns) {
+    if (other.get() == &lun || !other->is_open()) continue;
+    if (const auto seen = other->read_keys(claim.command_limit); seen && !is_in(claim.own, seen->keys))
+      return fail(
+          ErrorCode::unsupported,
+          "Cannot use the disk: its paths do not share reservations, so the storage cannot fence a node", 0,
+          fmt::format("Find the path with: holdfast disk probe --exercise {}", shell_word(claim.identity)));
+  }
+  return {};
+}
+
+Status take(Luns& luns, scsi::Lun& lun, const Claim& claim, const scsi::Capabilities& can) {
   Duration limit = claim.command_limit;
   HOLDFAST_TRY(auto now, lun.read_reservation(limit));
   HOLDFAST_TRY(auto registered, lun.read_keys(limit));
   RETURN_IF_ERROR(judge(now, registered.keys, claim));
   if (claim.answered) *claim.answered = true;
+  HOLDFAST_TRY(const bool only_reset, now.held() ? Result<bool>(false) : check_may_reserve(lun, claim, can));
   RETURN_IF_ERROR(join(lun, claim));
   // Held by us already: an earlier attempt may have ended before its reset.
   bool reset = now.held() && now.key == claim.own;
   if (!now.held()) {
+    if (claim.is_first_use) RETURN_IF_ERROR(check_paths_share(luns, lun, claim));
     if (auto done = lun.reserve(claim.own, our_type, limit); !done) {
       HOLDFAST_TRY(bool ours, holds(lun, claim.own, limit));
       if (!ours) return done;
@@ -100,7 +146,7 @@ Status take(scsi::Lun& lun, const Claim& claim, const scsi::Capabilities& can) {
     if (key == claim.own || (now.held() && key == now.key)) continue;
     RETURN_IF_ERROR(preempt(lun, claim.own, key, can.may_abort(), limit, &reset));
   }
-  if (reset && !mutant(Mutant::no_reset_of_a_disk)) RETURN_IF_ERROR(reset_and_come_back(lun, limit));
+  if (reset && !mutant(Mutant::no_reset_of_a_disk)) RETURN_IF_ERROR(end_writes(lun, claim, can, only_reset));
   RETURN_IF_ERROR(verify(lun, claim.own, limit));
   HOLDFAST_TRY(auto left, lun.read_keys(limit));
   for (auto key : left.keys)
@@ -176,17 +222,24 @@ Status acquire(Luns& luns, const Claim& claim, Taken* paths) {
                 fmt::format("Cannot reserve the disk: {} {} has no persistent reservations of type 5",
                             can.vendor, can.product));
   RETURN_IF_ERROR(confirm_identity(can, claim.identity));
-  if (Status taken = take(*first, claim, can); !taken) {
+  if (Status taken = take(luns, *first, claim, can); !taken) {
     withdraw(*first, claim.own, claim.command_limit);
     return taken;
   }
   paths->registered.assign(luns.size(), false);
+  paths->unshared.clear();
   for (size_t i = 0; i < luns.size(); ++i) {
-    const bool serves = luns[i].get() == first;
-    if (serves) paths->serving = i;
-    paths->registered[i] = serves || (luns[i]->is_open() && join(*luns[i], claim));
+    if (luns[i].get() == first) {
+      paths->serving = i;
+      paths->registered[i] = true;
+    } else if (luns[i]->is_open()) {
+      const auto shown = holds(*luns[i], claim.own, claim.command_limit);
+      if (shown && !*shown) paths->unshared.push_back(i);
+      paths->registered[i] = shown.value_or(false) && join(*luns[i], claim);
+    }
   }
-  return {};
+  // A path also shows another holder if another node has just taken the disk.
+  return paths->unshared.empty() ? Status{} : verify(*first, claim.own, claim.command_limit);
 }
 
 }  // namespace holdfast::disk

@@ -27,11 +27,13 @@ struct Claim {
   Duration command_limit = Duration::milliseconds(2000);
   std::shared_ptr<std::atomic<bool>> answered;  // set when the disk has told who holds it; may be null
   bool is_registered = false;  // with `own`, by every path: another key of this node's must not be replaced
+  bool is_first_use = false;   // no node has had the disk online, so no earlier owner has writes in flight
 };
 
 struct Taken {
   size_t serving = 0;            // the path that reads and writes; others may stand by
   std::vector<bool> registered;  // by which paths this node may write; one that does not answer is left out
+  std::vector<size_t> unshared;  // paths that do not show the reservation, and are therefore left out
 };
 
 // After ok the reservation was read back as ours, on a LUN that no older command can change any more.

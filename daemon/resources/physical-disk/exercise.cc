@@ -54,9 +54,27 @@ class Exercise {
     return std::move(steps_);
   }
 
+  ExerciseSteps test_alone(const std::vector<std::string>& names) {
+    const bool cleared =
+        step("register", join()) && step("remove the keys of an earlier test", clear_leftovers());
+    if (const Status left = leave(); !left) step("clean up", left);
+    if (!cleared || !steps_.back().result) return std::move(steps_);
+    const auto can = serving().capabilities(order_.command_limit);
+    if (!step("read the capabilities", can.map([](const auto&) {}))) return std::move(steps_);
+    std::vector<scsi::ProbePath> paths;
+    for (size_t i = 0; i < luns_.size(); ++i) paths.push_back({names[i], luns_[i].get()});
+    // A reset can take several seconds.
+    const auto test = scsi::test_commands(paths, *can, order_.tag, order_.time_limit / 2);
+    for (const auto& done : test.steps)
+      if (!done.passed)
+        step(fmt::format("{} on {}", done.name, done.path), fail(ErrorCode::unsupported, done.detail));
+    if (steps_.back().result && test.lacks_reset) steps_.back().remark = "the storage has no LUN reset";
+    return std::move(steps_);
+  }
+
  private:
-  bool step(const char* name, Status result) {
-    steps_.push_back({name, std::move(result), {}});
+  bool step(std::string name, Status result) {
+    steps_.push_back({std::move(name), std::move(result), {}});
     return steps_.back().result.has_value();
   }
   scsi::Lun& serving() { return *luns_[serving_]; }
@@ -119,7 +137,7 @@ class Exercise {
   Status take(ReservationKey victim) {
     Claim claim{own_, victim, order_.identity, order_.command_limit,
                 std::make_shared<std::atomic<bool>>(false)};
-    claim.is_registered = true;
+    claim.is_registered = claim.is_first_use = true;  // The disk is empty.
     const auto attempt = [&](Duration, bool* answered) -> Status {
       RETURN_IF_ERROR(join());  // A failed attempt unregisters.
       Taken taken;
@@ -200,7 +218,8 @@ class Exercise {
             return has_gone_on(now, &first);
           });
         },
-        {ErrorCode::timeout, 0, "the other node did not begin to write", ""});
+        {ErrorCode::timeout, 0, "the other node did not begin to write",
+         "Check that the nodes use the same gateway, or gateways that share reservations"});
   }
 
   Status refused_everywhere() {
@@ -296,6 +315,10 @@ ExerciseSteps hold_and_lose(Luns& luns, const ExerciseOrder& order) {
 
 ExerciseSteps take_from_other(Luns& luns, const ExerciseOrder& order) {
   return Exercise(luns, order).take_from_other();
+}
+
+ExerciseSteps test_alone(Luns& luns, const std::vector<std::string>& names, const ExerciseOrder& order) {
+  return Exercise(luns, order).test_alone(names);
 }
 
 }  // namespace holdfast::disk

@@ -45,5 +45,7 @@ Result<std::string> why_not_free(scsi::Lun& lun, uint16_t tag, Duration limit);
 // `luns` has one entry per path. Both functions block until they have removed their registrations.
 ExerciseSteps hold_and_lose(Luns& luns, const ExerciseOrder& order);
 ExerciseSteps take_from_other(Luns& luns, const ExerciseOrder& order);
+// Runs scsi::test_commands() on this node alone. `names` has the name of each path, without a login.
+ExerciseSteps test_alone(Luns& luns, const std::vector<std::string>& names, const ExerciseOrder& order);
 
 }  // namespace holdfast::disk

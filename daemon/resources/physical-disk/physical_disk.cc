@@ -22,6 +22,7 @@
 #include "left_mounts.h"
 #include "retry.h"
 #include "sdk/plugin.h"
+#include "sdk/preflight.h"
 
 namespace holdfast::disk {
 namespace {
@@ -37,6 +38,14 @@ bool is_served_whole(const sdk::Context& context) {
 
 std::string initiator_of(const sdk::Context& context) {
   return context.text("InitiatorName", default_disk_initiator(context.node_name()));
+}
+
+std::string how_to_combine_paths(const Device& device, const sdk::Context& context) {
+  return fmt::format("{} the disk with: multipath -a {} && multipath",
+                     sdk::installed(context, "multipathd", "multipath-tools")
+                         ? "Stop the resource, and register"
+                         : "Install multipath-tools, stop the resource, and register",
+                     device.paths.front());
 }
 
 Result<std::shared_ptr<LunWorker>> worker_for(const std::vector<std::string>& paths,
@@ -59,7 +68,7 @@ Status answers(const Device& device, const std::string& initiator) {
   const auto log_in = [](Luns& luns) {
     Status opened;
     for (const auto& lun : luns)
-      if ((opened = lun->open(login_limit))) break;
+      if ((opened = lun->open(login_limit)) || opened.error().code == ErrorCode::busy) return Status{};
     return opened;
   };
   if (worker->run(log_in, login_limit * static_cast<int64_t>(device.paths.size() + 1))) return {};
@@ -109,8 +118,10 @@ class PhysicalDisk : public sdk::Instance {
       leaving_ = false;
     }
     RETURN_IF_ERROR(host_.record("device", device.identity));
-    HOLDFAST_TRY(const Taken taken, take(*worker, {own, victim, device.identity, command_limit_,
-                                                   std::make_shared<std::atomic<bool>>(false)}));
+    Claim claim{own, victim, device.identity, command_limit_, std::make_shared<std::atomic<bool>>(false)};
+    claim.is_first_use = context.text("FirstStart") == "1";  // holdfastd adds this parameter
+    HOLDFAST_TRY(const Taken taken, take(*worker, claim));
+    note_unshared_paths(taken, working);
     joined_.clear();
     for (size_t i = 0; i < working.size(); ++i)
       if (taken.registered[i]) joined_.insert(working[i]);
@@ -274,6 +285,21 @@ class PhysicalDisk : public sdk::Instance {
     return *paths;
   }
 
+  void note_unshared_paths(const Taken& taken, const std::vector<std::string>& paths) {
+    unshared_.clear();
+    std::string names;
+    for (const size_t index : taken.unshared) {
+      unshared_.insert(paths[index]);
+      append_item(names, ", ", shown_device(paths[index]));
+    }
+    host_.publish_if_set("Warning",
+                         names.empty()
+                             ? ""
+                             : fmt::format("The disk cannot be fenced, because these paths do not share "
+                                           "its reservation: {}. Use the same single gateway on all nodes",
+                                           names));
+  }
+
   // A path that is away now may not write when it comes back, until it is registered. dm-multipath would use
   // it at once, and the file system would get the error.
   void keep_to_registered_paths(const Device& device) {
@@ -368,7 +394,7 @@ class PhysicalDisk : public sdk::Instance {
     std::erase_if(joined_, [&](const auto& path) { return !working.contains(path); });
     bool one_more = false;
     for (const auto& path : working) {
-      if (joined_.contains(path)) continue;
+      if (joined_.contains(path) || unshared_.contains(path)) continue;
       auto worker = make_worker({path});
       auto ours = std::make_shared<bool>(false);
       Status done = worker ? (*worker)->run(
@@ -394,10 +420,8 @@ class PhysicalDisk : public sdk::Instance {
     // Of a URL only what may be seen: it can carry a password.
     if (!device.kernel()) return device.identity;
     if (device.working > 1 && device.multipath.empty())
-      host_.warn(
-          fmt::format("Disk {} has {} paths, but only one is used. Install multipath-tools, and register the "
-                      "disk with: multipath -a WWID",
-                      device.identity, device.working));
+      host_.warn(fmt::format("Disk {} has {} paths, but only one is used. {}", device.identity,
+                             device.working, how_to_combine_paths(device, context)));
     if (context.gate_token() == 0) return device.node();
     const std::string name = gates::gate_name(device.identity, context.generation(), context.gate_token());
     // Of an attempt that ended half way.
@@ -450,8 +474,9 @@ class PhysicalDisk : public sdk::Instance {
   std::string initiator_;
   int64_t isid_qualifier_ = 1;
   bool served_whole_ = false;
-  std::set<std::string> joined_;  // paths that are registered
-  bool map_is_behind_ = false;    // multipathd has not done what it was told about one
+  std::set<std::string> joined_;    // paths that are registered
+  std::set<std::string> unshared_;  // paths that have reservations of their own, and are never registered
+  bool map_is_behind_ = false;      // multipathd has not done what it was told about one
   std::string resource_, gate_device_;
   uint64_t token_ = 0, generation_ = 0;  // of the write gate
 

@@ -7,7 +7,9 @@
 #include <mutex>
 #include <thread>
 
+#include "base/time/clock.h"
 #include "iscsi/block/disk_name.h"
+#include "iscsi/transports/helper_process.h"
 
 namespace holdfast {
 namespace {
@@ -19,27 +21,53 @@ constexpr Duration look_limit = Duration::seconds(1);
 // S1).
 constexpr uint32_t watch_isid = 0x5000;
 
+// Returns why the kernel cannot use the path, or an empty string.
+std::string kernel_problem(const scsi::Attachment& path) {
+  const std::string device = disk::block_folder(path.device) + "/device/";
+  if (const auto state = disk::attribute(device + "state"); state != "running")
+    return state.empty() ? "the SCSI device no longer exists"
+                         : fmt::format("the SCSI device is in state '{}'", state);
+  const auto access = disk::attribute(device + "access_state");
+  return access == "standby" || access == "unavailable"
+             ? fmt::format("the path is in ALUA state '{}'", access)
+             : "";
+}
+
+// Only the quorum owner reads the reservation regularly, so only the owner can compare paths.
+bool can_compare(const scsi::PathBoard::Holder& holder) {
+  return !holder.key.is_none() && uptime_now() - holder.seen_at < look_limit;
+}
+
+// Returns true if `lun` shows another holder, while the path in use shows the same holder before and after.
+bool shows_other_holder(scsi::Lun& lun, const scsi::PathBoard& board) {
+  const auto before = board.holder();
+  if (!can_compare(before)) return false;
+  const auto there = lun.read_reservation(look_limit);
+  if (!there || there->key == before.key) return false;
+  const Instant read_at = uptime_now();
+  sleep_for(look_limit);
+  const auto after = board.holder();
+  return after.seen_at > read_at && after.key == before.key;
+}
+
 // Empty: it works.
-std::string wrong_with(scsi::Attachment path, uint32_t number) {
-  if (path.kind == scsi::Attachment::Kind::block_device) {
-    const std::string device = disk::block_folder(path.device) + "/device/";
-    if (const auto state = disk::attribute(device + "state"); state != "running")
-      return state.empty() ? "the SCSI device no longer exists"
-                           : fmt::format("the SCSI device is in state '{}'", state);
-    const auto access = disk::attribute(device + "access_state");
-    return access == "standby" || access == "unavailable"
-               ? fmt::format("the path is in ALUA state '{}'", access)
-               : "";
-  }
+std::string wrong_with(scsi::Attachment path, uint32_t number, const scsi::PathBoard& board) {
+  const bool kernel = path.kind == scsi::Attachment::Kind::block_device;
+  if (kernel)
+    if (std::string problem = kernel_problem(path); !problem.empty() || !can_compare(board.holder()))
+      return problem;
   path.isid_qualifier = watch_isid | number;
-  const auto lun = scsi::make_lun(path);
+  const auto lun = kernel ? scsi::make_helper_lun(path) : scsi::make_lun(path);
   if (auto opened = lun->open(look_limit); !opened) return opened.error().message;
+  if (shows_other_holder(*lun, board))
+    return "the path does not share reservations with the path in use, so it cannot fence a node. Remove it "
+           "on all nodes";
   return lun->stands_by() ? "the path is in standby" : "";
 }
 
 void look_at_the_idle(scsi::PathBoard& board) {
   uint32_t number = 0;
-  for (const auto& path : board.look_around()) board.report(path.text(), wrong_with(path, ++number));
+  for (const auto& path : board.look_around()) board.report(path.text(), wrong_with(path, ++number, board));
 }
 
 }  // namespace

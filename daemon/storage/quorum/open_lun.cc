@@ -26,6 +26,13 @@ Result<std::vector<scsi::Attachment>> find_paths(const std::string& device, std:
   return out;
 }
 
+// A command to a kernel disk may never return, which makes its sender unkillable, so a helper process sends
+// it.
+std::unique_ptr<scsi::Lun> make_path_lun(const scsi::Attachment& path) {
+  return path.kind == scsi::Attachment::Kind::block_device ? scsi::make_helper_lun(path)
+                                                           : scsi::make_lun(path);
+}
+
 }  // namespace
 
 Result<std::unique_ptr<scsi::Lun>> make_quorum_lun(const NodeConfig::Quorum& quorum, uint32_t session,
@@ -46,13 +53,35 @@ Result<std::unique_ptr<scsi::Lun>> make_unit_lun(const std::string& device, cons
     }
     return paths;
   };
-  const auto make = [](const scsi::Attachment& path) {
-    // A command to a kernel disk may never return, which makes its sender unkillable, so a helper process
-    // sends it.
-    return path.kind == scsi::Attachment::Kind::block_device ? scsi::make_helper_lun(path)
-                                                             : scsi::make_lun(path);
-  };
-  return std::make_unique<scsi::PathsLun>(find, make, std::move(board));
+  return std::make_unique<scsi::PathsLun>(find, make_path_lun, std::move(board));
+}
+
+Result<AllPaths> open_all_paths(const std::string& device, const std::string& initiator_name,
+                                uint32_t session, Duration limit) {
+  std::string identity;
+  HOLDFAST_TRY(auto attachments, find_paths(device, &identity));
+  AllPaths out;
+  for (auto& path : attachments) {
+    path.initiator_name = initiator_name;
+    path.isid_qualifier = session;
+    out.luns.push_back(make_path_lun(path));
+    out.paths.push_back({path.text(), out.luns.back().get()});
+  }
+  Error errors;
+  for (auto& path : out.paths) {
+    Status opened = path.lun->open(limit);
+    if (opened && path.lun->stands_by())
+      opened = fail(ErrorCode::busy, fmt::format("Cannot use LUN {}: this path is in standby", path.name));
+    if (opened) {
+      std::swap(out.paths.front(), path);
+      return out;
+    }
+    if (&path == &out.paths.front())
+      errors = opened.error();
+    else
+      errors.message += "; " + opened.error().message;
+  }
+  return fail(std::move(errors));
 }
 
 }  // namespace holdfast

@@ -2,8 +2,10 @@
 #pragma once
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "config/node_config.h"
+#include "iscsi/probe/exercise.h"
 #include "iscsi/scsi/lun.h"
 #include "iscsi/scsi/paths_lun.h"
 
@@ -18,5 +20,15 @@ Result<std::unique_ptr<scsi::Lun>> make_unit_lun(
 Result<std::unique_ptr<scsi::Lun>> make_quorum_lun(
     const NodeConfig::Quorum& quorum, uint32_t session = 1,
     std::shared_ptr<scsi::PathBoard> board = std::make_shared<scsi::PathBoard>());
+
+// A separate session for each path of a LUN.
+struct AllPaths {
+  std::vector<std::unique_ptr<scsi::Lun>> luns;
+  std::vector<scsi::ProbePath> paths;  // points into `luns`
+};
+// The first path of the result is open and active. Fails if the LUN has no such path. `limit` applies to each
+// path.
+Result<AllPaths> open_all_paths(const std::string& device, const std::string& initiator_name,
+                                uint32_t session, Duration limit);
 
 }  // namespace holdfast

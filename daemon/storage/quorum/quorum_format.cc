@@ -11,10 +11,12 @@
 #include <random>
 
 #include "base/crc32c.h"
+#include "base/disk_identity.h"
 #include "base/text/shell_word.h"
 #include "base/version.h"
 #include "iscsi/probe/probe.h"
 #include "iscsi/scsi/clear_all.h"
+#include "iscsi/scsi/reset.h"
 #include "model/configuration/rebuild.h"
 #include "model/database/tree.h"
 #include "model/lun/layout.h"
@@ -55,23 +57,60 @@ Status create_local_file(const std::string& path) {
 Status refuse_foreign(scsi::Lun& lun, const NodeConfig& config, const std::string& head) {
   auto view = core::decode_superblocks(head);
   if (view.valid)
-    return fail(
-        ErrorCode::foreign,
-        fmt::format("Cannot format quorum disk {}: the disk belongs to cluster '{}' ({})",
-                    config.quorum.device, view.superblock.cluster_name(), view.superblock.cluster_id()),
-        0,
-        "Choose another LUN. If that cluster is no longer needed, run 'holdfast cluster destroy "
-        "--wipe-quorum' on one of its nodes, or overwrite the disk with --force");
+    return fail(ErrorCode::foreign,
+                fmt::format("Cannot format quorum disk {}: the disk belongs to cluster '{}' ({})",
+                            shown_device(config.quorum.device), view.superblock.cluster_name(),
+                            view.superblock.cluster_id()),
+                0,
+                "Choose another LUN. If that cluster is no longer needed, run 'holdfast cluster destroy "
+                "--wipe-quorum' on one of its nodes, or overwrite the disk with --force");
   if (config.quorum.kind == "local") return {};
   if (auto found = scsi::foreign_content(lun))
-    return fail(
-        ErrorCode::foreign,
-        fmt::format("Cannot format quorum disk {}: the disk contains {}", config.quorum.device, *found), 0,
-        "Choose another LUN. If the data is no longer needed, overwrite it with --force");
+    return fail(ErrorCode::foreign,
+                fmt::format("Cannot format quorum disk {}: the disk contains {}",
+                            shown_device(config.quorum.device), *found),
+                0, "Choose another LUN. If the data is no longer needed, overwrite it with --force");
   return {};
 }
 
-// Open, large enough, ours to overwrite, reserved by nobody, and able to be a quorum.
+ReservationKey idle_key(const NodeConfig& config) {
+  return ReservationKey::make(cluster_tag(config.cluster_id), 0, config.node);
+}
+
+// An ended cluster leaves its LUN reserved. The first owner will reset an unreserved LUN. Storage without a
+// reset is reserved with an idle key instead, which the first owner preempts.
+Status prepare_reservation(scsi::Lun& lun, const NodeConfig& config, const scsi::Capabilities& can) {
+  constexpr auto type = scsi::ReservationType::write_exclusive;
+  const auto reset = scsi::reset_if_possible(lun, can, deadline);
+  if (!reset && reset.error().code == ErrorCode::unsupported) return fail(reset.error());
+  // A target may delay the reset while it waits for a dead node. The first owner repeats it.
+  if (!reset) RETURN_IF_ERROR(scsi::come_back(lun, deadline));
+  HOLDFAST_TRY(const auto held, lun.read_reservation(deadline));
+  if (reset.value_or(true)) return held.held() ? scsi::clear_all(lun, deadline) : Status{};
+  const ReservationKey key = idle_key(config);
+  if (!held.held()) return scsi::reserve_idle(lun, key, type, deadline);
+  RETURN_IF_ERROR(lun.register_ignore(key, deadline));
+  // A kernel disk may have held the reservation through this same nexus, which now has the new key.
+  HOLDFAST_TRY(const auto now, lun.read_reservation(deadline));
+  return lun.preempt(key, now.key, type, true, deadline);
+}
+
+Status check_paths(const NodeConfig& config) {
+  constexpr uint32_t session = 0x4d04;
+  if (config.quorum.kind == "local") return {};
+  HOLDFAST_TRY(const auto all,
+               open_all_paths(config.quorum.device, config.quorum.initiator_name, session, deadline));
+  return scsi::check_shared_reservations(all.paths, idle_key(config), deadline);
+}
+
+Status as_format_error(const NodeConfig& config, Status status) {
+  if (!status)
+    status.error().message = fmt::format("Cannot format quorum disk {}: {}",
+                                         shown_device(config.quorum.device), status.error().message);
+  return status;
+}
+
+// Open, large enough, ours to overwrite, writable through the returned session, and able to be a quorum.
 Result<std::unique_ptr<scsi::Lun>> take_device(const NodeConfig& config,
                                                const std::function<Status(scsi::Lun&)>& ours,
                                                bool take_reservation) {
@@ -80,27 +119,26 @@ Result<std::unique_ptr<scsi::Lun>> take_device(const NodeConfig& config,
   RETURN_IF_ERROR(lun->open(deadline));
   if (lun->size_bytes() < core::quorum_lun_bytes_min)
     return fail(ErrorCode::full,
-                fmt::format("Cannot format quorum disk {}: the disk has only {} MiB", config.quorum.device,
-                            lun->size_bytes() >> 20),
+                fmt::format("Cannot format quorum disk {}: the disk has only {} MiB",
+                            shown_device(config.quorum.device), lun->size_bytes() >> 20),
                 0, "Use a LUN of at least 32 MiB");
   RETURN_IF_ERROR(ours(*lun));
   HOLDFAST_TRY(auto held, lun->read_reservation(deadline));
-  // An ended cluster leaves its LUN reserved.
-  if (held.held() && take_reservation) RETURN_IF_ERROR(scsi::clear_all(*lun, deadline));
   if (held.held() && !take_reservation)
     return fail(ErrorCode::busy,
                 fmt::format("Cannot format quorum disk {}: key {} holds a reservation on the LUN",
-                            config.quorum.device, to_string(held.key)),
+                            shown_device(config.quorum.device), to_string(held.key)),
                 0, "Make sure that no host uses this LUN, then repeat the command with --force");
   HOLDFAST_TRY(auto capabilities, lun->capabilities(deadline));
   if (!capabilities.persistent_reservations || !capabilities.supports(scsi::ReservationType::write_exclusive))
     return fail(ErrorCode::unsupported,
                 fmt::format("Cannot format quorum disk {}: the LUN does not support persistent reservations "
                             "of type Write Exclusive",
-                            config.quorum.device),
+                            shown_device(config.quorum.device)),
                 0,
                 fmt::format("Show the capabilities of the LUN with: holdfast disk probe {}",
-                            shell_word(config.quorum.device)));
+                            shell_word(shown_device(config.quorum.device))));
+  RETURN_IF_ERROR(as_format_error(config, prepare_reservation(*lun, config, capabilities)));
   return lun;
 }
 
@@ -206,7 +244,11 @@ Status format_quorum(const NodeConfig& config, const FormatOptions& options) {
   RETURN_IF_ERROR(core::check_initial_cluster(initial));
   const auto ours = [&](scsi::Lun& lun) -> Status {
     HOLDFAST_TRY(auto head, read_head(lun));
-    return options.force ? Status{} : refuse_foreign(lun, config, head);
+    if (!options.force) RETURN_IF_ERROR(refuse_foreign(lun, config, head));
+    // take_device() refuses a LUN that is reserved without --force, or that has no reservations.
+    const auto held = lun.read_reservation(deadline);
+    return !held || (held->held() && !options.force) ? Status{}
+                                                     : as_format_error(config, check_paths(config));
   };
   HOLDFAST_TRY(auto lun, take_device(config, ours, options.force));
   core::Tree tree;
@@ -217,7 +259,8 @@ Status format_quorum(const NodeConfig& config, const FormatOptions& options) {
   checkpoint.set_sequence(1);
   checkpoint.set_last_epoch(1);
   *checkpoint.mutable_tree() = tree.to_proto();
-  return write_quorum(*lun, new_superblock(*lun), std::move(checkpoint), 1, config.quorum.device);
+  return write_quorum(*lun, new_superblock(*lun), std::move(checkpoint), 1,
+                      shown_device(config.quorum.device));
 }
 
 Result<std::vector<std::string>> rebuild_quorum(const NodeConfig& config, const disk::Backup& source,
@@ -273,7 +316,8 @@ Result<std::vector<std::string>> rebuild_quorum(const NodeConfig& config, const 
            Sequence{state.sequence()}, &tree, &gone))
     pieces.push_back({version.place.offset_bytes, content(resource, version)->data()});
   *state.mutable_tree() = tree.to_proto();
-  RETURN_IF_ERROR(write_quorum(*lun, superblock, std::move(state), epoch, config.quorum.device, pieces));
+  RETURN_IF_ERROR(
+      write_quorum(*lun, superblock, std::move(state), epoch, shown_device(config.quorum.device), pieces));
   return gone;
 }
 

@@ -3,10 +3,10 @@
 #include <nlohmann/json.hpp>
 #include <ostream>
 
+#include "base/disk_identity.h"
 #include "frontends/cli/common/actions.h"
 #include "iscsi/probe/probe.h"
 #include "ops/session/output.h"
-#include "ops/session/redact.h"
 #include "storage/quorum/open_lun.h"
 
 namespace holdfast::cli {
@@ -16,9 +16,8 @@ constexpr Duration deadline = Duration::seconds(10);
 constexpr uint32_t probe_isid = 0x4d00;  // a nexus of its own: never the one of a running service
 
 Result<scsi::ProbeReport> look(const std::string& device, const std::string& initiator, bool exercise) {
-  HOLDFAST_TRY(auto lun, make_unit_lun(device, initiator, probe_isid));
-  RETURN_IF_ERROR(lun->open(deadline));
-  return scsi::probe(*lun, {.deadline = deadline, .exercise = exercise});
+  HOLDFAST_TRY(const auto all, open_all_paths(device, initiator, probe_isid, deadline));
+  return scsi::probe(all.paths, {.deadline = deadline, .exercise = exercise});
 }
 
 std::string indented(const std::string& text) {
@@ -35,12 +34,14 @@ int disk_probe(Context& context, const ProbeOptions& o) {
     if (auto config = load_node_config(context.config_path)) initiator = config->quorum.initiator_name;
   if (initiator.empty()) initiator = probe_initiator_name;
   if (o.exercise)
-    if (int no = confirm(context, "This tests reservations on the given disks with temporary keys"))
+    if (int no = confirm(
+            context,
+            "This reserves and resets the given disks if they are unused, without changing their contents"))
       return no;
   int result = exit_ok;
   Json all = Json::array();
   for (const auto& device : o.devices) {
-    std::string shown = redact(device);
+    std::string shown = shown_device(device);
     auto found = look(device, initiator, o.exercise);
     Error error = found ? found->error.value_or(Error{ErrorCode::ok, 0, "", ""}) : found.error();
     if (error.code != ErrorCode::ok) {

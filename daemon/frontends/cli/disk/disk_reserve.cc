@@ -1,0 +1,75 @@
+// disk reserve: the administrator confirms that an unreserved LUN has no writes in flight. Storage without a
+// LUN reset needs this (docs/internals/protocols/reservations.md, "Storage without a reset").
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <ostream>
+
+#include "base/disk_identity.h"
+#include "frontends/cli/common/actions.h"
+#include "iscsi/probe/probe.h"
+#include "iscsi/scsi/reset.h"
+#include "ops/session/output.h"
+#include "storage/quorum/open_lun.h"
+
+namespace holdfast::cli {
+namespace {
+
+constexpr Duration reserve_timeout = Duration::seconds(10);
+constexpr uint32_t reserve_isid = 0x4d03;  // differs from the sessions of holdfastd
+
+Status reserve_for_cluster(scsi::Lun& lun, const scsi::ProbeReport& disk, ReservationKey key, bool quorum) {
+  const bool has_quorum =
+      std::ranges::any_of(disk.contents, [](const auto& one) { return one.is_holdfast(); });
+  if (quorum && !has_quorum && !disk.contents.empty())
+    return fail(ErrorCode::foreign, fmt::format("the disk contains {}", disk.contents.front().text()), 0,
+                "Omit --quorum for a data disk");
+  RETURN_IF_ERROR(scsi::reserve_idle(lun, key,
+                                     quorum || has_quorum
+                                         ? scsi::ReservationType::write_exclusive
+                                         : scsi::ReservationType::write_exclusive_registrants_only,
+                                     reserve_timeout));
+  // The next owner trusts this reservation, so use the reset wherever there is one.
+  return scsi::reset_if_possible(lun, disk.capabilities, reserve_timeout).map([](bool) {});
+}
+
+}  // namespace
+
+int disk_reserve(Context& context, const ReserveOptions& o) {
+  const std::string shown = shown_device(o.device);
+  const auto refuse = [&](Error error) {
+    error.message = fmt::format("Cannot reserve {}: {}", shown, error.message);
+    return report(context, error);
+  };
+  const auto config = load_node_config(context.config_path);
+  if (!config) return refuse(config.error());
+  std::string initiator = o.initiator.empty() ? config->quorum.initiator_name : o.initiator;
+  if (initiator.empty()) initiator = probe_initiator_name;
+  auto lun = make_unit_lun(o.device, initiator, reserve_isid);
+  if (!lun) return refuse(lun.error());
+  if (auto opened = (*lun)->open(reserve_timeout); !opened) return refuse(opened.error());
+  const scsi::ProbeReport disk = scsi::probe(**lun);
+  if (disk.error) return refuse(*disk.error);
+  const uint16_t tag = cluster_tag(config->cluster_id);
+  for (const ReservationKey key : disk.registered.keys)
+    if (key.tag() != tag)
+      return refuse({ErrorCode::foreign, 0,
+                     fmt::format("the disk is registered with a key of another cluster ({})", to_string(key)),
+                     "If no host uses the disk any more, run: holdfast disk release --force DEVICE"});
+  const bool was_reserved = disk.reservation.held();
+  if (!was_reserved) {
+    if (const int no = confirm(context, fmt::format("This reserves {} for the cluster. A write that is still "
+                                                    "pending on the storage could damage its data",
+                                                    shown)))
+      return no;
+    if (auto done = reserve_for_cluster(**lun, disk, ReservationKey::make(tag, 0, config->node), o.quorum);
+        !done)
+      return refuse(done.error());
+  }
+  if (context.json)
+    print_json(context.out, Json{{"device", shown}, {"was_reserved", was_reserved}});
+  else
+    context.out << shown << (was_reserved ? ": already reserved\n" : ": reserved\n");
+  return exit_ok;
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,181 @@
+#include "iscsi/probe/exercise.h"
+
+#include <algorithm>
+
+#include "iscsi/block/signatures.h"
+#include "iscsi/scsi/reset.h"
+
+namespace holdfast::scsi {
+namespace {
+
+constexpr size_t test_block_bytes = 4096;
+constexpr uint64_t test_block_at = examined_head_bytes - test_block_bytes;  // within the range found empty
+
+Status open_if_closed(Lun& lun, Duration limit) {
+  return lun.is_open() ? Status{} : lun.open(limit);
+}
+
+tl::unexpected<Error> not_shared(const ProbePath& path, const ProbePath& other) {
+  return fail(
+      ErrorCode::unsupported,
+      fmt::format("path {} does not share reservations with path {}, so the storage cannot fence a node",
+                  other.name, path.name),
+      0, "Use a single gateway, or storage whose gateways share SCSI-3 persistent reservations");
+}
+
+// The test of one path. Each step is recorded, and returns whether it passed.
+class PathTest {
+ public:
+  PathTest(const std::vector<ProbePath>& paths, const ProbePath& path, const Capabilities& can, uint16_t tag,
+           Duration limit, CommandTest* out)
+      : paths_(paths),
+        path_(path),
+        lun_(*path.lun),
+        can_(can),
+        first_(ReservationKey::make(tag, 0, NodeId{0xfd})),
+        second_(ReservationKey::make(tag, 0, NodeId{0xfe})),
+        absent_(ReservationKey::make(tag, 0, NodeId{0xff})),
+        limit_(limit),
+        out_(*out) {}
+
+  bool run() {
+    if (!step("open", open_if_closed(lun_, limit_)) || !step("nobody is registered", is_unused()))
+      return false;
+    const bool passed = run_type(ReservationType::write_exclusive) &&
+                        run_type(ReservationType::write_exclusive_registrants_only) &&
+                        step("register", lun_.register_key({}, first_, limit_)) &&
+                        step("clear", lun_.clear(first_, limit_)) && step("no key is left", is_unused());
+    if (const Status cleaned = passed ? Status{} : clean_up(); !cleaned) step("clean up", cleaned);
+    return passed;
+  }
+
+ private:
+  bool step(const char* name, const Status& result) {
+    out_.steps.push_back({name, result.has_value(), result ? "" : result.error().text(), path_.name});
+    return result.has_value();
+  }
+
+  bool run_type(ReservationType type) {
+    return step("register", lun_.register_key({}, first_, limit_)) &&
+           step("register and ignore", lun_.register_ignore(first_, limit_)) &&
+           step("reserve", lun_.reserve(first_, type, limit_)) &&
+           step("the holder is shown", holder_is(lun_, first_, type)) &&
+           step("change the key while holding", lun_.register_key(first_, second_, limit_)) &&
+           step("the holder follows the key", holder_is(lun_, second_, type)) &&
+           (paths_.size() == 1 || step("all paths show the holder", is_shown_everywhere(type))) &&
+           step("a stale key is refused", refused(lun_.register_key(first_, absent_, limit_))) &&
+           step("preempting an absent key is refused",
+                refused(lun_.preempt(second_, absent_, type, false, limit_))) &&
+           step("preempt", lun_.preempt(second_, second_, type, false, limit_)) &&
+           (lun_.stands_by() || run_on_active_path(type)) &&
+           step("release", lun_.release(second_, type, limit_)) &&
+           step("unregister", lun_.register_key(second_, {}, limit_));
+  }
+
+  bool run_on_active_path(ReservationType type) {
+    return (!can_.may_abort() ||
+            step("preempt and abort", lun_.preempt(second_, second_, type, true, limit_))) &&
+           reset(type) && step("the reservation remains", holder_is(lun_, second_, type)) &&
+           step("read and write", rewrite_zeros());
+  }
+
+  bool reset(ReservationType type) {
+    const auto done = reset_if_possible(lun_, can_, limit_);
+    out_.lacks_reset = out_.lacks_reset || (done && !*done);
+    if (done && !*done) return true;
+    // A reset can cost the session, and some targets treat the next session as another nexus.
+    if (done && !lun_.register_key(second_, second_, limit_))
+      return step("take the reservation back after the reset",
+                  lun_.register_key({}, second_, limit_).and_then([&] {
+                    return lun_.preempt(second_, second_, type, false, limit_);
+                  }));
+    return step("reset the LUN", done.map([](bool) {}));
+  }
+
+  Status is_unused() {
+    HOLDFAST_TRY(const auto registered, lun_.read_keys(limit_));
+    HOLDFAST_TRY(const auto now, lun_.read_reservation(limit_));
+    if (registered.keys.empty() && !now.held()) return {};
+    return fail(ErrorCode::busy, "the LUN has registered keys");
+  }
+
+  Status holder_is(Lun& lun, ReservationKey key, ReservationType type) const {
+    HOLDFAST_TRY(const auto seen, lun.read_reservation(limit_));
+    if (seen.key == key && seen.type == type) return {};
+    return fail(ErrorCode::conflict,
+                fmt::format("the target shows key {}, type {}", to_string(seen.key), to_string(seen.type)));
+  }
+
+  Status is_shown_everywhere(ReservationType type) const {
+    for (const ProbePath& other : paths_) {
+      RETURN_IF_ERROR(open_if_closed(*other.lun, limit_));
+      const Status shown = holder_is(*other.lun, second_, type);
+      if (!shown && shown.error().code == ErrorCode::conflict) return not_shared(path_, other);
+      RETURN_IF_ERROR(shown);
+    }
+    return {};
+  }
+
+  static Status refused(const Status& result) {
+    if (result) return fail(ErrorCode::conflict, "the target accepted the command");
+    return result.error().code == ErrorCode::conflict ? Status{} : result;
+  }
+
+  Status rewrite_zeros() {
+    std::vector<uint8_t> block(test_block_bytes, 1);
+    RETURN_IF_ERROR(lun_.read(test_block_at, block.data(), block.size(), limit_));
+    if (std::ranges::any_of(block, [](uint8_t byte) { return byte != 0; }))
+      return fail(ErrorCode::foreign, "another host has written to the disk during the test");
+    return lun_.write(test_block_at, block.data(), block.size(), limit_);
+  }
+
+  // Removes only the keys of this test, also those of a session that broke.
+  Status clean_up() {
+    RETURN_IF_ERROR(open_if_closed(lun_, limit_));
+    const auto own = {first_, second_, absent_};
+    for (const ReservationKey key : own) (void)lun_.register_key(key, {}, limit_);  // verified below
+    HOLDFAST_TRY(const auto registered, lun_.read_keys(limit_));
+    for (const ReservationKey key : own) {
+      if (!is_in(key, registered.keys)) continue;
+      RETURN_IF_ERROR(lun_.register_key({}, key, limit_));
+      RETURN_IF_ERROR(lun_.preempt(key, key, ReservationType::write_exclusive, false, limit_));
+      RETURN_IF_ERROR(lun_.register_key(key, {}, limit_));
+    }
+    return {};
+  }
+
+  const std::vector<ProbePath>& paths_;
+  const ProbePath& path_;
+  Lun& lun_;
+  const Capabilities& can_;
+  const ReservationKey first_, second_, absent_;
+  const Duration limit_;
+  CommandTest& out_;
+};
+
+}  // namespace
+
+CommandTest test_commands(const std::vector<ProbePath>& paths, const Capabilities& can, uint16_t tag,
+                          Duration limit) {
+  CommandTest out;
+  for (const ProbePath& path : paths)
+    if (!PathTest(paths, path, can, tag, limit, &out).run()) break;
+  return out;
+}
+
+Status check_shared_reservations(const std::vector<ProbePath>& paths, ReservationKey key, Duration limit) {
+  if (paths.size() < 2) return {};
+  std::vector<ProbePath> working = paths;
+  std::erase_if(working, [&](const ProbePath& path) { return !open_if_closed(*path.lun, limit); });
+  if (working.size() < 2) return {};
+  Lun& first = *working.front().lun;
+  RETURN_IF_ERROR(first.register_ignore(key, limit));
+  Status shared;
+  for (const ProbePath& other : working)
+    if (const auto seen = other.lun->read_keys(limit); seen && !is_in(key, seen->keys))
+      shared = not_shared(working.front(), other);
+  const Status removed = first.register_key(key, {}, limit);
+  return shared ? removed : shared;
+}
+
+}  // namespace holdfast::scsi
