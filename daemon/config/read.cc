@@ -1,6 +1,7 @@
 #include <cstring>
 #include <set>
 
+#include "base/disk_identity.h"
 #include "base/io/user_file.h"
 #include "base/text/nearest.h"
 #include "base/time/time_units.h"
@@ -253,7 +254,8 @@ void read_quorum(Reader& r, const toml::table& root, NodeConfig& c) {
   } else if (q.kind == "lun") {
     if (!iscsi && q.device.rfind("/dev/", 0) != 0)
       r.reject(t->get("device"),
-               fmt::format("quorum device '{}' is neither an iSCSI URL nor a path in /dev", q.device),
+               fmt::format("quorum device '{}' is neither an iSCSI URL nor a path in /dev",
+                           shown_device(q.device)),
                "Use iscsi://ADDRESS:3260/TARGET/LUN, or /dev/disk/by-id/… for a disk that the kernel has "
                "attached");
     if (iscsi && q.initiator_name.empty())
