@@ -46,11 +46,10 @@ void add_alert_verbs(CLI::App* root, Registry& r) {
   way("program", "Run the program at PATH, such as a Pacemaker alert agent");
   v->add_option("--to", o->recipient.argument,
                 "Pass this recipient to the program, or use this SNMP community");
-  v->add_option("--env", o->recipient.environment, "Set NAME=VALUE in the environment of the program")
-      ->allow_extra_args(false);
-  v->add_option("--env-from-file", o->environment_files,
-                "Set NAME=FILE: like --env, with a secret value from FILE")
-      ->allow_extra_args(false);
+  one_each_time(
+      v->add_option("--env", o->recipient.environment, "Set NAME=VALUE in the environment of the program"));
+  one_each_time(v->add_option("--env-from-file", o->environment_files,
+                              "Set NAME=FILE: like --env, with a secret value from FILE"));
   v->add_option("--proxy", o->recipient.proxy, "Post through the proxy at URL");
   add_snmp_options(v, o.get());
   v->add_option("--level", o->level, "Send alerts of this level and higher: info, warning or error")
