@@ -2,10 +2,11 @@
 from __future__ import annotations
 
 import json
+import re
 import subprocess
 
 import pytest
-from hfcluster import Cluster, wait_for
+from hfcluster import Cluster, run, wait_for
 
 MIB = 1 << 20
 
@@ -31,7 +32,8 @@ def text(make):
 
 
 def resources(count, more=""):
-    return "[groups.g]\n" + "".join(f'[resources.r{i}]\nGroup = "g"\nType = "generic-program"\nCommandLine = "/bin/true{more}"\n' for i in range(count))
+    return "[groups.g]\n[groups.off]\nPersistentState = 0\n" + "".join(
+        f'[resources.r{i}]\nGroup = "off"\nType = "generic-program"\nCommandLine = "/bin/true{more}"\n' for i in range(count))
 
 
 APPLY, IMPORT = "--yes apply {}", "db import {}"
@@ -56,12 +58,13 @@ BEYOND_LIMITS = {
     "setting-size": (APPLY, text(lambda: resources(1, "x" * 65537)), "64 KiB"),
     "key-size": (IMPORT, text(lambda: json.dumps({"a/" * 256 + "a": {}})), "512"),
 }
-# These files must be parsed before the limit shows, which takes seconds without optimization.
+# These files must be parsed before the limit shows, which takes longer.
 BEYOND_LATER_LIMITS = {
     "implied-keys": (IMPORT, text(lambda: json.dumps({f"k{i}" + "/a" * 250: {} for i in range(10_000)})), "16 MiB"),
     "import-values": (IMPORT, text(lambda: json.dumps({"a": {f"V{i}": i for i in range(65537)}})), "65536"),
     "import-bytes": (IMPORT, text(lambda: json.dumps({"a": {f"V{i}": "x" * 60_000 for i in range(50)}})), "2.75 MiB"),
     "apply-values": (APPLY, text(lambda: resources(22_000)), "2.75 MiB"),
+    "apply-steps": (APPLY, text(lambda: resources(21_000)), "2.75 MiB"),
     "apply-bytes": (APPLY, text(lambda: resources(50, "x" * 60_000)), "2.75 MiB"),
 }
 
@@ -73,7 +76,7 @@ def test_input_beyond_a_limit_is_refused_within_a_gibibyte(node, case):
     write(file)
     before = node.cli("cluster", "export").stdout
     # A sanitizer reserves terabytes of address space.
-    limit = [] if "HOLDFAST_SANITIZE:STRING=\n" not in (node.build / "CMakeCache.txt").read_text() else ["prlimit", f"--as={1024 * MIB}"]
+    limit = [] if re.search("__[at]san_", run("nm", "-D", node.build / "bin/holdfast").stdout) else ["prlimit", f"--as={1024 * MIB}"]
     with open("/dev/zero", "rb") as endless:
         done = node.exec(*limit, str(node.build / "bin/holdfast"), "--socket", str(node.socket), *line.format(file).split(),
                          stdin=endless, check=False, timeout=120)
