@@ -61,12 +61,12 @@ Result<sdk::Ended> Service::stop_by_force() {
 }
 
 Status Service::kill_all() {
-  const Instant begun = uptime_now(), until = begun + final_kill_limit;
   outside_->look();  // as long as those run who can tell what is theirs
   bool dead = tree_.kill_and_wait(final_kill_limit);
+  std::string who = outside_->kill(final_kill_limit);
+  const Instant begun = uptime_now(), until = begun + final_kill_limit;
   // "stop" must not find a zombie and wait for it to end.
   while (dead && orphans_->tend(tree_, 0) > 0 && (dead = uptime_now() < until)) let_killed_end(begun);
-  std::string who = outside_->kill(final_kill_limit);
   if (dead && who.empty()) return {};
   for (const auto& process : tree_.processes()) append_item(who, ", ", describe(process));
   return fail(
