@@ -29,7 +29,13 @@ struct Actor {
   std::map<std::string, std::string> parameters;
   int event = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   std::atomic<bool> check_fails{false};
+  std::mutex joining;  // guards `background`
   std::thread background;
+
+  void join() {
+    std::lock_guard lock(joining);
+    if (background.joinable()) background.join();
+  }
 
   void read(const holdfast_context* c) {
     std::lock_guard lock(mutex);
@@ -93,7 +99,7 @@ int open_actor(const holdfast_host* host, const holdfast_context* context, void*
 void close_actor(void* p) {
   holdfast_answer ignored{};
   (void)simple(p, "close", "Close", &ignored);
-  if (of(p).background.joinable()) of(p).background.join();
+  of(p).join();
   close(of(p).event);
   delete &of(p);
 }
@@ -124,7 +130,8 @@ int online(void* p, const holdfast_context* context, int* event_fd, holdfast_ans
   if (context->provided_size > 0) a.host->publish(a.host, "Seen", context->provided[0].value);
   a.host->publish(a.host, "Node", context->node_name);
   if (how == "async") {
-    if (a.background.joinable()) a.background.join();
+    a.join();
+    std::lock_guard lock(a.joining);
     a.background = std::thread([&a] {
       usleep(static_cast<useconds_t>(a.delay_ms()) * 1000);
       a.host->complete(a.host, HOLDFAST_OK, "came up in the background");
@@ -135,9 +142,11 @@ int online(void* p, const holdfast_context* context, int* event_fd, holdfast_ans
 }
 
 int offline(void* p, holdfast_answer* answer) {
+  of(p).join();
   return simple(p, "offline", "Offline", answer);
 }
 int terminate(void* p, holdfast_answer* answer) {
+  of(p).join();  // An exiting monitor does not call close.
   return simple(p, "terminate", "Terminate", answer);
 }
 int check(void* p, holdfast_answer* answer) {
