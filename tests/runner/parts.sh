@@ -92,6 +92,7 @@ part_cluster() {
 
 part_cluster_long() {
   prepare_end_to_end
+  install_packages resource-agents
   if [ $# = 0 ]; then run_cluster_tests long; else run_pytest tests/cluster -m long "$@"; fi
 }
 
@@ -156,8 +157,7 @@ part_asan() {
 part_tsan() {
   install_packages "${PACKAGES_UNIT[@]}"
   build tsan tsan_tests
-  # A monitor exits without joining the threads of its plug-ins.
-  TSAN_OPTIONS=report_thread_leaks=0 run_ctest tsan -j "$(nproc)" -L adapters "$@"
+  run_ctest tsan -j "$(nproc)" -L adapters "$@"
 }
 
 part_debian13() {
