@@ -6,6 +6,7 @@
 //   Open, Offline, IsAlive, Terminate, Close = ok | fail | hang | crash | nap (`Delay` ms)
 //   control "fail-now" reports a failure, "fail-event" fires the event descriptor, "fail-check" makes the
 //   checks fail
+//   Checks = the results of the next thorough checks, one digit each (HOLDFAST_OK is 0)
 #include <fcntl.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
@@ -29,6 +30,7 @@ struct Actor {
   std::map<std::string, std::string> parameters;
   int event = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   std::atomic<bool> check_fails{false};
+  std::atomic<size_t> thorough_checks{0};
   std::mutex joining;  // guards `background`
   std::thread background;
 
@@ -153,6 +155,12 @@ int check(void* p, holdfast_answer* answer) {
   if (of(p).check_fails) return say(answer, "it was told not to be alive", HOLDFAST_IO);
   return simple(p, "check", "IsAlive", answer);
 }
+int thorough_check(void* p, holdfast_answer* answer) {
+  const std::string results = of(p).get("Checks");
+  const size_t number = of(p).thorough_checks++;
+  if (number >= results.size()) return check(p, answer);
+  return say(answer, ("result of check " + std::to_string(number + 1)).c_str(), results[number] - '0');
+}
 int hold(void* p, holdfast_answer* answer) {
   return simple(p, "hold", "Hold", answer);
 }
@@ -209,7 +217,7 @@ const holdfast_plugin holdfast_resource_plugin = {HOLDFAST_RESOURCE_ABI,
                                                   offline,
                                                   terminate,
                                                   check,
-                                                  check,
+                                                  thorough_check,
                                                   control,
                                                   hold,
                                                   release,

@@ -219,6 +219,25 @@ TEST_F(Address, TakesThePrefixOfTheNetworkAroundIt) {
   }
 }
 
+TEST_F(Address, FindsItsInterfaceWithAnyPrefix) {
+  for (const char* own : {"10.6.0.1/32", "fd07::1/64", "fd08::1/128"})
+    run("ip -n " + node_ + " addr add " + own + " dev c0");
+  run("ip -n " + node_ + " addr add 10.7.0.200/32 dev lo");
+  MonitorProcess m(options());
+  for (const auto& [address, prefix] : std::vector<std::pair<std::string, std::string>>{{"10.7.0.77", "32"},
+                                                                                        {"10.7.0.77", "28"},
+                                                                                        {"10.7.0.77", "16"},
+                                                                                        {"10.6.0.77", "24"},
+                                                                                        {"fd07::77", "128"},
+                                                                                        {"fd08::77", "64"}}) {
+    m.bring_up("ip", "ip-address", {{"Address", address}, {"PrefixLength", prefix}});
+    EXPECT_NE(output("ip -n " + node_ + " addr show dev c0").find(address + "/" + prefix), std::string::npos)
+        << address << "/" << prefix;
+    EXPECT_EQ(m.run(Order::OFFLINE, "ip").state(), State::OFFLINE);
+    EXPECT_FALSE(has(node_, address));
+  }
+}
+
 TEST_F(Address, IsDefendedAgainstAnotherClaim) {
   MonitorProcess m(options());
   auto p = vip;

@@ -163,6 +163,22 @@ TEST_F(Service, AHangingStopIsEndedByForce) {
   EXPECT_FALSE(std::filesystem::exists(dir_.file("pid")));
 }
 
+TEST_F(Service, ASlowCheckIsFollowedByAnOrdinaryStop) {
+  MonitorProcess m({});
+  const Parameters p = parameters({{"StatusTimeout", "1000"}});
+  m.run(Order::OPEN, "s", "script", p);
+  ASSERT_EQ(m.run(Order::ONLINE, "s", "", p, [](Order& o) { o.set_is_alive_ms(100); }).state(),
+            State::ONLINE);
+  // Longer than the 3.5 s of a forced stop.
+  write("on-stop", "sleep 4; kill -0 $(cat $dir/pid) && echo clean >$dir/shutdown");
+  write("on-status", "sleep 1000");
+  auto failed = m.wait_state("s", State::FAILED, 30000);
+  ASSERT_TRUE(failed);
+  EXPECT_NE(failed->message().find("did not finish within 1000 ms"), std::string::npos) << failed->message();
+  EXPECT_EQ(read_text(dir_.file("shutdown")), "clean\n");
+  EXPECT_EQ(asked("stop"), 1);
+}
+
 TEST_F(Service, WhatCannotBeStoppedIsSaidToBeLeft) {
   MonitorProcess m({});
   write("on-start", "echo x >$dir/address; exit 0");  // such as an address: no process
@@ -352,11 +368,33 @@ TEST_F(OcfAgent, WrongParametersAreNamed) {
   MonitorProcess m({});
   EXPECT_NE(start(m, "colour=red").message().find("Did you mean color?"), std::string::npos);
   EXPECT_NE(start(m, "color=").message().find("requires the parameter color"), std::string::npos);
-  write("valid", "5");
-  EXPECT_NE(start(m, "color=red").message().find("not installed on this node"), std::string::npos);
   EXPECT_EQ(asked("start"), 0);
-  write("valid", "1");
-  EXPECT_EQ(start(m, "color=red").state(), State::ONLINE) << "only a complaint";
+}
+
+TEST_F(OcfAgent, ValidateAllOnlyWarns) {
+  MonitorProcess m({});
+  for (const std::string status : {"1", "2", "5", "6"}) {
+    write("valid", status);
+    const Report online = start(m, "color=red");
+    EXPECT_EQ(online.state(), State::ONLINE) << online.message();
+    EXPECT_NE(online.message().find("validate-all returned " + status), std::string::npos)
+        << online.message();
+  }
+}
+
+TEST_F(OcfAgent, AFailedDeepCheckIsRepeatedUntilItIsNoLongerTolerated) {
+  MonitorProcess m({});
+  write("meta-data", R"(<resource-agent><action name="monitor" interval="1h"/></resource-agent>)");
+  write("rotten", "");
+  const Parameters p = {{"Agent", "ocf:test:thing"}, {"CheckLevel", "10"}};
+  m.run(Order::OPEN, "a", "ocf-agent", p);
+  m.run(Order::ONLINE, "a", "", p, [](Order& o) {
+    o.set_is_alive_ms(50);
+    o.set_tolerated_check_failures(2);
+  });
+  auto failed = m.wait_state("a", State::FAILED);
+  ASSERT_TRUE(failed);
+  EXPECT_NE(failed->message().find("rotten inside"), std::string::npos) << failed->message();
 }
 
 }  // namespace
