@@ -6,6 +6,7 @@
 //   Open, Offline, IsAlive, Terminate, Close = ok | fail | hang | crash | nap (`Delay` ms)
 //   control "fail-now" reports a failure, "fail-event" fires the event descriptor, "fail-check" makes the
 //   checks fail
+//   Checks = the results of the next thorough checks, one digit each (HOLDFAST_OK is 0)
 #include <fcntl.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
@@ -29,7 +30,14 @@ struct Actor {
   std::map<std::string, std::string> parameters;
   int event = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   std::atomic<bool> check_fails{false};
+  std::atomic<size_t> thorough_checks{0};
+  std::mutex joining;  // guards `background`
   std::thread background;
+
+  void join() {
+    std::lock_guard lock(joining);
+    if (background.joinable()) background.join();
+  }
 
   void read(const holdfast_context* c) {
     std::lock_guard lock(mutex);
@@ -93,7 +101,7 @@ int open_actor(const holdfast_host* host, const holdfast_context* context, void*
 void close_actor(void* p) {
   holdfast_answer ignored{};
   (void)simple(p, "close", "Close", &ignored);
-  if (of(p).background.joinable()) of(p).background.join();
+  of(p).join();
   close(of(p).event);
   delete &of(p);
 }
@@ -124,7 +132,8 @@ int online(void* p, const holdfast_context* context, int* event_fd, holdfast_ans
   if (context->provided_size > 0) a.host->publish(a.host, "Seen", context->provided[0].value);
   a.host->publish(a.host, "Node", context->node_name);
   if (how == "async") {
-    if (a.background.joinable()) a.background.join();
+    a.join();
+    std::lock_guard lock(a.joining);
     a.background = std::thread([&a] {
       usleep(static_cast<useconds_t>(a.delay_ms()) * 1000);
       a.host->complete(a.host, HOLDFAST_OK, "came up in the background");
@@ -135,14 +144,22 @@ int online(void* p, const holdfast_context* context, int* event_fd, holdfast_ans
 }
 
 int offline(void* p, holdfast_answer* answer) {
+  of(p).join();
   return simple(p, "offline", "Offline", answer);
 }
 int terminate(void* p, holdfast_answer* answer) {
+  of(p).join();  // An exiting monitor does not call close.
   return simple(p, "terminate", "Terminate", answer);
 }
 int check(void* p, holdfast_answer* answer) {
   if (of(p).check_fails) return say(answer, "it was told not to be alive", HOLDFAST_IO);
   return simple(p, "check", "IsAlive", answer);
+}
+int thorough_check(void* p, holdfast_answer* answer) {
+  const std::string results = of(p).get("Checks");
+  const size_t number = of(p).thorough_checks++;
+  if (number >= results.size()) return check(p, answer);
+  return say(answer, ("result of check " + std::to_string(number + 1)).c_str(), results[number] - '0');
 }
 int hold(void* p, holdfast_answer* answer) {
   return simple(p, "hold", "Hold", answer);
@@ -200,7 +217,7 @@ const holdfast_plugin holdfast_resource_plugin = {HOLDFAST_RESOURCE_ABI,
                                                   offline,
                                                   terminate,
                                                   check,
-                                                  check,
+                                                  thorough_check,
                                                   control,
                                                   hold,
                                                   release,
