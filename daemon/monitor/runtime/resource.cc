@@ -56,7 +56,12 @@ bool Resource::incomplete() const {
 std::optional<Report> Resource::describe() const {
   if (closed() || (call_ && call_->step == Step::close)) return std::nullopt;
   // An online may follow on an open by itself.
-  const bool unclear = ending() != nullptr || stops_after_failure() || incomplete() || (call_ && !active());
+  const bool unclear = ending() != nullptr || incomplete() || (call_ && !active());
+  // The next holdfastd counts a failure whose stop is still in progress.
+  const Verdict* cause = stops_after_failure() ? &*std::get<GoingDown>(life_).failure : nullptr;
+  if (ending() != nullptr && !ending()->verdicts.empty()) cause = &ending()->verdicts.front();
+  if (cause != nullptr && cause->state == State::FAILED)
+    return make_report(current_.order(), state(), cause->error, cause->message, unclear);
   const auto* up = std::get_if<Up>(&life_);
   return make_report(current_.order(), state(), 0, up != nullptr ? up->said : failure_, unclear);
 }
