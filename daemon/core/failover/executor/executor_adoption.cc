@@ -21,8 +21,10 @@ void Executor::adopt(const monitor::Handover& handover, Instant now) {
     local.started_here = report.state() != monitor::OFFLINE;
     local.generation = report.generation();
     local.deadline = Instant::infinite();  // The monitor enforces the timeouts.
+    local.count_failure = report.state() == monitor::OFFLINE_PENDING && report.error() != 0;
+    if (local.count_failure) local.message = report.message();
     if (report.dirty()) {
-      local.message = "the resource was stopping when holdfastd restarted";
+      if (!local.count_failure) local.message = "the resource was stopping when holdfastd restarted";
       send(name, local, monitor::Order::TERMINATE, now);
       continue;
     }
