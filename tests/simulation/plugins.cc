@@ -30,7 +30,10 @@ class Simulated : public sdk::Instance {
     monitor_.breakable.erase(name_);
   }
 
-  Status is_alive() override { return {}; }
+  Status is_alive() override {
+    return happens(monitor_.faults().fail_permille) ? fail(ErrorCode::timeout, "the check timed out")
+                                                    : Status();
+  }
   Result<sdk::Ended> offline() override {
     operate();
     if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook offline");
@@ -302,7 +305,8 @@ class Address final : public Simulated {
   std::shared_ptr<int> token_ = std::make_shared<int>();
 };
 
-// Some start a part of them elsewhere, as `docker run` does.
+// Some start a part of them elsewhere, as `docker run` does. /bin/slow needs all of its StopTimeout to stop,
+// and /bin/flaky passes only every third thorough check.
 class Program final : public Simulated {
  public:
   Program(sdk::Host host, const sdk::Context& context)
@@ -314,8 +318,11 @@ class Program final : public Simulated {
   }
   ~Program() override { close(); }
 
-  Result<std::string> online(const sdk::Context&, int*) override {
+  Result<std::string> online(const sdk::Context& context, int*) override {
     RETURN_IF_ERROR(begin());
+    command_ = context.text("CommandLine");
+    HOLDFAST_TRY(stop_timeout_, context.milliseconds("StopTimeout", 30'000, 0, 3'600'000));
+    checks_ = 0;
     for (const auto& part : found(parts_)) RETURN_IF_ERROR(host_.record("process", part));
     // One that is held is frozen before it executes anything.
     for (const auto& part : parts_) machine().start_program(part, held_);
@@ -323,6 +330,22 @@ class Program final : public Simulated {
     up();
     if (happens(monitor_.faults().lie_permille)) return fail(ErrorCode::io, "it failed, it says");
     return std::string();
+  }
+  Result<sdk::Ended> offline() override {
+    if (command_ != "/bin/slow") return Simulated::offline();
+    const KeepWaiting keep_waiting = host_.pending("the program is saving its data");
+    for (const Instant until = uptime_now() + stop_timeout_; held_ || uptime_now() < until;) {
+      if (!keep_waiting()) return fail(ErrorCode::cancelled, "terminate overtook offline");
+      sleep_for(Duration::milliseconds(20));
+    }
+    RETURN_IF_ERROR(Simulated::offline());
+    return sdk::Ended{"the program saved its data"};
+  }
+  Status looks_alive() override { return {}; }
+  Status is_alive() override {
+    if (command_ == "/bin/flaky" && ++checks_ % 3 != 0)
+      return fail(ErrorCode::timeout, "the check timed out");
+    return Simulated::is_alive();
   }
   Status hold() override {
     await_turn();
@@ -353,6 +376,9 @@ class Program final : public Simulated {
   }
 
   Parts parts_;
+  std::string command_;
+  Duration stop_timeout_;
+  int checks_ = 0;
   bool held_ = false;
 };
 
