@@ -2,9 +2,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/io/read_file.h"
+#include "base/io/user_file.h"
 #include "base/strings.h"
-#include "base/text/saved_text.h"
 #include "config/node_config.h"
 
 namespace holdfast {
@@ -31,8 +30,7 @@ std::string with_sections(const std::string& text, std::string sections) {
 Status write_networks(NodeConfig config, const std::string& path) {
   // The file has no way to write a missing address, and a node finds its peers in its replica too.
   std::erase_if(config.peers, [](const auto& peer) { return std::ranges::count(peer.addresses, "") != 0; });
-  HOLDFAST_TRY(auto bytes, read_file(path));
-  HOLDFAST_TRY(const std::string text, text_of(std::move(bytes), path));
+  HOLDFAST_TRY(const std::string text, read_text(path));
   const std::string changed = with_sections(text, to_toml(config.networks) + to_toml(config.peers));
   HOLDFAST_TRY(const auto read_back, parse_node_config(changed, path));
   if (to_toml(read_back.networks) != to_toml(config.networks))
