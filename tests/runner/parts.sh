@@ -75,6 +75,7 @@ part_simulation() {
   build/release/bin/holdfast-sim --seed 2000 --count 200 --administrator
   build/release/bin/holdfast-sim --seed 3000 --count 200 --policy
   build/release/bin/holdfast-sim --seed 4000 --count 200 --daily
+  build/release/bin/holdfast-sim --seed 5000 --count 100 --network
 }
 
 # Tests marked "serial" load every core or compare times, so they run after the other tests.
