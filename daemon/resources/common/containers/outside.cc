@@ -8,8 +8,8 @@
 #include <sstream>
 
 #include "base/io/read_file.h"
+#include "base/process/limit_mark.h"
 #include "base/time/clock.h"
-#include "resources/common/containers/limit_mark.h"
 #include "resources/common/containers/new_processes.h"
 #include "resources/common/containers/starting.h"
 #include "resources/common/containers/who.h"

@@ -10,10 +10,10 @@
 
 #include "base/crc32c.h"
 #include "base/io/read_file.h"
+#include "base/process/limit_mark.h"
 #include "base/process/process_table.h"
 #include "base/time/clock.h"
 #include "resources/common/containers/control_group.h"
-#include "resources/common/containers/limit_mark.h"
 
 namespace holdfast::program {
 namespace {
@@ -103,7 +103,7 @@ void ControlGroup::remove() {
 
 bool ProcessTree::add(pid_t child) const {
   if (!control_group.path().empty() && control_group.add(child)) return true;
-  units::set_limit_mark(child, mark);  // If this fails, ancestry and sessions still identify most processes.
+  set_limit_mark(child, mark);  // If this fails, ancestry and sessions still identify most processes.
   return false;
 }
 

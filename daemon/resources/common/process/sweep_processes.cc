@@ -9,10 +9,10 @@
 #include <sstream>
 #include <utility>
 
+#include "base/process/limit_mark.h"
 #include "base/process/unkillable.h"
 #include "base/time/clock.h"
 #include "resources/common/containers/control_group.h"
-#include "resources/common/containers/limit_mark.h"
 
 namespace holdfast::program {
 namespace {
@@ -48,7 +48,7 @@ std::vector<ProcessSweep::Found> ProcessSweep::find_all() const {
   for (const auto& entry : programs_) {
     if (const pid_t leader = leader_of(entry)) by_leader.emplace(leader, &entry);
     if (!entry.detail.empty()) by_mark.emplace(entry.detail, &entry);
-    if (const uint64_t limit = units::limit_mark_for(entry.detail)) by_limit.emplace(limit, &entry);
+    if (const uint64_t limit = limit_mark_for(entry.detail)) by_limit.emplace(limit, &entry);
   }
   std::vector<Found> out;
   for (const pid_t pid : all_processes()) {
@@ -59,7 +59,7 @@ std::vector<ProcessSweep::Found> ProcessSweep::find_all() const {
     };
     take(by_leader.equal_range(process->group));
     if (process->group != pid) take(by_leader.equal_range(pid));
-    if (!by_limit.empty()) take(by_limit.equal_range(units::limit_mark_of(pid)));
+    if (!by_limit.empty()) take(by_limit.equal_range(limit_mark_of(pid)));
     for (auto& variable : split(by_mark.empty() ? "" : environment_of(pid), '\0'))
       take(by_mark.equal_range(variable));
   }

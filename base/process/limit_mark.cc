@@ -1,4 +1,4 @@
-#include "resources/common/containers/limit_mark.h"
+#include "base/process/limit_mark.h"
 
 #include <sys/resource.h>
 
@@ -9,7 +9,7 @@
 
 #include "base/io/read_file.h"
 
-namespace holdfast::units {
+namespace holdfast {
 namespace {
 
 // The two highest bits of a mark are 01, unlike those of an ordinary limit and of "unlimited".
@@ -46,4 +46,4 @@ bool set_limit_mark(pid_t pid, std::string_view mark) {
   return limit.rlim_cur != 0 && prlimit(pid, RLIMIT_LOCKS, &limit, nullptr) == 0;
 }
 
-}  // namespace holdfast::units
+}  // namespace holdfast

@@ -10,7 +10,7 @@
 #include <cstdint>
 #include <string_view>
 
-namespace holdfast::units {
+namespace holdfast {
 
 // Returns the limit that stands for `mark` (NAME=HEXADECIMAL), or 0 if the mark has another form.
 uint64_t limit_mark_for(std::string_view mark);
@@ -19,4 +19,4 @@ uint64_t limit_mark_of(pid_t pid);
 // Returns false if the hard limit of the process is too low.
 bool set_limit_mark(pid_t pid, std::string_view mark);
 
-}  // namespace holdfast::units
+}  // namespace holdfast
