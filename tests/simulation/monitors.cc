@@ -159,14 +159,14 @@ bool Monitors::any_runs(const Stopped& stopped) const {
                      [this](const auto& one) { return running(one.second) != nullptr; });
 }
 
-void Monitors::keep_waiting(const Stopped& stopped) {
+void Monitors::resume(const Stopped& stopped) {
   for (const auto& [path, pid] : stopped)
-    if (Monitor* process = running(pid)) process->keep_waiting();
+    if (Monitor* process = running(pid)) process->resume();
 }
 
 void Monitors::machine_resumed() {
   for (const auto& path : all_running())
-    if (Monitor* process = folders_.at(path).process.get()) process->keep_waiting();
+    if (Monitor* process = folders_.at(path).process.get()) process->resume();
 }
 
 bool Monitors::stand_still() const {

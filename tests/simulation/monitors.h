@@ -42,7 +42,7 @@ class Monitors final : public MonitorHost {
   using Stopped = std::map<std::string, uint64_t>;
   Stopped stop();
   bool any_runs(const Stopped& stopped) const;
-  void keep_waiting(const Stopped& stopped);
+  void resume(const Stopped& stopped);
   bool stand_still() const;
   bool break_one(uint64_t which);
   void machine_resumed();

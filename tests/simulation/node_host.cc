@@ -232,7 +232,7 @@ void NodeHost::wake() {
   // The timer fires before the queued events.
   if (const Process::Turn turn(*program_); std::exchange(timer_due_, false))
     runtime_->deliver(core::TimeReached{});
-  program_->keep_waiting();
+  program_->resume();
 }
 
 void NodeHost::stop() {
@@ -242,7 +242,7 @@ void NodeHost::stop() {
   if (program_) program_->stop();
 }
 
-void NodeHost::keep_waiting() {
+void NodeHost::resume() {
   if (stopped_) asleep_until_ = time_.now();
   stopped_ = false;
   if (running_) wake();
@@ -290,7 +290,7 @@ bool NodeHost::stop_monitor(Duration d) {
   time_.after(d, [this, stopped = monitors_.stop()] {
     if (!monitors_.any_runs(stopped)) return;
     observer_.monitor_goes_on(machine_.id);
-    monitors_.keep_waiting(stopped);
+    monitors_.resume(stopped);
   });
   return true;
 }

@@ -57,7 +57,7 @@ class NodeHost final : public Endpoint,
   void kill_monitor() { monitors_.kill_one(); }
   bool stop_monitor(Duration d);  // SIGSTOP of all for so long
   void stop();                    // SIGSTOP
-  void keep_waiting();
+  void resume();
   // Starved: nothing runs before then, but nothing is stopped.
   void starve(Duration d);
   // Dies after so many more orders of an output: between any two.

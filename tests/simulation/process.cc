@@ -107,7 +107,7 @@ std::unique_ptr<SerialExecutor> Process::make_executor() {
   return std::make_unique<FibreLane>(*this);
 }
 
-void Process::keep_waiting() {
+void Process::resume() {
   stopped_ = false;
   if (machine_.paused()) return;
   std::weak_ptr<int> alive = token_;

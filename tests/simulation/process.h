@@ -52,7 +52,7 @@ class Process : public TimeSource {
   std::unique_ptr<SerialExecutor> make_executor();
 
   void stop() { stopped_ = true; }
-  void keep_waiting();
+  void resume();
   // For as long as code of it runs; run() makes its own.
   class Turn;
   bool asleep() const { return stopped_ || machine_.paused(); }

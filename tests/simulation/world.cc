@@ -467,7 +467,7 @@ bool World::act_on_node(const std::string& verb, std::istream& words) {
     m.power_on();
   } else if (verb == "stop") {
     s.stop();
-    time_.after(time, [&s] { s.keep_waiting(); });
+    time_.after(time, [&s] { s.resume(); });
   } else if (verb == "stop-monitor") {
     return s.stop_monitor(time);
   } else if (verb == "starve") {
@@ -840,7 +840,7 @@ void World::heal() {
     machine(id).steer(0);
     service(id).die_after(-1);
     service(id).starve({});
-    service(id).keep_waiting();
+    service(id).resume();
     service(id).start();
   }
 }
