@@ -403,7 +403,7 @@ void World::monitor_goes_on(int node) {
 }
 
 void World::said(int node, const std::string& text) {
-  if (!damaged_ && text.starts_with("left the cluster: the replica of this node is unusable"))
+  if (!damaged_ && text.find("the replica of this node is unusable") != std::string::npos)
     checker_.broken("I2: node " + number(node) + ", though no medium lost anything: " + text);
   say("n" + std::to_string(node) + " " + text);
 }
