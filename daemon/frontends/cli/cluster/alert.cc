@@ -7,6 +7,7 @@
 #include <iostream>
 #include <nlohmann/json.hpp>
 
+#include "base/io/user_file.h"
 #include "base/text/shell_word.h"
 #include "frontends/alerts/alert_store.h"
 #include "frontends/alerts/channels/channels.h"
@@ -28,7 +29,7 @@ int done(Context& c, const std::string& text) {
 }
 
 Result<std::string> read_secret(Context& c, const std::string& file) {
-  HOLDFAST_TRY(const std::string text, read_input(c, file));
+  HOLDFAST_TRY(const std::string text, read_input(c, file, small_file_bytes_max));
   std::string line = text.substr(0, text.find_first_of("\r\n"));
   if (!line.empty()) return line;
   return fail(ErrorCode::invalid_argument,
