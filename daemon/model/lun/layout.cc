@@ -30,6 +30,11 @@ std::string seal(const char* magic, uint8_t kind, const std::string& payload) {
   return block;
 }
 
+tl::unexpected<Error> damaged_lun(const std::string& defect) {
+  return fail(ErrorCode::corrupt, fmt::format("{} on the quorum LUN", defect), 0,
+              "Check the LUN with: holdfast quorum verify");
+}
+
 Result<std::string> unseal(const char* magic, const void* data, const char* what) {
   const auto* p = static_cast<const uint8_t*>(data);
   if (memcmp(p, magic, 8) != 0) return fail(ErrorCode::corrupt, fmt::format("no {} found", what));
@@ -37,13 +42,13 @@ Result<std::string> unseal(const char* magic, const void* data, const char* what
   memcpy(header, p, header_bytes);
   put_le(header + 20, 0, 4);
   if (crc32c(p + header_bytes, block_bytes - header_bytes, crc32c(header, header_bytes)) != get_le(p + 20, 4))
-    return fail(ErrorCode::corrupt, fmt::format("the {} has a wrong checksum", what));
+    return damaged_lun(fmt::format("the {} has a wrong checksum", what));
   if (get_le(p + 8, 2) != lun_format_version)
     return fail(ErrorCode::version, fmt::format("the {} has format version {}; this release reads {}", what,
                                                 get_le(p + 8, 2), lun_format_version));
   uint64_t size = get_le(p + 16, 4);
   if (size > block_bytes - header_bytes)
-    return fail(ErrorCode::corrupt, fmt::format("the {} has an invalid length", what));
+    return damaged_lun(fmt::format("the {} has an invalid length", what));
   return std::string(static_cast<const char*>(data) + header_bytes, size);
 }
 
@@ -63,8 +68,7 @@ Result<disk::Superblock> decode_superblock(const void* block) {
   auto payload = unseal(superblock_magic, block, "superblock");
   if (!payload) return fail(payload.error());
   disk::Superblock superblock;
-  if (!superblock.ParseFromString(*payload))
-    return fail(ErrorCode::corrupt, "the superblock cannot be decoded");
+  if (!superblock.ParseFromString(*payload)) return damaged_lun("the superblock cannot be decoded");
   // The upper limits bound the memory that recovery needs.
   if (superblock.log_start_bytes() % block_bytes || superblock.log_size_bytes() < log_bytes_min ||
       superblock.log_size_bytes() > log_bytes_max || superblock.log_size_bytes() % block_bytes ||
@@ -72,7 +76,7 @@ Result<disk::Superblock> decode_superblock(const void* block) {
       superblock.checkpoint_size_bytes() < block_bytes ||
       superblock.checkpoint_size_bytes() > checkpoint_slot_bytes ||
       superblock.checkpoint_size_bytes() % block_bytes)
-    return fail(ErrorCode::corrupt, "the superblock describes an invalid layout");
+    return damaged_lun("the superblock describes an invalid layout");
   return superblock;
 }
 
@@ -105,9 +109,9 @@ std::string encode_disk_heartbeat(const DiskHeartbeat& disk_heartbeat) {
 }
 
 Result<DiskHeartbeat> decode_disk_heartbeat(const void* block) {
-  auto payload = unseal(disk_heartbeat_magic, block, "beacon");
+  auto payload = unseal(disk_heartbeat_magic, block, "disk heartbeat");
   if (!payload) return fail(payload.error());
-  if (payload->size() != 40) return fail(ErrorCode::corrupt, "the beacon has a wrong length");
+  if (payload->size() != 40) return damaged_lun("the disk heartbeat has a wrong length");
   const uint8_t* p = as_u8(*payload);
   return DiskHeartbeat{Epoch{get_le(p, 8)}, NodeId{get_le(p + 8, 8)}, Incarnation{get_le(p + 16, 8)},
                        get_le(p + 24, 8), get_le(p + 32, 8)};
@@ -138,21 +142,21 @@ disk::Checkpoint first_checkpoint(disk::Checkpoint state, uint64_t epoch) {
 Result<CheckpointHeader> decode_checkpoint_header(const void* block) {
   auto payload = unseal(checkpoint_magic, block, "checkpoint");
   if (!payload) return fail(payload.error());
-  if (payload->size() != 24) return fail(ErrorCode::corrupt, "the checkpoint header has a wrong length");
+  if (payload->size() != 24) return damaged_lun("the checkpoint header has a wrong length");
   const uint8_t* p = as_u8(*payload);
   CheckpointHeader header{get_le(p, 8), get_le(p + 8, 8), static_cast<uint32_t>(get_le(p + 16, 4))};
   if (header.payload_bytes > checkpoint_slot_bytes - block_bytes)
-    return fail(ErrorCode::corrupt, "the checkpoint has an invalid length");
+    return damaged_lun("the checkpoint has an invalid length");
   return header;
 }
 
 Result<disk::Checkpoint> decode_checkpoint(const CheckpointHeader& header, const std::string& payload) {
   if (payload.size() < header.payload_bytes ||
       crc32c(payload.data(), header.payload_bytes) != header.payload_crc)
-    return fail(ErrorCode::corrupt, "the checkpoint has a wrong checksum");
+    return damaged_lun("the checkpoint has a wrong checksum");
   disk::Checkpoint checkpoint;
   if (!checkpoint.ParseFromArray(payload.data(), static_cast<int>(header.payload_bytes)))
-    return fail(ErrorCode::corrupt, "the checkpoint cannot be decoded");
+    return damaged_lun("the checkpoint cannot be decoded");
   return checkpoint;
 }
 

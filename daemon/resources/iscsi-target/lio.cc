@@ -172,15 +172,18 @@ Status check_target(const Target& target) {
   int enabled = 0;
   std::ifstream(group + "/enable") >> enabled;
   if (enabled != 1)
-    return fail(ErrorCode::not_found, fmt::format("Target {} is no longer served.", target.name));
+    return fail(ErrorCode::not_found,
+                fmt::format("Target {} was removed or disabled outside the cluster.", target.name));
   for (const auto& portal : target.portals)
     if (access((group + "/np/" + portal).c_str(), F_OK) != 0)
       return fail(ErrorCode::not_found,
-                  fmt::format("Target {} no longer has the portal {}.", target.name, portal));
+                  fmt::format("Target {} has lost its portal {} through a change outside the cluster.",
+                              target.name, portal));
   for (const auto& unit : target.units)
     if (access((group + "/lun/lun_" + std::to_string(unit.number)).c_str(), F_OK) != 0)
       return fail(ErrorCode::not_found,
-                  fmt::format("Target {} no longer has the unit {}.", target.name, unit.number));
+                  fmt::format("Target {} has lost its unit {} through a change outside the cluster.",
+                              target.name, unit.number));
   return {};
 }
 

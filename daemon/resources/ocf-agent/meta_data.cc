@@ -78,7 +78,9 @@ Result<MetaData> parse_meta_data(const std::string& text) {
     return fail(ErrorCode::corrupt, "the meta-data does not describe a resource agent");
   const std::string xml = to_utf8(text.substr(begin, end + last_tag.size() - begin));
   std::unique_ptr<XML_ParserStruct, void (*)(XML_Parser)> parser(XML_ParserCreate("UTF-8"), XML_ParserFree);
-  if (!parser) return fail(ErrorCode::internal, "Cannot create an XML parser");
+  if (!parser)
+    return fail(ErrorCode::internal, "Cannot read the meta-data of the agent: this node is out of memory", 0,
+                "Check the memory with: free -h");
   MetaData out;
   XML_SetUserData(parser.get(), &out);
   XML_SetStartElementHandler(parser.get(), begin_element);

@@ -143,7 +143,7 @@ int set(Context& context, C::Verb verb, const ChangeOptions& o, const std::strin
   if (o.properties.empty() && o.unset.empty() && o.from_file.empty())
     return report(context,
                   {ErrorCode::invalid_argument, 0, "Cannot set properties: no property was given",
-                   "Name=Value, --from-file Name=FILE, or --unset Name"},
+                   "Add Name=Value, --from-file Name=FILE, or --unset Name"},
                   exit_usage);
   return run(context, make(verb, o), o, false, fmt::format("set properties of {}", what));
 }

@@ -38,7 +38,7 @@ Result<uint64_t> time_from(const std::string& text, int64_t now) {
   end = strptime(text.c_str(), "%Y-%m-%d %H:%M", &date);
   if (end == nullptr || *end != '\0')
     return fail(ErrorCode::invalid_argument, fmt::format("Cannot parse the time '{}'", text), 0,
-                "03:00, or '2026-12-24 03:00'");
+                "Write for example 03:00, or '2026-12-24 03:00'");
   return static_cast<uint64_t>(mktime(&date)) * 1000;
 }
 
