@@ -301,7 +301,7 @@ TEST(Refusals, Resources) {
            "the client did not identify it (Use the identity from /sys/block/*/device/wwid)"},
           {Asked(C::RESOURCE_CREATE, "x").with("Group", "web").with("Type", "ip-address"),
            "Cannot create resource 'x': a resource of type 'ip-address' needs Address (Address: IPv4 or IPv6 "
-           "address)"},
+           "address. A suffix such as /24 sets PrefixLength, and %eth0 sets Network)"},
           {Asked(C::RESOURCE_CREATE, "x")
                .with("Group", "web")
                .with("Type", "ip-address")

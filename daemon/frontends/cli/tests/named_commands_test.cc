@@ -146,7 +146,9 @@ TEST(NamedCommands, Exist) {
 // "or use --force": whoever gives such an order can.
 TEST(NamedCommands, WhatForceIsAdvisedForTakesIt) {
   const std::map<std::string, std::vector<const char*>> parts = {
-      {"start_move", {"group move"}}, {"check_drain", {"node pause", "node stop"}}};
+      {"start_move", {"group move"}},
+      {"check_drain", {"node pause", "node stop"}},
+      {"check_all_nodes_up", {"network set", "network remove"}}};
   // They carry orders that are none of their own.
   std::vector<std::string> verbs = {"apply", "rollback", "backup restore", "node replace"};
   const std::regex function("\nStatus Planner::(\\w+)\\(");
