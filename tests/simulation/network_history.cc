@@ -50,12 +50,12 @@ class NetworkHistory {
     expect(world_.run_until(condition, limit), what + " takes too long");
   }
 
-  // Keeps the last values while no node is a member.
+  // Waits for a member, because no node is a member during a regroup.
   uint64_t value(const std::string& group, core::NumberField field) {
-    uint64_t& known = values_[{group, field.name}];
-    if (const int member = world_.any_member(); member != 0)
-      known = world_.service(member).core()->tree().get(core::group_path(group), field);
-    return known;
+    if (world_.any_member() == 0)
+      await("the regroup", served_within, [&] { return world_.any_member() != 0; });
+    const int member = world_.any_member();
+    return member == 0 ? 0 : world_.service(member).core()->tree().get(core::group_path(group), field);
   }
   int owner(const std::string& group) { return static_cast<int>(value(group, core::group::Owner)); }
   Generations generations() {
@@ -201,7 +201,6 @@ class NetworkHistory {
   Random random_;
   const int networks_;
   bool has_gateway_ = false, answers_pings_ = false;
-  std::map<std::pair<std::string, std::string_view>, uint64_t> values_;
 };
 
 }  // namespace
