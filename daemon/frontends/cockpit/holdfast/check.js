@@ -8,7 +8,7 @@ import { badge } from "./words.js";
 function report(check) {
     const items = Object.keys(check.nodes[0]?.items || {});
     const rows = check.nodes.map(({ node, items: verdicts }) => ({
-        key: node, cells: [node, ...items.map(item => verdicts[item] ? badge(verdicts[item] === "ok" ? "ok" : "FAILED") : "not checked")],
+        key: node, cells: [node, ...items.map(item => verdicts[item] ? badge(verdicts[item]) : "not checked")],
     }));
     return [
         el("p", { role: "status" }, check.sound ? "No problems found." : "The check found problems. Follow the hints below."),
