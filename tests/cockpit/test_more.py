@@ -104,7 +104,7 @@ def test_a_service_that_hangs(two):
     try:
         page = desk.open()
         n2.signal_service(signal.SIGSTOP)
-        page.wait_text("has not answered for some seconds. The page shows the state at", "#trouble", 30)
+        page.wait_text("has not answered for several seconds. The page shows the state at", "#trouble", 30)
         n2.signal_service(signal.SIGCONT)
         wait_for("nothing is wrong any more", lambda: page.text("#trouble") == "", 60, 0.1)
         assert n2.is_member()
@@ -133,7 +133,7 @@ def test_a_failover_is_drawn(pictures):
             page.picture(pictures / "power-loss.png")
             page.run("location.hash = '#/check'")
             page.click("Check now")
-            page.wait_text("Something is wrong", "main", 60)
+            page.wait_text("The check found problems", "main", 60)
             page.picture(pictures / "check-wrong.png")
         finally:
             desk.close()
