@@ -18,7 +18,8 @@ def reader(lab, deb):
     made.follow("uninstall.md")
     node = lab.nodes[0]
     node.reboot()
-    node.check(f"dd if=/dev/zero of=/dev/disk/by-id/wwn-0x{lab.storage.luns[1].naa} count=1 oflag=direct")
+    disk = f"/dev/disk/by-id/wwn-0x{lab.storage.luns[1].naa}"
+    node.wait("the released disk accepts a write", f"test -b {disk} && dd if=/dev/zero of={disk} count=1 oflag=direct conv=nocreat", 120)
 
 
 def test_the_first_cluster_is_protected_after_its_reboot(lab, reader):
