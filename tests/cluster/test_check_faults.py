@@ -23,7 +23,7 @@ OWN_FAULTS = FAULTS | {
     "tcp-dropped": (INPUT % "iifname b tcp dport 7420 ct state new drop", "TCP connection to n2 on network 'b'", UNFILTER),
     "tcp-out": (DROP % "oifname b tcp dport 7420 tcp flags == syn", "TCP connection to n1 on network 'b'", UNFILTER),
     "loss": (INPUT % "iifname b icmp type echo-request icmp sequence & 1 == 1 drop", "pings to n2 on network 'b' were lost", UNFILTER),
-    "jumbo": ("ip link set dev b mtu 9000", "though b sends 9000", "ip link set dev b mtu 1500"),
+    "jumbo": ("ip link set dev b mtu 9000", "the MTU of b is 9000", "ip link set dev b mtu 1500"),
     "interface-down": ("ip link set dev b down", "no heartbeats from n2 on network 'b'", "ip link set dev b up"),
     "no-address": ("ip addr del 10.99.2.2/24 dev b", "on network 'b'", "ip addr add 10.99.2.2/24 dev b"),
     "quorum-portal": (DROP % "ip daddr 10.99.3.254", "quorum LUN", UNFILTER),
