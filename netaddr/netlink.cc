@@ -271,7 +271,7 @@ Result<std::unique_ptr<Watcher>> Watcher::open(Of what) {
   to.nl_groups = what == Of::links ? RTMGRP_LINK : RTMGRP_IPV4_ROUTE;
   std::unique_ptr<Watcher> watcher(new Watcher(fd));
   if (bind(fd, reinterpret_cast<sockaddr*>(&to), sizeof to) != 0)
-    return fail(ErrorCode::io, "Cannot subscribe to events of the network", errno);
+    return fail(ErrorCode::io, "Cannot subscribe to changes of the network interfaces", errno);
   return watcher;
 }
 

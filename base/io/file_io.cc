@@ -60,7 +60,8 @@ Status remove_at(int parent, const std::string& name, const std::string& path) {
   if (directory.get() < 0 || statx(directory.get(), "", AT_EMPTY_PATH, 0, &s) != 0)
     return file_error("remove", path);
   if ((s.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0)
-    return fail(ErrorCode::busy, "Cannot remove " + path + ": a file system is mounted there");
+    return fail(ErrorCode::busy, "Cannot remove " + path + ": a file system is mounted there", 0,
+                "Unmount the file system first");
   HOLDFAST_TRY(const auto children, list_directory(directory.path()));
   for (const auto& child : children) RETURN_IF_ERROR(remove_at(directory.get(), child, path + "/" + child));
   if (unlinkat(parent, name.c_str(), AT_REMOVEDIR) != 0) return file_error("remove", path);

@@ -10,7 +10,8 @@ Result<size_t> checked_length(std::string_view prefix, size_t limit) {
   const size_t length = frame_length(prefix);
   if (length <= limit) return length;
   return fail(ErrorCode::corrupt,
-              fmt::format("Cannot read a message of {} bytes: the limit is {}", length, limit));
+              fmt::format("Cannot read a message of {} bytes: the limit is {}", length, limit), 0,
+              "Check that both programs belong to the same release of Holdfast");
 }
 
 }  // namespace

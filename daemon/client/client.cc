@@ -99,7 +99,8 @@ struct Client::Connection {
         return fail(got.error());
       }
       if (!wait_ready(fd, POLLIN, deadline))
-        return fail(ErrorCode::timeout, "holdfastd did not answer in time");
+        return fail(ErrorCode::timeout, "holdfastd did not answer in time", 0,
+                    "Check whether holdfastd is hung with: systemctl status holdfastd");
       ssize_t n = ::recv(fd, buffer, sizeof buffer, MSG_DONTWAIT);
       if (n > 0) {
         received.append(buffer, static_cast<size_t>(n));

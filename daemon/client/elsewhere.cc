@@ -39,7 +39,8 @@ Result<Client> connect_at(const std::string& address, const NodeConfig& config, 
   if (there.cluster_id != config.cluster_id || there.node_name != name)
     return fail(ErrorCode::permission,
                 fmt::format("node '{}' answers at {}, which is the address of node '{}'", there.node_name,
-                            address, name));
+                            address, name),
+                0, "Compare the addresses of both machines with: holdfast network list");
   Client client = Client::over(std::move(connection), name, program);
   // In TLS 1.3 only the first answer tells whether the certificate of this node was good enough.
   HOLDFAST_TRY(*status, client.brief_status(deadline - uptime_now()));
@@ -107,7 +108,8 @@ Result<Client> connect_elsewhere(const NodeConfig& config, Duration timeout, con
         said, ", ",
         fmt::format("node '{}': {}", peers[i].name, client ? part_of(status) : client.error().text()));
   }
-  return fail(ErrorCode::unreachable, fmt::format("No other node is available ({})", said));
+  return fail(ErrorCode::unreachable, fmt::format("No other node is available ({})", said), 0,
+              "Start holdfastd on a node with: systemctl start holdfastd");
 }
 
 Result<Client> connect_anywhere(const Wish& wish, Duration timeout, const std::string& program,

@@ -111,9 +111,9 @@ int main(int argc, char** argv) {
   sched_param parameters{};
   parameters.sched_priority = 20;
   if (sched_setscheduler(0, SCHED_RR | SCHED_RESET_ON_FORK, &parameters) != 0)
-    log(Priority::warning,
-        fmt::format("Cannot get real-time priority, so heartbeats may be late under load: {}",
-                    strerror(errno)));
+    log(Priority::warning, fmt::format("Cannot get real-time priority, so heartbeats may be late under load: "
+                                       "{}. Run holdfastd through its systemd unit",
+                                       strerror(errno)));
   log(Priority::notice, fmt::format("Starting holdfastd {} on node '{}'", version_text(), config->node_name));
   run_service(std::move(*config), path);
   return 0;

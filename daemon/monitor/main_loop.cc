@@ -193,7 +193,8 @@ Status MainLoop::hello(const Hello& hello, Instant now) {
   if (reply->version() == 0)
     taken = fail(ErrorCode::version,
                  fmt::format("The resource monitor {} has no protocol version in common with holdfastd.",
-                             version_text()));
+                             version_text()),
+                 0, "Check the installation with: dpkg --verify holdfast");
   else
     taken = take_state_dir(hello.state_dir().empty() ? "/run/holdfast" : hello.state_dir());
   if (!taken) {

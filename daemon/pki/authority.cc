@@ -70,7 +70,8 @@ Result<std::string> sign_node(const KeyPair& authority, EVP_PKEY* public_key, co
   if (node.value < 1 || node.value > nodes_max)
     return fail(ErrorCode::invalid_argument,
                 fmt::format("Cannot issue a certificate for node '{}': node id {} is not between 1 and 64",
-                            node_name, node.value));
+                            node_name, node.value),
+                0, "Check the node ids with: holdfast node list");
   if (node_name.empty() || node_name.size() > 64 || cluster_id.empty() || cluster_id.size() > 64)
     return fail(ErrorCode::invalid_argument,
                 fmt::format("Cannot issue a certificate for node '{}': the node name and the cluster id must "
@@ -82,12 +83,14 @@ Result<std::string> sign_node(const KeyPair& authority, EVP_PKEY* public_key, co
     return fail(
         ErrorCode::invalid_argument,
         fmt::format("Cannot issue a certificate for node '{}': the CA certificate or the CA key is malformed",
-                    node_name));
+                    node_name),
+        0, "Restore the CA from a backup, or run: holdfast cluster authority --replace");
   if (X509_check_private_key(issuer.get(), issuer_key.get()) != 1)
     return fail(
         ErrorCode::invalid_argument,
         fmt::format("Cannot issue a certificate for node '{}': the CA key does not match the CA certificate",
-                    node_name));
+                    node_name),
+        0, "Restore the CA from a backup, or run: holdfast cluster authority --replace");
   X509Ptr leaf = make_certificate(public_key, X509_get_subject_name(issuer.get()), lifetime);
   if (!leaf) return openssl_failure(fmt::format("Cannot create a certificate for node '{}'", node_name));
   X509_NAME* subject = X509_get_subject_name(leaf.get());
@@ -170,12 +173,16 @@ Result<std::string> sign_csr(const KeyPair& authority, const std::string& csr_pe
                              Duration lifetime) {
   X509ReqPtr request = parse_request(csr_pem);
   EVP_PKEY* key = request ? X509_REQ_get0_pubkey(request.get()) : nullptr;
-  if (!key) return fail(ErrorCode::invalid_argument, "the certificate request is malformed");
+  const auto refuse = [&](std::string_view cause) {
+    return fail(
+        ErrorCode::invalid_argument,
+        fmt::format("Cannot issue a certificate for node '{}': its certificate request {}", node_name, cause),
+        0, "Install the same release of Holdfast on that node, and try again");
+  };
+  if (!key) return refuse("is malformed");
   // Proof that the asker holds the private key, and a bound on what the authority puts its name under.
-  if (X509_REQ_verify(request.get(), key) != 1)
-    return fail(ErrorCode::invalid_argument, "the certificate request is not signed by its own key");
-  if (!EVP_PKEY_is_a(key, "EC") || EVP_PKEY_get_bits(key) != 256)
-    return fail(ErrorCode::invalid_argument, "the certificate request must have a P-256 key");
+  if (X509_REQ_verify(request.get(), key) != 1) return refuse("is not signed by its own key");
+  if (!EVP_PKEY_is_a(key, "EC") || EVP_PKEY_get_bits(key) != 256) return refuse("has no P-256 key");
   return sign_node(authority, key, node_name, node, cluster_id, lifetime);
 }
 

@@ -25,7 +25,8 @@ Status check_server(const TlsClient& server, const Token& token) {
   if (identity.cluster_id != token.cluster_id)
     return fail(ErrorCode::permission,
                 fmt::format("Cannot join the cluster: the node at {} belongs to another cluster, with id {}",
-                            server.address(), identity.cluster_id));
+                            server.address(), identity.cluster_id),
+                0, "Create a new token on a cluster node with: holdfast node add");
   return {};
 }
 
@@ -36,7 +37,8 @@ Result<std::string> receive(TlsClient& server, Instant deadline) {
   if (size > enroll_bytes_max)
     return fail(ErrorCode::corrupt,
                 fmt::format("Cannot join the cluster: the response from {} is too long ({} bytes)",
-                            server.address(), size));
+                            server.address(), size),
+                0, "Install the same release of Holdfast as on the cluster, and try again");
   body.resize(size);
   RETURN_IF_ERROR(server.read_all(body.data(), size, deadline));
   return body;
@@ -68,14 +70,16 @@ Result<EnrollAnswer> check_enroll_answer(const Token& token, const std::string& 
                                          const std::string& body) {
   transport::EnrollReply reply;
   if (!reply.ParseFromString(body))
-    return fail(ErrorCode::corrupt, "Cannot join the cluster: its response is malformed");
+    return fail(ErrorCode::corrupt, "Cannot join the cluster: its response is malformed", 0,
+                "Install the same release of Holdfast as on the cluster, and try again");
   if (reply.error() != 0)
     return fail(error_code_from(reply.error()), fmt::format("Cannot join the cluster: {}", reply.message()));
   EnrollAnswer answer{reply.certificate_pem(), reply.authority_pem(), reply.config_text(),
                       reply.checkpoint_key()};
   if (fingerprint(answer.authority_pem) != token.authority_fingerprint)
     return fail(ErrorCode::corrupt,
-                "Cannot join the cluster: the CA in its response does not match the join token");
+                "Cannot join the cluster: the CA in its response does not match the join token", 0,
+                "Create a new token on a cluster node with: holdfast node add");
   if (const Status issued = check_signed_by(answer.certificate_pem, answer.authority_pem); !issued)
     return fail("Cannot use the node certificate that the cluster sent", issued.error());
   X509Ptr leaf = parse_certificate(answer.certificate_pem);
@@ -83,17 +87,20 @@ Result<EnrollAnswer> check_enroll_answer(const Token& token, const std::string& 
   if (!request || EVP_PKEY_eq(X509_get0_pubkey(leaf.get()), X509_REQ_get0_pubkey(request.get())) != 1)
     return fail(ErrorCode::corrupt,
                 "Cannot join the cluster: the certificate in its response does not match the private key of "
-                "this node");
+                "this node",
+                0, "Create a new token on a cluster node with: holdfast node add");
   if (!answer.checkpoint_key.empty() && !BoxKeys::parse(answer.checkpoint_key))
     return fail(ErrorCode::corrupt,
-                "Cannot join the cluster: the checkpoint key in its response is malformed");
+                "Cannot join the cluster: the checkpoint key in its response is malformed", 0,
+                "Install the same release of Holdfast as on the cluster, and try again");
   return answer;
 }
 
 Result<EnrollAnswer> enroll(const Token& token, const std::string& csr_pem, Duration timeout) {
   Instant end = uptime_now() + timeout;
   Result<EnrollAnswer> result =
-      fail(ErrorCode::invalid_argument, "Cannot join the cluster: the join token contains no node address");
+      fail(ErrorCode::invalid_argument, "Cannot join the cluster: the join token contains no node address", 0,
+           "Create a new token on a cluster node with: holdfast node add");
   for (size_t i = 0; i < token.addresses.size(); ++i) {
     // A dead address may use up its share only, so that the last one still gets a chance.
     Instant now = uptime_now();

@@ -93,7 +93,8 @@ Result<BoxKeys> BoxKeys::parse(const std::string& text) {
 
 Result<std::string> BoxKeys::seal(const std::string& bytes) const {
   if (keys_.empty())
-    return fail(ErrorCode::not_found, "this node has no checkpoint key to encrypt the data with");
+    return fail(ErrorCode::not_found, "this node has no checkpoint key to encrypt the data with", 0,
+                "Copy /etc/holdfast/tls/checkpoint.key from another node");
   if (bytes.size() > content_bytes_max)
     return fail(ErrorCode::full, "the data exceeds the encryption limit of 1 GiB");
   const Key& key = keys_.front();
@@ -128,7 +129,8 @@ Result<std::string> BoxKeys::open(const std::string& box) const {
   if (const uint64_t version = get_le(as_u8(box) + 8, 2); version != format_version)
     return fail(ErrorCode::version,
                 fmt::format("the data is encrypted in format {}, but this release reads only format {}",
-                            version, format_version));
+                            version, format_version),
+                0, "Upgrade Holdfast on this node");
   const std::string name = box_key_name(box);
   const auto key =
       std::find_if(keys_.begin(), keys_.end(), [&](const Key& candidate) { return candidate.name == name; });
@@ -139,7 +141,8 @@ Result<std::string> BoxKeys::open(const std::string& box) const {
         ErrorCode::not_found,
         fmt::format(
             "the data is encrypted with key {}, which is not in checkpoint.key on this node; keys found: {}",
-            name, known.empty() ? "none" : known));
+            name, known.empty() ? "none" : known),
+        0, "Copy /etc/holdfast/tls/checkpoint.key from another node");
   }
   std::string out(box.size() - box_overhead_bytes, '\0');
   std::string tag = box.substr(box.size() - tag_bytes);

@@ -95,7 +95,8 @@ struct TlsClient::Connection {
     for (;;) {
       const int64_t left_ms = ((deadline - uptime_now()).ns + 999'999) / 1'000'000;
       if (left_ms <= 0)
-        return fail(ErrorCode::timeout, fmt::format("holdfastd at {} does not answer", address));
+        return fail(ErrorCode::timeout, fmt::format("holdfastd at {} does not answer", address), 0,
+                    "Run on that node: systemctl status holdfastd");
       const int got = poll(&entry, 1, static_cast<int>(std::min<int64_t>(left_ms, INT32_MAX)));
       if (got > 0) return {};
       if (got < 0 && errno != EINTR)
@@ -147,7 +148,8 @@ struct TlsClient::Connection {
     if (reason == SSL_ERROR_WANT_WRITE) return wait(POLLOUT, deadline);
     if (reason != SSL_ERROR_SSL)
       return fail(ErrorCode::connection_lost,
-                  fmt::format("TLS {} failed: holdfastd at {} closed the connection", what, address));
+                  fmt::format("TLS {} failed: holdfastd at {} closed the connection", what, address), 0,
+                  "Read the log on that node with: journalctl -u holdfastd");
     if (ERR_GET_REASON(ERR_peek_error()) == SSL_R_TLSV1_ALERT_NO_APPLICATION_PROTOCOL) {
       ERR_clear_error();
       return fail(
@@ -158,7 +160,8 @@ struct TlsClient::Connection {
           0, "Upgrade Holdfast on that node");
     }
     return fail(ErrorCode::permission,
-                fmt::format("TLS {} failed on the connection to {}: {}", what, address, openssl_error()));
+                fmt::format("TLS {} failed on the connection to {}: {}", what, address, openssl_error()), 0,
+                "Check the certificates on both nodes with: holdfastd --check");
   }
 
   Status set_up(std::string_view protocol, const KeyPair* own) {

@@ -77,8 +77,9 @@ void PeerNetwork::save_peers(std::vector<NodeConfig::Peer> peers) {
   if (std::exchange(saved_peers_, text) == text) return;
   saver_.post([path = peers_path(runtime_.config()), text] {
     if (const Status written = write_config_file(text, path); !written)
-      log(Priority::warning,
-          fmt::format("Cannot save the addresses of the other nodes: {}, ignoring", written.error().text()));
+      log(Priority::warning, fmt::format("Cannot save the addresses of the other nodes, ignoring: {}. Check "
+                                         "the free space with: df -h /var/lib/holdfast",
+                                         written.error().text()));
   });
 }
 
@@ -105,7 +106,9 @@ void PeerNetwork::on_peer_disconnected(NodeId peer, const std::string& why) {
   runtime_.deliver(core::PeerDisconnected{peer, why});
 }
 void PeerNetwork::on_peer_refused(const std::string& who, const std::string& why) {
-  log(Priority::warning, fmt::format("Connection with {} refused: {}", who, why));
+  log(Priority::warning,
+      fmt::format("Cannot use the connection with {}: {}. If this repeats, run: holdfast cluster check", who,
+                  why));
 }
 void PeerNetwork::on_network_state(int network, bool up) {
   runtime_.deliver(core::NetworkChanged{network, up});

@@ -57,7 +57,8 @@ Status take_off(dev_t device, const DismountSettings& settings) {
   RETURN_IF_ERROR(unmount_all(device, 0, settings.flush, settings.keep_waiting));
   if (wait_until_gone(device, last_moments)) return {};
   return fail(ErrorCode::busy,
-              fmt::format("device {} is unmounted, but still in use", device_number_text(device)));
+              fmt::format("device {} is unmounted, but still in use", device_number_text(device)), 0,
+              "List its users with: holdfast disk dismount --explain DEVICE");
 }
 
 std::vector<Holder> who_holds(dev_t device) {

@@ -74,7 +74,8 @@ Result<Taken> take_files(pid_t pid, dev_t device, Duration limit) {
                   fmt::format("Cannot close the files of pid {}: the kernel module is not loaded", pid),
                   *error);
     case EBUSY:
-      return fail(ErrorCode::busy, fmt::format("Cannot stop pid {}: the process hangs in the kernel", pid));
+      return fail(ErrorCode::busy, fmt::format("Cannot stop pid {}: the process hangs in the kernel", pid), 0,
+                  "Reboot this node if the process does not continue");
     case ETIMEDOUT:
       return fail(ErrorCode::timeout,
                   fmt::format("Cannot close the files of pid {}: the process did not stop in time", pid));

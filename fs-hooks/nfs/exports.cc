@@ -127,7 +127,8 @@ Result<bool> drop_expired_exports(dev_t device, Duration limit, const KeepWaitin
   const Instant deadline = uptime_now() + limit;
   for (; is_ahead("nfsd.export") || is_ahead("nfsd.fh"); sleep_for(Duration::milliseconds(20)))
     if (uptime_now() >= deadline || (keep_waiting && !keep_waiting()))
-      return fail(ErrorCode::timeout, "The NFS server still caches an export of the file system");
+      return fail(ErrorCode::timeout, "The NFS server still caches an export of the file system", 0,
+                  "Flush the cache with: exportfs -f");
   RETURN_IF_ERROR(flush(limit, keep_waiting));
   return true;
 }

@@ -97,8 +97,8 @@ Result<Extent> grow_in_table(const std::string& device, uint64_t bytes, int numb
   HOLDFAST_TRY(const auto now, read_table(device, limit));
   const auto grown = now.find(number);
   if (grown == now.end() || grown->second.start != own->second.start)
-    return fail(ErrorCode::internal,
-                fmt::format("sfdisk has moved {} of {}", partition_text(number), device));
+    return fail(ErrorCode::internal, fmt::format("sfdisk has moved {} of {}", partition_text(number), device),
+                0, "Stop using the disk, and check its partition table with: sfdisk --dump DEVICE");
   if (grown->second.sectors == own->second.sectors)
     return fail(
         ErrorCode::conflict,

@@ -125,7 +125,8 @@ class PathTest {
     std::vector<uint8_t> block(test_block_bytes, 1);
     RETURN_IF_ERROR(lun_.read(test_block_at, block.data(), block.size(), limit_));
     if (std::ranges::any_of(block, [](uint8_t byte) { return byte != 0; }))
-      return fail(ErrorCode::foreign, "another host has written to the disk during the test");
+      return fail(ErrorCode::foreign, "another host has written to the disk during the test", 0,
+                  "Repeat the test on a LUN that no host uses");
     return lun_.write(test_block_at, block.data(), block.size(), limit_);
   }
 

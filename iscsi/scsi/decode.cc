@@ -34,7 +34,8 @@ std::string decode_transport_id(const uint8_t* id, size_t size) {
 }
 
 tl::unexpected<Error> cut_short(const char* what) {
-  return fail(ErrorCode::corrupt, fmt::format("The target returned a truncated answer to {}", what));
+  return fail(ErrorCode::corrupt, fmt::format("The target returned a truncated answer to {}", what), 0,
+              "Test the storage with: holdfast disk probe DEVICE");
 }
 
 }  // namespace

@@ -11,7 +11,8 @@ namespace {
 constexpr Duration share_min = Duration::milliseconds(100);
 
 tl::unexpected<Error> closed() {
-  return fail(ErrorCode::unreachable, "No session to the LUN is open");
+  return fail(ErrorCode::unreachable, "This node is not connected to the LUN over any path", 0,
+              "Check the network paths to the storage");
 }
 
 }  // namespace
@@ -101,7 +102,8 @@ Status PathsLun::open_one(const Attachment& attachment, Duration limit) {
   auto lun = make_(attachment);
   Status opened = lun->open(limit);
   if (opened && lun->stands_by())
-    opened = fail(ErrorCode::busy, fmt::format("Cannot use LUN {}: this path is in standby", path));
+    opened = fail(ErrorCode::busy, fmt::format("Cannot use LUN {}: this path is in standby", path), 0,
+                  "Make the path active on the array, or use another path");
   if (!opened) {
     broke_at_[path] = ++breaks_;
     board_->report(path, opened.error().message);

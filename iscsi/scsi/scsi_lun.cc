@@ -114,7 +114,8 @@ Status ScsiLun::learn_basics(const Deadline& deadline) {
   std::vector<uint8_t> answer;
   RETURN_IF_ERROR(fetch(inquiry_command(answer), answer, deadline));
   if (answer.empty() || (answer[0] & 0xe0) != 0)
-    return fail(ErrorCode::not_found, fmt::format("There is no LUN {}", name_));
+    return fail(ErrorCode::not_found, fmt::format("There is no LUN {}", name_), 0,
+                "Check the LUN number, and that the array maps the LUN to this node");
   if ((answer[0] & 0x1f) != 0)
     return fail(ErrorCode::unsupported,
                 fmt::format("LUN {} is not a disk (SCSI device type {})", name_, answer[0] & 0x1f));
@@ -124,7 +125,9 @@ Status ScsiLun::learn_basics(const Deadline& deadline) {
 }
 
 Result<uint64_t> ScsiLun::measure(Duration limit) {
-  if (!is_open()) return fail(ErrorCode::unreachable, fmt::format("No session to LUN {} is open", name_));
+  if (!is_open())
+    return fail(ErrorCode::unreachable, fmt::format("This node is not connected to LUN {}", name_), 0,
+                "Check the network path to the storage");
   RETURN_IF_ERROR(learn_size(Deadline(limit)));
   return size_bytes();
 }
@@ -133,7 +136,8 @@ Status ScsiLun::learn_size(const Deadline& deadline) {
   std::vector<uint8_t> answer;
   RETURN_IF_ERROR(fetch(read_capacity_command(answer), answer, deadline));
   if (answer.size() < 12)
-    return fail(ErrorCode::corrupt, fmt::format("LUN {} does not report its size", name_));
+    return fail(ErrorCode::corrupt, fmt::format("LUN {} does not report its size", name_), 0,
+                "Check the LUN on the array");
   const uint64_t last_block = get_be(&answer[0], 8);
   basics_.block_count = last_block + 1;
   basics_.block_size = static_cast<uint32_t>(get_be(&answer[8], 4));
@@ -142,7 +146,8 @@ Status ScsiLun::learn_size(const Deadline& deadline) {
         ErrorCode::unsupported,
         fmt::format("LUN {} has blocks of {} bytes; 512 to 4096 are supported", name_, basics_.block_size));
   if (last_block >= static_cast<uint64_t>(INT64_MAX) / basics_.block_size)
-    return fail(ErrorCode::corrupt, fmt::format("LUN {} reports an impossible size", name_));
+    return fail(ErrorCode::corrupt, fmt::format("LUN {} reports an impossible size", name_), 0,
+                "Check the LUN on the array");
   return {};
 }
 
@@ -272,7 +277,9 @@ Status ScsiLun::lun_reset(Duration limit) {
 }
 
 Status ScsiLun::check_range(uint64_t offset_bytes, size_t size) const {
-  if (!is_open()) return fail(ErrorCode::unreachable, fmt::format("No session to LUN {} is open", name_));
+  if (!is_open())
+    return fail(ErrorCode::unreachable, fmt::format("This node is not connected to LUN {}", name_), 0,
+                "Check the network path to the storage");
   if (offset_bytes % alignment_bytes != 0 || size % alignment_bytes != 0)
     return fail(ErrorCode::invalid_argument,
                 fmt::format("Offset {} and size {} on LUN {} are not multiples of 4096 bytes", offset_bytes,

@@ -94,7 +94,8 @@ Status judge(const Completion& completion, const std::string& command, const std
   if (completion.host_status != 0)
     return fail(ErrorCode::connection_lost,
                 fmt::format("{} on LUN {} failed: the host adapter reported host status {}", command, lun,
-                            completion.host_status));
+                            completion.host_status),
+                0, "Check the path to the storage, and read: journalctl -k");
   Meaning meaning{};
   char detail[64] = "";
   switch (completion.status) {

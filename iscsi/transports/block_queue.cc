@@ -53,7 +53,8 @@ Result<int> BlockQueue::transfer(uint64_t offset_bytes, size_t size, const Deadl
     if (got == -EINTR) continue;
     abandoned_ = true;
     if (got == -ETIME)
-      return fail(ErrorCode::timeout, "Device " + name_ + " did not finish a request in time");
+      return fail(ErrorCode::timeout, "Device " + name_ + " did not finish a request in time", 0,
+                  "Check the paths with: multipath -ll");
     return got;
   }
 }

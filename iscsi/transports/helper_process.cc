@@ -128,7 +128,8 @@ void HelperLun::close() {
 
 Result<std::string> HelperLun::call(HelperCall what, const Arguments& arguments, Duration limit) {
   if (fd_ < 0 || (!open_ && what != HelperCall::open))
-    return fail(ErrorCode::unreachable, fmt::format("No session to LUN {} is open", name_));
+    return fail(ErrorCode::unreachable, fmt::format("This node is not connected to LUN {}", name_), 0,
+                "Check the network path to the storage");
   FrameWriter request;
   request.number(static_cast<uint64_t>(what)).number(static_cast<uint64_t>(limit.ns));
   for (uint64_t value : arguments.n) request.number(value);
@@ -139,8 +140,10 @@ Result<std::string> HelperLun::call(HelperCall what, const Arguments& arguments,
     if (reply.error().code == ErrorCode::timeout)
       return fail(
           ErrorCode::timeout,
-          fmt::format("A command to LUN {} hangs in the kernel, so its helper process was abandoned", name_));
-    return fail(ErrorCode::connection_lost, fmt::format("The helper process of LUN {} exited", name_));
+          fmt::format("A command to LUN {} hangs in the kernel, so its helper process was abandoned", name_),
+          0, "Read the kernel log with: journalctl -k");
+    return fail(ErrorCode::connection_lost, fmt::format("The helper process of LUN {} exited", name_), 0,
+                "Holdfast starts a new helper. If this repeats, read: journalctl -k");
   }
   FrameReader in(*reply);
   bool ok = in.number() != 0;
@@ -202,7 +205,8 @@ Status HelperLun::read(uint64_t offset_bytes, void* buffer, size_t size, Duratio
   FrameReader in(got);
   std::string_view data = in.text();
   if (data.size() != size)
-    return fail(ErrorCode::internal, fmt::format("The helper process of LUN {} lost data", name_));
+    return fail(ErrorCode::internal, fmt::format("The helper process of LUN {} lost data", name_), 0,
+                "Holdfast starts a new helper. If this repeats, read: journalctl -k");
   memcpy(buffer, data.data(), size);
   return {};
 }

@@ -163,10 +163,11 @@ tl::unexpected<Error> IscsiTransport::lost(Wait outcome, const std::string& what
   close();
   if (outcome == Wait::timeout)
     return fail(ErrorCode::timeout,
-                fmt::format("{} on LUN {} got no answer in time; it may have been executed", what, name_));
-  return fail(
-      ErrorCode::connection_lost,
-      fmt::format("The connection to LUN {} broke during {}; it may have been executed", name_, what));
+                fmt::format("{} on LUN {} got no answer in time; it may have been executed", what, name_), 0,
+                "Check the network path to the storage");
+  return fail(ErrorCode::connection_lost,
+              fmt::format("The connection to LUN {} broke during {}; it may have been executed", name_, what),
+              0, "Check the network path to the storage");
 }
 
 Status IscsiTransport::configure() {
@@ -296,20 +297,24 @@ Status IscsiTransport::open(const Deadline& deadline) {
   close();
   // A default name would make two nodes one initiator, and their registrations one registration.
   if (attachment_.initiator_name.empty())
-    return fail(ErrorCode::invalid_argument, fmt::format("No iSCSI initiator name is set for LUN {}", name_));
+    return fail(ErrorCode::invalid_argument, fmt::format("No iSCSI initiator name is set for LUN {}", name_),
+                0, "Set initiator_name in the [quorum] section of /etc/holdfast/holdfast.toml");
   SigpipeGuard guard;
   std::string portal = attachment_.portal();
   for (int redirects = 0; !portal.empty(); ++redirects) {
     if (redirects > redirects_max)
       return fail(ErrorCode::unreachable,
-                  fmt::format("The iSCSI target of LUN {} redirects the login in a loop", name_));
+                  fmt::format("The iSCSI target of LUN {} redirects the login in a loop", name_), 0,
+                  "Check the portal addresses on the array");
     HOLDFAST_TRY(portal, log_in(portal, deadline));
   }
   return learn_address(deadline);
 }
 
 Result<Completion> IscsiTransport::execute(const Command& command, const Deadline& deadline) {
-  if (!is_open()) return fail(ErrorCode::unreachable, fmt::format("No session to LUN {} is open", name_));
+  if (!is_open())
+    return fail(ErrorCode::unreachable, fmt::format("This node is not connected to LUN {}", name_), 0,
+                "Check the network path to the storage");
   int direction = command.direction == Direction::in    ? SCSI_XFER_READ
                   : command.direction == Direction::out ? SCSI_XFER_WRITE
                                                         : SCSI_XFER_NONE;
@@ -343,7 +348,9 @@ Result<Completion> IscsiTransport::execute(const Command& command, const Deadlin
 }
 
 Status IscsiTransport::lun_reset(const Deadline& deadline) {
-  if (!is_open()) return fail(ErrorCode::unreachable, fmt::format("No session to LUN {} is open", name_));
+  if (!is_open())
+    return fail(ErrorCode::unreachable, fmt::format("This node is not connected to LUN {}", name_), 0,
+                "Check the network path to the storage");
   constexpr const char* what = "LOGICAL UNIT RESET";
   SigpipeGuard guard;
   Pending pending;
@@ -353,8 +360,10 @@ Status IscsiTransport::lun_reset(const Deadline& deadline) {
   if (Wait outcome = wait(pending, deadline); outcome != Wait::done) return lost(outcome, what);
   if (pending.status != SCSI_STATUS_GOOD) return lost(Wait::broken, what);
   if (pending.response == ISCSI_TMR_FUNC_COMPLETE) return {};
-  return fail(ErrorCode::unsupported, fmt::format("{} on LUN {} was refused with response {}",
-                                                  std::string(what), name_, pending.response));
+  return fail(
+      ErrorCode::unsupported,
+      fmt::format("{} on LUN {} was refused with response {}", std::string(what), name_, pending.response), 0,
+      "Test the storage with: holdfast disk probe DEVICE");
 }
 
 }  // namespace

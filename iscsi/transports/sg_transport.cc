@@ -121,7 +121,12 @@ tl::unexpected<Error> SgTransport::lost(ErrorCode code, const std::string& comma
 }
 
 Result<Completion> SgTransport::execute(const Command& command, const Deadline& deadline) {
-  if (!is_open()) return fail(ErrorCode::unreachable, fmt::format("Device {} is not open", name_));
+  if (!is_open())
+    return fail(
+        ErrorCode::unreachable,
+        fmt::format("Cannot send a command to disk {}: the disk is not open, probably after a path failure",
+                    name_),
+        0, "Check the paths with: multipath -ll");
   if (deadline.passed())
     return lost(ErrorCode::unreachable, command.name, "the deadline passed before the command was sent");
   auto cdb = command.cdb;
@@ -190,13 +195,20 @@ int reset_uninterrupted(int fd) {
 }
 
 Status SgTransport::lun_reset(const Deadline&) {
-  if (!is_open()) return fail(ErrorCode::unreachable, fmt::format("Device {} is not open", name_));
+  if (!is_open())
+    return fail(
+        ErrorCode::unreachable,
+        fmt::format("Cannot send a command to disk {}: the disk is not open, probably after a path failure",
+                    name_),
+        0, "Check the paths with: multipath -ll");
   const int why = reset_uninterrupted(fd_);
   if (why == 0) return {};
   if (why == EAGAIN || why == EBUSY)
-    return fail(ErrorCode::busy, fmt::format("Device {} is being reset already", name_), why);
+    return fail(ErrorCode::busy, fmt::format("Device {} is being reset already", name_), why,
+                "Try again in a few seconds");
   if (why == EACCES || why == EPERM)
-    return fail(ErrorCode::permission, fmt::format("Device {} may not be reset by this process", name_), why);
+    return fail(ErrorCode::permission, fmt::format("Device {} may not be reset by this process", name_), why,
+                "Run the command as root");
   return fail(ErrorCode::unsupported, fmt::format("Device {} cannot be reset", name_), why);
 }
 

@@ -20,16 +20,22 @@ Status outcome(const Result<int>& error, const std::string& what) {
     case 0:
       return {};
     case EEXIST:
-      return fail(ErrorCode::already_exists, fmt::format("{} failed: a device with this name exists", what));
+      return fail(ErrorCode::already_exists,
+                  fmt::format("{} failed: a device-mapper device with this name already exists", what), 0,
+                  "List the devices with: dmsetup ls");
     case ENOKEY:
     case ESTALE:
-      return fail(ErrorCode::conflict, fmt::format("{} failed: the lease has expired", what));
+      return fail(ErrorCode::conflict,
+                  fmt::format("{} failed: this node has lost contact with the cluster (lease expired)", what),
+                  0, "Check the node with: holdfast status");
     case ETIMEDOUT:
-      return fail(ErrorCode::timeout, fmt::format("{} failed: the disk does not answer", what));
+      return fail(ErrorCode::timeout, fmt::format("{} failed: the disk does not answer", what), 0,
+                  "Check the paths to the disk with: multipath -ll");
     case EBUSY:
-      return fail(ErrorCode::busy, fmt::format("{} failed: the device is in use", what));
+      return fail(ErrorCode::busy, fmt::format("{} failed: the device is in use", what), 0,
+                  "Show its users with: lsblk; dmsetup info -c");
     default:
-      return fail(ErrorCode::io, what, *error);
+      return fail(ErrorCode::io, what + " failed", *error, "Read the kernel log with: journalctl -k");
   }
 }
 

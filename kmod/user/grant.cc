@@ -49,9 +49,10 @@ Status Grant::renew(Instant open_until, Instant close_at) {
   lease.close_at = static_cast<__u64>(std::max({open_ns, close_ns, int64_t{0}}));
   if (ioctl(fd_, HOLDFAST_RENEW, &lease) == 0) return {};
   if (errno == ESTALE)
-    return fail(ErrorCode::conflict,
-                "the write gates have closed, because the lease was not renewed in time");
-  return fail(ErrorCode::internal, "Cannot renew the lease of the write gates", errno);
+    return fail(ErrorCode::conflict, "the write gates have closed, because the lease was not renewed in time",
+                0, "Find the cause with: holdfast postmortem");
+  return fail(ErrorCode::internal, "Cannot renew the lease of the write gates", errno,
+              "Read the kernel log with: journalctl -k");
 }
 
 static_assert(static_cast<int>(Grant::End::panic) == HOLDFAST_AT_PANIC &&

@@ -579,7 +579,7 @@ def under_stress(seconds: int, timeout_ms: int | None = None) -> dict:
                 nobody_removed(c)
             nobody_removed(c)
             must(settled(c) is not None, "the group is not online")
-            late = [int(x) for n in c.nodes for x in re.findall(r"core ran (\d+) ms late", n.log.read_text())]
+            late = [int(x) for n in c.nodes for x in re.findall(r"holdfastd ran (\d+) ms late", n.log.read_text())]
             return {"worst_late_ms": max(late, default=0), "regroups": c.nodes[0].status()["epoch"] - epoch}
         finally:
             if stress.poll() is None:

@@ -84,7 +84,7 @@ def test_the_command_that_is_named_mends_it(three, fault):
     with planted(three.nodes[1], plant, f"({mend}) || true"):  # mended already, unless the test fails
         is_named(three, said)
         remedy = next(it["remedy"] for it in findings(three) if said in it["text"])
-        three.nodes[1].exec("sh", "-ec", remedy.removeprefix("on that node: "))
+        three.nodes[1].exec("sh", "-ec", remedy.partition(": ")[2])
         wait_for("it is sound again", lambda: not findings(three), 60)
 
 

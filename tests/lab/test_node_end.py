@@ -36,7 +36,7 @@ def test_a_panic_is_no_silence(cluster, figures, crash_kernel):
     heard, why = [(at, text) for at, text in said if text.startswith("REGROUP")][-1]
     assert "node-going" in why, why
     # The step that begins the regroup may contest at once, and notes that first.
-    contest = next(at for at, text in said if at >= heard - 50 and text.startswith("contests the quorum"))
+    contest = next(at for at, text in said if at >= heard - 50 and text.startswith("Arbitrating for the quorum"))
     started = next(at for at, text in said if at >= heard and text.startswith("GROUP_OWNER records"))
     online = next(at for at, text in said if at >= heard and text.startswith("RESOURCE_STATE service: Online"))
     figures(f"panic{' with a crash kernel' if crash_kernel else ''}: {max(0, contest - heard):.0f} ms after the last gasp the survivor "

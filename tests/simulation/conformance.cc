@@ -118,8 +118,8 @@ void Conformance::stepped(int node, const core::Event& event, const core::Output
     heartbeat(node, n, hb);
   }
   for (const auto& text : output.trace) {
-    if (text.rfind("contests the quorum", 0) == 0) contest(node, n, false);
-    if (text.rfind("forms epoch", 0) == 0) contest(node, n, true);
+    if (text.rfind("Arbitrating for the quorum", 0) == 0) contest(node, n, false);
+    if (text.rfind("Forming the cluster", 0) == 0) contest(node, n, true);
   }
   updates(node, n, event, output, core);
   for (Op op : output.lun) {

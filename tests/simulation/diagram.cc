@@ -17,10 +17,10 @@ std::string in_brief(const std::string& text) {
       {"GROUP_OWNER", "group "},
       {"RESOURCE_STATE", "res "},
       {"RESOURCE_HELD", "held "},
-      {"forms epoch", "forms "},
-      {"contests the quorum", "contests"},
+      {"Forming the cluster in epoch", "forms "},
+      {"Arbitrating for the quorum LUN", "contests"},
       {"This node left the cluster: ", "LIFE ENDED"},
-      {"pruned", "pruned"},
+      {"Leaving the cluster, because", "pruned"},
       {"CLUSTER_STATE", "ready "},
       {"holdfastd ran", "core late "}};
   for (const auto& [prefix, brief] : known) {

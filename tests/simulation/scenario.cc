@@ -61,9 +61,9 @@ class Play {
   // What was decided: no times, no durations.
   static void decision(const std::string& line, std::vector<std::string>* out) {
     static const std::vector<std::string> kinds = {
-        " > ",        " VIEW ",         " REGROUP ",     " NODE_REMOVED ",
-        " forms ",    " QUORUM_STATE ", " GROUP_OWNER ", " left the cluster: ",
-        " nominates "};
+        " > ",         " VIEW ",         " REGROUP ",     " NODE_REMOVED ",
+        " Forming ",   " QUORUM_STATE ", " GROUP_OWNER ", " left the cluster: ",
+        " Nominating "};
     if (std::none_of(kinds.begin(), kinds.end(), [&](const auto& k) { return line.find(k) != line.npos; }))
       return;
     std::string text = line.substr(line.find(' ') + 1);

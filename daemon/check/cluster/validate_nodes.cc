@@ -78,7 +78,7 @@ void report_readiness_problem(const CheckedNode& node, api::ReadinessProblem rea
   std::string remedy = readiness_problem.resource().empty()
                            ? "Read the log on that node: journalctl -u holdfastd"
                            : "Fix this on that node, then run: holdfast group drill";
-  if (!hint.empty()) remedy = fmt::format("Run on that node: {}", hint);
+  if (!hint.empty()) remedy = fmt::format("Log in to {}. {}", node.name, hint);
   report->add(node.name, "takeover", text_of(readiness_problem), remedy);
 }
 

@@ -115,7 +115,8 @@ Result<HostFacts> read_host_facts(const std::string& output) {
     }
     if (json.is_object() && json.contains("release") && json.contains("disks")) return facts_in(json);
   }
-  return fail(ErrorCode::not_found, "the output has no result of 'holdfast host check'");
+  return fail(ErrorCode::not_found, "the output has no result of 'holdfast host check'", 0,
+              "Install the same release of Holdfast on that host");
 }
 
 }  // namespace holdfast::ops

@@ -60,7 +60,8 @@ Result<api::Exercise> run_fencing_test(const core::Tree& tree, const NodeConfig&
   RETURN_IF_ERROR(answer.ended);
   api::Exercise out;
   if (answer.text.empty() || !out.ParseFromString(answer.text))
-    return fail(ErrorCode::internal, "The fencing test exited without a result");
+    return fail(ErrorCode::internal, "The fencing test exited without a result", 0,
+                "Read the log with: journalctl -u holdfastd");
   return out;
 }
 

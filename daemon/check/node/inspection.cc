@@ -109,7 +109,8 @@ api::NodePreflight look_closely(const core::Tree& tree, const NodeConfig& config
   const auto answer = ask_monitor(config.monitor_program, "--look", what_to_look_at(tree, config), limit);
   api::NodePreflight seen;
   if (!answer.ended)
-    log(Priority::warning, fmt::format("Cannot finish the inspection of disks and networks, ignoring: {}",
+    log(Priority::warning, fmt::format("Cannot finish the inspection of disks and networks, ignoring: {}. If "
+                                       "this repeats, run: holdfast cluster check",
                                        answer.ended.error().text()));
   if (!seen.ParseFromString(answer.text)) seen.Clear();
   add_file_copies(tree, config, &seen);

@@ -113,7 +113,10 @@ NodePreflight::ReadinessProblems NodePreflight::with(ReadinessProblems known,
       if (found) found_ = std::move(*found);
       const std::string trouble = found ? "" : found.error().text();
       if (trouble != std::exchange(trouble_, trouble) && !trouble.empty())
-        log(Priority::warning, fmt::format("Cannot run the readiness checks, ignoring: {}", trouble));
+        log(Priority::warning,
+            fmt::format(
+                "Cannot run the readiness checks, ignoring: {}. If this repeats, run: holdfast cluster check",
+                trouble));
       next_ = uptime_now() + (found_.empty() ? every : every_with_obstacles);
     });
   }

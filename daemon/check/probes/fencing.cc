@@ -39,7 +39,9 @@ Result<disk::Luns> make_luns(const Exercise& asked, const disk::Device& device) 
     attachment.isid_qualifier = asked.disk().session();
     out.push_back(scsi::make_lun(attachment));
   }
-  if (out.empty()) return fail(ErrorCode::unreachable, "no path to the disk works");
+  if (out.empty())
+    return fail(ErrorCode::unreachable, "no path to the disk works", 0,
+                "Check the paths with: multipath -ll");
   return out;
 }
 
@@ -56,7 +58,9 @@ Status look(const Exercise& asked, disk::Luns& luns, api::Exercise* out) {
   }
   out->mutable_disk()->set_working_paths(working);
   if (first == nullptr)
-    return trouble ? fail(ErrorCode::busy, "all working paths to the disk are in standby") : trouble;
+    return trouble ? fail(ErrorCode::busy, "all working paths to the disk are in standby", 0,
+                          "Make one path active on the array")
+                   : trouble;
   out->mutable_disk()->set_size_bytes(first->size_bytes());
   HOLDFAST_TRY(const auto can, first->capabilities(limit));
   if (!can.identities.empty()) out->mutable_disk()->set_identity(can.identities.front());

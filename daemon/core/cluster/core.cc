@@ -172,7 +172,7 @@ void Core::handle(const MessageReceived& e) {
 void Core::handle(const PeerConnected& e) {
   connected_.add(e.peer);
   software_[e.peer] = e.software;
-  out_.trace.push_back(fmt::format("session to {} ({})", node_name(e.peer), e.software));
+  out_.trace.push_back(fmt::format("Connected to node {} ({})", node_name(e.peer), e.software));
   offer_roster(NodeSet::of(e.peer));
 }
 
@@ -231,7 +231,8 @@ void Core::follow_addresses(const Tree& nodes) {
 
 void Core::handle(const PeerDisconnected& e) {
   connected_.remove(e.peer);
-  out_.trace.push_back(fmt::format("no session to {}: {}", node_name(e.peer), e.why));
+  out_.trace.push_back(
+      fmt::format("Lost the connection to node {}, reconnecting: {}", node_name(e.peer), e.why));
 }
 void Core::handle(const NetworkChanged& e) {
   network_up_[e.network] = e.up;

@@ -187,10 +187,10 @@ void Core::fill_runtime(api::Status* s) const {
              "/troubleshooting/quorum-rolled-back.md",
              node_name(id)));
   if (quorum_.degraded())
-    warn(
-        s, warning::quorum_degraded, {},
-        fmt::format("the quorum LUN does not answer: {}. Groups keep running, but changes and failovers wait",
-                    quorum_.degraded_reason()));
+    warn(s, warning::quorum_degraded, {},
+         fmt::format("the quorum LUN does not answer: {}. Groups keep running, but changes and failovers "
+                     "wait. Check the LUN with: holdfast quorum status",
+                     quorum_.degraded_reason()));
   for (const auto& [name, value] : std::initializer_list<std::pair<const char*, uint64_t>>{
            {"updates-ordered", updates_.ordered_total()},
            {"regroup-cause-last", static_cast<uint64_t>(m.last_cause())}}) {

@@ -75,7 +75,7 @@ Task<void> QuorumReplacement::job(std::string device, uint64_t life) {
 
 Status QuorumReplacement::still_due(uint64_t life) const {
   if (life == life_ && parts_.quorum.may_write()) return {};
-  return fail(ErrorCode::no_quorum, "the cluster membership changed during the operation");
+  return fail(ErrorCode::no_quorum, "the cluster membership changed during the operation. Try again");
 }
 
 Task<Status> QuorumReplacement::replace(std::string device, uint64_t life) {
@@ -91,7 +91,7 @@ Task<Status> QuorumReplacement::replace(std::string device, uint64_t life) {
   const ReservationKey own = parts_.quorum.key();
   const auto& seen = parts_.quorum.observation();
   if (!seen || seen->head.superblock.epoch() != own.counter())
-    co_return fail(ErrorCode::busy, "the quorum LUN was not read yet");
+    co_return fail(ErrorCode::busy, "the quorum LUN was not read yet. Try again");
   disk::Superblock superblock = seen->head.superblock;
   Status ok = co_await look(superblock);
   if (ok) ok = co_await take(own);
@@ -158,11 +158,14 @@ Task<Status> QuorumReplacement::look(const disk::Superblock& now) {
   const disk::Superblock& there = head.superblock;
   if (head.valid && there.cluster_id() != cluster_id_)
     co_return fail(ErrorCode::foreign,
-                   fmt::format("the new LUN contains the quorum of cluster '{}'", there.cluster_name()));
+                   fmt::format("the new LUN contains the quorum of cluster '{}'. Choose another LUN, or run "
+                               "on that cluster: holdfast cluster destroy --wipe-quorum",
+                               there.cluster_name()));
   if (head.valid && there.log_id() == now.log_id() && there.moved_to().empty() && there.copy_of().empty())
     co_return fail(ErrorCode::invalid_argument, "the device is the current quorum LUN under another name");
   if (head.valid && there.epoch() > now.epoch())
-    co_return fail(ErrorCode::no_quorum, "a newer membership of this cluster uses the LUN");
+    co_return fail(ErrorCode::no_quorum,
+                   "a newer membership of this cluster uses the LUN. Choose another LUN");
   if (!head.valid && start.find_first_not_of('\0') != std::string::npos)
     co_return fail(
         ErrorCode::foreign,

@@ -21,7 +21,7 @@ Status Planner::resource_feedback() {
   if (veto == (given(feedback::Score) != nullptr))
     return refuse(ErrorCode::invalid_argument,
                   veto ? "a veto has no score" : "neither a score nor a veto is given",
-                  "Score=0 to 100, or Veto=1");
+                  "Specify either a Score from 0 to 100, or Veto=1");
   const auto number = [&](std::string_view name, uint64_t most) -> Result<uint64_t> {
     Property property;
     property.name = name, property.kind = PropertyType::number, property.max = most;

@@ -129,8 +129,8 @@ Status Planner::check_all_nodes_up() const {
   for (const auto& node : all_nodes(tree_))
     if (!context_.members.contains(node.id) && !command_.force())
       return refuse(ErrorCode::busy, fmt::format("node '{}' is down and would miss the change", node.name),
-                    "Start the node, or add --force. If none of its networks stays unchanged, then correct "
-                    "the [[network]] sections of its holdfast.toml");
+                    "Start the node first. With --force, you may have to correct the [[network]] sections of "
+                    "its holdfast.toml by hand");
   return {};
 }
 

@@ -236,7 +236,7 @@ Status Planner::check_meaning(const Property& property, const Value& value) cons
       if (!is_in(day, day_names))
         return refuse(ErrorCode::invalid_argument,
                       fmt::format("FailbackDays names the unknown day '{}'", day),
-                      "mon, tue, wed, thu, fri, sat, sun");
+                      "Use mon, tue, wed, thu, fri, sat or sun");
   }
   return {};
 }

@@ -101,9 +101,7 @@ int Connectivity::count_silent_members(const std::string& network) const {
   int silent = 0;
   for (const auto& [id, peer] : membership_.peers()) {
     if (!membership_.view().contains(id, peer.incarnation)) continue;
-    if (std::ranges::none_of(host_.database().get(node_path(id), node::Addresses),
-                             [&](const auto& address) { return address.starts_with(network + "="); }))
-      continue;
+    if (address_on(host_.database(), id, network).empty()) continue;
     if (peer.last_heard - peer.last_heard_on[index] < membership_.timing().heartbeat_timeout) return 0;
     ++silent;
   }

@@ -216,7 +216,8 @@ Task<Status> LogManager::replay(RecoveredLog* out) {
       cursor_.previous = record->id;
       wanted = block_bytes;
       if (cursor_.position_bytes - tail_bytes_ > ring_bytes_)
-        co_return fail(ErrorCode::corrupt, "the log on the quorum LUN overlaps itself");
+        co_return fail(ErrorCode::corrupt, "the log on the quorum LUN overlaps itself", 0,
+                       "Check the LUN with: holdfast quorum verify");
       continue;
     }
     if (record.error().code == ErrorCode::busy && needed <= to_end) {
@@ -331,7 +332,8 @@ Task<void> LogManager::checkpoint_job(disk::Checkpoint checkpoint, std::string b
   const int slot = 1 - newest_slot_;  // R3
   Status status;
   if (bytes.size() > checkpoint_slot_)
-    status = fail(ErrorCode::full, "the database does not fit into a checkpoint slot");
+    status = fail(ErrorCode::full, "the database does not fit into a checkpoint slot", 0,
+                  "Move the quorum to a larger LUN with: holdfast quorum replace DEVICE");
   // Payload first, header last: a torn checkpoint has no header, or one whose checksum does not fit.
   for (uint64_t at = block_bytes; status && at < bytes.size(); at += chunk_bytes) {
     if (life != life_) co_return;

@@ -183,7 +183,7 @@ void Membership::tick_joining(Instant now) {
   request.configured = NodeSet(superblock.configured_nodes()) | NodeSet::of(self_);
   request.time_limit = forming_timeout;
   highest_promise_ = view.epoch.value;
-  events_.trace("forms " + view.text());
+  events_.trace("Forming the cluster in " + view.text());
   quorum_.arbitrate(std::move(request));
 }
 

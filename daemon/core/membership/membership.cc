@@ -236,8 +236,10 @@ void Membership::on_starved(Duration late, Instant now) {
   // The delay counts from the deadline, so the other nodes have waited even longer.
   stood_still_ = stood_still_ || late >= timing_.heartbeat_timeout / 2;
   // R5: heartbeats may still be in the socket, so accuse no node for two more intervals.
-  events_.trace(fmt::format(
-      "holdfastd ran {} ms late, and waits for queued heartbeats before it suspects other nodes", late.ms()));
+  events_.trace(
+      fmt::format("holdfastd ran {} ms late, and waits for queued heartbeats before it suspects other nodes. "
+                  "If this repeats, check the CPU and memory load of this node",
+                  late.ms()));
   for (auto& [id, peer] : peers_)
     if (!peer.last_heard.is_never())
       peer.last_heard = std::max(peer.last_heard, now - timing_.heartbeat_timeout + listening_time(timing_));

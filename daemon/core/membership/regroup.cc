@@ -230,7 +230,10 @@ void Membership::close_and_nominate(Instant now) {
   if (!set.contains(self_)) {
     if (!regroup_->pruned) {
       regroup_->pruned = true;
-      events_.trace("pruned: " + holdfast::to_string(set) + " stay");
+      events_.trace(
+          fmt::format("Leaving the cluster, because this node cannot reach all of the remaining nodes {}. "
+                      "Check its networks with: holdfast network list",
+                      holdfast::to_string(set)));
     }
     if (leave_at_.is_never()) {
       leave_at_ = now + pruned_max(timing_);
@@ -283,7 +286,8 @@ void Membership::close_and_nominate(Instant now) {
     p->set_epoch(epoch);
     p->set_owner(static_cast<uint32_t>(holder.value));
   }
-  events_.trace(fmt::format("nominates {} for {}", events_.node_name(view.owner), view.text()));
+  events_.trace(
+      fmt::format("Nominating {} as the quorum owner of {}", events_.node_name(view.owner), view.text()));
   regroup_->nomination = n;
   regroup_->nominated_at = now;
   broadcast(now);
@@ -346,7 +350,7 @@ void Membership::arbitrate_if_all_accepted(Instant now) {
   if (request.arbitration_delay > arbitration_delay_max)  // The limit includes the delay.
     request.time_limit = request.time_limit + request.arbitration_delay;
   events_.trace(fmt::format(
-      "contests the quorum for {}{}", view.text(),
+      "Arbitrating for the quorum LUN in {}{}", view.text(),
       request.arbitration_delay.ns ? fmt::format(" after {} ms", request.arbitration_delay.ms()) : ""));
   (void)now;
   quorum_.arbitrate(std::move(request));
@@ -379,7 +383,9 @@ void Membership::on_arbitrated(const ArbitrationResult& result, Instant now) {
     if (highest_promise_ != result.epoch.value || !regroup_->nomination ||
         regroup_->nomination->view().epoch() != result.epoch.value) {
       events_.trace(
-          fmt::format("won epoch {}, but its members have accepted a newer nomination", result.epoch.value));
+          fmt::format("Discarding the won arbitration for epoch {}, because the membership has changed "
+                      "again. The regroup continues",
+                      result.epoch.value));
       quorum_.observe();
       return;
     }
@@ -391,8 +397,10 @@ void Membership::on_arbitrated(const ArbitrationResult& result, Instant now) {
     must_leave("quorum lost: " + result.reason, now);
     return;
   }
-  events_.trace(fmt::format("the quorum LUN does not answer: {}",
-                            result.reason));  // tick_regroup tries again until the bound
+  events_.trace(
+      fmt::format("Cannot arbitrate, because the quorum LUN does not answer: {}. Retrying; check the LUN "
+                  "with: holdfast quorum status",
+                  result.reason));
 }
 
 }  // namespace holdfast::core

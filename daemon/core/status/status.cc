@@ -124,7 +124,9 @@ void fill_nodes(const Tree& tree, NodeSet members, NodeId quorum_owner, api::Sta
     if (const std::string why = tree.get(node.key, node::BackupProblem);
         !why.empty() && tree.get("cluster", cluster::BackupKeep) != 0)
       warn(status, warning::backup_failed, {.node = node.name},
-           fmt::format("the last backup of node '{}' failed: {}", node.name, why));
+           fmt::format(
+               "the last backup of node '{}' failed: {}. Read its log with: journalctl -u holdfast-backup",
+               node.name, why));
     if (in_maintenance(tree, node.id))
       warn(status, state != 1 ? warning::node_maintenance : warning::node_away, {.node = node.name},
            maintenance_warning(tree, node, state != 1));
@@ -258,9 +260,13 @@ void warn_resource(const Tree& tree, const api::ResourceStatus& resource, api::S
   if (resource.state() != static_cast<int32_t>(ResourceState::failed)) return;
   const WarningSubject subject{node_name(tree, NodeId{tree.get(group_path(resource.group()), group::Owner)}),
                                resource.group(), name};
-  const std::string failure =
+  std::string failure =
       with_reason(fmt::format("resource '{}' failed on '{}'", name, subject.node), resource.message());
-  if (!failover::is_unproven(tree, name)) return warn(status, warning::resource_failed, subject, failure);
+  if (failure.ends_with('.')) failure.pop_back();
+  if (!failover::is_unproven(tree, name))
+    return warn(
+        status, warning::resource_failed, subject,
+        fmt::format("{}. Show the details with: holdfast why resource {}", failure, shell_word(name)));
   warn(status, warning::new_resource_failed, subject,
        fmt::format("new {}. Group '{}' runs without it. Correct it, then run: holdfast resource restart {}",
                    failure, subject.group, name));
@@ -425,7 +431,8 @@ void fill_status(const Tree& tree, NodeSet members, NodeId self, NodeId quorum_o
   warn_of_unprotected(tree, status);
   warn_of_undelivered_alerts(tree, status);
   if (members.size() == 1 && all_nodes(tree).size() > 1)
-    warn(status, warning::single_node, {}, "only one node is up, so no group can fail over");
+    warn(status, warning::single_node, {},
+         "only one node is up, so no group can fail over. Start or add another node");
 }
 
 void add_present(api::Status present, api::Status* status) {

@@ -52,7 +52,10 @@ Status send_by_channel(const Recipient& r, const std::vector<Alert>& alerts, con
   if (r.way == "slack") return post_to_slack(r, alert, keep_waiting);
   if (r.way == "snmp") return send_trap(r, alert, origin, keep_waiting);
   if (r.way == "program") return call_program(r, alert, origin, keep_waiting);
-  if (r.way != "mail") return fail(ErrorCode::unsupported, fmt::format("the channel '{}' is unknown", r.way));
+  if (r.way != "mail")
+    return fail(ErrorCode::unsupported,
+                fmt::format("Cannot send the alert: this release does not support the channel '{}'", r.way),
+                0, "Upgrade Holdfast on this node, or remove the recipient and add it again");
   return run_command({{required_program(r), "-t", "-i"}, {}, letter(r.to, alert, origin)}, keep_waiting)
       .map([](auto&&) {});
 }

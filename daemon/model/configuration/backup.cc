@@ -39,8 +39,10 @@ Status check_backup_header(std::string_view head) {
                 "Create a backup: holdfast backup create FILE");
   const uint64_t version = get_le(as_u8(header) + 8, 2);
   if (version < format_without_files || version > format_with_files)
-    return fail(ErrorCode::version, fmt::format("the backup has format {}, this release reads up to {}",
-                                                version, format_with_files));
+    return fail(
+        ErrorCode::version,
+        fmt::format("the backup has format {}, this release reads up to {}", version, format_with_files), 0,
+        "Upgrade Holdfast on this node");
   return {};
 }
 
@@ -48,13 +50,17 @@ Result<disk::Backup> decode_backup(const std::string& bytes) {
   RETURN_IF_ERROR(check_backup_header(bytes));
   const uint64_t size = get_le(as_u8(bytes) + 16, 8);
   if (size != bytes.size() - backup_header_bytes)
-    return fail(ErrorCode::corrupt, fmt::format("the backup is incomplete: found {} of {} bytes",
-                                                bytes.size(), size + backup_header_bytes));
+    return fail(ErrorCode::corrupt,
+                fmt::format("the backup is incomplete: found {} of {} bytes", bytes.size(),
+                            size + backup_header_bytes),
+                0, "Use another copy. Each node keeps daily backups in /var/backups/holdfast");
   if (crc32c(bytes.data() + backup_header_bytes, size) != get_le(as_u8(bytes) + 12, 4))
-    return fail(ErrorCode::corrupt, "the backup has a wrong checksum");
+    return fail(ErrorCode::corrupt, "the backup has a wrong checksum", 0,
+                "Use another copy. Each node keeps daily backups in /var/backups/holdfast");
   disk::Backup backup;
   if (!backup.ParseFromArray(bytes.data() + backup_header_bytes, static_cast<int>(size)))
-    return fail(ErrorCode::corrupt, "the backup cannot be decoded");
+    return fail(ErrorCode::corrupt, "the backup cannot be decoded", 0,
+                "Use another copy. Each node keeps daily backups in /var/backups/holdfast");
   Tree tree;
   RETURN_IF_ERROR(tree.load(backup.state().tree()));
   RETURN_IF_ERROR(check_schema(tree));
@@ -64,7 +70,8 @@ Result<disk::Backup> decode_backup(const std::string& bytes) {
       return fail(
           ErrorCode::corrupt,
           fmt::format("the checkpointed files of resource '{}' do not match the database in the backup",
-                      files.resource()));
+                      files.resource()),
+          0, "Use another copy. Each node keeps daily backups in /var/backups/holdfast");
   }
   return backup;
 }

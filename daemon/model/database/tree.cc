@@ -285,9 +285,11 @@ Status Tree::check_precondition(const Precondition& p) const {
       const Value* v = find_value(p.key(), p.name());
       const bool wanted = p.has_value() && p.value().kind_case() != Value::KIND_NOT_SET;
       if (wanted == (v != nullptr) && (!v || same_value(*v, p.value()))) return {};
-      return fail(ErrorCode::conflict, fmt::format("'{}' of '{}' is {}, not {} as expected", p.name(),
-                                                   p.key(), v ? "'" + display(*v) + "'" : "not set",
-                                                   wanted ? "'" + display(p.value()) + "'" : "unset"));
+      return fail(ErrorCode::conflict,
+                  fmt::format("'{}' of '{}' is {}, not {} as expected", p.name(), p.key(),
+                              v ? "'" + display(*v) + "'" : "not set",
+                              wanted ? "'" + display(p.value()) + "'" : "unset"),
+                  0, "Read the current value, and repeat the change");
     }
     case Precondition::KEY_UNCHANGED:
       return check_unchanged(p.key(), p.sequence());
@@ -305,7 +307,8 @@ Status Tree::check_unchanged(const std::string& path, uint64_t since) const {
     return key.changed_at != newest;
   });
   return fail(ErrorCode::conflict,
-              fmt::format("'{}' was changed by update {}, after update {}", changed, newest, since));
+              fmt::format("'{}' was changed by update {}, after update {}", changed, newest, since), 0,
+              "Read the current value, and repeat the change");
 }
 
 Status Tree::check_change(const Change& c) const {
@@ -543,13 +546,14 @@ Status Tree::load(const tree::Tree& proto) {
   Tree fresh;
   for (const auto& k : proto.keys()) {
     if (!valid_path(k.path()))
-      return fail(ErrorCode::corrupt, fmt::format("the database holds the malformed key '{}'", k.path()));
+      return fail(ErrorCode::corrupt, fmt::format("the database holds the malformed key '{}'", k.path()), 0,
+                  "Use the copy of another node, or a backup");
     Applying update{Sequence{k.changed_at()}, NoticeDetail::nothing, {}};
     Key& key = fresh.create(k.path(), update)->second;
     for (const auto& [name, value] : k.values()) {
       if (!valid_component(name) || value.kind_case() == Value::KIND_NOT_SET)
-        return fail(ErrorCode::corrupt,
-                    fmt::format("the database holds a malformed value in '{}'", k.path()));
+        return fail(ErrorCode::corrupt, fmt::format("the database holds a malformed value in '{}'", k.path()),
+                    0, "Use the copy of another node, or a backup");
       // A duplicate key counts once.
       if (key.values.emplace(name, value).second) fresh.bytes_of(k.path()) += written_bytes(name, value);
     }

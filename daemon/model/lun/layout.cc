@@ -44,8 +44,10 @@ Result<std::string> unseal(const char* magic, const void* data, const char* what
   if (crc32c(p + header_bytes, block_bytes - header_bytes, crc32c(header, header_bytes)) != get_le(p + 20, 4))
     return damaged_lun(fmt::format("the {} has a wrong checksum", what));
   if (get_le(p + 8, 2) != lun_format_version)
-    return fail(ErrorCode::version, fmt::format("the {} has format version {}; this release reads {}", what,
-                                                get_le(p + 8, 2), lun_format_version));
+    return fail(ErrorCode::version,
+                fmt::format("the {} has format version {}; this release reads {}", what, get_le(p + 8, 2),
+                            lun_format_version),
+                0, "Upgrade Holdfast on this node");
   uint64_t size = get_le(p + 16, 4);
   if (size > block_bytes - header_bytes)
     return damaged_lun(fmt::format("the {} has an invalid length", what));

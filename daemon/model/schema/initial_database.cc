@@ -42,7 +42,7 @@ Status check_initial_cluster(const InitialCluster& c) {
     if (equals == std::string::npos || !valid_component(text.substr(0, equals)) ||
         !parse_ip(text.substr(equals + 1)))
       return refuse(fmt::format("'{}' does not have the form NETWORK=ADDRESS", text),
-                    "For example lan=192.0.2.7 or lan=2001:db8::7");
+                    "Write for example lan=192.0.2.7 or lan=2001:db8::7");
     if (!networks.insert(text.substr(0, equals)).second)
       return refuse(fmt::format("network '{}' is given twice", text.substr(0, equals)));
   }

@@ -227,7 +227,9 @@ void Monitor::tick(const std::string& name, Instant now) {
       resource.event_fired(now);
     else
       log(4, name,
-          fmt::format("{}. A failure is detected only at the next health check", watched.error().text()));
+          fmt::format("{}. A failure is detected only at the next health check. Report this to the author of "
+                      "the plug-in",
+                      watched.error().text()));
   }
   if (!resource.closed()) return around_.agenda.plan(name, resource.next_deadline());
   const auto later = resource.take_successors_orders();

@@ -42,7 +42,8 @@ Result<Plugin> load_plugin(const std::string& path) {
   if (table == nullptr) {
     dlclose(library);
     return fail(ErrorCode::corrupt,
-                fmt::format("the plug-in {} does not export {}", path, HOLDFAST_PLUGIN_SYMBOL));
+                fmt::format("the plug-in {} does not export {}", path, HOLDFAST_PLUGIN_SYMBOL), 0,
+                "Rebuild the plug-in with the Holdfast SDK");
   }
   RETURN_IF_ERROR(check(path, table));
   return Plugin{path, table};
@@ -91,8 +92,10 @@ Result<const Plugin*> PluginTable::find(const std::string& type) {
     std::lock_guard lock(mutex_);
     return &loaded_.emplace(type, plugin).first->second;
   }
-  return fail(ErrorCode::not_found, fmt::format("there is no plug-in for resource type '{}' in {}", type,
-                                                looked.empty() ? "any directory (none was given)" : looked));
+  return fail(ErrorCode::not_found,
+              fmt::format("there is no plug-in for resource type '{}' in {}", type,
+                          looked.empty() ? "any directory (none was given)" : looked),
+              0, "Install the plug-in on every possible owner");
 }
 
 std::vector<std::string> PluginTable::types() const {

@@ -45,7 +45,8 @@ Status add_files(client::Client& client, Progress& progress, disk::Backup* backu
     if (!version) continue;
     progress.next(fmt::format("Reading the files of resource '{}'", resource));
     auto read = total + version->place.size_bytes > files_bytes_max
-                    ? fail(ErrorCode::full, "a backup holds at most 1 GiB of files")
+                    ? fail(ErrorCode::full, "a backup holds at most 1 GiB of files", 0,
+                           "List fewer files in CheckpointFiles")
                     : read_version(client, resource, version->number);
     if (!read) {
       backup->add_missing_files(resource);

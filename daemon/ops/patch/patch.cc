@@ -107,8 +107,9 @@ int cluster_patch(Context& c, const PatchOptions& o) {
                       "If that run has stopped, continue it with 'holdfast cluster patch --resume', or "
                       "cancel it with: holdfast cluster patch --forget"});
   if (o.skip && known->away.empty())
-    return report(c, {ErrorCode::invalid_argument, 0,
-                      "Cannot skip a node: the patch run stopped between two nodes", "--resume"});
+    return report(
+        c, {ErrorCode::invalid_argument, 0, "Cannot skip a node: the patch run stopped between two nodes",
+            "Continue the run with: holdfast cluster patch --resume"});
 
   const std::string own = own_name(c, status);
   PatchRecord record = continues ? *known : first_record(c, o, own);

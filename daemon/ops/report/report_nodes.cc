@@ -36,7 +36,8 @@ Status unpack(const Context& context, const std::string& archive, const std::str
     return fail(ErrorCode::corrupt, fmt::format("Cannot unpack the node's report: {}", done.output));
   // The file is missing if the ssh user may not read it.
   if (const auto config = load_node_config(folder + "/holdfast.toml"); config && config->node_name != node)
-    return fail(ErrorCode::conflict, fmt::format("ssh connected to the wrong node, {}", config->node_name));
+    return fail(ErrorCode::conflict, fmt::format("ssh connected to the wrong node, {}", config->node_name), 0,
+                "Correct the address of the node in ~/.ssh/config");
   return {};
 }
 

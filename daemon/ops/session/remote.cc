@@ -46,8 +46,9 @@ Result<std::string> Remote::ask(const std::string& node, const std::string& scri
     return fail(without_way(node, trim(done.output)));
   std::string answer = done.output.substr(mark + std::string(answer_mark).size());
   if (done.exit_code != 0)
-    return fail(ErrorCode::io, fmt::format("Cannot run a command on node {}: {}", node,
-                                           in_one_line(cut(trim(answer), 300))));
+    return fail(ErrorCode::io,
+                fmt::format("Cannot run a command on node {}: {}", node, in_one_line(cut(trim(answer), 300))),
+                0, "Check that you can log in to that node with ssh");
   return answer;
 }
 

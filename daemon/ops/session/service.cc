@@ -10,19 +10,23 @@
 namespace holdfast::ops {
 
 int report(Context& context, const Error& error, int exit_code) {
+  const std::string hint =
+      error.hint.empty() && error.code == ErrorCode::internal
+          ? "If this happens again, collect the data for a bug report with: holdfast report"
+          : error.hint;
   if (context.json) {
     keep_exact(context.err);
     print_json(context.err, Json{{"error", std::string(to_string(error.code))},
                                  {"message", error.message},
                                  {"errno", error.os_errno},
-                                 {"hint", error.hint},
+                                 {"hint", hint},
                                  {"exit_code", exit_code}});
     return exit_code;
   }
   Error plain = error;
   plain.hint.clear();
   context.err << "holdfast: " << in_one_line(plain.text()) << "\n";
-  if (!error.hint.empty()) context.err << "  next: " << in_one_line(error.hint) << "\n";
+  if (!hint.empty()) context.err << "  next: " << in_one_line(hint) << "\n";
   return exit_code;
 }
 

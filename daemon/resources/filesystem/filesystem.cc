@@ -110,7 +110,8 @@ class Filesystem : public sdk::Instance {
     if (const std::string why =
             turn_on_quotas(type, settings.options.data, settings.mount_point, settings.mount_limit);
         !why.empty())
-      host_.warn(fmt::format("Cannot enable quotas on {}: {}", settings.mount_point, why));
+      host_.warn(fmt::format("Cannot enable quotas on {}: {}. Check the quota options in MountOptions",
+                             settings.mount_point, why));
     host_.publish("MountPoint", settings.mount_point);
     host_.publish("Device", node);
     host_.publish_if_set("Chosen", choice.record);

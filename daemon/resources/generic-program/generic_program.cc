@@ -120,12 +120,14 @@ class GenericProgram : public sdk::Instance {
     const bool dead = tree_.kill_and_wait(kill_limit);
     if (const std::string left = outside_->kill(outside_limit); !left.empty())
       return fail(ErrorCode::busy,
-                  fmt::format("Cannot stop the resource: {} was killed, but is still running", left));
+                  fmt::format("Cannot stop the resource: {} was killed, but is still running", left), 0,
+                  "Reboot this node if the process does not exit");
     if (!dead)
       return fail(
           ErrorCode::busy,
           fmt::format("Cannot stop the program: process group {} was killed, but is blocked on a device",
-                      tree_.leader));
+                      tree_.leader),
+          0, "Repair the device, or reboot this node");
     output = std::move(output_);
     if (pidfd_ >= 0) close(std::exchange(pidfd_, -1));
     forget();

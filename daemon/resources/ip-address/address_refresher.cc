@@ -22,7 +22,8 @@ constexpr Duration busy_for = Duration::milliseconds(5), slice = Duration::milli
 Status watch(int events, int fd, uint32_t how) {
   epoll_event event{EPOLLIN | how, {.fd = fd}};
   if (fd >= 0 && (epoll_ctl(events, EPOLL_CTL_ADD, fd, &event) == 0 || errno == EEXIST)) return {};
-  return fail(ErrorCode::io, "Cannot wait for events of the network", errno);
+  return fail(ErrorCode::io, "Cannot watch the network interfaces for changes", errno,
+              "Check the limit of open files with: systemctl show -P LimitNOFILE holdfastd");
 }
 
 }  // namespace

@@ -206,7 +206,8 @@ class IpAddress : public sdk::Instance, private AddressRefresher::Kept {
       if (!owner) return std::string();
       std::string who = fmt::format("Address {} is still in use by {}", settings.address.to_string(), *owner);
       if (uptime_now() >= until) {
-        host_.warn(fmt::format("{}. Adding and announcing it anyway.", who));
+        host_.warn(fmt::format(
+            "{}. Adding and announcing it anyway. Remove the address from the other machine.", who));
         return fmt::format("{}. It was added and announced anyway.", who);
       }
       if (!told) host_.progress(fmt::format("{}. Waiting for that host to release it.", who));

@@ -128,8 +128,10 @@ class NetworkName : public sdk::Instance {
     }
     const Status registered = tell(settings_, keep_waiting);
     if (registered)
-      host_.warn(fmt::format("Registered {} again, because the DNS server had different records",
-                             settings_.records.name));
+      host_.warn(
+          fmt::format("Registered {} again, because the DNS server had different records. If this repeats, "
+                      "find the other program that updates the name",
+                      settings_.records.name));
     record_result(registered);
     return {};
   }

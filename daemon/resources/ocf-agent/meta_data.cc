@@ -75,7 +75,8 @@ Result<MetaData> parse_meta_data(const std::string& text) {
   if (begin == std::string::npos) begin = text.find("<resource-agent");
   const size_t end = text.rfind(last_tag);
   if (begin == std::string::npos || end == std::string::npos || end < begin)
-    return fail(ErrorCode::corrupt, "the meta-data does not describe a resource agent");
+    return fail(ErrorCode::corrupt, "the meta-data does not describe a resource agent", 0,
+                "Check that Agent names an OCF resource agent");
   const std::string xml = to_utf8(text.substr(begin, end + last_tag.size() - begin));
   std::unique_ptr<XML_ParserStruct, void (*)(XML_Parser)> parser(XML_ParserCreate("UTF-8"), XML_ParserFree);
   if (!parser)
@@ -87,7 +88,8 @@ Result<MetaData> parse_meta_data(const std::string& text) {
   if (XML_Parse(parser.get(), xml.data(), static_cast<int>(xml.size()), 1) != XML_STATUS_OK)
     return fail(ErrorCode::corrupt,
                 fmt::format("the meta-data is invalid: {} in line {}",
-                            XML_ErrorString(XML_GetErrorCode(parser.get())), line_of(parser.get())));
+                            XML_ErrorString(XML_GetErrorCode(parser.get())), line_of(parser.get())),
+                0, "Correct or reinstall the agent");
   return out;
 }
 

@@ -29,7 +29,8 @@ Status judge(const scsi::Reservation& now, const std::vector<ReservationKey>& ke
     return fail(
         ErrorCode::conflict,
         fmt::format("Cannot reserve the disk: it is {} {}, which is not a previous owner in this cluster",
-                    what, describe_key(key, claim.own.tag())));
+                    what, describe_key(key, claim.own.tag())),
+        0, "Check whether another cluster uses the disk. If not, run: holdfast disk release --force DEVICE");
   };
   if (now.held() && now.key != claim.own) {
     if (now.type != our_type)
@@ -100,7 +101,8 @@ Status end_writes(scsi::Lun& lun, const Claim& claim, const scsi::Capabilities& 
   if (reset || mutant(Mutant::no_abort_without_reset)) return {};
   if (only_reset) {
     RETURN_IF_ERROR(lun.register_key(claim.own, {}, claim.command_limit));
-    return fail(ErrorCode::io, "Cannot fence the disk: the LUN reset failed");
+    return fail(ErrorCode::io, "Cannot fence the disk: the LUN reset failed", 0,
+                "Check the paths with: multipath -ll");
   }
   return lun.preempt(claim.own, claim.own, our_type, true, claim.command_limit);
 }
@@ -153,7 +155,8 @@ Status take(Luns& luns, scsi::Lun& lun, const Claim& claim, const scsi::Capabili
     if (key != claim.own)
       return fail(ErrorCode::conflict,
                   fmt::format("Cannot fence the disk: after the takeover it is still registered by {}",
-                              describe_key(key, claim.own.tag())));
+                              describe_key(key, claim.own.tag())),
+                  0, "Test the storage on an unused LUN with: holdfast disk probe --exercise DEVICE");
   return {};
 }
 
@@ -173,7 +176,8 @@ Status confirm_identity(const scsi::Capabilities& can, const std::string& identi
     if (strcasecmp(told.c_str(), identity.c_str()) == 0) return {};
   return fail(ErrorCode::foreign,
               fmt::format("Cannot use the disk: expected the identity {}, but found {}", identity,
-                          can.identities.empty() ? "none" : can.identities.front()));
+                          can.identities.empty() ? "none" : can.identities.front()),
+              0, "Check the LUN mapping on the array, and the property Device");
 }
 
 // Reservations can be made by a path that stands by; what the disk holds is read and written by another one.
@@ -219,8 +223,10 @@ Status acquire(Luns& luns, const Claim& claim, Taken* paths) {
   HOLDFAST_TRY(auto can, first->capabilities(claim.command_limit));
   if (!can.persistent_reservations || !can.supports(our_type))
     return fail(ErrorCode::unsupported,
-                fmt::format("Cannot reserve the disk: {} {} has no persistent reservations of type 5",
-                            can.vendor, can.product));
+                fmt::format("Cannot reserve the disk: {} {} has no persistent reservations of type 5 (Write "
+                            "Exclusive, Registrants Only)",
+                            can.vendor, can.product),
+                0, "Use storage that supports SCSI-3 persistent reservations");
   RETURN_IF_ERROR(confirm_identity(can, claim.identity));
   if (Status taken = take(luns, *first, claim, can); !taken) {
     withdraw(*first, claim.own, claim.command_limit);

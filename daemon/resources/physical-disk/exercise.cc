@@ -157,7 +157,8 @@ class Exercise {
         },
         {ErrorCode::unreachable, 0, "the disk cannot be read", ""}));
     if (seen == zeros_) return {};
-    return fail(ErrorCode::foreign, "another host has written to the disk during the test");
+    return fail(ErrorCode::foreign, "another host has written to the disk during the test", 0,
+                "Repeat the test on a LUN that no host uses");
   }
 
   // Returns conflict if the write was refused. Any other error leaves the outcome unknown.

@@ -25,7 +25,8 @@ Status LunWorker::run(std::function<Status(Luns&)> work, Duration limit) {
   lane_.post([done, work = std::move(work), luns = luns_] { done->set_value(work(*luns)); });
   if (answer.wait_for(std::chrono::nanoseconds(limit.ns)) == std::future_status::ready) return answer.get();
   stuck_ = true;
-  return fail(ErrorCode::timeout, fmt::format("the disk did not answer within {} ms", limit.ms()));
+  return fail(ErrorCode::timeout, fmt::format("the disk did not answer within {} ms", limit.ms()), 0,
+              "Check the paths with: multipath -ll");
 }
 
 }  // namespace holdfast::disk

@@ -90,7 +90,8 @@ class PhysicalDisk : public sdk::Instance {
     ReservationKey own{context.reservation_key()}, victim{context.victim_key()};
     if (own.is_none())
       return fail(ErrorCode::invalid_argument,
-                  "Cannot reserve the disk: the start order has no reservation key");
+                  "Cannot reserve the disk: the start order has no reservation key", 0,
+                  "Start the disk through the cluster with: holdfast resource online NAME");
     // A service of an earlier release, whose plug-ins have been replaced while it runs, gives what people
     // typed.
     HOLDFAST_TRY(const std::string identity, identify(text_));
@@ -321,7 +322,8 @@ class PhysicalDisk : public sdk::Instance {
     auto size = std::make_shared<uint64_t>(0);
     RETURN_IF_ERROR(worker.run(
         [size, limit = command_limit_](Luns& luns) -> Status {
-          Status asked = fail(ErrorCode::unreachable, "no path to the disk is open");
+          Status asked = fail(ErrorCode::unreachable, "no path to the disk is open", 0,
+                              "Check the paths with: multipath -ll");
           for (const auto& lun : luns) {
             if (!lun->is_open() || lun->stands_by()) continue;
             const auto told = lun->measure(limit);

@@ -51,7 +51,8 @@ Result<VolumeGroup> parse_report(const std::string& report) {
     if (row["VG_UUID"].empty()) continue;
     const std::string id = plain_id(row["VG_UUID"]);
     if (!out.id.empty() && out.id != id)
-      return fail(ErrorCode::conflict, "the disks have two volume groups with this name");
+      return fail(ErrorCode::conflict, "the disks have two volume groups with this name", 0,
+                  "Rename one of them with vgrename. List them with: vgs -o +uuid");
     out.id = id;
     out.disks_missing = atoi(row["VG_MISSING_PV_COUNT"].c_str());
     out.system_id = row["VG_SYSTEMID"];
@@ -63,7 +64,9 @@ Result<VolumeGroup> parse_report(const std::string& report) {
     if (!row["LV_NAME"].empty())
       out.volumes.push_back({plain_id(row["LV_UUID"]), row["LV_NAME"], holds_data});
   }
-  if (out.id.empty()) return fail(ErrorCode::not_found, "the disks have no volume group with this name");
+  if (out.id.empty())
+    return fail(ErrorCode::not_found, "the disks have no volume group with this name", 0,
+                "Correct VolumeGroup, or create the volume group with vgcreate");
   return out;
 }
 

@@ -38,18 +38,19 @@ Readers::~Readers() {
 
 void Readers::set_aside(std::shared_ptr<const disk::Checkpoint> replica, disk::Backup header,
                         std::string directory) {
-  lane_.post(
-      [replica = std::move(replica), backup = std::move(header), directory = std::move(directory)]() mutable {
-        *backup.mutable_state() = *replica;
-        const std::string path = directory + "/replica-" + std::to_string(backup.wall_time_ms()) + ".backup";
-        if (const Status saved = replace_file(path, core::encode_backup(backup), 0600))
-          log(Priority::warning,
-              fmt::format("The cluster database replaces the replica of this node. Saved the replica as {}",
-                          path));
-        else
-          log(Priority::error,
-              fmt::format("Cannot save the previous replica of this node: {}", saved.error().text()));
-      });
+  lane_.post([replica = std::move(replica), backup = std::move(header),
+              directory = std::move(directory)]() mutable {
+    *backup.mutable_state() = *replica;
+    const std::string path = directory + "/replica-" + std::to_string(backup.wall_time_ms()) + ".backup";
+    if (const Status saved = replace_file(path, core::encode_backup(backup), 0600))
+      log(Priority::warning, fmt::format("The cluster database replaces the replica of this node. Saved the "
+                                         "replica as {}. No action is needed unless a change is missing",
+                                         path));
+    else
+      log(Priority::error, fmt::format("Cannot save the previous replica of this node: {}. Check the free "
+                                       "space with: df -h /var/lib/holdfast",
+                                       saved.error().text()));
+  });
 }
 
 void Readers::replace(core::Tree tree, Sequence sequence, uint64_t epoch, uint64_t wall_ms) {

@@ -51,9 +51,9 @@ Result<std::string> read_key(const std::string& tls_dir, const std::string& ca_p
   if (pki::is_box(stored) && !seal.key_name().empty() && pki::box_key_name(stored) != seal.key_name()) {
     const auto resealed = seal.seal(*key);
     if (const Status kept = resealed ? write_config_file(*resealed, path) : fail(resealed.error()); !kept)
-      log(Priority::warning,
-          fmt::format("Cannot encrypt {} with the new checkpoint key, so the old key is still needed: {}",
-                      path, kept.error().text()));
+      log(Priority::warning, fmt::format("Cannot encrypt {} with the new checkpoint key, so the old key is "
+                                         "still needed: {}. Keep the old key in checkpoint.key",
+                                         path, kept.error().text()));
   }
   return key;
 }
@@ -116,7 +116,9 @@ void CaKey::found(Result<std::string> key) {
   known_ = true;
   const std::string trouble = key || key.error().code == ErrorCode::not_found ? "" : key.error().text();
   if (trouble != std::exchange(trouble_, trouble) && !trouble.empty())
-    log(Priority::warning, fmt::format("This node cannot sign certificates: {}", trouble));
+    log(Priority::warning,
+        fmt::format("This node cannot sign certificates: {}. Check the CA with: holdfast cluster authority",
+                    trouble));
   if (key.has_value() == ca_.has_value()) return;
   ca_.reset();
   if (key) ca_ = pki::KeyPair{ca_pem_, std::move(*key)};
@@ -126,8 +128,9 @@ void CaKey::found(Result<std::string> key) {
 void CaKey::take(const std::string& sealed_key) {
   worker_.post([tls_dir = tls_dir_, ca = ca_pem_, sealed_key] {
     if (auto kept = keep_copy(tls_dir, ca, sealed_key); !kept)
-      log(Priority::warning,
-          fmt::format("Cannot store a copy of the CA key on this node: {}", kept.error().text()));
+      log(Priority::warning, fmt::format("Cannot store a copy of the CA key on this node: {}. Check the CA "
+                                         "with: holdfast cluster authority",
+                                         kept.error().text()));
   });
   read();
 }
@@ -183,8 +186,11 @@ void CaKey::answer(const RenewalRequest& request, const Result<std::string>& cer
   if (!certificate_pem) {
     --signing_;
     refused_.insert(request.csr_pem);
-    return log(Priority::warning, fmt::format("Cannot renew the certificate of node '{}': {}",
-                                              request.node_name, certificate_pem.error().text()));
+    return log(
+        Priority::warning,
+        fmt::format(
+            "Cannot renew the certificate of node '{}': {}. Check the CA with: holdfast cluster authority",
+            request.node_name, certificate_pem.error().text()));
   }
   callbacks_.propose(answer_renewal(request, *certificate_pem),
                      fmt::format("the certificate of node '{}' was renewed", request.node_name),

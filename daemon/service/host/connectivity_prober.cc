@@ -88,8 +88,8 @@ class ConnectivityProber::Worker {
       if (opened)
         target.probe = std::move(*opened);
       else if (last == previous->end())
-        log(Priority::warning,
-            fmt::format("Cannot probe {}, ignoring: {}", host.to_string(), opened.error().text()));
+        log(Priority::warning, fmt::format("Cannot probe {}, ignoring: {}. Check the route with: ip route",
+                                           host.to_string(), opened.error().text()));
     }
     if (!target.probe) return target;
     // After an answer in time, a queued packet is a duplicate or answers the kernel's own request.

@@ -20,9 +20,9 @@ void join_disk(const NodeConfig& config, const std::string& path, const std::str
   auto joined = scsi::join_own(*scsi::make_lun(*attachment), cluster_tag(config.cluster_id), config.node,
                                guard_timeout);
   if (!joined)
-    log(Priority::warning,
-        fmt::format("Cannot register the reservation key of resource '{}' on the new disk path {}: {}",
-                    resource, path, joined.error().text()));
+    log(Priority::warning, fmt::format("Cannot register the reservation key of resource '{}' on the new disk "
+                                       "path {}: {}. Check the paths with: multipath -ll",
+                                       resource, path, joined.error().text()));
   else if (*joined)
     log(Priority::notice,
         fmt::format("Registered {} as an additional path to the disk of resource '{}'", path, resource));
@@ -52,8 +52,9 @@ void guard(const NodeConfig& config, const std::string& only) {
     }
     if (disk::in_use(*device)) continue;
     if (auto done = disk::set_read_only(*device, true, guard_timeout); !done)
-      log(Priority::warning, fmt::format("Cannot write-protect the offline disk of resource '{}': {}", name,
-                                         done.error().text()));
+      log(Priority::warning, fmt::format("Cannot write-protect the offline disk of resource '{}': {}. Make "
+                                         "sure that no program on this node uses the disk",
+                                         name, done.error().text()));
   }
 }
 

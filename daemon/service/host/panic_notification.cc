@@ -47,9 +47,10 @@ struct PanicNotification::Kernel {
   void tell(int network, const Status& kept) {
     const std::string why = kept ? "" : kept.error().text();
     if (std::exchange(told[network], why) != why && !why.empty())
-      log(Priority::notice, fmt::format("Cannot prepare the panic notification on network {}, so other nodes "
-                                        "may detect a kernel panic later: {}",
-                                        network, why));
+      log(Priority::notice,
+          fmt::format("Cannot prepare the panic notification on network {}, so other nodes may detect a "
+                      "kernel panic later: {}. No action is needed, because failover still works",
+                      network, why));
   }
 };
 

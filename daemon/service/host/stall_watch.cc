@@ -75,9 +75,9 @@ void StallWatch::judge(const char* what, Duration took) const {
   const Duration away = sleeps() == sleeps_ ? computing : took - (waited_for_processor() - waited_);
   if (away <= too_long) return;
   log(Priority::warning,
-      fmt::format(
-          "The main thread of holdfastd stalled; heartbeats waited {} ms for: {} ({} ms of it computing)",
-          away.ms(), what, computing.ms()));
+      fmt::format("The main thread of holdfastd stalled; heartbeats waited {} ms for: {} ({} ms of it "
+                  "computing). If this repeats, check the CPU and memory load of this node",
+                  away.ms(), what, computing.ms()));
 }
 
 }  // namespace holdfast

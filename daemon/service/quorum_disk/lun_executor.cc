@@ -136,7 +136,9 @@ LunResult LunExecutor::run(const LunOp& op) {
     lun_->close();
     read_only_until_ = uptime_now() + core::forming_timeout * 2;
   }
-  if (status) status = fail(ErrorCode::unreachable, "the LUN is write protected");
+  if (status)
+    status = fail(ErrorCode::unreachable, "the LUN is write protected", 0,
+                  "Allow this node to write to the quorum LUN on the array");
   LunResult result;
   result.token = op.token;
   result.code = status.error().code;

@@ -73,11 +73,10 @@ void NodeRuntime::start(Ports ports, FailedStopsByDirectory left, std::vector<mo
   if (mutant(Mutant::failed_stops_not_wired)) left.clear();
   monitors_.emplace(ports.monitors, std::move(link), std::move(left), std::move(handlers));
   for (const auto& [resource, what] : monitors_->left())
-    machine.log(
-        Priority::error,
-        fmt::format(
-            "Resource '{}' failed to stop during the cleanup at startup, and may still be running: {}",
-            resource, what));
+    machine.log(Priority::error,
+                fmt::format("Resource '{}' failed to stop during the cleanup at startup, and may still be "
+                            "running: {}. Stop it by hand, or reboot this node",
+                            resource, what));
   for (const auto& monitor : adopted)
     machine.log(Priority::notice,
                 fmt::format("Adopted the running resource monitor with PID {} ({}) and its {} resources",
@@ -129,8 +128,9 @@ void NodeRuntime::execute(core::Output& o) {
   if (o.quorum_device && alive()) supervisor_.on_quorum_replaced(*o.quorum_device);
   if (o.roster && alive())
     if (const Status loaded = peers_->learn_roster(*o.roster); !loaded)
-      machine.log(Priority::error,
-                  fmt::format("Cannot load the node list that another node sent: {}", loaded.error().text()));
+      machine.log(Priority::error, fmt::format("Cannot load the node list that another node sent: {}. If "
+                                               "this node does not join, run: holdfast status",
+                                               loaded.error().text()));
   if (o.new_epoch && alive()) network.set_epoch(*o.new_epoch);
   each(o.datagrams, [&](auto& datagram) { network.send_datagram(datagram.to, datagram.payload); });
   each(o.messages, [&](auto& message) { network.send_message(message.to, message.epoch, message.payload); });

@@ -64,8 +64,8 @@ class Enrollment : public std::enable_shared_from_this<Enrollment> {
     };
     // Checked here, not at the connection, so that the asker is told.
     if (context_->stopped || !context_->enrollment)
-      return reply(
-          fail(ErrorCode::unsupported, "the contacted node does not have the CA key, or is stopping"));
+      return reply(fail(ErrorCode::unsupported, "the contacted node does not have the CA key, or is stopping",
+                        0, "Try again. List the nodes with the key: holdfast cluster authority"));
     if (context_->enrolling.count(*place_) > of_one_address_max)
       return reply(fail(ErrorCode::busy, "too many nodes are joining at once; try again"));
     if (request.node_name().size() > node_name_bytes_max)

@@ -70,7 +70,7 @@ Verdict PeerLink::judge_hello(Session& session, const Hello& hello) const {
     return {"wrong-node", fmt::format("node '{}' reports node id {} instead of {}", config_.name,
                                       hello.node(), config_.id.value)};
   if (hello.incarnation() == 0)
-    return {"protocol", "protocol error: the hello message has no incarnation number"};
+    return {"protocol", "the peer broke the cluster protocol: the hello message has no incarnation number"};
   session.version = std::min(hello.version_max(), config.version_max);
   if (session.version < hello.version_min() || session.version < config.version_min)
     return {"version", fmt::format("node '{}' supports protocol versions {}-{}, but node '{}' supports {}-{}",
@@ -111,7 +111,9 @@ bool PeerLink::adopt(Session& session) {
   if (!resume_or_start_life(session)) {
     active_ = old;
     context_.count("session-bad-order");
-    session.refuse({"protocol", "protocol error: the hello message acknowledges data that was never sent"});
+    session.refuse(
+        {"protocol",
+         "the peer broke the cluster protocol: the hello message acknowledges data that was never sent"});
     return true;
   }
   if (ended_ || !session.is_open()) {  // an event handler removed the peer, or stopped everything
@@ -188,7 +190,8 @@ void PeerLink::handle(Session& session, const FrameHeader& header, std::string_v
   uint64_t acknowledged = channel_->acknowledged();
   if (!channel_->acknowledge(header.ack)) {
     context_.count("session-bad-order");
-    return session.refuse({"protocol", "protocol error: a frame acknowledges data that was never sent"});
+    return session.refuse(
+        {"protocol", "the peer broke the cluster protocol: a frame acknowledges data that was never sent"});
   }
   if (channel_->acknowledged() != acknowledged) confirmed_at_ = now();
   FrameHeader answer;
@@ -235,11 +238,11 @@ void PeerLink::handle_data(Session& session, const FrameHeader& header, std::str
       break;
     case Channel::Receipt::bad_order:
       context_.count("session-bad-order");
-      session.refuse({"protocol", "protocol error: frames arrived out of sequence"});
+      session.refuse({"protocol", "the peer broke the cluster protocol: frames arrived out of sequence"});
       break;
     case Channel::Receipt::too_long:
       context_.count("session-malformed-frame");
-      session.refuse({"protocol", "protocol error: a message is too long"});
+      session.refuse({"protocol", "the peer broke the cluster protocol: a message is too long"});
       break;
   }
 }

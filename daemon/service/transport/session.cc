@@ -203,7 +203,7 @@ void Session::send_hello() {
 
 void Session::handle_hello(std::string_view body) {
   if (!hello_.ParseFromArray(body.data(), static_cast<int>(body.size())))
-    return refuse({"protocol", "protocol error: the hello message is malformed"});
+    return refuse({"protocol", "the peer broke the cluster protocol: the hello message is malformed"});
   Verdict verdict = link_->judge_hello(*this, hello_);
   if (!verdict.ok()) return refuse(verdict);
   unsigned char material[SessionKeys::material_size];
@@ -255,7 +255,7 @@ bool Session::take_frames() {
     FrameCheck check = decode_frame(rest, header);
     if (check == FrameCheck::malformed) {
       context_.count("session-malformed-frame");
-      refuse({"protocol", "protocol error: a frame is malformed"});
+      refuse({"protocol", "the peer broke the cluster protocol: a frame is malformed"});
       return false;
     }
     if (check == FrameCheck::incomplete || rest.size() < frame_header_size + header.length) break;
@@ -275,7 +275,7 @@ void Session::handle(const FrameHeader& header, std::string_view body) {
   if (stage_ == Stage::waiting_ready && header.type == FrameType::ready) return activate();
   if (stage_ == Stage::active && header.type != FrameType::hello) return link_->handle(*this, header, body);
   context_.count("session-bad-order");
-  refuse({"protocol", "protocol error: a frame has an unexpected type"});
+  refuse({"protocol", "the peer broke the cluster protocol: a frame has an unexpected type"});
 }
 
 void Session::handle_refusal(std::string_view body) {

@@ -91,12 +91,18 @@ class Transport::Impl : public std::enable_shared_from_this<Transport::Impl> {
 Status Transport::Impl::start() {
   const TransportConfig& config = context_->config;
   if (running_ || context_->stopped)
-    return fail(ErrorCode::invalid_argument, "the network transport was already started");
+    return fail(ErrorCode::invalid_argument,
+                "Cannot open the cluster networks twice: this is a bug in holdfastd", 0,
+                "Restart holdfastd, and attach the output of this command to a bug report: holdfast report");
   if (config.self.value < 1 || config.self.value > nodes_max || config.incarnation.is_none())
-    return fail(ErrorCode::invalid_argument, "the node needs an id from 1 to 64 and an incarnation number");
+    return fail(ErrorCode::invalid_argument,
+                "Cannot open the cluster networks: the node has no valid id or incarnation number", 0,
+                "Check the [node] section of /etc/holdfast/holdfast.toml");
   if (config.networks.empty() || config.networks.size() > networks_max)
     return fail(ErrorCode::invalid_argument,
-                fmt::format("the node has {} networks, but needs 1 to 8", config.networks.size()));
+                fmt::format("Cannot open the cluster networks: the node has {} networks, but needs 1 to 8",
+                            config.networks.size()),
+                0, "Correct the [[network]] sections of /etc/holdfast/holdfast.toml");
   const auto parsed = pki::read_identity(config.certificate_pem);
   if (!parsed) return fail("Cannot use the certificate of this node", parsed.error());
   const pki::NodeIdentity& identity = *parsed;
@@ -105,7 +111,8 @@ Status Transport::Impl::start() {
     return fail(ErrorCode::invalid_argument,
                 fmt::format("this node's certificate is for node '{}' (id {}) of cluster {}, which does not "
                             "match holdfast.toml",
-                            identity.node_name, identity.node.value, identity.cluster_id));
+                            identity.node_name, identity.node.value, identity.cluster_id),
+                0, "Restore the certificate or holdfast.toml of this node from a backup");
   HOLDFAST_TRY(context_->tls,
                make_tls_context(config.authority_pem, config.certificate_pem, config.private_key_pem));
   endpoints_.resize(config.networks.size());

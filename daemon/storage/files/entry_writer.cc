@@ -56,7 +56,8 @@ Status EntryWriter::apply_metadata(const std::string& name, archive_entry* entry
   // The owner of the directory could have put a link to another file in this place.
   if ((s.st_mode & S_IFMT) != archive_entry_filetype(entry) ||
       (!S_ISDIR(s.st_mode) && (s.st_nlink != 1 || s.st_uid != geteuid())))
-    return fail(ErrorCode::busy, fmt::format("Cannot restore {}: another process has replaced it", path));
+    return fail(ErrorCode::busy, fmt::format("Cannot restore {}: another process has replaced it", path), 0,
+                "Stop that process, and start the resource again");
   const std::string file = handle.path();
   const auto uid = static_cast<uid_t>(
       archive_write_disk_uid(names_.get(), archive_entry_uname(entry), archive_entry_uid(entry)));

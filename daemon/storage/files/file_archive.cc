@@ -66,7 +66,8 @@ class Packer {
     if (archive_entry_filetype(entry.get()) != AE_IFREG) return {};
     int64_t unread = archive_entry_size(entry.get());
     const auto wrong_size = [&] {
-      return fail(ErrorCode::io, fmt::format("Cannot read {}: its content does not match its size", path));
+      return fail(ErrorCode::io, fmt::format("Cannot read {}: its content does not match its size", path), 0,
+                  "Remove special files, such as those in /proc, from CheckpointFiles");
     };
     RETURN_IF_ERROR(read_pieces(path, [&](std::string_view piece) -> Status {
       unread -= std::ssize(piece);

@@ -189,7 +189,8 @@ class Restorer {
       const auto content = [](const FileStamp& s) { return std::tuple(s.inode, s.size, s.modified_ns); };
       if (!now.files.empty() &&
           (type_found(path) == 0 || content(now.files[path]) != content(found_.files.at(path))))
-        return fail(ErrorCode::busy, fmt::format("Cannot restore {}: another process is changing it", path));
+        return fail(ErrorCode::busy, fmt::format("Cannot restore {}: another process is changing it", path),
+                    0, "Stop that process, and start the resource again");
     }
     unlock_file(at.path());
     directory_changed(path);

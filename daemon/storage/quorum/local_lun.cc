@@ -131,7 +131,8 @@ class LocalLun : public scsi::Lun {
 
  private:
   Status conflict() const {
-    return fail(ErrorCode::conflict, fmt::format("reservation conflict on the local quorum file {}", path_));
+    return fail(ErrorCode::conflict, fmt::format("reservation conflict on the local quorum file {}", path_),
+                0, "Make sure that only one holdfastd uses this file");
   }
   Status set_key(ReservationKey key) {
     key_ = key;

@@ -71,7 +71,8 @@ Result<AllPaths> open_all_paths(const std::string& device, const std::string& in
   for (auto& path : out.paths) {
     Status opened = path.lun->open(limit);
     if (opened && path.lun->stands_by())
-      opened = fail(ErrorCode::busy, fmt::format("Cannot use LUN {}: this path is in standby", path.name));
+      opened = fail(ErrorCode::busy, fmt::format("Cannot use LUN {}: this path is in standby", path.name), 0,
+                    "Make the path active on the array, or use another path");
     if (opened) {
       std::swap(out.paths.front(), path);
       return out;

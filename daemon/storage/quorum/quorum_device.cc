@@ -232,7 +232,8 @@ Result<QuorumFindings> verify_quorum(const NodeConfig& config) {
   if (!found)
     return fail(ErrorCode::internal,
                 fmt::format("Cannot verify quorum disk {}: reading stopped before the end of the log",
-                            device->name()));
+                            device->name()),
+                0, "Check the path to the disk, and repeat the command");
   if (!found->status && found->status.error().code != ErrorCode::corrupt) return fail(found->status.error());
   out.usable = found->status.has_value();
   if (!out.usable) out.problems.push_back(found->status.error().text());

@@ -188,7 +188,8 @@ Status ReplicaFile::replace(const std::vector<std::pair<std::string, std::string
     for (const auto& [path, data] : keys)
       if (!proto.add_keys()->ParseFromString(data))
         return fail(ErrorCode::internal,
-                    "Cannot write the local replica of the cluster database: a database key is malformed");
+                    "Cannot write the local replica of the cluster database: a database key is malformed", 0,
+                    "holdfastd rebuilds the replica when this node joins the cluster again");
     core::Tree now;
     RETURN_IF_ERROR(now.load(proto));
     HOLDFAST_TRY(const auto stored, read());
@@ -232,7 +233,8 @@ Result<disk::Checkpoint> ReplicaFile::read(const std::string& root) {
     if (!out.mutable_tree()->add_keys()->ParseFromArray(sqlite3_column_blob(raw, 0),
                                                         sqlite3_column_bytes(raw, 0)))
       return fail(ErrorCode::corrupt,
-                  "Cannot read the local replica of the cluster database: a database key is malformed");
+                  "Cannot read the local replica of the cluster database: a database key is malformed", 0,
+                  "holdfastd rebuilds the replica when this node joins the cluster again");
   if (code != SQLITE_DONE) return failed();
   return out;
 }
@@ -253,7 +255,8 @@ Result<api::History> ReplicaFile::read_history(const api::HistoryRequest& reques
     tree::PastUpdate update;
     if (!update.ParseFromArray(sqlite3_column_blob(raw, 0), sqlite3_column_bytes(raw, 0)))
       return fail(ErrorCode::corrupt,
-                  "Cannot read the change history: an entry in the local replica is damaged");
+                  "Cannot read the change history: an entry in the local replica is damaged", 0,
+                  "Ask another node with: holdfast --node NAME log");
     if (!concerns(update, request.prefix())) continue;
     bytes += static_cast<size_t>(sqlite3_column_bytes(raw, 0));
     if (out.updates_size() == limit || (bytes > answer_bytes_max && out.updates_size() > 0)) {

@@ -179,7 +179,8 @@ TEST(Status, WarnsOfWhatIsWrong) {
   EXPECT_THAT(s.warnings(), ElementsAre("the cluster is in maintenance: failures cause no restart or "
                                         "failover. Leave it with: holdfast cluster maintenance --off",
                                         "group 'web' failed: 3 failovers in 6 hours",
-                                        "resource 'ip' failed on 'n1': no such interface"));
+                                        "resource 'ip' failed on 'n1': no such interface. Show the details "
+                                        "with: holdfast why resource ip"));
 }
 
 TEST(Status, PassesOnWhatAResourceWarnsOf) {

@@ -17,7 +17,8 @@ Result<NodeConfig> local_config(const JoinOptions& o, const pki::Token& token, c
   HOLDFAST_TRY(auto c, parse_node_config(text, "the configuration from the cluster"));
   if (c.cluster_id != token.cluster_id || c.node_name != token.node_name || c.node != token.node)
     return fail(ErrorCode::corrupt,
-                fmt::format("the configuration from the cluster is for another node ('{}')", c.node_name));
+                fmt::format("the configuration from the cluster is for another node ('{}')", c.node_name), 0,
+                "Use the token that was created for this node");
   NodeConfig plain;  // paths are this host's business
   c.tls_dir = o.dir + "/tls";
   c.state_dir = o.state_dir.empty() ? plain.state_dir : o.state_dir;
@@ -51,9 +52,11 @@ Status check_answer(const pki::Token& token, const pki::EnrollAnswer& answer, co
   HOLDFAST_TRY(auto identity, pki::read_identity(answer.certificate_pem));
   if (identity.node != token.node || identity.cluster_id != token.cluster_id)
     return fail(ErrorCode::corrupt,
-                fmt::format("the certificate is for another node ('{}')", identity.node_name));
+                fmt::format("the certificate is for another node ('{}')", identity.node_name), 0,
+                "Use the token that was created for this node");
   if (pki::fingerprint(answer.authority_pem) != token.authority_fingerprint)
-    return fail(ErrorCode::permission, "the CA of the answering node does not match the token");
+    return fail(ErrorCode::permission, "the CA of the answering node does not match the token", 0,
+                "Create a new token on a cluster node with: holdfast node add");
   return {};
 }
 

@@ -152,7 +152,7 @@ Result<Started> start_service(const Context& context, const std::string& dir, bo
   auto started = run({"systemctl", "enable", "--now", service_unit}, Duration::seconds(120));
   if (started.exit_code != 0)
     return fail(ErrorCode::io, fmt::format("holdfastd did not start: {}", started.output.substr(0, 400)), 0,
-                "journalctl -u holdfastd -n 50");
+                "Read the log with: journalctl -u holdfastd -n 50");
   return Started::yes;
 }
 

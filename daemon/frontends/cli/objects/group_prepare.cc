@@ -83,7 +83,8 @@ Result<bool> format_if_empty(Context& context, client::Client& client, const Vol
     return fail(ErrorCode::cancelled, "not confirmed");
   HOLDFAST_TRY(const auto device_now, local_device(client, *volume.disk));
   if (device_now != device || !disk::is_blank(device, probe_timeout))
-    return fail(ErrorCode::conflict, "disk " + identity + " has changed since the question");
+    return fail(ErrorCode::conflict, "disk " + identity + " has changed since the question", 0,
+                "Check that no other host uses the disk, and repeat the command");
   HOLDFAST_TRY(const auto outcome, run_program({"mkfs." + type, "-q", device}, mkfs_timeout));
   if (outcome.exit_code != 0)
     return fail(ErrorCode::io, fmt::format("mkfs.{} failed: {}", type, in_one_line(outcome.output)));

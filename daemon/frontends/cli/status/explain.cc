@@ -93,7 +93,7 @@ Result<api::WhatIf> supposed_by(const WhatIfOptions& o, int64_t now) {
   }
   if (out.fail().empty() && out.start().empty() && out.commands().empty() && o.at.empty())
     return fail(ErrorCode::invalid_argument, "Cannot show a preview: no event or change was specified", 0,
-                "--fail NODE, --drain NODE, --start NODE, --move GROUP=NODE, --set …, --at TIME");
+                "Add one of: --fail NODE, --drain NODE, --start NODE, --move GROUP=NODE, --set …, --at TIME");
   return out;
 }
 

@@ -57,7 +57,8 @@ bool ControlGroup::exists() const {
 Status ControlGroup::freeze(bool frozen) const {
   if (!exists())
     return fail(ErrorCode::not_found,
-                "Cannot suspend the processes: they are not in a version 2 control group");
+                "Cannot suspend the processes: they are not in a version 2 control group", 0,
+                "Boot with systemd.unified_cgroup_hierarchy=1");
   if (int error = write_file(path_ + "/cgroup.freeze", frozen ? "1" : "0"); error != 0)
     return fail(ErrorCode::io, fmt::format("Cannot write {}/cgroup.freeze", path_), error);
   return {};

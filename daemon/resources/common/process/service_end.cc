@@ -27,7 +27,8 @@ Result<sdk::Ended> Service::terminate() {
   Lock actions(actions_, std::defer_lock);
   if (!actions.try_lock_for(std::chrono::milliseconds(action_limit.ms())))
     return fail(ErrorCode::busy,
-                "Cannot stop the resource: one of its actions was killed, but is blocked on a device");
+                "Cannot stop the resource: one of its actions was killed, but is blocked on a device", 0,
+                "Repair the device, or reboot this node");
   end_watch();
   if (!plan_) {
     held_ = false;
@@ -71,7 +72,8 @@ Status Service::kill_all() {
   for (const auto& process : tree_.processes()) append_item(who, ", ", describe(process));
   return fail(
       ErrorCode::busy,
-      fmt::format("Cannot stop {}: these killed processes are blocked on a device: {}", plan_->what, who));
+      fmt::format("Cannot stop {}: these killed processes are blocked on a device: {}", plan_->what, who), 0,
+      "Repair the device, or reboot this node");
 }
 
 // Between fork and exec.
@@ -122,8 +124,11 @@ Status Service::hold() {
       break;
     case OnLapse::freeze:
       if (running_ && had_daemons_ && !has_daemons())
-        return fail(ErrorCode::unsupported,
-                    fmt::format("{} may have been restarted outside the cluster", plan_->what));
+        return fail(
+            ErrorCode::unsupported,
+            fmt::format("{} has lost its known processes, and may have been restarted outside the cluster",
+                        plan_->what),
+            0, "Holdfast stops the service instead. Start and stop it only with the holdfast command");
       break;
   }
   return freeze(true);

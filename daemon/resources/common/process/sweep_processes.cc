@@ -88,8 +88,10 @@ Status ProcessSweep::end_processes(const LedgerEntry& entry) {
   // A killed process that is blocked on its disk runs no more user code.
   for (const auto& found : left_)
     if (same_thing(*found.entry, entry) && can_act(found.process.pid))
-      return fail(ErrorCode::busy, fmt::format("Cannot clean up: {} of resource '{}' has survived SIGKILL",
-                                               describe(found.process), entry.resource));
+      return fail(ErrorCode::busy,
+                  fmt::format("Cannot clean up: {} of resource '{}' has survived SIGKILL",
+                              describe(found.process), entry.resource),
+                  0, "Reboot this node if the process does not exit");
   return {};
 }
 
@@ -105,7 +107,8 @@ Status ProcessSweep::end_control_group(const LedgerEntry& entry) {
       return fail(
           ErrorCode::busy,
           fmt::format("Cannot clean up: pid {} of resource '{}' in control group {} has survived SIGKILL",
-                      pid, entry.resource, entry.key));
+                      pid, entry.resource, entry.key),
+          0, "Reboot this node if the process does not exit");
   return {};
 }
 

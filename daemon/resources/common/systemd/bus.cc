@@ -293,7 +293,8 @@ Status Bus::await(const std::vector<std::shared_ptr<Request>>& requests, Duratio
     if (!wanted)
       return fail(ErrorCode::cancelled, fmt::format("The request {} to systemd was cancelled", method));
     return fail(ErrorCode::timeout,
-                fmt::format("systemd has not answered {} within {} ms", method, limit.ms()));
+                fmt::format("systemd has not answered {} within {} ms", method, limit.ms()), 0,
+                "Check systemd with: systemctl is-system-running");
   }
 }
 

@@ -79,9 +79,10 @@ void MonitorLink::heard(const monitor::FromMonitor& m) {
   auto& running = std::get<Running>(state_);
   if (m.has_hello()) {
     if (m.hello().version() == 0) {
-      handlers_.trace(fmt::format(
-          "Cannot use the resource monitor, because its protocol version is incompatible with holdfastd: {}",
-          m.hello().text()));
+      handlers_.trace(
+          fmt::format("Cannot use the resource monitor, because its protocol version is incompatible with "
+                      "holdfastd: {}. Check the installation with: dpkg --verify holdfast",
+                      m.hello().text()));
       return kill(running);
     }
     running.story.greeted_at = host_.now();
@@ -135,9 +136,10 @@ void MonitorLink::look_for_its_end(Running& running) {
   running.look = host_.after(poll_interval, [this] {
     auto& running = std::get<Running>(state_);
     if (running.process->can_act()) return look_for_its_end(running);
-    handlers_.trace(fmt::format(
-        "The resource monitor with PID {} has exited, except for a thread that hangs in the kernel",
-        running.process->pid()));
+    handlers_.trace(
+        fmt::format("The resource monitor with PID {} has exited, except for a thread that hangs in the "
+                    "kernel. Find the hung device with: journalctl -k",
+                    running.process->pid()));
     died();
   });
 }
