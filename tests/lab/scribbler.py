@@ -32,7 +32,13 @@ def write_by_command(fd: int, block: mmap.mmap, offset: int) -> None:
     while True:
         header = bytearray(struct.pack(SG_IO_HDR, ord("S"), -2, 10, 32, 0, len(block), data, ctypes.addressof(command), ctypes.addressof(sense),
                                        30000, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0))  # fmt: skip
-        fcntl.ioctl(fd, SG_IO, header)
+        try:
+            fcntl.ioctl(fd, SG_IO, header)
+        except OSError as failure:
+            if failure.errno != errno.ENODEV:  # The kernel takes the disk offline until a lost session is back.
+                raise
+            time.sleep(0.01)
+            continue
         status, host = (struct.unpack(SG_IO_HDR, header)[i] for i in (13, 17))
         if status == GOOD and host == 0:
             return
