@@ -149,7 +149,9 @@ void Monitor::order(const Order& order, Instant now) {
   if (ending_) {
     // What is open here tells of its own end. "Offline" for an answer would be believed while it still runs.
     if (!resources_.contains(order.resource()))
-      refuse(order, static_cast<uint32_t>(ErrorCode::cancelled), "The resource monitor is exiting.");
+      refuse(order, static_cast<uint32_t>(ErrorCode::cancelled),
+             "The order was not executed, because the resource monitor is exiting. holdfastd starts a new "
+             "monitor unless the node is stopping.");
     return;
   }
   if (auto it = loading_.find(order.resource()); it != loading_.end()) return it->second.push_back(order);

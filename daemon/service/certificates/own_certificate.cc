@@ -44,7 +44,8 @@ OwnCertificate::OwnCertificate(asio::io_context& io, const NodeConfig& config, p
   worker_.post([tls_dir = config_.tls_dir, certificate = credentials_.own.certificate_pem] {
     if (auto copied = copy_for_people(tls_dir, certificate); !copied)
       log(Priority::warning,
-          fmt::format("Cannot update the copy of the node certificate, ignoring: {}", copied.error().text()));
+          fmt::format("Cannot update the copy of the node certificate: {}. holdfastd does not need the copy",
+                      copied.error().text()));
   });
 }
 

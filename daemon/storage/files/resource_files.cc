@@ -181,7 +181,9 @@ Result<Capture> ResourceFiles::capture(const Paths& paths) {
       return fail(at.error().code, core::unusable_path(root) + at.error().text());
   HOLDFAST_TRY(FileArchive packed, pack_files(readable, lost, previous_));
   if (unmounted(roots) != lost)
-    return fail(ErrorCode::busy, "a file system was mounted or unmounted during the capture");
+    return fail(ErrorCode::busy,
+                "a file system was mounted or unmounted while the checkpointed files were read. Holdfast "
+                "reads them again");
   for (const auto& root : readable) {
     if (packed.scan.files.contains(root)) covered_.insert(root);
     add_problem(root, layout_problem(root, readable, packed.scan));

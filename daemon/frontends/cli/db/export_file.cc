@@ -46,7 +46,8 @@ class ExportReader {
     if (tree->bytes() <= export_bytes_max) return {};
     return fail(
         error_at(file_, at.line,
-                 fmt::format("the keys and values exceed the limit of {} MiB", export_bytes_max >> 20)));
+                 fmt::format("the keys and values exceed the limit of {} MiB. Remove some keys from the file",
+                             export_bytes_max >> 20)));
   }
 
   Result<tree::Value> value_of(const DocumentValue& from, const std::string& key) const {
