@@ -188,6 +188,7 @@ class Core : private QuorumEvents,
   NodeSet arriving() const override;
   uint16_t cluster_tag() const override { return tag_; }
   Load load_of(NodeId node) const override;
+  bool updates_stalled() const override { return !lun_lost_at_.is_never(); }
   bool sound(NodeId node) const override;
   void propose(const Transaction& transaction, std::string cause,
                std::function<void(const Status&)> done) override;

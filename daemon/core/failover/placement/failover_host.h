@@ -39,6 +39,8 @@ class FailoverHost {
   virtual Load load_of(NodeId node) const = 0;
   // True for a member that is heard on every network and reaches the quorum LUN.
   virtual bool sound(NodeId node) const = 0;
+  // True while no member reaches the quorum LUN, so that no update can be committed.
+  virtual bool updates_stalled() const { return false; }
 
   // Sends the transaction to the locker. `done` is called once, after the commit or a final refusal. The host
   // then reads next_deadline() again.
