@@ -114,3 +114,10 @@ HOLDFAST_MUTANT(unhealthy_side_wins, "a node without links or gateway arbitrates
 HOLDFAST_MUTANT(moves_unconfirmed, "a group moves to a node that has not confirmed its connectivity")
 HOLDFAST_MUTANT(flapping_not_damped, "a check that flaps recovers as quickly as the first time")
 HOLDFAST_MUTANT(gateway_forgotten, "a restarted node ignores a dead gateway that once answered")
+// Caught with --relations.
+HOLDFAST_MUTANT(stops_before_dependents, "a planned stop does not wait for the groups that require the group")
+HOLDFAST_MUTANT(starts_before_required, "a group starts while a required group is still starting")
+HOLDFAST_MUTANT(failover_waits_for_dependents, "a failed group waits for the groups that require it")
+HOLDFAST_MUTANT(starts_beside_rival, "a group starts before a group with ApartFrom has stopped on its node")
+HOLDFAST_MUTANT(separates_too_early, "a group with PreferApartFrom leaves before the other group is online")
+HOLDFAST_MUTANT(separates_to_failed_node, "a group with PreferApartFrom returns to the node on which it has failed")

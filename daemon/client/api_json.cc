@@ -136,7 +136,9 @@ Json to_json(const api::GroupStatus& g) {
           {"reason_time_ms", g.reason_time_ms()},
           {"owner_cause", core::owner_cause_of(g)},
           {"maintenance", g.maintenance()},
-          {"failover_ms", g.failover_ms()}};
+          {"failover_ms", g.failover_ms()},
+          {"parallel", g.parallel()},
+          {"instance_of", g.instance_of()}};
 }
 
 Json to_json(const api::QuorumStatus& q, const api::Status& status) {

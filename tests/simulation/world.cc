@@ -180,6 +180,7 @@ bool World::unaware(int node) const {
 
 void World::active_changed(int node, const std::string& what, bool active) {
   const Machine& m = *machines_[static_cast<size_t>(node)];
+  if (on_activity) on_activity();
   if (what.ends_with(agent_suffix)) {
     if (!active && !m.paused()) return agents_.ends(what, node);
     const int other = active ? agents_.begins(what, node) : 0;

@@ -60,6 +60,8 @@ class World final : private Witness, private Dependencies, private ServiceObserv
 
   // Sees every line of the trace.
   std::function<void(const std::string& line)> on_trace;
+  // Called after a program or address has started, stopped, or was suspended or resumed.
+  std::function<void()> on_activity;
 
   // world_disasters.cc. The last two need all machines to be off.
   void snapshot_quorum();

@@ -8,6 +8,7 @@
 #include "model/schema/conflicts.h"
 #include "model/state/dependency_graph.h"
 #include "model/state/facts.h"
+#include "model/schema/relation_rules.h"
 
 namespace holdfast::core {
 namespace {
@@ -80,18 +81,7 @@ std::string find_cycle(const Tree& tree, const std::string& root) {
     return root == "groups" ? key.get(group::Dependencies)
                             : failover::providers_named(key.get(resource::Dependencies));
   });
-  if (graph.providers_first.size() == names.size()) return {};
-  std::vector<bool> ordered(names.size());
-  for (const size_t i : graph.providers_first) ordered[i] = true;
-  // Each object that could not be ordered has such a provider, so following them ends in a cycle.
-  const auto next = [&](size_t i) {
-    return *std::ranges::find_if(graph.providers[i], [&](size_t provider) { return !ordered[provider]; });
-  };
-  auto start = static_cast<size_t>(std::find(ordered.begin(), ordered.end(), false) - ordered.begin());
-  for (std::vector<bool> seen(names.size()); !seen[start]; start = next(start)) seen[start] = true;
-  std::string cycle = names[start];
-  for (size_t i = next(start); i != start; i = next(i)) cycle += " -> " + names[i];
-  return cycle + " -> " + names[start];
+  return graph.cycle(names);
 }
 
 Status check_no_cycles(const Tree& before, const Tree& after) {
@@ -158,6 +148,9 @@ Result<CommandPlan> plan_apply(const Tree& tree, const api::Apply& apply, const 
     if (!plan->remark.empty()) append_item(out.remark, "; ", command.object() + ": " + plan->remark);
   }
   RETURN_IF_ERROR(check_no_cycles(tree, scratch));
+  if (const Status legal = check_changed_relations(tree, scratch); !legal)
+    return fail(legal.error().code, "Cannot apply the configuration: " + legal.error().message, 0,
+                legal.error().hint);
   out.transaction = std::move(update.transaction());
   if (const auto unsafe = new_unsafe_settings(tree, scratch); !unsafe.empty())
     append_item(out.remark, "; ", unsafe);

@@ -5,6 +5,7 @@
 #include "base/mutant.h"
 #include "model/properties/fields.h"
 #include "model/schema/objects.h"
+#include "model/state/parallel.h"
 
 namespace holdfast::core {
 namespace {
@@ -55,9 +56,14 @@ Result<Transaction> plan_stop_for_undo(const Tree& tree, const api::Apply& offli
   }
   if (mutant(Mutant::undo_unchecked)) return stop;
   Edit stopped;
-  for (const auto& command : offline.commands())
-    if (command.verb() == C::RESOURCE_OFFLINE)
-      stopped.unset(resource_path(command.object()), resource::State);
+  for (const auto& command : offline.commands()) {
+    if (command.verb() != C::RESOURCE_OFFLINE) continue;
+    stopped.unset(resource_path(command.object()), resource::State);
+    for (const NodeId node : node_ids(tree))
+      if (const auto copy = failover::instance_name(tree, command.object(), node);
+          failover::belongs_to_instance(tree, copy))
+        stopped.unset(resource_path(copy), resource::State);
+  }
   Tree after = tree;
   for (const Transaction& step : {stop, stopped.done()})
     after.apply(step, Sequence{1}, Tree::NoticeDetail::nothing);

@@ -4,6 +4,7 @@
 #include "core/commands/planner.h"
 #include "core/failover/placement/policy.h"
 #include "model/properties/fields.h"
+#include "model/state/parallel.h"
 
 namespace holdfast::core {
 
@@ -15,6 +16,9 @@ Status Planner::set_group_dependencies(const std::vector<std::string>& names) {
       return refuse(ErrorCode::invalid_argument, fmt::format("Dependencies lists '{}' twice", name));
     if (name == object_) return refuse(ErrorCode::invalid_argument, "a group cannot depend on itself");
     RETURN_IF_ERROR(need_group(name));
+    if (failover::is_instance(tree_, name))
+      return refuse(ErrorCode::invalid_argument, fmt::format("Dependencies lists the instance '{}'", name),
+                    fmt::format("Name the parallel group '{}'", failover::definition_name(name)));
   }
   if (auto cycle = lookup_.in_batch() ? "" : group_cycle(tree_, object_, names); !cycle.empty())
     return refuse(ErrorCode::invalid_argument, fmt::format("the dependencies would form a cycle: {}", cycle),
@@ -88,6 +92,7 @@ Status Planner::group_delete() {
     auto before = tree_.get(group_path(other), group::Dependencies);
     if (std::erase(before, object_) != 0) edit_.set(group_path(other), group::Dependencies, before);
   }
+  RETURN_IF_ERROR(remove_relations_to_group());
   edit_.remove(key);
   raise_generation_floor(counter);
   return {};
@@ -110,7 +115,7 @@ Status Planner::group_set() {
     RETURN_IF_ERROR(set_property(Scope::group, {}, key, p));
   }
   check_failback_window(key);
-  return {};
+  return set_parallel();
 }
 
 Status Planner::start_move(const std::string& group, const NodeRecord& target) {
@@ -126,6 +131,7 @@ Status Planner::start_move(const std::string& group, const NodeRecord& target) {
                                     shell_word(object_))
                       : fmt::format("Choose one of: {}", quoted_list(able)));
   }
+  RETURN_IF_ERROR(check_related_move(known, target));
   const auto question = known.question(group, resources, PlacementCause::manual, {});
   for (const auto& node : question.nodes)
     if (node.id == target.id && !node.can_take(question.enforced) && !command_.force())
@@ -178,7 +184,7 @@ Status Planner::group_online() {
     HOLDFAST_TRY(NodeRecord target, need_node(command_.target()));
     if (target.id != owner) RETURN_IF_ERROR(start_move(object_, target));
     keep_chosen_node(key);
-  } else if (needs_another_owner(owner) &&
+  } else if (!failover::is_parallel(tree_, object_) && needs_another_owner(owner) &&
              placement_snapshot(context_.members).able(object_, tree_.resources_of(object_)).empty()) {
     if (!command_.force())
       return refuse(ErrorCode::busy, "no running node can own the group",
@@ -188,7 +194,7 @@ Status Planner::group_online() {
   }
   put(key, group::PersistentState, 1);
   for (const auto name :
-       Names{group::Failed, group::FailoverCount, group::FailoverSince, group::Reason, group::Repair})
+       Names{group::Failed, group::FailoverCount, group::FailoverSince, group::Reason, group::Repair, group::FailedOn})
     drop(key, name);
   auto resources = tree_.resources_of(object_);
   for (const auto& resource : resources) {
@@ -204,7 +210,7 @@ Status Planner::group_online() {
     wait_for(Wait::Kind::group_online, object_);
   else
     wait_for(Wait::Kind::group_owner, object_, find_node(tree_, command_.target())->id);
-  return {};
+  return check_required_groups();
 }
 
 Status Planner::group_offline() {
@@ -222,6 +228,7 @@ Status Planner::group_offline() {
     edit_.require_key(resource_path(resource));
     drop(resource_path(resource), resource::PersistentState);
   }
+  name_dependents();
   wait_for(Wait::Kind::group_offline, object_);
   return {};
 }
@@ -233,9 +240,8 @@ Status Planner::group_move() {
   NodeId owner{tree_.get(key, group::Owner)};
   NodeId to;
   if (command_.target().empty()) {
-    const auto placement = place(
-        placement_snapshot(context_.members)
-            .question(object_, tree_.resources_of(object_), PlacementCause::manual, NodeSet::of(owner)));
+    const auto placement = place(placement_snapshot(context_.members)
+                                     .joint_question(object_, PlacementCause::manual, NodeSet::of(owner)));
     to = placement.chosen;
     if (to.is_none())
       return refuse(ErrorCode::busy, placement.text(),

@@ -7,6 +7,7 @@
 #include "model/properties/fields.h"
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
+#include "model/state/parallel.h"
 
 namespace holdfast::core {
 namespace {
@@ -96,8 +97,11 @@ Status Planner::check_drain(const NodeRecord& node) {
   NodeSet others = context_.members;
   others.remove(node.id);
   PlacementSnapshot known = placement_snapshot(others);
-  for (const auto& group : tree_.children("groups")) {
-    if (tree_.get(group_path(group), group::Owner) != node.id.value) continue;
+  auto groups = tree_.children("groups");
+  std::ranges::stable_sort(groups, {}, [&](const auto& group) { return known.relations().of(group).depth; });
+  for (const auto& group : groups) {
+    if (tree_.get(group_path(group), group::Owner) != node.id.value || failover::is_instance(tree_, group))
+      continue;
     if (!failover::read_group(tree_, group).repair.empty())
       return refuse(ErrorCode::busy, fmt::format("group '{}' is under repair", group),
                     fmt::format("Finish the repair, then run: holdfast group online {}", shell_word(group)));
@@ -117,7 +121,7 @@ Status Planner::check_drain(const NodeRecord& node) {
 // Each drain tries all nodes again. A group that has failed before need not come online.
 void Planner::wait_for_drain(Wait::Kind kind, NodeId node) {
   for (const auto& group : tree_.children("groups")) {
-    if (tree_.get(group_path(group), group::Owner) != node.value) continue;
+    if (tree_.get(group_path(group), group::Owner) != node.value || failover::is_instance(tree_, group)) continue;
     if (tree_.get(group_path(group), group::MoveTo) == 0) drop(group_path(group), group::MoveFailedOn);
     if (effective_group_state(tree_, context_.members, group) != GroupState::failed &&
         !mutant(Mutant::drain_does_not_wait))
@@ -185,7 +189,7 @@ std::vector<std::string> Planner::places_of(const NodeRecord& node) const {
       add(node.id.value, group::DefaultOwner, group_path(group));
   }
   for (const auto& resource : tree_.children("resources"))
-    look(resource_path(resource), resource::PossibleOwners);
+    if (!failover::belongs_to_instance(tree_, resource)) look(resource_path(resource), resource::PossibleOwners);
   return out;
 }
 
@@ -240,7 +244,7 @@ Status Planner::forget_in_lists(const NodeRecord& node) {
     std::string key = resource_path(resource);
     if (const std::string said = feedback_key(resource, node.id); tree_.exists(said)) edit_.remove(said);
     auto before = tree_.get(key, resource::PossibleOwners), after = without(key, resource::PossibleOwners);
-    if (before.size() == after.size()) continue;
+    if (before.size() == after.size() || failover::belongs_to_instance(tree_, resource)) continue;
     if (after.empty())
       return refuse(ErrorCode::busy, fmt::format("resource '{}' has no other possible owner", resource),
                     "Change its PossibleOwners first, or delete it");
@@ -269,9 +273,10 @@ Status Planner::node_evict() {
   if (context_.members.contains(node.id) && !command_.force())
     return refuse(ErrorCode::busy, "the node is up",
                   fmt::format("Add --force, or stop the node first: holdfast node stop {}", node.name));
-  std::vector<std::string> owned;
+  std::vector<std::string> owned, instances;
   for (const auto& group : tree_.children("groups")) {
-    if (tree_.get(group_path(group), group::Owner) == node.id.value) owned.push_back(group);
+    if (tree_.get(group_path(group), group::Owner) == node.id.value)
+      (failover::is_instance(tree_, group) ? instances : owned).push_back(group);
     for (const auto reference : Names{group::Owner, group::MoveTo}) rely_on(group_path(group), reference);
   }
   if (!owned.empty() && context_.members.contains(node.id))
@@ -302,6 +307,7 @@ Status Planner::node_evict() {
   rely_on(node.key, node::FormerFingerprints);
   const auto places = places_of(node);
   RETURN_IF_ERROR(forget_in_lists(node));
+  for (const auto& instance : instances) failover::remove_instance(tree_, instance, &edit_);
   edit_.remove(node.key);
   // A node that never joined has no certificate, but lists may name it.
   const std::string fingerprint = tree_.get(node.key, node::Fingerprint);

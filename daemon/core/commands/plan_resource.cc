@@ -356,7 +356,7 @@ Status Planner::resource_set() {
                   shell_word(object_)));
   // The owner corrects this list, but a status that follows at once must not miss the change.
   const NodeId owner = failover::read_group(tree_, tree_.get(key, resource::Group)).owner;
-  if (changed && failover::supervises_changes(tree_, owner))
+  if (changed && !owner.is_none() && failover::supervises_changes(tree_, owner))
     put(key, resource::PendingChanges, std::vector(pending.begin(), pending.end()));
   return {};
 }

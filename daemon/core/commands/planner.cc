@@ -67,9 +67,9 @@ Result<CommandPlan> Planner::plan() {
   };
   for (const auto& entry : verbs) {
     if (entry.verb != command_.verb()) continue;
-    RETURN_IF_ERROR((this->*entry.plan)());
+    RETURN_IF_ERROR(plan_with_relations(entry.plan));
     if (edit_.empty()) edit_ = Edit();  // An empty plan needs no preconditions.
-    plan_.transaction = edit_.done();
+    plan_.transaction.MergeFrom(edit_.done());
     plan_.cause =
         fmt::format("{}, asked by {}", describe(), context_.who.empty() ? "an unknown client" : context_.who);
     return std::move(plan_);

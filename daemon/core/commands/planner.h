@@ -71,6 +71,15 @@ class Planner {
   bool needs_another_owner(NodeId owner) const;
   void check_failback_window(const std::string& key);
   Status start_move(const std::string& group, const NodeRecord& target);
+  // plan_relations.cc
+  Status plan_with_relations(Status (Planner::*plan_verb)());
+  Status check_parallel_use(const std::string& group) const;
+  Status repeat_for_instances(const std::string& group, bool restarts);
+  Status set_parallel();
+  Status remove_relations_to_group();
+  Status check_related_move(const PlacementSnapshot& known, const NodeRecord& target);
+  Status check_required_groups();
+  void name_dependents();
   // plan_resource.cc
   Status resource_create();
   Status resource_delete();
@@ -160,6 +169,7 @@ class Planner {
   Edit edit_;
   CommandPlan plan_;
   bool structure_changed_ = false;
+  bool is_repeated_ = false;  // The command was given for a parallel group, and now concerns an instance.
 };
 
 // The key of a resource's feedback about a node.

@@ -8,6 +8,8 @@
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
 #include "model/state/supervised.h"
+#include "core/failover/placement/relation_state.h"
+#include "model/state/parallel.h"
 
 namespace holdfast::core {
 namespace {
@@ -89,6 +91,8 @@ WaitResult group_online(const Tree& tree, NodeSet members, const std::string& na
     return failed(fmt::format("group '{}' was taken offline by another command", name));
   if (tree.get(key, group::Failed))
     return failed(with_reason("group '" + name + "' failed", tree.get(key, group::Reason)));
+  if (const auto cause = failover::lasting_stop_cause(tree, name, members); !cause.empty())
+    return failed(fmt::format("group '{}' cannot start: {}", name, cause));
   auto out = reached();
   for (const auto& resource : tree.resources_of(name)) {
     if (!wanted_online(tree, resource)) continue;
@@ -125,6 +129,9 @@ WaitResult group_runs(const Tree& tree, NodeSet members, const std::string& name
     if (verdict.kind == WaitResult::Kind::failed && !failover::is_unproven(tree, resource)) return verdict;
     if (verdict.kind == WaitResult::Kind::pending && out.kind == WaitResult::Kind::reached) out = verdict;
   }
+  // A group that its relations keep offline did not run before the move either.
+  if (out.kind == WaitResult::Kind::pending && !failover::lasting_stop_cause(tree, name, members).empty())
+    return reached();
   return out;
 }
 
@@ -195,7 +202,7 @@ WaitResult group_owner(const Tree& tree, NodeSet members, const std::string& nam
 WaitResult node_empty(const Tree& tree, NodeId node) {
   std::string owned;
   for (const auto& name : tree.children("groups"))
-    if (NodeId{tree.get(group_path(name), group::Owner)} == node)
+    if (NodeId{tree.get(group_path(name), group::Owner)} == node && !failover::is_instance(tree, name))
       owned += (owned.empty() ? "'" : ", '") + name + "'";
   if (owned.empty()) return reached();
   std::string text = fmt::format("node '{}' still owns {}", node_name(tree, node), owned);
@@ -220,9 +227,44 @@ WaitResult all_offline(const Tree& tree, NodeSet members) {
   return reached();
 }
 
+// Returns the parallel group that the wait concerns, or an empty string.
+std::string parallel_group_of(const Tree& tree, const Wait& wait) {
+  const bool of_resource = wait.kind == Wait::Kind::resource_online || wait.kind == Wait::Kind::resource_offline;
+  const std::string group = of_resource ? tree.get(resource_path(wait.object), resource::Group) : wait.object;
+  return failover::is_parallel(tree, group) ? group : "";
+}
+
+// Waits for the instances on all members. Reports a failure only when no other instance is under way.
+WaitResult judge_instances(const Tree& tree, NodeSet members, const Wait& wait, const std::string& group) {
+  const bool starts = wait.kind == Wait::Kind::group_online || wait.kind == Wait::Kind::resource_online;
+  const auto resources = tree.resources_of(group);
+  if (resources.empty()) return reached();
+  auto out = reached();
+  for (const NodeId node : members & (starts ? possible_owners(tree, group) : failover::instance_nodes(tree, group))) {
+    const auto has_copy = [&](const std::string& name) {
+      return tree.exists(resource_path(failover::instance_name(tree, name, node)));
+    };
+    if (starts && !std::ranges::all_of(resources, has_copy))
+      return pending(with_reason(fmt::format("the instance on {} is being created", node_name(tree, node)),
+                                 tree.get(group_path(group), group::Reason)));
+    Wait local = wait;
+    local.object = failover::instance_name(tree, wait.object, node);
+    const auto is_local = [&](const std::string& name) {
+      return tree.get(resource_path(name), resource::Group) == local.object;
+    };
+    if (wait.kind == Wait::Kind::restarted && std::ranges::none_of(wait.objects, is_local)) continue;
+    auto verdict = judge(tree, members, local);
+    if (verdict.kind == WaitResult::Kind::pending) return verdict;
+    if (verdict.kind == WaitResult::Kind::failed) out = verdict;
+  }
+  return out;
+}
+
 }  // namespace
 
 WaitResult judge(const Tree& tree, NodeSet members, const Wait& wait) {
+  if (const std::string group = parallel_group_of(tree, wait); !group.empty())
+    return judge_instances(tree, members, wait, group);
   switch (wait.kind) {
     case Wait::Kind::nothing:
       return reached();
@@ -233,6 +275,10 @@ WaitResult judge(const Tree& tree, NodeSet members, const Wait& wait) {
     case Wait::Kind::group_owner:
       return group_owner(tree, members, wait.object, wait.node);
     case Wait::Kind::resource_online:
+      if (const auto cause =
+              failover::lasting_stop_cause(tree, tree.get(resource_path(wait.object), resource::Group), members);
+          !cause.empty())
+        return failed(fmt::format("resource '{}' cannot start: {}", wait.object, cause));
       return resource_online(tree, members, wait.object);
     case Wait::Kind::resource_offline:
       return resource_offline(tree, members, wait.object);

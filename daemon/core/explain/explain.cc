@@ -16,6 +16,8 @@
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
 #include "model/state/readiness.h"
+#include "core/explain/explain_relations.h"
+#include "model/state/parallel.h"
 
 namespace holdfast::core {
 namespace {
@@ -169,8 +171,8 @@ void fill_nodes(const ClusterContext& around, const std::string& group, api::Exp
   const NodeId owner{around.tree.get(group_path(group), group::Owner)};
   const bool up = around.members.contains(owner);
   const PlacementSnapshot placement_snapshot(around.tree, around.members, around.wall_ms, around.load_of);
-  const auto placement = place(placement_snapshot.question(
-      group, around.tree.resources_of(group), up ? PlacementCause::manual : PlacementCause::node_failure,
+  const auto placement = place(placement_snapshot.joint_question(
+      group, up ? PlacementCause::manual : PlacementCause::node_failure,
       up ? NodeSet::of(owner) : NodeSet()));
   for (const bool chosen : {true, false})  // The chosen node comes first.
     for (const auto& verdict : placement.verdicts) {
@@ -179,6 +181,8 @@ void fill_nodes(const ClusterContext& around, const std::string& group, api::Exp
       node->set_node(verdict.name);
       node->set_can(verdict.candidate || (up && verdict.node == owner));
       node->set_why(verdict.why);
+      if (const auto& leader = placement_snapshot.relations().of(group).leader; !leader.empty() && verdict.candidate)
+        node->set_why(fmt::format("together with group '{}' (SameNodeAs): {}", leader, verdict.why));
     }
 }
 
@@ -262,6 +266,12 @@ Result<api::Explanation> explain(const ClusterContext& around, const api::WhyReq
   for (const auto& name : resource.empty() ? resources : std::vector<std::string>{resource})
     for (const auto& note : failover::read_left(tree, name))
       out.add_because(failover::left_text(tree, around.members, name, note));
+  if (failover::is_parallel(tree, group)) {
+    if (resources.empty()) out.add_because("the group has no resources");
+    explain_instances(around, group, &out);
+    return out;
+  }
+  explain_relations(around, group, &out);
   if (!online) {
     if (const auto readiness_problem = group_start_problem(around, group); !readiness_problem.empty())
       out.add_because(readiness_problem);

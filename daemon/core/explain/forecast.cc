@@ -10,6 +10,8 @@
 #include "model/properties/fields.h"
 #include "model/schema/objects.h"
 #include "model/state/facts.h"
+#include "core/failover/placement/relation_state.h"
+#include "model/state/parallel.h"
 
 namespace holdfast::core {
 namespace {
@@ -55,6 +57,21 @@ class ImaginedCluster : public FailoverHost {
     }
   }
   Instant now() const { return now_; }
+  // Names the running groups that their relations stop, or restart on the same node.
+  void warn_of_interruptions(api::Forecast* out) const {
+    const failover::Relations relations(tree_);
+    failover::RelationState related(tree_, relations, members_, wall_time_ms());
+    for (const auto& [name, first_cause] : interruptions_) {
+      if (failover::is_stopped(around_.tree, around_.tree.resources_of(name), around_.members) ||
+          !failover::should_run(tree_, name))
+        continue;
+      const std::string path = group_path(name);
+      if (const std::string& cause = related.stop_cause(name); !cause.empty())
+        out->add_warnings(fmt::format("group '{}' would stay offline: {}", name, cause));
+      else if (tree_.get(path, group::Owner) == around_.tree.get(path, group::Owner))
+        out->add_warnings(fmt::format("group '{}' would restart: {}", name, first_cause));
+    }
+  }
   const Tree& database() const override { return tree_; }
   NodeSet members() const override { return members_; }
   uint64_t wall_time_ms() const override { return wall_ms_ + static_cast<uint64_t>((now_ - begin).ms()); }
@@ -65,9 +82,13 @@ class ImaginedCluster : public FailoverHost {
   // Acts as the executors would without any failure.
   void obey() {
     Edit edit;
+    const failover::Relations relations(tree_);
+    failover::RelationState related(tree_, relations, members_, wall_time_ms());
     for (const auto& [name, resources] : failover::index_groups(tree_)) {
       const auto group = failover::read_group(tree_, name);
       if (!group.exists || !members_.contains(group.owner)) continue;
+      const std::string cause = group.maintenance ? "" : related.stop_cause(name);
+      if (!cause.empty()) interruptions_.try_emplace(name, cause);
       if (group.moving() && !group.released())
         edit.set(group_path(name), group::ReleasedGeneration, group.generation);
       if (group.moving() || group.failed || failover::awaits_cold_start(tree_, group)) continue;
@@ -76,10 +97,11 @@ class ImaginedCluster : public FailoverHost {
         continue;
       for (const auto& resource : resources) {
         const std::string key = resource_path(resource);
-        const uint64_t state = wanted_online(tree_, resource) ? 2 : 3;
+        const uint64_t state = wanted_online(tree_, resource) && cause.empty() ? 2 : 3;
         if (tree_.get(key, resource::StateGeneration) != group.generation ||
             tree_.get(key, resource::State) != state)
           edit.set(key, resource::State, state).set(key, resource::StateGeneration, group.generation);
+        if (tree_.find_value(key, resource::RestartRequest) != nullptr) edit.unset(key, resource::RestartRequest);
       }
     }
     if (!edit.empty()) apply(edit.done());
@@ -106,6 +128,7 @@ class ImaginedCluster : public FailoverHost {
   Tree tree_;
   NodeSet members_;
   NodeId locker_;
+  std::map<std::string, std::string> interruptions_;  // The first stop cause of each group.
   Instant now_ = begin;
   uint64_t sequence_ = uint64_t{1} << 60;  // Newer than every sequence in the copy.
 };
@@ -152,6 +175,7 @@ Result<api::Forecast> forecast(const ClusterContext& around, const api::WhatIf& 
   for (const auto& group : cluster.database().children("groups")) {
     const std::string key = group_path(group);
     const Tree& now = cluster.database();
+    if (failover::is_instance(now, group)) continue;
     const NodeId from{around.tree.get(key, group::Owner)}, to{now.get(key, group::Owner)};
     const bool homeless = !to.is_none() && !after.contains(to);
     if (from == to && !homeless) {
@@ -168,6 +192,7 @@ Result<api::Forecast> forecast(const ClusterContext& around, const api::WhatIf& 
     move->set_to(homeless ? "" : node_name(now, to));
     move->set_reason(now.get(key, group::Reason));
   }
+  cluster.warn_of_interruptions(&out);
   return out;
 }
 

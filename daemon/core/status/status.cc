@@ -22,6 +22,8 @@
 #include "model/state/storage_stack.h"
 #include "model/state/supervised.h"
 #include "proto/published.h"
+#include "core/failover/placement/relation_state.h"
+#include "model/state/parallel.h"
 
 namespace holdfast::core {
 namespace {
@@ -83,8 +85,33 @@ NodeText node_state(const Tree& tree, NodeSet members, const NodeRecord& node) {
 bool owns_groups(const Tree& tree, NodeId node) {
   const auto groups = tree.children("groups");
   return std::any_of(groups.begin(), groups.end(), [&](const auto& name) {
-    return tree.get(group_path(name), group::Owner) == node.value;
+    return tree.get(group_path(name), group::Owner) == node.value && !failover::is_instance(tree, name);
   });
+}
+
+// The warning about a node that is down covers its instances.
+bool is_absent_instance(const Tree& tree, NodeSet members, const std::string& group) {
+  if (!failover::is_instance(tree, group)) return false;
+  const NodeId owner{tree.get(group_path(group), group::Owner)};
+  return !members.contains(owner) && !in_maintenance(tree, owner);
+}
+
+void fill_relations(const Tree& tree, failover::RelationState& related, api::GroupStatus* group,
+                    api::Status* status) {
+  const std::string& name = group->name();
+  group->set_parallel(failover::is_parallel(tree, name));
+  group->set_instance_of(tree.get(group_path(name), group::InstanceOf));
+  if (group->parallel() || !group->instance_of().empty()) group->clear_failover_ms();
+  if (group->state() == static_cast<int32_t>(GroupState::offline) && failover::should_run(tree, name))
+    if (std::string cause = related.start_problem(name); !cause.empty()) {
+      group->set_reason(std::move(cause));
+      group->clear_reason_time_ms();
+    }
+  if (const std::string other = related.unwanted_neighbour(name); !other.empty() && group->moving_to().empty())
+    warn(status, warning::groups_not_apart, {.group = name},
+         fmt::format("groups '{}' and '{}' should run apart, but share node '{}'. Show the cause with: holdfast "
+                     "why group {}",
+                     name, other, group->owner(), shell_word(name)));
 }
 
 std::string maintenance_warning(const Tree& tree, const NodeRecord& node, bool member) {
@@ -168,8 +195,8 @@ void fill_nodes(const Tree& tree, NodeSet members, NodeId quorum_owner, api::Sta
 }
 
 void warn_group(const Tree& tree, NodeSet members, const std::string& name, GroupState state,
-                const std::vector<std::string>& resources, api::Status* status) {
-  std::string key = group_path(name), reason = tree.get(key, group::Reason);
+                const std::vector<std::string>& resources, const std::string& reason, api::Status* status) {
+  std::string key = group_path(name);
   bool wanted = tree.number(key, group::PersistentState) != 0;
   if (state == GroupState::failed) {
     warn(status, warning::group_failed, {.group = name}, with_reason("group '" + name + "' failed", reason));
@@ -196,7 +223,11 @@ void warn_group(const Tree& tree, NodeSet members, const std::string& name, Grou
 void fill_groups(const Tree& tree, NodeSet members, bool properties, api::Status* status) {
   const auto index = failover::index_groups(tree);
   const Timing timing = timing_from(tree);
+  const failover::Relations relations(tree);
+  // The status has no clock, and so ignores vetoes that have an end.
+  failover::RelationState related(tree, relations, members, UINT64_MAX - 1);
   for (const auto& name : tree.children("groups")) {
+    if (is_absent_instance(tree, members, name)) continue;
     std::string key = group_path(name);
     auto* out = status->add_groups();
     const auto& resources = failover::resources_in(index, name);
@@ -229,7 +260,10 @@ void fill_groups(const Tree& tree, NodeSet members, bool properties, api::Status
     if (members.contains(owner) && !in_maintenance(tree, owner) && members.size() > 1)
       if (const auto time = expected_failover(tree, timing, resources))
         out->set_failover_ms(static_cast<uint32_t>(std::min<int64_t>(time->ms(), UINT32_MAX)));
-    warn_group(tree, members, name, state, resources, status);
+    if (relations.contains(name)) fill_relations(tree, related, out, status);
+    // Each instance has its own warnings.
+    if (!out->parallel() || state == GroupState::offline)
+      warn_group(tree, members, name, state, resources, out->reason(), status);
     for (const auto& resource : failover::unordered_exports(tree, resources))
       warn(status, warning::address_order, {.resource = resource},
            fmt::format("no address depends on export '{0}', so its clients may get errors during a move. Add "
@@ -270,6 +304,7 @@ void fill_resources(const Tree& tree, NodeSet members, bool properties, api::Sta
   for (const auto& name : tree.children("resources")) {
     std::string key = resource_path(name), type = tree.get(key, resource::Type),
                 group = tree.get(key, resource::Group);
+    if (is_absent_instance(tree, members, group)) continue;
     auto* out = status->add_resources();
     auto state = effective_resource_state(tree, members, name);
     out->set_name(name);
@@ -302,7 +337,7 @@ void fill_resources(const Tree& tree, NodeSet members, bool properties, api::Sta
       out->set_message(failure);
     }
     out->set_maintenance(is_left_alone(tree, key));
-    warn_resource(tree, *out, status);
+    if (!failover::is_parallel(tree, group)) warn_resource(tree, *out, status);
     if (auto unsaved = unsaved_warning(tree, name, generation); !unsaved.empty()) {
       out->set_unsaved_files(true);
       warn(status, warning::files_unsaved, {.resource = name}, std::move(unsaved));
@@ -359,7 +394,9 @@ void warn_of_missing_gates(api::Status* status) {
 void warn_of_unprotected(const Tree& tree, api::Status* status) {
   std::vector<std::string> resources, nodes;
   for (const auto& name : tree.children("resources"))
-    if (traits_of(tree.get(resource_path(name), resource::Type)).needs_stop_command)
+    if (traits_of(tree.get(resource_path(name), resource::Type)).needs_stop_command &&
+        !failover::belongs_to_instance(tree, name) &&
+        !failover::is_parallel(tree, tree.get(resource_path(name), resource::Group)))
       resources.push_back(name);
   for (const auto& node : status->nodes())
     if (!node.protection().empty() && !protection_of(node).contains(protection::watchdog))

@@ -27,6 +27,7 @@ inline constexpr const char* group_misplaced = "group-misplaced";
 inline constexpr const char* group_offline = "group-offline";
 inline constexpr const char* group_partly_online = "group-partly-online";
 inline constexpr const char* group_under_repair = "group-under-repair";
+inline constexpr const char* groups_not_apart = "groups-not-apart";
 inline constexpr const char* kernel_module_missing = "kernel-module-missing";
 inline constexpr const char* new_resource_failed = "new-resource-failed";
 inline constexpr const char* node_away = "node-away";

@@ -3,6 +3,7 @@
 #include "model/configuration/past.h"
 #include "model/properties/fields.h"
 #include "model/state/disks.h"
+#include "model/state/parallel.h"
 
 namespace holdfast::core {
 namespace {
@@ -18,8 +19,10 @@ Configuration configuration_of(const Tree& tree) {
   Configuration out;
   read(tree, "cluster", &out.cluster);
   for (const auto& name : tree.children("types")) read(tree, type_path(name), &out.types[name]);
-  for (const auto& name : tree.children("groups")) read(tree, group_path(name), &out.groups[name]);
+  for (const auto& name : tree.children("groups"))
+    if (!failover::is_instance(tree, name)) read(tree, group_path(name), &out.groups[name]);
   for (const auto& name : tree.children("resources")) {
+    if (failover::belongs_to_instance(tree, name)) continue;
     Settings& resource = out.resources[name];
     read(tree, resource_path(name), &resource);
     read(tree, parameters_path(name), &resource);

@@ -37,7 +37,7 @@ bool is_configuration(std::string_view key, std::string_view name) {
   if (object.empty()) return false;  // a root such as "groups" exists only for its children
   if (root == "types") return rest.empty() && (itself || settable(Scope::resource_type, name));
   if (root == "groups")
-    return rest.empty() && (itself || name == group::PersistentState || settable(Scope::group, name));
+    return rest.empty() && (itself || name == group::PersistentState || name == group::InstanceOf || settable(Scope::group, name));
   if (root == "resources")
     return rest == "Parameters" ||
            (rest.empty() &&
@@ -50,6 +50,11 @@ bool is_configuration(std::string_view key, std::string_view name) {
 
 Past past_of(const wire::Update& update, const std::vector<ChangeNotice>& notices) {
   Past out;
+  // Copying a parallel group to its instances does not change the configuration.
+  if (std::ranges::any_of(notices, [](const ChangeNotice& notice) {
+        return notice.key == "cluster" && notice.name == cluster::InstanceUpdates;
+      }))
+    return out;
   const auto add = [&](std::optional<tree::PastUpdate>& to, tree::PastChange change) {
     if (!to) {
       to.emplace();

@@ -7,6 +7,7 @@
 #include "model/lun/lineage.h"
 #include "model/properties/fields.h"
 #include "model/state/nodes.h"
+#include "model/state/parallel.h"
 
 namespace holdfast::core {
 namespace {
@@ -45,13 +46,17 @@ Transaction forget_evicted_nodes(const Tree& tree, const Tree& replica, NodeId s
   Edit edit;
   tree.visit_children("groups", [&](std::string_view name, const Tree::Key& key) {
     const std::string path = group_path(name);
+    if (failover::is_instance(tree, name)) {
+      if (!tree.exists(node_path(NodeId{key.get(group::Owner)}))) failover::remove_instance(tree, name, &edit);
+      return;
+    }
     if (key.find(group::PreferredOwners) != nullptr)
       edit.set(path, group::PreferredOwners, existing_nodes(tree, key.get(group::PreferredOwners)));
     if (const NodeId owner{key.get(group::Owner)}; !owner.is_none() && !tree.exists(node_path(owner)))
       edit.unset(path, group::Owner).set(path, group::PreviousOwner, owner.value);
   });
   tree.visit_children("resources", [&](std::string_view name, const Tree::Key& key) {
-    if (key.get(resource::PossibleOwners).empty()) return;
+    if (key.get(resource::PossibleOwners).empty() || failover::belongs_to_instance(tree, name)) return;
     const std::string path = resource_path(name);
     auto owners = existing_nodes(tree, key.get(resource::PossibleOwners));
     // An empty list would allow every node.

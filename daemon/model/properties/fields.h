@@ -37,6 +37,8 @@ namespace cluster {
 inline constexpr NumberField NextNode{"NextNode"}, Structure{"Structure"}, GenerationFloor{"GenerationFloor"},
     QuorumMoveTo{"QuorumMoveTo"};
 inline constexpr FlagField Shutdown{"Shutdown"};
+// Counts the updates that copy a parallel group to its instances.
+inline constexpr NumberField InstanceUpdates{"InstanceUpdates"};
 inline constexpr TextField QuorumReplaceBy{"QuorumReplaceBy"}, QuorumReplaceProblem{"QuorumReplaceProblem"},
     QuorumDevice{"QuorumDevice"}, QuorumMoveResult{"QuorumMoveResult"}, NextAuthority{"NextAuthority"};
 }  // namespace cluster
@@ -89,6 +91,13 @@ inline constexpr NumberField ReturnTo{"ReturnTo"}, ReturnGeneration{"ReturnGener
     MoveFailedOn{"MoveFailedOn"}, RepairOf{"RepairOf"};
 inline constexpr ListField FailedBeforeMove{"FailedBeforeMove"}, Repair{"Repair"};
 inline constexpr TextField MoveFailure{"MoveFailure"};
+// In this generation, the owner runs or is about to start a group that has Requires.
+inline constexpr NumberField ActiveGeneration{"ActiveGeneration"};
+// The nodes that a related group has left after a failure, and the time of the last such failure.
+inline constexpr NumberField FailedOn{"FailedOn"}, FailedOnSince{"FailedOnSince"};
+// See model/state/parallel.h.
+inline constexpr TextField InstanceOf{"InstanceOf"};
+inline constexpr FlagField Retired{"Retired"};
 }  // namespace group
 
 namespace history {

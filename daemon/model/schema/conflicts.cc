@@ -5,6 +5,8 @@
 #include "base/mutant.h"
 #include "model/schema/objects.h"
 #include "model/state/storage_stack.h"
+#include "model/schema/relation_rules.h"
+#include "model/state/parallel.h"
 
 namespace holdfast::core {
 namespace {
@@ -22,6 +24,10 @@ bool allows_sharing(const Tree& tree, const std::string& resource, const failove
   return claim.uniqueness != Uniqueness::cluster && tree.get(resource_path(resource), resource::AllowSharing);
 }
 
+std::string defined_as(const Tree& tree, const std::string& resource) {
+  return failover::belongs_to_instance(tree, resource) ? failover::definition_name(resource) : resource;
+}
+
 bool collides(const Tree& tree, const failover::Claim& claim, NodeSet owners, const std::string& other) {
   if (allows_sharing(tree, other, claim)) return false;
   if (claim.uniqueness != Uniqueness::node) return true;
@@ -34,10 +40,11 @@ std::string conflicting_resource(const Tree& tree, const std::string& resource, 
                                  NodeSet owners) {
   for (const auto& other : tree.children("resources"))
     if (other != resource && failover::claim_of(tree, other).object == claim.object &&
+        !failover::belongs_to_instance(tree, other) &&
         collides(tree, claim, owners, other))
       return other;
   for (const auto& [object, other] : failover::former_claims(tree))
-    if (other != resource && object == claim.object && collides(tree, claim, owners, other)) return other;
+    if (defined_as(tree, other) != resource && object == claim.object && collides(tree, claim, owners, other)) return other;
   return {};
 }
 
@@ -49,16 +56,17 @@ std::string unfenced_mount_warning(const std::string& resource) {
 }
 
 std::vector<std::string> unsafe_settings(const Tree& tree) {
-  std::vector<std::string> warnings;
+  std::vector<std::string> warnings = owner_conflicts(tree);
   auto claimed = failover::former_claims(tree);
   const bool shared = node_ids(tree).size() > 1;
   for (const auto& name : tree.children("resources")) {
+    if (failover::belongs_to_instance(tree, name)) continue;
     if (shared && failover::is_unfenced_mount(tree, name)) warnings.push_back(unfenced_mount_warning(name));
     const failover::Claim claim = failover::claim_of(tree, name);
     if (claim.object.empty() || allows_sharing(tree, name, claim)) continue;
     for (auto [other, end] = claimed.equal_range(claim.object); other != end; ++other) {
       const NodeSet owners = claim.uniqueness == Uniqueness::node ? nodes_running(tree, name) : NodeSet();
-      if (other->second == name || !collides(tree, claim, owners, other->second)) continue;
+      if (defined_as(tree, other->second) == name || !collides(tree, claim, owners, other->second)) continue;
       const bool former = failover::claim_of(tree, other->second).object != claim.object;
       warnings.push_back(fmt::format(
           "resources '{}' and '{}' have the same {}{}", other->second, name, claim.description,

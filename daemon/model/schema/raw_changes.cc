@@ -10,6 +10,7 @@
 #include "model/state/disks.h"
 #include "model/state/node_maintenance.h"
 #include "model/state/supervised.h"
+#include "model/state/parallel.h"
 
 namespace holdfast::core {
 namespace {
@@ -20,7 +21,7 @@ bool is_one_of(std::string_view name, Names names) {
 
 bool is_cluster_state(std::string_view name) {
   using namespace cluster;
-  return is_one_of(name, {Id, FunctionalLevel, NextNode, Structure, GenerationFloor, Shutdown, QuorumMoveTo,
+  return is_one_of(name, {Id, FunctionalLevel, NextNode, Structure, GenerationFloor, InstanceUpdates, Shutdown, QuorumMoveTo,
                           QuorumMoveResult, QuorumReplaceBy, QuorumReplaceProblem, QuorumDevice});
 }
 
@@ -89,6 +90,11 @@ bool is_group_state(std::string_view name) {
                           FailedSince,
                           FailoverCount,
                           FailoverSince,
+                          ActiveGeneration,
+                          FailedOn,
+                          FailedOnSince,
+                          InstanceOf,
+                          Retired,
                           Reason});
 }
 
@@ -109,6 +115,19 @@ Status check_raw_change(const Tree& before, const Tree& after, const tree::Chang
                 fmt::format("Cannot change {}'{}': only the cluster writes its runtime state",
                             whole_key ? "" : change.name() + " of ", change.key()),
                 0, "Use the command for the object, such as 'holdfast group move' or 'holdfast node evict'");
+  if (const auto parts = split(change.key(), '/'); parts.size() >= 2) {
+    const bool of_group = parts[0] == "groups";
+    const std::string group = of_group ? parts[1] : after.get(resource_path(parts[1]), resource::Group);
+    if ((of_group || parts[0] == "resources") &&
+        (failover::is_instance(before, group) || (!of_group && failover::belongs_to_instance(before, parts[1]))))
+      return fail(ErrorCode::permission,
+                  fmt::format("Cannot change '{}': the key belongs to an instance of a parallel group", change.key()),
+                  0, "Change the parallel group or its resources. The instances follow");
+    if (of_group && before.exists(group_path(group)) && after.exists(group_path(group)) &&
+        failover::is_parallel(before, group) != failover::is_parallel(after, group))
+      return fail(ErrorCode::permission, fmt::format("Cannot change Parallel of '{}' directly", change.key()), 0,
+                  "Use 'holdfast group set'");
+  }
   if (change.kind() == tree::Change::DELETE_KEY && parent_path(change.key()).find('/') == std::string::npos &&
       before.exists(change.key()) && after.exists(change.key()) && !is_application_key(change.key()))
     return fail(

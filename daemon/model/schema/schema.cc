@@ -12,6 +12,7 @@
 #include "model/state/dependency_graph.h"
 #include "model/state/disks.h"
 #include "model/state/facts.h"
+#include "model/schema/relation_rules.h"
 
 namespace holdfast::core {
 namespace {
@@ -180,7 +181,9 @@ Status check_schema(const Tree& tree) {
   RETURN_IF_ERROR(check_groups(tree));
   for (const auto& type : tree.children("types"))
     RETURN_IF_ERROR(check_values(tree, type_path(type), Scope::resource_type, {}));
-  return check_resources(tree);
+  RETURN_IF_ERROR(check_resources(tree));
+  if (const Status related = check_relations(tree); !related) return broken("S11", related.error().message);
+  return {};
 }
 
 bool changes_cluster_keys(const Transaction& transaction) {

@@ -12,6 +12,7 @@
 // - S8  the timing properties suit each other.
 // - S9  a disk is one resource: its keys count up with one group only.
 // - S10 an address is one resource: two would probe for it, get no reply, and both serve it.
+// - S11 relations between groups, and parallel groups, follow relation_rules.h.
 #pragma once
 
 #include "base/error.h"

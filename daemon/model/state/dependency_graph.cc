@@ -1,5 +1,7 @@
 #include "model/state/dependency_graph.h"
 
+#include <algorithm>
+
 namespace holdfast::core::failover {
 
 DependencyGraph::DependencyGraph(const std::vector<std::string>& names,
@@ -20,6 +22,21 @@ DependencyGraph::DependencyGraph(const std::vector<std::string>& names,
   for (size_t next = 0; next < providers_first.size(); ++next)
     for (const size_t dependent : dependents[providers_first[next]])
       if (--waiting[dependent] == 0) providers_first.push_back(dependent);
+}
+
+std::string DependencyGraph::cycle(const std::vector<std::string>& names) const {
+  if (providers_first.size() == names.size()) return {};
+  std::vector<bool> ordered(names.size());
+  for (const size_t i : providers_first) ordered[i] = true;
+  // Each object that could not be ordered has such a provider, so following them ends in a cycle.
+  const auto next = [&](size_t i) {
+    return *std::ranges::find_if(providers[i], [&](size_t provider) { return !ordered[provider]; });
+  };
+  auto start = static_cast<size_t>(std::find(ordered.begin(), ordered.end(), false) - ordered.begin());
+  for (std::vector<bool> seen(names.size()); !seen[start]; start = next(start)) seen[start] = true;
+  std::string cycle = names[start];
+  for (size_t i = next(start); i != start; i = next(i)) cycle += " -> " + names[i];
+  return cycle + " -> " + names[start];
 }
 
 }  // namespace holdfast::core::failover

@@ -14,6 +14,9 @@ struct DependencyGraph {
   DependencyGraph(const std::vector<std::string>& names,
                   const std::function<std::vector<std::string>(size_t)>& providers_of);
 
+  // Returns one cycle as "a -> b -> a", or an empty string. `names` are those of the constructor.
+  std::string cycle(const std::vector<std::string>& names) const;
+
   std::map<std::string, size_t> index;
   std::vector<std::vector<size_t>> providers;
   std::vector<std::vector<size_t>> dependents;

@@ -9,6 +9,7 @@
 #include "model/state/group_state.h"
 #include "model/state/nodes.h"
 #include "model/state/parameters.h"
+#include "model/state/parallel.h"
 
 namespace holdfast::core {
 namespace {
@@ -122,6 +123,7 @@ std::vector<monitor::Order> preflight_orders(const Tree& tree, NodeId node, cons
     const auto state = resource_state(tree, name, NodeSet::of(node));
     const bool idle = state == ResourceState::offline || state == ResourceState::failed;
     if (!idle || !may_own(tree, name, node_here)) continue;
+    if (group.empty() && failover::is_parallel(tree, its_group)) continue;  // Its instance is checked.
     monitor::Order& order = out.emplace_back();
     order.set_resource(name);
     order.set_type(tree.get(path, resource::Type));

@@ -135,7 +135,7 @@ void print_nodes(std::ostream& out, const api::Status& s, const std::string& ind
 void print_groups(std::ostream& out, const api::Status& s, const std::string& indent) {
   Table table({"GROUP", "STATE", "OWNER", "FAILOVER", "REASON"});
   for (const auto& g : s.groups())
-    table.row({g.name(), g.state_text(), g.owner().empty() ? "-" : g.owner(),
+    table.row({g.name(), g.state_text(), g.parallel() ? "(parallel)" : g.owner().empty() ? "-" : g.owner(),
                g.failover_ms() == 0 ? "-" : failover_time(g), group_remark(g)});
   table.print(out, indent);
 }
@@ -234,7 +234,8 @@ void print_node(std::ostream& out, const api::NodeStatus& n, const api::Status& 
 void print_group(std::ostream& out, const api::GroupStatus& g, const api::Status& s) {
   field(out, "Group", g.name());
   field(out, "State", g.state_text() + (g.maintenance() ? " [maintenance]" : ""));
-  field(out, "Owner", g.owner().empty() ? "none" : g.owner());
+  field(out, "Owner", g.parallel() ? "each possible owner" : g.owner().empty() ? "none" : g.owner());
+  field(out, "Instance of", g.instance_of());
   field(out, "Moving to", g.moving_to());
   field(out, "Reason", g.reason());
   field(out, "Failover", failover_time(g));

@@ -90,6 +90,7 @@ size_t Executor::evaluate(Instant now) {
   awaits_lease_ = false;
   reported_.clear();
   runs_.clear();
+  relation_state_.reset();
   if (lost_) {
     for (auto& [name, local] : locals_) watch_deadlines(name, local, now);
     return 0;
@@ -201,14 +202,15 @@ void Executor::evaluate_group(const GroupFacts& group, const std::vector<std::st
         send(name, it->second, monitor::Order::TERMINATE, now);
     }
     unpublished_since_.erase(group.name);
+    stop_waits_.erase(group.name);
     return;
   }
-  GroupRun run = read_run(group, names);
+  GroupRun run = read_run(group, names, now);
   if (!run.may_run || !failover::wanted_online(host_.database(), group, names)) end_turn(group);
   for (size_t i = 0; i < names.size(); ++i) evaluate_resource(run, i, now);
   for (size_t i = 0; i < names.size(); ++i) refresh(names[i], *run.locals[i]);
-  publish(group, names, now);
-  if (run.may_run && at_rest(group, names)) return;
+  publish(run, names, now);
+  if (run.may_run && !run.awaits_dependents && at_rest(group, names)) return;
   dirty_groups_.add(group.name);
   wake(failover::next_veto_check(host_.database(), names, host_.wall_time_ms(), now));
   runs_.insert_or_assign(group.name, std::move(run));
@@ -296,9 +298,9 @@ bool Executor::may_start(const GroupRun& run, const ResourceFacts& resource, Loc
   if (!is_permitted(run, resource.name, local)) return false;
   if (!announced_) return false;  // R4
   if (is_disk_unclear(host_.database(), resource.name) || !claim_is_free(resource, local)) return false;
-  if (!(local.started_here && local.generation == group.generation) && !run.may_repair &&
-      !its_turn(group, now))
-    return false;
+  const bool restarts_in_place = local.started_here && local.generation == group.generation;
+  if (!restarts_in_place && (run.awaits_required || has_rival(group.name))) return false;  // R8
+  if (!restarts_in_place && !run.may_repair && !its_turn(group, now)) return false;
   if (local.inherits_object) local.not_before = std::max(local.not_before, guard_until(resource.name));
   if (now < local.not_before) {
     wake(local.not_before);
@@ -405,7 +407,7 @@ void Executor::drive(const GroupRun& run, size_t i, Instant now) {
         local.count_failure = true;
         local.message = "an administrator simulated a failure";
         send(resource.name, local, monitor::Order::TERMINATE, now);
-      } else if (!keep) {
+      } else if (!keep && !run.awaits_dependents) {
         send(resource.name, local, monitor::Order::OFFLINE, now);
       }
       return;

@@ -8,10 +8,13 @@
 // R5  A release is valid only while the group's key is unchanged since all resources stopped.
 // R6  A running resource stays in its monitor. It changes monitors only at its next start.
 // R7  If a resource fails to stop, its group is not released, and no other node starts it.
+// R8  A group starts after the groups that it requires, and after its rivals (ApartFrom) have stopped here. A
+// planned stop waits for the groups that require the group.
 #pragma once
 
 #include <deque>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 
@@ -23,6 +26,7 @@
 #include "model/state/dependency_graph.h"
 #include "model/state/facts.h"
 #include "model/state/supervised.h"
+#include "core/failover/placement/relation_state.h"
 
 namespace holdfast::core {
 
@@ -138,6 +142,9 @@ class Executor {
     bool may_run = false;
     bool may_repair = false;
     bool overrides_maintenance = false;
+    bool awaits_required = false;    // Stopped resources must not start yet (R8).
+    bool awaits_dependents = false;  // Online resources must not stop yet (R8).
+    bool is_active = false;          // The wanted state of ActiveGeneration.
     Fitness permission;  // of a stopped group to start on this node
   };
 
@@ -162,7 +169,7 @@ class Executor {
   void publish_failed_stops();
   void evaluate_resource(const GroupRun& run, size_t i, Instant now);
   void drive(const GroupRun& run, size_t i, Instant now);
-  void publish(const failover::GroupFacts& group, const std::vector<std::string>& resources, Instant now);
+  void publish(const GroupRun& run, const std::vector<std::string>& resources, Instant now);
   void add_states(Edit& edit, std::string& what, const failover::GroupFacts& group,
                   const std::vector<std::string>& resources) const;
   void fail_resource(const std::string& name, Local& local, const std::string& why, Instant now);
@@ -182,7 +189,7 @@ class Executor {
   void drop_deleted(Instant now);
   static uint64_t published_state(const Local& local);
   // executor_dependencies.cc
-  GroupRun read_run(const failover::GroupFacts& group, const std::vector<std::string>& names);
+  GroupRun read_run(const failover::GroupFacts& group, const std::vector<std::string>& names, Instant now);
   bool advance(GroupRun& run, const std::set<std::string>& reported, Instant now);
   static bool is_sound(const GroupRun& run, size_t i);
   static bool provided(const GroupRun& run, size_t i);
@@ -192,6 +199,15 @@ class Executor {
   bool alternative_comes(const failover::ResourceFacts& resource) const;
   static bool is_wanted(const GroupRun& run, size_t i);
   static bool restart_is_due(const GroupRun& run, size_t i);
+
+  // executor_relations.cc
+  failover::RelationState& relation_state();
+  void apply_relations(GroupRun& run, Instant now);
+  bool runs_here(const std::string& group) const;
+  bool has_rival(const std::string& group) const;
+  bool awaits_dependents(const failover::GroupFacts& group, Instant now);
+  Duration dependents_timeout() const;
+  bool add_activity(Edit& edit, const GroupRun& run) const;
 
   // executor_supervision.cc
   void end_supervision(Edit& edit, const failover::GroupFacts& group,
@@ -214,8 +230,14 @@ class Executor {
     Instant waiting;  // When it began to wait for other groups.
     bool came = false;
   };
+  struct StopWait {  // The state of a group that waits for its dependents to stop.
+    Instant since;
+    bool expired = false;
+  };
 
   FailoverHost& host_;
+  std::unique_ptr<failover::RelationState> relation_state_;  // Created on demand, until the next change.
+  std::map<std::string, StopWait> stop_waits_;               // by group
   std::map<std::string, Local> locals_;
   std::vector<std::string> deleted_;  // Deleted resources that have not stopped yet.
   failover::DirtyGroups dirty_groups_;

@@ -11,7 +11,7 @@ namespace holdfast::core {
 using failover::GroupFacts;
 using failover::ResourceFacts;
 
-Executor::GroupRun Executor::read_run(const GroupFacts& group, const std::vector<std::string>& names) {
+Executor::GroupRun Executor::read_run(const GroupFacts& group, const std::vector<std::string>& names, Instant now) {
   GroupRun run;
   run.group = group;
   run.resources.reserve(names.size());
@@ -34,6 +34,7 @@ Executor::GroupRun Executor::read_run(const GroupFacts& group, const std::vector
   ask_for_failover(group, run.resources);
   run.may_run = group_may_run(group) && !any_stuck(names);
   run.may_repair = !group.repair.empty() && !group.moving() && !group.released() && !is_stopping();
+  apply_relations(run, now);
   // No resource outlives holdfastd, and a move that has begun must finish.
   run.overrides_maintenance =
       is_stopping() || (group.moving() && !group.maintenance && !mutant(Mutant::moves_despite_maintenance));

@@ -184,7 +184,8 @@ void Executor::release_claims(Edit& edit, const GroupFacts& group, const std::st
 }
 
 // Proposes one update for all changes of a group: states, a release, or a failover request.
-void Executor::publish(const GroupFacts& group, const std::vector<std::string>& resources, Instant now) {
+void Executor::publish(const GroupRun& run, const std::vector<std::string>& resources, Instant now) {
+  const GroupFacts& group = run.group;
   if (busy_.count(group.name)) return;
   const Tree& tree = host_.database();
   const std::string path = group_path(group.name);
@@ -211,7 +212,7 @@ void Executor::publish(const GroupFacts& group, const std::vector<std::string>& 
     add_pending_changes(edit, name);
   }
   end_supervision(edit, group, resources, now);
-  bool urgent = settled;
+  bool urgent = add_activity(edit, run) || settled;
   // R5: a statement about the whole group must not apply to a later move.
   const auto about_group = [&](const std::string& text) {
     edit.require_unchanged(path, Sequence{tree.find(path)->changed_at});

@@ -250,6 +250,7 @@ void Executor::start_over(Local& local) {
 void Executor::on_committed(const std::vector<ChangeNotice>& notices) {
   using Kind = ChangeNotice::Kind;
   dirty_groups_.add_changed(host_.database(), notices);
+  relation_state_.reset();
   if (locals_.empty()) return;
   std::map<std::string_view, bool> new_generation;  // For each group, whether its generation has changed.
   for (const auto& n : notices) {

@@ -1,5 +1,5 @@
 // The groups that the next evaluation must examine. The evaluator adds back each group that is not at rest. A
-// group at rest waits for no timer or other group, so only a database change makes it dirty.
+// group at rest waits for no timer, so only a change of the group or of a related group makes it dirty.
 #pragma once
 
 #include <set>
@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "model/state/facts.h"
+#include "model/state/relations.h"
 
 namespace holdfast::core::failover {
 
@@ -22,10 +23,15 @@ class DirtyGroups {
   GroupIndex take(const Tree& tree);
   // All groups, as of the last take().
   const GroupIndex& groups() const { return groups_; }
+  const Relations& relations() const { return relations_; }
 
  private:
+  void add_related();
+
   bool all_ = true;
   std::set<std::string> due_;
+  std::set<std::string> changed_;  // The changed groups that have relations.
+  Relations relations_;
   GroupIndex groups_;
 };
 

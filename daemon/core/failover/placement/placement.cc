@@ -31,8 +31,12 @@ std::vector<const CandidateNode*> walk(const PlacementQuestion& q) {
 std::string penalty_text(const CandidateNode& node) {
   if (!node.out_of_reach.empty()) return fmt::format("is not ready for resource '{}'", node.out_of_reach);
   if (node.connectivity != 0) return fmt::format("has poor connectivity ({})", node.connectivity_text);
+  if (!node.stops_group.empty()) return fmt::format("would keep group '{}' from running there", node.stops_group);
   if (node.quarantined) return "is quarantined after repeated failures";
+  if (!node.avoided_group.empty()) return fmt::format("has group '{}' (PreferApartFrom)", node.avoided_group);
   if (node.neighbour) return "runs a group of the same anti-affinity class";
+  if (!node.awaited_instance.empty())
+    return fmt::format("is still starting the required group '{}'", node.awaited_instance);
   return fmt::format("has a score of {} from {}", node.score, node.score_text);
 }
 
@@ -56,8 +60,9 @@ bool lighter(const CandidateNode* a, const CandidateNode* b) {
 
 int CandidateNode::penalties() const {
   constexpr uint32_t connectivity_max = 127;
-  return (out_of_reach.empty() ? 0 : 1024) + static_cast<int>(std::min(connectivity, connectivity_max)) * 8 +
-         (quarantined ? 4 : 0) + (neighbour ? 2 : 0) + (score < score_good ? 1 : 0);
+  return (out_of_reach.empty() ? 0 : 8192) + static_cast<int>(std::min(connectivity, connectivity_max)) * 64 +
+         (stops_group.empty() ? 0 : 32) + (quarantined ? 16 : 0) + (avoided_group.empty() ? 0 : 8) +
+         (neighbour ? 4 : 0) + (awaited_instance.empty() ? 0 : 2) + (score < score_good ? 1 : 0);
 }
 
 std::string Fitness::text() const {
@@ -74,6 +79,16 @@ std::string Fitness::text() const {
       return "is being drained";
     case Unfit::paused:
       return "is paused";
+    case Unfit::not_with:
+      return fmt::format("is not the node of group '{}' (SameNodeAs)", detail);
+    case Unfit::apart:
+      return fmt::format("has group '{}' (ApartFrom)", detail);
+    case Unfit::no_instance:
+      return fmt::format("does not run the required group '{}'", detail);
+    case Unfit::failed_before:
+      return "has failed to run the group within FailoverPeriod";
+    case Unfit::unsuitable:
+      return "has a penalty, or has only just returned";
     case Unfit::not_possible:
       return fmt::format("is not a possible owner of resource '{}'", detail);
     case Unfit::vetoed:

@@ -18,6 +18,7 @@ enum class PlacementCause : uint8_t {
   manual,            // An administrator asked for the best node.
   drain,             // The owner is being drained.
   connectivity,      // The owner fails a connectivity check.
+  relation,          // The owner does not suit the relations of the group.
 };
 
 // The reasons that exclude a node.
@@ -28,6 +29,11 @@ enum class Unfit : uint8_t {
   leaving,
   draining,
   paused,
+  not_with,       // The leader `detail` is on another node (SameNodeAs).
+  apart,          // The node has the group `detail` (ApartFrom).
+  no_instance,    // The required instance `detail` will not come online.
+  failed_before,  // The move is optional, and the group has failed on the node.
+  unsuitable,     // The move is optional, and the node has a penalty or has only just returned.
   not_possible,  // PossibleOwners of the resource `detail`
   vetoed,        // `detail` has the resource and its reason.
   excluded,      // The node is the current owner.
@@ -56,6 +62,9 @@ struct CandidateNode {
   std::string out_of_reach;   // A resource with a readiness problem, if any.
   uint32_t connectivity = 0;  // The severity of its connectivity problems for the group.
   std::string connectivity_text;
+  std::string stops_group;       // A follower that cannot run there, or a group that would be displaced.
+  std::string avoided_group;     // A group on the node that is related through PreferApartFrom.
+  std::string awaited_instance;  // A required instance that is not online yet.
   bool quarantined = false;     // The node has crashed too often.
   bool neighbour = false;       // The node runs a group of the same anti-affinity class.
   uint32_t score = score_best;  // The lowest score from any resource of the group.

@@ -13,7 +13,7 @@ namespace holdfast::core {
 
 PlacementSnapshot::PlacementSnapshot(const Tree& tree, NodeSet members, uint64_t wall_ms,
                                      const std::function<Load(NodeId)>& load_of)
-    : tree_(tree), wall_ms_(wall_ms) {
+    : tree_(tree), members_(members), relations_(tree), wall_ms_(wall_ms) {
   for (const auto& record : all_nodes(tree)) {
     CandidateNode node;
     node.id = record.id;
@@ -32,7 +32,7 @@ PlacementSnapshot::PlacementSnapshot(const Tree& tree, NodeSet members, uint64_t
     const NodeId moving{key.get(group::MoveTo)}, owner{key.get(group::Owner)};
     group.at = moving.is_none() ? owner : moving;
     if (!members.contains(group.at)) group.at = {};
-    group.counts = key.number(group::PersistentState) != 0 && !key.get(group::Failed);
+    group.counts = key.number(group::PersistentState) != 0 && !key.get(group::Failed) && key.find(group::InstanceOf) == nullptr;
     group.classes = key.get(group::AntiAffinityClassNames);
     count(groups_.emplace_hint(groups_.end(), name, std::move(group))->second, 1);
   });
@@ -56,8 +56,28 @@ void PlacementSnapshot::decided(const std::string& group, NodeId to) {
 GroupConnectivity PlacementSnapshot::connectivity(const std::string& group, NodeId node) const {
   const auto report = connectivity_.find(node);
   if (report == connectivity_.end()) return {};
-  const auto entry = report->second.find(group);
-  return entry == report->second.end() ? GroupConnectivity() : entry->second;
+  GroupConnectivity sum;
+  const auto add = [&](const std::string& name) {
+    const auto entry = report->second.find(name);
+    if (entry == report->second.end()) return;
+    sum.confirmed = sum.confirmed || entry->second.confirmed;
+    sum.severity += entry->second.severity;
+    sum.current_severity += entry->second.current_severity;
+    if (sum.why.empty()) sum.why = entry->second.why;
+  };
+  add(group);
+  std::ranges::for_each(relations_.of(group).followers, add);
+  return sum;
+}
+
+bool PlacementSnapshot::has_neighbour(const std::string& group, NodeId node) const {
+  const auto self = groups_.find(group);
+  if (self == groups_.end()) return false;
+  const NodeHere& here = here_[node.value];
+  return std::ranges::any_of(self->second.classes, [&](const std::string& name) {
+    const auto it = here.classes.find(name);
+    return it != here.classes.end() && it->second > (self->second.at == node ? 1 : 0);
+  });
 }
 
 Fitness PlacementSnapshot::general_fitness(NodeId id, NodeSet members) const {
@@ -141,6 +161,7 @@ PlacementQuestion PlacementSnapshot::question(const std::string& group,
   for (auto& node : q.nodes) {
     judge(&node, demands);
     if (node.fitness.ok() && excluded.contains(node.id)) node.fitness = {Unfit::excluded, {}};
+    apply_relations(group, &node);
     const GroupConnectivity reported = connectivity(group, node.id);
     node.connectivity = reported.severity;
     if (reported.severity != 0) node.connectivity_text = reported.why;
@@ -151,11 +172,7 @@ PlacementQuestion PlacementSnapshot::question(const std::string& group,
     const NodeHere& here = here_[node.id.value];
     const bool is_here = self != groups_.end() && self->second.at == node.id;
     node.groups = here.groups - (is_here && self->second.counts ? 1 : 0);
-    if (self == groups_.end()) continue;
-    for (const auto& name : self->second.classes) {
-      auto it = here.classes.find(name);
-      if (it != here.classes.end() && it->second > (is_here ? 1 : 0)) node.neighbour = true;
-    }
+    node.neighbour = has_neighbour(group, node.id);
   }
   return q;
 }

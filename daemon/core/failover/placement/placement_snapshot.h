@@ -12,6 +12,7 @@
 #include "core/failover/placement/placement.h"
 #include "model/database/tree.h"
 #include "model/state/connectivity.h"
+#include "model/state/relations.h"
 
 namespace holdfast::core {
 
@@ -28,8 +29,22 @@ class PlacementSnapshot {
   // `excluded` contains the current owner if the group must leave it.
   PlacementQuestion question(const std::string& group, const std::vector<std::string>& resources,
                              PlacementCause cause, NodeSet excluded) const;
+  // For a leader, this includes the checks of its followers.
   GroupConnectivity connectivity(const std::string& group, NodeId node) const;
   void decided(const std::string& group, NodeId to);
+
+  // placement_relations.cc. All answers count planned moves as finished.
+  const failover::Relations& relations() const { return relations_; }
+  // Whether the relations of the group allow the node. Even a forced move obeys them.
+  Fitness relation_fitness(const std::string& group, NodeId node) const;
+  // Like question(). For a follower, it asks where the group could go together with its leader.
+  PlacementQuestion joint_question(const std::string& group, PlacementCause cause, NodeSet excluded) const;
+  // Returns a follower that should run but cannot run on the node, or an empty string.
+  std::string stranded_follower(const std::string& leader, NodeId node) const;
+  // Returns the first of the groups that should run on the node, or an empty string.
+  std::string first_on(const std::vector<std::string>& groups, NodeId node) const;
+  // For a follower, returns the node of its leader.
+  NodeId node_of(const std::string& group) const;
 
  private:
   struct GroupHere {
@@ -51,8 +66,19 @@ class PlacementSnapshot {
   std::vector<Demand> demands_of(const std::vector<std::string>& resources) const;
   // Also applies the feedback of the resources.
   void judge(CandidateNode* node, const std::vector<Demand>& demands) const;
+  bool has_neighbour(const std::string& group, NodeId node) const;
+  // placement_relations.cc
+  void apply_relations(const std::string& group, CandidateNode* node) const;
+  void add_penalties_of(const std::string& group, CandidateNode* node) const;
+  Fitness fitness_beside_others(const std::string& group, NodeId node) const;
+  CandidateNode as_follower(const std::string& follower, NodeId id) const;
+  const std::string& missing_instance(const std::string& group, NodeId node) const;
+  bool runs_on(const std::string& group, NodeId node) const;
 
   const Tree& tree_;
+  NodeSet members_;
+  failover::Relations relations_;
+  mutable std::map<std::pair<std::string, NodeId>, std::string> missing_instances_;  // a cache
   uint64_t wall_ms_;
   std::vector<CandidateNode> nodes_;                        // The facts that do not depend on the group.
   std::map<std::string, NodeId, std::less<>> ids_;          // by name

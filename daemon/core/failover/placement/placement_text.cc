@@ -14,6 +14,7 @@ constexpr std::pair<PlacementCause, std::string_view> causes[] = {
     {PlacementCause::manual, "manual"},
     {PlacementCause::drain, "drain"},
     {PlacementCause::connectivity, "connectivity"},
+    {PlacementCause::relation, "relation"},
 };
 constexpr std::pair<Unfit, std::string_view> unfits[] = {
     {Unfit::unconfigured, "unconfigured"},
@@ -21,10 +22,22 @@ constexpr std::pair<Unfit, std::string_view> unfits[] = {
     {Unfit::leaving, "leaving"},
     {Unfit::draining, "draining"},
     {Unfit::paused, "paused"},
+    {Unfit::not_with, "not-with"},
+    {Unfit::apart, "apart"},
+    {Unfit::no_instance, "no-instance"},
+    {Unfit::failed_before, "failed-before"},
+    {Unfit::unsuitable, "unsuitable"},
     {Unfit::not_possible, "not-possible"},
     {Unfit::vetoed, "vetoed"},
     {Unfit::excluded, "has-it"},
     {Unfit::no_better, "no-better"},
+};
+// The penalties that name an object.
+constexpr std::pair<std::string CandidateNode::*, std::string_view> named_penalties[] = {
+    {&CandidateNode::out_of_reach, "out-of-reach"},
+    {&CandidateNode::stops_group, "stops"},
+    {&CandidateNode::avoided_group, "avoids"},
+    {&CandidateNode::awaited_instance, "awaits"},
 };
 
 bool plain(std::string_view word) {
@@ -100,10 +113,11 @@ Status read_node_word(const Word& word, CandidateNode* node) {
     (word[0] == "neighbour" ? node->neighbour : node->quarantined) = true;
     return {};
   }
-  if (word[0] == "out-of-reach") {
-    node->out_of_reach = detail.empty() ? "?" : detail;
-    return {};
-  }
+  for (const auto& [penalty, name] : named_penalties)
+    if (word[0] == name) {
+      node->*penalty = detail.empty() ? "?" : detail;
+      return {};
+    }
   HOLDFAST_TRY(const uint64_t number, number_of(word));
   const auto percent = static_cast<uint32_t>(std::min<uint64_t>(number, 100));
   if (word[0] == "groups") {
@@ -152,7 +166,8 @@ std::string to_text(const PlacementQuestion& q) {
     for (const auto& [unfit, name] : unfits)
       if (unfit == node.fitness.unfit)
         out += " " + std::string(name) + (node.fitness.detail.empty() ? "" : "=" + word(node.fitness.detail));
-    if (!node.out_of_reach.empty()) out += " out-of-reach=" + word(node.out_of_reach);
+    for (const auto& [penalty, name] : named_penalties)
+      if (!(node.*penalty).empty()) out += fmt::format(" {}={}", name, word(node.*penalty));
     say("connectivity", node.connectivity);
     if (node.connectivity != 0 && !node.connectivity_text.empty()) out += "=" + word(node.connectivity_text);
     if (node.quarantined) out += " quarantined";

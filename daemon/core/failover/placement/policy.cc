@@ -12,6 +12,7 @@
 #include "model/state/supervised.h"
 #include "model/time/local_time.h"
 #include "model/time/wall_time.h"
+#include "model/state/parallel.h"
 
 namespace holdfast::core::failover {
 namespace {
@@ -130,7 +131,8 @@ std::vector<std::string> wanted_resources(const Tree& tree, const GroupFacts& gr
 
 std::string awaited_group(const Tree& tree, const GroupFacts& group, NodeSet members, NodeSet arriving,
                           uint64_t wall_ms) {
-  for (const auto& name : group.dependencies) {
+  for (const auto& dependency : group.dependencies) {
+    const std::string name = group_on(tree, dependency, group.owner);
     const GroupFacts other = read_group(tree, name);
     if (!other.exists) continue;
     if (!runs_as_wanted(tree, other, members, wall_ms)) return name;
@@ -223,6 +225,14 @@ bool in_failback_window(const Tree& tree, const std::string& path, uint64_t wall
   }
   if (!days.empty()) inside = inside && is_in(day_names[day], days);
   return inside;
+}
+
+NodeSet recent_failures(const Tree& tree, const std::string& group, uint64_t wall_ms) {
+  const Tree::Key& key = tree.key(group_path(group));
+  // Even with a FailoverPeriod of 0, a group must not return at once.
+  const uint64_t period_ms = std::max<uint64_t>(1, key.get(group::FailoverPeriod)) * 3'600'000;
+  return within_span(key.get(group::FailedOnSince), period_ms, wall_ms) ? NodeSet(key.get(group::FailedOn))
+                                                                        : NodeSet();
 }
 
 bool failback_limit_reached(const Tree::Key& group, uint64_t wall_ms) {

@@ -44,6 +44,9 @@ void set_failback_nodes(const Tree& tree, const std::string& group, NodeSet node
 std::string connectivity_move_problem(const Tree& tree, const GroupFacts& group,
                                       const std::vector<std::string>& resources);
 
+// The nodes that a related group has left after a failure within FailoverPeriod, and that have not rejoined.
+NodeSet recent_failures(const Tree& tree, const std::string& group, uint64_t wall_ms);
+
 // A flapping node must not move its groups forever.
 constexpr uint64_t failback_attempts_max = 3;
 bool failback_limit_reached(const Tree::Key& group, uint64_t wall_ms);

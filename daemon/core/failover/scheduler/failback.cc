@@ -15,20 +15,31 @@ using failover::GroupFacts;
 
 namespace {
 constexpr uint64_t quarter_ms = hour_ms / 4;  // Every time zone is offset by whole quarters of an hour.
+
+// A node that has rejoined gets another chance to run related groups, and its own instances.
+void forget_failures(const Tree::Key& key, const std::string& path, NodeSet returned, Edit* edit) {
+  if (const NodeSet failed_on(key.get(group::FailedOn)); !(failed_on & returned).empty())
+    edit->require_key(path).set(path, group::FailedOn, (failed_on - returned).bits());
+  if (key.get(group::Failed) && key.find(group::InstanceOf) != nullptr &&
+      returned.contains(NodeId{key.get(group::Owner)}) && key.find(group::StuckGeneration) == nullptr)
+    for (const auto name : Names{group::Failed, group::FailedSince, group::Reason}) edit->unset(path, name);
+}
 }  // namespace
 
-// The node must have been a member for FailbackDelay, and at least for the settling time. It must also be
-// heard on every network, and have no placement penalty.
-bool GroupScheduler::may_fail_back(const std::string& group, NodeId to, const Resources& resources,
-                                   Instant now) {
-  const auto since = member_since_.find(to);
+// The node must have been a member for FailbackDelay, and at least for the settling time.
+bool GroupScheduler::has_settled(const std::string& group, NodeId node, Instant now) {
+  const auto since = member_since_.find(node);
   const uint64_t delay_s = host_.database().get(group_path(group), group::FailbackDelay);
   const Duration settled = std::max(failback_settled_after, Duration::seconds(static_cast<int64_t>(delay_s)));
   const Instant ready = since == member_since_.end() ? now : since->second + settled;
-  if (now < ready) {
-    wake(ready);
-    return false;
-  }
+  if (now < ready) wake(ready);
+  return now >= ready;
+}
+
+// The node must also be heard on every network, and have no placement penalty.
+bool GroupScheduler::may_fail_back(const std::string& group, NodeId to, const Resources& resources,
+                                   Instant now) {
+  if (!has_settled(group, to, now)) return false;
   const auto question = placement_snapshot().question(group, resources, PlacementCause::manual, {});
   const bool welcome = std::any_of(question.nodes.begin(), question.nodes.end(),
                                    [&](const auto& n) { return n.id == to && n.welcome(); });
@@ -59,6 +70,7 @@ void GroupScheduler::record_returns() {
         key.get(group::FailbackCount) >= failover::failback_attempts_max)
       return;
     const std::string name(child);
+    forget_failures(key, group_path(name), returned, &edit);
     const NodeId at{key.number(group::MoveTo, key.get(group::Owner))};
     failover::set_failback_nodes(tree, name, failover::failback_nodes(tree, name) | returned,
                                  host_.members().contains(at) ? at : NodeId(), &edit);
@@ -95,7 +107,8 @@ void GroupScheduler::evaluate_failback(const GroupFacts& group, const Resources&
     return wake(now + Duration::milliseconds(static_cast<int64_t>(quarter_ms - wall_ms % quarter_ms)));
   for (const auto& name : tree.get(path, group::PreferredOwners)) {
     const NodeId to = node_named(tree, name);
-    if (!returned.contains(to) || !placement_snapshot().fitness(to, resources).ok()) continue;
+    if (!returned.contains(to) || !placement_snapshot().fitness(to, resources).ok() ||
+        !placement_snapshot().relation_fitness(group.name, to).ok()) continue;
     // Waiting for the best node saves a second move.
     if (!may_fail_back(group.name, to, resources, now)) return;
     failover::set_failback_nodes(tree, group.name, returned, to, &edit);

@@ -48,6 +48,7 @@ bool GroupScheduler::may_return(const failover::GroupFacts& group, const Resourc
   if (!host_.members().contains(origin) || !tree.exists(node_path(origin)) ||
       tree.get(node_path(origin), node::Stopping))
     return false;
+  if (!placement_snapshot().relation_fitness(group.name, origin).ok()) return false;
   const auto question = placement_snapshot().question(group.name, resources, PlacementCause::manual, {});
   for (const auto& node : question.nodes)
     if (node.id == origin && node.neighbour && question.enforced) return false;
@@ -75,6 +76,7 @@ void GroupScheduler::evaluate_failed_move(const failover::GroupFacts& group, con
     return propose(group.name, std::move(edit), fmt::format("group '{}' {}", group.name, failure));
   }
   set_owner_cause(edit, group, owner_cause::resource);
+  record_failure(edit, group);
   start_move(group, to, failure, std::move(edit));
 }
 

@@ -14,6 +14,7 @@
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
 #include "model/time/wall_time.h"
+#include "model/state/parallel.h"
 
 namespace holdfast::core {
 
@@ -79,9 +80,12 @@ size_t GroupScheduler::evaluate(Instant now) {
       groups.emplace_back(key->get(group::Priority), group);
   std::stable_sort(groups.begin(), groups.end(),
                    [](const auto& a, const auto& b) { return a.first > b.first; });
+  if (!relations().empty())
+    std::ranges::stable_sort(groups, {}, [&](const auto& entry) { return relations().of(entry.second).depth; });
   for (const auto& [priority, group] : groups)
     evaluate_group(group, failover::resources_in(index, group), now);
   placement_snapshot_.reset();
+  propose_instance_changes();
   return groups.size();
 }
 
@@ -190,11 +194,10 @@ void GroupScheduler::finish_move(const GroupFacts& group, NodeId to, const std::
   change_owner(group, to, reason, std::move(edit));
 }
 
-void GroupScheduler::start_move(const GroupFacts& group, NodeId to, const std::string& reason, Edit edit) {
+void GroupScheduler::add_move(Edit& edit, const GroupFacts& group, NodeId to, const std::string& reason) {
   HOLDFAST_ASSERT(host_.members().contains(to));
   const Tree& tree = host_.database();
   const std::string path = group_path(group.name);
-  planned_[group.name] = to;
   placement_snapshot().decided(group.name, to);
   edit.require_key(node_path(to));
   for (const auto name : Names{group::Owner, group::Generation, group::MoveTo})
@@ -204,8 +207,13 @@ void GroupScheduler::start_move(const GroupFacts& group, NodeId to, const std::s
       .set(path, group::Reason, reason);
   if (!question_.empty()) edit.set(path, group::MoveQuestion, question_);
   if (tree.find_value(path, group::FailoverRequested)) edit.unset(path, group::FailoverRequested);
+}
+
+void GroupScheduler::start_move(const GroupFacts& group, NodeId to, const std::string& reason, Edit edit) {
+  planned_[group.name] = to;
+  add_move(edit, group, to, reason);
   propose(group.name, std::move(edit),
-          fmt::format("move group '{}' to node '{}': {}", group.name, node_name(tree, to), reason));
+          fmt::format("move group '{}' to node '{}': {}", group.name, node_name(host_.database(), to), reason));
 }
 
 void GroupScheduler::evaluate_group(const std::string& name, const Resources& resources, Instant now) {
@@ -215,7 +223,12 @@ void GroupScheduler::evaluate_group(const std::string& name, const Resources& re
   question_.clear();
   if (!group.failed) lacked_.erase(name);
   forget_connectivity_attempt(name, now);
+  const failover::GroupLinks& links = relations().of(name);
+  if (relations().contains(name) && failover::is_parallel(tree, name)) return update_instances(group, resources);
   if (!group.exists || group.maintenance) return;
+  // An instance waits for its own node.
+  if (!links.definition.empty() && (retires_instance(group, resources) || !host_.members().contains(group.owner)))
+    return;
   const bool wanted = failover::wanted_online(tree, group, resources);
   // Without DrainOnShutdown, a stopping node only stops its groups. Other nodes take them after it has left.
   const bool draining =
@@ -223,7 +236,7 @@ void GroupScheduler::evaluate_group(const std::string& name, const Resources& re
       (tree.get(node_path(group.owner), node::Stopping) && tree.get("cluster", cluster::DrainOnShutdown));
 
   if (group.owner.is_none()) {
-    if ((!wanted || resources.empty()) && group.move_to.is_none()) return;  // at rest
+    if ((!wanted || resources.empty()) && group.move_to.is_none() && links.followers.empty()) return;  // at rest
     evaluate_without_owner(group, resources, now);
   } else if (!host_.members().contains(group.owner)) {
     if (!in_maintenance(tree, group.owner) || mutant(Mutant::maintenance_ignored))
@@ -248,8 +261,9 @@ void GroupScheduler::evaluate_group(const std::string& name, const Resources& re
     if (!busy_.contains(name) && group.failover_wanted()) evaluate_failover_request(group, resources);
     if (!busy_.contains(name) && group.failed && wanted && !group.stuck())
       evaluate_failed(group, resources, now);
-  } else if (wanted && moves_for_connectivity(group, resources, now)) {
-    // The move has been proposed.
+  } else if ((wanted && moves_for_connectivity(group, resources, now)) ||
+             moves_for_relations(group, resources, now)) {
+    // The move has been proposed, or the group waits for a related group.
   } else if (group.failed) {
     if (wanted && !group.stuck()) evaluate_failed(group, resources, now);
   } else if (!tree.get(node_path(group.owner), node::Stopping) &&
@@ -306,7 +320,8 @@ void GroupScheduler::evaluate_without_owner(const GroupFacts& group, const Resou
     wake(now + terminate_again_after);  // The node's heartbeats may have changed by then.
     return remark(group, why + readiness_problem);
   }
-  if (!group.move_to.is_none() && placement_snapshot().fitness(group.move_to, resources).ok()) {
+  if (!group.move_to.is_none() && placement_snapshot().fitness(group.move_to, resources).ok() &&
+      placement_snapshot().relation_fitness(group.name, group.move_to).ok()) {
     take_over(group, group.move_to,
               fmt::format("{}the group was already moving to '{}'", why, node_name(tree, group.move_to)));
     return;
@@ -340,6 +355,7 @@ void GroupScheduler::evaluate_move(const GroupFacts& group, const Resources& res
   std::string unfit = group.move_to == group.owner
                           ? "the group is already there"
                           : placement_snapshot().fitness(group.move_to, resources).text();
+  if (unfit.empty()) unfit = placement_snapshot().relation_fitness(group.name, group.move_to).text();
   const bool returns = group.move_to == group.return_to && group.move_failed_on.contains(group.owner);
   if (unfit.empty() || (returns && may_return(group, resources))) {
     if (group.released() || mutant(Mutant::moves_unreleased))  // R2
@@ -397,7 +413,12 @@ void GroupScheduler::evaluate_failover_request(const GroupFacts& group, const Re
   uint64_t since = tree.get(path, group::FailoverSince);
   uint64_t count = tree.get(path, group::FailoverCount);
   if (!within_span(since, period_ms, host_.wall_time_ms())) since = host_.wall_time_ms(), count = 0;
-  auto placement = choose(group, resources, PlacementCause::resource_failure, NodeSet::of(group.owner));
+  const GroupFacts leader = failover::read_group(tree, relations().placed_with(group.name));
+  const bool moves_leader = leader.name != group.name && leader.owner == group.owner && !leader.moving();
+  if (moves_leader && (busy_.contains(leader.name) || leader.released())) return;
+  auto placement = moves_leader
+                       ? choose_with_leader(group, leader)
+                       : choose(group, resources, PlacementCause::resource_failure, NodeSet::of(group.owner));
   const std::string cause = tree.text(path, group::Reason, "a resource failed");
   Edit edit;
   rely_on(edit, tree, path, group::FailoverRequested);
@@ -406,10 +427,16 @@ void GroupScheduler::evaluate_failover_request(const GroupFacts& group, const Re
     why = fmt::format("the group failed over {} times within FailoverPeriod (FailoverThreshold {})", count,
                       threshold);
   else if (placement.chosen.is_none())
-    why = placement.text();
+    why = placement.verdicts.empty() ? fmt::format("group '{}' cannot move now (SameNodeAs)", leader.name)
+                                     : placement.text();
   if (why.empty()) {
     edit.set(path, group::FailoverCount, count + 1).set(path, group::FailoverSince, since);
     set_owner_cause(edit, group, owner_cause::resource);
+    record_failure(edit, leader.owner == group.owner ? leader : group);
+    if (moves_leader)
+      add_move(edit, leader, placement.chosen,
+               fmt::format("group '{}' runs with this group (SameNodeAs), and has failed on '{}'; {}", group.name,
+                           node_name(tree, group.owner), placement.text()));
     start_move(group, placement.chosen,
                fmt::format("{} on '{}'; {}", cause, node_name(tree, group.owner), placement.text()),
                std::move(edit));

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -50,6 +51,7 @@ class GroupScheduler {
   void finish_move(const failover::GroupFacts& group, NodeId to, const std::string& reason);
   void change_owner(const failover::GroupFacts& group, NodeId to, const std::string& reason, Edit edit);
   void start_move(const failover::GroupFacts& group, NodeId to, const std::string& reason, Edit edit = {});
+  void add_move(Edit& edit, const failover::GroupFacts& group, NodeId to, const std::string& reason);
   void propose(const std::string& group, Edit edit, const std::string& cause);
   void remark(const failover::GroupFacts& group, const std::string& reason);
   PlacementSnapshot& placement_snapshot();
@@ -68,7 +70,26 @@ class GroupScheduler {
   bool moves_for_connectivity(const failover::GroupFacts& group, const Resources& resources, Instant now);
   void forget_connectivity_attempt(const std::string& group, Instant now);
 
+  // related_moves.cc
+  const failover::Relations& relations() const { return dirty_groups_.relations(); }
+  bool moves_for_relations(const failover::GroupFacts& group, const Resources& resources, Instant now);
+  bool leaves_unfit_owner(const failover::GroupFacts& group, const Resources& resources);
+  bool can_move_with_followers(const failover::GroupFacts& leader) const;
+  bool makes_room_for_follower(const failover::GroupFacts& group, const Resources& resources, Instant now);
+  bool separates(const failover::GroupFacts& group, const Resources& resources, Instant now);
+  Placement choose_among(const failover::GroupFacts& group, const Resources& resources, Instant now,
+                         const std::function<bool(const CandidateNode&)>& is_suitable);
+  Placement choose_with_leader(const failover::GroupFacts& follower, const failover::GroupFacts& leader);
+  void record_failure(Edit& edit, const failover::GroupFacts& group) const;
+
+  // instances.cc
+  void update_instances(const failover::GroupFacts& group, const Resources& resources);
+  bool retires_instance(const failover::GroupFacts& instance, const Resources& resources);
+  void collect_instance_changes(Transaction* batch, const std::string& group, const Edit& edit);
+  void propose_instance_changes();
+
   // failback.cc
+  bool has_settled(const std::string& group, NodeId node, Instant now);
   void evaluate_failback(const failover::GroupFacts& group, const Resources& resources, Instant now);
   void record_returns();
   bool may_fail_back(const std::string& group, NodeId to, const Resources& resources, Instant now);
@@ -88,6 +109,7 @@ class GroupScheduler {
   std::map<std::string, NodeId> planned_;                // Uncommitted decisions, which placement counts.
   std::optional<PlacementSnapshot> placement_snapshot_;  // Created on demand, for one evaluation.
   std::string question_;                                 // The last question of choose().
+  Transaction instance_updates_, instance_deletions_;  // Collected during one evaluation.
   std::map<NodeId, Instant> member_since_;               // As observed by this node.
   struct Departure {
     uint64_t life = 0;  // The `Joins` value that ended, or 0 if not read yet.

@@ -70,7 +70,7 @@ Problems problems_of(const api::Status& status) {
   Problems problems;
   std::set<std::string> failed_groups, their_resources, offline_groups;
   for (const auto& group : status.groups()) {
-    if (group.state_text() != "Failed") continue;
+    if (group.state_text() != "Failed" || group.parallel()) continue;  // Each instance has its own alert.
     failed_groups.insert(group.name());
     their_resources.insert(group.resources().begin(), group.resources().end());
   }

@@ -20,7 +20,7 @@ Result<std::vector<std::string>> find_trouble(const Context& c, client::Client& 
                                               const api::Status& status) {
   std::vector<std::string> out;
   for (const auto& group : status.groups()) {
-    if (group.state_text() == "Offline") continue;
+    if (group.state_text() == "Offline" || !group.instance_of().empty()) continue;
     HOLDFAST_TRY(const auto verdicts, drill(c, client, group));
     bool saved = false;  // True if a standby is ready.
     for (const auto& v : verdicts) {

@@ -83,7 +83,7 @@ int group_drill(Context& c, const DrillOptions& o) {
   if (!status) return report_service(c, status.error());
   std::vector<api::GroupStatus> groups;
   for (const auto& group : status->groups())
-    if (o.group.empty() || group.name() == o.group) groups.push_back(group);
+    if (o.group.empty() ? group.instance_of().empty() : group.name() == o.group) groups.push_back(group);
   if (groups.empty() && !o.group.empty())
     groups.emplace_back().set_name(o.group);  // holdfastd then suggests a similar name.
   std::map<std::string, std::vector<const api::ResourceStatus*>> changed;  // by group

@@ -105,7 +105,7 @@ Remark fate_of_groups(Context& context, const std::string& node) {
   if (!before) return {};  // the command itself will say so
   std::vector<std::string> had;
   for (const auto& group : before->groups())
-    if (group.owner() == node) had.push_back(group.name());
+    if (group.owner() == node && group.instance_of().empty()) had.push_back(group.name());
   return [had, node](client::Client& after) -> Result<std::string> {
     HOLDFAST_TRY(const auto status, after.overview(service_timeout));
     std::string out;

@@ -1,0 +1,211 @@
+// The part of the plans that concerns related groups and parallel groups.
+#include "base/text/shell_word.h"
+#include "core/commands/planner.h"
+#include "core/failover/placement/relation_state.h"
+#include "model/properties/fields.h"
+#include "model/schema/relation_rules.h"
+#include "model/state/parallel.h"
+
+namespace holdfast::core {
+namespace {
+
+using Command = api::Command;
+
+bool is_verb(const Command& command, std::initializer_list<Command::Verb> verbs) {
+  return is_in(command.verb(), verbs);
+}
+
+// Returns the group that a command concerns, directly or through a resource, or an empty string.
+std::string group_of(const Tree& tree, const Command& command) {
+  std::string object = command.object();
+  if (is_verb(command, {Command::GROUP_DELETE, Command::GROUP_SET, Command::GROUP_ONLINE, Command::GROUP_OFFLINE,
+                        Command::GROUP_MOVE, Command::GROUP_RESTART}))
+    return object;
+  if (command.verb() == Command::RESOURCE_CREATE) {
+    const auto given = std::ranges::find_if(command.properties(),
+                                            [](const auto& p) { return p.name() == resource::Group; });
+    return given == command.properties().end() ? "" : given->value();
+  }
+  if (command.verb() == Command::CLUSTER_MAINTENANCE) {
+    const bool is_group = object.starts_with("group:");
+    object.erase(0, object.find(':') + 1);
+    if (is_group) return object;
+  } else if (!is_verb(command, {Command::RESOURCE_DELETE, Command::RESOURCE_SET, Command::RESOURCE_ONLINE,
+                                Command::RESOURCE_OFFLINE, Command::RESOURCE_MOVE, Command::RESOURCE_FAIL,
+                                Command::RESOURCE_RESTART, Command::RESOURCE_FEEDBACK})) {
+    return {};
+  }
+  return tree.get(resource_path(object), resource::Group);
+}
+
+}  // namespace
+
+// Runs `plan_verb`, and repeats a command for a parallel group on each of its instances.
+Status Planner::plan_with_relations(Status (Planner::*plan_verb)()) {
+  if (is_repeated_) return (this->*plan_verb)();
+  const std::string group = group_of(tree_, command_);
+  RETURN_IF_ERROR(check_parallel_use(group));
+  const bool parallel = failover::is_parallel(tree_, group);
+  const bool restarts = is_verb(command_, {Command::GROUP_RESTART, Command::RESOURCE_RESTART});
+  if (!parallel || !restarts) RETURN_IF_ERROR((this->*plan_verb)());
+  if (!is_verb(command_, {Command::GROUP_CREATE, Command::GROUP_SET, Command::RESOURCE_CREATE,
+                          Command::RESOURCE_SET, Command::RESOURCE_MOVE}))
+    return parallel ? repeat_for_instances(group, restarts) : Status();
+
+  const bool sets_relation = std::ranges::any_of(command_.properties(), [&](const auto& p) {
+    return is_verb(command_, {Command::GROUP_CREATE, Command::GROUP_SET}) &&
+           (failover::is_relation_property(p.name()) ||
+            (p.name() == group::AntiAffinityClassNames && failover::Relations(tree_).contains(object_)));
+  });
+  if (edit_.empty()) return {};
+  if (sets_relation || parallel) change_structure();
+  // A batch is checked once, at its end.
+  if (lookup_.in_batch() || !structure_changed_ || (!sets_relation && failover::Relations(tree_).empty()))
+    return {};
+  Tree after = tree_;
+  after.apply(edit_.done(), Sequence{1}, Tree::NoticeDetail::nothing);
+  if (const Status legal = check_changed_relations(tree_, after); !legal) return refuse(legal.error());
+  return {};
+}
+
+Status Planner::check_parallel_use(const std::string& group) const {
+  const bool moves_resource = command_.verb() == Command::RESOURCE_MOVE;
+  for (const auto& name : {group, moves_resource ? command_.target() : group})
+    if (moves_resource && (failover::is_parallel(tree_, name) || failover::is_instance(tree_, name)))
+      return refuse(ErrorCode::invalid_argument, fmt::format("group '{}' is parallel", name),
+                    "Delete the resource, and create it in the other group");
+  const bool instance = failover::is_instance(tree_, group);
+  if (!instance && !failover::is_parallel(tree_, group)) return {};
+  const std::string definition = instance ? failover::definition_name(group) : group;
+  if (command_.verb() == Command::GROUP_MOVE ||
+      (command_.verb() == Command::GROUP_ONLINE && !command_.target().empty()))
+    return refuse(ErrorCode::invalid_argument,
+                  fmt::format("group '{}' is parallel, and runs on each of its possible owners", definition),
+                  fmt::format("Start or stop one instance with: holdfast group online|offline {}",
+                              shell_word(definition + "@NODE")));
+  if (instance && is_verb(command_, {Command::GROUP_SET, Command::GROUP_DELETE, Command::RESOURCE_CREATE,
+                                     Command::RESOURCE_SET, Command::RESOURCE_DELETE}))
+    return refuse(ErrorCode::invalid_argument, fmt::format("'{}' is an instance of a parallel group", group),
+                  fmt::format("Change group '{}' or its resources. The instances follow", definition));
+  if (!instance && is_verb(command_, {Command::RESOURCE_FAIL, Command::RESOURCE_FEEDBACK}))
+    return refuse(ErrorCode::invalid_argument, fmt::format("group '{}' is parallel", group),
+                  fmt::format("Name the resource on one node: {}@NODE", object_));
+  return {};
+}
+
+Status Planner::repeat_for_instances(const std::string& group, bool restarts) {
+  bool any = false;
+  for (const NodeId node : failover::instance_nodes(tree_, group)) {
+    const std::string instance = failover::instance_name(tree_, group, node);
+    Command command = command_;
+    command.set_object(failover::instance_name(tree_, object_, node));
+    // The definition may be newer than its copies.
+    if (group_of(tree_, command) != instance) continue;
+    if (restarts && (!context_.members.contains(node) || !failover::should_run(tree_, instance))) continue;
+    if (command.verb() == Command::GROUP_ONLINE) command.set_force(true);  // The node may be down.
+    Planner planner(tree_, command, context_, lookup_);
+    planner.is_repeated_ = true;
+    HOLDFAST_TRY(CommandPlan plan, planner.plan());
+    plan_.transaction.MergeFrom(plan.transaction);
+    std::ranges::move(plan.wait.objects, std::back_inserter(plan_.wait.objects));
+    any = true;
+  }
+  if (restarts && !any)
+    return refuse(ErrorCode::busy, fmt::format("no instance of group '{}' is running", group),
+                  fmt::format("Start it with: holdfast group online {}", shell_word(group)));
+  if (restarts) wait_for(Wait::Kind::restarted, group);
+  // An instance that is created at the same time must not miss this command.
+  if (!edit_.empty()) change_structure();
+  return {};
+}
+
+Status Planner::set_parallel() {
+  const std::string key = group_path(object_);
+  if (edited(key).get(group::Parallel) == tree_.get(key, group::Parallel)) return {};
+  if (!tree_.resources_of(object_).empty())
+    return refuse(ErrorCode::busy, "Parallel cannot change while the group has resources",
+                  "Create a new group, or delete the resources first");
+  for (const auto name : Names{group::Owner, group::MoveTo}) {
+    rely_on(key, name);
+    drop(key, name);
+  }
+  return {};
+}
+
+// A batch must remove the relations itself, so that a file cannot name a group that it deletes.
+Status Planner::remove_relations_to_group() {
+  if (lookup_.in_batch() || is_repeated_) return {};
+  for (const auto& other : tree_.children("groups")) {
+    const std::string key = group_path(other);
+    if (!failover::has_relations(tree_.key(key)) || failover::is_instance(tree_, other)) continue;
+    std::string_view property;
+    for (const auto& field : {group::Requires, group::ApartFrom, group::PreferApartFrom})
+      if (auto names = tree_.get(key, field); std::erase(names, object_) != 0) {
+        edit_.set(key, field, names);
+        property = field;
+      }
+    if (tree_.get(key, group::SameNodeAs) == object_) {
+      edit_.unset(key, group::SameNodeAs);
+      property = group::SameNodeAs;
+    }
+    if (!property.empty() && !command_.force())
+      return refuse(ErrorCode::busy, fmt::format("{} of group '{}' names the group", property, other),
+                    "Remove the relation first, or add --force to remove it too");
+  }
+  return {};
+}
+
+Status Planner::check_related_move(const PlacementSnapshot& known, const NodeRecord& target) {
+  const failover::GroupLinks& links = known.relations().of(object_);
+  if (const Fitness fitness = known.relation_fitness(object_, target.id); !fitness.ok())
+    return refuse(ErrorCode::busy, fmt::format("node '{}' {}", target.name, fitness.text()),
+                  fitness.unfit == Unfit::not_with
+                      ? fmt::format("Move both groups with: holdfast group move {} {}", shell_word(links.leader),
+                                    target.name)
+                      : "Name another node");
+  if (command_.force()) return {};
+  for (const auto& follower : links.followers)
+    if (failover::cannot_be_stopped(tree_, follower, context_.members))
+      return refuse(ErrorCode::busy,
+                    fmt::format("group '{}' must move too (SameNodeAs), but is in maintenance or failed to stop",
+                                follower),
+                    fmt::format("Check it with: holdfast why group {}", shell_word(follower)));
+  // The scheduler would undo these moves.
+  if (const std::string follower = known.stranded_follower(object_, target.id); !follower.empty())
+    return refuse(ErrorCode::busy,
+                  fmt::format("group '{}' must move too (SameNodeAs), but cannot run on node '{}'", follower,
+                              target.name),
+                  fmt::format("Name another node, or run: holdfast group offline {}", shell_word(follower)));
+  if (const std::string other = known.first_on(links.avoids, target.id); !other.empty())
+    return refuse(ErrorCode::busy,
+                  fmt::format("node '{}' runs group '{}' (PreferApartFrom), so the group would move away again",
+                              target.name, other),
+                  fmt::format("Name another node, or move group '{}' instead", other));
+  return {};
+}
+
+Status Planner::check_required_groups() {
+  for (const auto& other : tree_.get(group_path(object_), group::Requires)) {
+    if (failover::should_run(tree_, other)) continue;
+    const std::string cause = fmt::format("the required group '{}' is offline or has failed", other);
+    if (!command_.force())
+      return refuse(ErrorCode::busy, cause,
+                    fmt::format("Run: holdfast group online {}. With --force, this group starts after it",
+                                shell_word(other)));
+    add_remark(cause + ". This group starts after it");
+    plan_.wait = {};
+  }
+  return {};
+}
+
+void Planner::name_dependents() {
+  std::vector<std::string> names;
+  for (const auto& other : lookup_.maybe_after_group(object_))
+    if (is_in(object_, tree_.get(group_path(other), group::Requires)) && failover::should_run(tree_, other) &&
+        !failover::is_instance(tree_, other))
+      names.push_back(other);
+  if (!names.empty())
+    add_remark(fmt::format("the dependent groups {} stop first, and start again with this group", quoted_list(names)));
+}
+
+}  // namespace holdfast::core

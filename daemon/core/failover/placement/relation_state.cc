@@ -1,0 +1,190 @@
+#include "core/failover/placement/relation_state.h"
+
+#include <algorithm>
+#include <set>
+
+#include "base/mutant.h"
+#include "core/failover/placement/placement_snapshot.h"
+#include "core/failover/placement/policy.h"
+#include "model/codes/codes.h"
+#include "model/state/group_state.h"
+#include "model/state/node_maintenance.h"
+#include "model/state/parallel.h"
+#include "model/state/supervised.h"
+
+namespace holdfast::core::failover {
+namespace {
+
+// Concerns the move that is under way, or else the last change of owner.
+bool moves_after_failure(const Tree& tree, const GroupFacts& group) {
+  const Tree::Key& key = tree.key(group_path(group.name));
+  return key.get(group::OwnerCauseGeneration) == group.generation + (group.moving() ? 1 : 0) &&
+         key.get(group::OwnerCause) != owner_cause::planned;
+}
+
+}  // namespace
+
+bool should_run(const Tree& tree, const std::string& group) {
+  const GroupFacts facts = read_group(tree, group);
+  return !facts.failed && std::ranges::any_of(tree.resources_of(group), [&](const std::string& name) {
+    return tree.number(resource_path(name), resource::PersistentState, facts.persistent ? 1 : 0) != 0;
+  });
+}
+
+bool cannot_be_stopped(const Tree& tree, const std::string& group, NodeSet members) {
+  const GroupFacts facts = read_group(tree, group);
+  const auto resources = tree.resources_of(group);
+  return facts.stuck() || (facts.maintenance && !is_stopped(tree, resources, members)) ||
+         !running_in_maintenance(tree, resources).empty();
+}
+
+NodeId RelationState::destination(const std::string& group) const {
+  const Tree::Key& key = tree_.key(group_path(relations_.placed_with(group)));
+  const NodeId move_to{key.get(group::MoveTo)};
+  return move_to.is_none() ? NodeId{key.get(group::Owner)} : move_to;
+}
+
+bool RelationState::occupies(const std::string& group, NodeId node) const {
+  return destination(group) == node && should_run(tree_, group);
+}
+
+// Unlike runs_as_wanted(), this stays true while an administrator adds or starts another resource.
+bool RelationState::serves(const GroupFacts& group) const {
+  if (!members_.contains(group.owner) && !in_maintenance(tree_, group.owner)) return false;
+  if (group.maintenance) return true;
+  if (group.failed) return false;
+  bool any_online = false;
+  for (const auto& name : wanted_resources(tree_, group)) {
+    const Tree::Key& key = tree_.key(resource_path(name));
+    const ResourceState state = resource_state(tree_, name, members_);
+    const bool restarts = key.get(resource::StateGeneration) == group.generation && key.get(resource::Restarts) != 0;
+    if (state == ResourceState::online || key.get(resource::Maintenance))
+      any_online = true;
+    else if ((state == ResourceState::failed || state == ResourceState::offline_pending || restarts) &&
+             !is_unproven(tree_, name))
+      return false;
+  }
+  return any_online;
+}
+
+bool RelationState::will_stop(const std::string& group) {
+  const GroupFacts facts = read_group(tree_, group);
+  if (tree_.get(node_path(facts.owner), node::Stopping)) return true;
+  if (facts.maintenance) return false;
+  if (facts.moving() || facts.released() || facts.failover_wanted()) return true;
+  const auto wanted = wanted_resources(tree_, facts);
+  const auto restarts = [&](const std::string& name) {
+    const Tree::Key& key = tree_.key(resource_path(name));
+    const uint64_t request = restart_request(tree_, key);
+    return request != 0 && request != key.get(resource::RestartDone) && !is_unproven(tree_, name);
+  };
+  return wanted.empty() || std::ranges::any_of(wanted, restarts) || !stop_cause(group).empty();
+}
+
+// Returns a predicate such as "has failed", or an empty string if the dependents may keep running.
+const std::string& RelationState::outage_of(const std::string& group) {
+  const auto [known, is_new] = outages_.try_emplace(group);
+  if (!is_new) return known->second;
+  const GroupFacts facts = read_group(tree_, group);
+  const bool serving = serves(facts);
+  if (serving && !will_stop(group)) return known->second;
+  return known->second = !facts.exists               ? "does not exist"
+                         : facts.failed              ? "has failed"
+                         : !should_run(tree_, group) ? "was taken offline"
+                         : facts.moving()            ? "is moving"
+                         : serving                   ? "is about to stop"
+                                                     : "is not online";
+}
+
+std::string RelationState::find_stop_cause(const GroupFacts& group) {
+  const Tree::Key& key = tree_.key(group_path(group.name));
+  const GroupLinks& links = relations_.of(group.name);
+  if (key.get(group::Retired)) return "the node is no longer a possible owner";
+  if (group.owner.is_none()) return {};
+  if (!links.leader.empty() && (destination(links.leader) != group.owner ||
+                                tree_.get(group_path(links.leader), group::Owner) != group.owner.value))
+    return fmt::format("the group runs only on the node of group '{}' (SameNodeAs)", links.leader);
+  for (const auto& other : links.apart_from)
+    if (occupies(other, group.owner))
+      return fmt::format("group '{}' has node '{}' (ApartFrom)", other, node_name(tree_, group.owner));
+  for (const auto& name : key.get(group::Requires)) {
+    const std::string other = group_on(tree_, name, group.owner);
+    if (const std::string& outage = outage_of(other); !outage.empty())
+      return fmt::format("the required group '{}' {}", other, outage);
+  }
+  return {};
+}
+
+const std::string& RelationState::stop_cause(const std::string& group) {
+  const auto [known, is_new] = stop_causes_.try_emplace(group);
+  if (is_new && relations_.contains(group)) known->second = find_stop_cause(read_group(tree_, group));
+  return known->second;
+}
+
+std::string RelationState::start_problem(const std::string& group, NodeSet arriving) {
+  if (!relations_.contains(group)) return {};
+  if (const std::string& cause = stop_cause(group); !cause.empty()) return cause;
+  if (const std::string& leader = relations_.of(group).leader;
+      !leader.empty() && cold_start_wait(tree_, read_group(tree_, leader), wall_ms_).ns > 0)
+    return fmt::format("group '{}' waits for a preferred owner (SameNodeAs)", leader);
+  GroupFacts facts = read_group(tree_, group);
+  if (facts.owner.is_none() || mutant(Mutant::starts_before_required)) return {};
+  facts.dependencies = tree_.get(group_path(group), group::Requires);
+  const std::string other = awaited_group(tree_, facts, members_, arriving, wall_ms_);
+  return other.empty() ? "" : fmt::format("the required group '{}' is not completely online", other);
+}
+
+bool RelationState::stops_unplanned(const GroupFacts& group) const {
+  if (mutant(Mutant::failover_waits_for_dependents)) return false;
+  if (group.failed || group.failover_wanted() || (group.moving() && moves_after_failure(tree_, group)))
+    return true;
+  // The failover of another group waits for this stop.
+  return std::ranges::any_of(relations_.of(group.name).apart_from, [&](const std::string& other) {
+    return occupies(other, group.owner) &&
+           moves_after_failure(tree_, read_group(tree_, relations_.placed_with(other)));
+  });
+}
+
+std::vector<GroupFacts> RelationState::stoppable_dependents(const GroupFacts& group) const {
+  const GroupLinks& links = relations_.of(group.name);
+  std::vector<GroupFacts> found;
+  for (const auto& name : links.dependents) {
+    GroupFacts other = read_group(tree_, name);
+    if (!members_.contains(other.owner) || (!links.definition.empty() && other.owner != group.owner)) continue;
+    // A stopping node also stops the groups that are in maintenance.
+    const bool node_stops = tree_.get(node_path(other.owner), node::Stopping);
+    if (!other.stuck() && (node_stops || !(other.maintenance || cannot_be_stopped(tree_, name, members_))))
+      found.push_back(std::move(other));
+  }
+  return found;
+}
+
+std::string RelationState::unwanted_neighbour(const std::string& group) const {
+  const auto& avoided = relations_.of(group).avoids;
+  if (avoided.empty() || !should_run(tree_, group)) return {};
+  const NodeId node = destination(group);
+  const auto found = std::ranges::find_if(avoided, [&](const auto& other) { return occupies(other, node); });
+  return found == avoided.end() || !members_.contains(node) ? "" : *found;
+}
+
+std::string lasting_stop_cause(const Tree& tree, const std::string& group, NodeSet members) {
+  if (!has_relations(tree.key(group_path(group)))) return {};
+  constexpr uint64_t after_all_vetoes = UINT64_MAX - 1;
+  const PlacementSnapshot snapshot(tree, members, after_all_vetoes, {});
+  RelationState state(tree, snapshot.relations(), members, after_all_vetoes);
+  std::set<std::string> seen{group};
+  for (std::vector<std::string> open{group}; !open.empty();) {
+    const GroupFacts facts = read_group(tree, open.back());
+    open.pop_back();
+    if (facts.name != group && !should_run(tree, facts.name)) return state.stop_cause(group);
+    if (state.stop_cause(facts.name).empty()) continue;
+    if (!snapshot.relation_fitness(facts.name, facts.owner).ok() &&
+        place(snapshot.joint_question(facts.name, PlacementCause::manual, {})).chosen.is_none())
+      return state.stop_cause(group);
+    for (const auto& other : tree.get(group_path(facts.name), group::Requires))
+      if (!is_parallel(tree, other) && seen.insert(other).second) open.push_back(other);
+  }
+  return {};
+}
+
+}  // namespace holdfast::core::failover

@@ -1,0 +1,55 @@
+// Decides from the committed database whether the relations of a group let it run. Executors, explanations
+// and previews must all get the same answers.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "model/state/facts.h"
+#include "model/state/relations.h"
+
+namespace holdfast::core::failover {
+
+// True if the group has resources that should run, and has not failed.
+bool should_run(const Tree& tree, const std::string& group);
+// True if the group may still run, and the cluster cannot stop it: in maintenance, or after a failed stop.
+bool cannot_be_stopped(const Tree& tree, const std::string& group, NodeSet members);
+
+// Caches its answers, and so is invalid after the next change of the tree.
+class RelationState {
+ public:
+  RelationState(const Tree& tree, const Relations& relations, NodeSet members, uint64_t wall_ms)
+      : tree_(tree), relations_(relations), members_(members), wall_ms_(wall_ms) {}
+
+  // Returns why the group must not run on its owner, or an empty string.
+  const std::string& stop_cause(const std::string& group);
+  // Like stop_cause(), but a stopped group also waits until each required group is completely online.
+  std::string start_problem(const std::string& group, NodeSet arriving = {});
+  // True if the owner is about to stop or restart the group. Its dependents then stop.
+  bool will_stop(const std::string& group);
+  // True if the group stops because of a failure, and so must not wait for its dependents.
+  bool stops_unplanned(const GroupFacts& group) const;
+  // The groups that require this group on its present owner, and that the cluster can stop.
+  std::vector<GroupFacts> stoppable_dependents(const GroupFacts& group) const;
+  // Returns a group of PreferApartFrom that should run on the owner of `group`, or an empty string.
+  std::string unwanted_neighbour(const std::string& group) const;
+
+ private:
+  std::string find_stop_cause(const GroupFacts& group);
+  NodeId destination(const std::string& group) const;
+  bool occupies(const std::string& group, NodeId node) const;
+  bool serves(const GroupFacts& group) const;
+  const std::string& outage_of(const std::string& group);
+
+  const Tree& tree_;
+  const Relations& relations_;
+  NodeSet members_;
+  uint64_t wall_ms_;
+  std::map<std::string, std::string> stop_causes_, outages_;  // by group
+};
+
+// Returns the stop cause of a group if it lasts until an administrator acts or a node returns.
+std::string lasting_stop_cause(const Tree& tree, const std::string& group, NodeSet members);
+
+}  // namespace holdfast::core::failover
