@@ -6,9 +6,9 @@
 #include "core/commands/planner.h"
 #include "model/properties/fields.h"
 #include "model/schema/conflicts.h"
+#include "model/schema/relation_rules.h"
 #include "model/state/dependency_graph.h"
 #include "model/state/facts.h"
-#include "model/schema/relation_rules.h"
 
 namespace holdfast::core {
 namespace {

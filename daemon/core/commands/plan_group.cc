@@ -193,8 +193,8 @@ Status Planner::group_online() {
     plan_.remark = "no running node can own the group yet. It starts as soon as a node is available";
   }
   put(key, group::PersistentState, 1);
-  for (const auto name :
-       Names{group::Failed, group::FailoverCount, group::FailoverSince, group::Reason, group::Repair, group::FailedOn})
+  for (const auto name : Names{group::Failed, group::FailoverCount, group::FailoverSince, group::Reason,
+                               group::Repair, group::FailedOn})
     drop(key, name);
   auto resources = tree_.resources_of(object_);
   for (const auto& resource : resources) {

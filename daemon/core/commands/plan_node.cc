@@ -121,7 +121,8 @@ Status Planner::check_drain(const NodeRecord& node) {
 // Each drain tries all nodes again. A group that has failed before need not come online.
 void Planner::wait_for_drain(Wait::Kind kind, NodeId node) {
   for (const auto& group : tree_.children("groups")) {
-    if (tree_.get(group_path(group), group::Owner) != node.value || failover::is_instance(tree_, group)) continue;
+    if (tree_.get(group_path(group), group::Owner) != node.value || failover::is_instance(tree_, group))
+      continue;
     if (tree_.get(group_path(group), group::MoveTo) == 0) drop(group_path(group), group::MoveFailedOn);
     if (effective_group_state(tree_, context_.members, group) != GroupState::failed &&
         !mutant(Mutant::drain_does_not_wait))
@@ -189,7 +190,8 @@ std::vector<std::string> Planner::places_of(const NodeRecord& node) const {
       add(node.id.value, group::DefaultOwner, group_path(group));
   }
   for (const auto& resource : tree_.children("resources"))
-    if (!failover::belongs_to_instance(tree_, resource)) look(resource_path(resource), resource::PossibleOwners);
+    if (!failover::belongs_to_instance(tree_, resource))
+      look(resource_path(resource), resource::PossibleOwners);
   return out;
 }
 

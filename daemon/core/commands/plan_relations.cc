@@ -18,12 +18,12 @@ bool is_verb(const Command& command, std::initializer_list<Command::Verb> verbs)
 // Returns the group that a command concerns, directly or through a resource, or an empty string.
 std::string group_of(const Tree& tree, const Command& command) {
   std::string object = command.object();
-  if (is_verb(command, {Command::GROUP_DELETE, Command::GROUP_SET, Command::GROUP_ONLINE, Command::GROUP_OFFLINE,
-                        Command::GROUP_MOVE, Command::GROUP_RESTART}))
+  if (is_verb(command, {Command::GROUP_DELETE, Command::GROUP_SET, Command::GROUP_ONLINE,
+                        Command::GROUP_OFFLINE, Command::GROUP_MOVE, Command::GROUP_RESTART}))
     return object;
   if (command.verb() == Command::RESOURCE_CREATE) {
-    const auto given = std::ranges::find_if(command.properties(),
-                                            [](const auto& p) { return p.name() == resource::Group; });
+    const auto given =
+        std::ranges::find_if(command.properties(), [](const auto& p) { return p.name() == resource::Group; });
     return given == command.properties().end() ? "" : given->value();
   }
   if (command.verb() == Command::CLUSTER_MAINTENANCE) {
@@ -160,16 +160,17 @@ Status Planner::check_related_move(const PlacementSnapshot& known, const NodeRec
   if (const Fitness fitness = known.relation_fitness(object_, target.id); !fitness.ok())
     return refuse(ErrorCode::busy, fmt::format("node '{}' {}", target.name, fitness.text()),
                   fitness.unfit == Unfit::not_with
-                      ? fmt::format("Move both groups with: holdfast group move {} {}", shell_word(links.leader),
-                                    target.name)
+                      ? fmt::format("Move both groups with: holdfast group move {} {}",
+                                    shell_word(links.leader), target.name)
                       : "Name another node");
   if (command_.force()) return {};
   for (const auto& follower : links.followers)
     if (failover::cannot_be_stopped(tree_, follower, context_.members))
-      return refuse(ErrorCode::busy,
-                    fmt::format("group '{}' must move too (SameNodeAs), but is in maintenance or failed to stop",
-                                follower),
-                    fmt::format("Check it with: holdfast why group {}", shell_word(follower)));
+      return refuse(
+          ErrorCode::busy,
+          fmt::format("group '{}' must move too (SameNodeAs), but is in maintenance or failed to stop",
+                      follower),
+          fmt::format("Check it with: holdfast why group {}", shell_word(follower)));
   // The scheduler would undo these moves.
   if (const std::string follower = known.stranded_follower(object_, target.id); !follower.empty())
     return refuse(ErrorCode::busy,
@@ -177,10 +178,11 @@ Status Planner::check_related_move(const PlacementSnapshot& known, const NodeRec
                               target.name),
                   fmt::format("Name another node, or run: holdfast group offline {}", shell_word(follower)));
   if (const std::string other = known.first_on(links.avoids, target.id); !other.empty())
-    return refuse(ErrorCode::busy,
-                  fmt::format("node '{}' runs group '{}' (PreferApartFrom), so the group would move away again",
-                              target.name, other),
-                  fmt::format("Name another node, or move group '{}' instead", other));
+    return refuse(
+        ErrorCode::busy,
+        fmt::format("node '{}' runs group '{}' (PreferApartFrom), so the group would move away again",
+                    target.name, other),
+        fmt::format("Name another node, or move group '{}' instead", other));
   return {};
 }
 
@@ -205,7 +207,8 @@ void Planner::name_dependents() {
         !failover::is_instance(tree_, other))
       names.push_back(other);
   if (!names.empty())
-    add_remark(fmt::format("the dependent groups {} stop first, and start again with this group", quoted_list(names)));
+    add_remark(fmt::format("the dependent groups {} stop first, and start again with this group",
+                           quoted_list(names)));
 }
 
 }  // namespace holdfast::core

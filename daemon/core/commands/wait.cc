@@ -1,15 +1,15 @@
 #include "core/commands/wait.h"
 
 #include "core/failover/placement/policy.h"
+#include "core/failover/placement/relation_state.h"
 #include "model/properties/fields.h"
 #include "model/properties/property.h"
 #include "model/schema/objects.h"
 #include "model/state/disks.h"
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
-#include "model/state/supervised.h"
-#include "core/failover/placement/relation_state.h"
 #include "model/state/parallel.h"
+#include "model/state/supervised.h"
 
 namespace holdfast::core {
 namespace {
@@ -229,7 +229,8 @@ WaitResult all_offline(const Tree& tree, NodeSet members) {
 
 // Returns the parallel group that the wait concerns, or an empty string.
 std::string parallel_group_of(const Tree& tree, const Wait& wait) {
-  const bool of_resource = wait.kind == Wait::Kind::resource_online || wait.kind == Wait::Kind::resource_offline;
+  const bool of_resource =
+      wait.kind == Wait::Kind::resource_online || wait.kind == Wait::Kind::resource_offline;
   const std::string group = of_resource ? tree.get(resource_path(wait.object), resource::Group) : wait.object;
   return failover::is_parallel(tree, group) ? group : "";
 }
@@ -240,7 +241,8 @@ WaitResult judge_instances(const Tree& tree, NodeSet members, const Wait& wait, 
   const auto resources = tree.resources_of(group);
   if (resources.empty()) return reached();
   auto out = reached();
-  for (const NodeId node : members & (starts ? possible_owners(tree, group) : failover::instance_nodes(tree, group))) {
+  for (const NodeId node :
+       members&(starts ? possible_owners(tree, group) : failover::instance_nodes(tree, group))) {
     const auto has_copy = [&](const std::string& name) {
       return tree.exists(resource_path(failover::instance_name(tree, name, node)));
     };
@@ -275,8 +277,8 @@ WaitResult judge(const Tree& tree, NodeSet members, const Wait& wait) {
     case Wait::Kind::group_owner:
       return group_owner(tree, members, wait.object, wait.node);
     case Wait::Kind::resource_online:
-      if (const auto cause =
-              failover::lasting_stop_cause(tree, tree.get(resource_path(wait.object), resource::Group), members);
+      if (const auto cause = failover::lasting_stop_cause(
+              tree, tree.get(resource_path(wait.object), resource::Group), members);
           !cause.empty())
         return failed(fmt::format("resource '{}' cannot start: {}", wait.object, cause));
       return resource_online(tree, members, wait.object);

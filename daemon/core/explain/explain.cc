@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/text/shell_word.h"
+#include "core/explain/explain_relations.h"
 #include "core/failover/placement/history.h"
 #include "core/failover/placement/placement_snapshot.h"
 #include "core/failover/placement/placement_text.h"
@@ -15,9 +16,8 @@
 #include "model/state/group_state.h"
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
-#include "model/state/readiness.h"
-#include "core/explain/explain_relations.h"
 #include "model/state/parallel.h"
+#include "model/state/readiness.h"
 
 namespace holdfast::core {
 namespace {
@@ -171,9 +171,9 @@ void fill_nodes(const ClusterContext& around, const std::string& group, api::Exp
   const NodeId owner{around.tree.get(group_path(group), group::Owner)};
   const bool up = around.members.contains(owner);
   const PlacementSnapshot placement_snapshot(around.tree, around.members, around.wall_ms, around.load_of);
-  const auto placement = place(placement_snapshot.joint_question(
-      group, up ? PlacementCause::manual : PlacementCause::node_failure,
-      up ? NodeSet::of(owner) : NodeSet()));
+  const auto placement = place(
+      placement_snapshot.joint_question(group, up ? PlacementCause::manual : PlacementCause::node_failure,
+                                        up ? NodeSet::of(owner) : NodeSet()));
   for (const bool chosen : {true, false})  // The chosen node comes first.
     for (const auto& verdict : placement.verdicts) {
       if ((verdict.node == placement.chosen) != chosen) continue;
@@ -181,7 +181,8 @@ void fill_nodes(const ClusterContext& around, const std::string& group, api::Exp
       node->set_node(verdict.name);
       node->set_can(verdict.candidate || (up && verdict.node == owner));
       node->set_why(verdict.why);
-      if (const auto& leader = placement_snapshot.relations().of(group).leader; !leader.empty() && verdict.candidate)
+      if (const auto& leader = placement_snapshot.relations().of(group).leader;
+          !leader.empty() && verdict.candidate)
         node->set_why(fmt::format("together with group '{}' (SameNodeAs): {}", leader, verdict.why));
     }
 }

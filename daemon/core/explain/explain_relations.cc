@@ -21,9 +21,11 @@ std::string separation_wait(const ClusterContext& around, const PlacementSnapsho
        snapshot.joint_question(group.name, PlacementCause::relation, NodeSet::of(group.owner)).nodes) {
     if (!node.welcome()) continue;
     if (!failed_on.contains(node.id))
-      return fmt::format("the group moves when '{}' has been healthy for a minute, or for FailbackDelay", node.name);
-    wait = fmt::format("the group has failed on '{}' within FailoverPeriod. Try again with: holdfast group online {}",
-                       node.name, shell_word(group.name));
+      return fmt::format("the group moves when '{}' has been healthy for a minute, or for FailbackDelay",
+                         node.name);
+    wait = fmt::format(
+        "the group has failed on '{}' within FailoverPeriod. Try again with: holdfast group online {}",
+        node.name, shell_word(group.name));
   }
   return wait;
 }
@@ -72,8 +74,8 @@ void explain_instances(const ClusterContext& around, const std::string& group, a
     const GroupState state = derive_group_state(tree, instance, around.members);
     node->set_why(fmt::format("has the instance '{}', which is {}", instance, objects::to_string(state)));
     if (state != GroupState::online && failover::is_instance(tree, instance))
-      out->add_because(fmt::format("instance '{}' is {}. Show the cause with: holdfast why group {}", instance,
-                                   objects::to_string(state), shell_word(instance)));
+      out->add_because(fmt::format("instance '{}' is {}. Show the cause with: holdfast why group {}",
+                                   instance, objects::to_string(state), shell_word(instance)));
   }
 }
 

@@ -5,12 +5,12 @@
 #include "base/version.h"
 #include "core/commands/plan.h"
 #include "core/failover/placement/policy.h"
+#include "core/failover/placement/relation_state.h"
 #include "core/failover/scheduler/group_scheduler.h"
 #include "model/lun/store.h"
 #include "model/properties/fields.h"
 #include "model/schema/objects.h"
 #include "model/state/facts.h"
-#include "core/failover/placement/relation_state.h"
 #include "model/state/parallel.h"
 
 namespace holdfast::core {
@@ -101,7 +101,8 @@ class ImaginedCluster : public FailoverHost {
         if (tree_.get(key, resource::StateGeneration) != group.generation ||
             tree_.get(key, resource::State) != state)
           edit.set(key, resource::State, state).set(key, resource::StateGeneration, group.generation);
-        if (tree_.find_value(key, resource::RestartRequest) != nullptr) edit.unset(key, resource::RestartRequest);
+        if (tree_.find_value(key, resource::RestartRequest) != nullptr)
+          edit.unset(key, resource::RestartRequest);
       }
     }
     if (!edit.empty()) apply(edit.done());

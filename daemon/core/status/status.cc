@@ -6,6 +6,7 @@
 #include "build_config.h"
 #include "core/failover/placement/failover_time.h"
 #include "core/failover/placement/policy.h"
+#include "core/failover/placement/relation_state.h"
 #include "core/status/connectivity_status.h"
 #include "model/codes/released_text.h"
 #include "model/lun/store.h"
@@ -18,12 +19,11 @@
 #include "model/state/facts.h"
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
+#include "model/state/parallel.h"
 #include "model/state/readiness.h"
 #include "model/state/storage_stack.h"
 #include "model/state/supervised.h"
 #include "proto/published.h"
-#include "core/failover/placement/relation_state.h"
-#include "model/state/parallel.h"
 
 namespace holdfast::core {
 namespace {
@@ -107,11 +107,13 @@ void fill_relations(const Tree& tree, failover::RelationState& related, api::Gro
       group->set_reason(std::move(cause));
       group->clear_reason_time_ms();
     }
-  if (const std::string other = related.unwanted_neighbour(name); !other.empty() && group->moving_to().empty())
+  if (const std::string other = related.unwanted_neighbour(name);
+      !other.empty() && group->moving_to().empty())
     warn(status, warning::groups_not_apart, {.group = name},
-         fmt::format("groups '{}' and '{}' should run apart, but share node '{}'. Show the cause with: holdfast "
-                     "why group {}",
-                     name, other, group->owner(), shell_word(name)));
+         fmt::format(
+             "groups '{}' and '{}' should run apart, but share node '{}'. Show the cause with: holdfast "
+             "why group {}",
+             name, other, group->owner(), shell_word(name)));
 }
 
 std::string maintenance_warning(const Tree& tree, const NodeRecord& node, bool member) {

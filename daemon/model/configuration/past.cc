@@ -37,7 +37,8 @@ bool is_configuration(std::string_view key, std::string_view name) {
   if (object.empty()) return false;  // a root such as "groups" exists only for its children
   if (root == "types") return rest.empty() && (itself || settable(Scope::resource_type, name));
   if (root == "groups")
-    return rest.empty() && (itself || name == group::PersistentState || name == group::InstanceOf || settable(Scope::group, name));
+    return rest.empty() && (itself || name == group::PersistentState || name == group::InstanceOf ||
+                            settable(Scope::group, name));
   if (root == "resources")
     return rest == "Parameters" ||
            (rest.empty() &&

@@ -47,7 +47,8 @@ Transaction forget_evicted_nodes(const Tree& tree, const Tree& replica, NodeId s
   tree.visit_children("groups", [&](std::string_view name, const Tree::Key& key) {
     const std::string path = group_path(name);
     if (failover::is_instance(tree, name)) {
-      if (!tree.exists(node_path(NodeId{key.get(group::Owner)}))) failover::remove_instance(tree, name, &edit);
+      if (!tree.exists(node_path(NodeId{key.get(group::Owner)})))
+        failover::remove_instance(tree, name, &edit);
       return;
     }
     if (key.find(group::PreferredOwners) != nullptr)

@@ -4,9 +4,9 @@
 
 #include "base/mutant.h"
 #include "model/schema/objects.h"
-#include "model/state/storage_stack.h"
 #include "model/schema/relation_rules.h"
 #include "model/state/parallel.h"
+#include "model/state/storage_stack.h"
 
 namespace holdfast::core {
 namespace {
@@ -40,11 +40,11 @@ std::string conflicting_resource(const Tree& tree, const std::string& resource, 
                                  NodeSet owners) {
   for (const auto& other : tree.children("resources"))
     if (other != resource && failover::claim_of(tree, other).object == claim.object &&
-        !failover::belongs_to_instance(tree, other) &&
-        collides(tree, claim, owners, other))
+        !failover::belongs_to_instance(tree, other) && collides(tree, claim, owners, other))
       return other;
   for (const auto& [object, other] : failover::former_claims(tree))
-    if (defined_as(tree, other) != resource && object == claim.object && collides(tree, claim, owners, other)) return other;
+    if (defined_as(tree, other) != resource && object == claim.object && collides(tree, claim, owners, other))
+      return other;
   return {};
 }
 

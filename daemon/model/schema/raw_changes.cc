@@ -9,8 +9,8 @@
 #include "model/schema/objects.h"
 #include "model/state/disks.h"
 #include "model/state/node_maintenance.h"
-#include "model/state/supervised.h"
 #include "model/state/parallel.h"
+#include "model/state/supervised.h"
 
 namespace holdfast::core {
 namespace {
@@ -21,8 +21,9 @@ bool is_one_of(std::string_view name, Names names) {
 
 bool is_cluster_state(std::string_view name) {
   using namespace cluster;
-  return is_one_of(name, {Id, FunctionalLevel, NextNode, Structure, GenerationFloor, InstanceUpdates, Shutdown, QuorumMoveTo,
-                          QuorumMoveResult, QuorumReplaceBy, QuorumReplaceProblem, QuorumDevice});
+  return is_one_of(name,
+                   {Id, FunctionalLevel, NextNode, Structure, GenerationFloor, InstanceUpdates, Shutdown,
+                    QuorumMoveTo, QuorumMoveResult, QuorumReplaceBy, QuorumReplaceProblem, QuorumDevice});
 }
 
 // The commands `backup create` and `cluster authority` write the node values that are not listed here.
@@ -105,6 +106,17 @@ bool is_resource_state(std::string_view name) {
                           Unproven, RestartRequest, RestartGeneration, RestartDone, PendingChanges, Chosen});
 }
 
+bool needs_command_for_instances(const Tree& before, const Tree& after, const tree::Change& change) {
+  if (!before.exists(change.key()) ||
+      !is_one_of(change.name(), {group::Parallel, group::PersistentState, group::Maintenance}))
+    return false;
+  const std::string owning_key = parent_path(change.key()) == "resources"
+                                     ? group_path(before.get(change.key(), resource::Group))
+                                     : change.key();
+  return parent_path(owning_key) == "groups" &&
+         (before.get(owning_key, group::Parallel) || after.get(owning_key, group::Parallel));
+}
+
 Status check_raw_change(const Tree& before, const Tree& after, const tree::Change& change) {
   const bool whole_key =
       change.kind() == tree::Change::CREATE_KEY || change.kind() == tree::Change::DELETE_KEY;
@@ -115,19 +127,17 @@ Status check_raw_change(const Tree& before, const Tree& after, const tree::Chang
                 fmt::format("Cannot change {}'{}': only the cluster writes its runtime state",
                             whole_key ? "" : change.name() + " of ", change.key()),
                 0, "Use the command for the object, such as 'holdfast group move' or 'holdfast node evict'");
-  if (const auto parts = split(change.key(), '/'); parts.size() >= 2) {
-    const bool of_group = parts[0] == "groups";
-    const std::string group = of_group ? parts[1] : after.get(resource_path(parts[1]), resource::Group);
-    if ((of_group || parts[0] == "resources") &&
-        (failover::is_instance(before, group) || (!of_group && failover::belongs_to_instance(before, parts[1]))))
-      return fail(ErrorCode::permission,
-                  fmt::format("Cannot change '{}': the key belongs to an instance of a parallel group", change.key()),
-                  0, "Change the parallel group or its resources. The instances follow");
-    if (of_group && before.exists(group_path(group)) && after.exists(group_path(group)) &&
-        failover::is_parallel(before, group) != failover::is_parallel(after, group))
-      return fail(ErrorCode::permission, fmt::format("Cannot change Parallel of '{}' directly", change.key()), 0,
-                  "Use 'holdfast group set'");
-  }
+  if (is_instance_key(before, change.key()) || is_instance_key(after, change.key()))
+    return fail(
+        ErrorCode::permission,
+        fmt::format("Cannot change '{}': the key belongs to an instance of a parallel group", change.key()),
+        0, "Change the parallel group or its resources. The instances follow");
+  if (needs_command_for_instances(before, after, change))
+    return fail(
+        ErrorCode::permission,
+        fmt::format("Cannot change {} of '{}' directly: the instances of a parallel group would not follow",
+                    change.name(), change.key()),
+        0, "Use the command for the object, such as 'holdfast group set' or 'holdfast group offline'");
   if (change.kind() == tree::Change::DELETE_KEY && parent_path(change.key()).find('/') == std::string::npos &&
       before.exists(change.key()) && after.exists(change.key()) && !is_application_key(change.key()))
     return fail(
@@ -193,6 +203,12 @@ bool is_runtime_state(std::string_view key, std::string_view name) {
   if (depth == 1) return root == "groups" ? is_group_state(name) : is_resource_state(name);
   const std::string_view below = key.substr(key.find('/', root.size() + 1) + 1);
   return is_one_of(below.substr(0, below.find('/')), {"History", "Left", "Checkpoints"});
+}
+
+bool is_instance_key(const Tree& tree, std::string_view key) {
+  const auto parts = split(key, '/');
+  return parts.size() >= 2 && ((parts[0] == "groups" && failover::is_instance(tree, parts[1])) ||
+                               (parts[0] == "resources" && failover::belongs_to_instance(tree, parts[1])));
 }
 
 Status protect_runtime_state(const Tree& before, const Tree& after, Transaction* transaction) {

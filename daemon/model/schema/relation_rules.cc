@@ -51,11 +51,13 @@ Status check_named_groups(const Tree& tree, const std::string& name, std::string
       return not_allowed(subject + ", which is an instance",
                          fmt::format("Name the parallel group '{}'", failover::definition_name(other)));
     if (property != group::Requires && failover::is_parallel(tree, other))
-      return not_allowed(subject + ", which is parallel",
-                         "Use Requires to run beside an instance, or PossibleOwners to keep the groups apart");
+      return not_allowed(
+          subject + ", which is parallel",
+          "Use Requires to run beside an instance, or PossibleOwners to keep the groups apart");
     if (failover::is_parallel(tree, name) && !failover::is_parallel(tree, other))
-      return not_allowed(subject + ", whose failover would restart the instances on all nodes",
-                         "Use Dependencies for the start order. A parallel group can require only parallel groups");
+      return not_allowed(
+          subject + ", whose failover would restart the instances on all nodes",
+          "Use Dependencies for the start order. A parallel group can require only parallel groups");
   }
   return {};
 }
@@ -71,24 +73,28 @@ bool needs_one_owner(const std::string& type) {
 
 Status check_parallel_group(const Tree& tree, const std::string& name) {
   const Tree::Key& key = tree.key(group_path(name));
-  for (const auto property : Names{group::SameNodeAs, group::ApartFrom, group::PreferApartFrom,
-                                   group::PreferredOwners, group::AntiAffinityClassNames, group::HealthProgram})
+  for (const auto property :
+       Names{group::SameNodeAs, group::ApartFrom, group::PreferApartFrom, group::PreferredOwners,
+             group::AntiAffinityClassNames, group::HealthProgram})
     if (!named_in(key, property).empty())
-      return not_allowed(fmt::format("group '{}' is parallel and never moves, so it cannot have {}", name, property),
-                         "Choose its nodes with the PossibleOwners of a resource");
+      return not_allowed(
+          fmt::format("group '{}' is parallel and never moves, so it cannot have {}", name, property),
+          "Choose its nodes with the PossibleOwners of a resource");
   auto names = tree.resources_of(name);
   for (const auto& resource : names) {
     const Tree::Key& values = tree.key(resource_path(resource));
     if (const std::string type = values.get(resource::Type); needs_one_owner(type))
-      return not_allowed(fmt::format("resource '{}' has type {}, which cannot run on several nodes, and group "
-                                     "'{}' is parallel",
-                                     resource, type, name),
-                         fmt::format("Put the resource into another group with Requires={}", shell_word(name)));
+      return not_allowed(
+          fmt::format("resource '{}' has type {}, which cannot run on several nodes, and group "
+                      "'{}' is parallel",
+                      resource, type, name),
+          fmt::format("Put the resource into another group with Requires={}", shell_word(name)));
     if (!values.get(resource::CheckpointFiles).empty())
-      return not_allowed(fmt::format("resource '{}' has CheckpointFiles, but its group '{}' is parallel and never "
-                                     "moves",
-                                     resource, name),
-                         "Remove CheckpointFiles");
+      return not_allowed(
+          fmt::format("resource '{}' has CheckpointFiles, but its group '{}' is parallel and never "
+                      "moves",
+                      resource, name),
+          "Remove CheckpointFiles");
   }
   names.push_back(name);
   for (const auto& object : names)
@@ -104,7 +110,8 @@ Status check_instance_names(const Tree& tree, const GroupNames& related) {
   for (const auto& name : related) {
     if (!failover::is_parallel(tree, name)) continue;
     definitions.insert(to_lower_ascii(group_path(name)));
-    for (const auto& resource : tree.resources_of(name)) definitions.insert(to_lower_ascii(resource_path(resource)));
+    for (const auto& resource : tree.resources_of(name))
+      definitions.insert(to_lower_ascii(resource_path(resource)));
   }
   for (const std::string root : {"groups", "resources"})
     for (const auto& name : tree.children(root)) {
@@ -127,16 +134,17 @@ Status check_followers(const Tree& tree, const GroupNames& related) {
     const std::string leader = failover::leader_of(tree, name);
     for (const auto& property : {group::ApartFrom, group::PreferApartFrom})
       if (!key.get(property).empty())
-        return not_allowed(fmt::format("group '{}' follows group '{}' (SameNodeAs), so it cannot have {}", name,
-                                       leader, property.name),
+        return not_allowed(fmt::format("group '{}' follows group '{}' (SameNodeAs), so it cannot have {}",
+                                       name, leader, property.name),
                            fmt::format("Set {} on group '{}'", property.name, leader));
     for (const auto& member : {leader, name})
       for (const auto& shared : tree.get(group_path(member), group::AntiAffinityClassNames))
         if (const auto& first = classes.try_emplace({leader, shared}, member).first->second; first != member)
-          return not_allowed(fmt::format("groups '{}' and '{}' run on the same node (SameNodeAs), but share the "
-                                         "anti-affinity class '{}'",
-                                         first, member, shared),
-                             "Remove SameNodeAs or the class");
+          return not_allowed(
+              fmt::format("groups '{}' and '{}' run on the same node (SameNodeAs), but share the "
+                          "anti-affinity class '{}'",
+                          first, member, shared),
+              "Remove SameNodeAs or the class");
   }
   return {};
 }
@@ -153,7 +161,8 @@ failover::DependencyGraph graph_of(const Tree& tree, const GroupNames& names, Na
 Status check_chains(const Tree& tree, const GroupNames& names, Names properties, const char* hint) {
   const auto graph = graph_of(tree, names, properties);
   if (const std::string cycle = graph.cycle(names); !cycle.empty())
-    return not_allowed(fmt::format("the relations ({}) would form a cycle: {}", join(properties), cycle), hint);
+    return not_allowed(fmt::format("the relations ({}) would form a cycle: {}", join(properties), cycle),
+                       hint);
   std::vector<size_t> depth(names.size());
   for (const size_t i : graph.providers_first) {
     for (const size_t provider : graph.providers[i]) depth[i] = std::max(depth[i], depth[provider] + 1);
@@ -168,14 +177,16 @@ Status check_chains(const Tree& tree, const GroupNames& names, Names properties,
 Status check_cycles(const Tree& tree) {
   const GroupNames names = tree.children("groups");
   RETURN_IF_ERROR(check_chains(tree, names, {group::Requires}, "Remove one of these relations"));
-  RETURN_IF_ERROR(check_chains(tree, names, {group::SameNodeAs, group::ApartFrom, group::PreferApartFrom},
-                               "Remove one of these relations. Set a relation only on the group that gives way"));
+  RETURN_IF_ERROR(
+      check_chains(tree, names, {group::SameNodeAs, group::ApartFrom, group::PreferApartFrom},
+                   "Remove one of these relations. Set a relation only on the group that gives way"));
   // Otherwise a group could displace a group without which it cannot run.
   RETURN_IF_ERROR(check_chains(tree, names, {group::Requires, group::ApartFrom},
                                "Set ApartFrom on the group that has Requires"));
   // A raw transaction of an earlier release could store a cycle of Dependencies.
   if (!graph_of(tree, names, {group::Dependencies}).cycle(names).empty()) return {};
-  if (const auto cycle = graph_of(tree, names, {group::Requires, group::Dependencies}).cycle(names); !cycle.empty())
+  if (const auto cycle = graph_of(tree, names, {group::Requires, group::Dependencies}).cycle(names);
+      !cycle.empty())
     return not_allowed(fmt::format("the relations (Requires, Dependencies) would form a cycle: {}", cycle),
                        "Remove one of these relations");
   return {};
@@ -207,7 +218,8 @@ Status check_relations(const Tree& tree) {
   if (related.empty()) return {};
   for (const auto& name : related) {
     if (failover::is_parallel(tree, name)) RETURN_IF_ERROR(check_parallel_group(tree, name));
-    for (const auto property : Names{group::Requires, group::SameNodeAs, group::ApartFrom, group::PreferApartFrom})
+    for (const auto property :
+         Names{group::Requires, group::SameNodeAs, group::ApartFrom, group::PreferApartFrom})
       RETURN_IF_ERROR(check_named_groups(tree, name, property));
   }
   RETURN_IF_ERROR(check_instance_names(tree, related));
@@ -230,17 +242,18 @@ std::vector<std::string> owner_conflicts(const Tree& tree) {
       conflicts.push_back(
           fmt::format("no possible owner of group '{}' can run the parallel groups that it requires", name));
     else if ((nodes & usable.of(name)).empty())
-      conflicts.push_back(fmt::format("group '{}' has no possible owner in common with the groups that it runs "
-                                      "with (SameNodeAs)",
-                                      name));
+      conflicts.push_back(
+          fmt::format("group '{}' has no possible owner in common with the groups that it runs "
+                      "with (SameNodeAs)",
+                      name));
     else
       nodes = nodes & usable.of(name);
   }
   for (const auto& name : related)
     for (const auto& other : tree.get(group_path(name), group::ApartFrom))
       if ((nodes_of(name) | nodes_of(other)).size() == 1)
-        conflicts.push_back(fmt::format("groups '{}' and '{}' must run apart, but have only one possible owner",
-                                        name, other));
+        conflicts.push_back(fmt::format(
+            "groups '{}' and '{}' must run apart, but have only one possible owner", name, other));
   return conflicts;
 }
 
@@ -251,7 +264,8 @@ Status check_changed_relations(const Tree& before, const Tree& after) {
   const auto earlier = owner_conflicts(before);
   const std::set<std::string> known(earlier.begin(), earlier.end());
   for (const auto& conflict : conflicts)
-    if (!known.contains(conflict)) return not_allowed(conflict, "Change PossibleOwners, or remove the relation");
+    if (!known.contains(conflict))
+      return not_allowed(conflict, "Change PossibleOwners, or remove the relation");
   return {};
 }
 

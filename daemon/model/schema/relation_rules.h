@@ -9,8 +9,8 @@
 
 namespace holdfast::core {
 
-// Fails with invalid_argument or not_found for an unknown group, a cycle, a contradiction, or a setting that a
-// parallel group cannot have. The message is a cause without a subject.
+// Fails with invalid_argument or not_found for an unknown group, a cycle, a contradiction, or a setting that
+// a parallel group cannot have. The message is a cause without a subject.
 Status check_relations(const Tree& tree);
 
 // Describes each relation that the possible owners make impossible. An eviction can cause such a conflict, so

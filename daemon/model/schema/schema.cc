@@ -9,10 +9,10 @@
 #include "model/properties/timing.h"
 #include "model/schema/objects.h"
 #include "model/schema/raw_changes.h"
+#include "model/schema/relation_rules.h"
 #include "model/state/dependency_graph.h"
 #include "model/state/disks.h"
 #include "model/state/facts.h"
-#include "model/schema/relation_rules.h"
 
 namespace holdfast::core {
 namespace {

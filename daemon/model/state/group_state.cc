@@ -7,8 +7,8 @@
 #include "model/properties/fields.h"
 #include "model/state/facts.h"
 #include "model/state/node_maintenance.h"
-#include "model/state/supervised.h"
 #include "model/state/parallel.h"
+#include "model/state/supervised.h"
 
 namespace holdfast::core {
 namespace {

@@ -1,7 +1,7 @@
-// A parallel group is a definition that never runs itself. For each possible owner, the scheduler keeps a copy
-// named GROUP@NODE, whose resources are named RESOURCE@NODE. Such an instance is an ordinary group that never
-// changes its owner. An instance is Retired when its node is no longer a possible owner, and is deleted after
-// it has stopped.
+// A parallel group is a definition that never runs itself. For each possible owner, the scheduler keeps a
+// copy named GROUP@NODE, whose resources are named RESOURCE@NODE. Such an instance is an ordinary group that
+// never changes its owner. An instance is Retired when its node is no longer a possible owner, and is deleted
+// after it has stopped.
 #pragma once
 
 #include <string>
@@ -21,7 +21,8 @@ bool belongs_to_instance(const Tree& tree, std::string_view resource);
 std::string instance_name(const Tree& tree, std::string_view name, NodeId node);
 // The reverse of instance_name().
 std::string definition_name(std::string_view instance);
-// Returns the instance on `node` if the group is parallel, and otherwise the group. The instance may not exist.
+// Returns the instance on `node` if the group is parallel, and otherwise the group. The instance may not
+// exist.
 std::string group_on(const Tree& tree, const std::string& group, NodeId node);
 
 // The nodes that have an instance of the group, including nodes that are down.

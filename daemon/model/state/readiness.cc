@@ -8,8 +8,8 @@
 #include "model/state/facts.h"
 #include "model/state/group_state.h"
 #include "model/state/nodes.h"
-#include "model/state/parameters.h"
 #include "model/state/parallel.h"
+#include "model/state/parameters.h"
 
 namespace holdfast::core {
 namespace {

@@ -22,7 +22,8 @@ bool is_relation_property(std::string_view name) {
 bool has_relations(const Tree::Key& group) {
   return std::ranges::any_of(relation_properties, [&](std::string_view name) {
     const Value* value = group.find(name);
-    return value != nullptr && (value->number() != 0 || !value->text().empty() || value->list().items_size() != 0);
+    return value != nullptr &&
+           (value->number() != 0 || !value->text().empty() || value->list().items_size() != 0);
   });
 }
 

@@ -26,7 +26,7 @@ struct GroupLinks {
   Groups followers;
   Groups apart_from, displaces;  // ApartFrom, and its reverse
   Groups avoids, avoided_by;     // PreferApartFrom, and its reverse
-  std::string definition;  // of an instance
+  std::string definition;        // of an instance
   Groups instances;
   size_t depth = 0;  // A group is placed after all groups that its placement depends on, which are less deep.
 };

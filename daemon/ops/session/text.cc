@@ -135,7 +135,10 @@ void print_nodes(std::ostream& out, const api::Status& s, const std::string& ind
 void print_groups(std::ostream& out, const api::Status& s, const std::string& indent) {
   Table table({"GROUP", "STATE", "OWNER", "FAILOVER", "REASON"});
   for (const auto& g : s.groups())
-    table.row({g.name(), g.state_text(), g.parallel() ? "(parallel)" : g.owner().empty() ? "-" : g.owner(),
+    table.row({g.name(), g.state_text(),
+               g.parallel()        ? "(parallel)"
+               : g.owner().empty() ? "-"
+                                   : g.owner(),
                g.failover_ms() == 0 ? "-" : failover_time(g), group_remark(g)});
   table.print(out, indent);
 }

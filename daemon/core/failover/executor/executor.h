@@ -22,11 +22,11 @@
 #include "core/failover/placement/dirty_groups.h"
 #include "core/failover/placement/failover_host.h"
 #include "core/failover/placement/policy.h"
+#include "core/failover/placement/relation_state.h"
 #include "model/schema/claims.h"
 #include "model/state/dependency_graph.h"
 #include "model/state/facts.h"
 #include "model/state/supervised.h"
-#include "core/failover/placement/relation_state.h"
 
 namespace holdfast::core {
 
@@ -145,7 +145,7 @@ class Executor {
     bool awaits_required = false;    // Stopped resources must not start yet (R8).
     bool awaits_dependents = false;  // Online resources must not stop yet (R8).
     bool is_active = false;          // The wanted state of ActiveGeneration.
-    Fitness permission;  // of a stopped group to start on this node
+    Fitness permission;              // of a stopped group to start on this node
   };
 
   void evaluate_group(const failover::GroupFacts& group, const std::vector<std::string>& names, Instant now);

@@ -11,7 +11,8 @@ namespace holdfast::core {
 using failover::GroupFacts;
 using failover::ResourceFacts;
 
-Executor::GroupRun Executor::read_run(const GroupFacts& group, const std::vector<std::string>& names, Instant now) {
+Executor::GroupRun Executor::read_run(const GroupFacts& group, const std::vector<std::string>& names,
+                                      Instant now) {
   GroupRun run;
   run.group = group;
   run.resources.reserve(names.size());

@@ -42,7 +42,8 @@ void Executor::apply_relations(GroupRun& run, Instant now) {
   // node sees that decision before it starts anything.
   const bool runs = runs_here(group.name);
   const bool starts = (run.may_run && failover::should_run(host_.database(), group.name)) || run.may_repair;
-  const bool restarts = std::ranges::any_of(run.locals, [](const Local* local) { return local->started_here; });
+  const bool restarts =
+      std::ranges::any_of(run.locals, [](const Local* local) { return local->started_here; });
   run.is_active = runs || (starts && (may_start || restarts));
   // A pending proposal may be about to remove the value.
   if (host_.database().get(path, group::ActiveGeneration) != group.generation ||

@@ -31,7 +31,8 @@ std::vector<const CandidateNode*> walk(const PlacementQuestion& q) {
 std::string penalty_text(const CandidateNode& node) {
   if (!node.out_of_reach.empty()) return fmt::format("is not ready for resource '{}'", node.out_of_reach);
   if (node.connectivity != 0) return fmt::format("has poor connectivity ({})", node.connectivity_text);
-  if (!node.stops_group.empty()) return fmt::format("would keep group '{}' from running there", node.stops_group);
+  if (!node.stops_group.empty())
+    return fmt::format("would keep group '{}' from running there", node.stops_group);
   if (node.quarantined) return "is quarantined after repeated failures";
   if (!node.avoided_group.empty()) return fmt::format("has group '{}' (PreferApartFrom)", node.avoided_group);
   if (node.neighbour) return "runs a group of the same anti-affinity class";

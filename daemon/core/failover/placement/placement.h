@@ -34,10 +34,10 @@ enum class Unfit : uint8_t {
   no_instance,    // The required instance `detail` will not come online.
   failed_before,  // The move is optional, and the group has failed on the node.
   unsuitable,     // The move is optional, and the node has a penalty or has only just returned.
-  not_possible,  // PossibleOwners of the resource `detail`
-  vetoed,        // `detail` has the resource and its reason.
-  excluded,      // The node is the current owner.
-  no_better,     // The node has not confirmed a better connectivity than the owner's.
+  not_possible,   // PossibleOwners of the resource `detail`
+  vetoed,         // `detail` has the resource and its reason.
+  excluded,       // The node is the current owner.
+  no_better,      // The node has not confirmed a better connectivity than the owner's.
 };
 
 struct Fitness {
@@ -65,10 +65,10 @@ struct CandidateNode {
   std::string stops_group;       // A follower that cannot run there, or a group that would be displaced.
   std::string avoided_group;     // A group on the node that is related through PreferApartFrom.
   std::string awaited_instance;  // A required instance that is not online yet.
-  bool quarantined = false;     // The node has crashed too often.
-  bool neighbour = false;       // The node runs a group of the same anti-affinity class.
-  uint32_t score = score_best;  // The lowest score from any resource of the group.
-  std::string score_text;       // "resource 'pg': replica is 3 min behind"
+  bool quarantined = false;      // The node has crashed too often.
+  bool neighbour = false;        // The node runs a group of the same anti-affinity class.
+  uint32_t score = score_best;   // The lowest score from any resource of the group.
+  std::string score_text;        // "resource 'pg': replica is 3 min behind"
 
   // Each penalty outweighs all lighter penalties together. Returns 0 without any.
   int penalties() const;

@@ -15,8 +15,9 @@ NodeId PlacementSnapshot::node_of(const std::string& group) const {
 }
 
 std::string PlacementSnapshot::first_on(const std::vector<std::string>& groups, NodeId node) const {
-  const auto found = std::ranges::find_if(
-      groups, [&](const auto& group) { return node_of(group) == node && failover::should_run(tree_, group); });
+  const auto found = std::ranges::find_if(groups, [&](const auto& group) {
+    return node_of(group) == node && failover::should_run(tree_, group);
+  });
   return found == groups.end() ? "" : *found;
 }
 
@@ -33,7 +34,8 @@ const std::string& PlacementSnapshot::missing_instance(const std::string& group,
   for (const auto& other : tree_.get(group_path(group), group::Requires)) {
     if (!failover::is_parallel(tree_, other)) continue;
     const std::string instance = failover::instance_name(tree_, other, node);
-    const bool usable = failover::should_run(tree_, instance) && !tree_.get(group_path(instance), group::Retired) &&
+    const bool usable = failover::should_run(tree_, instance) &&
+                        !tree_.get(group_path(instance), group::Retired) &&
                         derive_group_state(tree_, instance, members_) != GroupState::failed;
     known->second = usable ? missing_instance(other, node) : instance;
     if (!known->second.empty()) break;
@@ -44,7 +46,8 @@ const std::string& PlacementSnapshot::missing_instance(const std::string& group,
 // Applies all relations except SameNodeAs.
 Fitness PlacementSnapshot::fitness_beside_others(const std::string& group, NodeId node) const {
   const failover::GroupLinks& links = relations_.of(group);
-  if (const std::string other = first_on(links.apart_from, node); !other.empty()) return {Unfit::apart, other};
+  if (const std::string other = first_on(links.apart_from, node); !other.empty())
+    return {Unfit::apart, other};
   for (const auto& other : links.displaces)
     if (tree_.get(group_path(other), group::Owner) == node.value &&
         failover::cannot_be_stopped(tree_, other, members_) && !runs_on(group, node))
@@ -88,7 +91,8 @@ void PlacementSnapshot::add_penalties_of(const std::string& group, CandidateNode
   for (const auto& other : tree_.get(group_path(group), group::Requires)) {
     if (!failover::is_parallel(tree_, other)) continue;
     const auto instance = failover::read_group(tree_, failover::instance_name(tree_, other, node->id));
-    if (!failover::runs_as_wanted(tree_, instance, members_, wall_ms_)) node->awaited_instance = instance.name;
+    if (!failover::runs_as_wanted(tree_, instance, members_, wall_ms_))
+      node->awaited_instance = instance.name;
   }
 }
 

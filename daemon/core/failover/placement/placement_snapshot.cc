@@ -32,7 +32,8 @@ PlacementSnapshot::PlacementSnapshot(const Tree& tree, NodeSet members, uint64_t
     const NodeId moving{key.get(group::MoveTo)}, owner{key.get(group::Owner)};
     group.at = moving.is_none() ? owner : moving;
     if (!members.contains(group.at)) group.at = {};
-    group.counts = key.number(group::PersistentState) != 0 && !key.get(group::Failed) && key.find(group::InstanceOf) == nullptr;
+    group.counts = key.number(group::PersistentState) != 0 && !key.get(group::Failed) &&
+                   key.find(group::InstanceOf) == nullptr;
     group.classes = key.get(group::AntiAffinityClassNames);
     count(groups_.emplace_hint(groups_.end(), name, std::move(group))->second, 1);
   });

@@ -9,10 +9,10 @@
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
 #include "model/state/nodes.h"
+#include "model/state/parallel.h"
 #include "model/state/supervised.h"
 #include "model/time/local_time.h"
 #include "model/time/wall_time.h"
-#include "model/state/parallel.h"
 
 namespace holdfast::core::failover {
 namespace {

@@ -57,7 +57,8 @@ bool RelationState::serves(const GroupFacts& group) const {
   for (const auto& name : wanted_resources(tree_, group)) {
     const Tree::Key& key = tree_.key(resource_path(name));
     const ResourceState state = resource_state(tree_, name, members_);
-    const bool restarts = key.get(resource::StateGeneration) == group.generation && key.get(resource::Restarts) != 0;
+    const bool restarts =
+        key.get(resource::StateGeneration) == group.generation && key.get(resource::Restarts) != 0;
     if (state == ResourceState::online || key.get(resource::Maintenance))
       any_online = true;
     else if ((state == ResourceState::failed || state == ResourceState::offline_pending || restarts) &&
@@ -150,7 +151,8 @@ std::vector<GroupFacts> RelationState::stoppable_dependents(const GroupFacts& gr
   std::vector<GroupFacts> found;
   for (const auto& name : links.dependents) {
     GroupFacts other = read_group(tree_, name);
-    if (!members_.contains(other.owner) || (!links.definition.empty() && other.owner != group.owner)) continue;
+    if (!members_.contains(other.owner) || (!links.definition.empty() && other.owner != group.owner))
+      continue;
     // A stopping node also stops the groups that are in maintenance.
     const bool node_stops = tree_.get(node_path(other.owner), node::Stopping);
     if (!other.stuck() && (node_stops || !(other.maintenance || cannot_be_stopped(tree_, name, members_))))

@@ -108,7 +108,8 @@ void GroupScheduler::evaluate_failback(const GroupFacts& group, const Resources&
   for (const auto& name : tree.get(path, group::PreferredOwners)) {
     const NodeId to = node_named(tree, name);
     if (!returned.contains(to) || !placement_snapshot().fitness(to, resources).ok() ||
-        !placement_snapshot().relation_fitness(group.name, to).ok()) continue;
+        !placement_snapshot().relation_fitness(group.name, to).ok())
+      continue;
     // Waiting for the best node saves a second move.
     if (!may_fail_back(group.name, to, resources, now)) return;
     failover::set_failback_nodes(tree, group.name, returned, to, &edit);

@@ -13,8 +13,8 @@
 #include "model/state/group_state.h"
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
-#include "model/time/wall_time.h"
 #include "model/state/parallel.h"
+#include "model/time/wall_time.h"
 
 namespace holdfast::core {
 
@@ -81,7 +81,8 @@ size_t GroupScheduler::evaluate(Instant now) {
   std::stable_sort(groups.begin(), groups.end(),
                    [](const auto& a, const auto& b) { return a.first > b.first; });
   if (!relations().empty())
-    std::ranges::stable_sort(groups, {}, [&](const auto& entry) { return relations().of(entry.second).depth; });
+    std::ranges::stable_sort(groups, {},
+                             [&](const auto& entry) { return relations().of(entry.second).depth; });
   for (const auto& [priority, group] : groups)
     evaluate_group(group, failover::resources_in(index, group), now);
   placement_snapshot_.reset();
@@ -212,8 +213,9 @@ void GroupScheduler::add_move(Edit& edit, const GroupFacts& group, NodeId to, co
 void GroupScheduler::start_move(const GroupFacts& group, NodeId to, const std::string& reason, Edit edit) {
   planned_[group.name] = to;
   add_move(edit, group, to, reason);
-  propose(group.name, std::move(edit),
-          fmt::format("move group '{}' to node '{}': {}", group.name, node_name(host_.database(), to), reason));
+  propose(
+      group.name, std::move(edit),
+      fmt::format("move group '{}' to node '{}': {}", group.name, node_name(host_.database(), to), reason));
 }
 
 void GroupScheduler::evaluate_group(const std::string& name, const Resources& resources, Instant now) {
@@ -224,10 +226,12 @@ void GroupScheduler::evaluate_group(const std::string& name, const Resources& re
   if (!group.failed) lacked_.erase(name);
   forget_connectivity_attempt(name, now);
   const failover::GroupLinks& links = relations().of(name);
-  if (relations().contains(name) && failover::is_parallel(tree, name)) return update_instances(group, resources);
+  if (relations().contains(name) && failover::is_parallel(tree, name))
+    return update_instances(group, resources);
   if (!group.exists || group.maintenance) return;
   // An instance waits for its own node.
-  if (!links.definition.empty() && (retires_instance(group, resources) || !host_.members().contains(group.owner)))
+  if (!links.definition.empty() &&
+      (retires_instance(group, resources) || !host_.members().contains(group.owner)))
     return;
   const bool wanted = failover::wanted_online(tree, group, resources);
   // Without DrainOnShutdown, a stopping node only stops its groups. Other nodes take them after it has left.
@@ -236,7 +240,8 @@ void GroupScheduler::evaluate_group(const std::string& name, const Resources& re
       (tree.get(node_path(group.owner), node::Stopping) && tree.get("cluster", cluster::DrainOnShutdown));
 
   if (group.owner.is_none()) {
-    if ((!wanted || resources.empty()) && group.move_to.is_none() && links.followers.empty()) return;  // at rest
+    if ((!wanted || resources.empty()) && group.move_to.is_none() && links.followers.empty())
+      return;  // at rest
     evaluate_without_owner(group, resources, now);
   } else if (!host_.members().contains(group.owner)) {
     if (!in_maintenance(tree, group.owner) || mutant(Mutant::maintenance_ignored))
@@ -435,8 +440,8 @@ void GroupScheduler::evaluate_failover_request(const GroupFacts& group, const Re
     record_failure(edit, leader.owner == group.owner ? leader : group);
     if (moves_leader)
       add_move(edit, leader, placement.chosen,
-               fmt::format("group '{}' runs with this group (SameNodeAs), and has failed on '{}'; {}", group.name,
-                           node_name(tree, group.owner), placement.text()));
+               fmt::format("group '{}' runs with this group (SameNodeAs), and has failed on '{}'; {}",
+                           group.name, node_name(tree, group.owner), placement.text()));
     start_move(group, placement.chosen,
                fmt::format("{} on '{}'; {}", cause, node_name(tree, group.owner), placement.text()),
                std::move(edit));

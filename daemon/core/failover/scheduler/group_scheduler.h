@@ -109,7 +109,7 @@ class GroupScheduler {
   std::map<std::string, NodeId> planned_;                // Uncommitted decisions, which placement counts.
   std::optional<PlacementSnapshot> placement_snapshot_;  // Created on demand, for one evaluation.
   std::string question_;                                 // The last question of choose().
-  Transaction instance_updates_, instance_deletions_;  // Collected during one evaluation.
+  Transaction instance_updates_, instance_deletions_;    // Collected during one evaluation.
   std::map<NodeId, Instant> member_since_;               // As observed by this node.
   struct Departure {
     uint64_t life = 0;  // The `Joins` value that ended, or 0 if not read yet.

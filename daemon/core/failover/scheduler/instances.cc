@@ -49,7 +49,8 @@ class InstanceCopy {
   void update(const std::string& path, std::string_view name, const Value* wanted) {
     const Value* present = tree_.find_value(path, name);
     if (wanted == nullptr && present != nullptr) edit_.unset(path, name);
-    if (wanted != nullptr && (present == nullptr || !same_value(*present, *wanted))) edit_.set(path, name, *wanted);
+    if (wanted != nullptr && (present == nullptr || !same_value(*present, *wanted)))
+      edit_.set(path, name, *wanted);
   }
 
   void copy_properties(Scope scope, const NamedValues& values, const std::string& path) {
@@ -71,7 +72,8 @@ class InstanceCopy {
     std::vector<std::string> needs;
     for (const auto& need : source.get(resource::Dependencies)) {
       needs.emplace_back();
-      for (const auto& provider : failover::alternatives(need)) append_item(needs.back(), "|", local(provider));
+      for (const auto& provider : failover::alternatives(need))
+        append_item(needs.back(), "|", local(provider));
     }
     NamedValues values = source.values;
     values[std::string(resource::Group.name)] = text_value(instance);
@@ -158,7 +160,8 @@ bool GroupScheduler::retires_instance(const failover::GroupFacts& instance, cons
 }
 
 // The group stays dirty until it needs no more changes, so a change that does not fit now follows later.
-void GroupScheduler::collect_instance_changes(Transaction* batch, const std::string& group, const Edit& edit) {
+void GroupScheduler::collect_instance_changes(Transaction* batch, const std::string& group,
+                                              const Edit& edit) {
   dirty_groups_.add(group);
   if (batch->changes().empty() || (batch->changes_size() + edit.done().changes_size() <= batch_changes_max &&
                                    batch->ByteSizeLong() + edit.done().ByteSizeLong() <= batch_bytes_max))

@@ -59,7 +59,8 @@ bool GroupScheduler::can_move_with_followers(const GroupFacts& leader) const {
 }
 
 // Only a node that is ready for all followers is worth the outage of the leader.
-bool GroupScheduler::makes_room_for_follower(const GroupFacts& group, const Resources& resources, Instant now) {
+bool GroupScheduler::makes_room_for_follower(const GroupFacts& group, const Resources& resources,
+                                             Instant now) {
   const Tree& tree = host_.database();
   const std::string follower = placement_snapshot().stranded_follower(group.name, group.owner);
   if (follower.empty() || group.failed) return false;
@@ -103,11 +104,12 @@ bool GroupScheduler::separates(const GroupFacts& group, const Resources& resourc
 // Places a group that could also stay. Without a suitable node, the group is evaluated again later.
 Placement GroupScheduler::choose_among(const GroupFacts& group, const Resources& resources, Instant now,
                                        const std::function<bool(const CandidateNode&)>& is_suitable) {
-  const NodeSet failed_on = mutant(Mutant::separates_to_failed_node)
-                                ? NodeSet()
-                                : failover::recent_failures(host_.database(), group.name, host_.wall_time_ms());
-  PlacementQuestion question =
-      placement_snapshot().question(group.name, resources, PlacementCause::relation, NodeSet::of(group.owner));
+  const NodeSet failed_on =
+      mutant(Mutant::separates_to_failed_node)
+          ? NodeSet()
+          : failover::recent_failures(host_.database(), group.name, host_.wall_time_ms());
+  PlacementQuestion question = placement_snapshot().question(group.name, resources, PlacementCause::relation,
+                                                             NodeSet::of(group.owner));
   for (auto& node : question.nodes) {
     if (!node.fitness.ok()) continue;
     wake(now + failback_recheck_after);
@@ -127,8 +129,8 @@ Placement GroupScheduler::choose_among(const GroupFacts& group, const Resources&
 // Called when the group leaves its owner after a failure.
 void GroupScheduler::record_failure(Edit& edit, const GroupFacts& group) const {
   if (!relations().contains(group.name)) return;
-  const NodeSet nodes =
-      failover::recent_failures(host_.database(), group.name, host_.wall_time_ms()) | NodeSet::of(group.owner);
+  const NodeSet nodes = failover::recent_failures(host_.database(), group.name, host_.wall_time_ms()) |
+                        NodeSet::of(group.owner);
   edit.set(group_path(group.name), group::FailedOn, nodes.bits())
       .set(group_path(group.name), group::FailedOnSince, host_.wall_time_ms());
 }

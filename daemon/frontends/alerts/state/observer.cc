@@ -119,7 +119,8 @@ void Observer::track_losses(const api::Status& status, const Problems& problems,
       // Like `holdfast postmortem`, count from the last heartbeat. In node maintenance the groups outlive it.
       loss.since = in_maintenance ? now : now - Duration::milliseconds(node.heartbeat_age_ms());
       for (const auto& group : before_->groups())
-        if (group.owner() == node.name() && group.state_text() != "Offline" && group.instance_of().empty()) loss.groups.insert(group.name());
+        if (group.owner() == node.name() && group.state_text() != "Offline" && group.instance_of().empty())
+          loss.groups.insert(group.name());
     }
     const auto loss = losses_.find(node.name());
     if (loss == losses_.end() || loss->second.report) continue;

@@ -105,6 +105,7 @@ Json json_of(const std::vector<core::ChangeNotice>& changes) {
 struct Compared {
   client::Client client;
   std::vector<core::ChangeNotice> changes;
+  core::Tree present, wanted;
 };
 Result<Compared> compare(Context& c, const DatabaseOptions& o, int* exit_code) {
   *exit_code = exit_failed;
@@ -120,7 +121,8 @@ Result<Compared> compare(Context& c, const DatabaseOptions& o, int* exit_code) {
     if (wanted.covers(key.path())) *covered.add_keys() = std::move(key);
   core::Tree present;
   RETURN_IF_ERROR(present.load(covered));
-  return Compared{std::move(*client), changes_to(present, wanted.tree, o.exact)};
+  auto changes = changes_to(present, wanted.tree, o.exact);
+  return Compared{std::move(*client), std::move(changes), std::move(present), wanted.tree};
 }
 
 // Also tells a dry run that holdfastd would refuse the update.
@@ -374,7 +376,10 @@ int database_import(Context& c, const DatabaseOptions& o) {
     const bool report = (n.key == "cluster" || n.key.starts_with("nodes/")) &&
                         (n.name.find("Authority") != std::string::npos || n.name == core::node::BackupTime ||
                          n.name == core::node::BackupProblem);
-    if (!report && !core::is_runtime_state(n.key, n.name) && !skipped_keys.contains(n.key)) return false;
+    const bool copied =
+        core::is_instance_key(compared->present, n.key) || core::is_instance_key(compared->wanted, n.key);
+    if (!report && !copied && !core::is_runtime_state(n.key, n.name) && !skipped_keys.contains(n.key))
+      return false;
     if (n.name.empty()) skipped_keys.insert(n.key);
     return true;
   });
