@@ -169,6 +169,9 @@ class RelationsHistory {
 
   void set_up() {
     for (int id = 1; id <= world_.nodes(); ++id) model_.up.insert(id);
+    await([&] { return missing_member(); });
+    run(Duration::milliseconds(500));  // The upgrade needs the versions from the heartbeats.
+    command("CLUSTER_UPGRADE - -");
     command(
         fmt::format("CLUSTER_SET - - HeartbeatIntervalMs=300 LeaseMarginMs=300 QuarantineThreshold=0 "
                     "DrainOnShutdown={:d}",
