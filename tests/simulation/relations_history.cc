@@ -26,7 +26,7 @@ class RelationsHistory {
     set_up();
     world_.on_activity = [this] { model_.observe(); };
     start_all_groups();
-    for (int step = 0; step < 6 && is_sound(); ++step) {
+    for (int step = 0; step < 10 && is_sound(); ++step) {
       model_.begin_phase();
       for (int events = random_.chance(70) ? 1 : 2 + below(2); events > 0 && is_sound(); --events) {
         random_event();
@@ -146,7 +146,7 @@ class RelationsHistory {
   }
 
   // The cluster refuses the cycles and contradictions among these attempts.
-  void add_random_relation() {
+  bool add_random_relation() {
     Group& group = model_.groups[random_.below(model_.groups.size())];
     const int other = below(model_.groups.size());
     const std::string name = model_.groups[static_cast<size_t>(other)].name;
@@ -154,17 +154,19 @@ class RelationsHistory {
       return try_command(fmt::format("GROUP_SET {} - {}={}", group.name, property, value));
     };
     const int dice = below(100);
-    if (dice < 45) {
-      std::string list = name;
-      for (const size_t required : group.required) list += "," + model_.groups[required].name;
-      if (set("Requires", list)) group.required.push_back(static_cast<size_t>(other));
-    } else if (dice < 62) {
-      if (set("SameNodeAs", name)) group.leader = other;
-    } else if (dice < 78) {
-      if (set("ApartFrom", name)) group.apart_from = other;
-    } else if (set("PreferApartFrom", name)) {
-      group.avoids = other;
+    if (dice >= 45) {
+      const auto [property, member] = dice < 62   ? std::pair("SameNodeAs", &Group::leader)
+                                      : dice < 78 ? std::pair("ApartFrom", &Group::apart_from)
+                                                  : std::pair("PreferApartFrom", &Group::avoids);
+      if (!set(property, name)) return false;
+      group.*member = other;
+      return true;
     }
+    std::string list = name;
+    for (const size_t required : group.required) list += "," + model_.groups[required].name;
+    if (!set("Requires", list)) return false;
+    group.required.push_back(static_cast<size_t>(other));
+    return true;
   }
 
   void set_up() {
@@ -178,7 +180,8 @@ class RelationsHistory {
                     random_.chance(85)));
     model_.groups.resize(3 + static_cast<size_t>(below(3)));
     for (size_t i = 0; i < model_.groups.size(); ++i) create_group(i);
-    for (int i = 4 + below(6); i > 0; --i) add_random_relation();
+    for (int wanted = 2 + below(5), attempts = 40; wanted > 0 && attempts > 0; --attempts)
+      if (add_random_relation()) --wanted;
     model_.has_slow_operations = random_.chance(30);
     if (model_.has_slow_operations) (void)world_.act("resources 0 60 0 0");
   }
@@ -265,8 +268,8 @@ class RelationsHistory {
     } else if (dice < 40) {
       restart_cluster();
     } else if (dice < 58) {
-      if (try_command(fmt::format("GROUP_MOVE {} n{}", group.name, id)))
-        model_.phase.moved = static_cast<int>(index);
+      model_.phase.moved = static_cast<int>(index);
+      try_command(fmt::format("GROUP_MOVE {} n{}", group.name, id));
     } else if (dice < 74) {
       if (group.parallel && (!group.possible.contains(id) || model_.phase.events > 1)) return;
       fault_of(group.parallel ? id : 0);
