@@ -177,7 +177,7 @@ class RelationsHistory {
     command(
         fmt::format("CLUSTER_SET - - HeartbeatIntervalMs=300 LeaseMarginMs=300 QuarantineThreshold=0 "
                     "DrainOnShutdown={:d}",
-                    random_.chance(85)));
+                    drains_));
     model_.groups.resize(3 + static_cast<size_t>(below(3)));
     for (size_t i = 0; i < model_.groups.size(); ++i) create_group(i);
     for (int wanted = 2 + below(5), attempts = 40; wanted > 0 && attempts > 0; --attempts)
@@ -217,6 +217,7 @@ class RelationsHistory {
       try_command(fmt::format("NODE_RESUME n{} -", id));
     } else if (dice < 60) {
       model_.up.erase(id);
+      if (!drains_) fault_of(id);  // Its groups then fail over.
       act("shutdown", id);
       await_exit(id);
     } else if (dice < 85) {
@@ -240,10 +241,12 @@ class RelationsHistory {
   }
 
   void change_owners(Group& group) {
-    const std::set<int> nodes = random_owners();
-    if (group.parallel && !model_.phase.has_fault &&
-        try_command(fmt::format("RESOURCE_SET {}-base - PossibleOwners={}", group.name, names(nodes))))
-      group.possible = nodes;
+    if (!group.parallel || model_.phase.has_fault) return;
+    const std::set<int> before = group.possible, nodes = random_owners();
+    group.possible.insert(nodes.begin(), nodes.end());  // An instance can start before the answer arrives.
+    const bool done =
+        try_command(fmt::format("RESOURCE_SET {}-base - PossibleOwners={}", group.name, names(nodes)));
+    group.possible = done ? nodes : before;
   }
 
   void end_maintenance() {
@@ -284,6 +287,7 @@ class RelationsHistory {
     } else if (dice < 97) {
       change_owners(group);
     } else {
+      model_.phase.has_maintenance = true;
       in_maintenance_.push_back(group.name);
       try_command(fmt::format("CLUSTER_MAINTENANCE group:{} -", group.name));
     }
@@ -314,6 +318,7 @@ class RelationsHistory {
   relations::Model model_{world_};
   std::optional<api::Response> answer_;
   std::vector<std::string> in_maintenance_;
+  const bool drains_ = random_.chance(85);
   bool fails_back_ = false;
 };
 

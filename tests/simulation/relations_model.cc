@@ -103,7 +103,7 @@ void Model::check_start(size_t group, int node) {
     Instant last;
     for (int id = 1; id <= world_.nodes(); ++id)
       if (id == node || !groups[other].parallel) last = std::max(last, seen_[{other, id}].complete_until);
-    if (!runs_for(other, node) && (is_calm() || now > last + news_delay_max))
+    if (!runs_for(other, node) && (is_calm() || (now > last + news_delay_max && !phase.has_maintenance)))
       fail(group, node, "starts before the required " + groups[other].name);
   }
   if (const int there = own.leader < 0 ? 0 : node_running(root(group), 1);

@@ -36,6 +36,7 @@ class Model {
     int faulty_node = 0;  // Set if the only event is a fault of this node or of an instance on it.
     int moved = -1;       // Set if the only event is the move of this group.
     bool may_return = false;
+    bool has_maintenance = false;  // Dependents then ignore the failures of a required group.
   } phase;
   void begin_phase();
 

@@ -139,9 +139,9 @@ bool RelationState::stops_unplanned(const GroupFacts& group) const {
   if (mutant(Mutant::failover_waits_for_dependents)) return false;
   if (group.failed || group.failover_wanted() || (group.moving() && moves_after_failure(tree_, group)))
     return true;
-  // The failover of another group waits for this stop.
+  // The failover of another group waits for this stop. `group online` removes the Reason, and is planned.
   return std::ranges::any_of(relations_.of(group.name).apart_from, [&](const std::string& other) {
-    return occupies(other, group.owner) &&
+    return occupies(other, group.owner) && tree_.find_value(group_path(other), group::Reason) != nullptr &&
            moves_after_failure(tree_, read_group(tree_, relations_.placed_with(other)));
   });
 }
