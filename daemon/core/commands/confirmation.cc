@@ -4,8 +4,8 @@
 
 #include "base/mutant.h"
 #include "model/properties/fields.h"
+#include "model/relations/parallel.h"
 #include "model/schema/objects.h"
-#include "model/state/parallel.h"
 
 namespace holdfast::core {
 namespace {

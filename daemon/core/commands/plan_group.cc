@@ -4,7 +4,7 @@
 #include "core/commands/planner.h"
 #include "core/failover/placement/policy.h"
 #include "model/properties/fields.h"
-#include "model/state/parallel.h"
+#include "model/relations/parallel.h"
 
 namespace holdfast::core {
 

@@ -5,9 +5,9 @@
 #include "base/text/shell_word.h"
 #include "core/commands/planner.h"
 #include "model/properties/fields.h"
+#include "model/relations/parallel.h"
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
-#include "model/state/parallel.h"
 
 namespace holdfast::core {
 namespace {

@@ -3,8 +3,8 @@
 #include "core/commands/planner.h"
 #include "core/failover/placement/relation_state.h"
 #include "model/properties/fields.h"
+#include "model/relations/parallel.h"
 #include "model/schema/relation_rules.h"
-#include "model/state/parallel.h"
 
 namespace holdfast::core {
 namespace {

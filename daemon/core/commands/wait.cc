@@ -4,11 +4,11 @@
 #include "core/failover/placement/relation_state.h"
 #include "model/properties/fields.h"
 #include "model/properties/property.h"
+#include "model/relations/parallel.h"
 #include "model/schema/objects.h"
 #include "model/state/disks.h"
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
-#include "model/state/parallel.h"
 #include "model/state/supervised.h"
 
 namespace holdfast::core {

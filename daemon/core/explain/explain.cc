@@ -10,13 +10,13 @@
 #include "core/failover/placement/policy.h"
 #include "model/properties/fields.h"
 #include "model/properties/property.h"
+#include "model/relations/parallel.h"
 #include "model/schema/objects.h"
 #include "model/state/disks.h"
 #include "model/state/facts.h"
 #include "model/state/group_state.h"
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
-#include "model/state/parallel.h"
 #include "model/state/readiness.h"
 
 namespace holdfast::core {

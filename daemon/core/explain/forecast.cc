@@ -9,9 +9,9 @@
 #include "core/failover/scheduler/group_scheduler.h"
 #include "model/lun/store.h"
 #include "model/properties/fields.h"
+#include "model/relations/parallel.h"
 #include "model/schema/objects.h"
 #include "model/state/facts.h"
-#include "model/state/parallel.h"
 
 namespace holdfast::core {
 namespace {

@@ -2,8 +2,8 @@
 
 #include "model/configuration/past.h"
 #include "model/properties/fields.h"
+#include "model/relations/parallel.h"
 #include "model/state/disks.h"
-#include "model/state/parallel.h"
 
 namespace holdfast::core {
 namespace {

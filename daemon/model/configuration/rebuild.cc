@@ -6,8 +6,8 @@
 #include "model/database/paths.h"
 #include "model/lun/lineage.h"
 #include "model/properties/fields.h"
+#include "model/relations/parallel.h"
 #include "model/state/nodes.h"
-#include "model/state/parallel.h"
 
 namespace holdfast::core {
 namespace {

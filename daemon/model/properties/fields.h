@@ -95,7 +95,7 @@ inline constexpr TextField MoveFailure{"MoveFailure"};
 inline constexpr NumberField ActiveGeneration{"ActiveGeneration"};
 // The nodes that a related group has left after a failure, and the time of the last such failure.
 inline constexpr NumberField FailedOn{"FailedOn"}, FailedOnSince{"FailedOnSince"};
-// See model/state/parallel.h.
+// See model/relations/parallel.h.
 inline constexpr TextField InstanceOf{"InstanceOf"};
 inline constexpr FlagField Retired{"Retired"};
 }  // namespace group

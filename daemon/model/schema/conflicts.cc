@@ -3,9 +3,9 @@
 #include <set>
 
 #include "base/mutant.h"
+#include "model/relations/parallel.h"
 #include "model/schema/objects.h"
 #include "model/schema/relation_rules.h"
-#include "model/state/parallel.h"
 #include "model/state/storage_stack.h"
 
 namespace holdfast::core {

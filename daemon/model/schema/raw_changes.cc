@@ -5,11 +5,11 @@
 
 #include "base/disk_identity.h"
 #include "base/mutant.h"
+#include "model/relations/parallel.h"
 #include "model/schema/claims.h"
 #include "model/schema/objects.h"
 #include "model/state/disks.h"
 #include "model/state/node_maintenance.h"
-#include "model/state/parallel.h"
 #include "model/state/supervised.h"
 
 namespace holdfast::core {

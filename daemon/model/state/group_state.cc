@@ -5,9 +5,9 @@
 
 #include "base/mutant.h"
 #include "model/properties/fields.h"
+#include "model/relations/parallel.h"
 #include "model/state/facts.h"
 #include "model/state/node_maintenance.h"
-#include "model/state/parallel.h"
 #include "model/state/supervised.h"
 
 namespace holdfast::core {

@@ -5,10 +5,10 @@
 #include <set>
 
 #include "model/properties/fields.h"
+#include "model/relations/parallel.h"
 #include "model/state/facts.h"
 #include "model/state/group_state.h"
 #include "model/state/nodes.h"
-#include "model/state/parallel.h"
 #include "model/state/parameters.h"
 
 namespace holdfast::core {

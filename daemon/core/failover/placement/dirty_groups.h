@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "model/relations/relations.h"
 #include "model/state/facts.h"
-#include "model/state/relations.h"
 
 namespace holdfast::core::failover {
 

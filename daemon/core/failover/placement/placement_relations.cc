@@ -4,8 +4,8 @@
 #include "core/failover/placement/placement_snapshot.h"
 #include "core/failover/placement/policy.h"
 #include "core/failover/placement/relation_state.h"
+#include "model/relations/parallel.h"
 #include "model/state/group_state.h"
-#include "model/state/parallel.h"
 
 namespace holdfast::core {
 

@@ -11,8 +11,8 @@
 
 #include "core/failover/placement/placement.h"
 #include "model/database/tree.h"
+#include "model/relations/relations.h"
 #include "model/state/connectivity.h"
-#include "model/state/relations.h"
 
 namespace holdfast::core {
 

@@ -4,12 +4,12 @@
 
 #include "base/mutant.h"
 #include "core/failover/placement/placement_snapshot.h"
+#include "model/relations/parallel.h"
 #include "model/state/dependency_graph.h"
 #include "model/state/group_state.h"
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
 #include "model/state/nodes.h"
-#include "model/state/parallel.h"
 #include "model/state/supervised.h"
 #include "model/time/local_time.h"
 #include "model/time/wall_time.h"

@@ -7,9 +7,9 @@
 #include "core/failover/placement/placement_snapshot.h"
 #include "core/failover/placement/policy.h"
 #include "model/codes/codes.h"
+#include "model/relations/parallel.h"
 #include "model/state/group_state.h"
 #include "model/state/node_maintenance.h"
-#include "model/state/parallel.h"
 #include "model/state/supervised.h"
 
 namespace holdfast::core::failover {

@@ -10,10 +10,10 @@
 #include "model/codes/codes.h"
 #include "model/properties/bounds.h"
 #include "model/properties/fields.h"
+#include "model/relations/parallel.h"
 #include "model/state/group_state.h"
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
-#include "model/state/parallel.h"
 #include "model/time/wall_time.h"
 
 namespace holdfast::core {

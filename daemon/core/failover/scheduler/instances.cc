@@ -1,4 +1,4 @@
-// Keeps the instances of parallel groups equal to their definitions. See model/state/parallel.h.
+// Keeps the instances of parallel groups equal to their definitions. See model/relations/parallel.h.
 //
 // Settable properties are copied whenever they differ. The values that have their own commands, such as
 // PersistentState, are copied only at creation, so that an administrator can stop a single instance.
@@ -7,11 +7,11 @@
 #include "core/failover/scheduler/group_scheduler.h"
 #include "model/properties/fields.h"
 #include "model/properties/property.h"
+#include "model/relations/parallel.h"
 #include "model/schema/claims.h"
 #include "model/schema/objects.h"
 #include "model/state/group_state.h"
 #include "model/state/left.h"
-#include "model/state/parallel.h"
 #include "model/state/supervised.h"
 
 namespace holdfast::core {

@@ -1,10 +1,10 @@
-#include "model/state/relations.h"
+#include "model/relations/relations.h"
 
 #include <algorithm>
 
 #include "base/strings.h"
 #include "model/properties/fields.h"
-#include "model/state/parallel.h"
+#include "model/relations/parallel.h"
 
 namespace holdfast::core::failover {
 namespace {

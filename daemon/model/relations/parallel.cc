@@ -1,7 +1,7 @@
-#include "model/state/parallel.h"
+#include "model/relations/parallel.h"
 
+#include "base/strings.h"
 #include "model/properties/fields.h"
-#include "model/state/nodes.h"
 
 namespace holdfast::core::failover {
 
@@ -19,7 +19,7 @@ bool belongs_to_instance(const Tree& tree, std::string_view resource) {
 }
 
 std::string instance_name(const Tree& tree, std::string_view name, NodeId node) {
-  return std::string(name) + "@" + node_name(tree, node);
+  return std::string(name) + "@" + tree.get(node_path(node), node::Name);
 }
 
 std::string definition_name(std::string_view instance) {
@@ -32,8 +32,10 @@ std::string group_on(const Tree& tree, const std::string& group, NodeId node) {
 
 NodeSet instance_nodes(const Tree& tree, std::string_view group) {
   NodeSet nodes;
-  for (const NodeId node : node_ids(tree))
-    if (is_instance(tree, instance_name(tree, group, node))) nodes.add(node);
+  for (const auto& id : tree.children("nodes"))
+    if (const NodeId node{to_number<uint64_t>(id).value_or(0)};
+        is_instance(tree, instance_name(tree, group, node)))
+      nodes.add(node);
   return nodes;
 }
 
