@@ -2,7 +2,7 @@
 import json
 
 import pytest
-from administration import create, wait_warning
+from administration import create, local, wait_warning
 from hfcluster import Cluster, wait_for
 
 pytestmark = pytest.mark.long
@@ -98,7 +98,7 @@ def test_application_requires_database():
         c.wait_members(c.nodes, 60)
         services.add("backup", "SameNodeAs=db")
         services.await_owners(n1, db="n3", app="n1", backup="n3")
-        assert n1.cli("group", "drill", "backup").returncode == 0
+        assert "n1" in local(n1, "group", "drill", "backup").stdout
         assert services.take("db", "app") == []
 
         n3.stop()
@@ -116,7 +116,7 @@ def test_parallel_group(tmp_path):
         services.add("cache", "Parallel=1")
         assert sorted(services.take("cache")) == sorted(line for node in c.nodes for line in start("cache", node.name))
         services.add("app", "Requires=cache", "PreferredOwners=n2,n3", node="n2")
-        assert [group["group"] for group in n1.json("group", "drill")["groups"]] == ["app", "cache"]
+        assert [group["group"] for group in json.loads(local(n1, "group", "drill", "--json").stdout)["groups"]] == ["app", "cache"]
         services.take()
 
         n2.sh("touch /run/cache.broken")
