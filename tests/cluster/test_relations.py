@@ -128,6 +128,7 @@ def test_parallel_group(tmp_path):
         n2.power_loss()
         c.wait_members([n1, n3])
         n2.power_on()
+        c.wait_members(c.nodes, 60)
         services.await_owners(n1, **{"cache@n2": "n2", "app": "n3"})
         assert services.take("cache", "app") == start("cache", "n2")
 
