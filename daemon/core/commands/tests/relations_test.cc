@@ -11,6 +11,7 @@
 #include "model/configuration/configuration.h"
 #include "model/schema/conflicts.h"
 #include "model/schema/schema.h"
+#include "model/state/group_state.h"
 
 namespace holdfast::core {
 namespace {
