@@ -203,7 +203,7 @@ TEST_F(RelatedGroups, WhyAndWhatIfNameTheRelation) {
   EXPECT_THAT(what_if_fails("n1").warnings(),
               ElementsAre(HasSubstr("'b' would stay offline: group 'a' has node 'n2' (ApartFrom)"),
                           HasSubstr("'c' would restart: the required group 'a'")));
-  EXPECT_THAT(why("b").DebugString(), HasSubstr("(ApartFrom)"));
+  EXPECT_EQ(why("b").nodes(0).why(), "has group 'a' (ApartFrom)");
   must(Asked(C::GROUP_OFFLINE, "a"));
   EXPECT_THAT(why("a").because(), Contains(HasSubstr("stops after group 'c'")));
   report("c", ResourceState::offline);
