@@ -3,12 +3,14 @@
 #include <algorithm>
 
 #include "base/text/shell_word.h"
+#include "core/explain/explain_relations.h"
 #include "core/failover/placement/history.h"
 #include "core/failover/placement/placement_snapshot.h"
 #include "core/failover/placement/placement_text.h"
 #include "core/failover/placement/policy.h"
 #include "model/properties/fields.h"
 #include "model/properties/property.h"
+#include "model/relations/parallel.h"
 #include "model/schema/objects.h"
 #include "model/state/disks.h"
 #include "model/state/facts.h"
@@ -169,9 +171,9 @@ void fill_nodes(const ClusterContext& around, const std::string& group, api::Exp
   const NodeId owner{around.tree.get(group_path(group), group::Owner)};
   const bool up = around.members.contains(owner);
   const PlacementSnapshot placement_snapshot(around.tree, around.members, around.wall_ms, around.load_of);
-  const auto placement = place(placement_snapshot.question(
-      group, around.tree.resources_of(group), up ? PlacementCause::manual : PlacementCause::node_failure,
-      up ? NodeSet::of(owner) : NodeSet()));
+  const auto placement = place(
+      placement_snapshot.joint_question(group, up ? PlacementCause::manual : PlacementCause::node_failure,
+                                        up ? NodeSet::of(owner) : NodeSet()));
   for (const bool chosen : {true, false})  // The chosen node comes first.
     for (const auto& verdict : placement.verdicts) {
       if ((verdict.node == placement.chosen) != chosen) continue;
@@ -179,6 +181,9 @@ void fill_nodes(const ClusterContext& around, const std::string& group, api::Exp
       node->set_node(verdict.name);
       node->set_can(verdict.candidate || (up && verdict.node == owner));
       node->set_why(verdict.why);
+      if (const auto& leader = placement_snapshot.relations().of(group).leader;
+          !leader.empty() && verdict.candidate)
+        node->set_why(fmt::format("together with group '{}' (SameNodeAs): {}", leader, verdict.why));
     }
 }
 
@@ -262,6 +267,12 @@ Result<api::Explanation> explain(const ClusterContext& around, const api::WhyReq
   for (const auto& name : resource.empty() ? resources : std::vector<std::string>{resource})
     for (const auto& note : failover::read_left(tree, name))
       out.add_because(failover::left_text(tree, around.members, name, note));
+  if (failover::is_parallel(tree, group)) {
+    if (resources.empty()) out.add_because("the group has no resources");
+    explain_instances(around, group, &out);
+    return out;
+  }
+  explain_relations(around, group, &out);
   if (!online) {
     if (const auto readiness_problem = group_start_problem(around, group); !readiness_problem.empty())
       out.add_because(readiness_problem);

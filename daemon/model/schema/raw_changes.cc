@@ -5,6 +5,7 @@
 
 #include "base/disk_identity.h"
 #include "base/mutant.h"
+#include "model/relations/parallel.h"
 #include "model/schema/claims.h"
 #include "model/schema/objects.h"
 #include "model/state/disks.h"
@@ -20,8 +21,9 @@ bool is_one_of(std::string_view name, Names names) {
 
 bool is_cluster_state(std::string_view name) {
   using namespace cluster;
-  return is_one_of(name, {Id, FunctionalLevel, NextNode, Structure, GenerationFloor, Shutdown, QuorumMoveTo,
-                          QuorumMoveResult, QuorumReplaceBy, QuorumReplaceProblem, QuorumDevice});
+  return is_one_of(name,
+                   {Id, FunctionalLevel, NextNode, Structure, GenerationFloor, InstanceUpdates, Shutdown,
+                    QuorumMoveTo, QuorumMoveResult, QuorumReplaceBy, QuorumReplaceProblem, QuorumDevice});
 }
 
 // The commands `backup create` and `cluster authority` write the node values that are not listed here.
@@ -89,6 +91,11 @@ bool is_group_state(std::string_view name) {
                           FailedSince,
                           FailoverCount,
                           FailoverSince,
+                          ActiveGeneration,
+                          FailedOn,
+                          FailedOnSince,
+                          InstanceOf,
+                          Retired,
                           Reason});
 }
 
@@ -97,6 +104,17 @@ bool is_resource_state(std::string_view name) {
   return is_one_of(name, {State, StateGeneration, EndedGeneration, KeyOffset, Restarts, FailRequest, OnlineMs,
                           Message, Published, FormerClaims, CaptureGeneration, CapturePaths, CaptureProblem,
                           Unproven, RestartRequest, RestartGeneration, RestartDone, PendingChanges, Chosen});
+}
+
+bool needs_command_for_instances(const Tree& before, const Tree& after, const tree::Change& change) {
+  if (!before.exists(change.key()) ||
+      !is_one_of(change.name(), {group::Parallel, group::PersistentState, group::Maintenance}))
+    return false;
+  const std::string owning_key = parent_path(change.key()) == "resources"
+                                     ? group_path(before.get(change.key(), resource::Group))
+                                     : change.key();
+  return parent_path(owning_key) == "groups" &&
+         (before.get(owning_key, group::Parallel) || after.get(owning_key, group::Parallel));
 }
 
 Status check_raw_change(const Tree& before, const Tree& after, const tree::Change& change) {
@@ -109,6 +127,17 @@ Status check_raw_change(const Tree& before, const Tree& after, const tree::Chang
                 fmt::format("Cannot change {}'{}': only the cluster writes its runtime state",
                             whole_key ? "" : change.name() + " of ", change.key()),
                 0, "Use the command for the object, such as 'holdfast group move' or 'holdfast node evict'");
+  if (is_instance_key(before, change.key()) || is_instance_key(after, change.key()))
+    return fail(
+        ErrorCode::permission,
+        fmt::format("Cannot change '{}': the key belongs to an instance of a parallel group", change.key()),
+        0, "Change the parallel group or its resources. The instances follow");
+  if (needs_command_for_instances(before, after, change))
+    return fail(
+        ErrorCode::permission,
+        fmt::format("Cannot change {} of '{}' directly: the instances of a parallel group would not follow",
+                    change.name(), change.key()),
+        0, "Use the command for the object, such as 'holdfast group set' or 'holdfast group offline'");
   if (change.kind() == tree::Change::DELETE_KEY && parent_path(change.key()).find('/') == std::string::npos &&
       before.exists(change.key()) && after.exists(change.key()) && !is_application_key(change.key()))
     return fail(
@@ -174,6 +203,12 @@ bool is_runtime_state(std::string_view key, std::string_view name) {
   if (depth == 1) return root == "groups" ? is_group_state(name) : is_resource_state(name);
   const std::string_view below = key.substr(key.find('/', root.size() + 1) + 1);
   return is_one_of(below.substr(0, below.find('/')), {"History", "Left", "Checkpoints"});
+}
+
+bool is_instance_key(const Tree& tree, std::string_view key) {
+  const auto parts = split(key, '/');
+  return parts.size() >= 2 && ((parts[0] == "groups" && failover::is_instance(tree, parts[1])) ||
+                               (parts[0] == "resources" && failover::belongs_to_instance(tree, parts[1])));
 }
 
 Status protect_runtime_state(const Tree& before, const Tree& after, Transaction* transaction) {
