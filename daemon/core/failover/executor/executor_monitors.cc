@@ -157,6 +157,7 @@ void Executor::publish_failed_stops() {
   std::string names;
   std::map<std::string, std::string> told;
   for (auto& [name, local] : locals_) {
+    if (local.phase == Phase::terminating) continue;  // A note stays while the stop is retried.
     const std::string now_left = local.phase == Phase::stuck ? local.message : "";
     if (!local.told.empty() && !tree.exists(resource_path(name)))
       local.told.clear();  // The note was deleted too.

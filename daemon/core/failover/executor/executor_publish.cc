@@ -198,7 +198,8 @@ void Executor::publish(const GroupFacts& group, const std::vector<std::string>& 
     settled = settled && !pending(local);
     // No other node starts the resource while the database has a `Left` note for it (R7).
     ended = ended && !active(local) && local.told.empty() && host_.files_kept(name);
-    if (local.phase == Phase::stuck && (group.moving() || !failover::is_unproven(tree, name)))
+    const bool is_retried = local.phase == Phase::terminating && !local.told.empty();
+    if ((local.phase == Phase::stuck || is_retried) && (group.moving() || !failover::is_unproven(tree, name)))
       stuck = "resource '" + name + "': " + local.message;
   };
   std::for_each(resources.begin(), resources.end(), count);
