@@ -94,6 +94,7 @@ part_cluster() {
 part_cluster_long() {
   prepare_end_to_end
   install_packages resource-agents
+  install_packages "${PACKAGES_FENCING[@]}"
   if [ $# = 0 ]; then run_cluster_tests long; else run_pytest tests/cluster -m long "$@"; fi
 }
 

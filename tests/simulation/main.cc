@@ -13,6 +13,7 @@
 #include "simulation/administrator.h"
 #include "simulation/daily_history.h"
 #include "simulation/diagram.h"
+#include "simulation/fencing_history.h"
 #include "simulation/history.h"
 #include "simulation/network_history.h"
 #include "simulation/policy_history.h"
@@ -165,7 +166,7 @@ int main(int argc, char** argv) {
   double budget_s = 0;
   bool verbose = false, live = false, twice = false, no_shrink = false, first = false, list = false;
   bool update = false, conforms = false, conforming = false, administrator = false, policy = false,
-       daily = false, network = false;
+       daily = false, network = false, fencing = false;
   std::string mutant_name = "none";
   std::vector<std::string> scenarios;
   app.add_option("--seed", seed, "the first seed");
@@ -192,6 +193,9 @@ int main(int argc, char** argv) {
   app.add_flag("--network", network,
                "Add lost links, dead uplinks, dead gateways and failing health programs")
       ->excludes("--administrator", "--twice", "--policy", "--daily");
+  app.add_flag("--fencing", fencing,
+               "Check groups with AwaitReset and power fencing, with resources that cannot be stopped")
+      ->excludes("--conform", "--administrator", "--twice", "--policy", "--daily", "--network");
   app.add_flag("--conforms", conforms,
                "the same, and: all of the model occurs, and falsified histories are refused");
   app.add_flag("--update", update, "write the traces of scenarios anew");
@@ -216,7 +220,7 @@ int main(int argc, char** argv) {
   double simulated_s = 0;
   for (uint64_t s = seed; s < seed + count && (budget_s <= 0 || passed_s() < budget_s); ++s) {
     const bool only_network = network && s % 2 == 0;
-    Plan plan = policy || daily || only_network ? Plan() : random_plan(s, nodes);
+    Plan plan = policy || daily || fencing || only_network ? Plan() : random_plan(s, nodes);
     if (network && !only_network) add_network_faults(&plan);
     if (administrator) add_administrator(&plan);
     if (first) {  // an assertion ends the process: the seed has to be known
@@ -227,6 +231,7 @@ int main(int argc, char** argv) {
     plan.world.live = live;
     plan.world.conformance.on = conforming;
     Outcome outcome = daily          ? play_daily_history(s, verbose)
+                      : fencing      ? play_fencing_history(s, verbose)
                       : only_network ? play_network_history(s, verbose)
                       : policy       ? play_policy_history(s, verbose)
                                      : play(plan);

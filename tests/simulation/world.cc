@@ -90,6 +90,11 @@ World::World(const WorldConfig& config)
     services_.back()->use_quorum_paths(static_cast<uint32_t>(config.quorum_paths));
     machines_.back()->on_resume = [this, id] { services_[static_cast<size_t>(id)]->machine_resumed(); };
   }
+  if (config.watchdogs >= 0) power_switch_.emplace(*this, config.seed);
+  for (int id = 1; power_switch_ && id <= config.nodes; ++id) {
+    service(id).use_watchdog_device(id <= config.watchdogs);
+    service(id).on_fence_order = [this, id](const auto& order) { power_switch_->on_order(id, order); };
+  }
   if (config.client_network >= 0)
     uplinks_.emplace(
         time_, *network_, [this](int node) -> NodeHost& { return service(node); }, config.nodes,
@@ -180,6 +185,7 @@ bool World::unaware(int node) const {
 
 void World::active_changed(int node, const std::string& what, bool active) {
   const Machine& m = *machines_[static_cast<size_t>(node)];
+  if (active && power_switch_) power_switch_->check_start(node, what);
   if (what.ends_with(agent_suffix)) {
     if (!active && !m.paused()) return agents_.ends(what, node);
     const int other = active ? agents_.begins(what, node) : 0;
@@ -426,7 +432,8 @@ bool World::act(const std::string& line) {
   words >> verb;
   say("> " + line);
   return act_on_node(verb, words) || act_on_network(verb, words) || act_on_disk(verb, words) ||
-         (uplinks_ && uplinks_->act(verb, words)) || act_as_administrator(verb, words);
+         (uplinks_ && uplinks_->act(verb, words)) || (power_switch_ && power_switch_->act(verb, words)) ||
+         act_as_administrator(verb, words);
 }
 
 bool World::act_on_node(const std::string& verb, std::istream& words) {
@@ -824,6 +831,7 @@ bool World::act_as_administrator(const std::string& verb, std::istream& words) {
 
 void World::heal() {
   if (uplinks_) uplinks_->heal();
+  if (power_switch_) power_switch_->heal();
   act("heal-network");
   healed_ = true;
   for (const std::string name : {"quorum-1", "quorum-2", "1", "2", "3", "4"})

@@ -14,6 +14,7 @@
 #include "simulation/machine.h"
 #include "simulation/network.h"
 #include "simulation/node_host.h"
+#include "simulation/power_switch.h"
 #include "simulation/quorum_watch.h"
 #include "simulation/scheduler.h"
 #include "simulation/target.h"
@@ -28,6 +29,7 @@ struct WorldConfig {
   int networks = 2;
   int client_network = -1;  // see uplinks.h; -1: the nodes do not check their connectivity
   int disks = 1;            // data LUNs
+  int watchdogs = -1;       // the first so many nodes have a watchdog device; -1 also omits the power switch
   TargetKind kind;
   bool full_log = false;                      // on the quorum LUN, in the beginning
   int bulk_items = core::bulk_items_default;  // of a transaction that takes a step for each stage
@@ -181,6 +183,7 @@ class World final : private Witness, private Dependencies, private ServiceObserv
   std::vector<std::unique_ptr<Machine>> machines_;  // by node; 0 is nobody
   std::vector<std::unique_ptr<NodeHost>> services_;
   std::optional<Uplinks> uplinks_;
+  std::optional<PowerSwitch> power_switch_;
   std::map<uint64_t, Asked> asked_;
   std::map<int, uint64_t> told_;           // by node: the newest update that it acknowledged, in any life
   std::map<std::string, uint64_t> acked_;  // key -> sequence

@@ -281,6 +281,7 @@ Status Planner::resource_create() {
 // The resource must stay in the database, where it keeps other nodes from starting a second copy.
 Status Planner::ended_everywhere(const std::string& resource) const {
   RETURN_IF_ERROR(owner_not_in_maintenance(tree_.get(resource_path(resource), resource::Group)));
+  RETURN_IF_ERROR(check_no_reset_wait(tree_.get(resource_path(resource), resource::Group)));
   const auto notes = failover::read_left(tree_, resource);
   if (notes.empty()) return {};
   const NodeId node = notes.front().node;

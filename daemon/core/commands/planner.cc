@@ -43,6 +43,7 @@ Result<CommandPlan> Planner::plan() {
       {C::NODE_STOP, &Planner::node_stop},
       {C::NODE_EVICT, &Planner::node_evict},
       {C::NODE_MAINTENANCE, &Planner::node_maintenance},
+      {C::NODE_CONFIRM_OFF, &Planner::node_confirm_off},
       {C::NETWORK_ADD, &Planner::network_add},
       {C::NETWORK_SET, &Planner::network_set},
       {C::NETWORK_REMOVE, &Planner::network_remove},
@@ -110,6 +111,8 @@ std::string Planner::describe() const {
       return "evict node" + name;
     case C::NODE_MAINTENANCE:
       return fmt::format("set maintenance of node{}", name);
+    case C::NODE_CONFIRM_OFF:
+      return fmt::format("confirm the power-off of node{}", name);
     case C::NETWORK_ADD:
       return "add network" + name;
     case C::NETWORK_SET:
@@ -238,7 +241,7 @@ Status Planner::check_meaning(const Property& property, const Value& value) cons
                       fmt::format("FailbackDays names the unknown day '{}'", day),
                       "mon, tue, wed, thu, fri, sat, sun");
   }
-  return {};
+  return check_fencing_property(property, value);
 }
 
 Status Planner::set_property(Scope scope, std::string_view type, const std::string& key,

@@ -60,6 +60,10 @@ class Planner {
   // plan_maintenance.cc
   Status node_maintenance();
   Status owner_not_in_maintenance(const std::string& group) const;
+  // plan_fencing.cc
+  Status node_confirm_off();
+  Status check_fencing_property(const Property& property, const Value& value) const;
+  Status check_no_reset_wait(const std::string& group) const;
   // plan_group.cc
   Status group_create();
   Status group_delete();

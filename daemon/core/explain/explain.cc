@@ -7,6 +7,7 @@
 #include "core/failover/placement/placement_snapshot.h"
 #include "core/failover/placement/placement_text.h"
 #include "core/failover/placement/policy.h"
+#include "core/fencing/fencing_status.h"
 #include "model/properties/fields.h"
 #include "model/properties/property.h"
 #include "model/schema/objects.h"
@@ -269,6 +270,7 @@ Result<api::Explanation> explain(const ClusterContext& around, const api::WhyReq
     for (const auto& name : resource.empty() ? resources : std::vector<std::string>{resource})
       say_why_not_online(around, name, out.mutable_because());
   }
+  explain_fencing(tree, around.members, around.wall_ms, group, &out);
   explain_connectivity(around, group, &out);
   if (auto waiting = failback_wait(around, group); !waiting.empty()) out.add_because(std::move(waiting));
   fill_nodes(around, group, &out);

@@ -6,6 +6,7 @@
 #include "core/commands/plan.h"
 #include "core/failover/placement/policy.h"
 #include "core/failover/scheduler/group_scheduler.h"
+#include "core/fencing/fencing_status.h"
 #include "model/lun/store.h"
 #include "model/properties/fields.h"
 #include "model/schema/objects.h"
@@ -65,6 +66,7 @@ class ImaginedCluster : public FailoverHost {
   // Acts as the executors would without any failure.
   void obey() {
     Edit edit;
+    suppose_resets(tree_, members_, &edit);
     for (const auto& [name, resources] : failover::index_groups(tree_)) {
       const auto group = failover::read_group(tree_, name);
       if (!group.exists || !members_.contains(group.owner)) continue;
@@ -145,9 +147,10 @@ Result<api::Forecast> forecast(const ClusterContext& around, const api::WhatIf& 
   if (after != around.members)
     group_scheduler.on_view(around.members, around.members - after, after, cluster.now());
   for (const NodeId node : back - around.members) cluster.start_node(node);
+  api::Forecast out;
+  warn_of_reset_waits(cluster.database(), after, &out);
   cluster.play(group_scheduler);
 
-  api::Forecast out;
   out.set_wall_time_ms(cluster.wall_time_ms());
   for (const auto& group : cluster.database().children("groups")) {
     const std::string key = group_path(group);

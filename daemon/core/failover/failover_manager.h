@@ -43,6 +43,7 @@ class FailoverManager {
   bool all_stopped() const { return executor_.all_stopped(); }
   bool local_all_offline() const { return executor_.all_offline(); }
   bool owns_nothing() const { return executor_.owns_nothing(); }
+  bool is_active(const std::string& group) const { return executor_.is_active(group); }
   const std::string& beside_owner() const { return executor_.beside_owner(); }
   std::vector<std::string> held() const { return executor_.held(); }
   Instant guard_until() const { return executor_.guard_until(); }

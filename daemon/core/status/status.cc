@@ -6,6 +6,7 @@
 #include "build_config.h"
 #include "core/failover/placement/failover_time.h"
 #include "core/failover/placement/policy.h"
+#include "core/fencing/fencing_status.h"
 #include "core/status/connectivity_status.h"
 #include "model/codes/released_text.h"
 #include "model/lun/store.h"
@@ -415,6 +416,7 @@ void fill_status(const Tree& tree, NodeSet members, NodeId self, NodeId quorum_o
   fill_groups(tree, members, properties, status);
   fill_resources(tree, members, properties, status);
   fill_left(tree, members, status);
+  warn_of_fencing(tree, members, status);
   for (const auto& warning : unsafe_settings(tree)) {
     warn(status, warning::unsafe_setting, {}, warning);
     status->add_unsafe_settings(warning);

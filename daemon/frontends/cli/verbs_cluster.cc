@@ -114,6 +114,9 @@ void add_cluster_verbs(CLI::App* root, Registry& r) {
              "HeartbeatTimeoutMs     back to the default",
              set, cluster_set);
   v->add_option("PROPERTY", set->properties, "Name=Value");
+  one_each_time(v->add_option("--from-file", set->from_file,
+                              "Read Name=FILE, which keeps a secret off the command line. A list has one "
+                              "item per line, and - is standard input"));
   one_each_time(v->add_option("--unset", set->unset, "Return this property to its default"));
 
   auto maintenance = std::make_shared<ChangeOptions>();

@@ -63,6 +63,10 @@ inline constexpr ListField Unreachable{"Unreachable"}, ReadinessProblems{"Obstac
 inline constexpr ListField ConnectivityProblems{"ConnectivityProblems"},
     ConnectivityConfirmed{"ConnectivityConfirmed"}, Gateways{"Gateways"};
 inline constexpr NumberField ConnectivityJoins{"ConnectivityJoins"};
+// See model/fencing/resets.h.
+inline constexpr TextField FenceState{"FenceState"}, FenceProblem{"FenceProblem"};
+inline constexpr NumberField FenceJoins{"FenceJoins"}, ResetJoins{"ResetJoins"};
+inline constexpr FlagField FencedAsMember{"FencedAsMember"};
 }  // namespace node
 
 namespace revoked {
@@ -76,6 +80,9 @@ inline constexpr NumberField Owner{"Owner"}, Generation{"Generation"}, PreviousO
     StuckGeneration{"StuckGeneration"}, FailoverRequested{"FailoverRequested"}, FailbackTo{"FailbackTo"},
     FailbackCount{"FailbackCount"}, FailbackSince{"FailbackSince"}, FailedSince{"FailedSince"},
     FailoverCount{"FailoverCount"}, FailoverSince{"FailoverSince"};
+// See model/fencing/resets.h.
+inline constexpr NumberField ResetGeneration{"ResetGeneration"}, ResetTimeout{"ResetTimeout"},
+    ResetPromises{"ResetPromises"};
 // See core/failover/placement/policy.h.
 inline constexpr NumberField FailbackNodes{"FailbackNodes"}, ColdStartSince{"ColdStartSince"},
     ColdStartGeneration{"ColdStartGeneration"};

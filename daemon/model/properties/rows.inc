@@ -28,6 +28,10 @@ NUMBER(cluster, ClusterLogLevel, 3, "Log level of holdfastd on all nodes. If uns
 NUMBER(cluster, CertificateLife, 825 * 24 * 60, "Validity of node certificates. A certificate is renewed after two thirds of this time", .range(1, 3650 * 24 * 60).in("min").from_level(3))
 NUMBER(cluster, BackupKeep, 14, "Number of daily backups that each node keeps. 0 disables daily backups", .range(0, 1000).from_level(3))
 TEXT(cluster, BackupFolder, "/var/backups/holdfast", "Directory for daily backups on each node", .from_level(3))
+LIST(cluster, FenceAgents, "Fence agents that can power a node off, as AGENT for all nodes or NODE:AGENT. Empty disables power fencing", .from_level(4))
+LIST(cluster, FenceOptions, "Parameters of the fence agents, as NAME=VALUE for all nodes or NODE:NAME=VALUE", .from_level(4))
+LIST(cluster, FenceSecrets, "Credentials of the fence agents, in the form of FenceOptions", .hidden().from_level(4))
+NUMBER(cluster, FenceTimeout, 60, "Maximum duration of one run of a fence agent", .range(1, 600).in("s").from_level(4))
 NUMBER(cluster, DefaultNetworkRole, 3, "role of new networks", .range(0, 3).left_out("every network carries heartbeats, and clients where a group has an address"))
 NUMBER(cluster, SecurityLevel, 2, "traffic between nodes is always encrypted", .range(2, 2).left_out("traffic between nodes is always encrypted"))
 
@@ -38,6 +42,7 @@ TEXT(node, Fingerprint, "", "SHA-256 fingerprint of the node certificate", .by("
 BOOLEAN(node, Paused, false, "Whether the node refuses new groups. A paused node keeps its current groups", .by("holdfast node pause | resume"))
 TEXT(node, Description, "", "Free-form description")
 TEXT(node, Protection, "", "Mechanisms that stop the node from writing when it is isolated", .by("the node itself"))
+NUMBER(node, WatchdogTimeout, 0, "Timeout of the armed watchdog. 0 means that the node cannot own a group with AwaitReset", .range(0, 86400).in("s").by("the node itself"))
 NUMBER(node, NodeWeight, 1, "votes", .range(0, 1).left_out("the quorum LUN decides the quorum, so nodes have no votes"))
 BOOLEAN(node, EnableEventLogReplication, true, "event-log entries of this node reach all others", .left_out("set this property on the cluster instead"))
 
@@ -59,6 +64,7 @@ NUMBER(group, GroupStartDelay, 0, "Delay before a new owner starts the group", .
 LIST(group, Dependencies, "Groups that must be online before this group starts. This group keeps running if they stop")
 TEXT(group, HealthProgram, "", "Shell command that every possible owner runs as root. After three failures in a row, the group moves to a node where the command succeeds", .from_level(4))
 NUMBER(group, HealthInterval, 5, "Time between two runs of HealthProgram, and the timeout of each run", .range(1, 3600).in("s").from_level(4))
+BOOLEAN(group, AwaitReset, false, "Whether a failover waits until the watchdog has reset the old owner, or its power is confirmed off. Only nodes with an armed watchdog can own the group", .from_level(4))
 NUMBER(group, ResiliencyPeriod, 0, "wait for an isolated owner", .in("s").left_out("an isolated node cannot write, so the cluster does not wait for it"))
 NUMBER(group, DefaultOwner, 0, "ID of the node that runs the group first if PreferredOwners is empty", .none().range(1, 64))
 

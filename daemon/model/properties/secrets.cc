@@ -57,6 +57,8 @@ std::vector<std::string> items_of(const Value& value) {
 
 Value hide_outside_parameters(std::string_view key, std::string_view name, const Value& value) {
   if (value.kind_case() == Value::KIND_NOT_SET) return value;
+  if (key == "cluster" && name == cluster::FenceSecrets && !display(value).empty())
+    return list_value({std::string(secret_shown)});
   const bool recipient = key.starts_with("alerts/recipients/");
   if (recipient && name == "To" && public_address(value.text()) != value.text())
     return text_value(public_address(value.text()) + " " + std::string(secret_shown));
@@ -162,6 +164,9 @@ Value for_everybody(const Tree& tree, std::string_view key, std::string_view nam
 }
 
 void hide_secrets(api::Status* status) {
+  for (auto& p : *status->mutable_cluster_properties())
+    if (p.name() == cluster::FenceSecrets && !p.list().empty())
+      *p.mutable_list() = list_value({std::string(secret_shown)}).list().items();
   for (auto& resource : *status->mutable_resources())
     for (auto& p : *resource.mutable_properties()) {
       const bool own = find_property(Scope::resource, {}, p.name()) != nullptr;
@@ -202,6 +207,8 @@ bool is_withheld(const Value& value) {
 
 std::vector<std::string> withheld_in(const Tree& tree) {
   std::vector<std::string> out;
+  if (is_withheld(list_value(tree.get("cluster", cluster::FenceSecrets))))
+    out.push_back(fmt::format("{} of the cluster", cluster::FenceSecrets.name));
   for (const auto& resource : tree.children("resources"))
     for (const auto& [name, value] : tree.key(parameters_path(resource)).values)
       if (is_withheld(value)) out.push_back(name + " of " + resource);

@@ -14,6 +14,7 @@ constexpr EventKind kinds[] = {
     {"NODE_STATE", false, "A node has joined"},
     {"NODE_REMOVED", false, "A node has left the cluster"},
     {"NODE_QUARANTINED", false, "A node failed too often, and gets groups only as a last resort"},
+    {"NODE_FENCE", false, "Groups wait for the reset of a node, or the node is being powered off"},
     {"NETWORK_STATE", false, "A network of this node lost or regained its carrier"},
     {"MONITOR_STATE", false, "A resource monitor died"},
     {"CLUSTER_STATE", false, "This node became ready, or left the cluster"},

@@ -295,6 +295,7 @@ bool Executor::may_start(const GroupRun& run, const ResourceFacts& resource, Loc
   }
   if (!is_permitted(run, resource.name, local)) return false;
   if (!announced_) return false;  // R4
+  if (!host_.has_reset_promise(group.name)) return false;
   if (is_disk_unclear(host_.database(), resource.name) || !claim_is_free(resource, local)) return false;
   if (!(local.started_here && local.generation == group.generation) && !run.may_repair &&
       !its_turn(group, now))

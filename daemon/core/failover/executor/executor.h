@@ -56,6 +56,7 @@ class Executor {
   bool all_stopped() const;
   bool all_offline() const;
   bool owns_nothing() const;
+  bool is_active(const std::string& group) const;  // True if a resource of the group may be running here.
   // Names a resource that failed to stop here although its group has a new owner, if there is one.
   const std::string& beside_owner() const { return beside_owner_; }
   void excuse_departure() { excused_ = true; }

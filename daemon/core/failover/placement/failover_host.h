@@ -32,6 +32,8 @@ class FailoverHost {
   virtual bool has_lease() const { return true; }
   // True if the node's heartbeats report that it failed to stop the resource. This is known before it joins.
   virtual bool reports_left(NodeId, const std::string& /*resource*/) const { return false; }
+  // False while a group with AwaitReset must not start here (core/fencing/reset_promises.h).
+  virtual bool has_reset_promise(const std::string& /*group*/) const { return true; }
   virtual Incarnation incarnation() const { return {}; }
   // Members that have not committed their Joins yet. Their flags and states describe an earlier incarnation.
   virtual NodeSet arriving() const { return {}; }

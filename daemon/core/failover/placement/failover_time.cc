@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 
+#include "model/fencing/resets.h"
 #include "model/properties/bounds.h"
 #include "model/state/facts.h"
 #include "model/state/group_state.h"
@@ -25,6 +26,7 @@ class Schedule {
     measured_ = measured_ && key.find(resource::OnlineMs) != nullptr;
     const auto facts = failover::read_resource(tree_, name);
     Duration begins = detection_max(timing_) + failover::read_group(tree_, facts.group).start_delay;
+    begins = begins + reset_wait_of(tree_, facts.group);
     if (!failover::guarded(tree_, facts)) begins = std::max(begins, takeover_unguarded_from(timing_));
     if (failover::is_unfenced_mount(tree_, name))
       begins = std::max(begins, takeover_unguarded_from(timing_) + terminate_max);

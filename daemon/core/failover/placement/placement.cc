@@ -78,6 +78,8 @@ std::string Fitness::text() const {
       return fmt::format("is not a possible owner of resource '{}'", detail);
     case Unfit::vetoed:
       return fmt::format("is vetoed by {}", detail);
+    case Unfit::no_watchdog:
+      return "has no armed watchdog, which AwaitReset needs";
     case Unfit::excluded:
       return "is the current owner";
     case Unfit::no_better:

@@ -30,6 +30,7 @@ enum class Unfit : uint8_t {
   paused,
   not_possible,  // PossibleOwners of the resource `detail`
   vetoed,        // `detail` has the resource and its reason.
+  no_watchdog,   // The group has AwaitReset.
   excluded,      // The node is the current owner.
   no_better,     // The node has not confirmed a better connectivity than the owner's.
 };

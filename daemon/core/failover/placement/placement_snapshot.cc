@@ -75,8 +75,11 @@ std::vector<PlacementSnapshot::Demand> PlacementSnapshot::demands_of(
   for (const auto& resource : resources) {
     const std::string path = resource_path(resource);
     const bool has_feedback = tree_.exists(path + "/Feedback");
-    out.push_back({resource, has_feedback || tree_.find_value(path, resource::PossibleOwners) != nullptr,
-                   has_feedback});
+    const bool awaits_reset = tree_.get(group_path(tree_.get(path, resource::Group)), group::AwaitReset);
+    out.push_back(
+        {resource,
+         has_feedback || awaits_reset || tree_.find_value(path, resource::PossibleOwners) != nullptr,
+         has_feedback});
   }
   return out;
 }

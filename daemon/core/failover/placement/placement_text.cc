@@ -23,6 +23,7 @@ constexpr std::pair<Unfit, std::string_view> unfits[] = {
     {Unfit::paused, "paused"},
     {Unfit::not_possible, "not-possible"},
     {Unfit::vetoed, "vetoed"},
+    {Unfit::no_watchdog, "no-watchdog"},
     {Unfit::excluded, "has-it"},
     {Unfit::no_better, "no-better"},
 };

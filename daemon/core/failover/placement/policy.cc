@@ -4,6 +4,7 @@
 
 #include "base/mutant.h"
 #include "core/failover/placement/placement_snapshot.h"
+#include "model/fencing/resets.h"
 #include "model/state/dependency_graph.h"
 #include "model/state/group_state.h"
 #include "model/state/left.h"
@@ -34,6 +35,7 @@ Fitness permission_to_start(const Tree& tree, const std::string& resource, NodeI
   if (const auto names = tree.get(path, resource::PossibleOwners);
       !names.empty() && !is_in(node_name(tree, node), names))
     return {Unfit::not_possible, resource};
+  if (lacks_watchdog_for(tree, tree.get(path, resource::Group), node)) return {Unfit::no_watchdog, {}};
   const Tree::Key& said = tree.key(path + "/Feedback/" + std::to_string(node.value));
   if (!said.get(feedback::Veto) || said.number(feedback::Until, UINT64_MAX) <= wall_ms) return {};
   const std::string text = said.get(feedback::Text);

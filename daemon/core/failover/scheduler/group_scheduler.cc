@@ -8,6 +8,7 @@
 #include "core/failover/placement/placement_text.h"
 #include "core/failover/placement/policy.h"
 #include "model/codes/codes.h"
+#include "model/fencing/resets.h"
 #include "model/properties/bounds.h"
 #include "model/properties/fields.h"
 #include "model/state/group_state.h"
@@ -326,6 +327,7 @@ void GroupScheduler::evaluate_without_owner(const GroupFacts& group, const Resou
 std::string GroupScheduler::may_still_run(const GroupFacts& group, const Resources& resources) const {
   const Tree& tree = host_.database();
   if (group.owner.is_none() || !tree.exists(node_path(group.owner))) return {};
+  if (std::string wait = reset_wait_text(tree, group.name); !wait.empty()) return wait;
   for (const auto& resource : resources)
     if (failover::left_on(host_, resource, group.owner) &&
         !failover::guarded(tree, failover::read_resource(tree, resource)))

@@ -8,7 +8,7 @@ const PATH = "/org/holdfast/Cluster1";
 
 // Of what happened to groups and resources every node hears by the values that changed; the events of the others tell of the node that is asked.
 const KINDS = ["VALUE", "GROUP_STATE", "RESOURCE_DIRTY", "RESOURCE_HELD", "NODE_STATE", "NODE_REMOVED", "NODE_QUARANTINED", "NETWORK_STATE",
-    "MONITOR_STATE", "CLUSTER_STATE", "QUORUM_STATE", "QUORUM_DEVICE", "CHECKPOINT", "CONFIRMATION"];
+    "NODE_FENCE", "MONITOR_STATE", "CLUSTER_STATE", "QUORUM_STATE", "QUORUM_DEVICE", "CHECKPOINT", "CONFIRMATION"];
 const VALUES = /^(groups|resources)\/([^/]+):(Owner|State)$/;
 const RESOURCE_STATES = { 2: "Online", 3: "Offline", 4: "Failed" }; // and states on the way, which are no news
 const EVENTS_MAX = 100;
