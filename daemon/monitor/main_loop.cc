@@ -35,7 +35,6 @@ constexpr size_t urgent_spare = 16;
 
 MainLoop::MainLoop(int socket_fd, WatchdogOptions watchdog)
     : socket_(socket_fd), watch_(std::move(watchdog)), begun_(uptime_now()) {
-  if (!watch_.later) arm_watchdog();
   timer_fd_ = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
   sigset_t signals;
   sigemptyset(&signals);
@@ -50,36 +49,20 @@ MainLoop::MainLoop(int socket_fd, WatchdogOptions watchdog)
 
 MainLoop::~MainLoop() = default;
 
-void MainLoop::arm_watchdog() {
-  if (watch_.device.empty() || watchdog_) return;
-  auto armed = Watchdog::arm(watch_.device, watch_.timeout);
-  if (!armed) {
-    unwatched_ = fmt::format("{}. No watchdog resets this node if it hangs", to_utf8(armed.error().text()));
-    return;
-  }
-  watchdog_ = std::move(*armed);
-  unwatched_ = to_utf8(watchdog_->remark());
-}
-
 int MainLoop::run() {
   while (true) {
     const Instant now = uptime_now();
     look(now);
     if (result_) break;
-    Instant next = std::min(reap_at_, monitor_ ? monitor_->next_deadline(now) : begun_ + hello_max);
-    if (watchdog_) next = std::min(next, watchdog_->due());
-    arm_timer(next);
+    arm_timer(std::min(reap_at_, monitor_ ? monitor_->next_deadline(now) : begun_ + hello_max));
     wait_for_events();
   }
   flush();
-  // After a deadlock the service starts another monitor, which arms it again; if it cannot, somebody must.
-  if (watchdog_ && *result_ != exit_incomplete && *result_ != exit_deadlock) watchdog_->disarm();
   return *result_;
 }
 
 // The lease is judged before anything else is begun: this process may have been stopped for long.
 void MainLoop::look(Instant now) {
-  if (watchdog_) watchdog_->pet(now);  // an ending has its own limit, after which this loop is over
   if (now >= reap_at_) {
     reap_at_ = now + reap_every;
     reap_strays(now);
@@ -131,9 +114,7 @@ void MainLoop::receive(Instant now) {
     ToMonitor message;
     if (!message.ParseFromString(**frame))
       return end(exit_protocol, "holdfastd sent an invalid message.", now);
-    if (message.body_case() == ToMonitor::kWatch) {
-      arm_watchdog();
-    } else if (monitor_) {
+    if (monitor_) {
       monitor_->receive(std::move(message), now);
     } else if (!message.has_hello()) {
       return end(exit_protocol, "holdfastd did not start with the handshake.", now);
@@ -178,9 +159,10 @@ void MainLoop::hand_over(Instant now) {
 }
 
 void MainLoop::tell_unwatched() {
-  if (unwatched_.empty()) return;
+  std::string warning = watchdog_ ? watchdog_->take_warning() : "";
+  if (warning.empty()) return;
   FromMonitor out;
-  out.set_unwatched(std::exchange(unwatched_, {}));
+  out.set_unwatched(std::move(warning));
   send(out);
 }
 
@@ -205,8 +187,10 @@ Status MainLoop::hello(const Hello& hello, Instant now) {
   ledger_ = std::make_unique<Ledger>(state_dir_ + "/resources.json");
   plugins_ = std::make_unique<PluginTable>(
       std::vector<std::string>(hello.plugin_dirs().begin(), hello.plugin_dirs().end()));
+  if (!watch_.device.empty()) watchdog_ = std::make_unique<Watchdog>(watch_.device, state_dir_);
   monitor_ = std::make_unique<Monitor>(static_cast<MonitorPorts&>(*this), inbox_, *ledger_,
-                                       StartQueue(processors_have_room), hello, now);
+                                       StartQueue(processors_have_room), hello, now,
+                                       WatchdogSettings{watchdog_.get(), watch_.timeout, watch_.later});
   for (auto& type : plugins_->types()) reply->add_types(to_utf8(type));
   reply->set_text(version_text());
   send(out);
@@ -239,7 +223,7 @@ void MainLoop::end(Exit status, const std::string& why, Instant now) {
 }
 
 bool MainLoop::others_ended() {
-  return !watchdog_ || siblings_ended(state_dir_);
+  return !watchdog_ || !watchdog_->is_armed() || siblings_ended(state_dir_);
 }
 
 std::unique_ptr<SerialExecutor> MainLoop::make_executor(const std::string& name, bool urgent) {

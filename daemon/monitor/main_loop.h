@@ -46,7 +46,6 @@ class MainLoop final : private MonitorPorts {
     return events_.set(resource.name(), resource.online_number(), resource.event_fd());
   }
 
-  void arm_watchdog();
   void tell_unwatched();
   void look(Instant now);
   void wait_for_events();
@@ -69,10 +68,9 @@ class MainLoop final : private MonitorPorts {
   std::optional<ThreadPool> urgent_;  // for terminate, hold and release of all resources
   std::unique_ptr<Ledger> ledger_;
   std::unique_ptr<PluginTable> plugins_;
-  std::unique_ptr<Monitor> monitor_;  // from Hello on
   const WatchdogOptions watch_;
   std::unique_ptr<Watchdog> watchdog_;
-  std::string unwatched_;  // why there is none, or what is odd about it
+  std::unique_ptr<Monitor> monitor_;  // from Hello on
   bool connected_ = true;
   std::optional<Descriptor> listener_;  // in a maintenance, for the next life of the service
   const Instant begun_;

@@ -8,49 +8,69 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "base/io/file_io.h"
+#include "base/io/read_file.h"
+#include "base/strings.h"
+#include "base/text/utf8.h"
+
 namespace holdfast::monitor {
 
-Result<std::unique_ptr<Watchdog>> Watchdog::arm(const std::string& device, Duration timeout) {
-  const int fd = open(device.c_str(), O_WRONLY | O_CLOEXEC);
+Result<WatchdogDevice::Armed> Watchdog::open_device(Duration timeout) {
+  const int fd = open(device_.c_str(), O_WRONLY | O_CLOEXEC);
   if (fd < 0 && errno == EBUSY)
-    return fail(ErrorCode::busy, fmt::format("Cannot arm the watchdog {}: another program uses it", device),
+    return fail(ErrorCode::busy, fmt::format("Cannot arm the watchdog {}: another program uses it", device_),
                 0, "Turn off RuntimeWatchdogSec= of systemd, or set another device in [watchdog]");
   if (fd < 0)
     return fail(errno == ENOENT ? ErrorCode::not_found : ErrorCode::io,
-                fmt::format("Cannot arm the watchdog {}", device), errno, "Load the driver of the watchdog");
-  std::unique_ptr<Watchdog> made(new Watchdog(fd));
+                fmt::format("Cannot arm the watchdog {}", device_), errno, "Load the driver of the watchdog");
+  descriptor_ = Descriptor(fd);
   const int wanted = static_cast<int>(timeout.ms() / 1000);
   int seconds = wanted;
-  // Some have one timeout. Nothing may disarm them either (nowayout): opened once, they want to be petted.
+  // Some devices have a fixed timeout. With nowayout they cannot be disarmed either, so they must be fed.
   if (ioctl(fd, WDIOC_SETTIMEOUT, &seconds) != 0 && ioctl(fd, WDIOC_GETTIMEOUT, &seconds) != 0) {
     const int why = errno;
-    made->disarm();
-    return fail(ErrorCode::unsupported, fmt::format("Cannot arm {}: the device is not a watchdog", device),
+    disarm();
+    return fail(ErrorCode::unsupported, fmt::format("Cannot arm {}: the device is not a watchdog", device_),
                 why);
   }
-  made->interval_ = Duration::seconds(std::clamp(seconds, 1, wanted)) / 5;
   if (seconds > wanted)
-    made->remark_ =
+    warning_ =
         fmt::format("The watchdog {} has a timeout of {} s instead of {} s. Set timeout = {} in [watchdog]",
-                    device, seconds, wanted, seconds);
-  return made;
+                    to_utf8(device_), seconds, wanted, seconds);
+  // Without "magic close", the kernel stops the device whenever its descriptor is closed.
+  watchdog_info info{};
+  const bool has_magic_close =
+      ioctl(fd, WDIOC_GETSUPPORT, &info) == 0 && (info.options & WDIOF_MAGICCLOSE) != 0;
+  return Armed{Duration::seconds(std::max(seconds, 1)), has_magic_close};
 }
 
-Watchdog::~Watchdog() {
-  if (fd_ >= 0) close(fd_);
+std::optional<WatchdogDevice::Armed> Watchdog::arm(Duration timeout) {
+  const auto armed = open_device(timeout);
+  if (armed) return *armed;
+  warning_ = fmt::format("{}. No watchdog resets this node if it hangs", to_utf8(armed.error().text()));
+  return std::nullopt;
 }
 
-void Watchdog::pet(Instant now) {
-  if (now < due_ || fd_ < 0) return;
-  due_ = now + interval_;
-  (void)ioctl(fd_, WDIOC_KEEPALIVE, 0);  // when that fails the machine is reset: as it should be
+void Watchdog::feed() {
+  (void)ioctl(descriptor_.get(), WDIOC_KEEPALIVE, 0);  // A failure resets the machine, which is safe.
 }
 
 void Watchdog::disarm() {
-  if (fd_ < 0) return;
-  (void)!write(fd_, "V", 1);  // only then does closing it stop it
-  close(fd_);
-  fd_ = -1;
+  (void)!write(descriptor_.get(), "V", 1);  // "magic close"
+  descriptor_ = Descriptor();
+}
+
+// An unreadable file counts as a promise of the configured timeout.
+Duration Watchdog::load_promise() {
+  constexpr int unknown_s = 86'400;
+  const auto text = read_file(promise_path_);
+  if (!text && text.error().code == ErrorCode::not_found) return {};
+  return Duration::seconds(std::max(to_number<int>(text.value_or("")).value_or(unknown_s), 1));
+}
+
+Status Watchdog::store_promise(Duration timeout) {
+  if (timeout.ns == 0) return remove_file(promise_path_);
+  return replace_file(promise_path_, std::to_string(timeout.ms() / 1000), 0600);
 }
 
 }  // namespace holdfast::monitor

@@ -1,36 +1,37 @@
-// Watchdog: the last resort of a node whose resources can neither be watched nor ended. It resets the machine
-// when nobody has petted it for its timeout. Linux watchdog API (Documentation/watchdog/watchdog-api.rst).
+// A watchdog device of Linux (Documentation/watchdog/watchdog-api.rst). It resets the machine when it is not
+// fed for its timeout.
 #pragma once
 
-#include <memory>
 #include <string>
+#include <utility>
 
-#include "base/error.h"
-#include "base/time/time.h"
+#include "base/io/local_socket.h"
+#include "monitor/runtime/watchdog_feeder.h"
 
 namespace holdfast::monitor {
 
-class Watchdog {
+class Watchdog final : public WatchdogDevice {
  public:
-  // Arms it. Errors: not_found; busy: somebody else pets it, such as systemd (RuntimeWatchdogSec=).
-  static Result<std::unique_ptr<Watchdog>> arm(const std::string& device, Duration timeout);
-  Watchdog(const Watchdog&) = delete;
-  Watchdog& operator=(const Watchdog&) = delete;
-  ~Watchdog();  // stays armed: what ends in disorder does so here
+  // `state_dir` keeps the reset promise, and must be on a file system that a reboot empties.
+  Watchdog(std::string device, const std::string& state_dir)
+      : device_(std::move(device)), promise_path_(state_dir + "/reset-promise") {}
 
-  // When it is due; cheap.
-  void pet(Instant now);
-  Instant due() const { return due_; }
-  // What an administrator should know of it, or "".
-  const std::string& remark() const { return remark_; }
-  void disarm();
+  std::optional<Armed> arm(Duration timeout) override;
+  void feed() override;
+  void disarm() override;
+  Duration load_promise() override;
+  Status store_promise(Duration timeout) override;
+
+  bool is_armed() const { return descriptor_.get() >= 0; }
+  // Returns a warning for the administrator once, and otherwise an empty string.
+  std::string take_warning() { return std::exchange(warning_, {}); }
 
  private:
-  explicit Watchdog(int fd) : fd_(fd) {}
-  int fd_;
-  Duration interval_;
-  std::string remark_;
-  Instant due_;
+  Result<Armed> open_device(Duration timeout);
+
+  const std::string device_, promise_path_;
+  Descriptor descriptor_;
+  std::string warning_;
 };
 
 }  // namespace holdfast::monitor

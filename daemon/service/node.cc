@@ -42,7 +42,8 @@ const char* name_of_event(const core::Event& event) {
                                           "a file restore",
                                           "a planned change",
                                           "a connectivity probe",
-                                          "a health program result"};
+                                          "a health program result",
+                                          "a fence agent result"};
   static_assert(std::size(names) == std::variant_size_v<core::Event>);
   return names[event.index()];
 }
@@ -125,6 +126,7 @@ Node::Node(asio::io_context& io, Supervisor& supervisor, const pki::Credentials&
                      post(core::TransactionAsked{std::move(change), std::move(cause), std::move(done)});
                    }),
       prober_(runtime_.config().node_name, poster()),
+      fence_runner_(poster()),
       sampler_("sampler", io),
       timer_(io) {}
 

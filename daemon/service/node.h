@@ -4,6 +4,7 @@
 #include "service/api/api_service.h"
 #include "service/certificates/certificates.h"
 #include "service/host/connectivity_prober.h"
+#include "service/host/fence_runner.h"
 #include "service/host/load.h"
 #include "service/host/name_keeper.h"
 #include "service/host/stall_watch.h"
@@ -38,6 +39,7 @@ class Node final : private MachinePort, private StepObserver {
   void set_gates(const core::GateLease& lease) override;
   void execute(const core::LunOp& op) override { disks_.execute(op); }
   void keep_files(const core::FileOrder& order) override { files_.execute(order); }
+  void fence(const core::FenceOrder& order) override { fence_runner_.execute(order); }
   void log(Priority priority, const std::string& text) override { holdfast::log(priority, text); }
   void report_watchdog_problem(const std::string& why) override;
   void before_output(const core::Event& event, const core::Output& output) override;
@@ -57,6 +59,7 @@ class Node final : private MachinePort, private StepObserver {
   ApiService api_;
   NameKeeper dns_cleanup_;
   ConnectivityProber prober_;
+  FenceRunner fence_runner_;
 
   Background sampler_;  // a sample can wait for a driver that holds the kernel's network lock
   const std::shared_ptr<LoadSampler> load_ = std::make_shared<LoadSampler>();

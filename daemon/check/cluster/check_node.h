@@ -34,6 +34,7 @@ CheckReport validate_nodes(const std::vector<CheckedNode>& nodes);
 // These validate the shared disks and the links between nodes.
 void validate_disks(const std::vector<CheckedNode>& nodes, CheckReport* report);
 void validate_networks(const std::vector<CheckedNode>& nodes, CheckReport* report);
+void validate_fence_devices(const std::vector<CheckedNode>& nodes, CheckReport* report);
 
 struct CheckedCluster {
   std::string name;

@@ -128,6 +128,7 @@ CheckReport validate_nodes(const std::vector<CheckedNode>& nodes) {
   }
   validate_networks(nodes, &out);
   validate_disks(nodes, &out);
+  validate_fence_devices(nodes, &out);
   out.sort();
   return out;
 }

@@ -6,12 +6,14 @@
 
 #include "base/time/clock.h"
 #include "base/version.h"
+#include "check/node/fence_agent.h"
 #include "check/node/inspection.h"
 #include "check/node/reachability.h"
 #include "check/node/run_probe.h"
 #include "journal/journal.h"
 #include "model/database/paths.h"
 #include "model/properties/fields.h"
+#include "model/state/nodes.h"
 
 namespace holdfast {
 namespace {
@@ -31,6 +33,18 @@ Result<NodePreflight::ReadinessProblems> ask(const std::string& program, const m
   std::vector<std::string> reasons;
   for (auto& line : split(answer.text, '\n')) reasons.push_back(line);
   return core::parse_readiness_problems(reasons);
+}
+
+// For a drill: this node may have to fence the owner of a group with AwaitReset.
+void test_owner_fence_device(const core::Tree& tree, const std::string& group, NodeId self, Duration limit,
+                             NodePreflight::ReadinessProblems* problems) {
+  const core::Tree::Key& key = tree.key(core::group_path(group));
+  const NodeId owner{key.get(core::group::Owner)};
+  if (!key.get(core::group::AwaitReset) || owner.is_none() || owner == self) return;
+  for (const auto& test : test_fence_devices(tree, NodeSet::of(owner), limit))
+    if (!test.error().empty())
+      problems->push_back(
+          {"", fmt::format("Cannot use the fence device of {}: {}", test.node(), test.error())});
 }
 
 }  // namespace
@@ -79,7 +93,14 @@ void NodePreflight::look(std::shared_ptr<const core::Tree> tree, const api::Fore
     for (auto& missing : out_of_reach(all, group)) out->push_back(std::move(missing));
     for (auto& used : addresses_in_use(all, group)) out->push_back(std::move(used));
     const Duration left = std::min(until - uptime_now(), close_limit);
-    if (closely && left >= close_limit_min) *seen = look_closely(all, config, left);
+    if (left < close_limit_min) return;
+    if (!group.empty()) test_owner_fence_device(all, group, config.node, left, out);
+    if (!closely) return;
+    *seen = look_closely(all, config, left);
+    const NodeSet others = core::node_ids(all) - NodeSet::of(config.node);
+    for (auto& test :
+         test_fence_devices(all, others, std::clamp(until - uptime_now(), Duration::seconds(1), close_limit)))
+      *seen->add_fence_devices() = std::move(test);
   };
   ask_plugins(std::move(tree), wanted.group(), beside,
               [this, done, seen, whole = wanted.group().empty()](Result<ReadinessProblems> found) {

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/mutant.h"
 #include "base/version.h"
+#include "model/fencing/resets.h"
 #include "model/lun/lineage.h"
 #include "model/properties/fields.h"
 #include "model/properties/secrets.h"
@@ -38,6 +39,8 @@ Core::Core(CoreConfig config)
       lease_enforcement_(membership_),
       maintenance_(*this, membership_, lease_enforcement_),
       connectivity_(*this, membership_, config_.networks),
+      fencing_(*this, config_.has_watchdog, promise_callbacks(),
+               [this](FenceOrder order) { out_.fence = std::move(order); }),
       api_handler_({*this, updates_, checkpoints_, [this](NodeId id) { return load_of(id); }, &out_}),
       configured_(read_configured()) {
   updates_.set_bulk_items(config_.bulk_items);
@@ -88,6 +91,7 @@ void Core::run_timers() {
   if (!leaving()) {
     maintenance_.on_time(now_);
     connectivity_.on_time(now_);
+    fencing_.on_time(now_);
     confirmation_.on_time(now_);
     checkpoints_.on_time(now_);
     replacement_.on_time(now_);
@@ -111,7 +115,7 @@ Instant Core::deadline() const {
                            lease_enforcement_.next_deadline(), api_handler_.next_deadline()});
   if (!leaving())
     next =
-        std::min({next, failover_.next_deadline(), maintenance_.next_deadline(),
+        std::min({next, failover_.next_deadline(), maintenance_.next_deadline(), fencing_.next_deadline(),
                   confirmation_.next_deadline(), checkpoints_.next_deadline(), replacement_.next_deadline()});
   if (const auto* stopping = std::get_if<Stopping>(&life_)) next = std::min(next, stopping->deadline);
   if (const auto* leaving = std::get_if<Leaving>(&life_)) next = std::min(next, leaving->deadline);
@@ -251,6 +255,7 @@ void Core::handle(const MonitorStarted& e) {
 }
 void Core::handle(const MonitorDied& e) {
   lease_enforcement_.on_monitor_died(e.monitor);
+  if (e.monitor.empty()) fencing_.promises().on_watchdog_report(std::nullopt);
   maintenance_.look_again();
   if (!e.asked)
     event("MONITOR_STATE", config_.node_name, "running", "died",
@@ -264,7 +269,11 @@ void Core::handle(const LeftSwept& e) {
   failover_.on_left_swept(e);
 }
 void Core::handle(const MonitorSaid& e) {
-  if (e.message.has_report()) failover_.on_report(e.message.report(), now_);
+  if (e.message.has_report()) {
+    failover_.on_report(e.message.report(), now_);
+    fencing_.promises().look_again();
+  }
+  if (e.message.has_watchdog()) fencing_.promises().on_watchdog_report(e.message.watchdog());
   if (e.message.confirmed() != 0) {
     lease_enforcement_.on_confirmed(e.monitor, e.message.confirmed());
     maintenance_.look_again();
@@ -323,6 +332,7 @@ void Core::handle(const StopRequested& e) {
 void Core::begin_stopping(const std::string& reason) {
   life_ = Stopping{reason, now_ + stop_limit(), now_ + stop_notice_max};
   membership_.set_stopping();
+  fencing_.promises().look_again();
 }
 
 void Core::extend_authority() {
@@ -419,6 +429,8 @@ bool Core::can_leave(const Stopping& stopping) const {
   if (!ready() || !stopping.told || !failover_.owns_nothing()) return false;
   // Without the flag, the others would count this departure towards a quarantine.
   if (!notice_over && !stopping.committed && !mutant(Mutant::leaves_before_notice)) return false;
+  // The others would wait for a reset that does not come.
+  if (!groups_promised_by(tree(), config_.self).empty()) return false;
   // No other node takes over the groups of a node in maintenance.
   if (in_maintenance(tree(), config_.self)) return false;
   // When all nodes stop, the quorum owner leaves last and marks the LUN as shut down.
@@ -468,6 +480,7 @@ Leaving& Core::begin_leaving(const std::string& reason, bool hands_over) {
   const bool was_asked = hands_over || std::holds_alternative<Stopping>(life_);
   auto& leaving = life_.emplace<Leaving>(Leaving{reason, now_ + leave_max, was_asked});
   leaving.hands_over = hands_over;
+  fencing_.power().cancel();
   if (!hands_over && now_ < lease_enforcement_.prolonged_until()) lease_enforcement_.prolong({});
   updates_.pause();
   return leaving;

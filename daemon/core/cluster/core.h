@@ -23,6 +23,7 @@
 #include "core/commands/confirmation.h"
 #include "core/connectivity/connectivity.h"
 #include "core/failover/failover_manager.h"
+#include "core/fencing/node_fencing.h"
 #include "core/membership/membership.h"
 #include "core/update/update_manager.h"
 #include "model/codes/codes.h"
@@ -113,6 +114,7 @@ class Core : private QuorumEvents,
   void handle(const Planned& e) { api_handler_.on_planned(e); }
   void handle(const ConnectivityProbed& e) { connectivity_.on_probed(e, now_); }
   void handle(const HealthChecked& e) { connectivity_.on_health_checked(e, now_); }
+  void handle(const FenceAgentFinished& e) { fencing_.power().on_agent_finished(e, now_); }
   void learn_roster(NodeId from, const wire::Roster& roster);
   void run_timers();
   std::optional<uint64_t> logged() const;
@@ -140,7 +142,9 @@ class Core : private QuorumEvents,
   bool in_view() const;         // Also true during a regroup.
   bool reads_database() const;  // True in the first view, until the database is loaded.
 
-  // core_callbacks.cc: QuorumEvents
+  // core_callbacks.cc
+  ResetPromises::Callbacks promise_callbacks();
+  // QuorumEvents
   void on_arbitrated(const ArbitrationResult& result) override;
   void on_rekey_needed(const std::string& reason) override;
   void on_superseded(const std::string& reason) override;
@@ -184,6 +188,9 @@ class Core : private QuorumEvents,
   Instant guard_until() const override { return membership_.guard_until(); }
   bool has_lease() const override { return now_ < membership_.lease_until(); }
   bool reports_left(NodeId node, const std::string& resource) const override;
+  bool has_reset_promise(const std::string& group) const override {
+    return fencing_.promises().may_start(group);
+  }
   Incarnation incarnation() const override { return config_.incarnation; }
   NodeSet arriving() const override;
   uint16_t cluster_tag() const override { return tag_; }
@@ -234,6 +241,7 @@ class Core : private QuorumEvents,
   LeaseEnforcement lease_enforcement_;
   Maintenance maintenance_;
   Connectivity connectivity_;
+  NodeFencing fencing_;
   ApiHandler api_handler_;
   NodeSet configured_;  // Cached from the tree, because every heartbeat needs it.
 

@@ -1,6 +1,7 @@
 // The callbacks by which the managers notify each other.
 #include "core/cluster/core.h"
 #include "model/codes/released_text.h"
+#include "model/fencing/resets.h"
 #include "model/lun/lineage.h"
 #include "model/properties/fields.h"
 
@@ -73,6 +74,7 @@ void Core::on_view_installed(const View& previous, const View& now, NodeSet remo
     if (id != config_.self) event("NODE_STATE", node_name(id), "Down", "Up", "joined");
   lease_enforcement_.hurry();  // The monitor may be waiting for the lease of this view.
   failover_.on_view(previous.set(), removed, now.set(), now_);
+  fencing_.on_view(now.set());
   confirmation_.reset();
   checkpoints_.on_view();
   replacement_.on_view();
@@ -138,6 +140,7 @@ void Core::on_committed_update(wire::Update update, std::vector<ChangeNotice> no
     configured_ = read_configured();
   }
   if (!leaving()) failover_.on_committed(notices, now_);
+  fencing_.on_committed(notices);
   if (updates_.busy()) failover_.defer(now_);
   out_.replica.push_back({std::move(update), false, std::move(notices), knows_database_, now_, wall_ms_});
 }
@@ -213,6 +216,7 @@ void Core::on_recovered(Instant now) {
   knows_database_ = true;
   offer_roster(connected_);
   failover_.on_ready(now);
+  fencing_.on_ready();
   maintenance_.look_again();
   confirmation_.look_again();
 }
@@ -242,7 +246,21 @@ Load Core::load_of(NodeId node) const {
 
 bool Core::reports_left(NodeId node, const std::string& resource) const {
   const auto peer = membership_.peers().find(node);
-  return peer != membership_.peers().end() && peer->second.left.may_contain(resource);
+  if (peer == membership_.peers().end() || !peer->second.left.may_contain(resource)) return false;
+  if (now_ - peer->second.last_heard < membership_.timing().heartbeat_timeout) return true;
+  // The last heartbeat is obsolete after a power-off or a reset.
+  const Tree::Key& key = tree().key(node_path(node));
+  const bool was_reset =
+      key.get(node::ResetJoins) != 0 && key.get(node::ResetJoins) == key.get(node::Joins) &&
+      tree().get(group_path(tree().get(resource_path(resource), resource::Group)), group::AwaitReset);
+  return !was_reset && !is_recorded_as_off(tree(), node);
+}
+
+ResetPromises::Callbacks Core::promise_callbacks() {
+  return {[this](const std::string& group) { return failover_.is_active(group); },
+          [this] { return std::holds_alternative<Stopping>(life_); },
+          [this](const monitor::ResetRequest& request) { lease_enforcement_.request_reset(request); },
+          [this] { failover_.look_again(); }};
 }
 
 NodeSet Core::arriving() const {

@@ -13,6 +13,7 @@
 #include "core/failover/executor/local_monitors.h"  // MonitorStarted, MonitorDied, LeftSwept
 #include "core/quorum/lun_op.h"
 #include "model/database/access.h"
+#include "model/fencing/fence_device.h"
 #include "model/lun/files.h"
 #include "model/state/connectivity.h"
 #include "model/state/load.h"
@@ -98,10 +99,10 @@ struct StopRequested {
   bool restart = false;  // A restart, which moves and stops nothing during maintenance.
 };
 
-using Event =
-    std::variant<Started, TimeReached, DatagramReceived, MessageReceived, PeerConnected, PeerDisconnected,
-                 NetworkChanged, LunCompleted, QuorumPathsSeen, MonitorStarted, MonitorDied, LeftSwept,
-                 MonitorSaid, ApiRequested, ApiClosed, LoadSampled, ReadinessChecked, TransactionAsked,
-                 StopRequested, FilesCaptured, FilesRestored, Planned, ConnectivityProbed, HealthChecked>;
+using Event = std::variant<Started, TimeReached, DatagramReceived, MessageReceived, PeerConnected,
+                           PeerDisconnected, NetworkChanged, LunCompleted, QuorumPathsSeen, MonitorStarted,
+                           MonitorDied, LeftSwept, MonitorSaid, ApiRequested, ApiClosed, LoadSampled,
+                           ReadinessChecked, TransactionAsked, StopRequested, FilesCaptured, FilesRestored,
+                           Planned, ConnectivityProbed, HealthChecked, FenceAgentFinished>;
 
 }  // namespace holdfast::core

@@ -21,6 +21,11 @@ void LeaseEnforcement::on_confirmed(const std::string& monitor, uint64_t counter
   if (counter > prolonged_after_) unconfirmed_.erase(monitor);
 }
 
+void LeaseEnforcement::request_reset(const monitor::ResetRequest& request) {
+  if (request.is_required() != reset_.is_required()) hurry();
+  reset_ = request;
+}
+
 // A monitor that starts later receives the prolongation before its first order.
 void LeaseEnforcement::prolong(Instant until) {
   membership_.set_prolonged(until);
@@ -59,6 +64,7 @@ std::optional<monitor::ToMonitor> LeaseEnforcement::grant(Instant now, bool in_v
   m.mutable_grant()->set_counter(++counter_);
   m.mutable_grant()->set_prolonged_until_ns(static_cast<uint64_t>(prolonged_until().ns));
   m.mutable_grant()->set_confirm(!confirmed());
+  if (reset_.number() != 0) *m.mutable_grant()->mutable_reset() = reset_;
   if (!mutant(Mutant::silence_limit_not_updated))
     m.mutable_grant()->set_silence_ms(static_cast<uint32_t>(silence_limit(membership_.timing()).ms()));
   return m;

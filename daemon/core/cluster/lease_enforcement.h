@@ -26,6 +26,8 @@ class LeaseEnforcement {
   Instant prolonged_until() const { return membership_.prolonged_until(); }
   // True once every monitor has acknowledged the prolongation.
   bool confirmed() const { return unconfirmed_.empty(); }
+  // Adds the request to all further grants.
+  void request_reset(const monitor::ResetRequest& request);
   // Makes a grant due at once.
   void hurry() { last_grant_ = {}; }
   // True if the kernel has closed the gates while the core was stalled. This incarnation can then never write
@@ -46,6 +48,7 @@ class LeaseEnforcement {
   Instant last_grant_;              // The initial value makes a grant due.
   Instant granted_until_;
   uint64_t counter_ = 0;
+  monitor::ResetRequest reset_;
   std::set<std::string> unconfirmed_;  // monitors
   uint64_t prolonged_after_ = 0;       // The counter of the last grant before the prolongation.
   Phase gates_for_ = Phase::joining;   // The phase of the last gate renewal.

@@ -21,6 +21,7 @@
 #include "core/quorum/lun_op.h"
 #include "model/database/access.h"
 #include "model/database/tree.h"
+#include "model/fencing/fence_device.h"
 #include "model/lun/files.h"
 #include "model/state/nodes.h"
 #include "proto/api.pb.h"
@@ -101,6 +102,7 @@ struct Output {
   std::optional<std::set<std::string>> monitors;  // The wanted separate monitors, if changed.
   std::vector<monitor::ToMonitor> monitor;        // Grants go to all monitors, and an order to the named one.
   std::vector<FileOrder> files;                   // Orders for checkpointed files.
+  std::optional<FenceOrder> fence;
   // answers
   std::vector<Answer> answers;
   std::vector<api::Event> events;

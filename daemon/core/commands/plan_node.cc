@@ -286,6 +286,8 @@ Status Planner::node_evict() {
             fmt::format("resource '{}' failed to stop on the node, and would then also start elsewhere",
                         resource),
             "If the machine is permanently switched off, add --force");
+  if (!command_.force())
+    for (const auto& group : owned) RETURN_IF_ERROR(check_no_reset_wait(group));
   if (in_maintenance(tree_, node.id))
     return refuse(ErrorCode::busy,
                   fmt::format("the node is in maintenance {}", maintenance_end(tree_, node.id)),

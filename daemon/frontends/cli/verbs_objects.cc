@@ -91,6 +91,10 @@ void add_node_verbs(CLI::App* root, Registry& r) {
   v = change(r, node, "stop", "Move the groups of a node away, and stop its holdfastd",
              "  holdfast node stop n1 --wait 300", &o, node_stop);
   v->add_flag("--force", o->force, "Stop the node even if no other node can run its groups");
+  change(r, node, "confirm-off",
+         "Confirm that a node is switched off, so that its groups start elsewhere. A wrong confirmation can "
+         "destroy data",
+         "  holdfast node confirm-off n1", nullptr, node_confirm_off);
   v = change(r, node, "evict", "Remove a node permanently, and revoke its certificate",
              "  holdfast node stop n3 && holdfast node evict n3 --yes", &o, node_evict);
   v->add_flag("--force", o->force, "Evict the node even while it is up");

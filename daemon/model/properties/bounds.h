@@ -232,6 +232,26 @@ inline constexpr Duration maintenance_min = Duration::seconds(10),
 // With less maintenance time left, a restart of holdfastd moves the groups away as usual.
 inline constexpr Duration restart_allowance = Duration::seconds(5);
 
+// --- Node fencing (docs/internals/protocols/node-fencing.md) ---
+
+// Time for the reset itself, and for the granularity of the watchdog's timer.
+inline constexpr Duration reset_allowance = Duration::seconds(1);
+// How long a group with AwaitReset waits after its owner was removed. The last feeding is at the end of the
+// lease. Linux feeds the device once more when the monitor exits, so the timeout counts twice. The extra
+// eighth allows for a slow timer.
+constexpr Duration reset_wait(const Timing& t, Duration watchdog_timeout) {
+  return takeover_wait(t) + watchdog_timeout * 9 / 4 + reset_allowance;
+}
+// A member is fenced only if its stop still fails after two more attempts.
+inline constexpr Duration fence_member_after = terminate_again_after * 2 + Duration::seconds(2);
+// A fence has failed after this number of attempts, with this pause between them.
+inline constexpr int fence_attempts = 3;
+inline constexpr Duration fence_retry_after = Duration::seconds(5);
+// If the victim still renews the lease of the quorum owner after this time, the agent was wrong.
+constexpr Duration fence_silence_within(const Timing& t) {
+  return takeover_wait(t) * 2;
+}
+
 // --- An unplanned takeover, measured from the last heartbeat of the old owner ---
 
 // The new owner is committed by then, if the LUN responds and at most one more node fails in the regroup.

@@ -32,8 +32,14 @@ std::string left_remedy(const Tree& tree, NodeSet members, NodeId node) {
   if (members.contains(node))
     return fmt::format(
         "stop it manually on node {} (Holdfast detects this within a minute), or reboot that node", name);
+  const std::string word = shell_word(node_name(tree, node));
+  if (tree.get("cluster", cluster::FunctionalLevel) >= level_of_node_fencing)
+    return fmt::format(
+        "start node {0} again. If it is switched off, run: holdfast node confirm-off {1}. To remove it "
+        "permanently, run: holdfast node evict {1} --force",
+        name, word);
   return fmt::format("start node {} again, or, if it is permanently off, run: holdfast node evict {} --force",
-                     name, shell_word(node_name(tree, node)));
+                     name, word);
 }
 
 std::string left_text(const Tree& tree, NodeSet members, const std::string& resource, const LeftNote& note) {

@@ -11,6 +11,9 @@
 
 namespace holdfast::core {
 
+// The functional level for AwaitReset and power fencing. Older nodes would take a group over without waiting.
+inline constexpr uint64_t level_of_node_fencing = 4;
+
 struct NodeRecord {
   NodeId id;
   std::string name;

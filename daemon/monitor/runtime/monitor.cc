@@ -21,7 +21,7 @@ bool opens(const Order& order) {
 }  // namespace
 
 Monitor::Monitor(MonitorPorts& ports, LoopQueue& inbox, Ledger& ledger, StartQueue starts, const Hello& hello,
-                 Instant now)
+                 Instant now, const WatchdogSettings& watchdog)
     : ports_(ports),
       inbox_(inbox),
       hello_(hello),
@@ -44,7 +44,9 @@ Monitor::Monitor(MonitorPorts& ports, LoopQueue& inbox, Ledger& ledger, StartQue
                 log(priority, resource, text);
               }},
       starts_(std::move(starts)),
+      watchdog_(watchdog),
       last_frame_(now) {
+  watchdog_.tick(false, now);
   // One that cannot be loaded says so when it is needed.
   for (const auto& type : hello.expected_types())
     loader().post([this, type] { (void)ports_.find_plugin(type); });
@@ -86,6 +88,7 @@ std::optional<Handover> Monitor::hand_over(Instant now) {
   if (!orphaned_ || !can_outlive_service(now)) return std::nullopt;
   orphaned_ = false;
   last_frame_ = now;
+  watchdog_.on_new_service();
   Handover out;
   *out.mutable_hello() = hello_;
   out.set_prolonged_until_ns(static_cast<uint64_t>(lease_.prolonged_until().ns));
@@ -102,6 +105,10 @@ Instant Monitor::alone_until() const {
 void Monitor::obey(const ToMonitor& message, Instant now) {
   if (message.has_hello()) return end(exit_protocol, "holdfastd repeated the handshake.", now);
   if (message.has_grant()) return grant(message.grant(), now);
+  if (message.body_case() == ToMonitor::kWatch) {
+    watchdog_.allow_arming();
+    return watchdog_.tick(lease_.valid(now), now);
+  }
   if (message.body_case() == ToMonitor::kPing) {
     FromMonitor out;
     out.set_pong(message.ping());
@@ -128,9 +135,22 @@ void Monitor::grant(const Grant& grant, Instant now) {
     out.set_confirmed(grant.counter());
     ports_.send(out);
   }
+  obey_reset_request(grant.reset(), now);
   if (!lease_.valid(now) || ending_) return;
   if (std::exchange(lapsed_, false))
     for (auto& [name, resource] : resources_) resource->grip(now);
+}
+
+void Monitor::obey_reset_request(const ResetRequest& request, Instant now) {
+  watchdog_.tick(lease_.valid(now), now);
+  Status stored;
+  const auto report = watchdog_.obey(request, &stored);
+  if (!report) return;
+  if (!stored)
+    log(3, "", fmt::format("Cannot change the reset promise of this node: {}", stored.error().text()));
+  FromMonitor out;
+  *out.mutable_watchdog() = *report;
+  ports_.send(out);
 }
 
 void Monitor::refuse(const Order& order, uint32_t error, const std::string& why) {
@@ -202,6 +222,7 @@ void Monitor::load(const std::string& resource, const std::string& type) {
 }
 
 void Monitor::check_time(Instant now) {
+  if (!result_) watchdog_.tick(lease_.valid(now), now);
   if (!lapsed_ && !lease_.valid(now)) {
     lapsed_ = true;
     for (auto& [name, resource] : resources_) resource->grip(now);
@@ -287,6 +308,8 @@ void Monitor::pump_ending(Instant now) {
       ports_.send(out);
     }
     result_ = all || deadlock ? ending_->status : exit_incomplete;
+    // After a deadlock, holdfastd starts another monitor. If that fails, the machine must be reset.
+    if (all && !deadlock) watchdog_.disarm_unless_promised();
     return;
   }
   if (now >= ending_->started + limits.ladder) {
@@ -307,6 +330,7 @@ void Monitor::pump_ending(Instant now) {
 
 Instant Monitor::next_deadline(Instant now) const {
   Instant at = ending_ ? Instant::infinite() : alone_until();
+  at = std::min(at, watchdog_.next_deadline(lease_.valid(now)));
   if (!starts_.empty()) at = std::min(at, now + work_slice);
   // The clock of timers may be slower than the lease's: a timer for it goes off early, and again.
   if (!lapsed_) at = std::min(at, now + steered(lease_.until() - now, Never::later));

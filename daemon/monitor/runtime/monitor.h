@@ -13,6 +13,7 @@
 
 #include "monitor/runtime/resource.h"
 #include "monitor/runtime/start_queue.h"
+#include "monitor/runtime/watchdog_feeder.h"
 
 namespace holdfast::monitor {
 
@@ -50,7 +51,7 @@ class MonitorPorts {
 class Monitor {
  public:
   Monitor(MonitorPorts& ports, LoopQueue& inbox, Ledger& ledger, StartQueue starts, const Hello& hello,
-          Instant now);
+          Instant now, const WatchdogSettings& watchdog = {});
   ~Monitor();
 
   void receive(ToMonitor message, Instant now);
@@ -77,6 +78,7 @@ class Monitor {
  private:
   void obey(const ToMonitor& message, Instant now);
   void grant(const Grant& grant, Instant now);
+  void obey_reset_request(const ResetRequest& request, Instant now);
   void order(const Order& order, Instant now);
   void load(const std::string& resource, const std::string& type);
   SerialExecutor& loader();
@@ -100,6 +102,7 @@ class Monitor {
   std::map<std::string, std::vector<Order>> loading_;
   std::unique_ptr<SerialExecutor> loader_;
   StartQueue starts_;
+  WatchdogFeeder watchdog_;
 
   bool lapsed_ = true;  // no lease yet: nothing to hold
   Instant last_frame_;

@@ -137,6 +137,7 @@ void NodeRuntime::execute(core::Output& o) {
   if (o.monitors && alive()) monitors_->run(*o.monitors);
   each(o.monitor, [&](auto& message) { monitors_->send(message); });
   each(o.files, [&](auto& order) { machine.keep_files(order); });
+  if (o.fence && alive()) machine.fence(*o.fence);
   each(o.answers, [&](auto& answer) { clients.answer(answer.client, std::move(answer.response)); });
   if (o.set_aside && alive()) clients.set_aside(std::move(o.set_aside));
   // Questions must see the updates of this step.

@@ -44,6 +44,7 @@ class MachinePort {
   virtual void set_gates(const core::GateLease& lease) = 0;
   virtual void execute(const core::LunOp& op) = 0;
   virtual void keep_files(const core::FileOrder& order) = 0;
+  virtual void fence(const core::FenceOrder& order) = 0;
   virtual void log(Priority priority, const std::string& text) = 0;
   virtual void report_watchdog_problem(const std::string& why) = 0;
 };

@@ -19,6 +19,15 @@ Instant Executor::guard_until(const std::string& resource) const {
   return guard_until() + (unmounts ? terminate_max : Duration());
 }
 
+// An adopted resource has no group until its first evaluation, and a deleted resource is not in the database.
+bool Executor::is_active(const std::string& group) const {
+  return std::ranges::any_of(locals_, [&](const auto& entry) {
+    const auto& [name, local] = entry;
+    return active(local) && (local.group.empty() ? host_.database().get(resource_path(name), resource::Group)
+                                                 : local.group) == group;
+  });
+}
+
 // A node starts to suspend its resources when its lease expires. Its groups may move again before the wait is
 // over, so the wait never becomes shorter.
 void Executor::allow_for_holds(const failover::GroupIndex& index, Instant now) {

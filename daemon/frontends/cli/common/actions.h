@@ -42,6 +42,7 @@ int node_resume(Context&, const ChangeOptions&);
 int node_maintenance(Context&, const ChangeOptions&);
 int node_stop(Context&, const ChangeOptions&);
 int node_evict(Context&, const ChangeOptions&);
+int node_confirm_off(Context&, const ChangeOptions&);
 int group_create(Context&, const ChangeOptions&);
 int group_delete(Context&, const ChangeOptions&);
 int group_set(Context&, const ChangeOptions&);

@@ -1,0 +1,37 @@
+#include <algorithm>
+
+#include "check/cluster/check_node.h"
+
+namespace holdfast::ops {
+
+// Each node has asked the devices of the other nodes, because any node may become the quorum owner.
+void validate_fence_devices(const std::vector<CheckedNode>& nodes, CheckReport* report) {
+  constexpr const char* item = "power";
+  std::set<std::string> tested;
+  for (const CheckedNode& node : nodes)
+    for (const auto& test : node.node_preflight.fence_devices()) {
+      tested.insert(test.node());
+      report->looked(node.name, item);
+      const bool is_up = std::ranges::any_of(nodes, [&](const CheckedNode& other) {
+        return other.name == test.node() && other.trouble.empty();
+      });
+      if (!test.error().empty())
+        report->add(node.name, item,
+                    fmt::format("Cannot use the fence device of {}: {}", test.node(), test.error()),
+                    "Install fence-agents on that node, and check FenceOptions and FenceSecrets. "
+                    "See " HOLDFAST_DOC_DIR "/guides/node-fencing.md");
+      else if (test.is_off() && is_up)
+        report->add(node.name, item,
+                    fmt::format("The fence device of {0} reports that the power is off, but {0} is running",
+                                test.node()),
+                    "Correct FenceOptions at once: the device belongs to another machine");
+    }
+  if (tested.empty()) return;
+  report->items.emplace_back(item);
+  const auto members = std::ranges::count_if(nodes, &CheckedNode::takes_part);
+  for (const CheckedNode& node : nodes)
+    if (!tested.contains(node.name) && members > 1)
+      report->warn(node.name, item, "FenceAgents has no agent for the node, so it cannot be fenced");
+}
+
+}  // namespace holdfast::ops

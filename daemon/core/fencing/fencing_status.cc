@@ -1,0 +1,96 @@
+#include "core/fencing/fencing_status.h"
+
+#include "base/text/shell_word.h"
+#include "core/fencing/fence_policy.h"
+#include "model/codes/codes.h"
+#include "model/fencing/fence_device.h"
+#include "model/fencing/resets.h"
+#include "model/properties/fields.h"
+#include "model/schema/objects.h"
+#include "model/state/node_maintenance.h"
+#include "model/state/nodes.h"
+
+namespace holdfast::core {
+namespace {
+
+std::string fence_request_text(const NodeRecord& node, bool is_member) {
+  return fmt::format("node '{}' is being fenced{}", node.name,
+                     is_member ? " for a failed stop. Its other groups move away first" : "");
+}
+
+std::string fence_failure_text(const Tree& tree, const NodeRecord& node) {
+  return fmt::format(
+      "node '{}' could not be fenced: {}. Switch the machine off, then run: holdfast node confirm-off {}",
+      node.name, tree.get(node.key, node::FenceProblem), shell_word(node.name));
+}
+
+void warn_of_too_few_watchdogs(const Tree& tree, api::Status* status) {
+  const auto nodes = all_nodes(tree);
+  std::vector<std::string> without;
+  for (const auto& node : nodes)
+    if (tree.get(node.key, node::WatchdogTimeout) == 0) without.push_back(node.name);
+  if (without.empty() || nodes.size() - without.size() >= 2) return;
+  tree.visit_children("groups", [&](std::string_view name, const Tree::Key& key) {
+    if (key.get(group::AwaitReset))
+      warn(status, warning::watchdog_needed, {.group = std::string(name)},
+           fmt::format("group '{}' has AwaitReset, and cannot run on {} without an armed watchdog. Set "
+                       "[watchdog] in /etc/holdfast/holdfast.toml",
+                       name, objects::quoted_list(without)));
+  });
+}
+
+}  // namespace
+
+void warn_of_fencing(const Tree& tree, NodeSet members, api::Status* status) {
+  for (const auto& node : all_nodes(tree)) {
+    const std::string state = fence_state_of(tree, node.id);
+    const bool is_member = members.contains(node.id);
+    if (state == fence_state::requested)
+      warn(status, warning::fence_pending, {.node = node.name}, fence_request_text(node, is_member));
+    else if (state == fence_state::failed)
+      warn(status, warning::fence_failed, {.node = node.name}, fence_failure_text(tree, node));
+    else if (state == fence_state::off && !is_member)
+      warn(status, warning::node_fenced, {.node = node.name},
+           fmt::format("node '{}' was powered off by its fence agent. Switch it on to let it rejoin",
+                       node.name));
+  }
+  warn_of_too_few_watchdogs(tree, status);
+}
+
+void explain_fencing(const Tree& tree, NodeSet members, uint64_t wall_ms, const std::string& group,
+                     api::Explanation* explanation) {
+  if (tree.get("cluster", cluster::FenceAgents).empty()) return;
+  for (const auto& node : all_nodes(tree)) {
+    const FenceNeed need = fence_need(tree, members, node.id, wall_ms);
+    if (!is_in(group, need.groups)) continue;
+    const std::string state = fence_state_of(tree, node.id);
+    if (!need.refusal.empty())
+      explanation->add_because(fmt::format("node '{}' is not fenced: {}", node.name, need.refusal));
+    else if (state == fence_state::failed)
+      explanation->add_because(fence_failure_text(tree, node));
+    else if (state == fence_state::requested)
+      explanation->add_because(fence_request_text(node, members.contains(node.id)));
+    else
+      explanation->add_because(fmt::format("node '{}' will be fenced unless it recovers first", node.name));
+  }
+}
+
+void suppose_resets(const Tree& tree, NodeSet members, Edit* edit) {
+  for (const NodeId node : node_ids(tree) - members)
+    if (!in_maintenance(tree, node) && !groups_promised_by(tree, node).empty())
+      record_reset(tree, node, edit);
+}
+
+void warn_of_reset_waits(const Tree& tree, NodeSet members, api::Forecast* forecast) {
+  for (const NodeId node : node_ids(tree) - members) {
+    if (in_maintenance(tree, node)) continue;
+    const bool has_device = fence_device_of(tree, node).has_value();
+    for (const auto& group : groups_promised_by(tree, node))
+      forecast->add_warnings(fmt::format("group '{}' first waits about {} s for the watchdog to reset '{}'{}",
+                                         group, (reset_wait_of(tree, group).ms() + 999) / 1000,
+                                         node_name(tree, node),
+                                         has_device ? ", or until the fence agent has powered it off" : ""));
+  }
+}
+
+}  // namespace holdfast::core

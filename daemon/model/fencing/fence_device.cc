@@ -1,0 +1,113 @@
+#include "model/fencing/fence_device.h"
+
+#include <set>
+
+#include "base/text/utf8.h"
+#include "model/properties/fields.h"
+#include "model/properties/secrets.h"
+#include "model/state/nodes.h"
+
+namespace holdfast::core {
+namespace {
+
+// "n1:ip=192.0.2.1" has all three parts. An item of FenceAgents has no name.
+struct FenceItem {
+  std::string node, name, value;
+};
+
+FenceItem parse_fence_item(std::string_view text, bool is_agent) {
+  FenceItem item;
+  if (const size_t end = text.find_first_of(":=/"); end != std::string_view::npos && text[end] == ':') {
+    item.node = text.substr(0, end);
+    text.remove_prefix(end + 1);
+  }
+  if (const size_t equals = text.find('='); !is_agent && equals != std::string_view::npos) {
+    item.name = text.substr(0, equals);
+    text.remove_prefix(equals + 1);
+  }
+  item.value = text;
+  return item;
+}
+
+std::map<std::string, std::string> fence_items_for(const Tree& tree, const ListField& field,
+                                                   const std::string& node) {
+  std::map<std::string, std::string> values;
+  for (const auto& text : tree.get("cluster", field)) {
+    FenceItem item = parse_fence_item(text, field.name == cluster::FenceAgents);
+    if (item.node == node || (item.node.empty() && !values.contains(item.name)))
+      values[item.name] = std::move(item.value);
+  }
+  return values;
+}
+
+FenceDevice read_fence_device(const Tree& tree, const std::string& node) {
+  return {node, fence_items_for(tree, cluster::FenceAgents, node)[""],
+          fence_items_for(tree, cluster::FenceOptions, node),
+          fence_items_for(tree, cluster::FenceSecrets, node),
+          Duration::seconds(static_cast<int64_t>(tree.get("cluster", cluster::FenceTimeout)))};
+}
+
+// These return a predicate, or an empty string for a valid item.
+std::string fence_agent_problem(const std::string& agent) {
+  if (!agent.starts_with('/') && !(agent.starts_with("fence_") && is_alphanumeric(agent, "_-")))
+    return "is neither an agent name such as fence_ipmilan nor an absolute path";
+  constexpr std::string_view without_power[] = {"fence_scsi", "fence_mpath", "fence_kdump"};
+  return is_in(base_name(agent), without_power) ? "names an agent that does not switch the power" : "";
+}
+
+std::string fence_option_problem(const FenceItem& item, bool is_secret) {
+  if (item.name.empty() || !is_alphanumeric(item.name, "_-")) return "is not NAME=VALUE or NODE:NAME=VALUE";
+  if (item.value.find_first_of(std::string_view("\n\r\0", 3)) != std::string::npos) return "has a line break";
+  if (same_letters(item.name, "action") || same_letters(item.name, "option"))
+    return "sets the action, which holdfastd chooses";
+  if (item.name == "missing_as_off" || item.name == "missing-as-off")
+    return "would count an unknown machine as switched off";
+  return !is_secret && names_a_secret(item.name) ? "is a credential, which belongs in FenceSecrets" : "";
+}
+
+}  // namespace
+
+Status check_fence_setting(const Tree& tree, std::string_view name, const Value& value,
+                           bool nodes_must_exist) {
+  const bool is_agent = name == cluster::FenceAgents;
+  if (!is_agent && name != cluster::FenceOptions && name != cluster::FenceSecrets) return {};
+  std::set<std::pair<std::string, std::string>> seen;
+  for (const auto& text : value.list().items()) {
+    const FenceItem item = parse_fence_item(text, is_agent);
+    std::string problem = is_agent ? fence_agent_problem(item.value)
+                                   : fence_option_problem(item, name == cluster::FenceSecrets);
+    if (problem.empty() && nodes_must_exist && !item.node.empty() && node_named(tree, item.node).is_none())
+      problem = fmt::format("names the unknown node '{}'", in_one_line(item.node));
+    if (problem.empty() && seen.contains({item.node, item.name})) problem = "repeats an earlier item";
+    if (!problem.empty())
+      return fail(ErrorCode::invalid_argument,
+                  fmt::format("item {} of {} {}", seen.size() + 1, name, problem), 0,
+                  "Write for example: holdfast cluster set FenceAgents=fence_ipmilan "
+                  "FenceOptions=n1:ip=192.0.2.101,n2:ip=192.0.2.102 --from-file FenceSecrets=FILE");
+    seen.emplace(item.node, item.name);
+  }
+  return {};
+}
+
+Result<FenceDevice> fence_device_of(const Tree& tree, NodeId node) {
+  FenceDevice device = read_fence_device(tree, node_name(tree, node));
+  if (device.agent.empty()) return fail(ErrorCode::not_found, "FenceAgents has no agent for the node");
+  // A raw transaction can store any value.
+  for (const auto name : Names{cluster::FenceAgents, cluster::FenceOptions, cluster::FenceSecrets})
+    if (const Value* value = tree.find_value("cluster", name))
+      RETURN_IF_ERROR(check_fence_setting(tree, name, *value, false));
+  // The agent would switch off one machine, and confirm that for either node.
+  for (const auto& other : all_nodes(tree)) {
+    if (other.id == node) continue;
+    const FenceDevice theirs = read_fence_device(tree, other.name);
+    if (theirs.agent == device.agent && theirs.options == device.options)
+      return fail(
+          ErrorCode::invalid_argument,
+          fmt::format("the nodes '{}' and '{}' have the same FenceOptions", device.node, other.name), 0,
+          fmt::format("Add an item that identifies the machine, such as {0}:ip=ADDRESS or {0}:plug=NAME",
+                      device.node));
+  }
+  return device;
+}
+
+}  // namespace holdfast::core
