@@ -105,6 +105,7 @@ void Machine::power_off() {
   ++power_cycles_;
   addresses_.clear();
   programs_.clear();
+  cannot_stop.clear();
   mounts_.clear();
   queues_.clear();
   disks_.clear();

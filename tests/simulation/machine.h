@@ -47,6 +47,7 @@ class Machine {
   void set_drift(int64_t parts_per_million);
   uint64_t wall_offset_ms = 1'700'000'000'000ULL;
   std::set<std::string> cannot_start;  // resources that lack something on this machine
+  std::set<std::string> cannot_stop;   // resources that only a power-off stops
   std::map<std::string, int> starts;   // by resource
 
   bool powered() const { return powered_; }

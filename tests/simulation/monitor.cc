@@ -33,11 +33,12 @@ void Monitor::turn(What what) {
 
 Monitor::Monitor(Scheduler& time, Machine& machine, Dependencies& around, const ResourceFaults& faults,
                  std::shared_ptr<GrantDescriptor> grant, std::shared_ptr<LedgerFile> file,
-                 const monitor::Hello& hello, std::function<void(monitor::FromMonitor)> say,
-                 std::function<void()> ended)
+                 const MonitorLinkConfig& config, Watchdog* watchdog,
+                 std::function<void(monitor::FromMonitor)> say, std::function<void()> ended)
     : Process(time, machine),
       around_(around),
       faults_(faults),
+      watchdog_(watchdog),
       grant_(std::move(grant)),
       say_(std::move(say)),
       ended_(std::move(ended)),
@@ -47,12 +48,14 @@ Monitor::Monitor(Scheduler& time, Machine& machine, Dependencies& around, const 
                 return {};
               }),
       monitor_(static_cast<monitor::MonitorPorts&>(*this), inbox_, ledger_, start_queue(machine, faults),
-               hello, machine.clock()) {
+               config.hello, machine.clock(),
+               {watchdog, Duration::seconds(config.watchdog_s), config.watchdog_later}) {
   turn([](Instant) {});
 }
 
 Monitor::~Monitor() {
   dead_ = true;
+  if (watchdog_ != nullptr) watchdog_->on_monitor_exit();
   unwind();
   while (!instances.empty()) discard(*instances.begin());
 }

@@ -11,7 +11,9 @@
 #include "monitor/cleanup/ledger.h"
 #include "monitor/runtime/monitor.h"
 #include "proto/monitor.pb.h"
+#include "service/monitors/pool/monitor_host.h"
 #include "simulation/process.h"
+#include "simulation/watchdog.h"
 #include "simulation/write_gate.h"
 
 namespace holdfast::sim {
@@ -45,7 +47,7 @@ class Monitor final : public Process, private monitor::MonitorPorts {
   // `grant`: the gates of its disks are made with it; null: the kernel has none.
   Monitor(Scheduler& time, Machine& machine, Dependencies& around, const ResourceFaults& faults,
           std::shared_ptr<GrantDescriptor> grant, std::shared_ptr<LedgerFile> file,
-          const monitor::Hello& hello, std::function<void(monitor::FromMonitor)> say,
+          const MonitorLinkConfig& config, Watchdog* watchdog, std::function<void(monitor::FromMonitor)> say,
           std::function<void()> ended);
   ~Monitor() override;
 
@@ -91,6 +93,7 @@ class Monitor final : public Process, private monitor::MonitorPorts {
 
   Dependencies& around_;
   const ResourceFaults& faults_;
+  Watchdog* const watchdog_;  // may be null
   std::shared_ptr<GrantDescriptor> grant_;
   std::function<void(monitor::FromMonitor)> say_;
   std::function<void()> ended_;

@@ -30,7 +30,8 @@ class Monitors::Child final : public MonitorProcess {
   }
   uint32_t pid() const override { return static_cast<uint32_t>(pid_); }
   void send(const monitor::ToMonitor& message) override {
-    if (message.has_hello() || message.body_case() == monitor::ToMonitor::kWatch)
+    if (message.has_hello() ||
+        (message.body_case() == monitor::ToMonitor::kWatch && all_.watchdog_ == nullptr))
       return;  // for its main loop
     all_.time_.after(through_a_socket,
                      [&all = all_, pid = pid_, message = message, socket = std::weak_ptr(socket_)]() mutable {
@@ -211,7 +212,8 @@ Result<std::unique_ptr<MonitorProcess>> Monitors::start(
   folder.pid = pid;
   folder.socket = socket;
   folder.process = std::make_unique<Monitor>(
-      time_, machine_, around_, faults_, grant_, folder.ledger, config.hello,
+      time_, machine_, around_, faults_, grant_, folder.ledger, config,
+      config.watchdog.empty() ? nullptr : watchdog_,
       [this, &folder](monitor::FromMonitor message) {
         tell(folder.socket, through_a_socket,
              [message = std::move(message)](const Socket& s) { s.heard(message); });
@@ -311,7 +313,9 @@ std::string Monitors::set_aside(const std::string& folder, const std::string& ro
 // Runs the real cleanup code against the simulated kernel.
 FailedStopsByDirectory Monitors::sweep_folders(const std::vector<std::string>& folders) {
   const auto stubborn = [this](const LedgerEntry& entry) -> Status {
-    if (machine_.random.below(1000) >= static_cast<uint64_t>(faults_.fail_permille)) return {};
+    if (machine_.random.below(1000) >= static_cast<uint64_t>(faults_.fail_permille) &&
+        !machine_.cannot_stop.contains(entry.resource))
+      return {};
     return fail(ErrorCode::busy, entry.key + " does not end");
   };
   Cleaners ends;

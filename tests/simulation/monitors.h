@@ -24,6 +24,7 @@ class Monitors final : public MonitorHost {
 
   // Connects a new incarnation, or none if null.
   void serve(Process* program, std::shared_ptr<GrantDescriptor> grant);
+  void use_watchdog(Watchdog* watchdog) { watchdog_ = watchdog; }
 
   // These imitate the start and exit of holdfastd: adopt waiting monitors, wait for the others, and clean up
   // their directories.
@@ -95,6 +96,7 @@ class Monitors final : public MonitorHost {
   const ResourceFaults& faults_;
   const std::function<void(bool)> unattended_;
   Process* program_ = nullptr;
+  Watchdog* watchdog_ = nullptr;
   std::shared_ptr<GrantDescriptor> grant_;
   std::map<std::string, Folder> folders_;  // by path
   uint64_t newest_pid_ = 0;

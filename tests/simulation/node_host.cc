@@ -78,7 +78,7 @@ void NodeHost::clean_up(std::function<void(Result<FailedStopsByDirectory>)> done
   if (machine_.paused() || monitors_.any_ends())
     return after(Duration::milliseconds(100), [this, done] { clean_up(done); });
   auto left = monitors_.clear_all();
-  if (left && std::exchange(watchdog_armed_, false) && !left->empty()) wait_for_watchdog();
+  if (left && std::exchange(watchdog_armed_, false) && !left->empty() && !watchdog_) wait_for_watchdog();
   if (asleep()) return after(Duration::milliseconds(100), [this, done] { clean_up(done); });
   done(std::move(left));
 }
@@ -166,13 +166,21 @@ void NodeHost::set_peers(const std::vector<NodeConfig::Peer>& peers, const std::
 // No monitor runs, so nobody pets it.
 void NodeHost::wait_for_watchdog() {
   time_.after(Duration::seconds(10), [this, process = process_] {
-    if (process != process_) return;
-    observer_.said(machine_.id, "the watchdog resets the machine");
-    power_lost();
-    machine_.power_off();
-    machine_.power_on();
-    time_.after(Duration::seconds(20), [this] { start(); });
+    if (process == process_) reset_machine();
   });
+}
+
+void NodeHost::reset_machine() {
+  observer_.said(machine_.id, "the watchdog resets the machine");
+  power_lost();
+  machine_.power_off();
+  machine_.power_on();
+  time_.after(Duration::seconds(20), [this] { start(); });
+}
+
+void NodeHost::use_watchdog_device(bool present) {
+  config_.watchdog = {present ? "/dev/watchdog" : "", 10};
+  if (present) monitors_.use_watchdog(&watchdog_.emplace(time_, [this] { reset_machine(); }));
 }
 
 // A process that does not run reads its events later.
@@ -301,6 +309,7 @@ void NodeHost::power_lost() {
   ++process_;
   network_.detach(machine_.id);
   monitors_.power_lost();
+  if (watchdog_) watchdog_->on_power_loss();
   destroy_incarnation();
 }
 

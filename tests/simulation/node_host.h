@@ -81,6 +81,10 @@ class NodeHost final : public Endpoint,
   void set_bulk_items(int items) { bulk_items_ = items; }
   void use_kernel_quorum(bool yes) { kernel_quorum_ = yes; }
   void use_quorum_paths(uint32_t count) { quorum_paths_ = count; }
+  // Replaces the rough model of a watchdog, which resets only a node that waits for it, with a device or
+  // none.
+  void use_watchdog_device(bool present);
+  std::function<void(const core::FenceOrder&)> on_fence_order;  // if empty, every agent hangs
 
   bool running() const { return running_; }
   // By a monitor that is gone, and not ended yet.
@@ -144,6 +148,9 @@ class NodeHost final : public Endpoint,
   void set_gates(const core::GateLease& lease) override;
   void execute(const core::LunOp& op) override;
   void keep_files(const core::FileOrder& order) override;
+  void fence(const core::FenceOrder& order) override {
+    if (on_fence_order) on_fence_order(order);
+  }
   void log(Priority, const std::string& text) override { observer_.said(machine_.id, text); }
   void report_watchdog_problem(const std::string&) override {}
   // StepObserver
@@ -154,6 +161,7 @@ class NodeHost final : public Endpoint,
 
   void sweep_after_end();
   void wait_for_watchdog();
+  void reset_machine();
   void wake();
   Disk attach(uint32_t session);
   std::unique_ptr<scsi::Lun> make_lun(const std::string& device, uint32_t session);
@@ -169,6 +177,7 @@ class NodeHost final : public Endpoint,
   int bulk_items_ = core::bulk_items_default;
   bool gates_ = false, kernel_quorum_ = false;
   uint32_t quorum_paths_ = 1;
+  std::optional<Watchdog> watchdog_;
   Monitors monitors_;
 
   bool running_ = false, stopped_ = false, watchdog_armed_ = false;

@@ -94,7 +94,7 @@ class Simulated : public sdk::Instance {
   Result<sdk::Ended> end() {
     monitor_.breakable.erase(name_);
     // It goes on: a dismount that a process in the kernel's hands does not let end.
-    if (up_ && happens(monitor_.faults().fail_permille)) {
+    if (up_ && (machine().cannot_stop.contains(name_) || happens(monitor_.faults().fail_permille))) {
       will_not_end();
       return fail(ErrorCode::busy, "it does not end");
     }

@@ -61,9 +61,9 @@ class Play {
   // What was decided: no times, no durations.
   static void decision(const std::string& line, std::vector<std::string>* out) {
     static const std::vector<std::string> kinds = {
-        " > ",        " VIEW ",         " REGROUP ",     " NODE_REMOVED ",
-        " forms ",    " QUORUM_STATE ", " GROUP_OWNER ", " left the cluster: ",
-        " nominates "};
+        " > ",         " VIEW ",         " REGROUP ",     " NODE_REMOVED ",
+        " forms ",     " QUORUM_STATE ", " GROUP_OWNER ", " left the cluster: ",
+        " nominates ", " NODE_FENCE "};
     if (std::none_of(kinds.begin(), kinds.end(), [&](const auto& k) { return line.find(k) != line.npos; }))
       return;
     std::string text = line.substr(line.find(' ') + 1);
@@ -102,7 +102,7 @@ class Play {
   }
 
   // world nodes=3 spares=0 networks=2 disks=1 seed=1 abort=0|1 nexus=same|new memory=kept|lost log=empty|full
-  // gates=0|1 quorum=kernel|libiscsi paths=1|2 clients=NETWORK
+  // gates=0|1 quorum=kernel|libiscsi paths=1|2 clients=NETWORK watchdogs=COUNT
   std::string make_world(std::istream& words) {
     if (world_) return "the world exists already";
     config_.keep_log = true;
@@ -118,6 +118,8 @@ class Play {
         config_.networks = atoi(value.c_str());
       else if (name == "clients")
         config_.client_network = atoi(value.c_str());
+      else if (name == "watchdogs")
+        config_.watchdogs = atoi(value.c_str());
       else if (name == "disks")
         config_.disks = atoi(value.c_str());
       else if (name == "seed")
@@ -157,7 +159,7 @@ class Play {
                : "they do not come together";
   }
 
-  // group NAME N disk|address|program|all [NODE]: with the disk N and the address N, online, on NODE.
+  // group NAME N disk|address|program|agent|all [NODE]: with the disk N and the address N, online, on NODE.
   std::string group(std::istream& words) {
     std::string g, n, what, node;
     words >> g >> n >> what >> node;
@@ -179,6 +181,9 @@ class Play {
       good = good &&
              act("RESOURCE_CREATE app" + n + " - Group=" + g + " Type=generic-program CommandLine=/bin/app" +
                  (what == "all" ? " Dependencies=fs" + n + ",ip" + n : ""));
+    if (what == "agent")
+      good = good &&
+             act("RESOURCE_CREATE agent" + n + " - Group=" + g + " Type=ocf-agent Agent=ocf:heartbeat:Dummy");
     good = good && act("GROUP_ONLINE " + g + " " + (node.empty() ? "-" : "n" + node));
     if (!good) return "the commands were not taken";
     return world_->run_until([&] { return state_is(g, core::GroupState::online); }, Duration::seconds(30))
@@ -234,6 +239,7 @@ class Play {
     if (kind == "member") return is_member(atoi(a.c_str()));
     if (kind == "outside") return !is_member(atoi(a.c_str()));
     if (kind == "dead") return !world_->service(atoi(a.c_str())).running();
+    if (kind == "powered") return world_->machine(atoi(a.c_str())).powered();
     if (kind == "quorum") {
       const auto ids = members();
       return !ids.empty() && world_->service(*ids.begin()).core()->membership().view().owner.value ==

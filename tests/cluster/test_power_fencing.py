@@ -1,0 +1,128 @@
+"""Power fencing with Debian's fence_ipmilan against simulated BMCs."""
+import contextlib
+import json
+import tarfile
+
+import pytest
+from administration import as_nobody
+from bmc import ADDRESS as BMC_ADDRESS
+from bmc import PASSWORD, USER, Bmc
+from hfcluster import Cluster, wait_for
+from scenario import holders, online_on
+from test_stuck import ADDRESS, Stuck
+
+pytestmark = pytest.mark.long
+
+
+def set_password(node, password):
+    file = node.folder / "fence-secrets"
+    file.write_text(f"password={password}\n")
+    node.cli("cluster", "set", "--from-file", f"FenceSecrets={file}")
+
+
+@contextlib.contextmanager
+def fenced(cluster):
+    """Gives the BMCs by node name."""
+    with contextlib.ExitStack() as stack:
+        bmcs = {node.name: stack.enter_context(Bmc(node)) for node in cluster.nodes}
+        options = [f"ip={BMC_ADDRESS}", f"username={USER}", "lanplus=1", "cipher=3", "power_timeout=3",
+                   *(f"{name}:ipport={bmc.port}" for name, bmc in bmcs.items())]
+        first = cluster.nodes[0]
+        first.cli("cluster", "upgrade")
+        first.cli("cluster", "set", "FenceAgents=fence_ipmilan", f"FenceOptions={','.join(options)}", "FenceTimeout=30")
+        set_password(first, PASSWORD)
+        yield bmcs
+
+
+def codes(node):
+    return {warning["code"] for warning in node.status()["warning_details"]}
+
+
+def power_findings(node):
+    report = json.loads(node.cli("--config", str(node.config), "cluster", "check", "--json", check=False, timeout=120).stdout)
+    return [finding["text"] for finding in report["findings"] if finding["item"] == "power"], report
+
+
+def test_a_group_whose_stop_fails_runs_elsewhere_without_a_person(monkeypatch):
+    with Cluster(3, start=False) as cluster:
+        stuck = Stuck(cluster, monkeypatch)
+        n1, n2, n3 = cluster.nodes
+        n1.cli("group", "create", "healthy", "PreferredOwners=n1,n3")
+        n1.cli("resource", "create", "sleeper", "--group", "healthy", "--type", "generic-program", "CommandLine=/bin/sleep 1000000")
+        assert online_on(cluster, "healthy", n3) == "n1" and n1.status()["quorum"]["owner"] == 1
+        with fenced(cluster) as bmcs:
+            stuck.script.write_text("exit 1")
+            n3.cli("--wait", "0", "group", "move", "app", "n2")
+
+            def runs_elsewhere():
+                found = holders(cluster, ADDRESS)
+                assert len(found) <= 1
+                return found == ["n2"]
+
+            wait_for("the group runs on n2", runs_elsewhere, 120)
+            assert [name for name, bmc in bmcs.items() if bmc.is_off] == ["n1"]
+            healthy = n3.json("group", "show", "healthy")
+            assert (healthy["owner"], healthy["owner_cause"]) == ("n3", "planned")
+            assert "node-fenced" in codes(n3) and not n3.status()["left"]
+
+            stuck.script.unlink()
+            bmcs["n1"].power_on()
+            cluster.wait_members(cluster.nodes, 60)
+            wait_for("the fence is forgotten", lambda: not codes(n3) & {"node-fenced", "node-draining"})
+            n3.cli("group", "move", "app", "n1")
+
+
+def test_a_failed_fence_never_lets_the_group_start(monkeypatch):
+    with Cluster(3, start=False) as cluster:
+        stuck = Stuck(cluster, monkeypatch)
+        n1, _, n3 = cluster.nodes
+        with fenced(cluster) as bmcs:
+            bmcs["n1"].ignore_power_off()
+            stuck.script.write_text("exit 1")
+            n3.cli("--wait", "0", "group", "move", "app", "n2")
+            wait_for("the fence fails", lambda: "fence-failed" in codes(n3), 180)
+            assert bmcs["n1"].was_ordered_off
+            assert any("could not be fenced" in text for text in n3.json("why", "group", "app")["because"])
+            assert n3.cli("--yes", "node", "confirm-off", "n1", check=False).returncode == 1
+            n1.kill_service_and_monitors()
+            cluster.wait_members(cluster.nodes[1:])
+            stuck.stays(5)
+
+            n1.power_loss()
+            unconfirmed = n3.cli("node", "confirm-off", "n1", check=False)
+            assert unconfirmed.returncode != 0 and "app" in unconfirmed.stdout and "run twice" in unconfirmed.stderr
+            assert holders(cluster, ADDRESS) == []
+            n3.cli("--yes", "node", "confirm-off", "n1")
+            assert online_on(cluster, "app", n3) == "n2"
+
+
+def test_the_check_tests_each_device_and_the_credentials_stay_secret():
+    with Cluster(2) as cluster, fenced(cluster) as bmcs:
+        n1 = cluster.nodes[0]
+        findings, report = power_findings(n1)
+        assert findings == [] and "power" in json.dumps(report)
+
+        (bmcs["n2"].folder / "off").touch()  # as if the options named another machine
+        assert power_findings(n1)[0] == ["The fence device of n2 reports that the power is off, but n2 is running"]
+        (bmcs["n2"].folder / "off").unlink()
+
+        exported = cluster.folder / "export.toml"
+        exported.write_text(n1.cli("cluster", "export").stdout)
+        set_password(n1, "MARKEDwrong")
+        findings, report = power_findings(n1)
+        assert len(findings) == 2 and all("fence_ipmilan exits with status 1" in text for text in findings)
+        applied = n1.cli("--yes", "apply", str(exported))
+        assert power_findings(n1)[0] == []
+        assert not any(bmc.was_ordered_off for bmc in bmcs.values())
+
+        cluster.folder.chmod(0o755)
+        outputs = {command: as_nobody(n1, *command.split()).stdout for command in ("cluster export", "cluster status --json", "db export", "log")}
+        assert "FenceSecrets" in outputs["cluster export"]
+        exported.write_text(outputs["cluster export"])
+        n1.cli("--yes", "apply", str(exported))
+        assert PASSWORD in n1.cli("cluster", "export").stdout
+        n1.cli("report", "--output", str(cluster.folder / "report.tar.gz"))
+        with tarfile.open(cluster.folder / "report.tar.gz") as archive:
+            outputs |= {member.name: archive.extractfile(member).read().decode("latin-1") for member in archive if member.isfile()}
+        outputs |= {"journal": n1.log.read_text(), "check": json.dumps(report), "apply": applied.stdout, "root's log": n1.cli("log").stdout}
+        assert [name for name, text in outputs.items() if "MARKED" in text] == []
