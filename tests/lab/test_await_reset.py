@@ -13,7 +13,7 @@ RESET = "Initiating system reboot"  # softdog prints this on the console
 
 
 def test_a_service_that_cannot_stop_starts_elsewhere_only_after_the_reset(lab, figures):
-    cluster = LabCluster.ready(lab, 4000)
+    cluster = LabCluster.formed(lab, 8000)
     survivor, owner = cluster.nodes
     script = "/usr/local/bin/stubborn"
     for node in cluster.nodes:
