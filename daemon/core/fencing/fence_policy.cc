@@ -8,9 +8,9 @@
 #include "model/fencing/fence_device.h"
 #include "model/fencing/resets.h"
 #include "model/state/facts.h"
+#include "model/state/group_state.h"
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
-#include "model/state/supervised.h"
 
 namespace holdfast::core {
 namespace {
