@@ -71,8 +71,8 @@ bool read_number(const Property& p, std::string_view s, uint64_t* out) {
 
 tl::unexpected<Error> unsuitable(const Property& p, const std::string& given, std::string_view wanted) {
   return fail(ErrorCode::invalid_argument,
-              fmt::format("Invalid value '{}' for {}: expected {}", excerpt(given), std::string(p.name),
-                          std::string(wanted)));
+              fmt::format("Invalid value '{}' for {}: expected {}", p.secret ? "***" : excerpt(given),
+                          std::string(p.name), std::string(wanted)));
 }
 
 Result<Value> parse_number(const Property& p, const PropertyInput& input) {
