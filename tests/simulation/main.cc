@@ -13,6 +13,7 @@
 #include "simulation/administrator.h"
 #include "simulation/daily_history.h"
 #include "simulation/diagram.h"
+#include "simulation/fencing_history.h"
 #include "simulation/history.h"
 #include "simulation/network_history.h"
 #include "simulation/policy_history.h"
@@ -166,7 +167,7 @@ int main(int argc, char** argv) {
   double budget_s = 0;
   bool verbose = false, live = false, twice = false, no_shrink = false, first = false, list = false;
   bool update = false, conforms = false, conforming = false, administrator = false, policy = false,
-       daily = false, network = false, relations = false;
+       daily = false, network = false, relations = false, fencing = false;
   std::string mutant_name = "none";
   std::vector<std::string> scenarios;
   app.add_option("--seed", seed, "the first seed");
@@ -195,6 +196,9 @@ int main(int argc, char** argv) {
       ->excludes("--administrator", "--twice", "--policy", "--daily");
   app.add_flag("--relations", relations, "Check related and parallel groups during faults and commands")
       ->excludes("--conform", "--administrator", "--twice", "--policy", "--daily", "--network");
+  app.add_flag("--fencing", fencing,
+               "Check groups with AwaitReset and power fencing, with resources that cannot be stopped")
+      ->excludes("--conform", "--administrator", "--twice", "--policy", "--daily", "--network");
   app.add_flag("--conforms", conforms,
                "the same, and: all of the model occurs, and falsified histories are refused");
   app.add_flag("--update", update, "write the traces of scenarios anew");
@@ -219,7 +223,7 @@ int main(int argc, char** argv) {
   double simulated_s = 0;
   for (uint64_t s = seed; s < seed + count && (budget_s <= 0 || passed_s() < budget_s); ++s) {
     const bool only_network = network && s % 2 == 0;
-    Plan plan = policy || daily || relations || only_network ? Plan() : random_plan(s, nodes);
+    Plan plan = policy || daily || relations || fencing || only_network ? Plan() : random_plan(s, nodes);
     if (network && !only_network) add_network_faults(&plan);
     if (administrator) add_administrator(&plan);
     if (first) {  // an assertion ends the process: the seed has to be known
@@ -230,6 +234,7 @@ int main(int argc, char** argv) {
     plan.world.live = live;
     plan.world.conformance.on = conforming;
     Outcome outcome = daily          ? play_daily_history(s, verbose)
+                      : fencing      ? play_fencing_history(s, verbose)
                       : only_network ? play_network_history(s, verbose)
                       : relations    ? play_relations_history(s, verbose)
                       : policy       ? play_policy_history(s, verbose)

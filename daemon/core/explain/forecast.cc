@@ -7,6 +7,7 @@
 #include "core/failover/placement/policy.h"
 #include "core/failover/placement/relation_state.h"
 #include "core/failover/scheduler/group_scheduler.h"
+#include "core/fencing/fencing_status.h"
 #include "model/lun/store.h"
 #include "model/properties/fields.h"
 #include "model/relations/parallel.h"
@@ -82,6 +83,7 @@ class ImaginedCluster : public FailoverHost {
   // Acts as the executors would without any failure.
   void obey() {
     Edit edit;
+    suppose_resets(tree_, members_, &edit);
     const failover::Relations relations(tree_);
     failover::RelationState related(tree_, relations, members_, wall_time_ms());
     for (const auto& [name, resources] : failover::index_groups(tree_)) {
@@ -169,9 +171,10 @@ Result<api::Forecast> forecast(const ClusterContext& around, const api::WhatIf& 
   if (after != around.members)
     group_scheduler.on_view(around.members, around.members - after, after, cluster.now());
   for (const NodeId node : back - around.members) cluster.start_node(node);
+  api::Forecast out;
+  warn_of_reset_waits(cluster.database(), after, &out);
   cluster.play(group_scheduler);
 
-  api::Forecast out;
   out.set_wall_time_ms(cluster.wall_time_ms());
   for (const auto& group : cluster.database().children("groups")) {
     const std::string key = group_path(group);

@@ -297,6 +297,7 @@ bool Executor::may_start(const GroupRun& run, const ResourceFacts& resource, Loc
   }
   if (!is_permitted(run, resource.name, local)) return false;
   if (!announced_) return false;  // R4
+  if (!host_.has_reset_promise(group.name)) return false;
   if (is_disk_unclear(host_.database(), resource.name) || !claim_is_free(resource, local)) return false;
   const bool restarts_in_place = local.started_here && local.generation == group.generation;
   if (!restarts_in_place && (run.awaits_required || has_rival(group.name))) return false;  // R8

@@ -36,6 +36,7 @@ enum class Unfit : uint8_t {
   unsuitable,     // The move is optional, and the node has a penalty or has only just returned.
   not_possible,   // PossibleOwners of the resource `detail`
   vetoed,         // `detail` has the resource and its reason.
+  no_watchdog,    // The group has AwaitReset.
   excluded,       // The node is the current owner.
   no_better,      // The node has not confirmed a better connectivity than the owner's.
 };

@@ -29,6 +29,7 @@ constexpr std::pair<Unfit, std::string_view> unfits[] = {
     {Unfit::unsuitable, "unsuitable"},
     {Unfit::not_possible, "not-possible"},
     {Unfit::vetoed, "vetoed"},
+    {Unfit::no_watchdog, "no-watchdog"},
     {Unfit::excluded, "has-it"},
     {Unfit::no_better, "no-better"},
 };
