@@ -32,6 +32,8 @@ endfunction()
 # One line for each resource type, in the order of docs/reference/properties.md.
 set(types
   physical-disk
+  md-mirror
+  luks
   volume-group
   filesystem
   ip-address

@@ -1,15 +1,12 @@
 #include "iscsi/block/client_volumes.h"
 #include <fcntl.h>
-#include <linux/major.h>
-#include <linux/raid/md_u.h>
-#include <sys/ioctl.h>
 #include <algorithm>
 #include "base/disk_identity.h"
 #include "base/io/local_socket.h"
 #include "base/io/read_file.h"
-#include "base/process/process.h"
 #include "base/strings.h"
 #include "iscsi/block/disk_name.h"
+#include "iscsi/block/md_array.h"
 #include "kmod/user/gate.h"
 #include "kmod/user/maps.h"
 
@@ -30,15 +27,6 @@ void add_volumes_above(const std::string& name, std::vector<std::string>* volume
     add_volumes_above(holder, volumes);
     if (!attribute(entry / "dm/uuid").starts_with("mpath-")) volumes->push_back(holder);
   }
-}
-
-Status stop_array(const std::string& node, Duration timeout) {
-  const auto stop = [&] {
-    const int array = open(node.c_str(), O_RDONLY | O_EXCL | O_CLOEXEC);
-    return array >= 0 && ioctl(array, STOP_ARRAY, nullptr) == 0 ? 0 : errno;
-  };
-  HOLDFAST_TRY(const int error, run_in_helper(stop, timeout, "stopping " + node));
-  return error == 0 ? Status() : fail(ErrorCode::busy, "Cannot stop the array " + node, error);
 }
 
 }  // namespace
@@ -79,7 +67,7 @@ Status deactivate_client_volumes(const Device& disk, Duration timeout) {
   if (!volumes.empty()) RETURN_IF_ERROR(set_read_only(disk, true, timeout));
   for (const auto& name : volumes) {
     const std::string map = attribute(sysfs_entry(name) / "dm/name");
-    RETURN_IF_ERROR(map.empty() ? stop_array("/dev/" + name, timeout) : gates::remove_map(map, timeout));
+    RETURN_IF_ERROR(map.empty() ? stop_array(name, timeout) : gates::remove_map(map, timeout));
   }
   return {};
 }

@@ -5,6 +5,7 @@
 #include "base/text/shell_word.h"
 #include "check/cluster/check_node.h"
 #include "check/report/most_frequent.h"
+#include "model/state/facts.h"
 
 namespace holdfast::ops {
 namespace {
@@ -78,6 +79,33 @@ void compare(const std::string& what, const std::vector<Seen>& all, CheckReport*
   }
 }
 
+// Warns if two of the quorum LUN and the halves of a mirror are in one array.
+void validate_mirror(const api::ResourceStatus& mirror, const std::map<std::string, std::vector<Seen>>& by_resource,
+                     CheckReport* report) {
+  auto disks = core::failover::providers_named({mirror.dependencies().begin(), mirror.dependencies().end()});
+  disks.emplace_back();  // the quorum LUN
+  std::map<std::string, std::string> first_disk;  // by name of the array
+  std::set<std::pair<std::string, std::string>> reported;
+  for (const auto& disk : disks) {
+    const auto sights = by_resource.find(disk);
+    if (sights == by_resource.end()) continue;
+    for (const auto& [node, sight] : sights->second)
+      for (const auto& array : sight->storage_system()) {
+        const std::string& other = first_disk.emplace(array, disk).first->second;
+        if (other == disk || !reported.emplace(other, disk).second) continue;
+        report->warn(node, "disks",
+                     disk.empty()
+                         ? fmt::format("The quorum LUN shares an array with '{}', a half of mirror '{}' ({}). The "
+                                       "loss of that array stops the cluster. Move the quorum to a third array: "
+                                       "holdfast quorum replace DEVICE",
+                                       other, mirror.name(), array)
+                         : fmt::format("Both halves of mirror '{}' are in one array ({}). The loss of that array "
+                                       "stops the group",
+                                       mirror.name(), array));
+      }
+  }
+}
+
 }  // namespace
 
 void validate_disks(const std::vector<CheckedNode>& nodes, CheckReport* report) {
@@ -90,6 +118,10 @@ void validate_disks(const std::vector<CheckedNode>& nodes, CheckReport* report) 
   }
   for (const auto& [resource, all] : by_resource)
     compare(resource.empty() ? "the quorum LUN" : fmt::format("the disk of '{}'", resource), all, report);
+  const auto member = std::ranges::find_if(nodes, &CheckedNode::takes_part);
+  if (member == nodes.end()) return;
+  for (const auto& resource : member->status.resources())
+    if (resource.type() == core::md_mirror::type_name) validate_mirror(resource, by_resource, report);
 }
 
 }  // namespace holdfast::ops

@@ -10,9 +10,11 @@
 
 #include "base/disk_identity.h"
 #include "base/process/process.h"
+#include "base/text/utf8.h"
 #include "check/probes/question.h"
 #include "iscsi/block/disk.h"
 #include "iscsi/block/disk_size.h"
+#include "iscsi/block/storage_system.h"
 #include "iscsi/scsi/lun.h"
 #include "monitor/runtime/monitor.h"
 #include "netaddr/netlink.h"
@@ -66,6 +68,7 @@ api::NodePreflight look_at_disk(const Look::Disk& asked) {
     return seen;
   }
   out.set_identity(device->identity);
+  for (const auto& name : disk::storage_system_names(*device)) out.add_storage_system(to_utf8(name));
   out.set_paths(static_cast<uint32_t>(device->paths.size()));
   out.set_working_paths(static_cast<uint32_t>(device->working));
   // A command to a disk in use could consume the unit attention that its writer needs.

@@ -2,6 +2,7 @@
 #include "base/mutant.h"
 #include "model/properties/bounds.h"
 #include "model/properties/fields.h"
+#include "model/state/group_state.h"
 
 #include <algorithm>
 #include <filesystem>
@@ -135,13 +136,47 @@ bool is_served_whole(const Tree& tree, const std::string& disk) {
   bool served = false;
   for (const auto& name : tree.resources_of(tree.get(resource_path(disk), resource::Group))) {
     const std::string type = type_of(tree, name);
-    const bool is_local_user = type == filesystem::type_name || type == volume_group::type_name;
+    const bool is_local_user = type == filesystem::type_name || traits_of(type).disk_fenced;
     if ((!is_local_user && type != iscsi_target::type_name) || !is_in(disk, direct_providers(tree, name)))
       continue;
     if (is_local_user) return false;
     served = served || target_serves(tree, name, disk);
   }
   return served;
+}
+
+std::string mirror_of(const Tree& tree, const std::string& disk) {
+  if (type_of(tree, disk) != physical_disk::type_name) return {};
+  for (const auto& name : tree.resources_of(tree.get(resource_path(disk), resource::Group)))
+    if (type_of(tree, name) == md_mirror::type_name && is_in(disk, direct_providers(tree, name))) return name;
+  return {};
+}
+
+bool is_missing_half(const Tree& tree, const std::string& disk) {
+  const ResourceState state = resource_state(tree, disk);
+  if (state == ResourceState::online) return false;
+  const std::string mirror = mirror_of(tree, disk);
+  if (mirror.empty()) return false;
+  if (resource_state(tree, mirror) == ResourceState::online) return true;
+  return state == ResourceState::failed &&
+         std::ranges::any_of(direct_providers(tree, mirror), [&](const std::string& other) {
+           return resource_state(tree, other) != ResourceState::failed;
+         });
+}
+
+void pair_mirror_halves(std::vector<ResourceFacts>& resources) {
+  constexpr uint64_t retry_period_ms = 60'000;
+  std::map<std::string, std::string> other_half;
+  for (const auto& mirror : resources)
+    for (const auto& either : mirror.needs)
+      if (mirror.type == md_mirror::type_name && either.size() == 2)
+        other_half.insert({{either[0], either[1]}, {either[1], either[0]}});
+  for (auto& half : resources) {
+    const auto other = other_half.find(half.name);
+    if (other == other_half.end() || half.type != physical_disk::type_name) continue;
+    half.other_half = other->second;
+    if (half.retry_period_ms != infinite) half.retry_period_ms = std::min(half.retry_period_ms, retry_period_ms);
+  }
 }
 
 std::vector<std::string> unordered_exports(const Tree& tree, const std::vector<std::string>& resources) {

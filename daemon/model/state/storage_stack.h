@@ -27,6 +27,16 @@ void order_nested_mounts(const Tree& tree, std::vector<ResourceFacts>& resources
 // True if an iscsi-target serves all of this physical disk, whose contents then belong to the initiators.
 bool is_served_whole(const Tree& tree, const std::string& disk);
 
+// Returns the md-mirror that has this physical disk as a half, or an empty string.
+std::string mirror_of(const Tree& tree, const std::string& disk);
+
+// True for a half that is not online, while its mirror runs or may still start on the other half. The state
+// of such a half says nothing about the state of its group.
+bool is_missing_half(const Tree& tree, const std::string& disk);
+
+// Sets `other_half` for the halves of a group's mirrors, and shortens the time until a failed half is retried.
+void pair_mirror_halves(std::vector<ResourceFacts>& resources);
+
 // Returns the exports of a group with addresses on which none of these addresses depends.
 std::vector<std::string> unordered_exports(const Tree& tree, const std::vector<std::string>& resources);
 

@@ -219,6 +219,8 @@ class Filesystem : public sdk::Instance {
 
   static Result<storage::Choice> device_of(std::string node, const sdk::Context& context) {
     if (node.empty() && context.provided("VolumeGroup")) return storage::choose_volume(context, "Device");
+    if (const auto stacked = storage::stacked_devices(context); node.empty() && !stacked.empty())
+      node = stacked.front();
     if (node.empty()) {
       node = context.provided("Device", "physical-disk").value_or("");
       const auto partitions =
@@ -227,8 +229,8 @@ class Filesystem : public sdk::Instance {
     }
     if (node.empty())
       return fail(ErrorCode::invalid_argument,
-                  fmt::format("Cannot find the device of '{}': no Device is set, and no physical-disk or "
-                              "volume-group in Dependencies provides one",
+                  fmt::format("Cannot find the device of '{}': no Device is set, and no resource in "
+                              "Dependencies provides one",
                               context.resource()),
                   0, "Set Device, for example to /dev/GROUP/VOLUME");
     HOLDFAST_TRY(node, fs::find_tagged_device(node));

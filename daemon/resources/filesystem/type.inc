@@ -1,6 +1,6 @@
 // Traits and properties of this type. See model/properties/rows.inc.
-TYPE(filesystem, "filesystem", .fenced_by_provider = true, .verifies_disks = true, .needs = "physical-disk,volume-group", .unless = "Device")
-TEXT(filesystem, Device, "", "Device or UUID=... to mount. If empty, the disk or the only logical volume in Dependencies is used")
+TYPE(filesystem, "filesystem", .fenced_by_provider = true, .verifies_disks = true, .needs = "physical-disk,volume-group,md-mirror,luks", .unless = "Device")
+TEXT(filesystem, Device, "", "Device or UUID=... to mount. If empty, the disk, mirror, LUKS volume or only logical volume in Dependencies is used")
 TEXT(filesystem, MountPoint, "", "Absolute path of the mount point", .must().identifies(Uniqueness::node, NameForm::path))
 TEXT(filesystem, FileSystemType, "", "File system type: ext4 or xfs. Detected if empty")
 TEXT(filesystem, MountOptions, "", "Mount options, as for mount -o")

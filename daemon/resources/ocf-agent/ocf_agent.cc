@@ -100,6 +100,7 @@ class OcfAgent : public program::Service {
     HOLDFAST_TRY(plan.on_lapse, program::parse_on_lapse(context.text("OnLeaseLapse", "auto")));
     const bool storage = is_in(agent_.type, storage_agents);
     const bool on_guarded = context.provided("Device", "physical-disk") ||
+                            context.provided("StackedDevice") ||
                             context.provided("VolumeGroup", "volume-group") ||
                             context.provided("Guarded").has_value();
     if (plan.on_lapse == program::OnLapse::automatic && storage && on_guarded)

@@ -15,6 +15,7 @@
 #include "iscsi/block/disk_name.h"
 #include "iscsi/block/disk_size.h"
 #include "iscsi/block/drain.h"
+#include "iscsi/block/md_array.h"
 #include "iscsi/block/multipath.h"
 #include "iscsi/block/partitions.h"
 #include "iscsi/scsi/join.h"
@@ -31,7 +32,10 @@ constexpr Duration gate_limit = Duration::seconds(2);
 // In a terminate: whoever looked at the device just now lets go of it at once, and nobody else does.
 constexpr Duration gate_again = Duration::milliseconds(300);
 
-// holdfastd adds this parameter. It is not a property.
+// holdfastd adds these parameters. They are not properties.
+bool is_mirror_half(const sdk::Context& context) {
+  return context.text("MirrorHalf") == "1";
+}
 bool is_served_whole(const sdk::Context& context) {
   return context.text("ServedWhole") == "1";
 }
@@ -97,6 +101,9 @@ class PhysicalDisk : public sdk::Instance {
     HOLDFAST_TRY(Device device, find_paths(identity));
     served_whole_ = is_served_whole(context);
     if (served_whole_) RETURN_IF_ERROR(deactivate_client_volumes(device, gate_limit));
+    mirror_half_ = is_mirror_half(context);
+    // The initramfs or an earlier start may have left an array, whose state is outdated.
+    if (mirror_half_) RETURN_IF_ERROR(stop_arrays_on(device, gate_limit));
     HOLDFAST_TRY(device, find_device(identity));
     RETURN_IF_ERROR(end_left_mounts(device, host_, gate_limit));
     const auto drain = [&]() -> Status {
@@ -155,7 +162,7 @@ class PhysicalDisk : public sdk::Instance {
     if (!device->kernel()) return answers(*device, initiator_of(context));
     if (is_served_whole(context)) {
       RETURN_IF_ERROR(find_client_volumes(*device));
-    } else {
+    } else if (!is_mirror_half(context)) {
       RETURN_IF_ERROR(find_device(device->identity));
     }
     auto names = device->paths;
@@ -171,6 +178,7 @@ class PhysicalDisk : public sdk::Instance {
   // A target that is added to the online disk cannot open it while its partitions are mapped.
   Status review(const sdk::Context& context) {
     const Current now = current();
+    mirror_half_ = is_mirror_half(context);
     if (served_whole_ || !is_served_whole(context) || !now.device.kernel()) return {};
     RETURN_IF_ERROR(gates::remove_parts(now.gate.empty() ? plain_name(now.device) : now.gate, gate_limit));
     served_whole_ = true;
@@ -229,6 +237,8 @@ class PhysicalDisk : public sdk::Instance {
       join_paths(device, own);
       if (auto grown = grow(*worker, device, gate); !grown) host_.warn(grown.error().text());
     }
+    // The disk may return without its reservation, so a mirror must not add it before the next good check.
+    host_.publish_if_set("Unreachable", mirror_half_ && !checked ? "1" : "");
     std::lock_guard lock(mutex_);
     if (checked) {
       good_at_ = uptime_now();
@@ -473,7 +483,7 @@ class PhysicalDisk : public sdk::Instance {
   // Touched by serialised calls only.
   std::string initiator_;
   int64_t isid_qualifier_ = 1;
-  bool served_whole_ = false;
+  bool served_whole_ = false, mirror_half_ = false;
   std::set<std::string> joined_;    // paths that are registered
   std::set<std::string> unshared_;  // paths that have reservations of their own, and are never registered
   bool map_is_behind_ = false;      // multipathd has not done what it was told about one

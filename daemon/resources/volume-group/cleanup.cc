@@ -1,11 +1,11 @@
 #include "resources/sdk/cxx/sdk/cleanup.h"
-#include "resources/volume-group/volumes.h"
+#include "resources/common/mapped/volumes.h"
 
 namespace holdfast::volume_group_cleanup {
 namespace {
 
 Status remove_volumes(const LedgerEntry& entry) {
-  return volumes::cut_off_volumes(entry.key, Duration::milliseconds(2500));
+  return volumes::cut_off_volumes(volumes::lvm_prefix(entry.key), Duration::milliseconds(2500));
 }
 
 const CleanupRegistration registration([](const CleanupContext&) -> Cleaners {

@@ -4,7 +4,7 @@
 #include <cstdlib>
 #include <map>
 
-#include "volumes.h"
+#include "resources/common/mapped/volumes.h"
 
 namespace holdfast::volumes {
 namespace {

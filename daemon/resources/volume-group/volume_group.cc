@@ -10,9 +10,10 @@
 #include "iscsi/block/partitions.h"
 #include "kmod/user/gate.h"
 #include "lvm.h"
+#include "resources/common/storage/provided_device.h"
 #include "sdk/plugin.h"
 #include "sdk/preflight.h"
-#include "volumes.h"
+#include "resources/common/mapped/volumes.h"
 
 namespace holdfast::volumes {
 namespace {
@@ -38,6 +39,7 @@ struct Settings {
     s.disks = context.all_provided("Device", "physical-disk");
     for (const auto& partitions : context.all_provided("Partitions", "physical-disk"))
       for (const auto& [number, device] : disk::read_partitions(partitions)) s.disks.push_back(device);
+    for (auto& device : storage::stacked_devices(context)) s.disks.push_back(std::move(device));
     return s;
   }
 };
@@ -63,7 +65,7 @@ class VolumeGroupResource : public sdk::Instance {
           fmt::format("Disabled the automatic activation of volume group {} at boot.", settings.group));
     }
     // Of an attempt that ended half way, or activated behind the cluster's back when the disks appeared.
-    RETURN_IF_ERROR(remove_volumes(found.id, left_over_limit, [this] { return !host_.cancelled(); }));
+    RETURN_IF_ERROR(remove_volumes(lvm_prefix(found.id), left_over_limit, [this] { return !host_.cancelled(); }));
     remove_unfinished_volumes(found.id, left_over_limit);
     RETURN_IF_ERROR(host_.record("volumes", found.id, settings.group));
     set_current(settings, found);
@@ -85,7 +87,7 @@ class VolumeGroupResource : public sdk::Instance {
     if (!activated) return fail(activated.error());
     // Some are left out on purpose: snapshots of thin volumes, and what 'lvchange --setactivationskip y' was
     // said of.
-    std::erase_if(found.volumes, [&](const auto& v) { return !is_active(v, active_volumes(found.id)); });
+    std::erase_if(found.volumes, [&](const auto& v) { return !is_active(v, active_volumes(lvm_prefix(found.id))); });
     set_current(settings, found);
     host_.publish("VolumeGroup", settings.group);
     if (const std::string warning = behind_gates(settings) ? against_changes() : ""; !warning.empty())
@@ -120,9 +122,9 @@ class VolumeGroupResource : public sdk::Instance {
     const KeepWaiting keep_waiting =
         host_.pending(fmt::format("Deactivating volume group {}.", settings.group));
     Status removed;
-    for (size_t before = SIZE_MAX, left = active_volumes(group.id).size(); left < before;
-         before = left, left = active_volumes(group.id).size())
-      removed = remove_volumes(group.id, left_over_limit, keep_waiting);
+    for (size_t before = SIZE_MAX, left = active_volumes(lvm_prefix(group.id)).size(); left < before;
+         before = left, left = active_volumes(lvm_prefix(group.id)).size())
+      removed = remove_volumes(lvm_prefix(group.id), left_over_limit, keep_waiting);
     RETURN_IF_ERROR(removed);
     forget(group);
     return sdk::Ended{};
@@ -131,7 +133,7 @@ class VolumeGroupResource : public sdk::Instance {
   Result<sdk::Ended> terminate() override {
     auto [settings, group] = current();
     if (group.id.empty()) return sdk::Ended{};
-    auto done = cut_off_volumes(group.id, cut_off_limit);
+    auto done = cut_off_volumes(lvm_prefix(group.id), cut_off_limit);
     forget(group);
     if (!done) return sdk::Ended{done.error().text(), true};
     return sdk::Ended{};
@@ -139,7 +141,7 @@ class VolumeGroupResource : public sdk::Instance {
 
   Status looks_alive() override {
     auto [settings, group] = current();
-    const auto active = active_volumes(group.id);
+    const auto active = active_volumes(lvm_prefix(group.id));
     for (const auto& volume : group.volumes)
       if (!is_active(volume, active) && still_exists(settings, volume))
         return fail(ErrorCode::not_found,

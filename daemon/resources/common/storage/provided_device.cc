@@ -1,13 +1,16 @@
 #include "resources/common/storage/provided_device.h"
 
 #include <filesystem>
+#include <sstream>
 #include <vector>
 
 #include "base/disk_identity.h"
 #include "base/io/file_io.h"
+#include "base/process/process.h"
 #include "base/text/shell_word.h"
 #include "fs-hooks/mounts/mounts.h"
 #include "iscsi/block/disk_name.h"
+#include "iscsi/block/md_array.h"
 #include "iscsi/block/partitions.h"
 #include "kmod/user/gate.h"
 
@@ -63,9 +66,34 @@ Status check_stack(const std::string& entry, const std::vector<ProvidedDisk>& di
   HOLDFAST_TRY(const auto lower, list_directory(real / "slaves"));
   if (lower.empty())
     return fail(ErrorCode::foreign, "/dev/" + name + " is not a disk that the resource depends on");
+  const auto members = disk::array_members(name);
   for (const auto& device : lower)
-    RETURN_IF_ERROR(check_stack(real / "slaves" / device, disks, bypasses_gate));
+    if (std::ranges::none_of(members, [&](const auto& member) { return member.name == device && member.faulty; }))
+      RETURN_IF_ERROR(check_stack(real / "slaves" / device, disks, bypasses_gate));
   return {};
+}
+
+// `entry` is a block device in /sys, and `sector` is an offset in that device.
+void add_offsets(const std::string& entry, uint64_t sector, const std::vector<ProvidedDisk>& disks,
+                 std::vector<DiskOffset>* offsets) {
+  std::error_code error;
+  const std::filesystem::path real = std::filesystem::canonical(entry, error);
+  if (error) return;
+  const std::string name = real.filename();
+  for (const auto& provided : disks)
+    if (provided.device == "/dev/" + name) return offsets->push_back({provided.identity, sector * 512});
+  if (const auto start = to_number<uint64_t>(disk::attribute(real / "start")))
+    return add_offsets(real.parent_path(), sector + *start, disks, offsets);
+  for (const auto& member : disk::array_members(name))
+    if (member.in_sync) add_offsets("/sys/class/block/" + member.name, sector + member.offset, disks, offsets);
+  const std::string map = disk::attribute(real / "dm/name");
+  if (map.empty()) return;
+  const auto table = run_program({"dmsetup", "table", map}, Duration::seconds(5));
+  std::istringstream words(table ? table->output : "");
+  uint64_t first = 0, length = 0, offset = 0;
+  std::string target, lower;
+  if (words >> first >> length >> target >> lower >> offset && target == "linear" && sector < length)
+    add_offsets("/sys/dev/block/" + lower, sector + offset, disks, offsets);
 }
 
 }  // namespace
@@ -91,6 +119,17 @@ Result<ProvidedDevice> provided_device(const sdk::Context& context, const std::s
     found.warning =
         "Device " + configured + " may be a different disk on the next node. Use a name in /dev/disk/by-id";
   return found;
+}
+
+std::vector<std::string> stacked_devices(const sdk::Context& context) {
+  return context.all_provided("StackedDevice", nullptr);
+}
+
+std::vector<DiskOffset> disk_offsets(const sdk::Context& context, const std::string& device) {
+  std::vector<DiskOffset> offsets;
+  if (const auto number = fs::block_device_number(device))
+    add_offsets("/sys/dev/block/" + fs::device_number_text(*number), 0, provided_disks(context), &offsets);
+  return offsets;
 }
 
 Result<Choice> choose_volume(const sdk::Context& context, const std::string& property) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "base/error.h"
 #include "sdk/context.h"
@@ -17,6 +18,19 @@ struct ProvidedDevice {
 // Fails with `foreign` if any part of the device is on another disk. Returns `configured` unchanged if the
 // resource depends on no disk.
 Result<ProvidedDevice> provided_device(const sdk::Context& context, const std::string& configured);
+
+// Returns the devices of the direct dependencies that stack one block device on others, such as md-mirror and
+// luks. Such a type publishes its device as both "Device" and "StackedDevice".
+std::vector<std::string> stacked_devices(const sdk::Context& context);
+
+struct DiskOffset {
+  std::string identity;
+  uint64_t bytes = 0;
+};
+
+// Returns where the first sector of `device` is on the disks that the resource depends on: one entry for each
+// copy. Returns nothing for a mapping that is not linear, such as a thin volume.
+std::vector<DiskOffset> disk_offsets(const sdk::Context& context, const std::string& device);
 
 struct Choice {
   std::string device;

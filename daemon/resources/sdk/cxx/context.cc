@@ -79,9 +79,21 @@ std::vector<std::string> Context::all_provided(const char* name, const char* typ
   return out;
 }
 
-std::string Context::of_owner(const char* name) const {
+std::vector<std::string> Context::providers(const char* type) const {
+  std::vector<std::string> names;
   for (size_t i = 0; i < c_.provided_size; ++i)
-    if (const auto& p = c_.provided[i]; strcmp(p.resource, c_.resource) == 0 && strcmp(p.name, name) == 0)
+    if (const auto& p = c_.provided[i]; strcmp(p.type, type) == 0 && (names.empty() || names.back() != p.resource))
+      names.emplace_back(p.resource);
+  return names;
+}
+
+std::string Context::of_owner(const char* name) const {
+  return provided_by(c_.resource, name);
+}
+
+std::string Context::provided_by(const std::string& provider, const char* name) const {
+  for (size_t i = 0; i < c_.provided_size; ++i)
+    if (const auto& p = c_.provided[i]; provider == p.resource && strcmp(p.name, name) == 0)
       return p.value;
   return {};
 }

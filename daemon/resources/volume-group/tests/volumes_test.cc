@@ -1,4 +1,4 @@
-#include "resources/volume-group/volumes.h"
+#include "resources/common/mapped/volumes.h"
 
 #include <gtest/gtest.h>
 
@@ -26,11 +26,11 @@ TEST(Volumes, AreKnownByTheIdOfTheirGroup) {
   add("dm-3", "LVM-" + volume + group, "other-data");
   add("dm-4", "", "gate");
   std::filesystem::create_directories(sys + "/block/sda");
-  auto active = active_volumes(group, sys);
+  auto active = active_volumes(lvm_prefix(group), sys);
   ASSERT_EQ(active.size(), 2u);
   EXPECT_EQ(active[0].name, "shop-a");
   EXPECT_EQ(active[1].id, volume);
-  EXPECT_TRUE(active_volumes("", sys).empty()) << "no id means no volume, not every one";
+  EXPECT_TRUE(active_volumes(lvm_prefix(""), sys).empty()) << "no id means no volume, not every one";
   std::filesystem::remove_all(sys);
 }
 

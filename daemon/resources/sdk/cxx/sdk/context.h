@@ -41,6 +41,10 @@ class Context {
   std::optional<std::string> provided(const char* name, const char* type = nullptr) const;
   // The same of every provider.
   std::vector<std::string> all_provided(const char* name, const char* type) const;
+  // Returns the names of the providers of this type that have published a value.
+  std::vector<std::string> providers(const char* type) const;
+  // Returns the value that one provider has published, or an empty string.
+  std::string provided_by(const std::string& provider, const char* name) const;
   // In a preflight: what this resource publishes where it is online; empty when it does not.
   std::string of_owner(const char* name) const;
   // The value that this resource published as "Chosen" when it was last online, on any node.

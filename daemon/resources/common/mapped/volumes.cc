@@ -1,4 +1,4 @@
-#include "resources/volume-group/volumes.h"
+#include "resources/common/mapped/volumes.h"
 
 #include <unistd.h>
 
@@ -46,13 +46,16 @@ std::string plain_id(std::string printed) {
   return printed;
 }
 
-std::vector<Volume> active_volumes(const std::string& group_id, const std::string& sys) {
+std::string lvm_prefix(const std::string& group_id) {
+  return group_id.size() == id_size ? "LVM-" + group_id : "";
+}
+
+std::vector<Volume> active_volumes(const std::string& prefix, const std::string& sys) {
   std::vector<Volume> out;
-  const std::string prefix = "LVM-" + group_id;
   std::error_code ignored;
   for (const auto& entry : std::filesystem::directory_iterator(sys + "/block", ignored)) {
     const std::string uuid = trim(read_file(entry.path() / "dm/uuid").value_or(""));
-    if (group_id.size() != id_size || !uuid.starts_with(prefix)) continue;
+    if (prefix.empty() || !uuid.starts_with(prefix)) continue;
     const std::filesystem::path holders = entry.path() / "holders";
     const bool carries =
         std::filesystem::exists(holders, ignored) && !std::filesystem::is_empty(holders, ignored);
@@ -63,10 +66,10 @@ std::vector<Volume> active_volumes(const std::string& group_id, const std::strin
   return out;
 }
 
-Status remove_volumes(const std::string& group_id, Duration limit, const KeepWaiting& keep_waiting) {
+Status remove_volumes(const std::string& prefix, Duration limit, const KeepWaiting& keep_waiting) {
   const Instant until = uptime_now() + limit;
   while (true) {
-    const auto left = active_volumes(group_id);
+    const auto left = active_volumes(prefix);
     if (left.empty()) return {};
     const Instant now = uptime_now();
     if (now >= until)
@@ -80,7 +83,7 @@ Status remove_volumes(const std::string& group_id, Duration limit, const KeepWai
                  [](const auto& v) { return !v.carries; });
     dmsetup({"remove"}, topmost, until - now, keep_waiting);
     // Whoever looked at one just now lets go of it at once.
-    if (active_volumes(group_id).size() == left.size()) usleep(20'000);
+    if (active_volumes(prefix).size() == left.size()) usleep(20'000);
   }
 }
 
@@ -98,14 +101,14 @@ void remove_unfinished_volumes(const std::string& group_id, Duration limit) {
   dmsetup({"remove"}, unfinished, limit, {});
 }
 
-Status cut_off_volumes(const std::string& group_id, Duration limit) {
+Status cut_off_volumes(const std::string& prefix, Duration limit) {
   const Instant until = uptime_now() + limit;
-  if (remove_volumes(group_id, std::min(limit, first_try_max))) return {};
-  const auto left = active_volumes(group_id);
+  if (remove_volumes(prefix, std::min(limit, first_try_max))) return {};
+  const auto left = active_volumes(prefix);
   const auto rest = [&] { return std::max(until - uptime_now(), Duration::milliseconds(500)); };
   dmsetup_at_once({"wipe_table", "--noflush", "--nolockfs"}, left, rest());
   dmsetup_at_once({"remove", "--deferred"}, left, rest());
-  const auto stuck = active_volumes(group_id);
+  const auto stuck = active_volumes(prefix);
   if (stuck.empty()) return {};
   return fail(ErrorCode::busy, fmt::format("volume /dev/mapper/{} is still in use, and now fails all I/O",
                                            stuck.front().name));

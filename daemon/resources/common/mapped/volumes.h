@@ -1,5 +1,5 @@
-// The active volumes of an LVM volume group as the kernel has them: device-mapper devices whose UUID is
-// "LVM-", the group's id and the volume's. Nothing here reads the disks, so it works when those hang.
+// The active volumes of an LVM volume group or a LUKS device: device-mapper devices whose UUID begins with a
+// prefix. Nothing here reads the disks, so it works when those hang.
 #pragma once
 
 #include <string>
@@ -19,11 +19,14 @@ struct Volume {
 // "iXuOSI-8X4Z-…" as LVM prints it, without the hyphens.
 std::string plain_id(std::string printed);
 
-// `group_id`: plain. `sys` is /sys, or a copy in tests.
-std::vector<Volume> active_volumes(const std::string& group_id, const std::string& sys = "/sys");
+// Returns the prefix of a volume group's plain id. An invalid id gives an empty prefix, which matches nothing.
+std::string lvm_prefix(const std::string& group_id);
+
+// `sys` is /sys, or a copy in tests.
+std::vector<Volume> active_volumes(const std::string& prefix, const std::string& sys = "/sys");
 
 // Removes them all. busy names one that is in use.
-Status remove_volumes(const std::string& group_id, Duration limit, const KeepWaiting& keep_waiting = {});
+Status remove_volumes(const std::string& prefix, Duration limit, const KeepWaiting& keep_waiting = {});
 
 // Removes the devices that a killed lvm created without loading a table. Since Linux 5.15, /sys does not list
 // them, but LVM considers them active and refuses to activate their pool.
@@ -31,6 +34,6 @@ void remove_unfinished_volumes(const std::string& group_id, Duration limit);
 
 // Like remove_volumes(), by force: whoever still uses one gets errors from now on, and it goes when nobody
 // does any more. The disks below are free at once. busy: even that did not work within `limit`.
-Status cut_off_volumes(const std::string& group_id, Duration limit);
+Status cut_off_volumes(const std::string& prefix, Duration limit);
 
 }  // namespace holdfast::volumes

@@ -1,0 +1,31 @@
+// The record of an md-mirror in the cluster database. See docs/internals/protocols/mirror.md.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "base/strings.h"
+
+namespace holdfast {
+
+struct MirrorRecord {
+  std::string survivor;  // The identity of the disk that may start alone. If empty, a start needs both disks.
+  std::string forced;    // The disk that an administrator chose, until the other disk is a full copy of it.
+  std::string serial;    // Differs for each change, so that the owner recognizes the commit of its change.
+
+  // One field per '|', because a t10 identity can contain spaces.
+  std::string text() const { return fmt::format("survivor={}|forced={}|serial={}", survivor, forced, serial); }
+
+  static MirrorRecord parse(std::string_view text) {
+    MirrorRecord record;
+    for (const auto& field : split(text, '|')) {
+      const std::string value = field.substr(field.find('=') + 1);
+      if (field.starts_with("survivor=")) record.survivor = value;
+      if (field.starts_with("forced=")) record.forced = value;
+      if (field.starts_with("serial=")) record.serial = value;
+    }
+    return record;
+  }
+};
+
+}  // namespace holdfast
