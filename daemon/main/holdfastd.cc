@@ -50,7 +50,7 @@ int main(int argc, char** argv) {
   app.add_flag("--sweep", sweep, "Stop all remaining resources after holdfastd has exited (for systemd)");
   app.add_option("--guard-disk", new_disk, "Protect a disk that has just appeared (for udev)");
   app.add_option("--is-served", served,
-                 "Exit with 0 if the cluster exports this block device over iSCSI (for udev)");
+                 "Exit with 0 if the cluster exports this block device over iSCSI or mirrors it (for udev)");
   app.add_flag("--read-journal", read_journal)->group("");
   try {
     app.parse(argc, argv);

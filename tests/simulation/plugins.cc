@@ -178,6 +178,23 @@ class Disk final : public Simulated {
   disk::Luns luns_;
 };
 
+// Runs on either disk. The record and the superblocks are tested in daemon/resources/md-mirror and in the lab.
+class Mirror final : public Simulated {
+ public:
+  using Simulated::Simulated;
+  static Result<std::unique_ptr<Mirror>> open(sdk::Host host, const sdk::Context& context) {
+    return make<Mirror>(host, context);
+  }
+  Result<std::string> online(const sdk::Context&, int*) override {
+    RETURN_IF_ERROR(begin());
+    up();
+    return std::string();
+  }
+
+ private:
+  void stop() override {}
+};
+
 class FileSystem final : public Simulated {
  public:
   using Simulated::Simulated;
@@ -428,6 +445,7 @@ void discard(Simulated* instance) {
 const monitor::Plugin* simulated_plugin(const std::string& type) {
   static const std::map<std::string, monitor::Plugin> plugins = {
       {"physical-disk", plugin<Disk>("physical-disk", 0)},
+      {"md-mirror", plugin<Mirror>("md-mirror", 0)},
       {"filesystem", plugin<FileSystem>("filesystem", 0)},
       {"ip-address", plugin<Address>("ip-address", HOLDFAST_UNGUARDED)},
       {"generic-program", plugin<Program>("generic-program", HOLDFAST_UNGUARDED)},

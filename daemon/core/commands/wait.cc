@@ -7,6 +7,7 @@
 #include "model/state/disks.h"
 #include "model/state/left.h"
 #include "model/state/node_maintenance.h"
+#include "model/state/storage_stack.h"
 #include "model/state/supervised.h"
 
 namespace holdfast::core {
@@ -91,7 +92,7 @@ WaitResult group_online(const Tree& tree, NodeSet members, const std::string& na
     return failed(with_reason("group '" + name + "' failed", tree.get(key, group::Reason)));
   auto out = reached();
   for (const auto& resource : tree.resources_of(name)) {
-    if (!wanted_online(tree, resource)) continue;
+    if (!wanted_online(tree, resource) || failover::is_missing_half(tree, resource)) continue;
     auto verdict = resource_online(tree, members, resource);
     // A dependent of a permanently failed resource would stay pending forever.
     if (verdict.kind == WaitResult::Kind::failed) return verdict;
@@ -121,6 +122,7 @@ WaitResult group_runs(const Tree& tree, NodeSet members, const std::string& name
     return pending(fmt::format("group '{}' is moving", name));
   auto out = reached();
   for (const auto& resource : failover::wanted_resources(tree, failover::read_group(tree, name))) {
+    if (failover::is_missing_half(tree, resource)) continue;
     auto verdict = resource_online(tree, members, resource);
     if (verdict.kind == WaitResult::Kind::failed && !failover::is_unproven(tree, resource)) return verdict;
     if (verdict.kind == WaitResult::Kind::pending && out.kind == WaitResult::Kind::reached) out = verdict;
@@ -159,7 +161,7 @@ WaitResult restarted(const Tree& tree, NodeSet members, const Wait& wait) {
   const std::set<std::string> asked(wait.objects.begin(), wait.objects.end());
   auto out = failed("the resources are offline, or depend on a resource that is offline");
   for (const auto& name : wanted) {
-    if (!asked.contains(name)) continue;
+    if (!asked.contains(name) || (asked.size() > 1 && failover::is_missing_half(tree, name))) continue;
     out = resource_online(tree, members, name);
     const Tree::Key& key = tree.key(resource_path(name));
     if (const uint64_t request = failover::restart_request(tree, key);

@@ -4,6 +4,7 @@
 #include "model/properties/fields.h"
 #include "model/state/facts.h"
 #include "model/state/node_maintenance.h"
+#include "model/state/storage_stack.h"
 #include "model/state/supervised.h"
 
 namespace holdfast::core {
@@ -38,9 +39,13 @@ GroupState derive_group_state(const Tree& tree, std::string_view group, NodeSet 
 GroupState derive_group_state(const Tree& tree, std::string_view group, NodeSet members,
                               const std::vector<std::string>& resources) {
   bool any_failed = tree.get(group_path(group), group::Failed), any_pending = false;
-  size_t online = 0;
+  size_t online = 0, missing_halves = 0;
   for (const auto& resource : resources) {
     ResourceState state = resource_state(tree, resource, members);
+    if (failover::is_missing_half(tree, resource)) {
+      ++missing_halves;
+      continue;
+    }
     any_failed = any_failed || (state == ResourceState::failed && !failover::is_unproven(tree, resource));
     any_pending |= state == ResourceState::online_pending || state == ResourceState::offline_pending;
     online += state == ResourceState::online;
@@ -48,7 +53,7 @@ GroupState derive_group_state(const Tree& tree, std::string_view group, NodeSet 
   if (any_failed) return GroupState::failed;
   if (any_pending) return GroupState::pending;
   if (online == 0) return GroupState::offline;
-  return online == resources.size() ? GroupState::online : GroupState::partial_online;
+  return online + missing_halves == resources.size() ? GroupState::online : GroupState::partial_online;
 }
 
 std::string running_in_maintenance(const Tree& tree, const std::vector<std::string>& resources) {

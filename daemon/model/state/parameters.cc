@@ -9,11 +9,13 @@ namespace holdfast::core {
 void add_parameters(const Tree& tree, const std::string& resource, monitor::Order* order) {
   const Tree::Key* parameters = tree.find(parameters_path(resource));
   if (parameters == nullptr) return;
-  if (failover::is_served_whole(tree, resource)) {
-    auto* served = order->add_parameters();
-    served->set_name("ServedWhole");
-    served->set_value("1");
-  }
+  const auto add_flag = [&](const char* name) {
+    auto* flag = order->add_parameters();
+    flag->set_name(name);
+    flag->set_value("1");
+  };
+  if (failover::is_served_whole(tree, resource)) add_flag("ServedWhole");
+  if (!failover::mirror_of(tree, resource).empty()) add_flag("MirrorHalf");
   for (const auto& [name, value] : parameters->values) {
     auto* p = order->add_parameters();
     p->set_name(name);

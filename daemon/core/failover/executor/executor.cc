@@ -236,6 +236,9 @@ void Executor::ask_for_failover(const GroupFacts& group, const Resources& resour
   for (const auto& facts : resources) {
     const Local& local = locals_[facts.name];
     if (local.phase != Phase::failed || !local.exhausted) continue;
+    if (const auto other = locals_.find(facts.other_half);
+        other != locals_.end() && (active(other->second) || other->second.restarting))
+      continue;  // The mirror decides whether it can run on its other half.
     if (!facts.persistent.value_or(group.persistent) ||
         !failover::failure_moves_group(host_.database(), group, facts))
       continue;

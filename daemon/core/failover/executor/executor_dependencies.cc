@@ -25,6 +25,7 @@ Executor::GroupRun Executor::read_run(const GroupFacts& group, const std::vector
   failover::order_nested_mounts(host_.database(), run.resources, [&](const ResourceFacts& outer) {
     return outer.persistent.value_or(group.persistent) || active(locals_[outer.name]);
   });
+  failover::pair_mirror_halves(run.resources);
   run.graph = failover::DependencyGraph(names, [&](size_t i) {
     std::vector<std::string> providers;
     for (const auto& either : run.resources[i].needs)
@@ -130,7 +131,7 @@ bool Executor::storage_has_failed(const GroupRun& run, size_t i) {
       if (!seen.insert(provider).second) continue;
       const Local& local = *run.locals[provider];
       const bool failed = local.count_failure || local.restarting || local.phase == Phase::failed;
-      if (failed && is_storage(run.resources[provider])) return true;
+      if (failed && is_storage(run.resources[provider]) && run.resources[provider].other_half.empty()) return true;
       open.push_back(provider);
     }
   }

@@ -49,6 +49,8 @@ void Executor::fill_online(monitor::Order& order, const std::string& name) const
   const auto add_provider = [&](const std::string& provider, const std::string& prefix) {
     auto it = locals_.find(provider);
     if (it == locals_.end()) return;
+    // A half that is stopping or has failed may have lost its reservation.
+    if (facts.type == md_mirror::type_name && it->second.phase != Phase::online) return;
     auto* p = order.add_providers();
     p->set_name(provider);
     p->set_value(tree.get(resource_path(provider), resource::Type));
