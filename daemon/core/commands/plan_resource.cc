@@ -192,6 +192,7 @@ Status Planner::set_resource_properties(const std::string& resource, const std::
     }
   }
   RETURN_IF_ERROR(check_parameters(type));
+  RETURN_IF_ERROR(check_storage(type));
   return check_claim(group, type);
 }
 
@@ -408,8 +409,9 @@ void Planner::forget_failure(const std::string& resource) {
 }
 
 Status Planner::resource_online() {
-  RETURN_IF_ERROR(only_properties({}));
+  RETURN_IF_ERROR(only_properties({"Survivor"}));
   RETURN_IF_ERROR(need_resource(object_));
+  if (const auto* survivor = given("Survivor")) RETURN_IF_ERROR(choose_survivor(survivor->value()));
   std::string group = tree_.get(resource_path(object_), resource::Group);
   rely_on(group_path(group), group::PersistentState);
   bool group_wanted = tree_.number(group_path(group), group::PersistentState) != 0;

@@ -80,6 +80,8 @@ class Planner {
   Status check_can_stop(const std::vector<std::string>& resources);
   void add_remark(const std::string& text) { append_item(plan_.remark, "; ", text); }
   Status resource_online();
+  Status choose_survivor(const std::string& disk);  // plan_storage.cc
+  Status check_storage(const std::string& type);    // plan_storage.cc
   Status resource_offline();
   Status resource_move();
   Status resource_fail();

@@ -176,8 +176,10 @@ void add_resource_verbs(CLI::App* root, Registry& r) {
              "set web-fs MountOptions=noatime    takes effect at the next start",
              &o, resource_set);
   add_properties(v, o, true);
-  change(r, resource, "online", "Start a resource and its dependencies", "  holdfast resource online web-app",
-         &o, resource_online);
+  v = change(r, resource, "online", "Start a resource and its dependencies",
+             "  holdfast resource online web-app", &o, resource_online);
+  v->add_option("--survivor", o->target,
+                "Start an md-mirror on this physical-disk alone, and discard the data of the other half");
   change(r, resource, "offline", "Stop a resource and its dependents", "  holdfast resource offline web-app",
          &o, resource_offline);
   change(r, resource, "restart",

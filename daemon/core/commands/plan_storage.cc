@@ -1,0 +1,72 @@
+// Rules for the types md-mirror and luks.
+#include "base/mirror_record.h"
+#include "base/text/shell_word.h"
+#include "core/commands/planner.h"
+#include "model/lun/store.h"
+#include "model/properties/fields.h"
+#include "model/state/disks.h"
+#include "model/state/facts.h"
+#include "model/state/storage_stack.h"
+
+namespace holdfast::core {
+namespace {
+
+bool covers_key(const std::vector<std::string>& checkpointed, const std::string& key_file) {
+  return !key_file.empty() && std::ranges::any_of(checkpointed, [&](const std::string& path) {
+    return at_or_below(plain_path(key_file), plain_path(path));
+  });
+}
+
+}  // namespace
+
+// The command replaces the record, so the choice is committed before the first write to the half.
+Status Planner::choose_survivor(const std::string& disk) {
+  const std::string key = resource_path(object_);
+  if (failover::mirror_of(tree_, valid_component(disk) ? disk : object_) != object_)
+    return refuse(ErrorCode::invalid_argument,
+                  fmt::format("'{}' is not a half of an md-mirror named '{}'", disk, object_),
+                  fmt::format("Show the type and Dependencies with: holdfast resource show {}", shell_word(object_)));
+  if (effective_resource_state(tree_, context_.members, object_) == ResourceState::online)
+    return refuse(ErrorCode::busy, "the mirror is already online", "Omit --survivor");
+  for (const auto name : Names{resource::State, resource::StateGeneration, resource::Chosen, resource::Dependencies})
+    rely_on(key, name);
+  const std::string identity = disk_of(tree_, disk);
+  put(key, resource::Chosen, MirrorRecord{.survivor = identity, .forced = identity}.text());
+  return {};
+}
+
+// Checks the resource as it will be after the command.
+Status Planner::check_storage(const std::string& type) {
+  const Tree::Key own = edited(resource_path(object_));
+  if (type == md_mirror::type_name && given(resource::Dependencies)) {
+    const auto needs = own.get(resource::Dependencies);
+    const auto halves = failover::providers_named(needs);
+    if (needs.size() > 1 || halves.size() > 2 || std::ranges::any_of(halves, [&](const std::string& name) {
+          return tree_.get(resource_path(name), resource::Type) != physical_disk::type_name;
+        }))
+      return refuse(ErrorCode::invalid_argument,
+                    fmt::format("Dependencies is '{}', but a mirror needs two physical disks as alternatives",
+                                join(needs, ",")),
+                    "Write 'Dependencies=DISK1|DISK2'");
+  }
+  const bool sets_key = type == luks::type_name && given(luks::KeyFile);
+  if (!sets_key && !given(resource::CheckpointFiles)) return {};
+  const auto own_paths = own.get(resource::CheckpointFiles);
+  const std::string own_key = type == luks::type_name ? edited(parameters_path(object_)).get(luks::KeyFile) : "";
+  if (sets_key && !own_key.empty() && !own_key.starts_with('/'))
+    return refuse(ErrorCode::invalid_argument, "KeyFile must be the absolute path of a file, and not the key");
+  std::string exposed = covers_key(own_paths, own_key) ? own_key : "";
+  tree_.visit_children("resources", [&](std::string_view name, const Tree::Key& other) {
+    if (name == object_) return;
+    if (sets_key && covers_key(other.get(resource::CheckpointFiles), own_key)) exposed = own_key;
+    if (other.get(resource::Type) != luks::type_name) return;
+    if (const auto file = tree_.get(parameters_path(name), luks::KeyFile); covers_key(own_paths, file))
+      exposed = file;
+  });
+  if (exposed.empty()) return {};
+  return refuse(ErrorCode::invalid_argument,
+                fmt::format("CheckpointFiles would copy the LUKS key {} to the quorum LUN and to backups", exposed),
+                "Keep the key outside the checkpointed paths");
+}
+
+}  // namespace holdfast::core

@@ -1,0 +1,81 @@
+// The rules for the types md-mirror and luks.
+#include <gtest/gtest.h>
+
+#include "base/mirror_record.h"
+#include "core/commands/tests/test_cluster.h"
+#include "model/properties/fields.h"
+
+namespace holdfast::core {
+namespace {
+
+using namespace testing_cluster;
+
+Asked stack_resource(const std::string& name, const std::string& type) {
+  return Asked(api::Command::RESOURCE_CREATE, name).with("Group", "db").with("Type", type);
+}
+
+Tree cluster_with_two_disks(uint64_t level = 4) {
+  Tree tree = small_cluster();
+  apply(tree, Edit().set("cluster", cluster::FunctionalLevel, level).done());
+  for (const std::string name : {"a", "b"})
+    EXPECT_TRUE(run(tree, stack_resource(name, "physical-disk").with("Device", "naa.600" + name)));
+  return tree;
+}
+
+Asked mirror_on(const std::string& dependencies) {
+  return stack_resource("m", "md-mirror").with("ArrayName", "m").with("Dependencies", dependencies);
+}
+
+Asked luks_with(const std::string& key_file) {
+  return stack_resource("v", "luks").with("VolumeName", "v").with("KeyFile", key_file);
+}
+
+TEST(StorageStacks, NeedFunctionalLevel4) {
+  Tree tree = cluster_with_two_disks(3);
+  EXPECT_FALSE(run(tree, mirror_on("a|b")));
+  EXPECT_FALSE(run(tree, luks_with("/etc/key")));
+}
+
+TEST(StorageStacks, TheHalvesOfAMirrorAreAlternatives) {
+  Tree tree = cluster_with_two_disks();
+  for (const char* wrong : {"a,b", "a|dbd", "a|b,dbd"}) EXPECT_FALSE(run(tree, mirror_on(wrong))) << wrong;
+  EXPECT_TRUE(run(tree, mirror_on("a|b")));
+}
+
+TEST(StorageStacks, AForcedStartRecordsItsHalf) {
+  Tree tree = cluster_with_two_disks();
+  ASSERT_TRUE(run(tree, mirror_on("a|b")));
+  const auto force = [&](const char* mirror, const char* disk) {
+    return run(tree, Asked(api::Command::RESOURCE_ONLINE, mirror).with("Survivor", disk));
+  };
+  for (const char* wrong : {"disk", "m", "none", "", "a/Parameters"}) EXPECT_FALSE(force("m", wrong)) << wrong;
+  EXPECT_FALSE(force("dbd", "a"));
+  ASSERT_TRUE(force("m", "b"));
+  const auto record = MirrorRecord::parse(tree.get("resources/m", resource::Chosen));
+  EXPECT_EQ(record.survivor, "naa.600b");
+  EXPECT_EQ(record.forced, "naa.600b");
+
+  apply(tree, Edit()
+                  .set("groups/db", group::Owner, 1)
+                  .set("groups/db", group::Generation, 1)
+                  .set("resources/m", resource::State, 2)
+                  .set("resources/m", resource::StateGeneration, 1)
+                  .done());
+  EXPECT_FALSE(force("m", "a")) << "the mirror is online";
+}
+
+TEST(StorageStacks, ALuksKeyIsNeverCheckpointed) {
+  Tree tree = cluster_with_two_disks();
+  const auto checkpoint = [&](const char* path) {
+    return run(tree, Asked(api::Command::RESOURCE_SET, "dbd").with("CheckpointFiles", path));
+  };
+  ASSERT_TRUE(checkpoint("/etc/app"));
+  EXPECT_FALSE(run(tree, luks_with("/etc/app/key")));
+  EXPECT_FALSE(run(tree, luks_with("passphrase")));
+  ASSERT_TRUE(run(tree, luks_with("/etc/keys/v")));
+  for (const char* path : {"/etc/keys/v", "/etc/keys/", "/etc/app/../keys"}) EXPECT_FALSE(checkpoint(path)) << path;
+  EXPECT_TRUE(checkpoint("/etc/keys/v2"));
+}
+
+}  // namespace
+}  // namespace holdfast::core
