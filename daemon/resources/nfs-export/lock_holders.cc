@@ -107,6 +107,8 @@ LockHolders read_lock_holders(const std::string& text) {
     std::getline(words, noted);
     if (kind == "server" && is_address(name)) out.servers.insert(name);
     if (kind == "client" && is_name(name) && is_printable(noted)) out.clients[name] = noted;
+    if (kind == "v4-client" && is_v4_client(name, noted)) out.v4_clients[name] = noted;
+    if (kind == "v4-scope" && is_server_scope(name)) out.scope = name;
   }
   return out;
 }
@@ -115,6 +117,8 @@ std::string to_text(const LockHolders& holders) {
   std::string out = "# NFS clients with locks, for the next owner; made by Holdfast.\n";
   for (const auto& server : holders.servers) out += "server " + server + "\n";
   for (const auto& [name, noted] : holders.clients) out += "client " + name + " " + noted + "\n";
+  if (!holders.scope.empty()) out += "v4-scope " + holders.scope + "\n";
+  for (const auto& [id, principal] : holders.v4_clients) out += fmt::format("v4-client {} {}\n", id, principal);
   return out;
 }
 

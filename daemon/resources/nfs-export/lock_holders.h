@@ -1,16 +1,20 @@
-// Finds the clients with NFS version 3 locks. The server keeps locks in memory, so the next owner must notify
-// the clients to reclaim them.
+// Finds the clients with NFS locks. The server keeps locks in memory, so the next owner must let
+// the clients reclaim them.
 #pragma once
 
 #include <map>
 #include <set>
 #include <string>
 
+#include "resources/nfs-export/v4_clients.h"
+
 namespace holdfast::nfs {
 
 struct LockHolders {
   std::map<std::string, std::string> clients;  // The records of rpc.statd, by file name.
   std::set<std::string> servers;               // The local addresses that clients use.
+  V4Clients v4_clients;
+  std::string scope;  // The server scope that `v4_clients` know.
 
   bool operator==(const LockHolders&) const = default;
 };
@@ -18,6 +22,7 @@ struct LockHolders {
 // Returns the directory where rpc.statd records clients with locks, or an empty string.
 std::string statd_folder();
 
+// Finds only the clients of version 3.
 LockHolders find_lock_holders();
 
 // Clients may be able to change the file, so invalid entries are skipped.

@@ -35,6 +35,8 @@ constexpr Duration reclaim_time = Duration::seconds(15);
 // milliseconds to read.
 constexpr Duration first_server_poll = Duration::seconds(1), further_server_poll = Duration::seconds(5);
 
+constexpr int retry_pause_ms = 1000;
+
 // Returns -1 to wait until statd records a client.
 int pause_ms(const LockHolders& holders, bool recovering) {
   if (recovering) return static_cast<int>(address_poll.ms());
@@ -115,10 +117,11 @@ std::string names_of(const LockHolders& holders) {
 
 }  // namespace
 
-LockTracker::LockTracker(sdk::Host host, std::string file, std::string id)
+LockTracker::LockTracker(sdk::Host host, std::string file, std::string id, std::string v4_database)
     : host_(host),
       file_(std::move(file)),
       folder_("/run/holdfast/nfs-notify-" + id),
+      v4_database_(std::move(v4_database)),
       earlier_(read_lock_holders(read_own(file_))),
       stop_fd_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {}
 
@@ -169,14 +172,31 @@ void LockTracker::run() {
     if (!now.clients.empty())
       for (const auto& server : kept_.servers)
         if (!recovered || is_local(server)) now.servers.insert(server);
+    // The directory can appear later. SQLite removes its journal at each commit.
+    if (!v4_database_.empty()) inotify_add_watch(changes, v4_database_.c_str(), IN_MODIFY | IN_DELETE);
+    add_v4_clients(&now);
     keep(now);
     std::array<pollfd, 2> wake{{{stop_fd_, POLLIN, 0}, {changes, POLLIN, 0}}};
-    poll(wake.data(), wake.size(), pause_ms(now, recovering));
+    poll(wake.data(), wake.size(), warned_ || v4_unreadable_ ? retry_pause_ms : pause_ms(now, recovering));
     std::array<char, 4096> ignored;
     while (read(changes, ignored.data(), ignored.size()) > 0) continue;
   }
   grace_.reset();
   close(changes);
+}
+
+void LockTracker::add_v4_clients(LockHolders* holders) {
+  if (v4_database_.empty()) return;
+  auto clients = read_v4_clients(v4_database_);
+  // nfsdcld may not have created its database yet, or may not be in use.
+  std::error_code ignored;
+  if (!clients && !v4_unreadable_ && files::exists(v4_database_ + "/main.sqlite", ignored))
+    host_.warn(fmt::format("The next owner will not know the NFSv4 clients: {}", clients.error().text()));
+  v4_unreadable_ = !clients;
+  // An outdated list could let a client reclaim a lock that it has lost.
+  if (!clients || clients->empty()) return;
+  holders->v4_clients = std::move(*clients);
+  holders->scope = server_scope();
 }
 
 void LockTracker::keep(const LockHolders& holders) {

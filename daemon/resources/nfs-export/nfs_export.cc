@@ -33,6 +33,7 @@ struct Settings {
   std::string options;
   std::string id;  // the same on every node
   Duration limit;
+  bool reclaim_v4 = true;
 
   static Result<Settings> read(const sdk::Context& context) {
     Settings s;
@@ -52,6 +53,7 @@ struct Settings {
     s.id = stable_id(context.cluster_id() + "/" + context.resource());
     if (s.options.find("fsid=") == std::string::npos) s.options += ",fsid=" + s.id;
     HOLDFAST_TRY(s.limit, context.milliseconds("CommandTimeout", 30000, 100, 3600000));
+    HOLDFAST_TRY(s.reclaim_v4, context.boolean("ReclaimV4Locks", true));
     return s;
   }
 };
@@ -78,10 +80,11 @@ class NfsExport : public sdk::Instance {
     static std::mutex server;
     const std::lock_guard one_by_one(server);
     std::shared_ptr<LockTracker> keeper;
+    const std::string v4_database = settings.reclaim_v4 ? client_database_directory() : "";
     if (!settings.mounted.empty())
       keeper = std::make_shared<LockTracker>(
-          host_, settings.mounted + "/.holdfast-nfs-locks-" + settings.id.substr(0, 8), settings.id);
-    HOLDFAST_TRY(auto grace, start_server(settings, keeper && keeper->has_to_tell()));
+          host_, settings.mounted + "/.holdfast-nfs-locks-" + settings.id.substr(0, 8), settings.id, v4_database);
+    HOLDFAST_TRY(auto grace, start_server(settings, keeper.get(), v4_database));
     {
       std::lock_guard lock(mutex_);
       settings_ = settings;
@@ -279,11 +282,23 @@ class NfsExport : public sdk::Instance {
   }
 
   // It serves exports of other groups and of nobody as well, so it is started and never stopped.
-  Result<std::unique_ptr<Grace>> start_server(const Settings& settings, bool locks_were_held) {
-    const bool served = serves(), serves_others = served && !fs::exported_now().empty();
+  Result<std::unique_ptr<Grace>> start_server(const Settings& settings, const LockTracker* keeper,
+                                              const std::string& v4_database) {
+    const bool serves_others = serves() && !fs::exported_now().empty();
+    bool reclaims_v4 = keeper != nullptr && keeper->has_v4_clients();
+    if (reclaims_v4) {
+      const Status admitted = admit_v4_clients(settings, keeper->earlier(), v4_database, serves_others);
+      if (!admitted) host_.warn(fmt::format("NFSv4 clients lose their locks: {}", admitted.error().text()));
+      reclaims_v4 = admitted.has_value();
+    }
+    const bool served = serves();
     if (!served || !lets_in()) RETURN_IF_ERROR(start_all_of_it(settings));
+    // The clients of other exports already know the scope.
+    if (keeper != nullptr && settings.reclaim_v4 && !serves_others)
+      if (const Status set = set_server_scope(reclaims_v4 ? keeper->earlier().scope : "holdfast-" + settings.id); !set)
+        host_.warn(fmt::format("NFSv4 clients lose their locks in a move: {}", set.error().text()));
     std::unique_ptr<Grace> grace;
-    if (locks_were_held) {
+    if (keeper != nullptr && keeper->has_to_tell()) {
       auto begun = Grace::begin(serves_others, [&](const auto& command) {
         return run(command, settings, "Letting NFS clients reclaim their locks.");
       });
@@ -291,13 +306,33 @@ class NfsExport : public sdk::Instance {
       if (!begun) host_.warn(fmt::format("NFS clients lose their locks: {}", begun.error().text()));
     }
     if (served && (serves_others || !grace)) return grace;
-    // Of version 4 nobody can take up here what another node gave, and of version 3 only who had any locks:
-    // waiting for that, 90 and 50 s, helps nobody.
-    for (const Status& ended : {end_grace_of_version_4(), grace ? Status{} : end_grace_of_locks()})
+    // Without clients that can reclaim, the grace periods of 90 and 50 s are useless.
+    for (const Status& ended : {reclaims_v4 ? Status{} : end_grace_of_version_4(), grace ? Status{} : end_grace_of_locks()})
       if (!ended)
         host_.warn(
             fmt::format("NFS clients must wait for the grace period to expire: {}", ended.error().text()));
     return grace;
+  }
+
+  // The server reads its clients only when it starts, so an idle server is stopped.
+  Status admit_v4_clients(const Settings& settings, const LockHolders& earlier, const std::string& database,
+                          bool serves_others) {
+    if (serves_others) {
+      // Another export from the same server may have admitted them.
+      const auto known = read_v4_clients(database);
+      if (known && server_scope() == earlier.scope && std::ranges::includes(*known, earlier.v4_clients)) return {};
+      return fail(ErrorCode::busy, "the NFS server of this node has other exports, so it is not restarted");
+    }
+    const std::string text = "Letting NFSv4 clients reclaim their locks.";
+    if (serves()) RETURN_IF_ERROR(run({"systemctl", "stop", "nfs-server.service"}, settings, text));
+    if (serves()) return fail(ErrorCode::busy, "nfs-server.service did not stop");
+    if (write_v4_clients(database, earlier.v4_clients)) return {};
+    // nfsdcld creates its database after systemd considers it started.
+    RETURN_IF_ERROR(run({"systemctl", "start", "nfsdcld.service"}, settings, text));
+    for (const Instant until = uptime_now() + Duration::seconds(5);;)
+      if (Status written = write_v4_clients(database, earlier.v4_clients);
+          written || uptime_now() >= until || !host_.sleep(Duration::milliseconds(100)))
+        return written;
   }
 
   Status start_all_of_it(const Settings& settings) {
