@@ -36,6 +36,8 @@ foreach(unit holdfastd.service holdfast-dbus.service holdfast-metrics.service ho
         holdfast-backup.service holdfast-backup.timer)
   holdfast_install_adapted(${unit} DESTINATION ${HOLDFAST_UNIT_DIR})
 endforeach()
+install(FILES holdfast-nfs-server.conf DESTINATION ${HOLDFAST_UNIT_DIR}/nfs-server.service.d RENAME holdfast.conf)
+install(PROGRAMS samba-setup DESTINATION ${CMAKE_INSTALL_DATADIR}/holdfast)
 install(FILES org.holdfast.Cluster1.conf DESTINATION ${CMAKE_INSTALL_DATAROOTDIR}/dbus-1/system.d)
 install(FILES org.holdfast.Cluster1.service DESTINATION ${CMAKE_INSTALL_DATAROOTDIR}/dbus-1/system-services)
 install(FILES org.holdfast.cluster.policy DESTINATION ${CMAKE_INSTALL_DATAROOTDIR}/polkit-1/actions)
@@ -74,7 +76,7 @@ set(CPACK_DEBIAN_CLUSTER_DESCRIPTION "failover cluster for disks, addresses and 
 set(CPACK_DEBIAN_CLUSTER_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_CLUSTER_PACKAGE_DEPENDS "systemd, passwd")
 set(CPACK_DEBIAN_CLUSTER_PACKAGE_RECOMMENDS "dkms, pahole, e2fsprogs, util-linux")
-set(CPACK_DEBIAN_CLUSTER_PACKAGE_SUGGESTS "cockpit-holdfast, fdisk, polkitd, xfsprogs, open-iscsi, openssh-client, lsscsi, sg3-utils, curl, snmp")
+set(CPACK_DEBIAN_CLUSTER_PACKAGE_SUGGESTS "cockpit-holdfast, fdisk, polkitd, xfsprogs, mdadm, cryptsetup-bin, open-iscsi, openssh-client, lsscsi, sg3-utils, curl, snmp")
 set(CPACK_DEBIAN_CLUSTER_PACKAGE_CONTROL_EXTRA
   ${CMAKE_CURRENT_SOURCE_DIR}/debian/conffiles ${CMAKE_CURRENT_SOURCE_DIR}/debian/postinst ${CMAKE_CURRENT_SOURCE_DIR}/debian/prerm ${CMAKE_CURRENT_SOURCE_DIR}/debian/postrm)
 
