@@ -65,7 +65,7 @@ class LabCluster:
         for node in self.nodes:
             self.wait_member(node)
         # The command line enabled the unit, but the root of a guest forgets that at every boot.
-        self.lab.each(lambda node: node.enable("holdfastd.service"))
+        self.lab.each(lambda node: node.enable("holdfastd.service"), self.nodes)
         # Four emulated machines share two cores: heartbeats are fewer, and get more patience than on real hardware.
         first.check(f"holdfast cluster set HeartbeatTimeoutMs={self.timeout_ms} HeartbeatIntervalMs={min(self.timeout_ms // 16, 250)} "
                     "UpdateTimeoutMs=15000", timeout=60)

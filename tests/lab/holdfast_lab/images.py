@@ -39,6 +39,8 @@ ROOT_PACKAGES = (
     "podman", "docker.io",
     # And test_neighbours.py.
     "chrony",
+    # And test_stacks.py.
+    "cryptsetup-bin", "samba", "smbclient", "cifs-utils",
 )  # fmt: skip
 
 #: The image for `Lab(servers=True)` also has the packages that the guides install.
@@ -53,7 +55,7 @@ LEFT_OUT = (
 
 #: Enabled by their packages; in the lab whoever wants one starts it.
 NOT_AT_BOOT = ("nginx", "apache2", "postgresql", "rsync", "lvm2-monitor", "multipathd", "multipath-tools", "docker", "containerd",
-               "podman", "podman-auto-update", "podman-restart", "chrony", "ssh")
+               "podman", "podman-auto-update", "podman-restart", "chrony", "ssh", "smbd", "nmbd", "samba-ad-dc")
 
 #: Loaded by the initramfs; everything else is loaded by the guest from its root.
 BOOT_MODULES = (
