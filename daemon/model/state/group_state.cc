@@ -8,6 +8,7 @@
 #include "model/relations/parallel.h"
 #include "model/state/facts.h"
 #include "model/state/node_maintenance.h"
+#include "model/state/storage_stack.h"
 #include "model/state/supervised.h"
 
 namespace holdfast::core {
@@ -71,9 +72,13 @@ GroupState derive_group_state(const Tree& tree, std::string_view group, NodeSet 
                               const std::vector<std::string>& resources) {
   if (failover::is_parallel(tree, group)) return state_of_instances(tree, group, members);
   bool any_failed = tree.get(group_path(group), group::Failed), any_pending = false;
-  size_t online = 0;
+  size_t online = 0, missing_halves = 0;
   for (const auto& resource : resources) {
     ResourceState state = resource_state(tree, resource, members);
+    if (failover::is_missing_half(tree, resource)) {
+      ++missing_halves;
+      continue;
+    }
     any_failed = any_failed || (state == ResourceState::failed && !failover::is_unproven(tree, resource));
     any_pending |= state == ResourceState::online_pending || state == ResourceState::offline_pending;
     online += state == ResourceState::online;
@@ -81,7 +86,7 @@ GroupState derive_group_state(const Tree& tree, std::string_view group, NodeSet 
   if (any_failed) return GroupState::failed;
   if (any_pending) return GroupState::pending;
   if (online == 0) return GroupState::offline;
-  return online == resources.size() ? GroupState::online : GroupState::partial_online;
+  return online + missing_halves == resources.size() ? GroupState::online : GroupState::partial_online;
 }
 
 std::string running_in_maintenance(const Tree& tree, const std::vector<std::string>& resources) {
