@@ -2,18 +2,10 @@
 
 #include <algorithm>
 
+#include "base/text/plain_name.h"
 #include "config/node_config.h"
 
 namespace holdfast {
-
-bool is_plain_name(std::string_view name) {
-  auto letter_or_digit = [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
-  };
-  return !name.empty() && name.size() <= 63 && letter_or_digit(name[0]) &&
-         std::all_of(name.begin(), name.end(),
-                     [&](char c) { return letter_or_digit(c) || c == '-' || c == '.' || c == '_'; });
-}
 
 Status check_ip_address(const std::string& address) {
   in_addr v4{};

@@ -109,7 +109,5 @@ Result<NetworkAddress> parse_network_address(std::string_view text);
 Status check_ip_address(const std::string& address);
 // "192.0.2.1:7420", "[2001:db8::1]:7420".
 std::string host_port(const std::string& address, uint16_t port);
-// Names of nodes and networks: 1 to 63 letters, digits, '-', '.', '_', starting with a letter or digit.
-bool is_plain_name(std::string_view name);
 
 }  // namespace holdfast

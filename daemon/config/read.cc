@@ -4,6 +4,7 @@
 #include "base/disk_identity.h"
 #include "base/io/user_file.h"
 #include "base/text/nearest.h"
+#include "base/text/plain_name.h"
 #include "base/time/time_units.h"
 #include "config/node_config.h"
 #include "config/toml.h"

@@ -1,4 +1,5 @@
 // holdfast.toml: a file that is accepted is written again as one that says the same.
+#include "base/text/plain_name.h"
 #include "config/node_config.h"
 #include "input.h"
 #include "target.h"

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <future>
 
+#include "base/text/plain_name.h"
 #include "base/time/clock.h"
 #include "check/host/check_host.h"
 #include "config/node_config.h"

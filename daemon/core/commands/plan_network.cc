@@ -1,6 +1,7 @@
 // Plans changes of the cluster networks. Every node has one address on each network.
 #include <algorithm>
 
+#include "base/text/plain_name.h"
 #include "base/text/shell_word.h"
 #include "core/commands/planner.h"
 #include "model/properties/fields.h"
@@ -14,13 +15,6 @@ constexpr uint64_t level_of_network_changes = 4;
 template <typename Addresses>
 auto find_network(Addresses& addresses, const std::string& network) {
   return std::ranges::find(addresses, network, &NodeAddress::network);
-}
-
-// The rule of holdfast.toml, which must accept the name.
-bool is_network_name(std::string_view name) {
-  constexpr size_t bytes_max = 63;
-  return !name.empty() && name.size() <= bytes_max && is_alphanumeric(name.substr(0, 1), "") &&
-         is_alphanumeric(name, "-._");
 }
 
 Status check_same_networks(const std::string& node, const std::vector<NodeAddress>& own,
@@ -165,7 +159,7 @@ Status Planner::store_addresses(const AddressTable& table) {
 
 Status Planner::network_add() {
   HOLDFAST_TRY(auto table, addresses_to_change(false));
-  if (!is_network_name(object_))
+  if (!is_plain_name(object_))
     return refuse(ErrorCode::invalid_argument, "the name is not allowed",
                   "Use 1 to 63 letters, digits, '-', '.' or '_', starting with a letter or digit");
   RETURN_IF_ERROR(take_given_addresses(&table));

@@ -6,6 +6,7 @@
 #include <ostream>
 
 #include "base/io/read_file.h"
+#include "base/text/plain_name.h"
 #include "frontends/cli/common/actions.h"
 #include "holdfast/named.h"
 #include "ops/session/files.h"
