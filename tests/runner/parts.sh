@@ -76,6 +76,8 @@ part_simulation() {
   build/release/bin/holdfast-sim --seed 3000 --count 200 --policy
   build/release/bin/holdfast-sim --seed 4000 --count 200 --daily
   build/release/bin/holdfast-sim --seed 5000 --count 100 --network
+  build/release/bin/holdfast-sim --seed 6000 --count 50 --relations
+  build/release/bin/holdfast-sim --seed 7000 --count 50 --fencing
 }
 
 # Tests marked "serial" load every core or compare times, so they run after the other tests.

@@ -61,8 +61,8 @@ class Play {
   // What was decided: no times, no durations.
   static void decision(const std::string& line, std::vector<std::string>* out) {
     static const std::vector<std::string> kinds = {
-        " > ",         " VIEW ",         " REGROUP ",     " NODE_REMOVED ",
-        " Forming ",   " QUORUM_STATE ", " GROUP_OWNER ", " left the cluster: ",
+        " > ",          " VIEW ",         " REGROUP ",     " NODE_REMOVED ",
+        " Forming ",    " QUORUM_STATE ", " GROUP_OWNER ", " left the cluster: ",
         " Nominating ", " NODE_FENCE "};
     if (std::none_of(kinds.begin(), kinds.end(), [&](const auto& k) { return line.find(k) != line.npos; }))
       return;

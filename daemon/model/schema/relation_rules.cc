@@ -80,6 +80,10 @@ Status check_parallel_group(const Tree& tree, const std::string& name) {
       return not_allowed(
           fmt::format("group '{}' is parallel and never moves, so it cannot have {}", name, property),
           "Choose its nodes with the PossibleOwners of a resource");
+  if (key.get(group::AwaitReset))
+    return not_allowed(
+        fmt::format("group '{}' is parallel and never fails over, so it cannot have AwaitReset", name),
+        "Set AwaitReset on the failover groups that require it");
   auto names = tree.resources_of(name);
   for (const auto& resource : names) {
     const Tree::Key& values = tree.key(resource_path(resource));

@@ -175,7 +175,8 @@ void pair_mirror_halves(std::vector<ResourceFacts>& resources) {
     const auto other = other_half.find(half.name);
     if (other == other_half.end() || half.type != physical_disk::type_name) continue;
     half.other_half = other->second;
-    if (half.retry_period_ms != infinite) half.retry_period_ms = std::min(half.retry_period_ms, retry_period_ms);
+    if (half.retry_period_ms != infinite)
+      half.retry_period_ms = std::min(half.retry_period_ms, retry_period_ms);
   }
 }
 

@@ -328,8 +328,10 @@ void GroupScheduler::evaluate_without_owner(const GroupFacts& group, const Resou
   }
   if (!group.move_to.is_none() && placement_snapshot().fitness(group.move_to, resources).ok() &&
       placement_snapshot().relation_fitness(group.name, group.move_to).ok()) {
-    take_over(group, group.move_to,
-              fmt::format("{}the group was already moving to '{}'", why, node_name(tree, group.move_to)));
+    take_over(
+        group, group.move_to,
+        never ? fmt::format("an administrator chose '{}'", node_name(tree, group.move_to))
+              : fmt::format("{}the group was already moving to '{}'", why, node_name(tree, group.move_to)));
     return;
   }
   if (waits_for_preferred(group, resources, now)) return;
