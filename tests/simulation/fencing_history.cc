@@ -49,7 +49,11 @@ class FencingHistory {
                     : world_.service(member).core()->tree().get(core::group_path("g1"), core::group::Owner);
     return id == 0 ? any_node() : static_cast<int>(id);
   }
-  void isolate(int node) { (void)world_.act(fmt::format("partition 0|{}", node)); }
+  // A node that also loses the quorum LUN does not learn of its removal, and keeps its monitor.
+  void isolate(int node) {
+    (void)world_.act(fmt::format("partition 0|{}", node));
+    if (random_.chance(60)) act("lun-cut quorum", node);
+  }
   void choose_switch_mode() {
     constexpr const char* modes[] = {"works", "works", "slow", "slow", "fails", "hangs", "ignores-off"};
     (void)world_.act(fmt::format("power-switch {}", modes[random_.below(std::size(modes))]));
@@ -153,6 +157,7 @@ class FencingHistory {
     (void)world_.act("heal-network");
     for (int node = 1; node <= world_.nodes(); ++node) {
       if (random_.chance(50)) act("can-stop", node);
+      act("lun-mend quorum", node);
       act("power-on", node);
       act("start", node);
     }
