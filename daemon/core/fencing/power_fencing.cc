@@ -37,7 +37,7 @@ void PowerFencing::interrupt_unless_entitled() {
   const bool has_returned =
       host_.arriving().contains(victim) || tree.get(node_path(victim), node::Joins) != run_->joins;
   if (!host_.is_locker() || tree.get(node_path(victim), node::FenceState) != fence_state::requested ||
-      (has_returned && !mutant(Mutant::fences_new_incarnation)))
+      has_returned)
     return cancel();
   if (run_->step != Run::Step::off || host_.has_lease() || mutant(Mutant::fences_without_lease)) return;
   kill_agent();

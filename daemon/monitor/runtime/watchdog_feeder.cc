@@ -52,7 +52,7 @@ std::optional<WatchdogReport> WatchdogFeeder::obey(const ResetRequest& request, 
 }
 
 void WatchdogFeeder::disarm_unless_promised() {
-  if (!armed_ || (promised_.ns > 0 && !mutant(Mutant::disarms_despite_promise))) return;
+  if (!armed_ || promised_.ns > 0) return;
   settings_.device->disarm();
   armed_.reset();
 }
