@@ -91,6 +91,11 @@ void Model::fail(size_t group, int node, const std::string& what) {
 
 void Model::begin_phase() {
   phase = {};
+  // A command can complete a failover that found no node. That failover displaces groups without an order.
+  phase.has_fault = std::ranges::any_of(groups, [&](const Group& group) {
+    const int node = group.apart_from < 0 ? 0 : owner(root(static_cast<size_t>(group.apart_from)));
+    return node != 0 && !up.contains(node);
+  });
   for (size_t i = 0; i < groups.size(); ++i) owners_[i] = {owner(i)};
 }
 
