@@ -153,6 +153,7 @@ std::string mirror_of(const Tree& tree, const std::string& disk) {
 }
 
 bool is_missing_half(const Tree& tree, const std::string& disk) {
+  if (type_of(tree, disk) != physical_disk::type_name) return false;
   const ResourceState state = resource_state(tree, disk);
   if (state == ResourceState::online) return false;
   const std::string mirror = mirror_of(tree, disk);
@@ -175,7 +176,8 @@ void pair_mirror_halves(std::vector<ResourceFacts>& resources) {
     const auto other = other_half.find(half.name);
     if (other == other_half.end() || half.type != physical_disk::type_name) continue;
     half.other_half = other->second;
-    if (half.retry_period_ms != infinite) half.retry_period_ms = std::min(half.retry_period_ms, retry_period_ms);
+    if (half.retry_period_ms != infinite)
+      half.retry_period_ms = std::min(half.retry_period_ms, retry_period_ms);
   }
 }
 

@@ -25,10 +25,11 @@ struct Settings {
     // Names that begin with "holdfast-" belong to write gates.
     if (settings.name.size() > name_max || !is_alphanumeric(settings.name, "._-") ||
         !is_alphanumeric(settings.name.substr(0, 1), "") || settings.name.starts_with("holdfast-"))
-      return fail(ErrorCode::invalid_argument,
-                  fmt::format("Cannot use VolumeName '{}': expected at most {} letters, digits, '.', '_' or '-' that "
-                              "begin with a letter or digit, and not with 'holdfast-'",
-                              settings.name, name_max));
+      return fail(
+          ErrorCode::invalid_argument,
+          fmt::format("Cannot use VolumeName '{}': expected at most {} letters, digits, '.', '_' or '-' that "
+                      "begin with a letter or digit, and not with 'holdfast-'",
+                      settings.name, name_max));
     HOLDFAST_TRY(settings.key_file, context.required("KeyFile"));
     if (!settings.key_file.starts_with('/'))
       return fail(ErrorCode::invalid_argument, "Cannot use KeyFile: expected an absolute path");
@@ -48,7 +49,8 @@ Result<storage::Choice> configured_device(const sdk::Context& context) {
 // Returns the prefix of the UUID that cryptsetup gives to the opened volume.
 Result<std::string> mapping_prefix(const Settings& settings, const std::string& device,
                                    const KeepWaiting& keep_waiting) {
-  HOLDFAST_TRY(const auto dump, run_program({"cryptsetup", "luksDump", device}, settings.timeout, keep_waiting));
+  HOLDFAST_TRY(const auto dump,
+               run_program({"cryptsetup", "luksDump", device}, settings.timeout, keep_waiting));
   std::string version, uuid;
   for (const auto& line : split(dump.output, '\n')) {
     if (line.starts_with("Version:")) version = trim(line.substr(line.find(':') + 1));
@@ -65,7 +67,8 @@ Status check_crypttab(const Settings& settings, const std::string& uuid) {
     std::string name, device, key, options;
     std::istringstream(line) >> name >> device >> key >> options;
     const bool same_uuid = !uuid.empty() && volumes::plain_id(device).find(uuid) != std::string::npos;
-    if (!name.starts_with('#') && (name == settings.name || same_uuid) && !is_in("noauto", split(options, ',')))
+    if (!name.starts_with('#') && (name == settings.name || same_uuid) &&
+        !is_in("noauto", split(options, ',')))
       return fail(ErrorCode::busy, fmt::format("/etc/crypttab opens volume {} at boot", name), 0,
                   "Remove that line, then run: update-initramfs -u");
   }
@@ -87,7 +90,8 @@ class Luks : public sdk::Instance {
     RETURN_IF_ERROR(check_crypttab(settings, context.of_owner("Uuid")));
     if (context.of_owner("Device").empty()) return "";  // Only the owner can locate the header.
     const Status tested = test_key_on_standby(settings.key_file, context.of_owner("Headers"), settings.name);
-    if (tested) return "";
+    // The disk reports by itself that it is not attached.
+    if (tested || tested.error().code == ErrorCode::not_found) return "";
     if (tested.error().code == ErrorCode::permission) return fail(tested.error());
     return "Cannot test the key on this node: " + tested.error().text();
   }
@@ -95,7 +99,8 @@ class Luks : public sdk::Instance {
   Result<std::string> online(const sdk::Context& context, int*) override {
     HOLDFAST_TRY(const Settings settings, Settings::read(context));
     HOLDFAST_TRY(const auto choice, configured_device(context));
-    if (!context.provided("Identity", "physical-disk") && !context.provided("IndirectIdentity", "physical-disk"))
+    if (!context.provided("Identity", "physical-disk") &&
+        !context.provided("IndirectIdentity", "physical-disk"))
       return fail(ErrorCode::invalid_argument,
                   fmt::format("Cannot start '{}': it depends on no physical-disk", context.resource()), 0,
                   "Add its disk, mirror or volume group to Dependencies");
@@ -146,7 +151,8 @@ class Luks : public sdk::Instance {
   }
 
   Result<sdk::Ended> offline() override {
-    RETURN_IF_ERROR(volumes::remove_volumes(current_prefix(), close_timeout, host_.pending("Closing the volume.")));
+    RETURN_IF_ERROR(
+        volumes::remove_volumes(current_prefix(), close_timeout, host_.pending("Closing the volume.")));
     forget();
     return sdk::Ended{};
   }

@@ -23,7 +23,8 @@ class Array:
     def __init__(self, lab: Lab, lun: int):
         self.storage, self.lun = lab.storage, lun
         net = self.storage.portal_nets[0]
-        self.iqn, self.address = f"{self.storage.iqn}-{lun}", lab.free_ip(net, 50 + lun)
+        # The name must not contain that of the main target, which the guests search for in their sessions.
+        self.iqn, self.address = f"iqn.2026-11.example.holdfast:array{lun}", lab.free_ip(net, 50 + lun)
         self.identity = "naa." + self.storage.luns[lun].naa
         self.group = f"/sys/kernel/config/target/iscsi/{self.iqn}/tpgt_1"
         unit = f"/sys/kernel/config/target/core/{self.storage.backend}_{lun}/lun{lun}"
