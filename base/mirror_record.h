@@ -14,7 +14,9 @@ struct MirrorRecord {
   std::string serial;    // Differs for each change, so that the owner recognizes the commit of its change.
 
   // One field per '|', because a t10 identity can contain spaces.
-  std::string text() const { return fmt::format("survivor={}|forced={}|serial={}", survivor, forced, serial); }
+  std::string text() const {
+    return fmt::format("survivor={}|forced={}|serial={}", survivor, forced, serial);
+  }
 
   static MirrorRecord parse(std::string_view text) {
     MirrorRecord record;

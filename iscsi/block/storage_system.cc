@@ -18,9 +18,10 @@ void add_names_of_url(const std::string& url, std::set<std::string>* names) {
   const auto parts = split(without_login(url), '/');
   if (parts.size() < 2) return;
   const std::string& portal = parts[0];
-  add_name("iSCSI portal",
-           portal.starts_with('[') ? portal.substr(1, portal.find(']') - 1) : portal.substr(0, portal.find(':')),
-           names);
+  add_name(
+      "iSCSI portal",
+      portal.starts_with('[') ? portal.substr(1, portal.find(']') - 1) : portal.substr(0, portal.find(':')),
+      names);
   add_name("iSCSI target", parts[1], names);
 }
 
@@ -30,7 +31,8 @@ void add_target_designators(const std::string& page, std::set<std::string>* name
   constexpr uint8_t association_mask = 0x30, target_device = 0x20;
   const auto* bytes = reinterpret_cast<const uint8_t*>(page.data());
   for (size_t at = header_size; at + header_size <= page.size(); at += header_size + bytes[at + 3])
-    if ((bytes[at + 1] & association_mask) == target_device && at + header_size + bytes[at + 3] <= page.size())
+    if ((bytes[at + 1] & association_mask) == target_device &&
+        at + header_size + bytes[at + 3] <= page.size())
       add_name("SCSI target device", to_hex(bytes + at + header_size, bytes[at + 3]), names);
 }
 
@@ -39,14 +41,15 @@ void add_names_of_path(const std::string& sys, const std::string& path, std::set
   const auto device = std::filesystem::canonical(sys + "/block/" + base_name(path) + "/device", ignored);
   for (const std::string part : device) {
     if (part.starts_with("session")) {
-      add_name("iSCSI target", attribute(fmt::format("{}/class/iscsi_session/{}/targetname", sys, part)), names);
+      add_name("iSCSI target", attribute(fmt::format("{}/class/iscsi_session/{}/targetname", sys, part)),
+               names);
       add_name("iSCSI portal",
                attribute(fmt::format("{}/class/iscsi_connection/connection{}:0/persistent_address", sys,
                                      part.substr(std::string_view("session").size()))),
                names);
     } else if (part.starts_with("rport-")) {
-      add_name("Fibre Channel node", attribute(fmt::format("{}/class/fc_remote_ports/{}/node_name", sys, part)),
-               names);
+      add_name("Fibre Channel node",
+               attribute(fmt::format("{}/class/fc_remote_ports/{}/node_name", sys, part)), names);
     }
   }
   add_target_designators(read_file(device / "vpd_pg83").value_or(""), names);

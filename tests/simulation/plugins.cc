@@ -178,7 +178,8 @@ class Disk final : public Simulated {
   disk::Luns luns_;
 };
 
-// Runs on either disk. The record and the superblocks are tested in daemon/resources/md-mirror and in the lab.
+// Runs on either disk. The record and the superblocks are tested in daemon/resources/md-mirror and in the
+// lab.
 class Mirror final : public Simulated {
  public:
   using Simulated::Simulated;

@@ -80,10 +80,10 @@ void compare(const std::string& what, const std::vector<Seen>& all, CheckReport*
 }
 
 // Warns if two of the quorum LUN and the halves of a mirror are in one array.
-void validate_mirror(const api::ResourceStatus& mirror, const std::map<std::string, std::vector<Seen>>& by_resource,
-                     CheckReport* report) {
+void validate_mirror(const api::ResourceStatus& mirror,
+                     const std::map<std::string, std::vector<Seen>>& by_resource, CheckReport* report) {
   auto disks = core::failover::providers_named({mirror.dependencies().begin(), mirror.dependencies().end()});
-  disks.emplace_back();  // the quorum LUN
+  disks.emplace_back();                           // the quorum LUN
   std::map<std::string, std::string> first_disk;  // by name of the array
   std::set<std::pair<std::string, std::string>> reported;
   for (const auto& disk : disks) {
@@ -93,15 +93,16 @@ void validate_mirror(const api::ResourceStatus& mirror, const std::map<std::stri
       for (const auto& array : sight->storage_system()) {
         const std::string& other = first_disk.emplace(array, disk).first->second;
         if (other == disk || !reported.emplace(other, disk).second) continue;
-        report->warn(node, "disks",
-                     disk.empty()
-                         ? fmt::format("The quorum LUN shares an array with '{}', a half of mirror '{}' ({}). The "
-                                       "loss of that array stops the cluster. Move the quorum to a third array: "
-                                       "holdfast quorum replace DEVICE",
-                                       other, mirror.name(), array)
-                         : fmt::format("Both halves of mirror '{}' are in one array ({}). The loss of that array "
-                                       "stops the group",
-                                       mirror.name(), array));
+        report->warn(
+            node, "disks",
+            disk.empty()
+                ? fmt::format("The quorum LUN shares an array with '{}', a half of mirror '{}' ({}). The "
+                              "loss of that array stops the cluster. Move the quorum to a third array: "
+                              "holdfast quorum replace DEVICE",
+                              other, mirror.name(), array)
+                : fmt::format("Both halves of mirror '{}' are in one array ({}). The loss of that array "
+                              "stops the group",
+                              mirror.name(), array));
       }
   }
 }

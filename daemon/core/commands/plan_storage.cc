@@ -23,12 +23,14 @@ bool covers_key(const std::vector<std::string>& checkpointed, const std::string&
 Status Planner::choose_survivor(const std::string& disk) {
   const std::string key = resource_path(object_);
   if (failover::mirror_of(tree_, valid_component(disk) ? disk : object_) != object_)
-    return refuse(ErrorCode::invalid_argument,
-                  fmt::format("'{}' is not a half of an md-mirror named '{}'", disk, object_),
-                  fmt::format("Show the type and Dependencies with: holdfast resource show {}", shell_word(object_)));
+    return refuse(
+        ErrorCode::invalid_argument,
+        fmt::format("'{}' is not a half of an md-mirror named '{}'", disk, object_),
+        fmt::format("Show the type and Dependencies with: holdfast resource show {}", shell_word(object_)));
   if (effective_resource_state(tree_, context_.members, object_) == ResourceState::online)
     return refuse(ErrorCode::busy, "the mirror is already online", "Omit --survivor");
-  for (const auto name : Names{resource::State, resource::StateGeneration, resource::Chosen, resource::Dependencies})
+  for (const auto name :
+       Names{resource::State, resource::StateGeneration, resource::Chosen, resource::Dependencies})
     rely_on(key, name);
   const std::string identity = disk_of(tree_, disk);
   put(key, resource::Chosen, MirrorRecord{.survivor = identity, .forced = identity}.text());
@@ -52,9 +54,11 @@ Status Planner::check_storage(const std::string& type) {
   const bool sets_key = type == luks::type_name && given(luks::KeyFile);
   if (!sets_key && !given(resource::CheckpointFiles)) return {};
   const auto own_paths = own.get(resource::CheckpointFiles);
-  const std::string own_key = type == luks::type_name ? edited(parameters_path(object_)).get(luks::KeyFile) : "";
+  const std::string own_key =
+      type == luks::type_name ? edited(parameters_path(object_)).get(luks::KeyFile) : "";
   if (sets_key && !own_key.empty() && !own_key.starts_with('/'))
-    return refuse(ErrorCode::invalid_argument, "KeyFile must be the absolute path of a file, and not the key");
+    return refuse(ErrorCode::invalid_argument,
+                  "KeyFile must be the absolute path of a file, and not the key");
   std::string exposed = covers_key(own_paths, own_key) ? own_key : "";
   tree_.visit_children("resources", [&](std::string_view name, const Tree::Key& other) {
     if (name == object_) return;
@@ -64,9 +68,10 @@ Status Planner::check_storage(const std::string& type) {
       exposed = file;
   });
   if (exposed.empty()) return {};
-  return refuse(ErrorCode::invalid_argument,
-                fmt::format("CheckpointFiles would copy the LUKS key {} to the quorum LUN and to backups", exposed),
-                "Keep the key outside the checkpointed paths");
+  return refuse(
+      ErrorCode::invalid_argument,
+      fmt::format("CheckpointFiles would copy the LUKS key {} to the quorum LUN and to backups", exposed),
+      "Keep the key outside the checkpointed paths");
 }
 
 }  // namespace holdfast::core

@@ -23,7 +23,7 @@ struct ResourceFacts {
   std::string type;
   std::vector<std::vector<std::string>> needs;  // one resource of each inner list must be online
   std::vector<std::string> dependencies;        // all resources in `needs`
-  std::string other_half;  // of its mirror; see pair_mirror_halves()
+  std::string other_half;                       // of its mirror; see pair_mirror_halves()
   std::optional<bool> persistent;               // inherited from the group if absent
   bool maintenance = false;
   uint64_t restart_request = 0;  // see supervised.h

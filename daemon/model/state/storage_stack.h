@@ -34,7 +34,8 @@ std::string mirror_of(const Tree& tree, const std::string& disk);
 // of such a half says nothing about the state of its group.
 bool is_missing_half(const Tree& tree, const std::string& disk);
 
-// Sets `other_half` for the halves of a group's mirrors, and shortens the time until a failed half is retried.
+// Sets `other_half` for the halves of a group's mirrors, and shortens the time until a failed half is
+// retried.
 void pair_mirror_halves(std::vector<ResourceFacts>& resources);
 
 // Returns the exports of a group with addresses on which none of these addresses depends.

@@ -27,9 +27,10 @@ tl::unexpected<Error> wrong_key(const std::string& key_file) {
 Status copy_header(const std::string& location, const std::string& to) {
   const size_t at = location.find('@');
   HOLDFAST_TRY(const auto disk, disk::find_paths(location.substr(at + 1)));
-  HOLDFAST_TRY(const auto copied, run_program({"dd", "if=" + disk.node(), "of=" + to, "iflag=direct,skip_bytes",
-                                               "skip=" + location.substr(0, at), "bs=1M", "count=16"},
-                                              read_timeout));
+  HOLDFAST_TRY(const auto copied,
+               run_program({"dd", "if=" + disk.node(), "of=" + to, "iflag=direct,skip_bytes",
+                            "skip=" + location.substr(0, at), "bs=1M", "count=16"},
+                           read_timeout));
   return copied.exit_code == 0 ? Status() : fail(ErrorCode::io, "Cannot read disk " + disk.identity);
 }
 
@@ -50,19 +51,20 @@ Result<std::string> check_key_file(const std::string& path) {
   return fmt::format("{} {} {}.{}", path, file.st_ino, file.st_ctim.tv_sec, file.st_ctim.tv_nsec);
 }
 
-Status open_with_key(const std::string& key_file, const std::string& device, const std::string& name_or_option,
-                     Duration timeout, const KeepWaiting& keep_waiting) {
+Status open_with_key(const std::string& key_file, const std::string& device,
+                     const std::string& name_or_option, Duration timeout, const KeepWaiting& keep_waiting) {
   constexpr int no_permission = 2;
-  HOLDFAST_TRY(const auto opened,
-               run_program({"cryptsetup", "open", "--type", "luks", "--key-file", key_file, device, name_or_option},
-                           timeout, keep_waiting));
+  HOLDFAST_TRY(const auto opened, run_program({"cryptsetup", "open", "--type", "luks", "--key-file", key_file,
+                                               device, name_or_option},
+                                              timeout, keep_waiting));
   if (opened.exit_code == 0) return {};
   if (opened.exit_code == no_permission) return wrong_key(key_file);
   return fail(ErrorCode::io, fmt::format("cryptsetup exited with status {}: {}", opened.exit_code,
                                          in_one_line(trim(opened.output).substr(0, 400))));
 }
 
-Status test_key_on_standby(const std::string& key_file, const std::string& headers, const std::string& volume) {
+Status test_key_on_standby(const std::string& key_file, const std::string& headers,
+                           const std::string& volume) {
   HOLDFAST_TRY(const std::string key_version, check_key_file(key_file));
   const Descriptor memory(memfd_create("luks-header", MFD_CLOEXEC));
   if (memory.get() < 0) return fail(ErrorCode::io, "Cannot allocate memory for the LUKS header", errno);
@@ -80,7 +82,8 @@ Status test_key_on_standby(const std::string& key_file, const std::string& heade
   if (cached == inputs + "wrong") return wrong_key(key_file);
   Status tested = open_with_key(key_file, copy, "--test-passphrase", test_timeout);
   if (tested || tested.error().code == ErrorCode::permission)
-    (void)replace_file(cache, inputs + (tested ? "right" : "wrong"), 0600);  // The next call repeats the test.
+    (void)replace_file(cache, inputs + (tested ? "right" : "wrong"),
+                       0600);  // The next call repeats the test.
   return tested;
 }
 

@@ -33,28 +33,31 @@ tl::unexpected<Error> refuse_start(const std::string& mirror, const std::string&
   const auto complete = std::ranges::count_if(halves, is_complete);
   const std::string message = fmt::format("Cannot start mirror '{}': {}", mirror, cause);
   if (complete == 0) return fail(ErrorCode::not_found, message, 0, "Restore the access to the other disk");
-  return fail(ErrorCode::not_found, message, 0,
-              fmt::format("{} the loss of the other half's writes: holdfast resource online {} --survivor {}",
-                          halves.size() == 1 ? "Restore the other disk, or accept" : "Choose a half, and accept",
-                          shell_word(mirror),
-                          complete == 1 ? shell_word(std::ranges::find_if(halves, is_complete)->resource) : "DISK"));
+  return fail(
+      ErrorCode::not_found, message, 0,
+      fmt::format("{} the loss of the other half's writes: holdfast resource online {} --survivor {}",
+                  halves.size() == 1 ? "Restore the other disk, or accept" : "Choose a half, and accept",
+                  shell_word(mirror),
+                  complete == 1 ? shell_word(std::ranges::find_if(halves, is_complete)->resource) : "DISK"));
 }
 
 Result<std::vector<Half>> choose_survivor(const std::string& mirror, const std::vector<Half>& halves,
                                           const MirrorRecord& record) {
-  const auto survivor =
-      std::ranges::find_if(halves, [&](const Half& half) { return same_disk(half.identity, record.survivor); });
+  const auto survivor = std::ranges::find_if(
+      halves, [&](const Half& half) { return same_disk(half.identity, record.survivor); });
   if (survivor == halves.end())
     return refuse_start(
-        mirror, fmt::format("only disk {} has the current data, and it is not available", record.survivor), halves);
+        mirror, fmt::format("only disk {} has the current data, and it is not available", record.survivor),
+        halves);
   if (!is_complete(*survivor))
-    return refuse_start(mirror, fmt::format("'{}' has no complete copy of the data", survivor->resource), halves);
+    return refuse_start(mirror, fmt::format("'{}' has no complete copy of the data", survivor->resource),
+                        halves);
   // A record can be outdated after a rollback of the quorum LUN.
   for (const Half& other : halves)
     if (&other != &*survivor && ran_alone(other) && !same_disk(record.forced, record.survivor))
       return refuse_start(mirror,
-                          fmt::format("the recorded survivor is '{}', but '{}' has run alone", survivor->resource,
-                                      other.resource),
+                          fmt::format("the recorded survivor is '{}', but '{}' has run alone",
+                                      survivor->resource, other.resource),
                           halves);
   return std::vector{*survivor};
 }
@@ -70,22 +73,24 @@ std::optional<Superblock> parse_superblock(const std::string& examined) {
   const auto events = to_number<uint64_t>(fields["Events"]);
   if (fields["Array UUID"].empty() || !events) return std::nullopt;
   const std::string name = first_word("Name");
-  return Superblock{
-      .uuid = fields["Array UUID"],
-      .name = name.substr(name.find(':') + 1),
-      .events = *events,
-      .supported = fields["Version"] == "1.2" && fields["Raid Level"] == "raid1" && fields["Raid Devices"] == "2",
-      .complete = fields["Device Role"].starts_with("Active device") && !fields.contains("Recovery Offset") &&
-                  fields["Checksum"].ends_with("correct"),
-      .alone = first_word("Array State").find('.') != std::string::npos,
-      .bad_blocks = fields["Bad Block Log"].find("bad blocks present") != std::string::npos};
+  return Superblock{.uuid = fields["Array UUID"],
+                    .name = name.substr(name.find(':') + 1),
+                    .events = *events,
+                    .supported = fields["Version"] == "1.2" && fields["Raid Level"] == "raid1" &&
+                                 fields["Raid Devices"] == "2",
+                    .complete = fields["Device Role"].starts_with("Active device") &&
+                                !fields.contains("Recovery Offset") &&
+                                fields["Checksum"].ends_with("correct"),
+                    .alone = first_word("Array State").find('.') != std::string::npos,
+                    .bad_blocks = fields["Bad Block Log"].find("bad blocks present") != std::string::npos};
 }
 
 Result<std::vector<Half>> choose_halves(const std::string& mirror, const std::vector<Half>& halves,
                                         const MirrorRecord& record) {
   if (!record.survivor.empty()) return choose_survivor(mirror, halves, record);
   if (halves.size() != 2)
-    return refuse_start(mirror, "one half is not available, and it may have newer data than the other", halves);
+    return refuse_start(mirror, "one half is not available, and it may have newer data than the other",
+                        halves);
   const Half &a = halves[0], &b = halves[1];
   const bool a_wins = supersedes(a, b), b_wins = supersedes(b, a);
   if (a_wins != b_wins) return std::vector{a_wins ? a : b};

@@ -31,9 +31,10 @@ struct Settings {
     Settings settings;
     HOLDFAST_TRY(settings.name, context.required("ArrayName"));
     if (settings.name.size() > name_max || !is_alphanumeric(settings.name, "._-"))
-      return fail(ErrorCode::invalid_argument,
-                  fmt::format("Cannot use ArrayName '{}': expected at most {} letters, digits, '.', '_' or '-'",
-                              settings.name, name_max));
+      return fail(
+          ErrorCode::invalid_argument,
+          fmt::format("Cannot use ArrayName '{}': expected at most {} letters, digits, '.', '_' or '-'",
+                      settings.name, name_max));
     HOLDFAST_TRY(settings.timeout, context.milliseconds("CommandTimeout", 30000, 1000, 3600000));
     return settings;
   }
@@ -126,8 +127,9 @@ class MdMirror : public sdk::Instance {
     std::vector<Half> readable;
     for (Half& half : reserved_halves(context)) {
       if (!half.device.starts_with("/dev/"))
-        return fail(ErrorCode::unsupported,
-                    fmt::format("Cannot use '{}' in a mirror: it is not a block device of this node", half.resource));
+        return fail(
+            ErrorCode::unsupported,
+            fmt::format("Cannot use '{}' in a mirror: it is not a block device of this node", half.resource));
       const auto superblock = mdadm.examine(half.device);
       if (!superblock && superblock.error().code == ErrorCode::not_found) return fail(superblock.error());
       if (!superblock) {
@@ -139,11 +141,12 @@ class MdMirror : public sdk::Instance {
       readable.push_back(std::move(half));
     }
     if (readable.size() == 2 && !readable[0].superblock && !readable[1].superblock)
-      return fail(ErrorCode::not_found,
-                  fmt::format("Cannot start mirror '{}': its disks have no RAID 1 array named '{}' with two disks "
-                              "and metadata 1.2",
-                              context.resource(), settings_.name),
-                  0, "Correct ArrayName. If the disks are empty, run: holdfast group prepare GROUP");
+      return fail(
+          ErrorCode::not_found,
+          fmt::format("Cannot start mirror '{}': its disks have no RAID 1 array named '{}' with two disks "
+                      "and metadata 1.2",
+                      context.resource(), settings_.name),
+          0, "Correct ArrayName. If the disks are empty, run: holdfast group prepare GROUP");
     return readable;
   }
 
@@ -170,16 +173,19 @@ class MdMirror : public sdk::Instance {
   // Removes the members that have failed or are no longer reserved. That frees their write gates.
   Status drop_lost_halves(const std::vector<Half>& reserved, const Mdadm& mdadm) {
     const auto is_reserved = [&](const disk::ArrayMember& member) {
-      return std::ranges::any_of(reserved, [&](const Half& half) { return half.device == "/dev/" + member.name; });
+      return std::ranges::any_of(reserved,
+                                 [&](const Half& half) { return half.device == "/dev/" + member.name; });
     };
     const auto members = disk::array_members(array_);
-    if (std::ranges::none_of(members, [&](const auto& member) { return member.in_sync && is_reserved(member); })) {
+    if (std::ranges::none_of(members,
+                             [&](const auto& member) { return member.in_sync && is_reserved(member); })) {
       lost_all_ = true;
       host_.request_check();
       return fail(ErrorCode::not_found, "no complete half is reserved");
     }
-    const bool has_intact_half = std::ranges::any_of(
-        members, [&](const auto& member) { return member.in_sync && !member.bad_blocks && is_reserved(member); });
+    const bool has_intact_half = std::ranges::any_of(members, [&](const auto& member) {
+      return member.in_sync && !member.bad_blocks && is_reserved(member);
+    });
     for (const auto& member : members) {
       // After a short outage, MD can list the failed writes as bad blocks and keep the half.
       const bool damaged = member.in_sync && member.bad_blocks && has_intact_half;
@@ -203,9 +209,11 @@ class MdMirror : public sdk::Instance {
     if (halves.empty()) return {};
     Half& half = halves.front();
     HOLDFAST_TRY(half.superblock, mdadm.examine(half.device));
-    if (half.superblock ? half.superblock->uuid != current_uuid() : !disk::is_blank(half.device, review_timeout))
-      return fail(ErrorCode::foreign,
-                  fmt::format("Cannot add '{}': the disk is neither empty nor a half of this array", half.resource));
+    if (half.superblock ? half.superblock->uuid != current_uuid()
+                        : !disk::is_blank(half.device, review_timeout))
+      return fail(
+          ErrorCode::foreign,
+          fmt::format("Cannot add '{}': the disk is neither empty nor a half of this array", half.resource));
     returning_ = true;
     publish_state();
     if (context.chosen() != record_.text()) return {};
@@ -237,9 +245,10 @@ class MdMirror : public sdk::Instance {
     const std::string cause = members.size() > 1 || returning_ ? "The other half is being rebuilt"
                               : problem_.empty()               ? "The other half is missing"
                                                                : problem_;
-    host_.publish_if_set(
-        "Warning",
-        in_sync > 1 ? "" : fmt::format("The mirror is degraded: only '{}' has all data. {}", source.resource, cause));
+    host_.publish_if_set("Warning", in_sync > 1
+                                        ? ""
+                                        : fmt::format("The mirror is degraded: only '{}' has all data. {}",
+                                                      source.resource, cause));
   }
 
   Status remember(const std::string& uuid) {

@@ -19,8 +19,9 @@ Result<std::optional<Superblock>> Mdadm::examine(const std::string& device) cons
   HOLDFAST_TRY(const auto examined, run_program({"mdadm", "--examine", device}, timeout_, keep_waiting_));
   if (auto superblock = parse_superblock(examined.output)) return superblock;
   // mdadm reports a read error as a missing superblock.
-  HOLDFAST_TRY(const auto read, run_program({"dd", "if=" + device, "of=/dev/null", "iflag=direct", "bs=8192", "count=1"},
-                                            timeout_, keep_waiting_));
+  HOLDFAST_TRY(const auto read,
+               run_program({"dd", "if=" + device, "of=/dev/null", "iflag=direct", "bs=8192", "count=1"},
+                           timeout_, keep_waiting_));
   if (read.exit_code != 0) return fail(ErrorCode::io, "Cannot read " + device);
   return std::nullopt;
 }
@@ -34,8 +35,8 @@ Status stop_mirror(const std::string& uuid, Duration timeout, const KeepWaiting&
     const Duration left = deadline - uptime_now();
     if (left.ns <= 0)
       return fail(ErrorCode::busy,
-                  with_reason("Cannot stop the array /dev/" + array, stopped ? "" : stopped.error().text()), 0,
-                  "List its users with: holdfast disk dismount --explain /dev/" + array);
+                  with_reason("Cannot stop the array /dev/" + array, stopped ? "" : stopped.error().text()),
+                  0, "List its users with: holdfast disk dismount --explain /dev/" + array);
     stopped = Mdadm(left, keep_waiting).run({"--stop", "/dev/" + array});
   }
   return {};

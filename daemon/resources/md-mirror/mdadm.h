@@ -12,7 +12,8 @@ namespace holdfast::mirror {
 
 class Mdadm {
  public:
-  Mdadm(Duration timeout, KeepWaiting keep_waiting) : timeout_(timeout), keep_waiting_(std::move(keep_waiting)) {}
+  Mdadm(Duration timeout, KeepWaiting keep_waiting)
+      : timeout_(timeout), keep_waiting_(std::move(keep_waiting)) {}
 
   // The error includes the output of mdadm.
   Status run(std::vector<std::string> arguments) const;

@@ -118,7 +118,8 @@ std::string to_text(const LockHolders& holders) {
   for (const auto& server : holders.servers) out += "server " + server + "\n";
   for (const auto& [name, noted] : holders.clients) out += "client " + name + " " + noted + "\n";
   if (!holders.scope.empty()) out += "v4-scope " + holders.scope + "\n";
-  for (const auto& [id, principal] : holders.v4_clients) out += fmt::format("v4-client {} {}\n", id, principal);
+  for (const auto& [id, principal] : holders.v4_clients)
+    out += fmt::format("v4-client {} {}\n", id, principal);
   return out;
 }
 

@@ -83,7 +83,8 @@ class NfsExport : public sdk::Instance {
     const std::string v4_database = settings.reclaim_v4 ? client_database_directory() : "";
     if (!settings.mounted.empty())
       keeper = std::make_shared<LockTracker>(
-          host_, settings.mounted + "/.holdfast-nfs-locks-" + settings.id.substr(0, 8), settings.id, v4_database);
+          host_, settings.mounted + "/.holdfast-nfs-locks-" + settings.id.substr(0, 8), settings.id,
+          v4_database);
     HOLDFAST_TRY(auto grace, start_server(settings, keeper.get(), v4_database));
     {
       std::lock_guard lock(mutex_);
@@ -295,7 +296,9 @@ class NfsExport : public sdk::Instance {
     if (!served || !lets_in()) RETURN_IF_ERROR(start_all_of_it(settings));
     // The clients of other exports already know the scope.
     if (keeper != nullptr && settings.reclaim_v4 && !serves_others)
-      if (const Status set = set_server_scope(reclaims_v4 ? keeper->earlier().scope : "holdfast-" + settings.id); !set)
+      if (const Status set =
+              set_server_scope(reclaims_v4 ? keeper->earlier().scope : "holdfast-" + settings.id);
+          !set)
         host_.warn(fmt::format("NFSv4 clients lose their locks in a move: {}", set.error().text()));
     std::unique_ptr<Grace> grace;
     if (keeper != nullptr && keeper->has_to_tell()) {
@@ -307,7 +310,8 @@ class NfsExport : public sdk::Instance {
     }
     if (served && (serves_others || !grace)) return grace;
     // Without clients that can reclaim, the grace periods of 90 and 50 s are useless.
-    for (const Status& ended : {reclaims_v4 ? Status{} : end_grace_of_version_4(), grace ? Status{} : end_grace_of_locks()})
+    for (const Status& ended :
+         {reclaims_v4 ? Status{} : end_grace_of_version_4(), grace ? Status{} : end_grace_of_locks()})
       if (!ended)
         host_.warn(
             fmt::format("NFS clients must wait for the grace period to expire: {}", ended.error().text()));
@@ -320,7 +324,8 @@ class NfsExport : public sdk::Instance {
     if (serves_others) {
       // Another export from the same server may have admitted them.
       const auto known = read_v4_clients(database);
-      if (known && server_scope() == earlier.scope && std::ranges::includes(*known, earlier.v4_clients)) return {};
+      if (known && server_scope() == earlier.scope && std::ranges::includes(*known, earlier.v4_clients))
+        return {};
       return fail(ErrorCode::busy, "the NFS server of this node has other exports, so it is not restarted");
     }
     const std::string text = "Letting NFSv4 clients reclaim their locks.";

@@ -36,16 +36,17 @@ class ClientDatabase {
     constexpr int busy_timeout_ms = 2000;
     path_ = directory + "/main.sqlite";
     sqlite3* handle = nullptr;
-    const int opened =
-        sqlite3_open_v2(path_.c_str(), &handle, writable ? SQLITE_OPEN_READWRITE : SQLITE_OPEN_READONLY, nullptr);
+    const int opened = sqlite3_open_v2(path_.c_str(), &handle,
+                                       writable ? SQLITE_OPEN_READWRITE : SQLITE_OPEN_READONLY, nullptr);
     handle_.reset(handle);
     if (opened != SQLITE_OK) return error();
     sqlite3_busy_timeout(handle, busy_timeout_ms);
     RETURN_IF_ERROR(run(writable ? "BEGIN IMMEDIATE" : "BEGIN"));
-    return run("SELECT ifnull(current, 0), ifnull(recovery, 0) FROM grace", [this](const char* const* columns) {
-      current = to_number<uint64_t>(columns[0]).value_or(0);
-      recovery = to_number<uint64_t>(columns[1]).value_or(0);
-    });
+    return run("SELECT ifnull(current, 0), ifnull(recovery, 0) FROM grace",
+               [this](const char* const* columns) {
+                 current = to_number<uint64_t>(columns[0]).value_or(0);
+                 recovery = to_number<uint64_t>(columns[1]).value_or(0);
+               });
   }
 
   Status run(const std::string& sql, Row row = {}) {
@@ -53,7 +54,8 @@ class ClientDatabase {
       (*static_cast<Row*>(function))(columns);
       return 0;
     };
-    if (sqlite3_exec(handle_.get(), sql.c_str(), row ? +call : nullptr, &row, nullptr) == SQLITE_OK) return {};
+    if (sqlite3_exec(handle_.get(), sql.c_str(), row ? +call : nullptr, &row, nullptr) == SQLITE_OK)
+      return {};
     return error();
   }
 
@@ -97,7 +99,8 @@ Result<V4Clients> read_v4_clients(const std::string& directory) {
   const auto add = [&](const char* const* columns) { clients.emplace(columns[0], columns[1]); };
   for (const uint64_t epoch : {database.current, database.recovery})
     if (epoch != 0)
-      RETURN_IF_ERROR(database.run("SELECT hex(id), hex(princhash) FROM " + ClientDatabase::table(epoch), add));
+      RETURN_IF_ERROR(
+          database.run("SELECT hex(id), hex(princhash) FROM " + ClientDatabase::table(epoch), add));
   return clients;
 }
 
@@ -105,7 +108,8 @@ Status write_v4_clients(const std::string& directory, const V4Clients& clients) 
   ClientDatabase database;
   RETURN_IF_ERROR(database.open(directory, true));
   // After an unfinished grace period, nfsdcld keeps the recovery epoch.
-  const std::string table = ClientDatabase::table(database.recovery != 0 ? database.recovery : database.current);
+  const std::string table =
+      ClientDatabase::table(database.recovery != 0 ? database.recovery : database.current);
   std::string sql = fmt::format("DELETE FROM {};", table);
   for (const auto& [id, principal] : clients)
     if (is_v4_client(id, principal))

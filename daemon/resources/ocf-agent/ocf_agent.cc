@@ -99,10 +99,9 @@ class OcfAgent : public program::Service {
     };
     HOLDFAST_TRY(plan.on_lapse, program::parse_on_lapse(context.text("OnLeaseLapse", "auto")));
     const bool storage = is_in(agent_.type, storage_agents);
-    const bool on_guarded = context.provided("Device", "physical-disk") ||
-                            context.provided("StackedDevice") ||
-                            context.provided("VolumeGroup", "volume-group") ||
-                            context.provided("Guarded").has_value();
+    const bool on_guarded =
+        context.provided("Device", "physical-disk") || context.provided("StackedDevice") ||
+        context.provided("VolumeGroup", "volume-group") || context.provided("Guarded").has_value();
     if (plan.on_lapse == program::OnLapse::automatic && storage && on_guarded)
       plan.on_lapse = program::OnLapse::keep;
     guarded_ = plan.on_lapse == program::OnLapse::keep;

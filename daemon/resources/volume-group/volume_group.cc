@@ -10,10 +10,10 @@
 #include "iscsi/block/partitions.h"
 #include "kmod/user/gate.h"
 #include "lvm.h"
+#include "resources/common/mapped/volumes.h"
 #include "resources/common/storage/provided_device.h"
 #include "sdk/plugin.h"
 #include "sdk/preflight.h"
-#include "resources/common/mapped/volumes.h"
 
 namespace holdfast::volumes {
 namespace {
@@ -65,7 +65,8 @@ class VolumeGroupResource : public sdk::Instance {
           fmt::format("Disabled the automatic activation of volume group {} at boot.", settings.group));
     }
     // Of an attempt that ended half way, or activated behind the cluster's back when the disks appeared.
-    RETURN_IF_ERROR(remove_volumes(lvm_prefix(found.id), left_over_limit, [this] { return !host_.cancelled(); }));
+    RETURN_IF_ERROR(
+        remove_volumes(lvm_prefix(found.id), left_over_limit, [this] { return !host_.cancelled(); }));
     remove_unfinished_volumes(found.id, left_over_limit);
     RETURN_IF_ERROR(host_.record("volumes", found.id, settings.group));
     set_current(settings, found);
@@ -87,7 +88,8 @@ class VolumeGroupResource : public sdk::Instance {
     if (!activated) return fail(activated.error());
     // Some are left out on purpose: snapshots of thin volumes, and what 'lvchange --setactivationskip y' was
     // said of.
-    std::erase_if(found.volumes, [&](const auto& v) { return !is_active(v, active_volumes(lvm_prefix(found.id))); });
+    std::erase_if(found.volumes,
+                  [&](const auto& v) { return !is_active(v, active_volumes(lvm_prefix(found.id))); });
     set_current(settings, found);
     host_.publish("VolumeGroup", settings.group);
     if (const std::string warning = behind_gates(settings) ? against_changes() : ""; !warning.empty())

@@ -70,7 +70,8 @@ void guard_new_disk(const NodeConfig& config, const std::string& path) {
 bool is_on_served_disk(const NodeConfig& config, const std::string& device) {
   const auto tree = Replica::load_tree(config.replica_path(), "resources");
   return tree && std::ranges::any_of(tree->children("resources"), [&](const std::string& name) {
-           return (core::failover::is_served_whole(*tree, name) || !core::failover::mirror_of(*tree, name).empty()) &&
+           return (core::failover::is_served_whole(*tree, name) ||
+                   !core::failover::mirror_of(*tree, name).empty()) &&
                   disk::is_entirely_on(device, core::disk_of(*tree, name));
          });
 }

@@ -16,7 +16,8 @@ void guard_disks(const NodeConfig& config);
 // it at once.
 void guard_new_disk(const NodeConfig& config, const std::string& path);
 
-// True if the block device with this kernel name is on a disk that an iscsi-target serves whole, or on a half of a mirror.
+// True if the block device with this kernel name is on a disk that an iscsi-target serves whole, or on a half
+// of a mirror.
 bool is_on_served_disk(const NodeConfig& config, const std::string& device);
 
 }  // namespace holdfast

@@ -48,7 +48,8 @@ TEST(StorageStacks, AForcedStartRecordsItsHalf) {
   const auto force = [&](const char* mirror, const char* disk) {
     return run(tree, Asked(api::Command::RESOURCE_ONLINE, mirror).with("Survivor", disk));
   };
-  for (const char* wrong : {"disk", "m", "none", "", "a/Parameters"}) EXPECT_FALSE(force("m", wrong)) << wrong;
+  for (const char* wrong : {"disk", "m", "none", "", "a/Parameters"})
+    EXPECT_FALSE(force("m", wrong)) << wrong;
   EXPECT_FALSE(force("dbd", "a"));
   ASSERT_TRUE(force("m", "b"));
   const auto record = MirrorRecord::parse(tree.get("resources/m", resource::Chosen));
@@ -73,7 +74,8 @@ TEST(StorageStacks, ALuksKeyIsNeverCheckpointed) {
   EXPECT_FALSE(run(tree, luks_with("/etc/app/key")));
   EXPECT_FALSE(run(tree, luks_with("passphrase")));
   ASSERT_TRUE(run(tree, luks_with("/etc/keys/v")));
-  for (const char* path : {"/etc/keys/v", "/etc/keys/", "/etc/app/../keys"}) EXPECT_FALSE(checkpoint(path)) << path;
+  for (const char* path : {"/etc/keys/v", "/etc/keys/", "/etc/app/../keys"})
+    EXPECT_FALSE(checkpoint(path)) << path;
   EXPECT_TRUE(checkpoint("/etc/keys/v2"));
 }
 

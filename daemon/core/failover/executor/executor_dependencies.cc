@@ -131,7 +131,8 @@ bool Executor::storage_has_failed(const GroupRun& run, size_t i) {
       if (!seen.insert(provider).second) continue;
       const Local& local = *run.locals[provider];
       const bool failed = local.count_failure || local.restarting || local.phase == Phase::failed;
-      if (failed && is_storage(run.resources[provider]) && run.resources[provider].other_half.empty()) return true;
+      if (failed && is_storage(run.resources[provider]) && run.resources[provider].other_half.empty())
+        return true;
       open.push_back(provider);
     }
   }

@@ -104,7 +104,8 @@ bool runs_as_wanted(const Tree& tree, const GroupFacts& group, NodeSet members, 
     const ResourceState state = resource_state(tree, names[i], members);
     if (state == ResourceState::online)
       running.insert(names[i]);
-    else if ((state == ResourceState::failed && is_unproven(tree, names[i])) || is_missing_half(tree, names[i]))
+    else if ((state == ResourceState::failed && is_unproven(tree, names[i])) ||
+             is_missing_half(tree, names[i]))
       continue;
     else if (state != ResourceState::offline ||
              permission_to_start(tree, names[i], group.owner, wall_ms).ok())

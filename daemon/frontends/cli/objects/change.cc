@@ -297,14 +297,14 @@ int resource_online(Context& c, const ChangeOptions& o) {
   auto command = make(C::RESOURCE_ONLINE, o);
   command.clear_target();
   if (!o.target.empty()) {
-    if (int no = confirm(c, fmt::format("This starts the mirror on '{}' alone. Writes that reached only the other "
-                                        "half are lost permanently, because that half will be overwritten",
-                                        o.target)))
+    if (int no =
+            confirm(c, fmt::format("This starts the mirror on '{}' alone. Writes that reached only the other "
+                                   "half are lost permanently, because that half will be overwritten",
+                                   o.target)))
       return no;
     add(command, "Survivor", o.target);
   }
-  return run(c, command, o, true, named("resource", o) + " is online",
-             place_of_resource(o.object));
+  return run(c, command, o, true, named("resource", o) + " is online", place_of_resource(o.object));
 }
 int resource_offline(Context& c, const ChangeOptions& o) {
   return run(c, make(C::RESOURCE_OFFLINE, o), o, true, named("resource", o) + " is offline");

@@ -37,13 +37,15 @@ struct Layer {
 // Returns the mirrors, LUKS volumes and file systems of a group that occupy whole devices, lowest first.
 std::vector<Layer> layers_of(const api::Status& status, const std::string& group) {
   std::vector<Layer> layers;
-  for (const std::string_view type : {core::md_mirror::type_name, core::luks::type_name, core::filesystem::type_name})
+  for (const std::string_view type :
+       {core::md_mirror::type_name, core::luks::type_name, core::filesystem::type_name})
     for (const auto& resource : status.resources()) {
-      if (resource.group() != group || resource.type() != type || !property_of(resource, "Device").empty()) continue;
+      if (resource.group() != group || resource.type() != type || !property_of(resource, "Device").empty())
+        continue;
       std::vector<const Resource*> disks, stacked;
       bool has_volume_group = false;
-      for (const auto& name :
-           core::failover::providers_named({resource.dependencies().begin(), resource.dependencies().end()})) {
+      for (const auto& name : core::failover::providers_named(
+               {resource.dependencies().begin(), resource.dependencies().end()})) {
         const auto* provider = client::find_named(status.resources(), name);
         const std::string kind = provider == nullptr ? "" : provider->type();
         if (kind == core::physical_disk::type_name) disks.push_back(provider);
@@ -107,8 +109,8 @@ Recipe recipe_for(const Resource& resource, const std::vector<std::string>& devi
                       array = "/dev/md/holdfast-new-" + stable_id(name).substr(0, 8);
     return {"a mirror",
             {"linux_raid_member"},
-            {{"mdadm", "--create", array, "--run", "--level=1", "--raid-devices=2", "--metadata=1.2", "--bitmap=internal",
-              "--homehost=holdfast", "--name=" + name, devices[0], devices[1]},
+            {{"mdadm", "--create", array, "--run", "--level=1", "--raid-devices=2", "--metadata=1.2",
+              "--bitmap=internal", "--homehost=holdfast", "--name=" + name, devices[0], devices[1]},
              {"udevadm", "settle"},
              {"mdadm", "--stop", array}}};
   }
@@ -116,8 +118,9 @@ Recipe recipe_for(const Resource& resource, const std::vector<std::string>& devi
   if (resource.type() == core::luks::type_name)
     return {"a LUKS volume",
             {"crypto_LUKS"},
-            {{"cryptsetup", "luksFormat", "--batch-mode", "--type=luks2", "--pbkdf=pbkdf2", "--pbkdf-force-iterations=1000",
-              "--key-file=" + property_of(resource, core::luks::KeyFile), devices[0]}}};
+            {{"cryptsetup", "luksFormat", "--batch-mode", "--type=luks2", "--pbkdf=pbkdf2",
+              "--pbkdf-force-iterations=1000", "--key-file=" + property_of(resource, core::luks::KeyFile),
+              devices[0]}}};
   const std::string type = property_of(resource, core::filesystem::FileSystemType) == "xfs" ? "xfs" : "ext4";
   return {fmt::format("an {} file system", type), {"ext4", "xfs"}, {{"mkfs." + type, "-q", devices[0]}}};
 }
@@ -128,10 +131,13 @@ Status check_new_key(const std::string& path) {
   if (stat(path.c_str(), &file) == 0 && file.st_size >= bytes_min && file.st_uid == 0 &&
       (file.st_mode & (S_IRWXG | S_IRWXO)) == 0)
     return {};
-  return fail(ErrorCode::invalid_argument,
-              fmt::format("the key file {} must have at least {} random bytes, and only root may have access to it",
-                          path, bytes_min),
-              0, fmt::format("Create a new key with: (umask 077; set -C; head -c 64 /dev/urandom >{})", shell_word(path)));
+  return fail(
+      ErrorCode::invalid_argument,
+      fmt::format("the key file {} must have at least {} random bytes, and only root may have access to it",
+                  path, bytes_min),
+      0,
+      fmt::format("Create a new key with: (umask 077; set -C; head -c 64 /dev/urandom >{})",
+                  shell_word(path)));
 }
 
 // Returns whether the layer was created. The device of a resource in `created` counts as empty, because a new
@@ -147,19 +153,23 @@ Result<bool> create_if_empty(Context& context, client::Client& client, const Lay
     if (is_in(contents.back(), recipe.signatures)) return false;
   }
   const auto is_empty = [&](size_t i) {
-    return contents[i].empty() && (created.contains(layer.lower[i]) || disk::is_blank(devices[i], probe_timeout));
+    return contents[i].empty() &&
+           (created.contains(layer.lower[i]) || disk::is_blank(devices[i], probe_timeout));
   };
   for (size_t i = 0; i < devices.size(); ++i)
     if (!is_empty(i))
       return fail(ErrorCode::foreign,
-                  fmt::format("{} contains {}", places[i], contents[i].empty() ? "unknown or unreadable data" : contents[i]), 0,
+                  fmt::format("{} contains {}", places[i],
+                              contents[i].empty() ? "unknown or unreadable data" : contents[i]),
+                  0,
                   layer.lower[i]->type() == core::luks::type_name
                       ? fmt::format("If the volume is new, run: mkfs.ext4 {}", shell_word(devices[i]))
                       : "Choose an empty LUN");
   if (layer.resource->type() == core::luks::type_name)
     RETURN_IF_ERROR(check_new_key(property_of(*layer.resource, core::luks::KeyFile)));
 
-  if (confirm(context, fmt::format("Create {} on the empty {}?", recipe.name, join(places, " and "))) != exit_ok)
+  if (confirm(context, fmt::format("Create {} on the empty {}?", recipe.name, join(places, " and "))) !=
+      exit_ok)
     return fail(ErrorCode::cancelled, "not confirmed");
   HOLDFAST_TRY(const auto devices_now, local_devices(client, layer));
   for (size_t i = 0; i < devices.size(); ++i) {
@@ -203,7 +213,8 @@ Status prepare_group(Context& context, client::Client& client, const std::string
     return fail(ErrorCode::not_found, "the group does not exist", 0, "List the groups: holdfast group list");
   const auto layers = layers_of(status, name);
   if (layers.empty())
-    return fail(ErrorCode::not_found, "the group has no file system that occupies a whole disk, and no mirror or LUKS volume");
+    return fail(ErrorCode::not_found,
+                "the group has no file system that occupies a whole disk, and no mirror or LUKS volume");
   const bool runs = std::ranges::any_of(status.resources(), [&](const auto& r) {
     return r.group() == name && r.state_text() != "Offline" && r.state_text() != "Failed";
   });

@@ -19,7 +19,8 @@ struct Volume {
 // "iXuOSI-8X4Z-…" as LVM prints it, without the hyphens.
 std::string plain_id(std::string printed);
 
-// Returns the prefix of a volume group's plain id. An invalid id gives an empty prefix, which matches nothing.
+// Returns the prefix of a volume group's plain id. An invalid id gives an empty prefix, which matches
+// nothing.
 std::string lvm_prefix(const std::string& group_id);
 
 // `sys` is /sys, or a copy in tests.

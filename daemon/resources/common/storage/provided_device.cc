@@ -68,7 +68,8 @@ Status check_stack(const std::string& entry, const std::vector<ProvidedDisk>& di
     return fail(ErrorCode::foreign, "/dev/" + name + " is not a disk that the resource depends on");
   const auto members = disk::array_members(name);
   for (const auto& device : lower)
-    if (std::ranges::none_of(members, [&](const auto& member) { return member.name == device && member.faulty; }))
+    if (std::ranges::none_of(members,
+                             [&](const auto& member) { return member.name == device && member.faulty; }))
       RETURN_IF_ERROR(check_stack(real / "slaves" / device, disks, bypasses_gate));
   return {};
 }
@@ -85,7 +86,8 @@ void add_offsets(const std::string& entry, uint64_t sector, const std::vector<Pr
   if (const auto start = to_number<uint64_t>(disk::attribute(real / "start")))
     return add_offsets(real.parent_path(), sector + *start, disks, offsets);
   for (const auto& member : disk::array_members(name))
-    if (member.in_sync) add_offsets("/sys/class/block/" + member.name, sector + member.offset, disks, offsets);
+    if (member.in_sync)
+      add_offsets("/sys/class/block/" + member.name, sector + member.offset, disks, offsets);
   const std::string map = disk::attribute(real / "dm/name");
   if (map.empty()) return;
   const auto table = run_program({"dmsetup", "table", map}, Duration::seconds(5));

@@ -40,7 +40,9 @@ TEST(V4Clients, InvalidLinesOfTheSharedFileAreSkipped) {
   LockHolders holders;
   holders.v4_clients = {{"4C69", ""}, {"00FF", "AB"}};
   holders.scope = "holdfast-1";
-  EXPECT_EQ(read_lock_holders(to_text(holders) + "v4-client 0'); 00\nv4-client ABC\nv4-client 00 zz\nv4-scope $(x)\n"), holders);
+  EXPECT_EQ(read_lock_holders(to_text(holders) +
+                              "v4-client 0'); 00\nv4-client ABC\nv4-client 00 zz\nv4-scope $(x)\n"),
+            holders);
 }
 
 }  // namespace

@@ -82,7 +82,8 @@ std::vector<std::string> Context::all_provided(const char* name, const char* typ
 std::vector<std::string> Context::providers(const char* type) const {
   std::vector<std::string> names;
   for (size_t i = 0; i < c_.provided_size; ++i)
-    if (const auto& p = c_.provided[i]; strcmp(p.type, type) == 0 && (names.empty() || names.back() != p.resource))
+    if (const auto& p = c_.provided[i];
+        strcmp(p.type, type) == 0 && (names.empty() || names.back() != p.resource))
       names.emplace_back(p.resource);
   return names;
 }
@@ -93,8 +94,7 @@ std::string Context::of_owner(const char* name) const {
 
 std::string Context::provided_by(const std::string& provider, const char* name) const {
   for (size_t i = 0; i < c_.provided_size; ++i)
-    if (const auto& p = c_.provided[i]; provider == p.resource && strcmp(p.name, name) == 0)
-      return p.value;
+    if (const auto& p = c_.provided[i]; provider == p.resource && strcmp(p.name, name) == 0) return p.value;
   return {};
 }
 
