@@ -16,7 +16,7 @@
 namespace holdfast::luks {
 namespace {
 
-constexpr Duration read_timeout = Duration::seconds(3), test_timeout = Duration::seconds(8);
+constexpr Duration read_timeout = Duration::seconds(5), test_timeout = Duration::seconds(8);
 
 tl::unexpected<Error> wrong_key(const std::string& key_file) {
   return fail(ErrorCode::permission, fmt::format("the key in {} does not unlock the volume", key_file), 0,
@@ -54,8 +54,9 @@ Result<std::string> check_key_file(const std::string& path) {
 Status open_with_key(const std::string& key_file, const std::string& device,
                      const std::string& name_or_option, Duration timeout, const KeepWaiting& keep_waiting) {
   constexpr int no_permission = 2;
-  HOLDFAST_TRY(const auto opened, run_program({"cryptsetup", "open", "--type", "luks", "--key-file", key_file,
-                                               device, name_or_option},
+  // cryptsetup would wait for udev, whose queue can be long during a failover.
+  HOLDFAST_TRY(const auto opened, run_program({"env", "DM_DISABLE_UDEV=1", "cryptsetup", "open", "--type",
+                                               "luks", "--key-file", key_file, device, name_or_option},
                                               timeout, keep_waiting));
   if (opened.exit_code == 0) return {};
   if (opened.exit_code == no_permission) return wrong_key(key_file);
