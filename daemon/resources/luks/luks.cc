@@ -111,11 +111,11 @@ class Luks : public sdk::Instance {
     const KeepWaiting keep_waiting = host_.pending(fmt::format("Opening volume {}.", settings.name));
     HOLDFAST_TRY(const std::string prefix, mapping_prefix(settings, device_, keep_waiting));
     RETURN_IF_ERROR(volumes::remove_volumes(prefix, close_timeout, keep_waiting));  // from an earlier start
-    RETURN_IF_ERROR(remember(prefix));
+    RETURN_IF_ERROR(remember(prefix, settings.name));
     Status opened = open_with_key(settings.key_file, device_, settings.name, settings.timeout, keep_waiting);
     if (host_.cancelled()) {
       // A concurrent terminate may have found no volume yet, so the next one must search again.
-      RETURN_IF_ERROR(remember(prefix));
+      RETURN_IF_ERROR(remember(prefix, settings.name));
       return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
     }
     if (!opened) {
@@ -174,14 +174,19 @@ class Luks : public sdk::Instance {
     host_.publish_if_set("Headers", headers);
   }
 
-  Status remember(const std::string& prefix) {
+  Status remember(const std::string& prefix, const std::string& name) {
     const std::lock_guard lock(mutex_);
     prefix_ = prefix;
+    name_ = name;
     return host_.record("luks", prefix);
   }
   void forget() {
     const std::lock_guard lock(mutex_);
-    if (!prefix_.empty()) host_.forget("luks", std::exchange(prefix_, ""));
+    if (prefix_.empty()) return;
+    // udev does not remove the device node, because cryptsetup has created it.
+    if (const auto removed = run_program({"dmsetup", "mknodes", name_}, close_timeout); !removed)
+      host_.warn(removed.error().text());
+    host_.forget("luks", std::exchange(prefix_, ""));
   }
   std::string current_prefix() {
     const std::lock_guard lock(mutex_);
@@ -195,6 +200,7 @@ class Luks : public sdk::Instance {
   Status key_result_;
 
   std::mutex mutex_;
+  std::string name_;
   std::string prefix_;  // empty while offline
 };
 
