@@ -153,6 +153,7 @@ std::string mirror_of(const Tree& tree, const std::string& disk) {
 }
 
 bool is_missing_half(const Tree& tree, const std::string& disk) {
+  if (type_of(tree, disk) != physical_disk::type_name) return false;
   const ResourceState state = resource_state(tree, disk);
   if (state == ResourceState::online) return false;
   const std::string mirror = mirror_of(tree, disk);
