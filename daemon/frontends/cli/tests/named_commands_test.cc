@@ -147,6 +147,8 @@ TEST(NamedCommands, Exist) {
 TEST(NamedCommands, WhatForceIsAdvisedForTakesIt) {
   const std::map<std::string, std::vector<const char*>> parts = {
       {"start_move", {"group move"}},
+      {"remove_relations_to_group", {"group delete"}},
+      {"check_required_groups", {"group online"}},
       {"check_drain", {"node pause", "node stop"}},
       {"check_all_nodes_up", {"network set", "network remove"}}};
   // They carry orders that are none of their own.
