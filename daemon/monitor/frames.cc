@@ -31,10 +31,9 @@ Status FrameSocket::receive() {
     if (n < 0 && errno == EAGAIN) return {};
     if (n == 0)
       return fail(ErrorCode::connection_lost,
-                  "the connection between holdfastd and the resource monitor was closed", 0,
-                  "Read the log with: journalctl -u holdfastd");
+                  "the connection between holdfastd and the resource monitor was closed");
     return fail(ErrorCode::connection_lost, "the connection between holdfastd and the resource monitor broke",
-                errno, "The monitor restarts automatically. Find the cause with: journalctl -u holdfastd");
+                errno);
   }
 }
 
@@ -66,8 +65,8 @@ Status FrameSocket::flush() {
     if (n < 0 && errno == EINTR) continue;
     if (n < 0 && errno == EAGAIN) return {};
     if (n < 0)
-      return fail(ErrorCode::connection_lost, "Cannot send between holdfastd and the resource monitor", errno,
-                  "The monitor restarts automatically. Find the cause with: journalctl -u holdfastd");
+      return fail(ErrorCode::connection_lost, "Cannot send between holdfastd and the resource monitor",
+                  errno);
     sent_ += static_cast<size_t>(n);
   }
   out_.clear();

@@ -152,7 +152,7 @@ TEST_F(Filesystem, TakesTheDeviceOfItsDisk) {
   MonitorProcess m({});
   Parameters p = {{"MountPoint", point()}};
   m.run(Order::OPEN, "fs", "filesystem", p);
-  EXPECT_NE(m.run(Order::ONLINE, "fs", "", p).message().find("no physical-disk"), std::string::npos);
+  EXPECT_NE(m.run(Order::ONLINE, "fs", "", p).message().find("no Device is set"), std::string::npos);
   auto r = m.run(Order::ONLINE, "fs", "", p, [&](Order& o) {
     auto* provider = o.add_providers();
     provider->set_name("disk");
