@@ -329,9 +329,9 @@ class NfsExport : public sdk::Instance {
       return fail(ErrorCode::busy, "the NFS server of this node has other exports, so it is not restarted");
     }
     const std::string text = "Letting NFSv4 clients reclaim their locks.";
-    if (serves()) RETURN_IF_ERROR(run({"systemctl", "stop", "nfs-server.service"}, settings, text));
+    // An nfsdcld that outlives its server can spin on the closed pipe, and never connects to the next server.
+    RETURN_IF_ERROR(run({"systemctl", "stop", "nfs-server.service", "nfsdcld.service"}, settings, text));
     if (serves()) return fail(ErrorCode::busy, "nfs-server.service did not stop");
-    if (write_v4_clients(database, earlier.v4_clients)) return {};
     // nfsdcld creates its database after systemd considers it started.
     RETURN_IF_ERROR(run({"systemctl", "start", "nfsdcld.service"}, settings, text));
     for (const Instant until = uptime_now() + Duration::seconds(5);;)

@@ -159,11 +159,12 @@ TEST(Status, NamesWhatWouldKeepANodeFromAGroup) {
 TEST(Status, WarnsOfWhatIsWrong) {
   Tree tree = cluster();
   EXPECT_THAT(status_of(tree, NodeSet(1)).warnings(),
-              ElementsAre("node 'n2' is down", "only one node is up, so no group can fail over"));
+              ElementsAre("node 'n2' is down",
+                          "only one node is up, so no group can fail over. Start or add another node"));
   EXPECT_THAT(
       status_of(tree, NodeSet(2)).warnings(),
       ElementsAre("node 'n1' is down", "group 'web' should be online, but is offline: preferred owner",
-                  "only one node is up, so no group can fail over"));
+                  "only one node is up, so no group can fail over. Start or add another node"));
   tree.apply(Edit()
                  .set("resources/ip", "State", uint64_t{4})
                  .set("resources/ip", "Message", "no such interface")
