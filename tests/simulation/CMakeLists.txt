@@ -18,8 +18,10 @@ add_test(NAME simulation_scenarios COMMAND holdfast-sim --scenario ${CMAKE_CURRE
 add_test(NAME simulation_histories COMMAND holdfast-sim --seed 1 --count 60)
 add_test(NAME simulation_network COMMAND holdfast-sim --network --seed 1 --count 20)
 add_test(NAME simulation_relations COMMAND holdfast-sim --relations --seed 1 --count 20)
+# The owner dies during a move, and a relation then forbids the destination.
+add_test(NAME simulation_relations_cancelled_move COMMAND holdfast-sim --relations --seed 10963 --count 1)
 add_test(NAME simulation_fencing COMMAND holdfast-sim --fencing --seed 1 --count 20)
 add_test(NAME simulation_deterministic COMMAND holdfast-sim --seed 1 --count 20 --twice)
 add_test(NAME simulation_conforms COMMAND holdfast-sim --conforms --seed 1 --count 100)
 set_tests_properties(simulation_scenarios PROPERTIES LABELS unit TIMEOUT 300)
-set_tests_properties(simulation_histories simulation_network simulation_relations simulation_fencing simulation_deterministic simulation_conforms PROPERTIES LABELS "unit;slow" TIMEOUT 900)
+set_tests_properties(simulation_histories simulation_network simulation_relations simulation_relations_cancelled_move simulation_fencing simulation_deterministic simulation_conforms PROPERTIES LABELS "unit;slow" TIMEOUT 900)

@@ -338,10 +338,12 @@ void GroupScheduler::evaluate_without_owner(const GroupFacts& group, const Resou
   const bool from_top = never || failover::awaits_cold_start(tree, group);
   auto placement = choose(group, resources, from_top ? PlacementCause::created : PlacementCause::node_failure,
                           never ? NodeSet() : NodeSet::of(group.last_owner()));
-  if (placement.chosen.is_none())
-    remark(group, why + placement.text());
-  else
-    take_over(group, placement.chosen, why + placement.text());
+  if (!placement.chosen.is_none()) return take_over(group, placement.chosen, why + placement.text());
+  // A destination that a relation forbids would keep displacing the groups there.
+  if (!group.move_to.is_none())
+    if (const Fitness there = placement_snapshot().relation_fitness(group.name, group.move_to); !there.ok())
+      return cancel_move(group, there.text());
+  remark(group, why + placement.text());
 }
 
 // The departed owner reported a failed stop, and nothing proves that its machine is off. Disk-fenced
@@ -371,7 +373,14 @@ void GroupScheduler::evaluate_move(const GroupFacts& group, const Resources& res
       finish_move(group, group.move_to, tree.text(path, group::MoveReason, "moved by an administrator"));
     return;
   }
-  unfit = fmt::format("the move to '{}' was cancelled: {}", node_name(tree, group.move_to), unfit);
+  cancel_move(group, unfit);
+}
+
+void GroupScheduler::cancel_move(const GroupFacts& group, const std::string& cause) {
+  const Tree& tree = host_.database();
+  const std::string path = group_path(group.name);
+  const std::string unfit =
+      fmt::format("the move to '{}' was cancelled: {}", node_name(tree, group.move_to), cause);
   Edit edit;
   rely_on(edit, tree, path, group::MoveTo);
   edit.unset(path, group::MoveTo)

@@ -45,6 +45,7 @@ class GroupScheduler {
   void evaluate_drain(const failover::GroupFacts& group, const Resources& resources);
   void evaluate_forbidden(const failover::GroupFacts& group, const Resources& resources);
   void evaluate_move(const failover::GroupFacts& group, const Resources& resources);
+  void cancel_move(const failover::GroupFacts& group, const std::string& cause);
   void evaluate_failed(const failover::GroupFacts& group, const Resources& resources, Instant now);
   void evaluate_failover_request(const failover::GroupFacts& group, const Resources& resources);
   void take_over(const failover::GroupFacts& group, NodeId to, const std::string& reason);
