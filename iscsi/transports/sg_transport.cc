@@ -120,13 +120,16 @@ tl::unexpected<Error> SgTransport::lost(ErrorCode code, const std::string& comma
   return fail(code, fmt::format("{} on device {}: {}", command, name_, why), os_errno);
 }
 
+tl::unexpected<Error> disk_not_open(const std::string& name) {
+  return fail(
+      ErrorCode::unreachable,
+      fmt::format("Cannot send a command to disk {}: the disk is not open, probably after a path failure",
+                  name),
+      0, "Check the paths with: multipath -ll");
+}
+
 Result<Completion> SgTransport::execute(const Command& command, const Deadline& deadline) {
-  if (!is_open())
-    return fail(
-        ErrorCode::unreachable,
-        fmt::format("Cannot send a command to disk {}: the disk is not open, probably after a path failure",
-                    name_),
-        0, "Check the paths with: multipath -ll");
+  if (!is_open()) return disk_not_open(name_);
   if (deadline.passed())
     return lost(ErrorCode::unreachable, command.name, "the deadline passed before the command was sent");
   auto cdb = command.cdb;
@@ -195,12 +198,7 @@ int reset_uninterrupted(int fd) {
 }
 
 Status SgTransport::lun_reset(const Deadline&) {
-  if (!is_open())
-    return fail(
-        ErrorCode::unreachable,
-        fmt::format("Cannot send a command to disk {}: the disk is not open, probably after a path failure",
-                    name_),
-        0, "Check the paths with: multipath -ll");
+  if (!is_open()) return disk_not_open(name_);
   const int why = reset_uninterrupted(fd_);
   if (why == 0) return {};
   if (why == EAGAIN || why == EBUSY)
