@@ -140,8 +140,8 @@ void Administrator::disaster(Random& random) {
     world_.roll_back_quorum();
   } else {
     const bool from_backup = !backups_.empty() && random.chance(70);
-    world_.rebuild_quorum(from_backup ? &backups_[random.below(backups_.size())] : nullptr,
-                          pick(random, {"/dev/first", "/dev/second"}));
+    const auto device = pick(random, {"/dev/first", "/dev/second"});
+    world_.rebuild_quorum(from_backup ? &backups_[random.below(backups_.size())] : nullptr, device);
   }
   for (int id = 1; id <= world_.nodes(); ++id)
     if (random.chance(85)) start(id);

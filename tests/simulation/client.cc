@@ -80,10 +80,14 @@ class CommandAuthor {
         }
         const uint64_t any[] = {p.min, p.max, p.default_number, p.min + random_.below(100), p.max + 1};
         static const char* units[] = {"", "", "", "ms", "s", "min", " h", "d", "x"};
-        return unsigned_text(one_of(any)) + one_of(units);
+        const std::string unit = one_of(units);
+        return unsigned_text(one_of(any)) + unit;
       }
-      case core::PropertyType::list:
-        return node() + (random_.chance(50) ? "" : "," + node()) + (random_.chance(10) ? "," : "");
+      case core::PropertyType::list: {
+        const std::string comma = random_.chance(10) ? "," : "";
+        const std::string second = random_.chance(50) ? "" : "," + node();
+        return node() + second + comma;
+      }
       case core::PropertyType::text:
         return text_for(p.name);
     }
@@ -103,7 +107,10 @@ class CommandAuthor {
     if (name == "CommandLine") return random_.chance(80) ? "/bin/odd --x 'a b'" : "odd \"";
     if (name == "Group") return own_group();
     if (name == "Type") return type();
-    if (name == "Dependencies") return own_resource() + (random_.chance(50) ? "" : "," + own_resource());
+    if (name == "Dependencies") {
+      const std::string second = random_.chance(50) ? "" : "," + own_resource();
+      return own_resource() + second;
+    }
     return random_.chance(50) ? "something" : word();
   }
   std::string type() {
@@ -131,7 +138,8 @@ class CommandAuthor {
       if (scope == core::Scope::resource && random_.chance(40))
         for (int attempt = 0; attempt < 6 && p->scope != core::Scope::parameter; ++attempt)
           p = &all[random_.below(all.size())];
-      set(c, random_.chance(90) ? std::string(p->name) : std::string(p->name) + "x", value_of(*p));
+      const std::string value = value_of(*p);
+      set(c, random_.chance(90) ? std::string(p->name) : std::string(p->name) + "x", value);
     }
   }
 
@@ -171,10 +179,12 @@ class CommandAuthor {
           if (random_.chance(30)) set(c, "Dependencies", text_for("Dependencies"));
         }
         return;
-      case 5:
+      case 5: {
         c->set_verb(Command::CLUSTER_MAINTENANCE);
         c->set_object(random_.chance(50) ? "group:" + own_group() : "resource:" + own_resource());
-        return set(c, random_.chance(95) ? "Maintenance" : "Maintenancex", unsigned_text(random_.below(2)));
+        const std::string value = unsigned_text(random_.below(2));
+        return set(c, random_.chance(95) ? "Maintenance" : "Maintenancex", value);
+      }
       default:
         c->set_verb(one_of(of_groups));
         c->set_object(own_group());
@@ -212,7 +222,8 @@ class CommandAuthor {
         static const char* names[] = {"HeartbeatTimeoutMs", "HeartbeatIntervalMs", "LeaseMarginMs",
                                       "Nonsense",           "Maintenance",         "NextNode"};
         static const char* values[] = {"x", "1", "99999999", "", "-5", "1000 parsecs"};
-        return set(c, one_of(names), one_of(values));
+        const std::string value = one_of(values);
+        return set(c, one_of(names), value);
       }
       case 6: {  // refused: no such addresses
         c->set_verb(Command::NODE_ADD);
@@ -239,7 +250,8 @@ class CommandAuthor {
                                     "a=1,b=2,c=3,d=4,e=5,f=6,g=7,h=8,i=9"};
         if (random_.chance(30)) {
           static const char* more[] = {"Fingerprint", "EnrollmentHash", "EnrollmentExpires", "TokenHash"};
-          set(c, one_of(more), random_.chance(50) ? word() : std::string(64, 'c'));
+          const std::string value = random_.chance(50) ? word() : std::string(64, 'c');
+          set(c, one_of(more), value);
         }
         if (random_.chance(10)) set(c, "Port", word());
         return set(c, "Addresses", one_of(bad));

@@ -109,8 +109,10 @@ class FencingHistory {
         return random_.chance(50) ? act("restart", node) : isolate(node);
       case 8:
         return act("shutdown", node);
-      case 9:
-        return act(random_.chance(50) ? "stop" : "stop-monitor", node, std::to_string(random_.below(30'000)));
+      case 9: {
+        const std::string duration = std::to_string(random_.below(30'000));
+        return act(random_.chance(50) ? "stop" : "stop-monitor", node, duration);
+      }
       default:
         command(fmt::format("GROUP_MOVE g2 n{}", node));
         pass(5000);

@@ -75,8 +75,10 @@ void Network::send_datagram(int from, int to, const std::string& payload) {
     if (l.late_percent > 0 && random_.chance(static_cast<uint64_t>(l.late_percent)))
       d = d + Duration{static_cast<int64_t>(random_.below(static_cast<uint64_t>(l.late_max.ns)))};
     post(d);
-    if (l.duplicate_percent > 0 && random_.chance(static_cast<uint64_t>(l.duplicate_percent)))
-      post(d + delay(l) + Duration::milliseconds(static_cast<int64_t>(random_.below(300))));
+    if (l.duplicate_percent > 0 && random_.chance(static_cast<uint64_t>(l.duplicate_percent))) {
+      const Duration later = Duration::milliseconds(static_cast<int64_t>(random_.below(300)));
+      post(d + delay(l) + later);
+    }
   }
 }
 

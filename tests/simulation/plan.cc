@@ -40,18 +40,31 @@ class Author {
     // From savage to quiet: what takes its time after one fault is seen only when nothing follows on it at
     // once.
     const uint64_t pause_ms = (50ULL << random_.below(10)) + random_.below(100);
-    if (random_.chance(40)) add("loss " + below(20) + " " + below(6) + " " + below(10));
-    if (random_.chance(30)) add("lun-faults quorum " + below(10) + " " + below(10));
+    if (random_.chance(40)) {
+      const auto third = below(10);
+      const auto second = below(6);
+      add("loss " + below(20) + " " + second + " " + third);
+    }
+    if (random_.chance(30)) {
+      const auto second = below(10);
+      add("lun-faults quorum " + below(10) + " " + second);
+    }
     for (int id = 1; id <= n_; ++id)
       if (random_.chance(50))
         add("drift " + node(id) + " " + std::to_string(static_cast<int64_t>(random_.below(800)) - 400));
     // An NTP client makes up for an error, which takes it minutes.
     for (int id = 1; id <= n_; ++id)
       if (random_.chance(8)) add("steer " + node(id) + (random_.chance(50) ? " 100" : " -100"));
-    if (random_.chance(20))
-      add("lun-faults " + std::string(random_.chance(50) ? "quorum" : "1") + " 0 0 0 " + below(60));
-    if (random_.chance(15))
-      add("resources " + below(60) + " " + below(100) + " " + below(20) + " " + below(10));
+    if (random_.chance(20)) {
+      const auto last = below(60);
+      add("lun-faults " + std::string(random_.chance(50) ? "quorum" : "1") + " 0 0 0 " + last);
+    }
+    if (random_.chance(15)) {
+      const auto fourth = below(10);
+      const auto third = below(20);
+      const auto second = below(100);
+      add("resources " + below(60) + " " + second + " " + third + " " + fourth);
+    }
     if (random_.chance(4)) flood();
     if (random_.chance(12)) curious();
     if (random_.chance(25)) longer_lease();
@@ -233,10 +246,11 @@ class Author {
     if (plan_.world.quorum_paths > 1 && random_.chance(35)) return path();
     switch (random_.below(5)) {
       case 4: {  // the owner disappears while writes of its are still to land
-        add("lun-faults " + which + " " + below(40) + " 0 " + std::to_string(200 + random_.below(800)));
+        const auto last = std::to_string(200 + random_.below(800));
+        add("lun-faults " + which + " " + below(40) + " 0 " + last);
         const std::string id = node(any());
-        add((random_.chance(50) ? "power-off " : "pause ") + id + " 6000",
-            20 + static_cast<int64_t>(random_.below(400)));
+        const auto later = 20 + static_cast<int64_t>(random_.below(400));
+        add((random_.chance(50) ? "power-off " : "pause ") + id + " 6000", later);
         add("power-on " + id, 7000);
         add("start " + id, 7100);
         return add("lun-faults " + which + " 0 0 0", 8000);
@@ -253,45 +267,58 @@ class Author {
         add("lun-cut " + which + " " + id);
         return add("lun-mend " + which + " " + id, span());
       }
-      default:
-        add("lun-faults " + which + " " + below(20) + " " + below(20) + " " +
-            below(random_.chance(50) ? 2 : 300));
+      default: {
+        const auto third = below(random_.chance(50) ? 2 : 300);
+        const auto second = below(20);
+        add("lun-faults " + which + " " + below(20) + " " + second + " " + third);
+      }
         return add("lun-faults " + which + " 0 0 0", span());
     }
   }
 
   // One way to the quorum LUN fails, for a node or with its controller for all, and comes back.
   void path() {
-    const std::string which = " quorum " + below(2) + " " + (random_.chance(50) ? "all" : node(any()));
+    const std::string who = random_.chance(50) ? "all" : node(any());
+    const std::string which = " quorum " + below(2) + " " + who;
     add("path-cut" + which);
     add("path-mend" + which, span());
   }
 
-  void resource() { add("break " + node(any()) + " " + below(8)); }
+  void resource() {
+    const auto number = below(8);
+    add("break " + node(any()) + " " + number);
+  }
 
   // So much that the log wraps and checkpoints are taken, in the middle of everything else.
   void flood() {
     const int64_t later = static_cast<int64_t>(random_.below(40'000));
-    for (int64_t part = 0; part < 4; ++part)
-      add("flood " + node(any()) + " " + std::to_string(20 + random_.below(60)) + " 60000",
-          later + part * 1500);
+    for (int64_t part = 0; part < 4; ++part) {
+      const auto count = std::to_string(20 + random_.below(60));
+      add("flood " + node(any()) + " " + count + " 60000", later + part * 1500);
+    }
   }
 
   // The wait for the lease of a removed node becomes long, and groups come back to whom they prefer.
   void longer_lease() {
     add("command 1 CLUSTER_SET - - LeaseMarginMs=" + std::to_string(500 + random_.below(2500)));
-    for (int d = 1; d <= plan_.world.disks; ++d)
+    for (int d = 1; d <= plan_.world.disks; ++d) {
+      std::string window;
+      if (random_.chance(40)) {
+        window = " FailbackWindowEnd=" + below(24);
+        window.insert(0, " FailbackWindowStart=" + below(24));
+      }
       add("command 1 GROUP_SET g" + std::to_string(d) + " - AutoFailbackType=1 PreferredOwners=n" +
-          node(any()) +
-          (random_.chance(40) ? " FailbackWindowStart=" + below(24) + " FailbackWindowEnd=" + below(24)
-                              : ""));
+          node(any()) + window);
+    }
   }
 
   // Somebody tries everything that the API has.
   void curious() {
-    for (int64_t at = at_; at < plan_.length_ms; at += 100 + static_cast<int64_t>(random_.below(400)))
-      plan_.steps.push_back({at, "ask " + node(any()) + " " + std::to_string(1 + random_.below(6)) + " " +
-                                     std::to_string(random_.below(1'000'000))});
+    for (int64_t at = at_; at < plan_.length_ms; at += 100 + static_cast<int64_t>(random_.below(400))) {
+      const auto seed = std::to_string(random_.below(1'000'000));
+      const auto count = std::to_string(1 + random_.below(6));
+      plan_.steps.push_back({at, "ask " + node(any()) + " " + count + " " + seed});
+    }
   }
 
   // The composition of the cluster changes.
@@ -301,7 +328,10 @@ class Author {
       add("enroll " + node(any()) + " " + spare);
       return add("start " + spare, static_cast<int64_t>(random_.below(2000)));
     }
-    if (n_ - plan_.world.spares > 2) add("command " + node(any()) + " NODE_EVICT n" + node(any()) + " -");
+    if (n_ - plan_.world.spares > 2) {
+      const auto evicted = node(any());
+      add("command " + node(any()) + " NODE_EVICT n" + evicted + " -");
+    }
   }
 
   // A group that comes and goes, and settings that change.
@@ -318,8 +348,10 @@ class Author {
         return add("command " + at + " RESOURCE_DELETE tmpip -");
       case 4:
         return add("command " + at + " GROUP_DELETE tmp -");
-      case 5:
-        return add("command " + at + " GROUP_SET " + group() + " - PreferredOwners=n" + node(any()));
+      case 5: {
+        const auto owner = node(any());
+        return add("command " + at + " GROUP_SET " + group() + " - PreferredOwners=n" + owner);
+      }
       default:
         return add("command " + at + " RESOURCE_SET ip1 - RestartThreshold=" + below(4));
     }
@@ -360,11 +392,15 @@ class Author {
       case 3: {
         const std::string g = group();
         add("command " + at + " GROUP_OFFLINE " + g + " -");
-        return add("command " + node(any()) + " GROUP_ONLINE " + g + " -", span());
+        const auto later = span();
+        return add("command " + node(any()) + " GROUP_ONLINE " + g + " -", later);
       }
       case 4:
         add("command " + at + " NODE_PAUSE " + n + " - Drain=" + below(2));
-        return add("command " + node(any()) + " NODE_RESUME " + n + " -", span());
+        {
+          const auto later = span();
+          return add("command " + node(any()) + " NODE_RESUME " + n + " -", later);
+        }
       case 5:
         add("shutdown " + at);
         return add("start " + at, 2000 + span());

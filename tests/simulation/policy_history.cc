@@ -133,14 +133,16 @@ class PolicyHistory {
     const std::string failback = failback_settings(group);
     std::string remark;
     world_.on_answer = [&](uint64_t, const api::Response& response) { remark = response.message(); };
+    const auto default_owner = to_string(any_node());
+    const auto period = to_string(1 + below(12));
+    const auto priority = to_string(group.priority_zero ? 0 : 1000 + below(2001));
     command("GROUP_CREATE " + group.name + " - PersistentState=0 Description=random PreferredOwners=" +
             names(group.preferred) + (group.after < 0 ? "" : " Dependencies=g" + to_string(group.after)) +
             (group.apart ? " AntiAffinityClassNames=apart" : "") +
             " ColdStartSetting=" + to_string(group.cold_start_offline ? 1 : 2 * below(2)) +
-            " Priority=" + to_string(group.priority_zero ? 0 : 1000 + below(2001)) +
-            " GroupStartDelay=" + to_string(group.start_delay * 1000) + " FailoverThreshold=" +
-            to_string(group.failover_threshold) + " FailoverPeriod=" + to_string(1 + below(12)) +
-            " DefaultOwner=" + to_string(any_node()) + failback);
+            " Priority=" + priority + " GroupStartDelay=" + to_string(group.start_delay * 1000) +
+            " FailoverThreshold=" + to_string(group.failover_threshold) + " FailoverPeriod=" + period +
+            " DefaultOwner=" + default_owner + failback);
     world_.on_answer = nullptr;
     if (failback.ends_with("Start=22") == remark.empty()) world_.fail("policy: wrong warning for" + failback);
     for (const char* part : {"-main", "-side"}) create_resource(group, group.name + part);
@@ -156,7 +158,8 @@ class PolicyHistory {
     for (const char* time :
          {"LooksAlivePollInterval", "IsAlivePollInterval", "PendingTimeout", "DeadlockTimeout"})
       settings.append(" ").append(time).append("=").append(to_string(10000 + below(50000)));
-    settings += " RestartDelay=" + to_string(below(900)) + " AllowSharing=" + to_string(below(2));
+    const auto sharing = to_string(below(2));
+    settings += " RestartDelay=" + to_string(below(900)) + " AllowSharing=" + sharing;
     if (random_.chance(20)) settings += " CheckpointFiles=/etc/app CheckpointKeep=" + to_string(1 + below(5));
     if (random_.chance(8)) {
       settings += " SeparateMonitor=1";

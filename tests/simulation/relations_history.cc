@@ -128,12 +128,13 @@ class RelationsHistory {
     group.parallel = index < 2 && random_.chance(35);
     group.slow = random_.chance(25);
     group.possible = random_owners();
-    const std::string placement =
-        group.parallel ? "Parallel=1"
-                       : fmt::format("Priority={} FailoverThreshold={}{}", 1000 + below(2000), below(4),
-                                     random_.chance(30)
-                                         ? fmt::format(" PreferredOwners=n{} AutoFailbackType=1", any_node())
-                                         : "");
+    std::string placement = "Parallel=1";
+    if (!group.parallel) {
+      const std::string failback =
+          random_.chance(30) ? fmt::format(" PreferredOwners=n{} AutoFailbackType=1", any_node()) : "";
+      const int threshold = below(4);
+      placement = fmt::format("Priority={} FailoverThreshold={}{}", 1000 + below(2000), threshold, failback);
+    }
     fails_back_ = fails_back_ || placement.ends_with("Type=1");
     command(fmt::format("GROUP_CREATE {} - PersistentState=0 {}", group.name, placement));
     command(fmt::format(

@@ -227,8 +227,8 @@ class Scenes {
     const int64_t forms = start + 21'400;
     for (int id = 1; id <= n_; ++id)
       if (id != who) add("kill-all " + node(id), killed);
-    add("pause-after " + node(who) + " " + below(15 + 15 * static_cast<uint64_t>(n_)) + " " +
-            std::to_string(forms - contest - 3500 + within(1500)),
+    const auto length = std::to_string(forms - contest - 3500 + within(1500));
+    add("pause-after " + node(who) + " " + below(15 + 15 * static_cast<uint64_t>(n_)) + " " + length,
         contest);
     add("lun-cut quorum " + node(who), start);
     add("lun-mend quorum " + node(who), forms - 600 + within(700));
@@ -288,8 +288,8 @@ class Scenes {
     add("lun-faults " + which + " 0 0 " + std::to_string(300 + random_.below(700)));
     for (int64_t i = 0; i < 8; ++i) add("update " + node(who), 100 + i * 150);
     cut_off(who, within(1000));
-    add("restart-target " + which + (random_.chance(70) ? " forgotten" : " kept") + " writes",
-        200 + within(2500));
+    const auto later = 200 + within(2500);
+    add("restart-target " + which + (random_.chance(70) ? " forgotten" : " kept") + " writes", later);
     add("lun-faults " + which + " 0 0 0", 3000);
     add("heal-network", 6000 + within(3000));
   }
@@ -299,7 +299,8 @@ class Scenes {
     add("clog " + node(who) + " " + node(who % n_ + 1) + " 1500");
     if (random_.chance(50)) add("lun-faults quorum 0 800");
     for (int64_t i = 0; i < 6; ++i) add("update " + node(any()), i * 20);
-    add((random_.chance(50) ? "kill-all " : "power-off ") + node(who), 40 + within(150));
+    const auto later = 40 + within(150);
+    add((random_.chance(50) ? "kill-all " : "power-off ") + node(who), later);
     add("lun-faults quorum 0 0", 600);
     add("power-on " + node(who), 4000);
     add("start " + node(who), 4100);
@@ -419,7 +420,10 @@ class Scenes {
     const int64_t over = begin_maintenance(who, other);
     for (int64_t at = 490 + within(random_.chance(30) ? 40 : 6000); at < over; at += within(5000)) {
       if (random_.chance(25)) add("command " + node(other) + " GROUP_MOVE g1 -", at - within(60));
-      if (random_.chance(15)) add("break " + node(who) + " " + below(8), at - 100 + within(400));
+      if (random_.chance(15)) {
+        const auto when = at - 100 + within(400);
+        add("break " + node(who) + " " + below(8), when);
+      }
       add((random_.chance(50) ? "kill " : "restart ") + node(who), at);
       at = random_.chance(70) ? at + 10 + within(2500) : std::max(at + 10, over - 1500 + within(6000));
       add("start " + node(who), at);
