@@ -20,6 +20,7 @@
 #include <linux/mm.h>
 #include <linux/mman.h>
 #include <linux/module.h>
+#include <linux/mount.h>
 #include <linux/pid.h>
 #include <linux/sched/mm.h>
 #include <linux/sched/signal.h>
@@ -269,21 +270,18 @@ static bool find_mapping(struct remapping *r, unsigned long *start, unsigned lon
 	bool found = false;
 
 	mmap_read_lock(r->mm);
-	{
-		VMA_ITERATOR(all, r->mm, *start);
-
-		for_each_vma(all, area) {
-			if (!area->vm_file || !lies_on(&area->vm_file->f_path, r->device))
-				continue;
-			*start = area->vm_start;
-			*size = area->vm_end - area->vm_start;
-			*protection = (area->vm_flags & VM_READ ? PROT_READ : 0) |
-				      (area->vm_flags & VM_WRITE ? PROT_WRITE : 0);
-			*flags = area->vm_flags & VM_SHARED ? MAP_SHARED : MAP_PRIVATE;
-			*flags |= MAP_FIXED;
-			found = true;
-			break;
-		}
+	/* VMA_ITERATOR needs Linux 6.1. */
+	for (area = find_vma(r->mm, *start); area; area = find_vma(r->mm, area->vm_end)) {
+		if (!area->vm_file || !lies_on(&area->vm_file->f_path, r->device))
+			continue;
+		*start = area->vm_start;
+		*size = area->vm_end - area->vm_start;
+		*protection = (area->vm_flags & VM_READ ? PROT_READ : 0) |
+			      (area->vm_flags & VM_WRITE ? PROT_WRITE : 0);
+		*flags = area->vm_flags & VM_SHARED ? MAP_SHARED : MAP_PRIVATE;
+		*flags |= MAP_FIXED;
+		found = true;
+		break;
 	}
 	mmap_read_unlock(r->mm);
 	return found;

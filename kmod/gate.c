@@ -10,6 +10,7 @@
  */
 #include "gate.h"
 
+#include <linux/blkdev.h>
 #include <linux/cdrom.h>
 #include <linux/delay.h>
 #include <linux/device-mapper.h>
@@ -23,6 +24,10 @@
 #include <scsi/sg.h>
 
 #include "grant.h"
+
+#ifndef HOLDFAST_SUBMIT_BIO_REMAP
+#define dm_submit_bio_remap(bio, clone) submit_bio_noacct(bio)
+#endif
 
 struct gate {
 	struct dm_dev *device;
@@ -305,7 +310,9 @@ static int gate_create(struct dm_target *target, unsigned int argc, char **argv)
 	target->num_secure_erase_bios = 1;
 	target->num_write_zeroes_bios = 1;
 	target->per_io_data_size = sizeof(struct gate_io);
+#ifdef HOLDFAST_SUBMIT_BIO_REMAP
 	target->accounts_remapped_io = true;
+#endif
 	return 0;
 
 failed:
@@ -335,7 +342,7 @@ static void gate_status(struct dm_target *target, status_type_t type, unsigned i
 		DMEMIT("%s %llu %016llx %llu", gate->device->name, (unsigned long long)gate->offset,
 		       gate->grant->token, gate->generation);
 		break;
-	case STATUSTYPE_IMA:
+	default: /* STATUSTYPE_IMA, since Linux 5.15 */
 		*result = 0;
 		break;
 	}

@@ -20,6 +20,11 @@
 #include <linux/slab.h>
 #include <linux/uaccess.h>
 
+#if !defined(HOLDFAST_NETDEV_HOLD) || !defined(HOLDFAST_NETPOLL_TRACKER)
+#define netdev_hold(device, tracker, flags) dev_hold(device)
+#define netdev_put(device, tracker) dev_put(device)
+#endif
+
 /* An interface that somebody speaks over. */
 struct speaker {
 	struct list_head all;
