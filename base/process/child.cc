@@ -3,9 +3,13 @@
 #include <spawn.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
+#include <sys/wait.h>
 #include <unistd.h>
 #include <algorithm>
 #include <csignal>
+
+#include "base/system/distribution.h"
+#include "base/system/libc.h"
 
 #ifdef __SANITIZE_ADDRESS__
 #include <sanitizer/asan_interface.h>
@@ -13,11 +17,13 @@
 
 namespace holdfast {
 
-Result<pid_t> start_program(const std::string& path, const std::vector<std::string>& argv,
-                            const std::vector<int>& descriptors) {
+namespace {
+
+// Returns 0 or an errno. `spare` is the first of the numbers that the detour of the descriptors can use.
+#if __GLIBC_PREREQ(2, 34)
+int spawn_program(pid_t* pid, const char* path, char* const* argv, const std::vector<int>& descriptors,
+                  int spare) {
   const int count = static_cast<int>(descriptors.size());
-  int spare = count;
-  for (const int fd : descriptors) spare = std::max(spare, fd + 1);
   posix_spawn_file_actions_t actions;
   posix_spawn_file_actions_init(&actions);
   // The detour keeps one descriptor from overwriting the source of another.
@@ -34,13 +40,47 @@ Result<pid_t> start_program(const std::string& path, const std::vector<std::stri
   posix_spawnattr_setsigdefault(&attributes, &signals);
   posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
 
-  pid_t pid = -1;
-  const int error = posix_spawn(&pid, path.c_str(), &actions, &attributes, c_strings(argv).data(), environ);
+  const int error = posix_spawn(pid, path, &actions, &attributes, argv, environ);
   posix_spawnattr_destroy(&attributes);
   posix_spawn_file_actions_destroy(&actions);
-  if (error != 0)
+  return error;
+}
+#else
+// The posix_spawn() of this glibc cannot close the remaining descriptors.
+int spawn_program(pid_t* pid, const char* path, char* const* argv, const std::vector<int>& descriptors,
+                  int spare) {
+  const int count = static_cast<int>(descriptors.size());
+  int error = 0;
+  const auto execute = [&] {
+    bool ready = true;
+    for (int i = 0; i < count; ++i) ready = ready && dup2(descriptors[i], spare + i) >= 0;
+    for (int i = 0; i < count; ++i) ready = ready && dup2(spare + i, i) >= 0;
+    for (int number = 1; number < NSIG; ++number) signal(number, SIG_DFL);
+    sigset_t none;
+    sigemptyset(&none);
+    if (ready && close_descriptors_from(count) == 0 && sigprocmask(SIG_SETMASK, &none, nullptr) == 0)
+      execv(path, argv);
+    error = errno;
+    return 127;
+  };
+  *pid = clone_child(execute, CLONE_VM | CLONE_VFORK);
+  if (*pid < 0) return errno;
+  if (error != 0) waitpid(*pid, nullptr, 0);
+  return error;
+}
+#endif
+
+}  // namespace
+
+Result<pid_t> start_program(const std::string& path, const std::vector<std::string>& argv,
+                            const std::vector<int>& descriptors) {
+  int spare = static_cast<int>(descriptors.size());
+  for (const int fd : descriptors) spare = std::max(spare, fd + 1);
+  pid_t pid = -1;
+  if (const int error = spawn_program(&pid, path.c_str(), c_strings(argv).data(), descriptors, spare);
+      error != 0)
     return fail(ErrorCode::io, "Cannot start " + argv[0], error,
-                "Check the installation with: dpkg --verify holdfast");
+                "Check the installation with: " + distribution_value("verify-holdfast"));
   return pid;
 }
 
@@ -87,7 +127,7 @@ std::vector<char*> c_strings(const std::vector<std::string>& strings) {
 }
 
 Descriptor open_pidfd(pid_t pid) {
-  return Descriptor(static_cast<int>(syscall(SYS_pidfd_open, pid, 0)));
+  return Descriptor(static_cast<int>(syscall(__NR_pidfd_open, pid, 0)));
 }
 
 }  // namespace holdfast

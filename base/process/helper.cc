@@ -21,6 +21,7 @@
 #include "base/process/child.h"
 #include "base/process/process.h"
 #include "base/strings.h"
+#include "base/system/libc.h"
 #include "base/threads/thread_pool.h"
 #include "base/time/clock.h"
 
@@ -170,7 +171,7 @@ Result<Descriptor> open_input(const std::string& text) {
 
 // A helper that hangs must not keep holdfastd's socket or a lock file open.
 void close_inherited() {
-  syscall(SYS_close_range, 3, ~0U, 0);
+  close_descriptors_from(3);
 }
 
 }  // namespace
@@ -229,7 +230,7 @@ Result<ProgramOutcome> run_program(const std::vector<std::string>& argv, Duratio
     if (drop_other_ids())
       execvpe(arguments[0], arguments.data(), options.environment.empty() ? environ : environment.data());
     if (errno == ENOENT) return 127;
-    const std::string_view cause = strerrordesc_np(errno);
+    const std::string_view cause = errno_description(errno);
     (void)!write(2, cause.data(), cause.size());
     return 126;
   });

@@ -25,9 +25,9 @@ constexpr int descriptors_max = 253;  // SCM_MAX_FD: so many in one message
 
 // A copy of another process's descriptor; -1 when it is gone.
 int copy_descriptor(pid_t pid, int fd) {
-  const auto process = static_cast<int>(syscall(SYS_pidfd_open, pid, 0));
+  const auto process = static_cast<int>(syscall(__NR_pidfd_open, pid, 0));
   if (process < 0) return -1;
-  const auto copy = static_cast<int>(syscall(SYS_pidfd_getfd, process, fd, 0));
+  const auto copy = static_cast<int>(syscall(__NR_pidfd_getfd, process, fd, 0));
   close(process);
   return copy;
 }

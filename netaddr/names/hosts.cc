@@ -10,6 +10,7 @@
 
 #include "base/io/file_io.h"
 #include "base/io/read_file.h"
+#include "base/system/selinux.h"
 
 namespace holdfast::names {
 namespace {
@@ -38,8 +39,9 @@ Status replace(const std::string& path, const std::string& text) {
   const int fd = mkostemp(fresh.data(), O_CLOEXEC);
   if (fd < 0)
     return fail(ErrorCode::io, fmt::format("Cannot create a temporary file beside {}", path), errno);
-  const bool written = write_all(fd, text, path) && fchmod(fd, now.st_mode & 07777) == 0 &&
-                       fchown(fd, now.st_uid, now.st_gid) == 0 && fsync(fd) == 0;
+  const bool written = write_all(fd, text, path) && copy_selinux_label(path, fd) &&
+                       fchmod(fd, now.st_mode & 07777) == 0 && fchown(fd, now.st_uid, now.st_gid) == 0 &&
+                       fsync(fd) == 0;
   const bool done = written && rename(fresh.c_str(), path.c_str()) == 0;
   const int why = errno;
   close(fd);

@@ -7,6 +7,8 @@
 #include <algorithm>
 #include <fstream>
 
+#include "base/system/distribution.h"
+
 namespace holdfast::names {
 namespace {
 
@@ -56,7 +58,7 @@ Status tell_server(const std::string& script, const std::string& key_file, Durat
   constexpr int command_not_found = 127;  // exit status of env(1)
   if (outcome && outcome->exit_code == command_not_found)
     return fail(ErrorCode::not_found, "nsupdate is not installed on this node", 0,
-                "Run: apt install bind9-dnsutils");
+                "Run: " + install_command("nsupdate"));
   if (!outcome) return fail(outcome.error());
   if (outcome->exit_code == 0) return {};
   std::string said = outcome->output.substr(0, 300);

@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "base/system/distribution.h"
 #include "check/cluster/check_node.h"
 
 namespace holdfast::ops {
@@ -16,10 +17,12 @@ void validate_fence_devices(const std::vector<CheckedNode>& nodes, CheckReport* 
         return other.name == test.node() && other.trouble.empty();
       });
       if (!test.error().empty())
-        report->add(node.name, item,
-                    fmt::format("Cannot use the fence device of {}: {}", test.node(), test.error()),
-                    "Install fence-agents on that node, and check FenceOptions and FenceSecrets. "
-                    "See " HOLDFAST_DOC_DIR "/guides/node-fencing.md");
+        report->add(
+            node.name, item, fmt::format("Cannot use the fence device of {}: {}", test.node(), test.error()),
+            fmt::format(
+                "Run '{}' on that node, and check FenceOptions and FenceSecrets. See " HOLDFAST_DOC_DIR
+                "/guides/node-fencing.md",
+                install_command("fence-agents")));
       else if (test.is_off() && is_up)
         report->add(node.name, item,
                     fmt::format("The fence device of {0} reports that the power is off, but {0} is running",

@@ -2,6 +2,7 @@
 #include <set>
 #include <tuple>
 
+#include "base/system/distribution.h"
 #include "base/text/shell_word.h"
 #include "check/cluster/check_node.h"
 
@@ -32,8 +33,8 @@ std::set<Pair> validate_heartbeats(const std::vector<CheckedNode>& members, Chec
                     fmt::format("The node receives no heartbeats from {} on network '{}'", other.name,
                                 network.name()),
                     fmt::format("Check the cable, the switch, and the firewall for UDP port 7420 at {}. Run "
-                                "on both nodes: ip -br address; nft list ruleset",
-                                network.local_address()));
+                                "on both nodes: ip -br address; {}",
+                                network.local_address(), distribution_value("show-firewall")));
       }
   return deaf;
 }
@@ -46,7 +47,8 @@ void validate_link(const CheckedNode& node, const api::LinkSight& link, CheckRep
   };
   if (!link.tcp_error().empty())
     add(fmt::format("Cannot open a TCP connection to {}: {}", there, link.tcp_error()),
-        fmt::format("Allow TCP port 7420 in both directions. Run on {}: nft list ruleset", link.node()));
+        fmt::format("Allow TCP port 7420 in both directions. Run on {}: {}", link.node(),
+                    distribution_value("open-firewall")));
   // If pings are filtered, the remaining checks are impossible.
   if (link.answers() == 0) return;
   if (link.pings() - link.answers() > lost_max)

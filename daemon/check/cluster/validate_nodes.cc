@@ -1,6 +1,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "base/system/distribution.h"
 #include "base/text/utf8.h"
 #include "build_config.h"
 #include "check/cluster/check_node.h"
@@ -50,9 +51,10 @@ void validate_quorum(const CheckedNode& node, CheckReport* report) {
                 fmt::format("Show the paths with: holdfast --node {} quorum status", node.name));
   for (const auto& path : quorum.paths())
     if (!path.error().empty())
-      report->add(
-          node.name, "quorum", fmt::format("The quorum path {} does not work: {}", path.name(), path.error()),
-          "Check the cable, switch, firewall and array. Run on that node: ip -br link; nft list ruleset");
+      report->add(node.name, "quorum",
+                  fmt::format("The quorum path {} does not work: {}", path.name(), path.error()),
+                  "Check the cable, switch, firewall and array. Run on that node: ip -br link; " +
+                      distribution_value("show-firewall"));
 }
 
 void validate_protection(const CheckedNode& node, const Others& others, CheckReport* report) {
@@ -87,7 +89,7 @@ void judge_one(const CheckedNode& node, const Others& others, CheckReport* repor
     report->add(
         node.name, "release",
         fmt::format("The node runs {}, but most nodes run {}", node.status.software(), others.software),
-        fmt::format("{}; see " HOLDFAST_DOC_DIR "/guides/upgrade.md", std::string(release_hint)));
+        fmt::format("{}; see " HOLDFAST_DOC_DIR "/guides/upgrade.md", release_hint()));
   validate_clock(node.name, node.clock_ahead_ms - others.clock_ahead_ms,
                  !node.node_preflight.clock_unsynchronized(), report);
   validate_quorum(node, report);

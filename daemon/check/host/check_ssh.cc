@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <future>
 
+#include "base/system/distribution.h"
 #include "base/text/plain_name.h"
 #include "base/time/clock.h"
 #include "check/host/check_host.h"
@@ -33,13 +34,13 @@ void explain(const ProgramResult& result, CheckedHost* host) {
   said = said.substr(said.rfind('\n') + 1);
   if (result.exit_code == 127 && said.empty()) {
     host->trouble = "ssh is not installed on the local machine";
-    host->remedy = "Run: apt install openssh-client";
+    host->remedy = "Run: " + install_command("ssh");
   } else if (result.exit_code == 127) {
     host->trouble = "Holdfast is not installed on the machine";
-    host->remedy = "Copy the package to the machine, then run: apt install ./holdfast_*.deb";
+    host->remedy = "Copy the package to the machine, then run: " + distribution_value("install-holdfast");
   } else if (result.exit_code == 2) {
     host->trouble = "The installed release does not support 'holdfast host check'";
-    host->remedy = release_hint;
+    host->remedy = release_hint();
   } else if (result.exit_code == 255) {
     host->trouble = fmt::format("Cannot reach the machine by ssh: {}", said);
     host->remedy =

@@ -46,7 +46,7 @@ void judge_one(const CheckedHost& host, const OtherHosts& others, CheckReport* r
   if (facts.release != others.release)
     report->add(host.name, "release",
                 fmt::format("The machine has release {}, but most have {}", facts.release, others.release),
-                release_hint);
+                release_hint());
   validate_clock(host.name, host.clock_ahead_ms - others.clock_ahead_ms, facts.clock_synchronized, report);
   if (facts.free_bytes < free_bytes_min)
     report->add(host.name, "space", fmt::format("Only {} MiB are free in /var/lib", facts.free_bytes >> 20),

@@ -2,6 +2,7 @@
 #include <map>
 #include <set>
 
+#include "base/system/distribution.h"
 #include "base/text/shell_word.h"
 #include "check/host/check_host.h"
 #include "check/report/most_frequent.h"
@@ -35,7 +36,8 @@ void validate_peers(const CheckedHost& host, CheckReport* report) {
                               peer.tcp_error.empty()   ? "UDP"
                               : peer.udp_error.empty() ? "TCP"
                                                        : "TCP and UDP"),
-                  fmt::format("Allow the port for TCP and UDP. Run on {}: nft list ruleset", peer.name));
+                  fmt::format("Allow the port for TCP and UDP. Run on {}: {}", peer.name,
+                              distribution_value("open-firewall")));
     if (!peer.resolves && unresolved.insert(peer.name).second)
       report->add(host.name, "networks", fmt::format("Cannot resolve the name {}", peer.name),
                   "Run on that node: echo " + shell_word(peer.address + " " + peer.name) + " >>/etc/hosts");

@@ -8,6 +8,7 @@
 #include "base/version.h"
 #include "check/node/fence_agent.h"
 #include "check/node/inspection.h"
+#include "check/node/platform.h"
 #include "check/node/reachability.h"
 #include "check/node/run_probe.h"
 #include "journal/journal.h"
@@ -96,6 +97,7 @@ void NodePreflight::look(std::shared_ptr<const core::Tree> tree, const api::Fore
     if (left < close_limit_min) return;
     if (!group.empty()) test_owner_fence_device(all, group, config.node, left, out);
     if (!closely) return;
+    for (auto& problem : platform_problems(all, config.node)) out->push_back(std::move(problem));
     *seen = look_closely(all, config, left);
     const NodeSet others = core::node_ids(all) - NodeSet::of(config.node);
     for (auto& test :

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/process/process.h"
+#include "base/system/distribution.h"
 #include "base/text/shell_word.h"
 #include "check/probes/question.h"
 #include "monitor/runtime/context.h"
@@ -53,9 +54,8 @@ void look_at_state(const std::string& directory, const Answer& answer) {
                                 directory, shell_word(directory)));
   else if (space.f_bavail * space.f_frsize < space_needed)
     answer.tell(
-        "", fmt::format(
-                "the file system of {} is full (Free some space: journalctl --vacuum-size=200M; apt clean)",
-                directory));
+        "", fmt::format("the file system of {} is full (Free some space: journalctl --vacuum-size=200M; {})",
+                        directory, distribution_value("clean")));
 }
 
 Result<Plugin> find_plugin(const Hello& hello, const std::string& type) {

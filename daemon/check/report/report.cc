@@ -6,6 +6,8 @@
 #include <iostream>
 #include <nlohmann/json.hpp>
 
+#include "base/system/distribution.h"
+
 namespace holdfast::ops {
 namespace {
 
@@ -45,6 +47,23 @@ void CheckReport::warn(const std::string& node, const std::string& item, const s
   remarks.push_back(fmt::format("{} {}: {}", node, item, text));
 }
 
+namespace {
+
+constexpr const char* clock_hint = "Install chrony, or run on that node: timedatectl set-ntp true";
+
+std::string module_hint() {
+  return fmt::format(
+      "See " HOLDFAST_DOC_DIR
+      "/guides/kernel-module.md, or run on that node: {} && dkms install holdfast/" HOLDFAST_RELEASE,
+      install_command("module-tools kernel-headers"));
+}
+
+}  // namespace
+
+std::string release_hint() {
+  return "Install the same package on all nodes: " + distribution_value("install-holdfast");
+}
+
 void validate_clock(const std::string& node, int64_t offset_ms, bool synchronized, CheckReport* report) {
   if (std::abs(offset_ms) > clocks_apart_ms)
     report->add(node, "clock",
@@ -57,10 +76,10 @@ void validate_module(const std::string& node, bool present, bool on_other_nodes,
   if (present) return;
   if (on_other_nodes)
     return report->add(node, "protection", "The node has no kernel module, although other nodes have it",
-                       module_hint);
+                       module_hint());
   report->warn(
       node, "protection",
-      fmt::format("The kernel module is missing, so only reservations stop writes. {}", module_hint));
+      fmt::format("The kernel module is missing, so only reservations stop writes. {}", module_hint()));
 }
 
 void CheckReport::sort() {

@@ -19,12 +19,8 @@ namespace holdfast::ops {
 constexpr int64_t clocks_apart_ms = 5'000;
 constexpr uint64_t free_bytes_min = 64 << 20;
 
-// Remedies shared by both checks.
-constexpr const char* clock_hint = "Install chrony, or run on that node: timedatectl set-ntp true";
-constexpr const char* release_hint = "Install the same package on all nodes: apt install ./holdfast_*.deb";
-constexpr const char* module_hint = "See " HOLDFAST_DOC_DIR
-                                    "/guides/kernel-module.md, or run on that node: apt install dkms "
-                                    "linux-headers-amd64; dpkg-reconfigure holdfast";
+// The remedy for a machine with another release. All machines are assumed to run the local distribution.
+std::string release_hint();
 
 struct Finding {
   std::string node, item, text, remedy;

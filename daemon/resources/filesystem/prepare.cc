@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/io/read_file.h"
+#include "base/system/distribution.h"
 #include "fs-hooks/dismount/dismount.h"
 #include "resources/filesystem/superblock.h"
 
@@ -146,7 +147,9 @@ std::string turn_on_quotas(const std::string& type, const std::string& options,
   };
   const auto done = quotaon({});
   if (!done)
-    return done.error().code == ErrorCode::not_found ? "the package quota is missing" : done.error().text();
+    return done.error().code == ErrorCode::not_found
+               ? fmt::format("the package {} is missing", distribution_value("quota"))
+               : done.error().text();
   // It also complains when they are on already.
   const auto state = quotaon({"-p"});
   if (state && state->output.find("is on") != std::string::npos &&

@@ -9,6 +9,7 @@
 #include <mutex>
 
 #include "base/process/process.h"
+#include "base/system/libc.h"
 #include "base/time/clock.h"
 #include "resources/common/process/command_line.h"
 #include "resources/common/process/output.h"
@@ -27,8 +28,9 @@ constexpr Duration progress_every = Duration::milliseconds(500);
 
 std::string how_it_ended(const siginfo_t& info) {
   if (info.si_code == CLD_EXITED) return fmt::format("exited with status {}", info.si_status);
-  return fmt::format("was killed by signal {} ({})", info.si_status,
-                     sigabbrev_np(info.si_status) != nullptr ? sigabbrev_np(info.si_status) : "?");
+  return fmt::format(
+      "was killed by signal {} ({})", info.si_status,
+      signal_abbreviation(info.si_status) != nullptr ? signal_abbreviation(info.si_status) : "?");
 }
 
 class GenericProgram : public sdk::Instance {
@@ -57,7 +59,7 @@ class GenericProgram : public sdk::Instance {
       }
       if (tree_.leader != *pid) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
       output_ = std::move(output);
-      pidfd_ = static_cast<int>(syscall(SYS_pidfd_open, *pid, 0));
+      pidfd_ = static_cast<int>(syscall(__NR_pidfd_open, *pid, 0));
       *event_fd = pidfd_;
       outside = outside_;
     }

@@ -6,6 +6,7 @@
 #include <mutex>
 
 #include "base/process/process.h"
+#include "base/system/distribution.h"
 #include "lio.h"
 #include "resources/common/storage/provided_device.h"
 #include "sdk/plugin.h"
@@ -116,7 +117,7 @@ class IscsiTarget : public sdk::Instance {
     const auto module = run_program({"modprobe", "-n", "-q", "iscsi_target_mod"}, modprobe_limit);
     if (module && module->exit_code == 0) return {};
     return fail(ErrorCode::unsupported, "this kernel lacks the iSCSI target module iscsi_target_mod", 0,
-                "Install and boot a full kernel: apt install linux-image-amd64");
+                "Install and boot a full kernel: " + install_command("kernel"));
   }
 
   static Status review(const sdk::Context& context) {

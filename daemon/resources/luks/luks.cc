@@ -3,6 +3,7 @@
 #include <sstream>
 
 #include "base/io/read_file.h"
+#include "base/system/distribution.h"
 #include "resources/common/mapped/volumes.h"
 #include "resources/common/storage/provided_device.h"
 #include "resources/luks/key.h"
@@ -70,7 +71,7 @@ Status check_crypttab(const Settings& settings, const std::string& uuid) {
     if (!name.starts_with('#') && (name == settings.name || same_uuid) &&
         !is_in("noauto", split(options, ',')))
       return fail(ErrorCode::busy, fmt::format("/etc/crypttab opens volume {} at boot", name), 0,
-                  "Remove that line, then run: update-initramfs -u");
+                  "Remove that line, then run: " + distribution_value("rebuild-initramfs"));
   }
   return {};
 }
@@ -85,7 +86,7 @@ class Luks : public sdk::Instance {
 
   static Result<std::string> preflight(const sdk::Context& context) {
     HOLDFAST_TRY(const Settings settings, Settings::read(context));
-    RETURN_IF_ERROR(sdk::installed(context, "cryptsetup", "cryptsetup-bin"));
+    RETURN_IF_ERROR(sdk::installed(context, "cryptsetup", "cryptsetup"));
     RETURN_IF_ERROR(check_key_file(settings.key_file));
     RETURN_IF_ERROR(check_crypttab(settings, context.of_owner("Uuid")));
     if (context.of_owner("Device").empty()) return "";  // Only the owner can locate the header.

@@ -105,7 +105,7 @@ class NetworkName : public sdk::Instance {
       return fail(ErrorCode::not_found,
                   fmt::format("the key {} for the DNS server is missing", settings.key_file), errno,
                   sdk::how_to_copy(settings.key_file));
-    RETURN_IF_ERROR(sdk::installed(context, "nsupdate", "bind9-dnsutils"));
+    RETURN_IF_ERROR(sdk::installed(context, "nsupdate", "nsupdate"));
     const Status answers = answers_updates(settings);
     if (!answers && settings.require_dns) return fail(answers.error());
     return answers ? "" : answers.error().text();

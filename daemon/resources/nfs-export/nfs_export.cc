@@ -10,6 +10,7 @@
 
 #include "base/process/process.h"
 #include "base/stable_id.h"
+#include "base/system/distribution.h"
 #include "base/text/shell_word.h"
 #include "base/time/clock.h"
 #include "fs-hooks/mounts/mounts.h"
@@ -119,7 +120,7 @@ class NfsExport : public sdk::Instance {
   }
 
   static Result<std::string> preflight(const sdk::Context& context) {
-    RETURN_IF_ERROR(sdk::installed(context, "exportfs", "nfs-kernel-server"));
+    RETURN_IF_ERROR(sdk::installed(context, "exportfs", "nfs-server"));
     for (const auto& client : context.list("Clients"))
       if (!resolves(client))
         return fmt::format("NFS client '{}' does not resolve, and would be skipped", client);
@@ -359,7 +360,7 @@ class NfsExport : public sdk::Instance {
     auto outcome = run_program(argv, settings.limit, host_.pending(text));
     if (!outcome && outcome.error().code == ErrorCode::not_found)
       return fail(ErrorCode::not_found, fmt::format("{} is not installed on this node", argv[0]), 0,
-                  "Run: apt install nfs-kernel-server");
+                  "Run: " + install_command("nfs-server"));
     return outcome;
   }
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/io/read_file.h"
+#include "base/system/distribution.h"
 #include "base/text/nearest.h"
 
 namespace holdfast::ocf {
@@ -36,7 +37,7 @@ Result<Agent> Agent::find(const std::string& text, const std::string& root) {
   const std::string all = root + "/resource.d";
   out.path = all + "/" + out.provider + "/" + out.type;
   if (access(out.path.c_str(), X_OK) == 0 && std::filesystem::is_regular_file(out.path)) return out;
-  std::string hint = "Install its package, for example: apt install resource-agents";
+  std::string hint = "Install its package, for example: " + install_command("resource-agents");
   if (const auto types = names_in(all + "/" + out.provider); !types.empty()) {
     if (const std::string near = nearest_word(out.type, types); !near.empty())
       hint = fmt::format("Did you mean {}:{}?", out.provider, near);

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "base/system/libc.h"
+
 namespace holdfast::ocf {
 namespace {
 
@@ -66,7 +68,7 @@ Status judge(const std::string& agent, const std::string& action, const program:
   for (const auto& m : meanings)
     if (m.status == end.status) meaning = m, text = m.text;
   if (text.empty()) {
-    const char* signal = end.status > 128 ? sigabbrev_np(end.status - 128) : nullptr;
+    const char* signal = end.status > 128 ? signal_abbreviation(end.status - 128) : nullptr;
     text = signal != nullptr ? fmt::format("killed by signal {}", signal)
                              : std::string("a status that OCF does not define");
   }

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "base/system/libc.h"
+
 namespace holdfast::script {
 namespace {
 
@@ -41,7 +43,7 @@ Status judge(const std::string& script, const std::string& verb, bool is_status,
   if (end.status == 0 || (is_stop && end.status == 7)) return {};
   const Meaning meaning = is_status ? find(of_status, end.status) : find(of_action, end.status);
   std::string text = fmt::format("{} {} returned {}", script, verb, end.status);
-  const char* signal = end.status > 128 ? sigabbrev_np(end.status - 128) : nullptr;
+  const char* signal = end.status > 128 ? signal_abbreviation(end.status - 128) : nullptr;
   if (*meaning.text != 0) text += std::string(", ") + meaning.text;
   if (signal != nullptr) text += fmt::format(", killed by signal {}", signal);
   if (!end.said.empty()) text += ": " + end.text();

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 #include <stdlib.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "base/io/read_file.h"
@@ -59,6 +60,25 @@ TEST(Hosts, AreCorrectedWhereNamesAreOutOfDate) {
             "127.0.0.1 localhost\n192.0.2.9 kept.example.com kept  # holdfast: kept\n"
             "192.0.2.10 new.example.com new  # holdfast: renamed\n");
   unlink(path);
+}
+
+TEST(Hosts, KeepTheirSelinuxLabel) {
+  std::string path = "/tmp/holdfast-hosts-XXXXXX";
+  close(mkstemp(path.data()));
+  const std::string label = "system_u:object_r:net_conf_t:s0";
+  if (setxattr(path.c_str(), "security.selinux", label.c_str(), label.size() + 1, 0) != 0) {
+    unlink(path.c_str());
+    GTEST_SKIP() << "needs root to set a label";
+  }
+  Records records;
+  records.name = "db.example.com";
+  records.addresses = {ip("192.0.2.10")};
+  EXPECT_TRUE(put_into_hosts(path, "db", records));
+  EXPECT_NE(read_file(path).value_or(""), "");
+  std::string kept(100, 0);
+  EXPECT_GT(getxattr(path.c_str(), "security.selinux", kept.data(), kept.size()), 0);
+  EXPECT_STREQ(kept.c_str(), label.c_str());
+  unlink(path.c_str());
 }
 
 TEST(Registration, ComesBackAsItWasPublished) {

@@ -1,6 +1,7 @@
 #include "resources/common/containers/new_processes.h"
 
 #include <signal.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -24,7 +25,7 @@ pid_t last_pid() {
 
 // Threads share the sequence of pids.
 bool is_process(pid_t pid) {
-  return tgkill(pid, pid, 0) == 0 || errno == EPERM;
+  return syscall(SYS_tgkill, pid, pid, 0) == 0 || errno == EPERM;
 }
 
 }  // namespace

@@ -40,7 +40,7 @@ Result<ActionEnd> run_action(ProgramSettings settings, Output& output, Duration 
                  return hooks.admit ? hooks.admit(child) : Status();
                }));
   output.close_write_end();
-  const int pidfd = static_cast<int>(syscall(SYS_pidfd_open, pid, 0));
+  const int pidfd = static_cast<int>(syscall(__NR_pidfd_open, pid, 0));
   Instant last = uptime_now(), until = last + limit;
   ActionEnd end;
   bool finished = false, wanted = true;

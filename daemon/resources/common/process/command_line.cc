@@ -6,6 +6,8 @@
 #include <cstring>
 #include <utility>
 
+#include "base/system/libc.h"
+
 namespace holdfast::program {
 
 Result<std::vector<std::string>> split_command_line(const std::string& line) {
@@ -50,7 +52,7 @@ Result<std::vector<std::string>> split_command_line(const std::string& line) {
 Result<int> parse_signal(const std::string& text) {
   std::string name = text.starts_with("SIG") ? text.substr(3) : text;
   for (int number = 1; number < SIGRTMIN; ++number)
-    if (const char* known = sigabbrev_np(number); known != nullptr && name == known) return number;
+    if (const char* known = signal_abbreviation(number); known != nullptr && name == known) return number;
   char* end = nullptr;
   long number = strtol(text.c_str(), &end, 10);
   if (*end == 0 && number > 0 && number <= SIGRTMAX) return static_cast<int>(number);

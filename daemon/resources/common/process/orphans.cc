@@ -68,7 +68,7 @@ size_t Orphans::tend(const ProcessTree& tree, pid_t direct) {
     if (!tree.control_group.contains(pid) && !(outside && outside->tracks(pid)) &&
         !has_environment(pid, tree.mark))
       continue;
-    const int fd = static_cast<int>(syscall(SYS_pidfd_open, pid, 0));
+    const int fd = static_cast<int>(syscall(__NR_pidfd_open, pid, 0));
     if (fd < 0) continue;
     known_[pid] = fd;
     adopted().add(pid);

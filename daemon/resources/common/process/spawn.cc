@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <grp.h>
+#include <linux/close_range.h>
 #include <sched.h>
 #include <signal.h>
 #include <string.h>
@@ -21,6 +22,7 @@
 #include "base/process/child.h"
 #include "base/process/process.h"
 #include "base/process/users.h"
+#include "base/system/libc.h"
 
 namespace holdfast::program {
 namespace {
@@ -108,12 +110,12 @@ void take_ordinary_limits() {
 // once. With a copy that waited for the word to go it would be the last to close what the monitor has closed
 // meanwhile, 20 ms for each packet socket; and while it is frozen, nobody would notice that the monitor died.
 void keep_own_descriptors(Birth& birth) {
-  if (close_range(std::max(birth.output_fd, birth.ends[1]) + 1, ~0U, CLOSE_RANGE_UNSHARE) != 0)
+  if (close_descriptors_from(std::max(birth.output_fd, birth.ends[1]) + 1, CLOSE_RANGE_UNSHARE) != 0)
     complain(birth, "Cannot close the monitor's descriptors for", birth.argv[0]);
   dup2(birth.output_fd, STDOUT_FILENO);
   dup2(birth.output_fd, STDERR_FILENO);
   dup2(birth.ends[1], STDIN_FILENO);
-  close_range(3, ~0U, 0);
+  close_descriptors_from(3);
 }
 
 // Runs in the child: system calls only, and none whose wrapper speaks to the other threads, as that of setuid

@@ -49,7 +49,7 @@ std::string checksum_of(const std::string& path, bool include_private = false) {
   const int folder = open(top.c_str(), O_PATH | O_CLOEXEC);
   open_how how{.flags = O_RDONLY | O_CLOEXEC | O_NONBLOCK, .mode = 0, .resolve = RESOLVE_NO_XDEV};
   const auto file =
-      static_cast<int>(syscall(SYS_openat2, folder, path.c_str() + top.size(), &how, sizeof how));
+      static_cast<int>(syscall(__NR_openat2, folder, path.c_str() + top.size(), &how, sizeof how));
   const int error = errno;
   close(folder);
   if (file < 0) return error == ENOENT ? "" : elsewhere;

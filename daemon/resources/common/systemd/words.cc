@@ -1,5 +1,6 @@
 #include "resources/common/systemd/words.h"
 
+#include "base/system/libc.h"
 #include "base/text/shell_word.h"
 
 #include <string.h>
@@ -10,7 +11,7 @@ namespace holdfast::units {
 namespace {
 
 std::string signal_name(int number) {
-  const char* name = sigabbrev_np(number);
+  const char* name = signal_abbreviation(number);
   return std::to_string(number) + (name != nullptr ? std::string(" (") + name + ")" : "");
 }
 

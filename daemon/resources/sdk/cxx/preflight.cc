@@ -10,6 +10,7 @@
 #include <sstream>
 
 #include "base/process/process.h"
+#include "base/system/distribution.h"
 #include "base/text/shell_word.h"
 
 namespace holdfast::sdk {
@@ -48,17 +49,18 @@ std::string how_to_copy(const std::string& path) {
   return fmt::format("Copy it from another node: scp -rp NODE:{} {}", shell_word(path), shell_word(path));
 }
 
-Status installed(const Context& context, const std::string& program, const std::string& package) {
+Status installed(const Context& context, const std::string& program, const std::string& need) {
   const bool named = program.find('/') == std::string::npos;
   if (named ? is_in_path(program) : may_come_with_group(context, program)) return {};
   if (named || access(program.c_str(), F_OK) != 0)
     return fail(
         ErrorCode::not_found, fmt::format("{} is not installed", program), 0,
-        !package.empty() ? fmt::format("Run: apt install {}", package)
+        !need.empty() ? "Run: " + install_command(need)
         : named
-            ? fmt::format(
-                  "Install its package. On a node that has the program, find the package with: dpkg -S {}",
-                  shell_word("bin/" + program))
+            ? fmt::format("Install its package. On a node that has the program, find the package with: {} {}",
+                          distribution_value("find-owner"),
+                          distribution_value("manager") == "apt" ? shell_word("bin/" + program)
+                                                                 : "`command -v " + shell_word(program) + "`")
             : how_to_copy(program));
   if (access(program.c_str(), X_OK) != 0)
     return fail(ErrorCode::permission, fmt::format("{} is not executable", program), 0,

@@ -11,8 +11,8 @@ namespace holdfast::sdk {
 // The hint for a file or folder that other nodes have.
 std::string how_to_copy(const std::string& path);
 // Ok for a program in PATH, or one that can be executed; and for what may lie on a file system that comes
-// with the group, which cannot be looked at before. `package`: what has it, for people; may be empty.
-Status installed(const Context& context, const std::string& program, const std::string& package = {});
+// with the group, which cannot be looked at before. `need` is a key of distributions.txt, or empty.
+Status installed(const Context& context, const std::string& program, const std::string& need = {});
 // The same of any file or folder.
 Status present(const Context& context, const std::string& path);
 // For review(): checks the paths that present() skips, with a timeout. `mode` is that of access(2).
