@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "base/system/distribution.h"
 #include "base/text/utf8.h"
 #include "base/time/clock.h"
 #include "base/time/lifetimes.h"
@@ -176,7 +177,7 @@ Status MainLoop::hello(const Hello& hello, Instant now) {
     taken = fail(ErrorCode::version,
                  fmt::format("The resource monitor {} has no protocol version in common with holdfastd.",
                              version_text()),
-                 0, "Check the installation with: dpkg --verify holdfast");
+                 0, "Check the installation with: " + distribution_value("verify-holdfast"));
   else
     taken = take_state_dir(hello.state_dir().empty() ? "/run/holdfast" : hello.state_dir());
   if (!taken) {

@@ -10,6 +10,7 @@
 
 #include "base/disk_identity.h"
 #include "base/process/process.h"
+#include "base/system/distribution.h"
 #include "iscsi/block/disk_name.h"
 #include "iscsi/block/disk_size.h"
 #include "kmod/user/gate.h"
@@ -90,7 +91,7 @@ Result<Extent> grow_in_table(const std::string& device, uint64_t bytes, int numb
   constexpr int no_program = 127;
   if (written.exit_code == no_program)
     return fail(ErrorCode::not_found, "sfdisk, which enlarges partitions, is not installed on this node", 0,
-                "Run: apt install fdisk");
+                "Run: " + install_command("sfdisk"));
   if (written.exit_code != 0)
     return fail(ErrorCode::io, fmt::format("sfdisk cannot enlarge {} of {}: {}", partition_text(number),
                                            device, written.output.substr(0, 300)));

@@ -7,5 +7,5 @@ holdfast_test(iscsi_conformance THREADED
   LINK holdfast_iscsi holdfast_tgtd_target TIMEOUT 120)
 add_test(NAME iscsi_conformance_helper COMMAND iscsi_conformance)
 set_tests_properties(iscsi_conformance_helper PROPERTIES
-  TIMEOUT 120 LABELS unit ENVIRONMENT HOLDFAST_TEST_HELPER=1)
+  TIMEOUT 120 LABELS "unit;native" ENVIRONMENT HOLDFAST_TEST_HELPER=1)
 holdfast_test(iscsi_probe SOURCES probe_test.cc LINK holdfast_iscsi holdfast_tgtd_target)

@@ -16,6 +16,7 @@
 
 #include "base/process/child.h"
 #include "base/process/process.h"
+#include "base/system/libc.h"
 #include "base/threads/thread_pool.h"
 #include "base/time/clock.h"
 #include "iscsi/transports/helper_messages.h"
@@ -34,7 +35,7 @@ struct Child {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != parent || dup2(socket, own_socket) < 0) _exit(1);
     prctl(PR_SET_NAME, name);
-    close_range(own_socket + 1, ~0U, 0);
+    close_descriptors_from(own_socket + 1);
   }
 };
 
@@ -122,7 +123,7 @@ void replace_helper_spawner() {
 }
 
 void kill_helper(const Descriptor& pidfd) {
-  syscall(SYS_pidfd_send_signal, pidfd.get(), SIGKILL, nullptr, 0);
+  syscall(__NR_pidfd_send_signal, pidfd.get(), SIGKILL, nullptr, 0);
   Spawner::shared().reap();
 }
 

@@ -136,7 +136,8 @@ void add_cluster_verbs(CLI::App* root, Registry& r) {
   v = r.verb(cluster, "patch",
              "Update one node at a time: move its groups away, run a command, and reboot if necessary",
              "  holdfast cluster patch --dry-run -- apt-get -y upgrade      show the plan\n  holdfast "
-             "cluster patch -- sh -c 'apt-get update && apt-get -y upgrade'\n  holdfast cluster patch "
+             "cluster patch -- sh -c 'apt-get update && apt-get -y upgrade'\n  holdfast cluster patch -- dnf "
+             "-y upgrade\n  holdfast cluster patch "
              "--resume      continue after a failure, on any node\nssh to the other nodes must work without "
              "a prompt. This node comes last, and you reboot it yourself.",
              patch, cluster_patch);

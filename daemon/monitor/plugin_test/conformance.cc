@@ -40,9 +40,13 @@ bool is_of_the_library(const ProcessInfo& process) {
 }
 
 Usage usage() {
+#if __GLIBC_PREREQ(2, 33)
   const auto memory = mallinfo2();
+#else
+  const auto memory = mallinfo();
+#endif
   Usage out{entries_of("/proc/self/fd").size(), entries_of("/proc/self/task").size(),
-            memory.uordblks + memory.hblkhd, 0};
+            static_cast<size_t>(memory.uordblks) + static_cast<size_t>(memory.hblkhd), 0};
   for (const auto& thread : entries_of("/proc/self/task")) {
     std::ifstream children(thread / "children");
     for (pid_t pid; children >> pid;)

@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "base/system/libc.h"
 #include "fs-hooks/dismount/dismount.h"
 #include "harness.h"
 #include "iscsi/block/partitions.h"
@@ -53,7 +54,7 @@ class Filesystem : public ::testing::Test {
     std::string ready = dir_.file("ready");
     pid_t pid = fork();
     if (pid == 0) {
-      close_range(3, ~0U, 0);  // the socket to the monitor among them
+      close_descriptors_from(3);  // the socket to the monitor among them
       if (ignores_term) signal(SIGTERM, SIG_IGN);
       open((point() + "/held").c_str(), O_RDWR | O_CREAT, 0600);
       std::ofstream(ready) << "x";

@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 
+#include "base/system/distribution.h"
 #include "ops/patch/patch_run.h"
 #include "ops/session/output.h"
 #include "ops/session/service.h"
@@ -14,15 +15,16 @@ namespace holdfast::ops {
 namespace {
 
 std::optional<Error> time_unit_error(const PatchOptions& o) {
-  const auto wrong = [](const std::string& what, const char* hint) {
+  const auto wrong = [](const std::string& what, const std::string& hint) {
     return Error{ErrorCode::invalid_argument, 0, what, hint};
   };
   if (o.resume + o.skip + o.forget > 1)
     return wrong("Cannot combine --resume, --skip and --forget", "Use only one of these options");
   const bool continues = o.resume || o.skip || o.forget;
   if (!continues && o.command.empty())
-    return wrong("Cannot patch the nodes: no command was given",
-                 "Put the command after --, for example: holdfast cluster patch -- apt-get -y upgrade");
+    return wrong(
+        "Cannot patch the nodes: no command was given",
+        "Put the command after --, for example: holdfast cluster patch -- " + distribution_value("upgrade"));
   if (continues && (!o.command.empty() || o.dry_run))
     return wrong("--resume, --skip and --forget take no command and no --dry-run",
                  "Remove the command and --dry-run");

@@ -26,10 +26,13 @@ constexpr int killed_late = 137;  // The exit status after a timeout.
 constexpr int32_t node_up = 0, node_down = 1, node_joining = 3;
 
 constexpr const char* boot_id_script = "cat /proc/sys/kernel/random/boot_id";
-// Debian's packages create the file. needrestart(1) detects a newer kernel.
+// Debian's packages create the file, and needrestart(1) detects a newer kernel. RHEL has needs-restarting(1),
+// and zypper exits with 102 on SLES.
 constexpr const char* is_due_script =
     "PATH=$PATH:/usr/sbin:/sbin; if [ -e /run/reboot-required ] || "
-    "{ command -v needrestart >/dev/null && needrestart -b -k 2>/dev/null | grep -q 'KSTA: [23]'; }; "
+    "{ command -v needrestart >/dev/null && needrestart -b -k 2>/dev/null | grep -q 'KSTA: [23]'; } || "
+    "{ LC_ALL=C needs-restarting -r 2>/dev/null | grep -q 'Reboot is required'; } || "
+    "{ zypper needs-rebooting >/dev/null 2>&1; [ $? = 102 ]; }; "
     "then echo due; else echo fine; fi";
 
 api::Command order(api::Command::Verb verb, const std::string& node) {

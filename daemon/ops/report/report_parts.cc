@@ -4,6 +4,7 @@
 #include <sstream>
 
 #include "base/io/read_file.h"
+#include "base/system/distribution.h"
 #include "base/version.h"
 #include "model/database/access.h"
 #include "model/properties/secrets.h"
@@ -96,8 +97,10 @@ void collect_host(Collection& parts) {
   parts.text("versions.txt", "holdfast " + version_text() + "\n");
   parts.program("uname.txt", {"uname", "-a"});
   parts.file("os-release.txt", "/etc/os-release");
-  parts.program("packages.txt",
-                {"dpkg-query", "-W", "holdfast*", "libiscsi*", "libprotobuf-lite*", "linux-image-*"});
+  auto list_packages = split(distribution_value("list-packages"), ' ');
+  list_packages.insert(list_packages.end(), {"holdfast*", "libiscsi*", "*protobuf-lite*",
+                                             list_packages.front() == "rpm" ? "kernel*" : "linux-image-*"});
+  parts.program("packages.txt", list_packages);
   parts.program("service.txt", {"systemctl", "status", "--no-pager", "--lines=0", "holdfastd.service"});
   parts.program("journal.txt", {"journalctl", "--no-pager", "-o", "short-precise", "-n", "20000", "-u",
                                 "holdfastd.service"});

@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/system/distribution.h"
 #include "base/text/shell_word.h"
 #include "ops/session/output.h"
 
@@ -40,7 +41,7 @@ Result<std::string> Remote::ask(const std::string& node, const std::string& scri
   const ProgramResult done = context_.environment.run(command(node, {"sh", "-c", marked}), limit);
   if (done.exit_code == 127 && done.output.empty())
     return fail(ErrorCode::not_found, "Cannot reach other nodes: ssh is not installed", 0,
-                "Install it with: apt install openssh-client");
+                "Install it with: " + install_command("ssh"));
   const size_t mark = done.output.find(answer_mark);
   if (done.exit_code == ssh_failed || mark == std::string::npos)
     return fail(without_way(node, trim(done.output)));

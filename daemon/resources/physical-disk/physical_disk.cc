@@ -7,6 +7,7 @@
 
 #include "acquire.h"
 #include "base/disk_identity.h"
+#include "base/system/distribution.h"
 #include "base/text/shell_word.h"
 #include "base/time/clock.h"
 #include "fs-hooks/mounts/fstab.h"
@@ -46,9 +47,9 @@ std::string initiator_of(const sdk::Context& context) {
 
 std::string how_to_combine_paths(const Device& device, const sdk::Context& context) {
   return fmt::format("{} the disk with: multipath -a {} && multipath",
-                     sdk::installed(context, "multipathd", "multipath-tools")
+                     sdk::installed(context, "multipathd")
                          ? "Stop the resource, and register"
-                         : "Install multipath-tools, stop the resource, and register",
+                         : "Install " + distribution_value("multipath") + ", stop the resource, and register",
                      device.paths.front());
 }
 

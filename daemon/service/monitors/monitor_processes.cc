@@ -145,7 +145,7 @@ class Adopted final : public Process {
 
  private:
   static void kill(const Descriptor& pidfd) {
-    syscall(SYS_pidfd_send_signal, pidfd.get(), SIGKILL, nullptr, 0);
+    syscall(__NR_pidfd_send_signal, pidfd.get(), SIGKILL, nullptr, 0);
   }
   static bool exits_within(const Descriptor& pidfd, Duration limit) {
     pollfd ended{pidfd.get(), POLLIN, 0};

@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/io/user_file.h"
+#include "base/system/distribution.h"
 #include "base/text/shell_word.h"
 #include "frontends/alerts/alert_store.h"
 #include "frontends/alerts/channels/channels.h"
@@ -90,7 +91,8 @@ int alert_add(Context& c, const AlertAddOptions& o) {
   if (auto written = alerts::write_recipient(*client, *r); !written)
     return report_service(c, written.error());
   if (const std::string program = alerts::required_program(*r); !c.json && !is_installed(program))
-    c.err << fmt::format("Warning: this node cannot run {}. Install it on every node\n", program);
+    c.err << fmt::format("Warning: this node cannot run {}. Install it on every node{}\n", program,
+                         r->way == "program" ? "" : ": " + install_command(base_name(program)));
   if (!c.json && !snmp.engine_id.empty())
     c.out << fmt::format("Create the SNMP user on the receiver with the engine id {}\n", snmp.engine_id);
   return done(c, fmt::format("Added alert recipient '{}'. Send a test alert: holdfast alert test {}", r->name,

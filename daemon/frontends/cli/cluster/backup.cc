@@ -105,8 +105,8 @@ int backup_inspect(Context& c, const BackupOptions& o) {
       joined(json["resources"]), (backup->files().empty() ? "Files of:     no resource\n" : "Files of\n"));
   for (const auto& files : json["files"])
     c.out << "  " << files["resource"].get<std::string>()
-          << fmt::format(": {} files of {}, {} bytes\n", files["files"], wall_time(files["wall_time_ms"]),
-                         files["bytes"]);
+          << fmt::format(": {} files of {}, {} bytes\n", files["files"].dump(),
+                         wall_time(files["wall_time_ms"]), files["bytes"].dump());
   if (!backup->missing_files().empty())
     c.out << fmt::format("The backup is incomplete. It lacks the files of: {}\n",
                          joined(json["missing_files"]));

@@ -81,7 +81,7 @@ void MonitorLink::heard(const monitor::FromMonitor& m) {
     if (m.hello().version() == 0) {
       handlers_.trace(
           fmt::format("Cannot use the resource monitor, because its protocol version is incompatible with "
-                      "holdfastd: {}. Check the installation with: dpkg --verify holdfast",
+                      "holdfastd: {}. Reinstall Holdfast, then run: systemctl restart holdfastd",
                       m.hello().text()));
       return kill(running);
     }
