@@ -188,11 +188,17 @@ Result<core::Configuration> fill_in(const Template& from, const std::string& gro
   for (const auto& parameter : from.parameters) {
     auto typed = rest.extract(parameter.name);
     if (!typed && !parameter.standard) return fail(not_given(from, parameter));
-    if (typed) {
+    if (typed)
       values[parameter.name] = typed.mapped();
-      continue;
-    }
-    HOLDFAST_TRY(values[parameter.name], replace(*parameter.standard, {{"group", group}}, false, from.file));
+    else if (parameter.standard->find('{') == std::string::npos)
+      values[parameter.name] = *parameter.standard;
+  }
+  // A default can refer to {group}, and to parameters that were given or have a constant default.
+  const Values constants = values;
+  for (const auto& parameter : from.parameters) {
+    if (constants.contains(parameter.name)) continue;
+    HOLDFAST_TRY(values[parameter.name],
+                 replace(parameter.standard.value_or(""), constants, false, from.file));
   }
   HOLDFAST_TRY(const std::string text, replace(from.text, values, true, from.file));
   HOLDFAST_TRY(auto out, parse_configuration(text, from.file));

@@ -49,6 +49,17 @@ TEST(Templates, FillsInWhatIsGivenAndItsDefaults) {
   EXPECT_NE(made.error().text().find("Cannot use 'Verson'"), std::string::npos) << made.error().text();
 }
 
+TEST(Templates, TakeTheUnitOfAnotherDistribution) {
+  const auto one = find_template(packaged + "postgresql.toml");
+  ASSERT_TRUE(one);
+  const auto made = fill_in(*one, "db",
+                            {"Device=naa.6001405", "Address=192.0.2.80", "Version=16", "Unit=postgresql-16",
+                             "DataDirectoryCommand=echo /srv/db/data"});
+  ASSERT_TRUE(made) << made.error().text();
+  EXPECT_EQ(text(*made, "db-service", "Unit"), "postgresql-16");
+  EXPECT_EQ(text(*made, "db-service", "DataDirectoryCommand"), "echo /srv/db/data");
+}
+
 TEST(Templates, WhatIsFilledInStaysText) {
   const std::string head = "# An address.\n[parameters]\nAddress = \"one\"\n\n[groups.\"{group}\"]\n";
   const std::string resource =
