@@ -47,8 +47,9 @@ std::string to_toml(const NodeConfig& c) {
   out += "\n[watchdog]\n" + line("device", quoted(c.watchdog.device)) +
          line("timeout", std::to_string(c.watchdog.timeout_s));
   out += "\n[paths]\n" + line("tls", quoted(c.tls_dir)) + line("state", quoted(c.state_dir)) +
-         line("runtime", quoted(c.runtime_dir)) + line("plugins", quoted(c.plugin_dirs)) +
-         line("monitor", quoted(c.monitor_program));
+         line("runtime", quoted(c.runtime_dir)) + line("plugins", quoted(c.plugin_dirs));
+  // The default differs between releases. Without the line, the file also works after a downgrade.
+  if (c.monitor_program != NodeConfig().monitor_program) out += line("monitor", quoted(c.monitor_program));
   out += "\n[log]\n" + line("level", quoted(c.log_level));
   return out;
 }
