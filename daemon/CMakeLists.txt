@@ -1,4 +1,9 @@
-foreach(part proto config pki model core storage journal client resources monitor ops check service main
-        frontends/alerts frontends/cli frontends/dbus frontends/metrics frontends/cockpit)
+foreach(part proto config pki model core storage journal client resources monitor ops check service main frontends/alerts frontends/cli)
   add_subdirectory(${part})
+endforeach()
+foreach(part dbus metrics cockpit)
+  string(TOUPPER HOLDFAST_${part} option)
+  if(${option})
+    add_subdirectory(frontends/${part})
+  endif()
 endforeach()

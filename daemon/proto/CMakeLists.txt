@@ -5,7 +5,7 @@ set(sources)
 foreach(name wire disk monitor api tree transport journal)
   add_custom_command(
     OUTPUT ${out}/${name}.pb.cc ${out}/${name}.pb.h
-    COMMAND ${Protobuf_PROTOC_EXECUTABLE} --proto_path=${CMAKE_SOURCE_DIR}/daemon --cpp_out=${CMAKE_BINARY_DIR}/generated proto/${name}.proto
+    COMMAND protobuf::protoc --proto_path=${CMAKE_SOURCE_DIR}/daemon --cpp_out=${CMAKE_BINARY_DIR}/generated proto/${name}.proto
     DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${name}.proto
     WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}/daemon)
   list(APPEND sources ${out}/${name}.pb.cc)

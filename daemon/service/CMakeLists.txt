@@ -23,5 +23,5 @@ if(BUILD_TESTING)
   endif()
   add_test(NAME exit_status_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/tests/exit_status_test.py
     $<TARGET_FILE:holdfastd> ${CMAKE_SOURCE_DIR}/packaging)
-  set_tests_properties(exit_status_test PROPERTIES LABELS unit TIMEOUT 60)
+  set_tests_properties(exit_status_test PROPERTIES LABELS "unit;native" TIMEOUT 60)
 endif()

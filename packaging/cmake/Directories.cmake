@@ -23,7 +23,7 @@ function(holdfast_adapt_paths file)
   # Placeholders keep a later replacement from matching the result of an earlier replacement.
   string(REPLACE @ @at@ text "${text}")
   string(REPLACE /usr/lib/holdfast/resources @HOLDFAST_PLUGIN_DIR@ text "${text}")
-  string(REPLACE /usr/lib/holdfast @HOLDFAST_HELPER_DIR@ text "${text}")
+  string(REPLACE /usr/libexec/holdfast @HOLDFAST_HELPER_DIR@ text "${text}")
   string(REPLACE /usr/bin/holdfast @CMAKE_INSTALL_FULL_BINDIR@/holdfast text "${text}")
   string(REPLACE /usr/sbin/holdfastd @CMAKE_INSTALL_FULL_SBINDIR@/holdfastd text "${text}")
   string(REPLACE /usr/share/doc/holdfast @CMAKE_INSTALL_FULL_DOCDIR@ text "${text}")

@@ -15,6 +15,12 @@ endif()
 target_compile_definitions(holdfast_flags INTERFACE $<$<COMPILE_LANGUAGE:CXX>:ASIO_DISABLE_STD_ALIGNED_ALLOC>)
 # A macro that configures a header belongs here: in a unity build, an earlier source may already have included the header.
 target_compile_definitions(holdfast_flags INTERFACE SD_JOURNAL_SUPPRESS_LOCATION ZLIB_CONST)
+if(fmt_VERSION VERSION_GREATER_EQUAL 12)  # <fmt/core.h> no longer declares fmt::format by default
+  target_compile_definitions(holdfast_flags INTERFACE FMT_DEPRECATED_HEAVY_CORE)
+endif()
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64)  # fused multiply-add rounds differently, which would change simulated histories
+  target_compile_options(holdfast_flags INTERFACE -ffp-contract=off)
+endif()
 target_include_directories(holdfast_flags INTERFACE ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/daemon ${CMAKE_BINARY_DIR}/generated)
 if(CMAKE_CXX_COMPILER_ID STREQUAL Clang AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 17)
   # It has coroutines, but does not set the macro that GCC's header asks for.

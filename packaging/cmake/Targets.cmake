@@ -53,7 +53,7 @@ endfunction()
 
 # Programs that are never installed use the fastest linker.
 find_program(MOLD mold)
-if(MOLD AND NOT HOLDFAST_SANITIZE)
+if(MOLD AND NOT HOLDFAST_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
   set(HOLDFAST_QUICK_LINK -fuse-ld=mold)
 endif()
 
@@ -97,6 +97,9 @@ function(holdfast_program name)
   add_dependencies(programs ${name})
 endfunction()
 
+set(HOLDFAST_NATIVE_TESTS ${PROJECT_SOURCE_DIR}/tests/packaging/native-tests.txt)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${HOLDFAST_NATIVE_TESTS})
+
 # holdfast_test(NAME [THREADED] [SLOW] [LIGHT] DIRECTORIES tests | SOURCES tests/a_test.cc LINK x y [DEFINE A=1] [DEPENDS target] [LAUNCHER script] [TIMEOUT seconds])
 # Declares a GoogleTest program and a CTest test of the same name. Does nothing if BUILD_TESTING is off.
 # THREADED tests also run under the thread sanitizer. `./run unit` without arguments skips THREADED and SLOW tests.
@@ -130,6 +133,18 @@ function(holdfast_test name)
   if(ARG_SLOW)
     list(APPEND labels slow)
   endif()
-  add_test(NAME ${name} COMMAND ${ARG_LAUNCHER} $<TARGET_FILE:${name}>)
+  file(STRINGS ${HOLDFAST_NATIVE_TESTS} native_program REGEX "^${name} ")
+  if(native_program)
+    list(APPEND labels native)
+  endif()
+  set(filter "")
+  if(CMAKE_CROSSCOMPILING)
+    math(EXPR ARG_TIMEOUT "${ARG_TIMEOUT} * 5")
+    file(STRINGS ${HOLDFAST_NATIVE_TESTS} native_cases REGEX "^${name}:")
+    list(TRANSFORM native_cases REPLACE "^${name}:([^ ]+) .*" "\\1")
+    list(JOIN native_cases : native_cases)
+    set(filter --gtest_filter=-${native_cases})
+  endif()
+  add_test(NAME ${name} COMMAND ${ARG_LAUNCHER} ${CMAKE_CROSSCOMPILING_EMULATOR} $<TARGET_FILE:${name}> ${filter})
   set_tests_properties(${name} PROPERTIES TIMEOUT ${ARG_TIMEOUT} LABELS "${labels}")
 endfunction()

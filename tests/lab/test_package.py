@@ -64,19 +64,19 @@ def installed(lab, deb):
 
 def test_files_are_where_they_belong(deb):
     listed = subprocess.run(["dpkg-deb", "-c", str(deb)], check=True, capture_output=True, text=True).stdout
-    files = {line.split(maxsplit=5)[5].removeprefix(".") for line in listed.splitlines() if not line.startswith("d")}
-    for wanted in ("/usr/bin/holdfast", "/usr/sbin/holdfastd", "/usr/lib/holdfast/holdfast-monitor", "/usr/include/holdfast/resource.h",
-                   "/lib/systemd/system/holdfastd.service", "/usr/lib/holdfast/holdfast-dbus", "/lib/systemd/system/holdfast-dbus.service",
+    files = {line.split(maxsplit=5)[5].removeprefix(".") for line in listed.splitlines() if line.startswith("-")}
+    for wanted in ("/usr/bin/holdfast", "/usr/sbin/holdfastd", "/usr/libexec/holdfast/holdfast-monitor", "/usr/include/holdfast/resource.h",
+                   "/lib/systemd/system/holdfastd.service", "/usr/libexec/holdfast/holdfast-dbus", "/lib/systemd/system/holdfast-dbus.service",
                    "/usr/share/dbus-1/system.d/org.holdfast.Cluster1.conf", "/usr/share/polkit-1/actions/org.holdfast.cluster.policy",
                    "/usr/share/dbus-1/system-services/org.holdfast.Cluster1.service",
-                   "/usr/share/man/man8/holdfast.8", "/usr/share/doc/holdfast/holdfast.toml.sample",
+                   "/usr/share/man/man8/holdfast.8.gz", "/usr/share/doc/holdfast/holdfast.toml.sample",
                    *(f"/usr/share/doc/holdfast/{page.relative_to(DOCS)}" for page in DOCS.rglob("*.md")),
                    *(f"/usr/lib/holdfast/resources/{t}.so" for t in ("filesystem", "generic-program", "ip-address", "physical-disk"))):
         assert wanted in files, (wanted, sorted(files))
     # A second copy of a plug-in or of the monitor would be the one that is not upgraded, or not found.
     names = [Path(f).name for f in files if f.endswith(".so") or "/holdfast-monitor" in f]
     assert len(names) == len(set(names)), sorted(files)
-    assert not [f for f in files if f.startswith(("/usr/local", "/usr/libexec", "/opt"))], sorted(files)
+    assert not [f for f in files if f.startswith(("/usr/local", "/usr/lib/holdfast/holdfast-", "/opt"))], sorted(files)
 
 
 def test_the_installed_manual_has_no_broken_links(deb, tmp_path):
@@ -155,9 +155,11 @@ def test_one_machine_with_a_file_for_the_quorum(installed):
     node.check("holdfast node maintenance me --for 1h --yes && systemctl restart holdfastd", timeout=120)
     wait_status(node, "it is a member again", 's["phase"] == "member"')
     assert node.check("systemctl show -P MainPID holdfastd") != before and node.check("pgrep -xf '/bin/sleep 100000'") == sleeper
+    node.check("systemctl enable --now holdfast-metrics", timeout=60)
     # Removal stops it and what it ran; a cluster's configuration is not the package's to delete.
     node.check("DEBIAN_FRONTEND=noninteractive apt-get purge -y holdfast", timeout=180)
     assert node.run("pgrep -x holdfastd").rc == 1 and node.run("pgrep -xf '/bin/sleep 100000'").rc == 1
+    assert node.run("pgrep -f '^/usr/libexec/holdfast/'").rc == 1
     assert node.check("ls /etc/holdfast").strip()
     node.check("cd /root && apt-get install -y ./holdfast_*.deb", timeout=180)
     destroyed = node.run("holdfast cluster destroy --yes", timeout=120)

@@ -35,12 +35,18 @@ if shutil.which("systemd-analyze"):
             if name in line and "not executable" not in line:
                 problems.append(line)
 
-for script in sorted(path for path in (folder / "debian").iterdir() if path.name != "conffiles"):
+hook = folder / "package-hook.in"
+HELPER_RESTART = "holdfast-dbus.service holdfast-alert.service holdfast-metrics.service; do\n      ! systemctl --quiet is-active $unit || systemctl try-restart"
+stopped = hook.read_text().split("stop_units() {")[1].split("\n}")[0]
+for path in (*folder.glob("holdfast*.service"), *folder.glob("holdfast*.timer")):
+    if path.name not in stopped:
+        problems.append(f"{hook.name}: removal does not stop {path.name}")
+for script in (hook, *folder.glob("debian/p*"), *folder.glob("rpm/p*")):
     if run("sh", "-n", str(script)).returncode != 0:
         problems.append(f"{script.name}: does not parse")
-    if not script.stat().st_mode & 0o111:
+    if script.parent.name == "debian" and not script.stat().st_mode & 0o111:
         problems.append(f"{script.name}: not executable")
-    for line in script.read_text().replace("systemctl try-restart holdfast-dbus.service", "").splitlines():
+    for line in script.read_text().replace(HELPER_RESTART, "").splitlines():
         if re.match(r"\s*(systemctl|deb-systemd-invoke)\s+(re|try-re)?start", line) or "try-restart" in line:
             problems.append(f"{script.name}: restarts the service: {line.strip()}")
 if run("bash", "-n", str(folder / "holdfast.bash-completion")).returncode != 0:

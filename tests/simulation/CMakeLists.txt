@@ -24,4 +24,7 @@ add_test(NAME simulation_fencing COMMAND holdfast-sim --fencing --seed 1 --count
 add_test(NAME simulation_deterministic COMMAND holdfast-sim --seed 1 --count 20 --twice)
 add_test(NAME simulation_conforms COMMAND holdfast-sim --conforms --seed 1 --count 100)
 set_tests_properties(simulation_scenarios PROPERTIES LABELS unit TIMEOUT 300)
+if(CMAKE_CROSSCOMPILING)
+  set_tests_properties(simulation_scenarios PROPERTIES TIMEOUT 3600)
+endif()
 set_tests_properties(simulation_histories simulation_network simulation_relations simulation_relations_cancelled_move simulation_fencing simulation_deterministic simulation_conforms PROPERTIES LABELS "unit;slow" TIMEOUT 900)

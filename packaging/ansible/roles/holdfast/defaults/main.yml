@@ -7,7 +7,9 @@ holdfast_node_name: "{{ inventory_hostname_short }}"
 holdfast_addresses: []
 # iscsi://ADDRESS:PORT/TARGET/LUN or /dev/disk/by-id/…, the same on every node.
 holdfast_quorum: ""
-# From APT, or a .deb file on the control machine. Leave empty to skip the installation.
+# A name in the repositories of the node, or a .deb or .rpm file on the control machine. Leave empty to skip the installation.
 holdfast_package: holdfast
+# Other packages to install, by their keys in files/distributions.txt: [module-tools, kernel-headers, iscsi-initiator, multipath]
+holdfast_needs: []
 # The text of a file for 'holdfast apply': "{{ lookup('file', 'prod.toml') }}". Leave empty to keep the configuration.
 holdfast_configuration: ""

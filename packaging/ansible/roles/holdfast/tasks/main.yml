@@ -13,7 +13,7 @@
 
 - name: Install the package
   ansible.builtin.include_tasks: package.yml
-  when: holdfast_package | length > 0
+  when: holdfast_package | length > 0 or holdfast_needs | length > 0
 
 - name: Check whether this machine is in a cluster
   ansible.builtin.stat:

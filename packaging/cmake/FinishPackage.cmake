@@ -1,0 +1,38 @@
+# CPack runs this script on the installed files. It adds the documents that distributions require, and compresses the manual pages.
+cmake_minimum_required(VERSION 3.22)
+set(packaging ${CMAKE_CURRENT_LIST_DIR}/..)
+
+function(compress_to input output)
+  execute_process(COMMAND gzip -9n INPUT_FILE ${input} OUTPUT_FILE ${output} COMMAND_ERROR_IS_FATAL ANY)
+  file(CHMOD ${output} PERMISSIONS OWNER_READ OWNER_WRITE GROUP_READ WORLD_READ)
+endfunction()
+
+function(finish_package root name)
+  if(NOT EXISTS ${root})
+    return()
+  endif()
+  set(share ${root}${CPACK_PACKAGING_INSTALL_PREFIX}/share)
+  file(COPY ${packaging}/copyright DESTINATION ${share}/doc/${name} NO_SOURCE_PERMISSIONS)
+  compress_to(${packaging}/../CHANGELOG.md ${share}/doc/${name}/NEWS.gz)
+  file(GLOB pages ${share}/man/man*/*)
+  foreach(page ${pages})
+    compress_to(${page} ${page}.gz)
+    file(REMOVE ${page})
+  endforeach()
+  if(CPACK_GENERATOR STREQUAL DEB)
+    compress_to(${packaging}/debian/changelog ${share}/doc/${name}/changelog.gz)
+    return()
+  endif()
+  # RPM finds the dependencies of executable files only.
+  file(GLOB_RECURSE libraries ${root}/*.so ${root}/*.so.*)
+  if(libraries)
+    execute_process(COMMAND chmod 755 ${libraries} COMMAND_ERROR_IS_FATAL ANY)
+  endif()
+  if(EXISTS ${root}/lib)  # the presets put the units where Debian 12 wants them
+    file(COPY ${root}/lib DESTINATION ${root}/usr)
+    file(REMOVE_RECURSE ${root}/lib)
+  endif()
+endfunction()
+
+finish_package(${CPACK_TEMPORARY_DIRECTORY}/cluster holdfast)
+finish_package(${CPACK_TEMPORARY_DIRECTORY}/cockpit cockpit-holdfast)
