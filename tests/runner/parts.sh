@@ -24,7 +24,10 @@ tsan          Run the tests of threaded code with the thread sanitizer
 cluster-long  Run the slow tests in network namespaces
 cockpit       Run all tests of the Cockpit page
 lab           Run all tests in virtual machines
-debian13      Build, test and install the package on Debian 13: debian13 [VERB]"
+debian13      Build, test and install the package on Debian 13: debian13 [VERB]
+packages      Check the Debian package, the RPM, the table of distributions and the kernel probes
+toolchain     Build and run with CMake 3.22, GCC 11, glibc 2.28 and a current Protobuf (needs micromamba)
+arm64         Cross-compile, run the unit tests in qemu-user, and compare simulated histories with x86-64"
 
 EXTRA_PARTS="\
 campaign      Simulate histories on every core for hours: campaign [--histories N]"
@@ -168,6 +171,33 @@ part_debian13() {
   need_root
   install_packages mmdebstrap
   tests/packaging/debian13.sh "$@"
+}
+
+part_packages() {
+  need_root
+  install_packages "${PACKAGES_PACKAGING[@]}"
+  build_product
+  run_pytest tests/packaging "$@"
+}
+
+part_toolchain() {
+  need_root
+  install_packages "${PACKAGES_BUILD[@]}" python3-pytest iproute2 nftables tgt
+  tests/packaging/toolchain.sh
+}
+
+part_arm64() {
+  local sysroot="${HOLDFAST_CACHE:-/var/cache/holdfast-lab}/arm64" libraries
+  need_root
+  install_packages "${PACKAGES_UNIT[@]}" mmdebstrap g++-aarch64-linux-gnu qemu-user
+  build release holdfast-sim
+  mapfile -t libraries < <(printf '%s\n' "${PACKAGES_BUILD[@]}" "${PACKAGES_BUILD_TESTS[@]}" libstdc++6 libc6-dev | grep -E -- '-dev$|^lib')
+  tests/packaging/arm64-sysroot.sh "$sysroot" "${libraries[@]}"
+  cmake -B build/arm64 -G Ninja --toolchain packaging/cmake/arm64.cmake -DCMAKE_SYSROOT="$sysroot" -DCMAKE_BUILD_TYPE=None \
+    -DCMAKE_COMPILE_WARNING_AS_ERROR=ON >/dev/null
+  cmake --build build/arm64 --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}"
+  run_ctest arm64 -j "$(nproc)" -LE 'native|slow' "$@"
+  tests/packaging/same_histories.py build/release/bin/holdfast-sim "qemu-aarch64 -cpu cortex-a72 -L $sysroot build/arm64/bin/holdfast-sim"
 }
 
 # Profile-guided optimization makes the simulator a quarter faster. To record a new profile, remove build/campaign.

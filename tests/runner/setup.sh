@@ -16,6 +16,7 @@ PACKAGES_LINT=(python3 python3-pytest git flake8 shellcheck clang clang-format c
 # Node.js from another source includes npm, and conflicts with Debian's npm package.
 command -v npm >/dev/null || PACKAGES_LINT+=(npm)
 PACKAGES_LONG=(spin clang libclang-rt-dev llvm)
+PACKAGES_PACKAGING=(python3-pytest dpkg-dev file lintian rpm rpmlint python3-firewall python3-apt ansible-core dkms pahole)
 PACKAGES_FENCING=(fence-agents ipmitool openipmi)
 
 COMMAND_LINE="./run $*"
