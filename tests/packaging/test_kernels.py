@@ -47,7 +47,7 @@ dkms add "holdfast/${2##*-}"
 good=${3##*/linux-headers-}
 mkdir /lib/modules/$good /lib/modules/5.0.0-old
 ln -s "$3" /lib/modules/$good/build; ln -s "$4" /lib/modules/5.0.0-old/build
-for kernel in 5.0.0-old $good 5.0.0-old; do /etc/kernel/postinst.d/dkms $kernel; done
+for kernel in 5.0.0-old $good 5.0.0-old; do echo NEXT >&2; /etc/kernel/postinst.d/dkms $kernel; done
 dkms status >"$1.status"
 """
 
@@ -79,6 +79,7 @@ def test_a_kernel_update_skips_only_the_unsupported_kernel(unpacked, tmp_path):
     done = subprocess.run(["unshare", "--mount", "sh", "-ec", KERNEL_UPDATES, "sh", tmp_path / "overlay", source, headers("6.1"),
                            old_kernel(tmp_path, "panic_notifier.h")], stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
-    assert done.stderr.count("skipping the kernel module for Linux 5.0.0-old, which lacks: panic_notifier.h.") == 2, done.stderr
+    message = "skipping the kernel module for Linux 5.0.0-old, which lacks: panic_notifier.h."
+    assert [message in text for text in done.stderr.split("NEXT")[1:]] == [True, False, True], done.stderr
     (status,) = (tmp_path / "overlay.status").read_text().splitlines()
     assert ", 6.1." in status and ": installed" in status

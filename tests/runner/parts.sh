@@ -194,7 +194,7 @@ part_arm64() {
   mapfile -t libraries < <(printf '%s\n' "${PACKAGES_BUILD[@]}" "${PACKAGES_BUILD_TESTS[@]}" libstdc++6 libc6-dev | grep -E -- '-dev$|^lib')
   tests/packaging/arm64-sysroot.sh "$sysroot" "${libraries[@]}"
   cmake -B build/arm64 -G Ninja --toolchain packaging/cmake/arm64.cmake -DCMAKE_SYSROOT="$sysroot" -DCMAKE_BUILD_TYPE=None \
-    -DCMAKE_COMPILE_WARNING_AS_ERROR=ON >/dev/null
+    -DCMAKE_INSTALL_PREFIX=/usr -DCMAKE_COMPILE_WARNING_AS_ERROR=ON >/dev/null
   cmake --build build/arm64 --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}"
   run_ctest arm64 -j "$(nproc)" -LE 'native|slow' "$@"
   tests/packaging/same_histories.py build/release/bin/holdfast-sim "qemu-aarch64 -cpu cortex-a72 -L $sysroot build/arm64/bin/holdfast-sim"
