@@ -62,15 +62,6 @@ Status check_named_groups(const Tree& tree, const std::string& name, std::string
   return {};
 }
 
-// Instances would share the disk, address or name of such a resource.
-bool needs_one_owner(const std::string& type) {
-  const TypeTraits traits = traits_of(type);
-  return traits.disk_fenced || traits.fenced_by_provider || !traits.needs.empty() ||
-         std::ranges::any_of(all_properties(), [&](const Property& property) {
-           return property.type == type && property.uniqueness == Uniqueness::cluster;
-         });
-}
-
 Status check_parallel_group(const Tree& tree, const std::string& name) {
   const Tree::Key& key = tree.key(group_path(name));
   for (const auto property :
@@ -216,6 +207,14 @@ class UsableNodes {
 };
 
 }  // namespace
+
+bool needs_one_owner(const std::string& type) {
+  const TypeTraits traits = traits_of(type);
+  return traits.disk_fenced || traits.fenced_by_provider || !traits.needs.empty() ||
+         std::ranges::any_of(all_properties(), [&](const Property& property) {
+           return property.type == type && property.uniqueness == Uniqueness::cluster;
+         });
+}
 
 Status check_relations(const Tree& tree) {
   const GroupNames related = related_groups(tree);

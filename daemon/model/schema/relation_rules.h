@@ -20,4 +20,8 @@ std::vector<std::string> owner_conflicts(const Tree& tree);
 // Like check_relations(after), but also fails for an owner conflict that `before` does not have.
 Status check_changed_relations(const Tree& before, const Tree& after);
 
+// Returns whether a parallel group cannot have the type, because its instances would share a disk, address or
+// name.
+bool needs_one_owner(const std::string& type);
+
 }  // namespace holdfast::core
