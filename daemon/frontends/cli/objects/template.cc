@@ -24,9 +24,10 @@ constexpr const char* table_of_parameters = "[parameters]";
 
 std::vector<files::path> folders() {
   std::error_code ignored;
-  const files::path program = files::read_symlink("/proc/self/exe", ignored);
-  return {"/etc/holdfast/templates",
-          (program.parent_path() / HOLDFAST_TEMPLATES_FROM_BINDIR).lexically_normal()};
+  files::path directory = files::read_symlink("/proc/self/exe", ignored).parent_path();
+  // holdfast-dbus is installed one level deeper than the command.
+  if (directory.filename() == "holdfast") directory = directory.parent_path();
+  return {"/etc/holdfast/templates", (directory / HOLDFAST_TEMPLATES_FROM_BINDIR).lexically_normal()};
 }
 
 std::string comment_at_the_head(const std::string& text) {
