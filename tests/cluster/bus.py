@@ -4,6 +4,7 @@ from __future__ import annotations
 import json
 import os
 import pathlib
+import shutil
 import signal
 import subprocess
 
@@ -51,8 +52,14 @@ class Bus:
         for name in ("services", "actions", "rules"):
             (folder / name).mkdir()
         (folder / "config").write_text(CONFIG.format(folder=folder, packaging=ROOT / "packaging"))
-        (folder / f"services/{NAME}.service").write_text(
-            f"[D-BUS Service]\nName={NAME}\nExec={CONFINED} {BUILD}/bin/holdfast-dbus\n")
+        self.templates = folder / "share/holdfast/templates"
+        shutil.copytree(ROOT / "packaging/templates", self.templates)
+        program = folder / "lib/holdfast/holdfast-dbus"
+        program.parent.mkdir(parents=True)
+        program.touch()
+        # The program finds the templates relative to its own path, so it runs from a directory layout like the package's.
+        (folder / "start").write_text(f"mount --bind {BUILD}/bin/holdfast-dbus {program} && exec {CONFINED} {program}\n")
+        (folder / f"services/{NAME}.service").write_text(f"[D-BUS Service]\nName={NAME}\nExec=/usr/bin/unshare -m /bin/sh {folder}/start\n")
         self.address = f"unix:path={folder}/bus"
         self.environment = os.environ | {"DBUS_SYSTEM_BUS_ADDRESS": self.address, "HOLDFAST_SOCKET": str(node.socket),
                                          "HOLDFAST_CONFIG": str(node.config), "PATH": f"{BUILD}/bin:{os.environ['PATH']}"}

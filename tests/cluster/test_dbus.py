@@ -210,3 +210,32 @@ def test_a_slow_reader_hears_how_much_he_missed(two, bus):
     assert sum(dropped) > 0 and len(dropped) + sum(dropped) >= 5400, (len(dropped), sum(dropped))
     listener.close()
     n1.cli("db", "delete", "apps", "--recursive")
+
+
+@pytest.mark.long
+def test_form_methods(two, bus):
+    n1 = two.nodes[0]
+    bus.start_polkit()
+    n1.cli("group", "create", "side", "PersistentState=0", "Requires=web", "SameNodeAs=web")
+    n1.cli("resource", "create", "job", "--group", "side", "--type", "generic-program", "CommandLine=/bin/true", "Environment=KEY=hunter2")
+    wait_for("the relations are published", lambda: bus.get(f"{PATH}/group/side", ".Group", "Requires") == ["web"], 10)
+    assert [bus.get(f"{PATH}/group/side", ".Group", name) for name in ("SameNodeAs", "ApartFrom", "Parallel", "InstanceOf")] == ["web", [], False, ""]
+    for question in (("Settings", "ss", "resource", "job"), ("RedactedLog", "stu", "", "0", "5")):
+        answer = bus.call(PATH, "", *question)[0]
+        assert "Environment" in answer and "hunter2" not in answer
+    assert "hunter2" in bus.call(PATH, "", "Log", "stu", "", "0", "5")[0]
+
+    # polkit authorizes the user daemon, who cannot read the secret that the mark stands for.
+    add = ("Configure", "ssasa{sas}b", "resource-set", "job", "0", "1", "Environment", "2", "(only administrators see it)", "A=1,B=2", "false")
+    create = ("CreateFromTemplate", "ssasb", "address", "proxy", "2", "Address=10.99.1.7", "Unit=nginx", "true")
+    for call in (("CheckAccess",), ("SharedDisks",), add, create):
+        assert "polkit" in bus.refused("nobody", PATH, NAME, *call)
+        assert "hunter2" not in bus.busctl("call", NAME, PATH, NAME, *call, user="daemon").stdout
+    configuration = n1.json("cluster", "export")
+    assert configuration["resources"]["job"]["Environment"] == ["KEY=hunter2", "A=1,B=2"] and "proxy" not in configuration["groups"]
+
+    assert "paths are not accepted" in bus.refused("root", PATH, NAME, "CreateFromTemplate", "ssasb", str(bus.templates / "address.toml"), "g", "0", "true")
+    assert "not supported" in bus.refused("root", PATH, NAME, "Configure", "ssasa{sas}b", "group-delete", "side", "0", "0", "false")
+    assert "does not exist" in bus.refused("root", PATH, NAME, "Settings", "ss", "group", "missing")
+    assert "no such object" in bus.refused("root", PATH, NAME, "Settings", "ss", "alerts", "x")
+    n1.cli("--yes", "group", "delete", "side", "--force")

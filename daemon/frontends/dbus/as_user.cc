@@ -37,6 +37,12 @@ Result<api::Response> ask_as(uid_t user, const std::string& program, const api::
   return service.call(request, timeout);
 }
 
+api::Request access_probe() {
+  api::Request request;
+  request.mutable_history()->set_limit(1);
+  return request;
+}
+
 Result<std::string> run_as(uid_t user, const std::string& program, const Operation& operation) {
   RETURN_IF_ERROR(become(user));
   ops::Context context{.socket = client::default_socket(),

@@ -24,6 +24,9 @@ Status become(uid_t user);
 Result<api::Response> ask_as(uid_t user, const std::string& program, const api::Request& request,
                              Duration timeout);
 
+// Returns a cheap request that holdfastd answers only for a user who may change the cluster.
+api::Request access_probe();
+
 using Operation = std::function<Result<std::string>(const ops::Context&, client::Client&)>;
 // Like ask_as(), for a function of the operations library.
 Result<std::string> run_as(uid_t user, const std::string& program, const Operation& operation);

@@ -72,7 +72,9 @@ void Calls::ask(uint64_t id) {
   WorkerThread("dbus call")
       .post([this, id, user = call.user, allowed = call.allowed, question = call.question] {
         const std::string program = allowed ? "D-Bus for " + user_name(user) : "D-Bus";
-        auto answer = std::make_shared<Result<api::Response>>(put(question, allowed ? 0 : user, program));
+        auto answer = std::make_shared<Result<api::Response>>(
+            question.needs_root && !allowed ? ask_as(user, program, access_probe(), answer_max)
+                                            : put(question, allowed ? 0 : user, program));
         mailbox_.post([this, id, answer] { on_answer(id, *answer); });
       });
 }
@@ -82,7 +84,7 @@ void Calls::on_answer(uint64_t id, const Result<api::Response>& answer) {
   if (!answer) {
     const Error& error = answer.error();
     if (error.code == ErrorCode::permission && call.question.change && !call.allowed && call.user != 0) {
-      ask_polkit(call.message, [this, id, error](const Refusal* refusal) {
+      ask_polkit(call.message, call.question.may_prompt, [this, id, error](const Refusal* refusal) {
         if (refusal == nullptr) {
           calls_.at(id).allowed = true;
           ask(id);
@@ -99,6 +101,11 @@ void Calls::on_answer(uint64_t id, const Result<api::Response>& answer) {
     sd_bus_error out = SD_BUS_ERROR_NULL;
     set_error(&out, error);
     end(id, &out);
+    return;
+  }
+  if (call.question.needs_root && !call.allowed) {
+    call.allowed = true;
+    ask(id);
     return;
   }
   sd_bus_message* reply = nullptr;

@@ -25,6 +25,8 @@ struct Question {
   std::function<int(sd_bus_message* reply, const api::Response& answer)> answer;
   // What the service refuses the caller is done all the same when polkit allows it.
   bool change = false;
+  bool may_prompt = true;   // Whether polkit may ask for a password.
+  bool needs_root = false;  // The operation runs as root, if the caller may change the cluster.
 };
 
 // An error of this project as one of D-Bus: org.holdfast.Cluster1.Error.NotFound, ...; the standard name
@@ -44,7 +46,7 @@ class Calls {
     sd_bus_message* message;
     uid_t user;
     Question question;
-    bool allowed = false;  // by polkit
+    bool allowed = false;  // to run as root
   };
 
   void ask(uint64_t id);

@@ -10,6 +10,7 @@
 #include "frontends/dbus/objects.h"
 #include "holdfast/api_json.h"
 #include "holdfast/client.h"
+#include "model/properties/secrets.h"
 #include "ops/configuration/changes.h"
 #include "ops/history/change_log.h"
 #include "ops/history/events.h"
@@ -17,25 +18,6 @@
 
 namespace holdfast::dbus {
 namespace {
-
-// "Name=Value" as on the command line, or "Name" alone: back to the default.
-int read_properties(sd_bus_message* m, api::Command* command) {
-  char** given = nullptr;
-  const int r = sd_bus_message_read_strv(m, &given);
-  for (char** item = given; item != nullptr && *item != nullptr; ++item) {
-    const std::string text = *item;
-    const size_t equals = text.find('=');
-    auto* property = command->add_properties();
-    property->set_name(text.substr(0, equals));
-    if (equals == std::string::npos)
-      property->set_unset(true);
-    else
-      property->set_value(text.substr(equals + 1));
-    free(*item);
-  }
-  free(given);
-  return r;
-}
 
 int answer_text(sd_bus_message* reply, const std::string& text) {
   return sd_bus_message_append(reply, "s", text.c_str());
@@ -109,14 +91,6 @@ int on_command(sd_bus_message* m, void* self, sd_bus_error* error) {
   return static_cast<Objects*>(self)->calls().begin(m, std::move(q), error);
 }
 
-template <typename Add>
-int read_texts(sd_bus_message* m, Add add) {
-  int r = sd_bus_message_enter_container(m, 'a', "s");
-  const char* item = nullptr;
-  while (r >= 0 && (r = sd_bus_message_read(m, "s", &item)) > 0) add(item);
-  return r < 0 ? r : sd_bus_message_exit_container(m);
-}
-
 int on_what_if(sd_bus_message* m, void* self, sd_bus_error* error) {
   Question q;
   auto* supposed = q.request.mutable_what_if();
@@ -133,23 +107,6 @@ int on_what_if(sd_bus_message* m, void* self, sd_bus_error* error) {
     return answer_json(reply, response.forecast());
   };
   return static_cast<Objects*>(self)->calls().begin(m, std::move(q), error);
-}
-
-// `change`: who may change the cluster may also do this.
-int begin_operation(sd_bus_message* m, void* self, sd_bus_error* error, bool change, Operation operation) {
-  Question q;
-  q.operation = std::move(operation);
-  q.change = change;
-  q.answer = [](sd_bus_message* reply, const api::Response& response) {
-    return answer_text(reply, response.text());
-  };
-  return static_cast<Objects*>(self)->calls().begin(m, std::move(q), error);
-}
-
-std::string json_text(const client::Json& json) {
-  std::ostringstream text;
-  client::print_json(text, json);
-  return text.str();
 }
 
 int on_events(sd_bus_message* m, void* self, sd_bus_error* error) {
@@ -190,6 +147,7 @@ int on_postmortem(sd_bus_message* m, void* self, sd_bus_error* error) {
   });
 }
 
+template <bool Redacted>
 int on_log(sd_bus_message* m, void* self, sd_bus_error* error) {
   const char* key = nullptr;
   uint64_t before = 0;
@@ -201,17 +159,25 @@ int on_log(sd_bus_message* m, void* self, sd_bus_error* error) {
                              ops::log_limit_max);
   const ops::LogOptions options{.key = key, .before = before, .limit = limit};
   return begin_operation(m, self, error, true, [options](const auto&, auto& client) {
-    return ops::read_change_log(client, options).map([](const auto& log) { return json_text(to_json(log)); });
+    return ops::read_change_log(client, options).map([](ops::ChangeLog log) {
+      if (Redacted)
+        for (auto& update : *log.history.mutable_updates())
+          for (auto& change : *update.mutable_changes()) core::hide_secrets(&change);
+      return json_text(to_json(log));
+    });
   });
 }
 
+template <bool Redacted>
 int on_rollback(sd_bus_message* m, void* self, sd_bus_error* error) {
   uint64_t sequence = 0;
   int dry_run = 0;
   if (int r = sd_bus_message_read(m, "tb", &sequence, &dry_run); r < 0) return r;
   return begin_operation(m, self, error, true, [=](const auto&, auto& client) -> Result<std::string> {
-    HOLDFAST_TRY(const auto changes, ops::plan_rollback(client, sequence, {}));
+    HOLDFAST_TRY(auto changes, ops::plan_rollback(client, sequence, {}));
     HOLDFAST_TRY(const auto response, ops::submit_changes(client, changes, dry_run != 0));
+    if (Redacted)
+      for (auto& command : *changes.mutable_commands()) core::hide_secrets(&command);
     return json_text(ops::changes_json(changes, response.sequence()));
   });
 }
@@ -252,37 +218,78 @@ int on_object_method(sd_bus_message* m, void* self, sd_bus_error* error) {
 
 }  // namespace
 
+int read_properties(sd_bus_message* m, api::Command* command) {
+  char** given = nullptr;
+  const int r = sd_bus_message_read_strv(m, &given);
+  for (char** item = given; item != nullptr && *item != nullptr; ++item) {
+    const std::string text = *item;
+    const size_t equals = text.find('=');
+    auto* property = command->add_properties();
+    property->set_name(text.substr(0, equals));
+    if (equals == std::string::npos)
+      property->set_unset(true);
+    else
+      property->set_value(text.substr(equals + 1));
+    free(*item);
+  }
+  free(given);
+  return r;
+}
+
+Question question_for(bool change, Operation operation) {
+  Question q;
+  q.operation = std::move(operation);
+  q.change = change;
+  q.answer = [](sd_bus_message* reply, const api::Response& response) {
+    return answer_text(reply, response.text());
+  };
+  return q;
+}
+
+int begin_operation(sd_bus_message* m, void* self, sd_bus_error* error, bool change, Operation operation) {
+  return static_cast<Objects*>(self)->calls().begin(m, question_for(change, std::move(operation)), error);
+}
+
+std::string json_text(const client::Json& json) {
+  std::ostringstream text;
+  client::print_json(text, json);
+  return text.str();
+}
+
 // Unprivileged: without that sd-bus lets only administrators of the machine call. Who may is decided in
 // Calls.
 #define HOLDFAST_METHOD(name, in, in_names)                                                 \
   SD_BUS_METHOD_WITH_NAMES(name, in, in_names, "s", SD_BUS_PARAM(remark), on_object_method, \
                            SD_BUS_VTABLE_UNPRIVILEGED)
 
-#define HOLDFAST_QUESTION(name, in, in_names, handler) \
-  SD_BUS_METHOD_WITH_NAMES(name, in, in_names, "s", SD_BUS_PARAM(json), handler, SD_BUS_VTABLE_UNPRIVILEGED)
-
 std::vector<sd_bus_vtable> cluster_methods() {
-  return {HOLDFAST_QUESTION("Status", "", , on_status),
-          HOLDFAST_QUESTION("Overview", "", , on_overview),
-          HOLDFAST_QUESTION("Why", "ss", SD_BUS_PARAM(group) SD_BUS_PARAM(resource), on_why),
-          HOLDFAST_QUESTION("WhatIf", "asasa(sssasb)",
-                            SD_BUS_PARAM(fail) SD_BUS_PARAM(start) SD_BUS_PARAM(commands), on_what_if),
-          HOLDFAST_QUESTION("Events", "as", SD_BUS_PARAM(kinds), on_events),
-          HOLDFAST_QUESTION("Check", "", , on_check),
-          HOLDFAST_QUESTION("Failovers", "", , on_failovers),
-          HOLDFAST_QUESTION("Postmortem", "s", SD_BUS_PARAM(id), on_postmortem),
-          HOLDFAST_QUESTION("Log", "stu", SD_BUS_PARAM(key) SD_BUS_PARAM(before) SD_BUS_PARAM(limit), on_log),
-          HOLDFAST_QUESTION("Rollback", "tb", SD_BUS_PARAM(sequence) SD_BUS_PARAM(dry_run), on_rollback),
-          SD_BUS_METHOD_WITH_NAMES("Command", "sssasbu",
-                                   SD_BUS_PARAM(verb) SD_BUS_PARAM(object) SD_BUS_PARAM(target)
-                                       SD_BUS_PARAM(properties) SD_BUS_PARAM(force) SD_BUS_PARAM(wait_ms),
-                                   "sst", SD_BUS_PARAM(remark) SD_BUS_PARAM(text) SD_BUS_PARAM(sequence),
-                                   on_command, SD_BUS_VTABLE_UNPRIVILEGED),
-          SD_BUS_SIGNAL_WITH_NAMES("Event", "ssssstt",
-                                   SD_BUS_PARAM(kind) SD_BUS_PARAM(object) SD_BUS_PARAM(old_value)
-                                       SD_BUS_PARAM(new_value) SD_BUS_PARAM(cause) SD_BUS_PARAM(wall_time_ms)
-                                           SD_BUS_PARAM(dropped),
-                                   0)};
+  return {
+      HOLDFAST_QUESTION("Status", "", , on_status),
+      HOLDFAST_QUESTION("Overview", "", , on_overview),
+      HOLDFAST_QUESTION("Why", "ss", SD_BUS_PARAM(group) SD_BUS_PARAM(resource), on_why),
+      HOLDFAST_QUESTION("WhatIf", "asasa(sssasb)",
+                        SD_BUS_PARAM(fail) SD_BUS_PARAM(start) SD_BUS_PARAM(commands), on_what_if),
+      HOLDFAST_QUESTION("Events", "as", SD_BUS_PARAM(kinds), on_events),
+      HOLDFAST_QUESTION("Check", "", , on_check),
+      HOLDFAST_QUESTION("Failovers", "", , on_failovers),
+      HOLDFAST_QUESTION("Postmortem", "s", SD_BUS_PARAM(id), on_postmortem),
+      HOLDFAST_QUESTION("Log", "stu", SD_BUS_PARAM(key) SD_BUS_PARAM(before) SD_BUS_PARAM(limit),
+                        on_log<false>),
+      HOLDFAST_QUESTION("RedactedLog", "stu", SD_BUS_PARAM(key) SD_BUS_PARAM(before) SD_BUS_PARAM(limit),
+                        on_log<true>),
+      HOLDFAST_QUESTION("Rollback", "tb", SD_BUS_PARAM(sequence) SD_BUS_PARAM(dry_run), on_rollback<false>),
+      HOLDFAST_QUESTION("RedactedRollback", "tb", SD_BUS_PARAM(sequence) SD_BUS_PARAM(dry_run),
+                        on_rollback<true>),
+      SD_BUS_METHOD_WITH_NAMES("Command", "sssasbu",
+                               SD_BUS_PARAM(verb) SD_BUS_PARAM(object) SD_BUS_PARAM(target)
+                                   SD_BUS_PARAM(properties) SD_BUS_PARAM(force) SD_BUS_PARAM(wait_ms),
+                               "sst", SD_BUS_PARAM(remark) SD_BUS_PARAM(text) SD_BUS_PARAM(sequence),
+                               on_command, SD_BUS_VTABLE_UNPRIVILEGED),
+      SD_BUS_SIGNAL_WITH_NAMES("Event", "ssssstt",
+                               SD_BUS_PARAM(kind) SD_BUS_PARAM(object) SD_BUS_PARAM(old_value)
+                                   SD_BUS_PARAM(new_value) SD_BUS_PARAM(cause) SD_BUS_PARAM(wall_time_ms)
+                                       SD_BUS_PARAM(dropped),
+                               0)};
 }
 
 std::vector<sd_bus_vtable> node_methods() {

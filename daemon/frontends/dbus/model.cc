@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "holdfast/api_json.h"
+#include "model/properties/fields.h"
 
 namespace holdfast::dbus {
 namespace {
@@ -26,6 +27,13 @@ std::map<std::string, std::string> texts(
     out[p.name()] = std::move(value);
   }
   return out;
+}
+
+// Returns an empty property if the release of holdfastd does not have `name`.
+const api::Property& property(const api::GroupStatus& group, std::string_view name) {
+  for (const auto& candidate : group.properties())
+    if (candidate.name() == name) return candidate;
+  return api::Property::default_instance();
 }
 
 Object describe_cluster(const api::Status& s) {
@@ -71,6 +79,12 @@ Object describe(const api::GroupStatus& g) {
            {"Resources", list(g.resources())},
            {"PreferredOwners", list(g.preferred_owners())},
            {"Maintenance", g.maintenance()},
+           {"Parallel", g.parallel()},
+           {"InstanceOf", g.instance_of()},
+           {"Requires", list(property(g, core::group::Requires).list())},
+           {"SameNodeAs", property(g, core::group::SameNodeAs).value()},
+           {"ApartFrom", list(property(g, core::group::ApartFrom).list())},
+           {"PreferApartFrom", list(property(g, core::group::PreferApartFrom).list())},
            {"Properties", texts(g.properties())}}};
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/text/utf8.h"
+#include "frontends/dbus/forms.h"
 #include "frontends/dbus/methods.h"
 
 namespace holdfast::dbus {
@@ -46,7 +47,9 @@ struct Append {
 
 Objects::Objects(sd_bus* bus, Calls& calls) : bus_(bus), calls_(calls) {
   model_ = describe(Result<api::Status>(fail(away_)));
-  add(nullptr, model_.at(root_path), cluster_methods());
+  auto methods = cluster_methods();
+  for (const auto& method : form_methods()) methods.push_back(method);
+  add(nullptr, model_.at(root_path), methods);
   add("node", describe(api::NodeStatus()), node_methods());
   add("group", describe(api::GroupStatus()), group_methods());
   add("resource", describe(api::ResourceStatus(), ""), resource_methods());

@@ -46,9 +46,9 @@ int on_answer(sd_bus_message* m, void* data, sd_bus_error*) {
 
 }  // namespace
 
-void ask_polkit(sd_bus_message* call, Then then) {
+void ask_polkit(sd_bus_message* call, bool may_prompt, Then then) {
   sd_bus* bus = sd_bus_message_get_bus(call);
-  const bool interactive = sd_bus_message_get_allow_interactive_authorization(call) > 0;
+  const bool interactive = may_prompt && sd_bus_message_get_allow_interactive_authorization(call) > 0;
   sd_bus_message* m = nullptr;
   int r = sd_bus_message_new_method_call(bus, &m, "org.freedesktop.PolicyKit1",
                                          "/org/freedesktop/PolicyKit1/Authority",

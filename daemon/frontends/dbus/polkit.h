@@ -16,6 +16,6 @@ struct Refusal {
 
 // Asks about the sender of `call`, without blocking. `then` gets null when polkit allows it; it is called
 // once, from the loop of the bus, or before this returns when nothing could be sent.
-void ask_polkit(sd_bus_message* call, std::function<void(const Refusal*)> then);
+void ask_polkit(sd_bus_message* call, bool may_prompt, std::function<void(const Refusal*)> then);
 
 }  // namespace holdfast::dbus

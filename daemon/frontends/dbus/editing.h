@@ -1,0 +1,27 @@
+// Reads and changes the configuration for a form. All functions block, and hide secrets in their results.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "holdfast/api_json.h"
+#include "holdfast/client.h"
+
+namespace holdfast::dbus {
+
+// Returns the properties that are set on the "cluster", a "group" or a "resource", without defaults.
+Result<client::Json> read_settings(client::Client& client, const std::string& kind, const std::string& name);
+
+// Previews or runs a command that creates an object or sets properties. In a list, the item
+// core::secret_shown stands for the current items.
+Result<client::Json> configure(client::Client& client, api::Command command, bool dry_run);
+
+struct TemplateUse {
+  std::string name;  // of an installed template, never a path
+  std::string group;
+  std::vector<std::string> parameters;  // "Name=Value"
+};
+// Previews or creates an offline group with its resources, as one update.
+Result<client::Json> create_from_template(client::Client& client, const TemplateUse& use, bool dry_run);
+
+}  // namespace holdfast::dbus

@@ -1,0 +1,123 @@
+#include "frontends/dbus/forms.h"
+
+#include <nlohmann/json.hpp>
+
+#include "check/cluster/shared_disks.h"
+#include "frontends/dbus/catalog.h"
+#include "frontends/dbus/editing.h"
+#include "frontends/dbus/methods.h"
+#include "frontends/dbus/objects.h"
+
+namespace holdfast::dbus {
+namespace {
+
+int on_check_access(sd_bus_message* message, void* self, sd_bus_error* error) {
+  Question question;
+  question.request = access_probe();
+  question.change = true;
+  question.may_prompt = false;
+  question.answer = [](sd_bus_message*, const api::Response&) { return 0; };
+  return static_cast<Objects*>(self)->calls().begin(message, std::move(question), error);
+}
+
+int on_schema(sd_bus_message* message, void* /*self*/, sd_bus_error* /*error*/) {
+  return sd_bus_reply_method_return(message, "s", json_text(property_schema()).c_str());
+}
+
+int on_templates(sd_bus_message* message, void* self, sd_bus_error* error) {
+  return begin_operation(message, self, error, false, [](const auto&, auto&) -> Result<std::string> {
+    return json_text(template_forms());
+  });
+}
+
+// Only root has the node certificate that the other nodes ask for.
+int on_shared_disks(sd_bus_message* message, void* self, sd_bus_error* error) {
+  Question question = question_for(true, [](const auto& context, auto& client) {
+    return ops::find_shared_disks(context, client).map([](const auto& disks) {
+      return json_text(ops::to_json(disks));
+    });
+  });
+  question.needs_root = true;
+  return static_cast<Objects*>(self)->calls().begin(message, std::move(question), error);
+}
+
+int on_settings(sd_bus_message* message, void* self, sd_bus_error* error) {
+  const char* kind = nullptr;
+  const char* name = nullptr;
+  if (const int result = sd_bus_message_read(message, "ss", &kind, &name); result < 0) return result;
+  return begin_operation(message, self, error, false,
+                         [kind = std::string(kind), name = std::string(name)](const auto&, auto& client) {
+                           return read_settings(client, kind, name).map(json_text);
+                         });
+}
+
+// Reads a dictionary of lists, whose items may contain commas.
+int read_lists(sd_bus_message* message, api::Command* command) {
+  int result = sd_bus_message_enter_container(message, 'a', "{sas}");
+  while (result >= 0) {
+    result = sd_bus_message_enter_container(message, 'e', "sas");
+    if (result <= 0) break;
+    const char* name = nullptr;
+    result = sd_bus_message_read(message, "s", &name);
+    if (result < 0) break;
+    api::Property* property = command->add_properties();
+    property->set_name(name);
+    property->set_is_list(true);
+    result = read_texts(message, [&](const char* item) { property->add_list(item); });
+    if (result >= 0) result = sd_bus_message_exit_container(message);
+  }
+  return result < 0 ? result : sd_bus_message_exit_container(message);
+}
+
+int on_configure(sd_bus_message* message, void* self, sd_bus_error* error) {
+  const char* verb = nullptr;
+  const char* object = nullptr;
+  int dry_run = 0;
+  api::Command command;
+  int result = sd_bus_message_read(message, "ss", &verb, &object);
+  if (result >= 0) result = read_properties(message, &command);
+  if (result >= 0) result = read_lists(message, &command);
+  if (result >= 0) result = sd_bus_message_read(message, "b", &dry_run);
+  if (result < 0) return result;
+  command.set_verb(client::command_named(verb));
+  command.set_object(object);
+  return begin_operation(message, self, error, true, [command, dry_run](const auto&, auto& client) {
+    return configure(client, command, dry_run != 0).map(json_text);
+  });
+}
+
+int on_create_from_template(sd_bus_message* message, void* self, sd_bus_error* error) {
+  const char* name = nullptr;
+  const char* group = nullptr;
+  int dry_run = 0;
+  TemplateUse use;
+  int result = sd_bus_message_read(message, "ss", &name, &group);
+  if (result >= 0) result = read_texts(message, [&](const char* item) { use.parameters.emplace_back(item); });
+  if (result >= 0) result = sd_bus_message_read(message, "b", &dry_run);
+  if (result < 0) return result;
+  use.name = name;
+  use.group = group;
+  return begin_operation(message, self, error, true, [use, dry_run](const auto&, auto& client) {
+    return create_from_template(client, use, dry_run != 0).map(json_text);
+  });
+}
+
+}  // namespace
+
+std::vector<sd_bus_vtable> form_methods() {
+  return {
+      SD_BUS_METHOD("CheckAccess", "", "", on_check_access, SD_BUS_VTABLE_UNPRIVILEGED),
+      HOLDFAST_QUESTION("Schema", "", , on_schema),
+      HOLDFAST_QUESTION("Templates", "", , on_templates),
+      HOLDFAST_QUESTION("SharedDisks", "", , on_shared_disks),
+      HOLDFAST_QUESTION("Settings", "ss", SD_BUS_PARAM(kind) SD_BUS_PARAM(name), on_settings),
+      HOLDFAST_QUESTION("Configure", "ssasa{sas}b",
+                        SD_BUS_PARAM(verb) SD_BUS_PARAM(object) SD_BUS_PARAM(properties) SD_BUS_PARAM(lists)
+                            SD_BUS_PARAM(dry_run),
+                        on_configure),
+      HOLDFAST_QUESTION("CreateFromTemplate", "ssasb",
+                        SD_BUS_PARAM(name) SD_BUS_PARAM(group) SD_BUS_PARAM(parameters) SD_BUS_PARAM(dry_run),
+                        on_create_from_template)};
+}
+
+}  // namespace holdfast::dbus
