@@ -11,7 +11,7 @@ import time
 
 from hfcluster import Failure, wait_for
 
-KEYS = {"Tab": 9, "Enter": 13, "Escape": 27}
+KEYS = {"Tab": 9, "Enter": 13, "Escape": 27, "ArrowDown": 40}
 
 
 class Browser:
@@ -92,6 +92,39 @@ class Browser:
         wait_for(f"'{name}' can be pressed", lambda: self.run(f"{find}.length") == 1, 20, 0.1)
         self.run(f"{find}[0].focus(), {find}[0].click()")
 
+    def field(self, label: str) -> str:
+        """Returns an expression for the form control with this label."""
+        labels = "[...document.querySelectorAll('.field > label')]"
+        control = f"{labels}.find(it => it.firstChild.data === {json.dumps(label)})?.control"
+        wait_for(f"the form has the field {label}", lambda: self.run(f"!!{control} && !{control}.closest('[inert]')"), 20, 0.1)
+        return control
+
+    def value(self, label: str) -> str:
+        return self.run(f"{self.field(label)}.value")
+
+    def fill(self, **values: str) -> None:
+        for label, text in values.items():
+            self.run(f"(it => (it.closest('details')?.setAttribute('open', ''), it.focus(), it.select()))({self.field(label)})")
+            self.send("Input.insertText", text=text)
+            assert self.value(label) == text
+
+    def choices(self, label: str) -> list[str]:
+        return self.run(f"[...{self.field(label)}.options].map(it => it.text)")
+
+    def choose(self, label: str, text: str) -> None:
+        index = self.choices(label).index(text)
+        self.run(f"(it => (it.selectedIndex = {index}, it.dispatchEvent(new Event('input'))))({self.field(label)})")
+
+    def buttons(self, selector: str = "body") -> list[str]:
+        return self.run(f"[...document.querySelectorAll({json.dumps(selector + ' button')})].map(it => it.getAttribute('aria-label') || it.innerText)")
+
+    def wait_closed(self, timeout: float = 20) -> None:
+        wait_for("the dialog is closed", lambda: not self.run("!!document.querySelector('dialog')") or self.fail_with("dialog"), timeout, 0.1)
+
+    def confirm(self, button: str, timeout: float = 20) -> None:
+        self.click(button)
+        self.wait_closed(timeout)
+
     def press(self, key: str, shift: bool = False) -> None:
         for kind in ("keyDown", "keyUp"):
             text = {"text": "\r"} if key == "Enter" and kind == "keyDown" else {}
@@ -101,7 +134,10 @@ class Browser:
         return self.run('(it => it.getAttribute("aria-label") || it.innerText || it.localName)(document.activeElement)')
 
     def picture(self, file: pathlib.Path) -> None:
-        """All of the page, below the edge too."""
+        """All of the page, below the edge too. With a dialog, only the window."""
+        if self.run("!!document.querySelector('dialog')"):
+            file.write_bytes(base64.b64decode(self.send("Page.captureScreenshot")["data"]))
+            return
         height = self.run("document.documentElement.scrollHeight")
         width = self.run("innerWidth")
         clip = {"x": 0, "y": 0, "width": width, "height": max(height, 600), "scale": 1}

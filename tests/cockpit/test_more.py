@@ -66,26 +66,37 @@ def test_in_the_shell(two, desk, pictures):
     page.picture(pictures / "shell.png")
 
 
-def test_who_may_change(two):
+def test_who_may_change(two, pictures):
     for user, told in (("nobody", "Turn on administrative access"), ("daemon", None)):
         desk = Desk(two, two.nodes[0], user)
         try:
             desk.bus.start_polkit()
             page = desk.open()
-            page.click("Take offline… web")
-            page.wait_text("stops, and stays off", "dialog")
-            page.click("Take web offline")
             if told:
-                page.wait_text(told, "dialog")
-                page.click("Cancel")
+                page.wait_text(told, "header")
+                assert page.buttons() == [] and page.text("nav").split() == ["Overview", "Failovers", "Quorum"]
+                page.click("web")
+                page.wait_text("Candidate nodes")
+                assert page.buttons() == ["Why is web-ip Online?", "Why is web-srv Online?"]
+                page.picture(pictures / "read-only.png")
                 page.run("location.hash = '#/changes'")
                 page.wait_text(told, "main")
                 continue
+            page.click("Take offline… web")
+            page.wait_text("stops, and stays off", "dialog")
+            page.click("Take web offline")
             page.wait_text("web is offline", "#news")
             page.click("Bring online… web")
             page.wait_text("web starts on", "dialog")
             page.click("Bring web online")
             page.wait_text("web is online", "#news")
+            page.click("Create a service…")
+            page.choose("Template", "None: an empty group")
+            page.fill(Name="empty")
+            page.click("Preview")
+            page.confirm("Create the service")
+            page.click("Delete… empty")
+            page.confirm("Delete empty")
             page.click("Drain… n1")
             page.wait_text("n1 takes no groups until it is resumed", "dialog")
             page.click("Move everything off n1")

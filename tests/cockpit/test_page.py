@@ -39,8 +39,8 @@ def test_whole_page(two, desk, pictures):
     page.wait_text("web-srv", ".events")
 
     page.click("web")
-    page.wait_text("web-srv", ".tree")
-    assert page.run("document.querySelector('.tree [data-key=web-srv] ul li').dataset.key") == "web-ip"
+    page.wait_text("web-srv", ".graph")
+    assert page.run("document.querySelector('.graph [data-from=web-srv]').dataset.to") == "web-ip"
     page.wait_text("Candidate nodes")
     page.picture(pictures / "group.png")
     page.click("Why is web-ip Online?")

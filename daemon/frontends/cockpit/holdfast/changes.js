@@ -3,7 +3,7 @@ import { answerView } from "./answer.js";
 import { actButton, openDialog } from "./dialog.js";
 import { el } from "./dom.js";
 import { section } from "./table.js";
-import { count, dateAndTime, errorText } from "./words.js";
+import { count, dateAndTime, errorText, withHiddenSecrets } from "./words.js";
 
 const PAGE = 50;
 const CHANGES_SHOWN = 5;
@@ -34,13 +34,13 @@ class Rollback {
     }
 
     ask(isTrial) {
-        return this.page.cluster.ask("Rollback", "tb", [this.sequence, isTrial]);
+        return this.page.cluster.ask("RedactedRollback", "tb", [this.sequence, isTrial]);
     }
 
     async look() {
         const before = JSON.stringify(this.steps);
         try {
-            this.steps = (await this.ask(true)).changes;
+            this.steps = (await this.ask(true)).changes.map(withHiddenSecrets);
         } catch (error) {
             this.steps = null;
             this.error = error;
@@ -91,11 +91,11 @@ class Rollback {
 }
 
 function updateItem(page, update, isNewest) {
-    const texts = update.changes.map(changeText);
+    const texts = update.changes.map(changeText).map(withHiddenSecrets);
     const rest = texts.slice(CHANGES_SHOWN);
     return el("li", { "data-key": String(update.sequence) },
         el("div", { class: "title" }, el("strong", {}, `Update ${update.sequence}`), el("time", {}, dateAndTime(update.wall_time_ms)), update.node && `on ${update.node}`,
-            !isNewest && el("button", { type: "button", "aria-label": `Roll back to update ${update.sequence}…`, onclick: () => new Rollback(page, update.sequence) }, "Roll back to this…")),
+            !isNewest && page.cluster.mayChange && el("button", { type: "button", "aria-label": `Roll back to update ${update.sequence}…`, onclick: () => new Rollback(page, update.sequence) }, "Roll back to this…")),
         el("div", {}, update.cause),
         el("ul", {}, texts.slice(0, CHANGES_SHOWN).map(text => el("li", {}, text))),
         rest.length > 0 && el("details", {}, el("summary", {}, `${rest.length} more`), el("ul", {}, rest.map(text => el("li", {}, text)))));
@@ -109,7 +109,7 @@ function olderToo(page) {
 export function changesView(page) {
     const limit = page.memory.limit || PAGE;
     const version = `${limit} ${page.cluster.status.quorum.last_sequence}`;
-    const log = page.answer("log", version, () => page.cluster.ask("Log", "stu", ["", 0, limit]));
+    const log = page.answer("log", version, () => page.cluster.ask("RedactedLog", "stu", ["", 0, limit]));
     return section("Configuration history",
         el("p", {}, "Newest first. A rollback restores the configuration as of that update. Groups move only if that configuration requires it."),
         answerView(log, updates => [

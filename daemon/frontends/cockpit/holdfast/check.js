@@ -23,6 +23,6 @@ export function checkView(page) {
     const isUnderWay = answer && !answer.value && !answer.error;
     return section("Cluster check",
         el("p", {}, "Checks whether every node can take over: service, release, networks, clock, quorum, disks, space, protection. The check changes nothing and takes up to a minute."),
-        actButton(isUnderWay ? "Checking…" : "Check now", !isUnderWay, () => page.checkAgain()),
+        page.cluster.mayChange && actButton(isUnderWay ? "Checking…" : "Check now", !isUnderWay, () => page.checkAgain()),
         answer && !isUnderWay && answerView(answer, report));
 }

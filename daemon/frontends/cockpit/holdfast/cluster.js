@@ -1,6 +1,6 @@
 // The cluster as this page knows it: its state, its last events, and a way to ask and to change it.
 // Speaks with org.holdfast.Cluster1 (docs/reference/api.md) as the user who is logged in.
-import { errorText } from "./words.js";
+import { errorText, isRefused } from "./words.js";
 
 const cockpit = window.cockpit;
 const NAME = "org.holdfast.Cluster1";
@@ -9,9 +9,10 @@ const PATH = "/org/holdfast/Cluster1";
 // Of what happened to groups and resources every node hears by the values that changed; the events of the others tell of the node that is asked.
 const KINDS = ["VALUE", "GROUP_STATE", "RESOURCE_DIRTY", "RESOURCE_HELD", "NODE_STATE", "NODE_REMOVED", "NODE_QUARANTINED", "NETWORK_STATE",
     "NODE_FENCE", "MONITOR_STATE", "CLUSTER_STATE", "QUORUM_STATE", "QUORUM_DEVICE", "CHECKPOINT", "CONFIRMATION"];
+const GROUP_KINDS = ["VALUE", "GROUP_STATE", "RESOURCE_DIRTY", "RESOURCE_HELD", "CHECKPOINT"];
 const VALUES = /^(groups|resources)\/([^/]+):(Owner|State)$/;
 const RESOURCE_STATES = { 2: "Online", 3: "Offline", 4: "Failed" }; // and states on the way, which are no news
-const EVENTS_MAX = 100;
+const EVENTS_MAX = 1000;
 
 // Some of the state changes without a signal.
 const REFRESH_MS = 10000;
@@ -38,6 +39,11 @@ export class Cluster {
         this.status = null;
         this.seen = null; // when the status was true
         this.trouble = null; // why there is no newer one
+        this.groupValues = new Map(); // the database values of each group, which include its relations
+        this.readingsBegun = 0;
+        this.readingShown = 0;
+        this.mayChange = false;
+        this.readOnlyCause = "";
         this.events = [];
         this.past = "Loading events…"; // why there are no events to show
         this.connect();
@@ -81,12 +87,62 @@ export class Cluster {
     // With administrative access the page speaks as root, without it as the user.
     followRights() {
         this.rights = cockpit.dbus(null, { bus: "internal" }).proxy("cockpit.Superuser", "/superuser");
+        cockpit.user().then(user => {
+            this.userId = user.id;
+            this.changed();
+        });
         let current;
         this.rights.addEventListener("changed", () => {
             if (current !== undefined && current !== this.rights.Current)
                 this.connect();
             current = this.rights.Current;
         });
+    }
+
+    // Whether programs that the page starts run as root.
+    get isRoot() {
+        return this.userId === 0 || ![undefined, "none", "init"].includes(this.rights.Current);
+    }
+
+    // Asks once for each connection, because a change of the rights makes a new one.
+    async readAccess() {
+        const { client } = this;
+        if (this.accessClient === client)
+            return;
+        let refusal = null;
+        try {
+            await this.call("CheckAccess", "", []);
+        } catch (error) {
+            refusal = error;
+        }
+        if (client !== this.client)
+            return;
+        this.mayChange = !refusal;
+        if (!refusal || isRefused(refusal))
+            this.accessClient = client;
+        this.readOnlyCause = !refusal ? "" : isRefused(refusal) ? "Turn on administrative access to change the cluster." : errorText(refusal);
+    }
+
+    async readStatus() {
+        const reading = ++this.readingsBegun;
+        const status = await this.ask("Overview", "", []);
+        let { groupValues, valuesVersion } = this;
+        const version = `${status.epoch} ${status.quorum.last_sequence}`;
+        if (status.phase === "member" && version !== valuesVersion) {
+            const [keys] = await this.client.call(PATH, `${NAME}.Database`, "Read", ["groups", 1], { type: "su" });
+            groupValues = new Map(Object.entries(keys).map(([path, values]) => [path.slice("groups/".length), values]));
+            valuesVersion = version;
+        }
+        await this.readAccess();
+        // reload() and refresh() can overlap, and the older answer can arrive last.
+        if (reading > this.readingShown)
+            Object.assign(this, { status, groupValues, valuesVersion, readingShown: reading, seen: new Date(), trouble: null });
+    }
+
+    // Returns when the status is current, or `trouble` says why it is not.
+    async reload() {
+        await this.readStatus().catch(error => { this.trouble = error });
+        this.changed();
     }
 
     onSignal(iface, signal, args) {
@@ -107,9 +163,11 @@ export class Cluster {
     }
 
     // The last events as people read them: names instead of numbers.
-    lastEvents(count) {
+    // `names`: only of these groups and resources.
+    lastEvents(count, names) {
         const nodes = Object.fromEntries(this.status.nodes.map(node => [node.id, node.name]));
-        return this.events.slice(0, count).map(event => {
+        const isWanted = event => !names || (GROUP_KINDS.includes(event.kind) && names.has(event.object.match(VALUES)?.[2] ?? event.object));
+        return this.events.filter(isWanted).slice(0, count).map(event => {
             const [, , object, name] = event.object.match(VALUES) || [];
             if (event.kind !== "VALUE")
                 return event;
@@ -145,9 +203,7 @@ export class Cluster {
             this.changed();
         }, SLOW_MS);
         try {
-            this.status = await this.ask("Overview", "", []);
-            this.seen = new Date();
-            this.trouble = null;
+            await this.readStatus();
         } catch (error) {
             // Of a client that was replaced meanwhile it says nothing.
             if (client === this.client)
@@ -174,14 +230,14 @@ export class Cluster {
         return JSON.parse(await this.call(method, type, args));
     }
 
-    // What would come of a command: [verb, object, target, properties].
-    whatIf([verb, object, target, properties]) {
+    // What would come of a command: [verb, object, target, properties, force].
+    whatIf([verb, object, target, properties, force = false]) {
         // A drain is judged as far as it goes: the forecast tells what has nowhere to go.
-        return this.ask("WhatIf", "asasa(sssasb)", [[], [], [[verb, object, target, properties, verb === "node-pause"]]]);
+        return this.ask("WhatIf", "asasa(sssasb)", [[], [], [[verb, object, target, properties, force || verb === "node-pause"]]]);
     }
 
     // Returns when the effect is there, or not in time (an error). The answer is a remark, or empty.
-    command([verb, object, target, properties], waitMs = 60000) {
-        return this.call("Command", "sssasbu", [verb, object, target, properties, false, waitMs]);
+    command([verb, object, target, properties, force = false], waitMs = 60000) {
+        return this.call("Command", "sssasbu", [verb, object, target, properties, force, waitMs]);
     }
 }

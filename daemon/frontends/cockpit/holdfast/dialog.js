@@ -2,8 +2,8 @@
 import { el, show } from "./dom.js";
 
 // The button that acts. While it cannot, it keeps the focus: a disabled one would lose it.
-export function actButton(text, isReady, act) {
-    return el("button", { type: "button", class: "primary", "aria-disabled": String(!isReady), onclick: () => isReady && act() }, text);
+export function actButton(text, isReady, act, kind = "primary") {
+    return el("button", { type: "button", class: kind, "aria-disabled": String(!isReady), onclick: () => isReady && act() }, text);
 }
 
 let number = 0;

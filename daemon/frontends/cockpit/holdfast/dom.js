@@ -13,7 +13,7 @@ function fill(node, attributes, children) {
         else
             node.setAttribute(name, value === true ? "" : value);
     }
-    node.append(...children.flat(Infinity).filter(child => child !== null && child !== undefined && child !== false));
+    node.append(...children.flat(Infinity).filter(child => child !== null && child !== undefined && child !== false && child !== ""));
     return node;
 }
 
@@ -51,8 +51,16 @@ function update(old, fresh) {
             old.data = fresh.data;
         return;
     }
+    const { value, checked } = fresh;
     updateAttributes(old, fresh);
     updateChildren(old, fresh);
+    // A control with a name belongs to a form, which owns its value.
+    if (old.matches(":is(input, select, textarea)[name]")) {
+        if (old.value !== value)
+            old.value = value;
+        if (old.type === "radio")
+            old.checked = checked;
+    }
 }
 
 function updateChildren(old, fresh) {

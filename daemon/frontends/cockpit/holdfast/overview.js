@@ -1,9 +1,11 @@
 // The cluster at a glance: what is wrong first, then nodes, quorum, groups and what happened last.
 import { actionButtons, groupActions, nodeActions } from "./actions.js";
+import { createService } from "./create.js";
 import { el } from "./dom.js";
 import { eventList } from "./events.js";
-import { section, table } from "./table.js";
-import { badge, count } from "./words.js";
+import { nodesText, restrictions } from "./relations.js";
+import { section, sectionWith, table } from "./table.js";
+import { badge, count, groupBadges } from "./words.js";
 import { pathList } from "./quorum.js";
 
 const ROWS = 20;
@@ -25,10 +27,10 @@ function nodes(page) {
         return {
             key: node.name,
             cells: [node.name, badge(node.state_text), String(groups), remarks.filter(Boolean).map(text => el("div", {}, text)),
-                actionButtons(nodeActions(cluster, node, page.tell), node.name)],
+                actionButtons(cluster, nodeActions(cluster, node, page.tell), node.name)],
         };
     });
-    return section("Nodes", table("Nodes", ["Node", "State", "Groups", "Remarks", "Actions"], rows));
+    return section("Nodes", table("Nodes", ["Node", "State", "Groups", "Remarks", cluster.mayChange && "Actions"], rows));
 }
 
 function quorum(status) {
@@ -47,12 +49,13 @@ function matches(group, words) {
 }
 
 function groupRow(page, group) {
-    const where = group.moving_to ? `${group.owner} → ${group.moving_to}` : group.owner;
+    const where = group.moving_to ? `${group.owner} → ${group.moving_to}` : nodesText(page.cluster, group);
+    const notes = group.parallel || group.instance_of ? [] : restrictions(page.cluster, group).map(text => el("small", {}, text));
     return {
         key: group.name,
         cells: [el("a", { href: page.link("groups", group.name) }, group.name),
-            [badge(group.state_text), group.maintenance && badge("maintenance")], where, group.reason,
-            actionButtons(groupActions(page.cluster, group, page.tell), group.name)],
+            groupBadges(group), where, group.reason || notes.length > 0 ? el("div", {}, group.reason, notes) : "",
+            actionButtons(page.cluster, groupActions(page.cluster, group, page.tell), group.name)],
     };
 }
 
@@ -66,9 +69,10 @@ function groups(page) {
         placeholder: "name, node, state or resource",
         oninput: event => page.remember({ filter: event.target.value }),
     }));
-    return section("Groups", groups.length > 5 && find,
+    const create = page.cluster.mayChange && el("button", { type: "button", class: "primary", onclick: () => createService(page) }, "Create a service…");
+    return sectionWith("Groups", create, groups.length > 5 && find,
         el("p", { role: "status", class: "count" }, words.length ? `${found.length} of ${count(groups.length, "group")}` : count(groups.length, "group")),
-        found.length > 0 && table("Groups", ["Group", "State", "Node", "Reason", "Actions"], shown.map(group => groupRow(page, group))),
+        found.length > 0 && table("Groups", ["Group", "State", "Node", "Reason", page.cluster.mayChange && "Actions"], shown.map(group => groupRow(page, group))),
         found.length > shown.length && el("button", { type: "button", onclick: () => page.remember({ all: true }) }, `Show all ${found.length} groups`));
 }
 

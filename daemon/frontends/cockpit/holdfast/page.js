@@ -4,6 +4,7 @@ import { changesView } from "./changes.js";
 import { checkView } from "./check.js";
 import { Cluster } from "./cluster.js";
 import { el, show } from "./dom.js";
+import { editProperties } from "./edit.js";
 import { failoversView, failoverView } from "./failovers.js";
 import { groupView } from "./group.js";
 import { overview } from "./overview.js";
@@ -18,6 +19,7 @@ const PLACES = [
     ["quorum", "Quorum", quorumView],
     ["check", "Check", checkView],
 ];
+const FOR_ADMINISTRATORS = ["changes", "check"];
 const HIDDEN = [["groups", "Group", (page, name) => groupView(page, name)]];
 
 const DELAY_MS = 50;
@@ -35,7 +37,7 @@ class Page {
         this.cluster = new Cluster(() => this.drawSoon());
         this.tell = this.tell.bind(this);
         window.addEventListener("hashchange", () => this.go());
-        new ResizeObserver(() => this.width !== this.drawnWidth && this.draw()).observe(at("view"));
+        new ResizeObserver(() => this.width !== this.drawnWidth && this.drawSoon()).observe(at("view"));
     }
 
     // Cockpit hides the page while another one is shown; then it has none.
@@ -62,10 +64,22 @@ class Page {
         this.answers.clear();
         if (at("news").querySelector(".good"))
             show(at("news"));
+        if (this.arrival)
+            this.tell("good", this.arrival);
+        this.arrival = null;
         at("view").replaceChildren();
         this.draw();
         at("view").focus();
         window.scrollTo(0, 0);
+    }
+
+    // Shows another view, with a message of success.
+    visit(path, text) {
+        this.arrival = text;
+        if (window.location.hash === this.link(...path))
+            this.go();
+        else
+            window.location.hash = this.link(...path);
     }
 
     remember(more) {
@@ -92,6 +106,7 @@ class Page {
     tell(kind, text) {
         const close = el("button", { type: "button", onclick: () => show(at("news")) }, "Close");
         show(at("news"), el("p", { class: `${kind} message` }, text, " ", close));
+        at("news").scrollIntoView({ block: "nearest" });
     }
 
     // Much is told at once when a group moves.
@@ -111,16 +126,19 @@ class Page {
     draw() {
         clearTimeout(this.timer);
         this.timer = null;
-        const { status, trouble } = this.cluster;
+        const { status, trouble, mayChange, readOnlyCause } = this.cluster;
         this.drawnWidth = this.width;
         show(at("head"), el("h1", {}, status ? `Cluster ${status.cluster_name}` : "Holdfast cluster"),
             status && !trouble && badge(status.phase), status?.maintenance && badge("maintenance"),
-            status && el("span", {}, `as ${status.node_name} sees it`));
+            status && el("span", {}, `as ${status.node_name} sees it`),
+            readOnlyCause && el("span", { class: "read-only" }, `Read-only. ${readOnlyCause}`),
+            mayChange && el("button", { type: "button", onclick: () => editProperties(this, { kind: "cluster", name: "" }) }, "Cluster properties…"));
         const here = PLACES.some(([place]) => place === this.path[0]) ? this.path[0] : "";
-        show(at("places"), PLACES.map(([place, name]) =>
+        show(at("places"), PLACES.filter(([place]) => mayChange || !FOR_ADMINISTRATORS.includes(place)).map(([place, name]) =>
             el("a", { href: this.link(place), "aria-current": place === here && "page" }, name)));
         show(at("trouble"), this.doubts());
         document.body.classList.toggle("old", !!trouble);
+        document.querySelectorAll("dialog").forEach(dialog => dialog.redraw());
         if (!status)
             return;
         const [, , view] = [...PLACES, ...HIDDEN].find(([place]) => place === this.path[0]) || PLACES[0];

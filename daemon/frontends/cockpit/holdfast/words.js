@@ -24,21 +24,43 @@ export function count(number, one, many = one + "s") {
     return `${number} ${number === 1 ? one : many}`;
 }
 
-const GOOD = ["Online", "Up", "held", "member", "ok", "up", "yes"];
+// Replaces a secret in the answers of the cluster. This page hides secrets from administrators too.
+export const SECRET_MARK = "(only administrators see it)";
+export const withHiddenSecrets = text => text.replaceAll(SECRET_MARK, "(hidden)");
+
+const GOOD = ["Online", "Up", "held", "observed", "member", "ok", "up", "yes"];
 const BAD = ["Failed", "Down", "lost", "FAILED", "unreachable", "down"];
-const QUIET = ["Offline"];
+const QUIET = ["Offline", "parallel", "instance"];
+
+export function stateClass(text) {
+    return GOOD.includes(text) ? "good" : BAD.includes(text) ? "bad" : QUIET.includes(text) ? "quiet" : "warning";
+}
 
 // The word says it, the colour only repeats it.
 export function badge(text) {
-    const kind = GOOD.includes(text) ? "good" : BAD.includes(text) ? "bad" : QUIET.includes(text) ? "quiet" : "warning";
-    return el("span", { class: `badge ${kind}` }, text || "unknown");
+    return el("span", { class: `badge ${stateClass(text)}` }, text || "unknown");
+}
+
+export function groupBadges(group) {
+    return el("span", { class: "badges" }, badge(group.state_text), group.parallel && badge("parallel"), group.instance_of && badge("instance"),
+        group.maintenance && badge("maintenance"));
+}
+
+export const capitalized = text => text.charAt(0).toUpperCase() + text.slice(1);
+
+export function isRefused(error) {
+    return error.problem === "access-denied" || /\.(Permission|AccessDenied|InteractiveAuthorizationRequired)$/.test(error.name || "");
+}
+
+// Whether the cluster may have made a change although its call has failed.
+export function isUncertain(error) {
+    return !isRefused(error) && (!!error.problem || /\.(NoReply|Timeout|ConnectionLost)$/.test(error.name || ""));
 }
 
 // An error of D-Bus: what happened, and what to do.
 export function errorText(error) {
     const text = error.message || error.problem || String(error);
-    const isRefused = error.problem === "access-denied" || /\.(Permission|AccessDenied|InteractiveAuthorizationRequired)$/.test(error.name || "");
-    if (isRefused)
+    if (isRefused(error))
         return `${text}. Turn on administrative access at the top of Cockpit, then try again.`;
     if (error.problem === "not-found" || /ServiceUnknown$/.test(error.name || ""))
         return `${text}. Is Holdfast installed here? See: systemctl status holdfast-dbus`;

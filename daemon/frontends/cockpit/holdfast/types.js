@@ -1,0 +1,97 @@
+// Types of the data that the modules exchange. docs/reference/api.md and json.md describe the fields.
+
+/**
+ * @typedef {object} Group
+ * @property {string} name
+ * @property {number} state
+ * @property {string} state_text
+ * @property {string} owner
+ * @property {string[]} resources
+ * @property {boolean} parallel
+ * @property {string} instance_of
+ */
+
+/**
+ * @typedef {object} Resource
+ * @property {string} name
+ * @property {string} type
+ * @property {string} group
+ * @property {string} state_text
+ * @property {string[]} dependencies
+ * @property {string[]} possible_owners
+ */
+
+/**
+ * @typedef {object} Status
+ * @property {string} node_name
+ * @property {number} functional_level
+ * @property {{name: string, state: number}[]} nodes
+ * @property {Group[]} groups
+ * @property {Resource[]} resources
+ */
+
+/**
+ * @typedef {object} Cluster
+ * @property {Status} status
+ * @property {unknown} trouble Why the status is outdated, or null.
+ * @property {Map<string, Record<string, {v: any}>>} groupValues The database values of each group.
+ * @property {(method: string, signature: string, args: unknown[]) => Promise<any>} ask
+ * @property {() => Promise<void>} reload
+ */
+
+/**
+ * @typedef {object} Page
+ * @property {Cluster} cluster
+ * @property {(...path: string[]) => string} link
+ * @property {(kind: string, text: string) => void} tell
+ * @property {(path: string[], text: string) => void} visit
+ */
+
+/** @typedef {string | string[]} Value */
+/** @typedef {{values: Record<string, Value>, secrets_version: number}} Settings */
+
+/**
+ * @typedef {object} Property
+ * @property {string} scope
+ * @property {string} type
+ * @property {string} name
+ * @property {string} kind
+ * @property {string} help
+ * @property {string} default
+ * @property {number} min
+ * @property {number} max
+ * @property {string} unit
+ * @property {string} values
+ * @property {boolean} required
+ * @property {boolean} secret
+ * @property {number} level
+ */
+/** @typedef {{types: {name: string, parallel: boolean}[], properties: Property[]}} Schema */
+
+/**
+ * One input of a form. Its value is always text. A list has one item per line.
+ * @typedef {object} Field
+ * @property {string} id Unique within the form.
+ * @property {string} label
+ * @property {"text" | "list" | "choice" | "disk"} kind
+ * @property {string} [help]
+ * @property {string} [initial]
+ * @property {string} [placeholder]
+ * @property {string[][]} [choices] Pairs of value and text.
+ * @property {string[]} [suggestions] Items that one click adds to a list.
+ * @property {boolean} [required]
+ * @property {boolean} [secret]
+ * @property {boolean} [advanced] Whether the field is under "More properties".
+ * @property {(value: string) => string} [check] Returns the problem of a value that is not empty, or "".
+ */
+
+/**
+ * The answer of Configure and CreateFromTemplate.
+ * @typedef {object} Outcome
+ * @property {{action: string, properties: Record<string, Value | null>}[]} changes
+ * @property {string} remark
+ * @property {string[]} warnings
+ * @property {{group: string, from: string, to: string}[]} moves
+ */
+
+export {};
