@@ -129,6 +129,7 @@ def test_edit_while_another_administrator_edits(two, desk, pictures):
     page.fill(FailbackWindowStart="22")
     page.click("Preview")
     page.wait_text("3 → (default)", ".preview")
+    assert "(default) → Allow" in page.text(".preview")
     page.picture(pictures / "edit-preview.png")
 
     n2.cli("group", "set", "web", "Description=theirs", "FailoverThreshold=9")

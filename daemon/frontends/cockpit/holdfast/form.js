@@ -245,6 +245,9 @@ export class Form {
     previewView(plan, preview) {
         const moves = preview.moves.map(move => move.to ? `${move.group} moves to ${move.to}.` : `No node can take ${move.group}.`);
         const warnings = [preview.remark, ...preview.warnings, ...plan.fields().flatMap(field => diskWarnings(this, field))];
+        const fields = plan.fields();
+        const label = (/** @type {string} */ name, /** @type {string} */ text) =>
+            fields.find(field => field.label === name)?.choices?.find(([value]) => value === text)?.[1] ?? text;
         const notes = [...plan.notes?.() ?? [], ...moves];
         return el("div", { "data-key": "preview", class: "preview" },
             el("h3", { tabindex: "-1" }, "Preview"),
@@ -253,7 +256,7 @@ export class Form {
             preview.changes.map(change => [
                 el("h4", {}, capitalized(change.action)),
                 factList(Object.entries(change.properties).filter(([name]) => !NOT_IN_PREVIEW.includes(name)).map(([name, value]) =>
-                    [name, plan.before ? `${plan.before(name)} → ${valueText(value)}` : valueText(value)])),
+                    [name, plan.before ? `${label(name, plan.before(name))} → ${label(name, valueText(value))}` : label(name, valueText(value))])),
             ]));
     }
 

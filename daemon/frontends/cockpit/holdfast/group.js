@@ -10,7 +10,7 @@ import { dependencyPicture } from "./graph.js";
 import { prepareStorage } from "./prepare.js";
 import { nodesText, relationsView, restrictions } from "./relations.js";
 import { factList, section, sectionWith, table } from "./table.js";
-import { badge, capitalized, dateAndTime, groupBadges } from "./words.js";
+import { badge, dateAndTime, groupBadges } from "./words.js";
 
 const EVENTS = 10;
 // The padding and borders of a section, and the width above which two sections share a row.
@@ -24,8 +24,8 @@ function happenings(items) {
 
 function reasonView(why) {
     return [
-        [...new Set(why.because)].map(text => el("p", {}, capitalized(text))),
-        why.reason && el("small", {}, capitalized(why.reason)),
+        [...new Set(why.because)].map(text => el("p", {}, text)),
+        why.reason && el("small", {}, why.reason),
     ];
 }
 
