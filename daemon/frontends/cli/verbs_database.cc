@@ -213,10 +213,13 @@ void add_database_verbs(CLI::App* root, Registry& r) {
   auto* v =
       r.verb(root, "apply", "Apply a configuration file atomically, after showing the changes",
              "  holdfast cluster export >prod.toml\n  holdfast apply prod.toml --dry-run\n  holdfast apply "
-             "prod.toml --confirm 5m      undone unless 'holdfast confirm' follows\nObjects that the file "
+             "prod.toml --confirm 5m      undone unless 'holdfast confirm' follows\n"
+             "  holdfast apply --merge web.toml      add and change, but delete nothing\nWithout --merge, "
+             "objects that the file "
              "omits are deleted, and omitted properties return to their defaults. Nodes are not affected.",
              file, apply_file);
   v->add_option("FILE", file->file, "A TOML or JSON file, or - for standard input")->required();
+  v->add_flag("--merge", file->merge, "Keep the objects and properties that the file omits");
   add_apply_options(v, *file);
 
   r.verb(root, "confirm", "Keep the changes of 'apply --confirm' or 'rollback --confirm'",

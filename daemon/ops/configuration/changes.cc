@@ -1,5 +1,6 @@
 #include "ops/configuration/changes.h"
 #include <nlohmann/json.hpp>
+#include "model/configuration/merge.h"
 #include "ops/session/read.h"
 #include "ops/session/service.h"
 
@@ -42,6 +43,10 @@ Result<api::Apply> plan_changes(client::Client& client, core::Configuration want
   const auto present = core::configuration_of(tree);
   RETURN_IF_ERROR(check_new_objects(present, wanted));
   core::keep_given_disks(tree, &wanted);
+  // The commands carry only the differences, so they cannot undo a concurrent change of anything else.
+  if (options.merge) {
+    HOLDFAST_TRY(wanted, core::merged(present, wanted));
+  }
   api::Apply changes;
   changes.set_stored(options.stored);
   changes.set_confirm_s(options.confirm_s);

@@ -11,6 +11,7 @@ struct ApplyOptions {
   std::string file;  // "-": standard input
   uint32_t confirm_s = 0;
   bool dry_run = false, force = false;
+  bool merge = false;   // keep the objects and properties that the wanted configuration omits
   bool stored = false;  // the wanted configuration comes from a database, not from a person
 };
 
