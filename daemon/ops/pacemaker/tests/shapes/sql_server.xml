@@ -1,0 +1,44 @@
+<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" epoch="4" num_updates="0" admin_epoch="0">
+  <configuration>
+    <crm_config/>
+    <nodes>
+      <node id="1" uname="n1"/>
+      <node id="2" uname="n2"/>
+      <node id="3" uname="n3"/>
+    </nodes>
+    <resources>
+      <group id="sql">
+        <primitive id="files" class="ocf" type="Filesystem" provider="heartbeat">
+          <instance_attributes id="files-instance_attributes">
+            <nvpair id="files-instance_attributes-device" name="device" value="UUID=0b1c9d6e-7f10-4c3a-9d55-1a2b3c4d5e6f"/>
+            <nvpair id="files-instance_attributes-directory" name="directory" value="/var/opt/mssql/data"/>
+            <nvpair id="files-instance_attributes-fstype" name="fstype" value="xfs"/>
+          </instance_attributes>
+          <operations>
+            <op name="monitor" interval="20s" timeout="40s" id="files-monitor-interval-20s"/>
+            <op name="start" interval="0s" timeout="60s" id="files-start-interval-0s"/>
+            <op name="stop" interval="0s" timeout="60s" id="files-stop-interval-0s"/>
+          </operations>
+        </primitive>
+        <primitive id="address" class="ocf" type="IPaddr2" provider="heartbeat">
+          <instance_attributes id="address-instance_attributes">
+            <nvpair id="address-instance_attributes-cidr_netmask" name="cidr_netmask" value="24"/>
+            <nvpair id="address-instance_attributes-ip" name="ip" value="192.0.2.84"/>
+          </instance_attributes>
+          <operations>
+            <op name="monitor" interval="10s" timeout="20s" id="address-monitor-interval-10s"/>
+            <op name="start" interval="0s" timeout="20s" id="address-start-interval-0s"/>
+            <op name="stop" interval="0s" timeout="20s" id="address-stop-interval-0s"/>
+          </operations>
+        </primitive>
+        <primitive id="server" class="ocf" type="fci" provider="mssql">
+          <operations>
+            <op name="monitor" interval="10" timeout="30" id="server-monitor-interval-10"/>
+          </operations>
+        </primitive>
+      </group>
+    </resources>
+    <constraints/>
+  </configuration>
+  <status/>
+</cib>
