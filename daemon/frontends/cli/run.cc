@@ -101,6 +101,7 @@ void declare(CLI::App& app, Registry& registry) {
   add_type_verbs(&app, registry);
   add_alert_verbs(&app, registry);
   add_database_verbs(&app, registry);
+  add_import_verbs(&app, registry);
   add_other_verbs(&app, registry);
 }
 

@@ -58,6 +58,7 @@ void add_group_verbs(CLI::App* root, Registry& registry);
 void add_resource_verbs(CLI::App* root, Registry& registry);
 void add_type_verbs(CLI::App* root, Registry& registry);
 void add_alert_verbs(CLI::App* root, Registry& registry);
+void add_import_verbs(CLI::App* root, Registry& registry);
 void add_database_verbs(CLI::App* root, Registry& registry);  // db, apply, confirm, log, rollback
 void add_other_verbs(CLI::App* root, Registry& registry);     // quorum, disk, events, report, version
 

@@ -1,5 +1,6 @@
 #include "frontends/cli/common/configuration_file.h"
 
+#include <algorithm>
 #include <map>
 #include <nlohmann/json.hpp>
 
@@ -7,6 +8,7 @@
 #include "config/toml_text.h"
 #include "frontends/cli/common/document.h"
 #include "frontends/cli/common/time_zone.h"
+#include "model/configuration/gap.h"
 #include "ops/session/output.h"
 
 namespace holdfast::cli {
@@ -88,6 +90,12 @@ class Reader {
       input.list.push_back(item.text);
       bytes += item.text.size();
     }
+    const auto has_gap = [](const std::string& text) {
+      return text.find(core::gap_mark) != std::string::npos;
+    };
+    if (has_gap(input.text) || std::ranges::any_of(input.list, has_gap))
+      return wrong(from, where, fmt::format("the value is still marked {}", core::gap_mark),
+                   "Replace the mark with the missing value");
     if (bytes > core::TreeLimits::value_bytes_max)
       return wrong(from, where, fmt::format("the value has {} bytes, but the limit is 64 KiB", bytes));
     if (scope == Scope::cluster && from.name == "TimeZone" && from.kind == Kind::text && !input.text.empty())

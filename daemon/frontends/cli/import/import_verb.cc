@@ -1,0 +1,132 @@
+#include "frontends/cli/import/import_verb.h"
+
+#include <filesystem>
+#include <nlohmann/json.hpp>
+#include <ostream>
+
+#include "base/disk_identity.h"
+#include "base/io/file_io.h"
+#include "base/io/user_file.h"
+#include "base/text/saved_text.h"
+#include "base/text/shell_word.h"
+#include "frontends/cli/import/host_storage.h"
+#include "model/configuration/gap.h"
+#include "ops/pacemaker/cib/values.h"
+#include "ops/session/output.h"
+#include "ops/session/read.h"
+
+namespace holdfast::cli {
+namespace {
+
+Result<pacemaker::ImportOptions> with_supplied_disks(const PacemakerOptions& options) {
+  pacemaker::ImportOptions result = options.import;
+  for (const auto& text : options.disks) {
+    const size_t equals = text.find('=');
+    const auto disks =
+        pacemaker::split_words(equals == std::string::npos ? "" : text.substr(equals + 1), ",");
+    const auto is_disk = [](const std::string& name) {
+      return is_disk_identity(name) || name.starts_with("/dev/");
+    };
+    if (disks.empty() || !std::ranges::all_of(disks, is_disk))
+      return fail(ErrorCode::invalid_argument,
+                  "Cannot use --disk: expected ID=DISK, with an identity or a path below /dev", 0,
+                  "Write for example: --disk volumes=/dev/disk/by-id/wwn-0x6001405…");
+    std::ranges::copy(disks, std::back_inserter(result.disks[text.substr(0, equals)]));
+  }
+  return result;
+}
+
+Json import_json(const pacemaker::Import& result, const std::string& written) {
+  Json items = Json::array();
+  for (const auto& item : result.items)
+    items.push_back({{"id", item.id},
+                     {"kind", item.kind},
+                     {"result", std::string(to_string(item.outcome))},
+                     {"lossy", item.lossy},
+                     {"accepted", item.accepted},
+                     {"reasons", item.reasons}});
+  return {{"done", !written.empty()},        {"file", to_utf8(written)},
+          {"groups", result.groups},         {"items", items},
+          {"unaccepted", result.unaccepted}, {"gaps", result.gaps},
+          {"warnings", result.warnings}};
+}
+
+void print_import(std::ostream& out, const pacemaker::Import& result, const std::string& written) {
+  std::map<pacemaker::Outcome, size_t> counts;
+  for (const auto& item : result.items) {
+    ++counts[item.outcome];
+    const char* loss = item.accepted ? " (loss accepted)" : " (LOSSY)";
+    out << fmt::format("{:<8} {} {}{}\n", to_string(item.outcome), item.kind, in_one_line(item.id),
+                       item.lossy ? loss : "");
+    for (const auto& reason : item.reasons) out << "           " << in_one_line(reason) << "\n";
+  }
+  std::string summary;
+  for (const auto& [outcome, count] : counts)
+    append_item(summary, ", ", fmt::format("{} {}", count, to_string(outcome)));
+  out << (summary.empty() ? "The CIB has no resources.\n" : "\nResult: " + summary + ".\n");
+  for (const auto& warning : result.warnings) out << "Warning: " << in_one_line(warning) << "\n";
+  if (!result.gaps.empty())
+    out << fmt::format(
+        "These values are marked {}, and apply refuses the file until you replace them: {}\n"
+        "To find the disks, import on the node that runs the group, or add: --disk ID=DISK\n",
+        core::gap_mark, join(result.gaps));
+  if (!written.empty())
+    out << in_one_line(fmt::format("Wrote {0}. Check it with: holdfast apply --merge --dry-run {0}",
+                                   shell_word(written)))
+        << "\n";
+}
+
+Status write_import(const PacemakerOptions& options, const std::string& text) {
+  constexpr mode_t only_owner = 0600;
+  std::error_code ignored;
+  const auto present = std::filesystem::symlink_status(options.output, ignored);
+  if (!std::filesystem::exists(present)) return write_new_file(options.output, text, only_owner);
+  if (!std::filesystem::is_regular_file(present) ||
+      std::filesystem::equivalent(options.output, options.file, ignored))
+    return fail(ErrorCode::invalid_argument,
+                fmt::format("Cannot write {}: the path is the input, or not a regular file", options.output),
+                0, "Choose another file with --output");
+  if (options.force) return replace_file(options.output, text, only_owner);
+  return fail(ErrorCode::already_exists, fmt::format("Cannot write {}: the file exists", options.output), 0,
+              "Choose another file with --output, or replace the file with --force");
+}
+
+Status check_losses(const pacemaker::Import& result, const std::string& file) {
+  if (result.unaccepted.empty()) return {};
+  return fail(ErrorCode::unsupported,
+              fmt::format("Cannot import {}: the translation of {} of its items is lossy", file,
+                          result.unaccepted.size()),
+              0,
+              "Read the items marked LOSSY. To accept their losses, add: --accept " +
+                  shell_word(join(result.unaccepted, ",")));
+}
+
+}  // namespace
+
+int import_pacemaker(Context& context, const PacemakerOptions& options) {
+  const auto wanted = with_supplied_disks(options);
+  if (!wanted) return report(context, wanted.error(), exit_usage);
+  if (options.output == "-")
+    return report(
+        context,
+        {ErrorCode::invalid_argument, 0, "Cannot write to standard output: the file may contain passwords",
+         "Name a file with --output"},
+        exit_usage);
+  const auto xml = read_input(context, options.file, document_bytes_max);
+  if (!xml) return report(context, xml.error());
+  const std::string source = options.file == "-" ? "standard input" : options.file;
+  HostStorage storage(context.environment);
+  const auto result = pacemaker::import_cib(*xml, source, *wanted, storage);
+  if (!result) return report(context, result.error());
+
+  Status status = check_losses(*result, source);
+  if (status && !options.dry_run) status = write_import(options, result->file);
+  const std::string written = status && !options.dry_run ? options.output : "";
+  if (context.json)
+    print_json(context.out, import_json(*result, written));
+  else
+    print_import(context.out, *result, written);
+  return status ? exit_ok : report(context, status.error());
+}
+
+}  // namespace holdfast::cli
