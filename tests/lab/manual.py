@@ -10,9 +10,11 @@ POLLED = ("holdfast node list", "holdfast group list", "holdfast cluster check",
 UNITS = {"postgresql": "postgresql", "mariadb-server": "mariadb", "nginx": "nginx", "multipath-tools": "multipathd", "nfs-kernel-server": "nfs-server"}
 
 
-def steps(page):
-    """Yields the prompt, the command and the expected lines of each step."""
+def steps(page, section=""):
+    """Yields the prompt, the command and the expected lines of each step of the page, or of one section."""
     text = (config.REPOSITORY / "docs/guides" / page).read_text().replace("\\\n", "")
+    if section:
+        text = text.partition(f"\n## {section}\n")[2].partition("\n## ")[0]
     text = text.replace("192.0.2.", "10.77.1.").replace("198.51.100.", "10.77.2.").replace("headers-amd64", "headers-cloud-amd64")
     text = re.sub(r"\b15\b", str(config.POSTGRESQL), text)
     for block in re.findall(r"```console\n(.*?)```", text, re.DOTALL):
@@ -31,9 +33,9 @@ class Reader:
         self.lab = lab
         self.token = ""
 
-    def follow(self, page):
+    def follow(self, page, section=""):
         n1, n2 = self.lab.nodes
-        found = list(steps(page))
+        found = list(steps(page, section))
         assert found, f"{page} has no commands"
         for prompt, command, expected in found:
             nodes = {"n1": [n1], "n2": [n2], "both": [n1, n2]}[prompt]
