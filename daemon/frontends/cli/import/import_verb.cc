@@ -63,7 +63,7 @@ void print_import(std::ostream& out, const pacemaker::Import& result, const std:
   std::string summary;
   for (const auto& [outcome, count] : counts)
     append_item(summary, ", ", fmt::format("{} {}", count, to_string(outcome)));
-  out << (summary.empty() ? "The CIB has no resources.\n" : "\nResult: " + summary + ".\n");
+  out << (summary.empty() ? "There is nothing to import.\n" : "\nResult: " + summary + ".\n");
   for (const auto& warning : result.warnings) out << "Warning: " << in_one_line(warning) << "\n";
   if (!result.gaps.empty())
     out << fmt::format(
