@@ -38,7 +38,7 @@ bool is_entirely_on(const std::string& name, const std::string& identity) {
   if (!attribute(entry / "partition").empty())
     return is_entirely_on(entry.parent_path().filename(), identity);
   const auto lower = entries_of(entry / "slaves");
-  if (lower.empty()) return name.starts_with("sd") && same_disk(identity_of("/sys", name), identity);
+  if (lower.empty()) return is_whole_disk("/sys", name) && same_disk(identity_of("/sys", name), identity);
   return std::ranges::all_of(lower,
                              [&](const auto& device) { return is_entirely_on(device.filename(), identity); });
 }

@@ -13,6 +13,7 @@
 #include "base/io/read_file.h"
 #include "base/process/process.h"
 #include "iscsi/block/disk_name.h"
+#include "iscsi/block/nvme_controllers.h"
 #include "kmod/user/gate.h"
 
 namespace holdfast::disk {
@@ -21,6 +22,7 @@ namespace {
 namespace files = std::filesystem;
 
 bool works(const std::string& sys, const std::string& name) {
+  if (is_nvme(name)) return std::ranges::any_of(nvme_controllers(name, sys), &NvmeController::works);
   return attribute(sys + "/block/" + name + "/device/state") == "running";
 }
 
@@ -89,7 +91,7 @@ Result<Device> find_paths(const std::string& identity, const std::string& sys) {
   for (const auto& entry : files::directory_iterator(sys + "/block", ignored)) {
     std::string name = entry.path().filename();
     const std::string own = identity_of(sys, name);
-    if (!name.starts_with("sd") || own.empty() || !same_disk(own, identity)) continue;
+    if (!is_whole_disk(sys, name) || own.empty() || !same_disk(own, identity)) continue;
     out.identity = own;
     for (const auto& holder : files::directory_iterator(entry.path() / "holders", ignored))
       if (const std::string map = holder.path().filename();
@@ -104,7 +106,18 @@ Result<Device> find_paths(const std::string& identity, const std::string& sys) {
   if (out.paths.empty())
     return fail(ErrorCode::not_found,
                 fmt::format("no disk with identity {} is attached to this node", identity), 0,
-                "List the attached disks with: grep . /sys/block/*/device/wwid");
+                "List the attached disks with: grep -s . /sys/block/*/device/wwid /sys/block/*/wwid");
+  return out;
+}
+
+PathCount count_paths(const Device& device, const std::string& sys) {
+  if (!device.kernel() || !is_nvme(device.paths.front())) return {device.paths.size(), device.working};
+  PathCount out;
+  for (const auto& path : device.paths)
+    for (const auto& controller : nvme_controllers(path, sys)) {
+      ++out.all;
+      out.working += controller.works ? 1 : 0;
+    }
   return out;
 }
 
@@ -112,7 +125,7 @@ std::set<std::string> usable_disks(const std::string& sys) {
   std::set<std::string> out;
   for (const auto& entry : entries_of(sys + "/block")) {
     const std::string name = entry.filename();
-    const std::string identity = name.starts_with("sd") ? identity_of(sys, name) : "";
+    const std::string identity = is_whole_disk(sys, name) ? identity_of(sys, name) : "";
     if (identity.empty() || !works(sys, name)) continue;
     out.insert(identity);
   }

@@ -1,4 +1,4 @@
-// The disk with an identity (VPD page 0x83) as this node has it now: /dev/sdX is only where it is today.
+// The SCSI or NVMe disk with an identity, as this node has it now: /dev/sdX is only where it is today.
 #pragma once
 
 #include <set>
@@ -11,8 +11,9 @@
 namespace holdfast::disk {
 
 struct Device {
-  std::string identity;  // "naa.…", "eui.…", "t10.…"; of an iSCSI URL the URL without its login
+  std::string identity;  // "naa.…", "eui.…", "t10.…", "uuid.…"; of an iSCSI URL the URL without its login
   // "/dev/sdX", one for each path to the disk, those that work first; or an iscsi:// URL for each portal.
+  // With native multipath, one "/dev/nvmeXnY" stands for all paths.
   std::vector<std::string> paths;
   size_t working = 0;     // how many of them work
   std::string multipath;  // "/dev/dm-2", which dm-multipath made of them; may be empty
@@ -26,6 +27,12 @@ struct Device {
 Result<Device> find_device(const std::string& identity, const std::string& sys = "/sys");
 // Like find_device(), but accepts volumes on the disk. Use it for a disk that is online on this node.
 Result<Device> find_paths(const std::string& identity, const std::string& sys = "/sys");
+
+// Also counts the paths that NVMe's native multipath hides.
+struct PathCount {
+  size_t all = 0, working = 0;
+};
+PathCount count_paths(const Device& device, const std::string& sys = "/sys");
 
 // Identities of the disks that this node can use now. One whose every path is gone or blocked is not among
 // them.

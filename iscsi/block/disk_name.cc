@@ -8,6 +8,7 @@
 
 #include "base/disk_identity.h"
 #include "base/io/read_file.h"
+#include "iscsi/block/nvme_controllers.h"
 #include "kmod/user/gate.h"
 
 namespace holdfast::disk {
@@ -18,6 +19,9 @@ namespace files = std::filesystem;
 // "wwn-0x6001…", "scsi-36001…", "36001…": udev and multipath spell identities so. Empty: it is none.
 std::string spelled_otherwise(const std::string& text) {
   std::string digits = to_lower_ascii(text);
+  for (const std::string_view prefix : {"nvme-", "dm-uuid-mpath-", "mpath-"})
+    if (digits.starts_with(prefix) && is_disk_identity(digits.substr(prefix.size())))
+      return digits.substr(prefix.size());
   if (digits.starts_with("wwn-0x")) digits.replace(0, 6, "3");
   for (const char* prefix : {"scsi-", "dm-uuid-mpath-", "mpath-"})
     if (digits.starts_with(prefix)) digits.erase(0, std::string(prefix).size());
@@ -60,7 +64,7 @@ std::string kernel_name(const std::string& text, const std::string& sys, const s
 }
 
 tl::unexpected<Error> no_disk(std::string why) {
-  return fail(ErrorCode::unsupported, std::move(why), 0, "Specify a whole SCSI disk");
+  return fail(ErrorCode::unsupported, std::move(why), 0, "Specify a whole SCSI or NVMe disk");
 }
 
 Result<std::string> identity_behind(const std::string& name, const std::string& text,
@@ -82,14 +86,13 @@ Result<std::string> identity_behind(const std::string& name, const std::string& 
       return identity_behind(path.path().filename(), text, sys);
     if (auto identity = spelled_otherwise(uuid); !identity.empty()) return identity;
   }
-  if (name.starts_with("nvme"))
-    return fail(ErrorCode::unsupported,
-                fmt::format("'{}' is an NVMe disk, which Holdfast does not support", text), 0,
-                "Use a SCSI disk over iSCSI, SAS or Fibre Channel");
   if (name.starts_with("vd"))
     return fail(ErrorCode::unsupported, fmt::format("'{}' is a virtio disk, which has no reservations", text),
                 0, "Attach the disk to the virtual machine with virtio-scsi, as device 'lun'");
-  if (!name.starts_with("sd")) return no_disk(fmt::format("'{}' is not a SCSI disk", text));
+  for (const auto& controller : nvme_controllers(name, sys))
+    if (controller.fabric == "pcie")
+      return fail(fmt::format("'{}' cannot be shared", text), check_nvme_host({controller}).error());
+  if (!is_whole_disk(sys, name)) return no_disk(fmt::format("'{}' is not a SCSI or NVMe disk", text));
   if (auto identity = identity_of(sys, name); !identity.empty()) return identity;
   return no_disk(fmt::format("'{}' reports no identity in VPD page 0x83", text));
 }
@@ -106,6 +109,13 @@ std::string attribute(const std::string& path) {
 
 std::string block_folder(const std::string& node) {
   return "/sys/block/" + files::path(node).filename().string();
+}
+
+bool is_whole_disk(const std::string& sys, const std::string& name) {
+  if (!is_nvme(name)) return name.starts_with("sd");
+  // Native multipath hides the paths. A disk of this kind stays while it has no controller.
+  return attribute(sys + "/block/" + name + "/hidden") == "0" &&
+         !std::ranges::count(nvme_controllers(name, sys), "pcie", &NvmeController::fabric);
 }
 
 std::string identity_of(const std::string& sys, const std::string& name) {
@@ -131,6 +141,9 @@ Result<std::string> identify(const std::string& text, const std::string& sys, co
 std::string name_for_every_boot(const std::string& text) {
   constexpr std::string_view network_address = "naa.";
   const auto identity = identify(text);
+  if (identity)
+    for (const auto& name : names_in("/sys/block"))
+      if (is_nvme(name) && identity_of("/sys", name) == *identity) return "/dev/disk/by-id/nvme-" + *identity;
   if (!identity || !identity->starts_with(network_address)) return text;
   return "/dev/disk/by-id/wwn-0x" + identity->substr(network_address.size());
 }

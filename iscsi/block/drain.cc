@@ -12,6 +12,7 @@
 #include "base/process/process.h"
 #include "base/time/clock.h"
 #include "iscsi/block/disk_name.h"
+#include "iscsi/block/nvme_controllers.h"
 #include "kmod/user/gate.h"
 #include "kmod/user/maps.h"
 
@@ -93,7 +94,10 @@ Status check_drained(const Device& device, Duration limit) {
   RETURN_IF_ERROR(check_no_writer(stack));
   // The page cache of each device bypasses the caches below it, so the order does not matter.
   for (const auto& name : stack) RETURN_IF_ERROR(check_unused_and_sync(name, limit));
-  for (const auto& path : device.paths) {
+  std::vector<std::string> paths = device.paths;
+  for (const auto& path : device.paths)
+    for (const auto& controller : nvme_controllers(path)) paths.push_back(controller.disk);
+  for (const auto& path : paths) {
     uint64_t reads = 0, writes = 0;
     std::istringstream(attribute(block_folder(path) + "/inflight")) >> reads >> writes;
     if (writes != 0) return fail(ErrorCode::busy, fmt::format("{} has {} writes in flight", path, writes));

@@ -12,6 +12,7 @@
 #include "base/process/process.h"
 #include "iscsi/block/disk_name.h"
 #include "iscsi/block/disk_size.h"
+#include "iscsi/block/nvme_controllers.h"
 #include "kmod/user/gate.h"
 #include "kmod/user/maps.h"
 
@@ -125,7 +126,7 @@ Result<Partitions> open_partitions(const std::string& device, const std::string&
   bool all_known = true;
   for (const auto& [number, extent] : table) {
     if (name.empty()) {
-      out[number] = device + std::to_string(number);
+      out[number] = fmt::format("{}{}{}", device, is_nvme(device) ? "p" : "", number);
       all_known &= bytes_of(out[number]) == bytes_of(extent);
       continue;
     }

@@ -6,6 +6,7 @@
 #include "base/io/read_file.h"
 #include "base/strings.h"
 #include "iscsi/block/disk_name.h"
+#include "iscsi/block/nvme_controllers.h"
 
 namespace holdfast::disk {
 namespace {
@@ -37,6 +38,10 @@ void add_target_designators(const std::string& page, std::set<std::string>* name
 }
 
 void add_names_of_path(const std::string& sys, const std::string& path, std::set<std::string>* names) {
+  for (const auto& controller : nvme_controllers(path, sys)) {
+    add_name("NVMe subsystem", controller.subsystem, names);
+    add_name("NVMe address", controller.address, names);
+  }
   std::error_code ignored;
   const auto device = std::filesystem::canonical(sys + "/block/" + base_name(path) + "/device", ignored);
   for (const std::string part : device) {

@@ -42,7 +42,7 @@ class PathTest {
     if (!step("open", open_if_closed(lun_, limit_)) || !step("nobody is registered", is_unused()))
       return false;
     const bool passed = run_type(ReservationType::write_exclusive) &&
-                        run_type(ReservationType::write_exclusive_registrants_only) &&
+                        (can_.is_nvme() || run_type(can_.data_disk_type())) &&
                         step("register", lun_.register_key({}, first_, limit_)) &&
                         step("clear", lun_.clear(first_, limit_)) && step("no key is left", is_unused());
     if (const Status cleaned = passed ? Status{} : clean_up(); !cleaned) step("clean up", cleaned);

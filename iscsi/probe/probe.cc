@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <set>
 
+#include "iscsi/nvme/takeover_check.h"
+#include "iscsi/nvme/tcp_paths.h"
 #include "iscsi/scsi/deadline.h"
 
 namespace holdfast::scsi {
@@ -29,7 +31,12 @@ void judge_common(const ProbeReport& report, ReservationType type, Verdict& out)
   for (const std::string& path : report.unshared_paths)
     out.reasons.push_back(
         fmt::format("path {} does not share reservations with path {}", path, report.paths.front()));
-  if (report.lacks_reset)
+  if (!c.nvme.advice.empty()) out.warnings.push_back(c.nvme.advice);
+  if (c.is_nvme() && !c.aptpl_capable)
+    out.warnings.emplace_back(
+        "the target loses its reservations when it restarts. You must then run: holdfast disk reserve "
+        "DEVICE");
+  else if (report.lacks_reset)
     out.warnings.emplace_back(
         "the storage has no LUN reset. If it loses its reservations, you must run: holdfast disk reserve "
         "DEVICE");
@@ -45,6 +52,9 @@ Verdict validate_quorum(const ProbeReport& report) {
     else
       out.reasons.push_back(fmt::format("the LUN contains other data: {}", content.text()));
   }
+  if (report.capabilities.is_nvme() && nvme::tcp_paths(report.paths).empty())
+    out.warnings.emplace_back(
+        "without plain TCP, a quorum owner that has lost its connection needs another node to take over");
   if (!report.capabilities.preempt_and_abort)
     out.warnings.push_back("without PREEMPT AND ABORT every takeover resets the LUN for all its users");
   out.suitable = out.reasons.empty();
@@ -53,7 +63,7 @@ Verdict validate_quorum(const ProbeReport& report) {
 
 Verdict judge_data_disk(const ProbeReport& report) {
   Verdict out;
-  judge_common(report, ReservationType::write_exclusive_registrants_only, out);
+  judge_common(report, report.capabilities.data_disk_type(), out);
   if (!report.capabilities.preempt_and_abort)
     out.reasons.push_back(
         "the target has no PREEMPT AND ABORT, so writes in flight from a fenced node could still reach the "
@@ -89,6 +99,16 @@ void compare_paths(const std::vector<ProbePath>& paths, Duration limit, ProbeRep
   }
 }
 
+void check_nvme_takeover(const ProbeOptions& options, ProbeReport& report) {
+  constexpr const char* name = "a takeover ends the writes in flight";
+  const auto paths = nvme::tcp_paths(report.paths);
+  if (paths.empty())
+    return report.not_tested.push_back(fmt::format("whether {}. That needs plain TCP", name));
+  const Status checked = nvme::check_takeover(paths, probe_tag, options.deadline);
+  report.exercise.push_back(
+      {name, checked.has_value(), checked ? "" : checked.error().text(), report.paths.front()});
+}
+
 void run_exercise(const std::vector<ProbePath>& paths, const ProbeOptions& options, ProbeReport& report) {
   const bool registered = !report.registered.keys.empty() || report.reservation.held();
   if (options.exercise && registered)
@@ -98,6 +118,7 @@ void run_exercise(const std::vector<ProbePath>& paths, const ProbeOptions& optio
     CommandTest test = test_commands(paths, report.capabilities, probe_tag, options.deadline);
     report.exercise = std::move(test.steps);
     report.lacks_reset = test.lacks_reset;
+    if (report.capabilities.is_nvme() && report.exercise.back().passed) check_nvme_takeover(options, report);
   } else {
     const char* remedy = registered || !report.contents.empty()
                              ? "Run --exercise on an unused LUN of the same array"

@@ -47,6 +47,7 @@ std::string to_text(const ProbeReport& report) {
   out += "device: " + c.vendor + " " + c.product + " " + c.revision +
          (c.serial.empty() ? "" : ", serial " + c.serial) + "\n";
   for (const std::string& identity : c.identities) out += "identity: " + identity + "\n";
+  if (c.is_nvme()) out += fmt::format("fabric: {}, as host {}\n", c.nvme.fabric, c.nvme.host_id);
   out += fmt::format("size: {}, blocks of {} bytes\n", size_text(report.size_bytes), c.block_size);
   out += std::string("durable writes: ") +
          (c.dpofua        ? "force unit access"
@@ -63,7 +64,8 @@ std::string to_text(const ProbeReport& report) {
     out += "  generation: " + std::to_string(report.registered.generation) + "\n";
     for (ReservationKey key : report.registered.keys) out += "  registered: " + to_string(key) + "\n";
     for (const FullStatusEntry& e : report.full_status)
-      out += "  nexus: " + to_string(e.key) + " " + e.transport_id + (e.holder ? " (holder)" : "") + "\n";
+      out += (c.is_nvme() ? "  host: " : "  nexus: ") + to_string(e.key) + " " + e.transport_id +
+             (e.holder ? " (holder)" : "") + "\n";
     if (report.reservation.held())
       out += "  reserved: " + to_string(report.reservation.key) + ", " +
              std::string(to_string(report.reservation.type)) + "\n";
@@ -106,6 +108,7 @@ std::string to_json(const ProbeReport& report) {
               {"generation", report.registered.generation},
               {"quorum", to_object(report.quorum)},
               {"data_disk", to_object(report.data_disk)}};
+  out["nvme"] = c.is_nvme() ? json{{"fabric", c.nvme.fabric}, {"host_id", c.nvme.host_id}} : json(nullptr);
   out["types"] = json::array();
   for (int type = 1; type <= 8; ++type)
     if ((c.types_mask >> type) & 1) out["types"].push_back(type);

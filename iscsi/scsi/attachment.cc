@@ -144,6 +144,7 @@ Result<std::vector<Attachment>> Attachment::parse_all(std::string_view text) {
 std::string Attachment::text() const {
   if (kind == Kind::block_device) return device;
   if (kind == Kind::none) return "(none)";
+  if (kind == Kind::nvme_tcp) return fmt::format("nvme-tcp://{}/{}/{}", portal(), target, nvme.namespace_id);
   return std::string(iscsi_scheme) + portal() + "/" + target + "/" + std::to_string(lun);
 }
 

@@ -76,10 +76,4 @@ bool Capabilities::is_linux_target() const {
          has(own_identity) || has("t10.LIO-ORG") || answers_like_it;
 }
 
-std::unique_ptr<Lun> make_lun(const Attachment& attachment) {
-  bool block_device = attachment.kind == Attachment::Kind::block_device;
-  return std::make_unique<ScsiLun>(
-      attachment, block_device ? make_sg_transport(attachment) : make_iscsi_transport(attachment));
-}
-
 }  // namespace holdfast::scsi

@@ -7,6 +7,7 @@ Result<bool> join_own(Lun& lun, uint16_t tag, NodeId node, Duration limit) {
   HOLDFAST_TRY(const auto before, lun.read_reservation(limit));
   const ReservationKey own = before.key;
   if (!before.held() || own.tag() != tag || own.node() != node) return false;
+  if (before.type == ReservationType::write_exclusive) return true;  // NVMe: all paths of a host are one
   RETURN_IF_ERROR(lun.register_ignore(own, limit));
   HOLDFAST_TRY(const auto after, lun.read_reservation(limit));
   if (after.key == own) return true;

@@ -1,5 +1,5 @@
 // Lun: one nexus to one logical unit, as the quorum and the disks use it: persistent reservations, LUN reset,
-// block I/O.
+// block I/O. The backends are ScsiLun and nvme::NvmeLun. On NVMe a host takes the place of a nexus.
 //
 // It reports what happened and decides nothing: it never reconnects and never replays. It repeats a command
 // only if the command changes nothing, or if the target reported that it was not executed. Rules and
@@ -51,7 +51,7 @@ struct FullStatusEntry {
   bool holder = false;
   ReservationType type = ReservationType::none;
   uint16_t relative_port = 0;
-  std::string transport_id;  // iSCSI: "iqn…,i,0x<isid>"; others: "protocol N: <hex>"
+  std::string transport_id;  // iSCSI: "iqn…,i,0x<isid>"; NVMe: the host id; others: "protocol N: <hex>"
 };
 
 struct Capabilities {
@@ -73,6 +73,17 @@ struct Capabilities {
   bool compare_and_write = false;
   bool specifies_initiators = false;  // a registration may name other initiator ports (SPEC_I_PT)
   uint16_t types_mask = 0;            // bit n = type code n is supported; 0: the target does not say
+  struct Nvme {
+    std::string host_id;           // to which the registration of this session belongs; empty on SCSI
+    bool has_own_host_id = false;  // no other session, earlier or later, has this host id
+    std::string fabric;            // "tcp", "fc" or "rdma"
+    std::string advice;            // about a setting of the connection; may be empty
+  } nvme;
+  bool is_nvme() const { return !nvme.host_id.empty(); }
+  // A SCSI disk is written through several nexuses. An NVMe host is the holder on all its paths.
+  ReservationType data_disk_type() const {
+    return is_nvme() ? ReservationType::write_exclusive : ReservationType::write_exclusive_registrants_only;
+  }
   // Whether a victim is taken from the LUN by PREEMPT AND ABORT; else by PREEMPT and LOGICAL UNIT RESET.
   // Linux' own target (LIO) has the command, but one that meets a write may hang it, for all initiators and
   // until it is booted: docs/internals/decisions/0005.
@@ -87,9 +98,9 @@ struct Capabilities {
 
 // Where a LUN is and who we are.
 struct Attachment {
-  enum class Kind : uint8_t { none, iscsi, block_device };
+  enum class Kind : uint8_t { none, iscsi, block_device, nvme_tcp };
 
-  // Reads "iscsi://[LOGIN@]HOST:PORT/IQN/LUN" or "/dev/…" (a whole SCSI disk). The host is numeric, because a
+  // Reads "iscsi://[LOGIN@]HOST:PORT/IQN/LUN" or "/dev/…" (a whole disk). The host is numeric, because a
   // name lookup would block. LOGIN is "USER%PASSWORD", or
   // "user=…,password=…[,target_user=…,target_password=…]" with percent-encoded values. Errors:
   // invalid_argument, which never quotes the text.
@@ -117,6 +128,14 @@ struct Attachment {
   // refuses the registration when its /var/target/pr is missing, and amnesia is judged by the superblock
   // anyway.
   bool persist_through_power_loss = false;
+
+  // NVMe/TCP only, besides `host`, `port` and `target`. These attachments come from nvme::tcp_paths().
+  struct Nvme {
+    uint32_t namespace_id = 0;
+    std::string identity, host_nqn;
+    std::string host_id;                    // empty: a new host id for each session
+    std::string source_address, interface;  // may be empty
+  } nvme;
 
   // iSCSI: "192.0.2.1:3260", "[fd00::1]:3260".
   std::string portal() const;

@@ -127,7 +127,8 @@ inline void put(FrameWriter& out, const Capabilities& c) {
        {c.dpofua, c.write_cache, c.persistent_reservations, c.preempt_and_abort, c.read_full_status,
         c.aptpl_capable, c.aptpl_active, c.all_target_ports, c.compare_and_write, c.specifies_initiators})
     out.number(flag ? 1 : 0);
-  out.number(c.types_mask);
+  out.number(c.types_mask).number(c.write_protected ? 1 : 0).number(c.nvme.has_own_host_id ? 1 : 0);
+  out.text(c.nvme.host_id).text(c.nvme.fabric).text(c.nvme.advice);
 }
 inline Capabilities get_capabilities(FrameReader& in) {
   Capabilities c;
@@ -140,6 +141,8 @@ inline Capabilities get_capabilities(FrameReader& in) {
                      &c.compare_and_write, &c.specifies_initiators})
     *flag = in.number() != 0;
   c.types_mask = static_cast<uint16_t>(in.number());
+  for (bool* flag : {&c.write_protected, &c.nvme.has_own_host_id}) *flag = in.number() != 0;
+  for (std::string* field : {&c.nvme.host_id, &c.nvme.fabric, &c.nvme.advice}) *field = in.text();
   return c;
 }
 

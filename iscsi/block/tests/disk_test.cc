@@ -179,7 +179,7 @@ TEST_F(Names, WhatIsNoWholeDiskIsRefused) {
            {dev_ + "/dm-3", "the volume shop-data, not a disk"},
            {"dm-4", "a partition, not a disk"},
            {dev_ + "/null", "is not a disk"},
-           {"nvme0n1", "is an NVMe disk"},
+           {"nvme0n1", "is not a SCSI or NVMe disk"},
            {"/mnt/sdb", "is no path below"},
            {dev_ + "/../../sdb", "is no path below"}})
     EXPECT_NE(called(name).find(why), std::string::npos) << called(name);

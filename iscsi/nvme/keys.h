@@ -1,0 +1,31 @@
+// The key that holds an NVMe data disk also records which writes may be in flight. The record survives the
+// failure of any node. See docs/internals/protocols/nvme.md.
+#pragma once
+
+#include "base/ids.h"
+
+namespace holdfast::nvme {
+
+enum class Writes : uint8_t {
+  of_holder,  // The ordinary key of an owner.
+  none,       // The owner has stopped, and all its writes have completed.
+  unknown,    // A takeover has begun, and has not yet proved that the earlier writes have ended.
+};
+
+// The state is added to the node id, in multiples of nodes_max.
+constexpr Writes writes_in_flight(ReservationKey key) {
+  const uint64_t node = key.node().value;
+  return node == 0 || node > 3 * nodes_max ? Writes::of_holder : static_cast<Writes>((node - 1) / nodes_max);
+}
+
+constexpr ReservationKey with_writes(ReservationKey key, Writes writes) {
+  return {key.value - static_cast<uint64_t>(writes_in_flight(key)) * nodes_max +
+          static_cast<uint64_t>(writes) * nodes_max};
+}
+
+// Returns the key without the record.
+constexpr ReservationKey owner_key(ReservationKey key) {
+  return with_writes(key, Writes::of_holder);
+}
+
+}  // namespace holdfast::nvme

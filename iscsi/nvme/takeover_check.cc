@@ -1,0 +1,127 @@
+#include "iscsi/nvme/takeover_check.h"
+
+#include <future>
+
+#include "iscsi/block/signatures.h"
+#include "iscsi/nvme/nvme_lun.h"
+#include "iscsi/nvme/tcp_paths.h"
+#include "iscsi/scsi/clear_all.h"
+
+namespace holdfast::nvme {
+namespace {
+
+using scsi::Lun;
+
+constexpr auto exclusive = scsi::ReservationType::write_exclusive;
+constexpr size_t checked_block_bytes = 4096;
+constexpr uint64_t checked_block_at = scsi::examined_head_bytes - checked_block_bytes;
+// How long the victim withholds the data of its write. A target that does not wait answers much sooner.
+constexpr auto withheld_for = std::chrono::milliseconds(700);
+
+tl::unexpected<Error> misbehaves(std::string_view how) {
+  return fail(ErrorCode::unsupported, fmt::format("the NVMe target cannot fence a node: {}", how), 0,
+              "Update the software of the target, or use other storage");
+}
+
+bool is_conflict(const Status& result) {
+  return !result && result.error().code == ErrorCode::conflict;
+}
+
+class TakeoverCheck {
+ public:
+  TakeoverCheck(uint16_t tag, Duration limit) : tag_(tag), limit_(limit) {}
+
+  Status run(const std::vector<scsi::Attachment>& paths) {
+    HOLDFAST_TRY(second_, connect_as(paths, "", limit_));
+    HOLDFAST_TRY(third_, connect_as(paths, "", limit_));
+    RETURN_IF_ERROR(connect_victim(paths));
+    HOLDFAST_TRY(const auto before, victim_->read_reservation(limit_));
+    const Status checked = take_and_change_key(before).and_then([&] { return preempt_during_write(); });
+    if (before.held()) return checked;
+    const Status cleared = connect_as(paths, "", limit_).and_then([&](const auto& lun) {
+      return scsi::clear_all(*lun, limit_);
+    });
+    return checked ? cleared : checked;
+  }
+
+ private:
+  ReservationKey key(uint64_t number) const { return ReservationKey::make(tag_, 0, NodeId{0xf0 + number}); }
+  Status rewrite(Lun& lun) { return lun.write(checked_block_at, block_.data(), block_.size(), limit_); }
+
+  Status connect_victim(const std::vector<scsi::Attachment>& paths) {
+    const auto withhold = [this] {
+      std::call_once(asked_once_, [this] { asked_for_data_.set_value(); });
+      may_send_data_.wait();
+    };
+    Status opened;
+    for (const auto& path : paths) {
+      victim_ = std::make_unique<NvmeLun>(path, make_tcp_transport(path, withhold));
+      if ((opened = victim_->open(limit_))) break;
+    }
+    return opened;
+  }
+
+  Status take_and_change_key(const scsi::Reservation& before) {
+    RETURN_IF_ERROR(victim_->register_key({}, key(0), limit_));
+    RETURN_IF_ERROR(before.held() ? victim_->preempt(key(0), before.key, exclusive, true, limit_)
+                                  : victim_->reserve(key(0), exclusive, limit_));
+    RETURN_IF_ERROR(victim_->register_key(key(0), key(1), limit_));
+    HOLDFAST_TRY(const auto now, second_->read_reservation(limit_));
+    if (now.key != key(1)) return misbehaves("the reservation does not follow the key of its holder");
+    RETURN_IF_ERROR(victim_->read(checked_block_at, block_.data(), block_.size(), limit_));
+    RETURN_IF_ERROR(second_->register_key({}, key(2), limit_));
+    const Status written = rewrite(*second_);
+    if (written) return misbehaves("it accepts a write from a host without the reservation");
+    return is_conflict(written) ? Status{} : written;
+  }
+
+  // Takes the reservation from the second host, as soon as that has it.
+  Status preempt_second() {
+    for (const Deadline deadline(limit_);; sleep_for(Duration::milliseconds(5))) {
+      HOLDFAST_TRY(const auto now, third_->read_reservation(limit_));
+      if (now.key == key(2)) break;
+      if (deadline.passed()) return misbehaves("a preempt does not find a holder that has changed its key");
+    }
+    RETURN_IF_ERROR(third_->register_key({}, key(3), limit_));
+    return third_->preempt(key(3), key(2), exclusive, true, limit_);
+  }
+
+  Status preempt_during_write() {
+    auto write = std::async(std::launch::async, [this] { return rewrite(*victim_); });
+    if (asked_for_data_.get_future().wait_for(std::chrono::nanoseconds(limit_.ns)) !=
+        std::future_status::ready) {
+      send_data_.set_value();
+      return write.get().and_then([] { return Status(misbehaves("it completes a write without its data")); });
+    }
+    auto first = std::async(std::launch::async,
+                            [this] { return second_->preempt(key(2), key(1), exclusive, true, limit_); });
+    auto next = std::async(std::launch::async, [this] { return preempt_second(); });
+    const bool next_was_early = next.wait_for(withheld_for) == std::future_status::ready;
+    const bool first_was_early = first.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
+    send_data_.set_value();
+    const bool written = write.get().has_value();
+    // The third host may have taken the reservation before the second confirmed its own preempt.
+    if (const Status taken = first.get(); !taken && !is_conflict(taken)) return taken;
+    RETURN_IF_ERROR(next.get());
+    if (written && (first_was_early || next_was_early))
+      return misbehaves("a write of the old holder completes after the takeover");
+    if (rewrite(*victim_)) return misbehaves("it accepts a write from a preempted host");
+    return rewrite(*third_);
+  }
+
+  const uint16_t tag_;
+  const Duration limit_;
+  std::string block_ = std::string(checked_block_bytes, '\0');
+  std::once_flag asked_once_;
+  std::promise<void> asked_for_data_, send_data_;
+  const std::shared_future<void> may_send_data_ = send_data_.get_future();
+  std::unique_ptr<Lun> victim_, second_, third_;
+};
+
+}  // namespace
+
+Status check_takeover(const std::vector<scsi::Attachment>& paths, uint16_t tag, Duration limit) {
+  return TakeoverCheck(tag, limit).run(paths);
+}
+
+}  // namespace holdfast::nvme
