@@ -132,3 +132,8 @@ HOLDFAST_MUTANT(off_not_confirmed, "the action off counts without the action sta
 HOLDFAST_MUTANT(fences_without_lease, "the action off continues after the lease has expired")
 HOLDFAST_MUTANT(fences_in_maintenance, "a node in maintenance is fenced")
 HOLDFAST_MUTANT(fences_before_drain, "a member is fenced before its healthy groups have moved")
+// Caught with --nvme.
+HOLDFAST_MUTANT(nvme_trusts_marked_key, "a disk is taken from an interrupted takeover")
+HOLDFAST_MUTANT(nvme_no_stand_in, "a drain omits the victim of the preempt without an answer")
+HOLDFAST_MUTANT(nvme_no_own_drain, "a node does not wait for the writes of its own earlier connection")
+HOLDFAST_MUTANT(nvme_quorum_reopened, "a fixed host id reopens the quorum while its write may be in flight")

@@ -65,7 +65,7 @@ void add_other_verbs(CLI::App* root, Registry& r) {
 
   auto reserve = std::make_shared<ReserveOptions>();
   v = r.verb(disk, "reserve",
-             "Reserve a disk again after storage without a LUN reset has lost its reservations",
+             "Reserve a disk again when Holdfast cannot prove that earlier writes have ended",
              "  holdfast disk reserve /dev/disk/by-id/wwn-0x6001405…", reserve, disk_reserve);
   r.here(v);
   v->add_option("DEVICE", reserve->device, "/dev/… or iscsi://…")->required();

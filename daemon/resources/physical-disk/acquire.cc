@@ -6,6 +6,7 @@
 
 #include "base/mutant.h"
 #include "base/text/shell_word.h"
+#include "iscsi/nvme/keys.h"
 #include "iscsi/scsi/reset.h"
 #include "retry.h"
 
@@ -13,10 +14,16 @@ namespace holdfast::disk {
 namespace {
 
 using scsi::ReservationType;
-constexpr auto our_type = ReservationType::write_exclusive_registrants_only;
+constexpr auto scsi_type = ReservationType::write_exclusive_registrants_only;
+
+bool is_held_by(const scsi::Reservation& now, ReservationKey own) {
+  return now.key == own && (now.type == scsi_type || now.type == ReservationType::write_exclusive);
+}
 
 bool is_older_of_ours(ReservationKey key, ReservationKey own) {
-  return key.tag() == own.tag() && key.counter() < own.counter();
+  // An NVMe key with a record is from before this start, even in the same generation.
+  const bool has_record = key != nvme::owner_key(key);
+  return key.tag() == own.tag() && key.counter() < own.counter() + (has_record ? 1 : 0);
 }
 
 Status ensure_open(scsi::Lun& lun, Duration limit) {
@@ -24,7 +31,8 @@ Status ensure_open(scsi::Lun& lun, Duration limit) {
 }
 
 // Judges who holds or could write before anything is changed.
-Status judge(const scsi::Reservation& now, const std::vector<ReservationKey>& keys, const Claim& claim) {
+Status judge(const scsi::Reservation& now, const std::vector<ReservationKey>& keys, const Claim& claim,
+             ReservationType type) {
   auto refuse = [&](ReservationKey key, const char* what) {
     return fail(
         ErrorCode::conflict,
@@ -33,7 +41,7 @@ Status judge(const scsi::Reservation& now, const std::vector<ReservationKey>& ke
         0, "Check whether another cluster uses the disk. If not, run: holdfast disk release --force DEVICE");
   };
   if (now.held() && now.key != claim.own) {
-    if (now.type != our_type)
+    if (now.type != type)
       return fail(
           ErrorCode::conflict,
           fmt::format("Cannot reserve the disk: it has a reservation of type '{}' by {}",
@@ -54,17 +62,17 @@ Status judge(const scsi::Reservation& now, const std::vector<ReservationKey>& ke
 Result<bool> holds(scsi::Lun& lun, ReservationKey own, Duration limit) {
   RETURN_IF_ERROR(ensure_open(lun, limit));
   HOLDFAST_TRY(auto now, lun.read_reservation(limit));
-  return now.key == own && now.type == our_type;
+  return is_held_by(now, own);
 }
 
 // Takes the reservation from `holder`. Sets `reset` when commands of the old owner may still be in flight.
 Status preempt(scsi::Lun& lun, ReservationKey own, ReservationKey holder, bool can_abort, Duration limit,
                bool* reset) {
   Status done =
-      can_abort ? lun.preempt(own, holder, our_type, true, limit) : fail(ErrorCode::unsupported, "");
+      can_abort ? lun.preempt(own, holder, scsi_type, true, limit) : fail(ErrorCode::unsupported, "");
   if (done) return {};
   *reset = true;
-  if (done.error().code == ErrorCode::unsupported) done = lun.preempt(own, holder, our_type, false, limit);
+  if (done.error().code == ErrorCode::unsupported) done = lun.preempt(own, holder, scsi_type, false, limit);
   if (done) return {};
   HOLDFAST_TRY(bool ours, holds(lun, own, limit));
   if (ours) return {};
@@ -104,7 +112,7 @@ Status end_writes(scsi::Lun& lun, const Claim& claim, const scsi::Capabilities& 
     return fail(ErrorCode::io, "Cannot fence the disk: the LUN reset failed", 0,
                 "Check the paths with: multipath -ll");
   }
-  return lun.preempt(claim.own, claim.own, our_type, true, claim.command_limit);
+  return lun.preempt(claim.own, claim.own, scsi_type, true, claim.command_limit);
 }
 
 // Refuses a new disk whose paths keep separate reservations. `lun` must be registered.
@@ -124,18 +132,24 @@ Status take(Luns& luns, scsi::Lun& lun, const Claim& claim, const scsi::Capabili
   Duration limit = claim.command_limit;
   HOLDFAST_TRY(auto now, lun.read_reservation(limit));
   HOLDFAST_TRY(auto registered, lun.read_keys(limit));
-  RETURN_IF_ERROR(judge(now, registered.keys, claim));
+  RETURN_IF_ERROR(judge(now, registered.keys, claim, can.data_disk_type()));
   if (claim.answered) *claim.answered = true;
+  if (now.held() && can.is_nvme()) {
+    RETURN_IF_ERROR(
+        claim.nvme_fence->take(lun, {can.nvme.host_id, now.key, claim.own, claim.identity, limit}));
+    return verify(lun, claim.own, limit);
+  }
   HOLDFAST_TRY(const bool only_reset, now.held() ? Result<bool>(false) : check_may_reserve(lun, claim, can));
   RETURN_IF_ERROR(join(lun, claim));
   // Held by us already: an earlier attempt may have ended before its reset.
   bool reset = now.held() && now.key == claim.own;
   if (!now.held()) {
     if (claim.is_first_use) RETURN_IF_ERROR(check_paths_share(luns, lun, claim));
-    if (auto done = lun.reserve(claim.own, our_type, limit); !done) {
+    if (auto done = lun.reserve(claim.own, can.data_disk_type(), limit); !done) {
       HOLDFAST_TRY(bool ours, holds(lun, claim.own, limit));
       if (!ours) return done;
     }
+    if (can.is_nvme()) return verify(lun, claim.own, limit);  // a new disk, which only its holder can write
     reset = true;  // whoever held it before may have commands in flight
   } else if (now.key != claim.own) {
     RETURN_IF_ERROR(preempt(lun, claim.own, now.key, can.may_abort(), limit, &reset));
@@ -171,7 +185,8 @@ void withdraw(scsi::Lun& lun, ReservationKey own, Duration limit) {
 
 // What /sys says about a path may be older than what is behind it.
 Status confirm_identity(const scsi::Capabilities& can, const std::string& identity) {
-  if (!identity.starts_with("naa.") && !identity.starts_with("eui.")) return {};
+  if (!identity.starts_with("naa.") && !identity.starts_with("eui.") && !identity.starts_with("uuid."))
+    return {};
   for (const auto& told : can.identities)
     if (strcasecmp(told.c_str(), identity.c_str()) == 0) return {};
   return fail(ErrorCode::foreign,
@@ -204,14 +219,14 @@ Result<scsi::Lun*> first_that_serves(Luns& luns, Duration limit) {
 
 std::string describe_key(ReservationKey key, uint16_t tag) {
   if (key.tag() != tag) return fmt::format("a key of another cluster ({})", to_string(key));
-  return fmt::format("node {}, ownership generation {} (key {})", key.node().value, key.counter(),
-                     to_string(key));
+  return fmt::format("node {}, ownership generation {} (key {})", nvme::owner_key(key).node().value,
+                     key.counter(), to_string(key));
 }
 
 Status verify(scsi::Lun& lun, ReservationKey own, Duration limit) {
   RETURN_IF_ERROR(ensure_open(lun, limit));
   HOLDFAST_TRY(auto now, lun.read_reservation(limit));
-  if (now.key == own && now.type == our_type) return {};
+  if (is_held_by(now, own)) return {};
   if (!now.held())
     return fail(ErrorCode::conflict, "the disk has lost its reservation, and no node has reserved it");
   return fail(ErrorCode::conflict,
@@ -221,15 +236,15 @@ Status verify(scsi::Lun& lun, ReservationKey own, Duration limit) {
 Status acquire(Luns& luns, const Claim& claim, Taken* paths) {
   HOLDFAST_TRY(scsi::Lun * first, first_that_serves(luns, claim.command_limit));
   HOLDFAST_TRY(auto can, first->capabilities(claim.command_limit));
-  if (!can.persistent_reservations || !can.supports(our_type))
+  if (!can.persistent_reservations || !can.supports(can.data_disk_type()))
     return fail(ErrorCode::unsupported,
-                fmt::format("Cannot reserve the disk: {} {} has no persistent reservations of type 5 (Write "
-                            "Exclusive, Registrants Only)",
-                            can.vendor, can.product),
-                0, "Use storage that supports SCSI-3 persistent reservations");
+                fmt::format("Cannot reserve the disk: {} {} has no persistent reservations of type {} ({})",
+                            can.vendor, can.product, static_cast<int>(can.data_disk_type()),
+                            scsi::to_string(can.data_disk_type())),
+                0, "Use storage that supports SCSI-3 or NVMe reservations");
   RETURN_IF_ERROR(confirm_identity(can, claim.identity));
   if (Status taken = take(luns, *first, claim, can); !taken) {
-    withdraw(*first, claim.own, claim.command_limit);
+    if (!can.is_nvme()) withdraw(*first, claim.own, claim.command_limit);
     return taken;
   }
   paths->registered.assign(luns.size(), false);
@@ -241,7 +256,7 @@ Status acquire(Luns& luns, const Claim& claim, Taken* paths) {
     } else if (luns[i]->is_open()) {
       const auto shown = holds(*luns[i], claim.own, claim.command_limit);
       if (shown && !*shown) paths->unshared.push_back(i);
-      paths->registered[i] = shown.value_or(false) && join(*luns[i], claim);
+      paths->registered[i] = shown.value_or(false) && (can.is_nvme() || join(*luns[i], claim));
     }
   }
   // A path also shows another holder if another node has just taken the disk.

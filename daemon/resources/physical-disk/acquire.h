@@ -1,4 +1,4 @@
-// Taking and checking a disk by its persistent reservation (type 5, Write Exclusive Registrants Only).
+// Taking and checking a disk by its persistent reservation, of the type Capabilities::data_disk_type().
 //
 // Nothing here gives a reservation back: a disk that nobody has reserved can be written by a machine that was
 // removed and does not know it yet. The next owner preempts the last one, however that one ended
@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "host_fence.h"
 #include "iscsi/scsi/lun.h"
 #include "lun_worker.h"
 
@@ -23,11 +24,13 @@ namespace holdfast::disk {
 struct Claim {
   ReservationKey own;
   ReservationKey victim;  // none = the order names no previous owner
-  std::string identity;  // "naa.…" or "eui.…": the disk itself must say so too; anything else is not compared
+  std::string identity;  // "naa.…", "eui.…" or "uuid.…": the disk itself must say so too; anything else is
+                         // not compared
   Duration command_limit = Duration::milliseconds(2000);
   std::shared_ptr<std::atomic<bool>> answered;  // set when the disk has told who holds it; may be null
   bool is_registered = false;  // with `own`, by every path: another key of this node's must not be replaced
   bool is_first_use = false;   // no node has had the disk online, so no earlier owner has writes in flight
+  std::shared_ptr<HostFence> nvme_fence = std::make_shared<HostFence>();
 };
 
 struct Taken {
@@ -38,7 +41,7 @@ struct Taken {
 
 // After ok the reservation was read back as ours, on a LUN that no older command can change any more.
 // Errors: conflict names the holder; unsupported; those of Lun. After an error nothing of ours stays
-// registered, unless the reservation is ours already.
+// registered, unless the reservation is ours already. On NVMe a key may stay, because it cannot write.
 Status acquire(Luns& luns, const Claim& claim, Taken* taken);
 
 // Ok while the reservation is ours. conflict = lost, says to whom; others: the disk does not answer.

@@ -4,13 +4,13 @@
 
 #include "base/time/clock.h"
 #include "build_config.h"
+#include "iscsi/nvme/keys.h"
 #include "iscsi/probe/probe.h"
 #include "retry.h"
 
 namespace holdfast::disk {
 namespace {
 
-constexpr auto type = scsi::ReservationType::write_exclusive_registrants_only;
 // The block is within the range that was found empty, and before the first partition of any table.
 constexpr size_t block_bytes = 4096;
 constexpr uint64_t block_at = scsi::examined_head_bytes - block_bytes;
@@ -111,9 +111,12 @@ class Exercise {
         continue;
       }
       RETURN_IF_ERROR(no_other_initiator(lun));
+      HOLDFAST_TRY(const auto can, lun.capabilities(order_.command_limit));
+      type_ = can.data_disk_type();
       Status joined = lun.register_key({}, own_, order_.command_limit);
-      if (!joined)
-        joined = lun.register_key(own_, own_, order_.command_limit);  // An earlier test left the key.
+      // An earlier test may have left a key.
+      for (const auto left : {own_, nvme::with_writes(own_, nvme::Writes::unknown)})
+        if (!joined) joined = lun.register_key(left, own_, order_.command_limit);
       if (!joined) return joined;
       if (!result && !lun.stands_by()) {
         serving_ = i;
@@ -127,7 +130,7 @@ class Exercise {
     HOLDFAST_TRY(const auto registered, serving().read_keys(order_.command_limit));
     for (const auto key : registered.keys) {
       if (key == own_) continue;
-      const Status gone = serving().preempt(own_, key, type, false, order_.command_limit);
+      const Status gone = serving().preempt(own_, key, type_, false, order_.command_limit);
       if (!gone && gone.error().code != ErrorCode::conflict)
         return gone;  // A conflict means that the key is already gone.
     }
@@ -197,7 +200,7 @@ class Exercise {
 
   Result<bool> is_registered(scsi::Lun& lun, ReservationKey key) const {
     HOLDFAST_TRY(const auto registered, lun.read_keys(order_.command_limit));
-    return std::count(registered.keys.begin(), registered.keys.end(), key) > 0;
+    return std::ranges::count(registered.keys, key, nvme::owner_key) > 0;
   }
 
   // An error is ignored, because the next command also detects the takeover.
@@ -206,7 +209,7 @@ class Exercise {
   // Returns true if the other node holds the disk and has signalled since `first`. A `first` of 0 means not
   // seen yet.
   bool has_gone_on(const scsi::Reservation& now, uint32_t* first) const {
-    if (now.key != other_ || now.type != type) return false;
+    if (now.key != other_) return false;
     if (*first == 0) *first = now.generation;
     return now.generation - *first >= signs_at_least + signs_of_path * luns_.size();
   }
@@ -248,7 +251,7 @@ class Exercise {
     return wait_until(
         [&](scsi::Lun& lun) -> Result<bool> {
           HOLDFAST_TRY(const auto now, lun.read_reservation(order_.command_limit));
-          if (now.key != other_) return true;  // The other node is not waiting.
+          if (nvme::owner_key(now.key) != other_) return true;  // The other node is not waiting.
           if (has_gone_on(now, &first)) (void)lun.register_key({}, own_, order_.command_limit);
           return false;
         },
@@ -269,14 +272,15 @@ class Exercise {
   // Unregistering also releases the reservation. Other keys stay.
   Status leave() {
     for (auto& lun : luns_)
-      if (opened(*lun)) (void)lun->register_key(own_, {}, order_.command_limit);
+      for (const auto key : {own_, nvme::with_writes(own_, nvme::Writes::unknown)})
+        if (!opened(*lun) || lun->register_key(key, {}, order_.command_limit)) break;
     return wait_until(
         [&](scsi::Lun& lun) -> Result<bool> {
           HOLDFAST_TRY(const bool stays, is_registered(lun, own_));
           if (!stays) return true;
           // Some targets keep the registration of a connection that broke.
           (void)lun.register_key({}, own_, order_.command_limit);
-          (void)lun.preempt(own_, own_, type, false, order_.command_limit);
+          (void)lun.preempt(own_, own_, type_, false, order_.command_limit);
           (void)lun.register_key(own_, {}, order_.command_limit);
           return false;
         },
@@ -288,6 +292,7 @@ class Exercise {
   const ExerciseOrder& order_;
   const ReservationKey own_, other_;
   const std::vector<uint8_t> zeros_ = std::vector<uint8_t>(block_bytes);
+  scsi::ReservationType type_ = scsi::ReservationType::write_exclusive_registrants_only;  // set by join()
   size_t serving_ = 0;
   uint64_t written_ = 0;
   ExerciseSteps steps_;
@@ -297,8 +302,9 @@ class Exercise {
 
 Result<std::string> why_not_free(scsi::Lun& lun, uint16_t tag, Duration limit) {
   HOLDFAST_TRY(const auto can, lun.capabilities(limit));
-  if (!can.persistent_reservations || !can.supports(type))
-    return "the disk has no persistent reservations of type 5";
+  if (!can.persistent_reservations || !can.supports(can.data_disk_type()))
+    return fmt::format("the disk has no persistent reservations of type {}",
+                       static_cast<int>(can.data_disk_type()));
   HOLDFAST_TRY(auto registered, lun.read_keys(limit));
   HOLDFAST_TRY(const auto now, lun.read_reservation(limit));
   if (now.held()) registered.keys.push_back(now.key);

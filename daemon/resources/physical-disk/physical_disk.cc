@@ -17,10 +17,12 @@
 #include "iscsi/block/drain.h"
 #include "iscsi/block/md_array.h"
 #include "iscsi/block/multipath.h"
+#include "iscsi/block/nvme_controllers.h"
 #include "iscsi/block/partitions.h"
 #include "iscsi/scsi/join.h"
 #include "kmod/user/gate.h"
 #include "left_mounts.h"
+#include "nvme_disk.h"
 #include "retry.h"
 #include "sdk/plugin.h"
 #include "sdk/preflight.h"
@@ -128,6 +130,10 @@ class PhysicalDisk : public sdk::Instance {
     RETURN_IF_ERROR(host_.record("device", device.identity));
     Claim claim{own, victim, device.identity, command_limit_, std::make_shared<std::atomic<bool>>(false)};
     claim.is_first_use = context.text("FirstStart") == "1";  // holdfastd adds this parameter
+    HOLDFAST_TRY(const std::shared_ptr<NvmeDisk> nvme,
+                 NvmeDisk::prepare(device, &claim, [host = host_] { host.request_check(); }));
+    // The initiators of a served disk may keep a quorum on it.
+    if (nvme && !served_whole_) RETURN_IF_ERROR(nvme->check_not_a_quorum(*worker));
     HOLDFAST_TRY(const Taken taken, take(*worker, claim));
     note_unshared_paths(taken, working);
     joined_.clear();
@@ -150,6 +156,7 @@ class PhysicalDisk : public sdk::Instance {
     if (host_.cancelled()) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
     std::lock_guard lock(mutex_);
     good_at_ = uptime_now();
+    nvme_ = nvme;
     host_.publish("Device", node);
     host_.publish("Identity", device.identity);
     return fmt::format("Disk {} is reserved for this node.", device.identity);
@@ -196,7 +203,9 @@ class PhysicalDisk : public sdk::Instance {
     }
     if (in_use(device)) return fail(ErrorCode::busy, fmt::format("disk {} is still in use", device.node()));
     protect(device);
-    forget();
+    if (const auto nvme = forget())
+      if (auto recorded = nvme->record_stop(*worker, device); !recorded)
+        host_.warn(fmt::format("Cannot record the stop on the disk: {}, ignoring", recorded.error().text()));
     return sdk::Ended{};
   }
 
@@ -238,6 +247,8 @@ class PhysicalDisk : public sdk::Instance {
       join_paths(device, own);
       if (auto grown = grow(*worker, device, gate); !grown) host_.warn(grown.error().text());
     }
+    if (!checked && checked.error().code == ErrorCode::conflict && !gate.empty())
+      if (auto closed = gates::close_gate(gate, gate_limit); !closed) host_.warn(closed.error().text());
     // The disk may return without its reservation, so a mirror must not add it before the next good check.
     host_.publish_if_set("Unreachable", mirror_half_ && !checked ? "1" : "");
     std::lock_guard lock(mutex_);
@@ -431,6 +442,8 @@ class PhysicalDisk : public sdk::Instance {
   Result<std::string> make_gate(const Device& device, const sdk::Context& context) {
     // Of a URL only what may be seen: it can carry a password.
     if (!device.kernel()) return device.identity;
+    if (const auto advice = nvme_advice(nvme_controllers(device.paths.front())); !advice.empty())
+      host_.warn(fmt::format("Disk {}: {}", device.identity, advice));
     if (device.working > 1 && device.multipath.empty())
       host_.warn(fmt::format("Disk {} has {} paths, but only one is used. {}", device.identity,
                              device.working, how_to_combine_paths(device, context)));
@@ -471,12 +484,13 @@ class PhysicalDisk : public sdk::Instance {
     leaving_ = true;
     return {worker_, device_, own_, gate_};
   }
-  void forget() {
+  std::shared_ptr<NvmeDisk> forget() {
     std::lock_guard lock(mutex_);
     if (worker_) host_.forget("device", device_.identity);
     if (!gate_.empty()) host_.forget("gate", gate_);
     gate_.clear();
     worker_.reset();
+    return std::exchange(nvme_, nullptr);
   }
 
   sdk::Host host_;
@@ -495,6 +509,7 @@ class PhysicalDisk : public sdk::Instance {
   std::mutex mutex_;  // guards what follows
   Device device_;
   std::shared_ptr<LunWorker> worker_;
+  std::shared_ptr<NvmeDisk> nvme_;  // null for a SCSI disk
   ReservationKey own_;
   std::string gate_;  // its name; empty: there is none
   bool leaving_ = false;

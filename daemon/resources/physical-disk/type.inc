@@ -1,8 +1,8 @@
 // Traits and properties of this type. See model/properties/rows.inc.
 TYPE(physical_disk, "physical-disk", .disk_fenced = true, .starts_first = true)
-TEXT(physical_disk, Device, "", "Disk identity (naa., eui., t10.), any local name of the disk, or an iscsi:// URL", .must().identifies(Uniqueness::cluster))
+TEXT(physical_disk, Device, "", "Disk identity (naa., eui., t10., uuid.), any local name of the disk, or an iscsi:// URL", .must().identifies(Uniqueness::cluster))
 NUMBER(physical_disk, DiskArbInterval, 3, "Time between two checks of the reservation", .range(1, 60).in("s"))
-NUMBER(physical_disk, CommandTimeout, 2000, "Timeout for a SCSI command", .range(50, 60000).in("ms"))
+NUMBER(physical_disk, CommandTimeout, 2000, "Timeout for a command to the disk", .range(50, 60000).in("ms"))
 NUMBER(physical_disk, AcquireTimeout, 90000, "Timeout for taking over the disk. A disk that never responds fails sooner", .range(100, 600000).in("ms"))
 NUMBER(physical_disk, UnreachableTolerance, 45000, "How long the disk may be unreachable before the resource fails. Allow for a controller failover", .range(0, 600000).in("ms"))
 TEXT(physical_disk, InitiatorName, "", "Initiator name for iscsi:// devices. If empty, derived from the node name")

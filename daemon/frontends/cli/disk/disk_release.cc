@@ -12,6 +12,7 @@
 #include "frontends/cli/common/actions.h"
 #include "iscsi/block/disk.h"
 #include "iscsi/block/disk_name.h"
+#include "iscsi/nvme/keys.h"
 #include "iscsi/probe/probe.h"
 #include "iscsi/scsi/clear_all.h"
 #include "model/properties/fields.h"
@@ -28,7 +29,7 @@ constexpr uint32_t release_isid = 0x4d01;  // a nexus of its own: never the one 
 
 std::string owner_of(ReservationKey key, uint16_t tag) {
   if (tag == 0 || key.tag() != tag) return fmt::format("a key of another cluster ({})", to_string(key));
-  return fmt::format("node {} of this cluster ({})", key.node().value, to_string(key));
+  return fmt::format("node {} of this cluster ({})", nvme::owner_key(key).node().value, to_string(key));
 }
 
 // The resource that uses this disk, or nothing.

@@ -1,11 +1,15 @@
 // disk reserve: the administrator confirms that an unreserved LUN has no writes in flight. Storage without a
-// LUN reset needs this (docs/internals/protocols/reservations.md, "Storage without a reset").
+// LUN reset needs this (docs/internals/protocols/reservations.md, "Storage without a reset"). On NVMe it also
+// applies to a reserved disk whose earlier writes no node can end (docs/internals/protocols/nvme.md).
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <ostream>
 
 #include "base/disk_identity.h"
 #include "frontends/cli/common/actions.h"
+#include "iscsi/block/disk.h"
+#include "iscsi/block/disk_name.h"
+#include "iscsi/nvme/keys.h"
 #include "iscsi/probe/probe.h"
 #include "iscsi/scsi/reset.h"
 #include "ops/session/output.h"
@@ -17,17 +21,50 @@ namespace {
 constexpr Duration reserve_timeout = Duration::seconds(10);
 constexpr uint32_t reserve_isid = 0x4d03;  // differs from the sessions of holdfastd
 
+const scsi::FullStatusEntry* find_own_host(const scsi::ProbeReport& disk) {
+  const auto own = std::ranges::find(disk.full_status, disk.capabilities.nvme.host_id,
+                                     &scsi::FullStatusEntry::transport_id);
+  return own == disk.full_status.end() ? nullptr : &*own;
+}
+
+// True if the holder of an NVMe disk is an interrupted takeover, or this node from before it failed.
+Result<bool> has_unproved_writes(scsi::Lun& lun, const scsi::ProbeReport& disk, const std::string& device) {
+  if (!disk.capabilities.is_nvme()) return false;
+  const nvme::Writes writes = nvme::writes_in_flight(disk.reservation.key);
+  const scsi::FullStatusEntry* own = find_own_host(disk);
+  if (writes != nvme::Writes::of_holder || own == nullptr || !own->holder)
+    return writes == nvme::Writes::unknown;
+  if (disk.reservation.key.counter() == 0) return false;
+  HOLDFAST_TRY(const std::string identity, disk::identify(device));
+  HOLDFAST_TRY(const auto attached, disk::find_paths(identity));
+  // A quorum owner changes its disk heartbeat, which is near the start, five times a second.
+  std::string before(size_t{16} << 10, '\0'), after = before;
+  RETURN_IF_ERROR(lun.read(0, before.data(), before.size(), reserve_timeout));
+  sleep_for(Duration::seconds(1));
+  RETURN_IF_ERROR(lun.read(0, after.data(), after.size(), reserve_timeout));
+  return before == after && !disk::in_use(attached);
+}
+
+Status replace_holder(scsi::Lun& lun, const scsi::ProbeReport& disk, ReservationKey key) {
+  const scsi::FullStatusEntry* own = find_own_host(disk);
+  RETURN_IF_ERROR(lun.register_key(own != nullptr ? own->key : ReservationKey{}, key, reserve_timeout));
+  if (own != nullptr && own->holder) return {};
+  return lun.preempt(key, disk.reservation.key, disk.reservation.type, true, reserve_timeout);
+}
+
 Status reserve_for_cluster(scsi::Lun& lun, const scsi::ProbeReport& disk, ReservationKey key, bool quorum) {
   const bool has_quorum =
       std::ranges::any_of(disk.contents, [](const auto& one) { return one.is_holdfast(); });
   if (quorum && !has_quorum && !disk.contents.empty())
     return fail(ErrorCode::foreign, fmt::format("the disk contains {}", disk.contents.front().text()), 0,
                 "Omit --quorum for a data disk");
-  RETURN_IF_ERROR(scsi::reserve_idle(lun, key,
-                                     quorum || has_quorum
-                                         ? scsi::ReservationType::write_exclusive
-                                         : scsi::ReservationType::write_exclusive_registrants_only,
-                                     reserve_timeout));
+  quorum = quorum || has_quorum;
+  const auto type = quorum ? scsi::ReservationType::write_exclusive : disk.capabilities.data_disk_type();
+  if (disk.capabilities.is_nvme() && !quorum)
+    key = nvme::with_writes(ReservationKey::make(key.tag(), disk.reservation.key.counter(), key.node()),
+                            nvme::Writes::none);
+  if (disk.reservation.held()) return replace_holder(lun, disk, key);
+  RETURN_IF_ERROR(scsi::reserve_idle(lun, key, type, reserve_timeout));
   // The next owner trusts this reservation, so use the reset wherever there is one.
   return scsi::reset_if_possible(lun, disk.capabilities, reserve_timeout).map([](bool) {});
 }
@@ -55,7 +92,9 @@ int disk_reserve(Context& context, const ReserveOptions& o) {
       return refuse({ErrorCode::foreign, 0,
                      fmt::format("the disk is registered with a key of another cluster ({})", to_string(key)),
                      "If no host uses the disk any more, run: holdfast disk release --force DEVICE"});
-  const bool was_reserved = disk.reservation.held();
+  const auto unproved = has_unproved_writes(**lun, disk, o.device);
+  if (!unproved) return refuse(unproved.error());
+  const bool was_reserved = disk.reservation.held() && !*unproved;
   if (!was_reserved) {
     if (const int no = confirm(context, fmt::format("This reserves {} for the cluster. A write that is still "
                                                     "pending on the storage could damage its data",

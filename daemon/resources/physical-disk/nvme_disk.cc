@@ -1,0 +1,53 @@
+#include "nvme_disk.h"
+
+#include "iscsi/block/drain.h"
+#include "iscsi/block/nvme_controllers.h"
+#include "iscsi/nvme/tcp_paths.h"
+#include "iscsi/probe/probe.h"
+
+namespace holdfast::disk {
+namespace {
+
+// Runs `work` on the first path that opens.
+Status on_any_path(LunWorker& worker, Duration limit, std::function<Status(scsi::Lun&)> work) {
+  constexpr int commands_max = 8;
+  return worker.run(
+      [limit, work = std::move(work)](Luns& luns) {
+        Status opened;
+        for (const auto& lun : luns)
+          if (lun->is_open() || (opened = lun->open(limit))) return work(*lun);
+        return opened;
+      },
+      limit * commands_max);
+}
+
+}  // namespace
+
+Result<std::unique_ptr<NvmeDisk>> NvmeDisk::prepare(const Device& device, Claim* claim,
+                                                    std::function<void()> on_event) {
+  if (!device.kernel() || !is_nvme(device.paths.front())) return nullptr;
+  claim->nvme_fence = std::make_shared<HostFence>(
+      [devices = device.paths, limit = claim->command_limit](const std::string& host_id) {
+        return nvme::connect_as(nvme::tcp_paths(devices), host_id, limit);
+      });
+  HOLDFAST_TRY(auto events, nvme::EventWatch::start(device.paths, std::move(on_event)));
+  return std::unique_ptr<NvmeDisk>(new NvmeDisk(*claim, std::move(events)));
+}
+
+Status NvmeDisk::check_not_a_quorum(LunWorker& worker) const {
+  return on_any_path(worker, limit_, [limit = limit_](scsi::Lun& lun) -> Status {
+    HOLDFAST_TRY(const auto contents, scsi::read_contents(lun, limit));
+    if (std::ranges::none_of(contents, &scsi::Content::is_holdfast)) return {};
+    return fail(ErrorCode::foreign, "Cannot use the disk: it contains a Holdfast quorum", 0,
+                "Check the property Device. Erase a former quorum disk with: dd if=/dev/zero of=DEVICE bs=1M "
+                "count=1");
+  });
+}
+
+Status NvmeDisk::record_stop(LunWorker& worker, const Device& device) const {
+  if (!drain_writes(device, limit_) || !events_->stayed_connected()) return {};
+  return on_any_path(worker, limit_,
+                     [own = own_, limit = limit_](scsi::Lun& lun) { return mark_drained(lun, own, limit); });
+}
+
+}  // namespace holdfast::disk
