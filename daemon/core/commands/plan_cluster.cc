@@ -134,6 +134,11 @@ Status Planner::quorum_replace() {
   if (each_portal(device).size() > 1 && tree_.get("cluster", cluster::FunctionalLevel) < level_of_portals)
     return refuse(ErrorCode::unsupported, "an earlier release supports only one portal",
                   "Upgrade all nodes, then run: holdfast cluster upgrade");
+  constexpr uint64_t level_of_nvme = 4;
+  if (device.find("/nvme") != std::string::npos && !is_lun_url(device) &&
+      tree_.get("cluster", cluster::FunctionalLevel) < level_of_nvme)
+    return refuse(ErrorCode::unsupported, "an earlier release does not support NVMe",
+                  "Upgrade all nodes, then run: holdfast cluster upgrade");
   const std::string under_way = tree_.get("cluster", cluster::QuorumReplaceBy);
   if (!under_way.empty() && under_way != device)
     return refuse(ErrorCode::busy, fmt::format("the quorum is being moved to device '{}'", under_way),

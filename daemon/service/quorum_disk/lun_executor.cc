@@ -13,7 +13,7 @@ using core::LunOp;
 using core::LunResult;
 using scsi::ReservationType;
 
-LunResult execute_op(scsi::Lun& lun, const LunOp& op) {
+LunResult execute_op(scsi::Lun& lun, SharedHostGuard& guard, const LunOp& op) {
   LunResult r;
   r.token = op.token;
   auto take = [&](const Status& status) {
@@ -46,6 +46,8 @@ LunResult execute_op(scsi::Lun& lun, const LunOp& op) {
         r.preempt_and_abort = capabilities->may_abort();
         r.write_protected = capabilities->write_protected;
         r.identities = capabilities->identities;
+        take(guard.admit(lun, *capabilities, op.deadline));
+        if (!r.ok()) lun.close();
       } else {
         take(fail(capabilities.error()));
       }
@@ -93,7 +95,7 @@ LunResult execute_op(scsi::Lun& lun, const LunOp& op) {
       break;
     case LunOp::Kind::write: {
       const uint64_t attentions = lun.unit_attention_count();
-      take(lun.write(op.offset_bytes, op.data.data(), op.data.size(), op.deadline));
+      take(guard.write(lun, op.offset_bytes, op.data, op.deadline));
       if (!op.then_read_reservation || r.session_lost() || !lun.is_open()) break;
       read_reservation();
       // The target may have restarted between the two, with the reservations of long ago.
@@ -120,6 +122,7 @@ LunResult LunExecutor::run(const LunOp& op) {
       if (lun_) lun_->close();
       lun_ = std::move(*other);
       device_ = op.device;
+      guard_ = {};
       read_only_until_ = {};
     } else {
       status = fail(other.error());
@@ -128,7 +131,7 @@ LunResult LunExecutor::run(const LunOp& op) {
   if (status && !lun_)
     status = fail(ErrorCode::connection_lost, "this node has no session to the quorum LUN");
   if (status && (read_only_until_.is_never() || uptime_now() >= read_only_until_)) {
-    LunResult done = execute_op(*lun_, op);
+    LunResult done = execute_op(*lun_, guard_, op);
     if (!done.write_protected && !(op.kind == LunOp::Kind::write && done.code == ErrorCode::permission))
       return done;
     // A node that cannot write cannot own the quorum. Some targets show the protection only by refusing a

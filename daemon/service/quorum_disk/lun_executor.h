@@ -8,6 +8,7 @@
 
 #include "core/quorum/lun_op.h"
 #include "iscsi/scsi/lun.h"
+#include "service/quorum_disk/shared_host_guard.h"
 
 namespace holdfast {
 
@@ -27,6 +28,7 @@ class LunExecutor {
   std::unique_ptr<scsi::Lun> lun_;  // of `device_`; empty: the one that it was made with
   std::string device_;
   const Find find_;
+  SharedHostGuard guard_;  // of `lun_`
   Instant read_only_until_;
 };
 

@@ -9,6 +9,7 @@
 
 #include "base/time/clock.h"
 #include "iscsi/block/disk_name.h"
+#include "iscsi/block/nvme_controllers.h"
 #include "iscsi/transports/helper_process.h"
 
 namespace holdfast {
@@ -23,6 +24,10 @@ constexpr uint32_t watch_isid = 0x5000;
 
 // Returns why the kernel cannot use the path, or an empty string.
 std::string kernel_problem(const scsi::Attachment& path) {
+  if (disk::is_nvme(path.device))
+    return std::ranges::any_of(disk::nvme_controllers(path.device), &disk::NvmeController::works)
+               ? ""
+               : "no controller of the NVMe namespace works";
   const std::string device = disk::block_folder(path.device) + "/device/";
   if (const auto state = disk::attribute(device + "state"); state != "running")
     return state.empty() ? "the SCSI device no longer exists"

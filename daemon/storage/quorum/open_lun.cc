@@ -3,6 +3,7 @@
 #include "base/disk_identity.h"
 #include "iscsi/block/disk.h"
 #include "iscsi/block/disk_name.h"
+#include "iscsi/nvme/tcp_paths.h"
 #include "iscsi/transports/helper_process.h"
 #include "storage/quorum/local_lun.h"
 
@@ -33,27 +34,52 @@ std::unique_ptr<scsi::Lun> make_path_lun(const scsi::Attachment& path) {
                                                            : scsi::make_lun(path);
 }
 
+// Finds the paths of a device again for each session.
+class PathFinder {
+ public:
+  PathFinder(std::string device, std::string initiator_name, uint32_t session, bool is_quorum)
+      : device_(std::move(device)),
+        initiator_name_(std::move(initiator_name)),
+        session_(session),
+        is_quorum_(is_quorum) {}
+
+  Result<std::vector<scsi::Attachment>> operator()() {
+    HOLDFAST_TRY(auto paths, find_paths(device_, &identity_));
+    if (is_quorum_ && !is_lun_url(device_)) {
+      // The kernel removes a namespace after a long outage. Its addresses then stay in use.
+      if (const auto found = disk::find_paths(identity_);
+          found && (found->working > 0 || nvme_paths_.empty()))
+        nvme_paths_ = nvme::tcp_paths(found->paths);
+      if (!nvme_paths_.empty()) return nvme_paths_;
+    }
+    for (auto& path : paths) {
+      path.initiator_name = initiator_name_;
+      path.isid_qualifier = session_;
+    }
+    return paths;
+  }
+
+ private:
+  std::string device_, initiator_name_, identity_;
+  uint32_t session_;
+  bool is_quorum_;
+  std::vector<scsi::Attachment> nvme_paths_;
+};
+
 }  // namespace
 
 Result<std::unique_ptr<scsi::Lun>> make_quorum_lun(const NodeConfig::Quorum& quorum, uint32_t session,
                                                    std::shared_ptr<scsi::PathBoard> board) {
   if (quorum.kind == "local") return make_local_lun(quorum.device);
   RETURN_IF_ERROR(scsi::Attachment::parse_all(quorum.device).map([](auto&&) {}));
-  return make_unit_lun(quorum.device, quorum.initiator_name, session, std::move(board));
+  return std::make_unique<scsi::PathsLun>(PathFinder(quorum.device, quorum.initiator_name, session, true),
+                                          make_path_lun, std::move(board));
 }
 
 Result<std::unique_ptr<scsi::Lun>> make_unit_lun(const std::string& device, const std::string& initiator_name,
                                                  uint32_t session, std::shared_ptr<scsi::PathBoard> board) {
-  const auto find = [device, initiator_name, session,
-                     identity = std::string()]() mutable -> Result<std::vector<scsi::Attachment>> {
-    HOLDFAST_TRY(auto paths, find_paths(device, &identity));
-    for (auto& path : paths) {
-      path.initiator_name = initiator_name;
-      path.isid_qualifier = session;
-    }
-    return paths;
-  };
-  return std::make_unique<scsi::PathsLun>(find, make_path_lun, std::move(board));
+  return std::make_unique<scsi::PathsLun>(PathFinder(device, initiator_name, session, false), make_path_lun,
+                                          std::move(board));
 }
 
 Result<AllPaths> open_all_paths(const std::string& device, const std::string& initiator_name,

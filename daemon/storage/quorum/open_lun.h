@@ -17,6 +17,7 @@ Result<std::unique_ptr<scsi::Lun>> make_unit_lun(
     const std::string& device, const std::string& initiator_name, uint32_t session,
     std::shared_ptr<scsi::PathBoard> board = std::make_shared<scsi::PathBoard>());
 // Like make_unit_lun(), for the configured quorum device, which may be a local file in a one-node cluster.
+// An NVMe namespace on plain TCP gets connections of Holdfast's own.
 Result<std::unique_ptr<scsi::Lun>> make_quorum_lun(
     const NodeConfig::Quorum& quorum, uint32_t session = 1,
     std::shared_ptr<scsi::PathBoard> board = std::make_shared<scsi::PathBoard>());

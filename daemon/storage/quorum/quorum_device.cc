@@ -86,7 +86,7 @@ Status look_at_reservations(scsi::Lun& lun, QuorumContent* content) {
   content->device = what.vendor + " " + what.product + ", " + std::to_string(lun.size_bytes() >> 20) + " MiB";
   if (!what.persistent_reservations)
     return fail(ErrorCode::unsupported,
-                "Cannot use the LUN as a quorum disk: the storage target does not support SCSI-3 persistent "
+                "Cannot use the LUN as a quorum disk: the storage target does not support persistent "
                 "reservations",
                 0, "Choose another target or LUN, and test it with: holdfast disk probe DEVICE");
   HOLDFAST_TRY(auto reservation, lun.read_reservation(command_deadline));

@@ -26,6 +26,7 @@
 #include "model/schema/initial_database.h"
 #include "model/state/disks.h"
 #include "model/state/nodes.h"
+#include "storage/quorum/nvme_quorum.h"
 #include "storage/quorum/open_lun.h"
 
 namespace holdfast {
@@ -138,6 +139,8 @@ Result<std::unique_ptr<scsi::Lun>> take_device(const NodeConfig& config,
                 0,
                 fmt::format("Show the capabilities of the LUN with: holdfast disk probe {}",
                             shell_word(shown_device(config.quorum.device))));
+  RETURN_IF_ERROR(
+      as_format_error(config, check_nvme_quorum(config.quorum.device, cluster_tag(config.cluster_id))));
   RETURN_IF_ERROR(as_format_error(config, prepare_reservation(*lun, config, capabilities)));
   return lun;
 }
@@ -282,7 +285,9 @@ Result<std::vector<std::string>> rebuild_quorum(const NodeConfig& config, const 
     created_ms = std::max(created_ms, view.superblock.created_wall_ms());
     if (force || (view.valid && view.superblock.cluster_id() == config.cluster_id)) return {};
     HOLDFAST_TRY(const auto held, lun.read_reservation(deadline));
-    if (held.held() && held.type != scsi::ReservationType::write_exclusive)
+    // An NVMe data disk has the same type of reservation as a quorum.
+    const bool is_foreign = capabilities.is_nvme() && held.key.tag() != cluster_tag(config.cluster_id);
+    if (held.held() && (held.type != scsi::ReservationType::write_exclusive || is_foreign))
       return fail(ErrorCode::busy,
                   fmt::format("Cannot rebuild the quorum disk: the LUN is reserved as a data disk by key {}",
                               to_string(held.key)),

@@ -13,6 +13,7 @@
 #include "ops/session/read.h"
 #include "ops/session/redact.h"
 #include "ops/session/service.h"
+#include "storage/quorum/nvme_quorum.h"
 
 namespace holdfast::cli {
 namespace {
@@ -203,6 +204,9 @@ int quorum_replace(Context& c, const ChangeOptions& typed) {
   if (int no =
           confirm_on_terminal(c, fmt::format("This overwrites the LUN {} with the quorum", redact(o.target))))
     return no;
+  if (const auto config = load_node_config(c.config_path))
+    if (auto checked = check_new_nvme_quorum(o.target, cluster_tag(config->cluster_id)); !checked)
+      return report(c, fail(fmt::format("Cannot move the quorum to {}", o.target), checked.error()).value());
   return run(c, make(C::QUORUM_REPLACE, o), o, true,
              fmt::format("The quorum is now on {}", redact(o.target)));
 }
