@@ -5,6 +5,7 @@
 #include "base/text/shell_word.h"
 #include "check/cluster/check_node.h"
 #include "check/report/most_frequent.h"
+#include "iscsi/block/nvme_controllers.h"
 #include "model/state/facts.h"
 
 namespace holdfast::ops {
@@ -49,7 +50,7 @@ void compare(const std::string& what, const std::vector<Seen>& all, CheckReport*
       if (!is_quorum)
         add(fmt::format("Cannot access {}: {}", what, disk->error()),
             "Map the LUN to that node on the array, then run there: iscsiadm -m node --login; iscsiadm -m "
-            "session --rescan");
+            "session --rescan. For NVMe, run: nvme connect-all");
       continue;
     }
     const std::string own = to_lower_ascii(disk->identity());
@@ -70,12 +71,13 @@ void compare(const std::string& what, const std::vector<Seen>& all, CheckReport*
     if (is_quorum) continue;
     if (disk->working_paths() < disk->paths())
       add(fmt::format("Only {} of {} paths to {} work", disk->working_paths(), disk->paths(), what),
-          "Check the cables, switches and array ports: multipath -ll; iscsiadm -m session -P 3");
+          "Check the cables, switches and array ports: multipath -ll; iscsiadm -m session -P 3; nvme "
+          "list-subsys");
     else if (disk->paths() < paths)
       add(fmt::format("The node has {} of the {} paths to {} that the others have", disk->paths(), paths,
                       what),
           "Log in to the other portals too: iscsiadm -m discovery -t sendtargets -p PORTAL; iscsiadm -m node "
-          "--login");
+          "--login. For NVMe, run: nvme connect-all");
   }
 }
 
@@ -107,6 +109,23 @@ void validate_mirror(const api::ResourceStatus& mirror,
   }
 }
 
+// Reports each finding once for a node, because its disks share their connections.
+void validate_nvme_hosts(const std::map<std::string, std::vector<Seen>>& by_resource, CheckReport* report) {
+  std::map<std::string, std::string> first_node;  // by host id
+  std::set<std::string> shared, advised;
+  for (const auto& [resource, all] : by_resource)
+    for (const auto& [node, sight] : all) {
+      if (sight->nvme_host_id().empty()) continue;
+      const std::string& other = first_node.emplace(sight->nvme_host_id(), node).first->second;
+      if (other != node && shared.insert(node).second)
+        report->add(node, "disks",
+                    fmt::format("The node has the same NVMe host id as {}: {}", other, sight->nvme_host_id()),
+                    disk::how_to_set_host_id);
+      if (!resource.empty() && !sight->advice().empty() && advised.insert(node).second)
+        report->warn(node, "disks", "NVMe " + sight->advice());
+    }
+}
+
 }  // namespace
 
 void validate_disks(const std::vector<CheckedNode>& nodes, CheckReport* report) {
@@ -119,6 +138,7 @@ void validate_disks(const std::vector<CheckedNode>& nodes, CheckReport* report) 
   }
   for (const auto& [resource, all] : by_resource)
     compare(resource.empty() ? "the quorum LUN" : fmt::format("the disk of '{}'", resource), all, report);
+  validate_nvme_hosts(by_resource, report);
   const auto member = std::ranges::find_if(nodes, &CheckedNode::takes_part);
   if (member == nodes.end()) return;
   for (const auto& resource : member->status.resources())

@@ -37,6 +37,7 @@ HostFacts facts_in(const Json& json) {
   read(json, "kernel", &out.kernel);
   read(json, "cluster", &out.cluster);
   read(json, "initiator", &out.initiator);
+  read(json, "nvme_host_id", &out.nvme_host_id);
   read(json, "time_ms", &out.time_ms);
   read(json, "clock_synchronized", &out.clock_synchronized);
   read(json, "module", &out.module);
@@ -93,6 +94,7 @@ Json to_json(const HostFacts& facts) {
           {"kernel", facts.kernel},
           {"cluster", facts.cluster},
           {"initiator", facts.initiator},
+          {"nvme_host_id", facts.nvme_host_id},
           {"time_ms", facts.time_ms},
           {"clock_synchronized", facts.clock_synchronized},
           {"module", facts.module},

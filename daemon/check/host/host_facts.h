@@ -28,7 +28,7 @@ struct HostPeer {
 };
 
 struct HostFacts {
-  std::string name, release, kernel, cluster, initiator;
+  std::string name, release, kernel, cluster, initiator, nvme_host_id;
   int64_t time_ms = 0;
   bool clock_synchronized = true, module = false;
   uint64_t free_bytes = 0;

@@ -8,6 +8,7 @@
 #include "config/node_config.h"
 #include "iscsi/block/disk.h"
 #include "iscsi/block/disk_size.h"
+#include "iscsi/block/nvme_controllers.h"
 #include "iscsi/transports/helper_process.h"
 #include "netaddr/netlink.h"
 #include "ops/session/files.h"
@@ -48,8 +49,7 @@ bool has_reservations(const disk::Device& device) {
   const auto lun = scsi::make_helper_lun(*attachment);
   if (!lun->open(limit)) return false;
   const auto can = lun->capabilities(limit);
-  return can && can->persistent_reservations &&
-         can->supports(scsi::ReservationType::write_exclusive_registrants_only);
+  return can && can->persistent_reservations && can->supports(can->data_disk_type());
 }
 
 std::vector<HostDisk> disks(bool in_cluster) {
@@ -64,8 +64,9 @@ std::vector<HostDisk> disks(bool in_cluster) {
     }
     disk.device = device->node();
     disk.size_bytes = disk::bytes_of(device->node());
-    disk.paths = static_cast<uint32_t>(device->paths.size());
-    disk.working_paths = static_cast<uint32_t>(device->working);
+    const disk::PathCount paths = disk::count_paths(*device);
+    disk.paths = static_cast<uint32_t>(paths.all);
+    disk.working_paths = static_cast<uint32_t>(paths.working);
     if (disk::in_use(*device))
       disk.in_use = fmt::format("{} is mounted, or belongs to a volume or array", device->node());
     // A cluster's disk is not queried, because that could consume a unit attention.
@@ -93,6 +94,7 @@ HostFacts look_at_host(const Context& context) {
   out.release = version_text();
   if (const auto config = load_node_config(context.config_path)) out.cluster = config->cluster_name;
   out.initiator = initiator_name();
+  out.nvme_host_id = disk::nvme_host_id();
   out.clock_synchronized = wall_clock_is_synchronized();
   out.module = exists("/dev/holdfast");
   out.free_bytes = free_bytes();

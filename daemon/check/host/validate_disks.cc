@@ -54,7 +54,7 @@ void validate_disk(const std::string& identity, const std::vector<SeenHostDisk>&
           "Run on that node: iscsiadm -m session --rescan");
     if (disk->working_paths < paths)
       add(fmt::format("has {} working paths, but {} on the other machines", disk->working_paths, paths),
-          "Run on that node: iscsiadm -m node --login; multipath -ll");
+          "Run on that node: iscsiadm -m node --login; multipath -ll. For NVMe, run: nvme connect-all");
   }
 }
 
@@ -84,13 +84,13 @@ void validate_host_disks(const std::vector<CheckedHost>& hosts, CheckReport* rep
         report->add(host, "disks",
                     fmt::format("The machine does not see disk {}, which the others have", identity),
                     "Map the LUN to that node on the array, then run there: iscsiadm -m node --login; "
-                    "iscsiadm -m session --rescan");
+                    "iscsiadm -m session --rescan. For NVMe, run: nvme connect-all");
   }
   for (const auto& host : answering) report->looked(host, "disks");
   if (!one_for_all)
     report->add(answering.front(), "disks", "No disk is shared by all machines",
                 "Log in to the storage on each: iscsiadm -m discovery -t sendtargets -p PORTAL; iscsiadm -m "
-                "node --login");
+                "node --login. For NVMe, run: nvme connect-all");
 }
 
 }  // namespace holdfast::ops

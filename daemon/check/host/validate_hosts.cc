@@ -4,6 +4,7 @@
 
 #include "check/host/check_host.h"
 #include "check/report/most_frequent.h"
+#include "iscsi/block/nvme_controllers.h"
 
 namespace holdfast::ops {
 namespace {
@@ -12,7 +13,7 @@ struct OtherHosts {
   std::string release;
   int64_t clock_ahead_ms = 0;  // the median
   bool module = false;
-  std::map<std::string, std::string> initiators;  // Maps each name to its first machine.
+  std::map<std::string, std::string> initiators, nvme_host_ids;  // Maps each name to its first machine.
 };
 
 OtherHosts look_at_all(const std::vector<CheckedHost>& hosts) {
@@ -25,6 +26,7 @@ OtherHosts look_at_all(const std::vector<CheckedHost>& hosts) {
     clocks.push_back(host.clock_ahead_ms);
     out.module = out.module || host.facts.module;
     out.initiators.emplace(host.facts.initiator, host.name);
+    out.nvme_host_ids.emplace(host.facts.nvme_host_id, host.name);
   }
   out.release = most_frequent(releases);
   out.clock_ahead_ms = median(std::move(clocks));
@@ -58,6 +60,11 @@ void judge_one(const CheckedHost& host, const OtherHosts& others, CheckReport* r
                 fmt::format("The machine has the same iSCSI name as {}: {}", same, facts.initiator),
                 "Run on that machine: echo \"InitiatorName=$(iscsi-iname)\" >/etc/iscsi/initiatorname.iscsi; "
                 "systemctl restart iscsid");
+  const auto& same_id = others.nvme_host_ids.at(facts.nvme_host_id);
+  if (!facts.nvme_host_id.empty() && same_id != host.name)
+    report->add(host.name, "disks",
+                fmt::format("The machine has the same NVMe host id as {}: {}", same_id, facts.nvme_host_id),
+                disk::how_to_set_host_id);
 }
 
 }  // namespace

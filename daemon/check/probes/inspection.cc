@@ -14,6 +14,7 @@
 #include "check/probes/question.h"
 #include "iscsi/block/disk.h"
 #include "iscsi/block/disk_size.h"
+#include "iscsi/block/nvme_controllers.h"
 #include "iscsi/block/storage_system.h"
 #include "iscsi/scsi/lun.h"
 #include "monitor/runtime/monitor.h"
@@ -69,8 +70,18 @@ api::NodePreflight look_at_disk(const Look::Disk& asked) {
   }
   out.set_identity(device->identity);
   for (const auto& name : disk::storage_system_names(*device)) out.add_storage_system(to_utf8(name));
-  out.set_paths(static_cast<uint32_t>(device->paths.size()));
-  out.set_working_paths(static_cast<uint32_t>(device->working));
+  const disk::PathCount paths = disk::count_paths(*device);
+  out.set_paths(static_cast<uint32_t>(paths.all));
+  out.set_working_paths(static_cast<uint32_t>(paths.working));
+  if (const auto controllers = disk::nvme_controllers(device->paths.front()); !controllers.empty()) {
+    out.set_size_bytes(disk::bytes_of(device->node()));
+    out.set_nvme_host_id(controllers.front().host_id);
+    out.set_advice(disk::nvme_advice(controllers));
+    if (const Status usable = disk::check_nvme_host(controllers); !usable)
+      out.set_error(usable.error().text());
+    if (paths.working == 0) out.set_error("no path to the disk works");
+    return seen;
+  }
   // A command to a disk in use could consume the unit attention that its writer needs.
   if (asked.held() && device->kernel()) {
     out.set_size_bytes(disk::bytes_of(device->node()));
