@@ -78,6 +78,7 @@ part_simulation() {
   build/release/bin/holdfast-sim --seed 5000 --count 100 --network
   build/release/bin/holdfast-sim --seed 6000 --count 50 --relations
   build/release/bin/holdfast-sim --seed 7000 --count 50 --fencing
+  build/release/bin/holdfast-sim --seed 8000 --count 100 --nvme
 }
 
 # Tests marked "serial" load every core or compare times, so they run after the other tests.

@@ -123,12 +123,13 @@ LogicalUnit::LogicalUnit(uint64_t bytes, TargetKind kind, std::string name)
     : kind_(kind), bytes_(bytes), name_(std::move(name)), medium_(bytes) {}
 
 void LogicalUnit::raise(Nexus nexus, uint16_t sense_code) {
+  if (kind_.is_nvme()) return;
   auto& waiting = attentions_[nexus];
   if (std::find(waiting.begin(), waiting.end(), sense_code) == waiting.end()) waiting.push_back(sense_code);
 }
 
 void LogicalUnit::login(Nexus nexus) {
-  attentions_[nexus] = {power_on_or_reset};
+  if (!kind_.is_nvme()) attentions_[nexus] = {power_on_or_reset};
 }
 
 bool LogicalUnit::may_write(Nexus nexus) const {
@@ -170,6 +171,8 @@ Answer LogicalUnit::execute(Nexus nexus, const Request& request) {
       return reserve_in(request);
     case 0x5f:
       return reserve_out(nexus, request);
+    case nvme_in_cdb:
+      return execute_nvme(nexus, request);
     case 0x88:
     case 0x8a:
       return transfer(nexus, request);
@@ -305,8 +308,8 @@ Answer LogicalUnit::transfer(Nexus nexus, const Request& request) {
   if (!may_write(nexus)) return conflict();
   Answer out;
   out.write = next_write_++;
-  flying_[out.write] =
-      Write{out.write, nexus, offset_bytes, request.data, size, request.by, nexus == owes_reset_};
+  const bool unfenced = kind_.is_nvme() ? !flying_.empty() : nexus == owes_reset_;
+  flying_[out.write] = Write{out.write, nexus, offset_bytes, request.data, size, request.by, unfenced};
   return out;
 }
 

@@ -33,7 +33,22 @@ struct TargetKind {
   // False: the host adapter has no LUN reset. PREEMPT AND ABORT of the sender's own key then also aborts the
   // sender's writes. Other targets are assumed not to do that, because Holdfast must not rely on it there.
   bool has_reset = true;
+
+  // An NVMe namespace has no reset and no unit attentions, and its nexuses are hosts.
+  enum class Nvme : uint8_t { no, tcp, other_fabric };  // Only TCP offers further host ids.
+  Nvme nvme = Nvme::no;
+  bool abort_waits = true;  // A preempt waits for the writes of its victim, instead of discarding them.
+  bool serializes = true;   // Other reservation commands wait for that preempt.
+  bool lax = false;         // Some preempts succeed without any effect, as on SPDK and older Linux.
+  bool is_nvme() const { return nvme != Nvme::no; }
 };
+
+TargetKind nvme_kind(TargetKind::Nvme fabric);
+
+// An NVMe reservation command travels in a CDB with this operation code. Byte 1 is its opcode, and bytes 4 to
+// 7 are its dword 10.
+constexpr uint8_t nvme_in_cdb = 0xc0;
+std::string host_id_of(Nexus host);
 
 // Memory of a disk, all zero in the beginning. It goes from one world to the next, and only what was written
 // is cleared: most of a history's page faults otherwise.
@@ -69,6 +84,7 @@ struct Answer {
   uint64_t write = 0;  // accepted, and in flight until it lands
   // That follow `data`. Most of a log is blank, and copying it twice was a twentieth of all work.
   size_t zeros = 0;
+  std::vector<uint64_t> awaited;  // The answer is sent when these writes are no longer in flight.
 
   size_t copy_to(void* room, size_t room_bytes) const;  // how many bytes it took
 };
@@ -85,6 +101,7 @@ class LogicalUnit {
     size_t size = 0;  // less than all of `data` when the rest was torn off
     std::string by;
     // Its nexus took the reservation by a PREEMPT that aborts nothing, and there was no reset since.
+    // On NVMe: another write was in flight when it was accepted.
     bool unfenced = false;
   };
 
@@ -93,10 +110,14 @@ class LogicalUnit {
 
   const TargetKind& kind() const { return kind_; }
   uint64_t bytes() const { return bytes_; }
+  const std::string& name() const { return name_; }
 
   void login(Nexus nexus);
   // Takes effect at once.
   Answer execute(Nexus nexus, const Request& request);
+  // True if the command must wait for an earlier preempt.
+  bool defers(const Request& request) const;
+  bool is_any_in_flight(const std::vector<uint64_t>& writes) const;
   Answer reset(Nexus nexus);
   // Something that changes nothing about reservations; told once.
   void tell(Nexus nexus, uint16_t sense_code) { raise(nexus, sense_code); }
@@ -136,6 +157,10 @@ class LogicalUnit {
   Answer reserve_out(Nexus nexus, const Request& request);
   Answer enroll(Nexus nexus, ReservationKey key);
   Answer preempt(Nexus nexus, ReservationKey victim, scsi::ReservationType type, bool abort);
+  // nvme_unit.cc
+  Answer execute_nvme(Nexus host, const Request& request);
+  Answer nvme_report() const;
+  Answer nvme_preempt(Nexus host, ReservationKey victim);
   Answer transfer(Nexus nexus, const Request& request);
   void raise(Nexus nexus, uint16_t sense_code);
   bool may_write(Nexus nexus) const;
@@ -154,6 +179,7 @@ class LogicalUnit {
   uint32_t generation_ = 0;
   uint64_t next_write_ = 1;
   std::map<uint64_t, Write> flying_;
+  std::vector<uint64_t> awaited_;  // by the last preempt that waits
 };
 
 }  // namespace holdfast::sim

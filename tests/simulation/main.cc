@@ -167,7 +167,7 @@ int main(int argc, char** argv) {
   double budget_s = 0;
   bool verbose = false, live = false, twice = false, no_shrink = false, first = false, list = false;
   bool update = false, conforms = false, conforming = false, administrator = false, policy = false,
-       daily = false, network = false, relations = false, fencing = false;
+       daily = false, network = false, relations = false, fencing = false, nvme = false;
   std::string mutant_name = "none";
   std::vector<std::string> scenarios;
   app.add_option("--seed", seed, "the first seed");
@@ -199,6 +199,8 @@ int main(int argc, char** argv) {
   app.add_flag("--fencing", fencing,
                "Check groups with AwaitReset and power fencing, with resources that cannot be stopped")
       ->excludes("--conform", "--administrator", "--twice", "--policy", "--daily", "--network");
+  app.add_flag("--nvme", nvme, "Use NVMe namespaces for the quorum and the data disks")
+      ->excludes("--conform", "--policy", "--daily", "--network", "--relations", "--fencing");
   app.add_flag("--conforms", conforms,
                "the same, and: all of the model occurs, and falsified histories are refused");
   app.add_flag("--update", update, "write the traces of scenarios anew");
@@ -225,6 +227,7 @@ int main(int argc, char** argv) {
     const bool only_network = network && s % 2 == 0;
     Plan plan = policy || daily || relations || fencing || only_network ? Plan() : random_plan(s, nodes);
     if (network && !only_network) add_network_faults(&plan);
+    if (nvme) use_nvme(&plan);
     if (administrator) add_administrator(&plan);
     if (first) {  // an assertion ends the process: the seed has to be known
       printf("\rseed %llu ", static_cast<unsigned long long>(s));

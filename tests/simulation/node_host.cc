@@ -9,6 +9,7 @@
 #include "iscsi/scsi/scsi_lun.h"
 #include "model/state/nodes.h"
 #include "service/runtime/last_words.h"
+#include "simulation/nvme_host.h"
 #include "simulation/quorum_watch.h"
 #include "simulation/transport.h"
 
@@ -119,12 +120,17 @@ std::unique_ptr<scsi::Lun> NodeHost::make_lun(const std::string& device, uint32_
   };
   const auto make = [this, device, session](const scsi::Attachment& path) -> std::unique_ptr<scsi::Lun> {
     Target& target = quorum_(device);
+    const std::string signature = QuorumWatch::signature(machine_.id, incarnation_);
+    if (target.lun.kind().nvme == TargetKind::Nvme::tcp)
+      return make_tcp_nvme_lun(*program_, target, path.isid_qualifier, "", signature);
+    if (target.lun.kind().is_nvme())
+      return make_kernel_nvme_lun(*program_, target, path.isid_qualifier, signature);
     const uint32_t port = session + path.isid_qualifier * Target::ports_of_path;
     return std::make_unique<scsi::ScsiLun>(
         path, make_transport(*program_,
                              kernel_quorum_ ? machine_.disk(target, path.isid_qualifier)
                                             : std::make_shared<Session>(target, machine_.id, port),
-                             QuorumWatch::signature(machine_.id, incarnation_), kernel_quorum_));
+                             signature, kernel_quorum_));
   };
   return std::make_unique<scsi::PathsLun>(find, make);
 }

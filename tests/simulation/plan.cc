@@ -395,6 +395,20 @@ Plan random_plan(uint64_t seed, int nodes) {
   return Author(seed, nodes).write();
 }
 
+void use_nvme(Plan* plan) {
+  Random random(plan->world.seed ^ 0x4e564d65ULL);
+  WorldConfig& world = plan->world;
+  TargetKind kind = nvme_kind(random.chance(75) ? TargetKind::Nvme::tcp : TargetKind::Nvme::other_fabric);
+  kind.abort_waits = random.chance(80);
+  kind.lax = random.chance(30);
+  const uint64_t mixed = random.below(8);
+  world.disk_kind = mixed == 0 ? world.kind : kind;
+  world.disk_kind->serializes = random.chance(50);  // Only the target of a quorum is tested for this.
+  if (mixed != 1) world.kind = kind;
+  // Most takeovers should meet a write in flight.
+  if (random.chance(50)) plan->steps.insert(plan->steps.begin(), {0, "lun-faults 1 0 0 500"});
+}
+
 std::string to_text(const Plan& plan) {
   std::string out;
   for (const auto& step : plan.steps) out += std::to_string(step.at_ms) + " " + step.what + "\n";

@@ -23,6 +23,8 @@ struct Plan {
 
 // Sizes, kinds of targets and how savage fate is vary by seed. `nodes` 0: from the seed.
 Plan random_plan(uint64_t seed, int nodes = 0);
+// Makes the quorum, the data disks or both NVMe namespaces, of a kind that follows from the seed.
+void use_nvme(Plan* plan);
 std::string to_text(const Plan& plan);
 
 }  // namespace holdfast::sim

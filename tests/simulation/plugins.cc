@@ -14,6 +14,7 @@
 #include "sdk/plugin.h"
 #include "simulation/agent_watch.h"
 #include "simulation/monitor.h"
+#include "simulation/nvme_host.h"
 #include "simulation/transport.h"
 
 namespace holdfast::sim {
@@ -142,10 +143,20 @@ class Disk final : public Simulated {
     RETURN_IF_ERROR(disk::wait_for_earlier_writes(device, drain, [this] { return !host_.cancelled(); }));
     own_ = {context.reservation_key()};
     luns_.clear();
-    luns_.push_back(std::make_unique<scsi::ScsiLun>(
-        scsi::Attachment{}, make_transport(monitor_, machine().disk(*target_), "", true)));
+    if (target_->lun.kind().is_nvme())
+      luns_.push_back(make_kernel_nvme_lun(monitor_, *target_, 0, ""));
+    else
+      luns_.push_back(std::make_unique<scsi::ScsiLun>(
+          scsi::Attachment{}, make_transport(monitor_, machine().disk(*target_), "", true)));
     disk::Claim claim{own_, {context.victim_key()}, device, command_limit, nullptr};
     claim.is_first_use = context.text("FirstStart") == "1";
+    if (target_->lun.kind().nvme == TargetKind::Nvme::tcp)
+      claim.nvme_fence = std::make_shared<disk::HostFence>(
+          [this](const std::string& host_id) -> Result<std::unique_ptr<scsi::Lun>> {
+            auto lun = make_tcp_nvme_lun(monitor_, *target_, 0, host_id, "");
+            RETURN_IF_ERROR(lun->open(command_limit));
+            return lun;
+          });
     const auto attempt = [&](Duration, bool* answered) {
       claim.answered = std::make_shared<std::atomic<bool>>(false);
       disk::Taken paths;
@@ -157,9 +168,21 @@ class Disk final : public Simulated {
     // Who slept between the last look and now is wrong, and harmless: its writes are refused.
     if (target_->lun.holder_key() == own_)
       monitor_.around().disk_acquired(*target_, machine().id, name_, context.generation());
+    logins_ = machine().disk(*target_)->logins();
     host_.publish("Device", device);
     up();
     return std::string();
+  }
+  Result<sdk::Ended> offline() override {
+    const bool records = is_up() && target_->lun.kind().is_nvme();
+    auto ended = Simulated::offline();
+    if (!ended || !records) return ended;
+    const Session& kernel = *machine().disk(*target_);
+    if (kernel.is_idle() && kernel.logins() == logins_ && !machine().has_queued_writes(*target_) &&
+        !machine().mounted(*target_))
+      if (auto marked = disk::mark_drained(*luns_.front(), own_, command_limit); !marked)
+        host_.warn(marked.error().text());
+    return ended;
   }
   Status is_alive() override {
     if (luns_.empty()) return fail(ErrorCode::not_found, "it is not reserved");
@@ -176,6 +199,7 @@ class Disk final : public Simulated {
   Target* target_ = nullptr;
   ReservationKey own_;
   disk::Luns luns_;
+  uint64_t logins_ = 0;  // of the kernel's session, at the start
 };
 
 // Runs on either disk. The record and the superblocks are tested in daemon/resources/md-mirror and in the

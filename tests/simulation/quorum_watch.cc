@@ -19,8 +19,7 @@ std::string QuorumWatch::landed(const LogicalUnit::Write& write) {
   auto superblock = core::decode_superblock(write.data->data());
   if (!superblock) return "";  // it went astray
   // Whether or not a write of the last owner happens to be in flight: few histories have one just then.
-  if (write.unfenced)
-    return "I2: " + who + " wrote a superblock after a PREEMPT with neither abort nor reset";
+  if (write.unfenced) return "I2: " + who + " wrote a superblock before the earlier writes were aborted";
   const bool continues = write.by == owner_;
   if (superblock->epoch() < epoch_ || (superblock->epoch() == epoch_ && !continues))
     return "I1: " + who + " wrote the superblock of epoch " + std::to_string(superblock->epoch()) +

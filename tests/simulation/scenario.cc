@@ -102,7 +102,7 @@ class Play {
   }
 
   // world nodes=3 spares=0 networks=2 disks=1 seed=1 abort=0|1 nexus=same|new memory=kept|lost log=empty|full
-  // gates=0|1 quorum=kernel|libiscsi paths=1|2 clients=NETWORK watchdogs=COUNT
+  // gates=0|1 quorum=kernel|libiscsi paths=1|2 clients=NETWORK watchdogs=COUNT nvme=tcp|fc
   std::string make_world(std::istream& words) {
     if (world_) return "the world exists already";
     config_.keep_log = true;
@@ -128,6 +128,8 @@ class Play {
         config_.kind.preempt_and_abort = value == "1";
       else if (name == "reset")
         config_.reserves_by_itself = config_.kind.has_reset = value == "1";
+      else if (name == "nvme")
+        use_nvme(value == "tcp" ? TargetKind::Nvme::tcp : TargetKind::Nvme::other_fabric);
       else if (name == "nexus")
         config_.kind.same_nexus = value == "same";
       else if (name == "memory")
@@ -144,6 +146,11 @@ class Play {
         return "there is no property '" + name + "' of a world";
     }
     return {};
+  }
+
+  void use_nvme(TargetKind::Nvme fabric) {
+    config_.disk_kind = config_.kind = nvme_kind(fabric);
+    config_.disk_kind->serializes = config_.reserves_by_itself = false;
   }
 
   // cluster [IDS]: these start, and come together.

@@ -52,7 +52,7 @@ Answer Target::odd_answer(Nexus nexus) {
 
 std::shared_ptr<Target::Port> Target::port(int node, uint32_t qualifier) {
   auto& port = ports_[{node, qualifier}];
-  if (!port) port = std::make_shared<Port>();
+  if (!port) port = std::make_shared<Port>(Port{lun.kind().is_nvme() ? static_cast<Nexus>(node) : 0});
   return port;
 }
 
@@ -134,8 +134,26 @@ void Session::send(Request request, Duration limit, Done done) {
       limit, std::move(done));
 }
 
+// A restart of the target ends the wait without `then`.
+void Session::wait_at_target(Target& target, std::function<bool()> waits, std::function<void()> then) {
+  if (!waits()) return then();
+  target.time().after(Duration::milliseconds(10), [&target, boot = target.boots(), waits, then] {
+    target.arrive([&target, boot, waits, then] {
+      if (boot == target.boots()) wait_at_target(target, waits, then);
+    });
+  });
+}
+
 void Session::execute(Target& target, Nexus nexus, const Request& request, const Ticket& ticket) {
+  if (target.lun.defers(request))
+    return wait_at_target(
+        target, [&target, request] { return target.lun.defers(request); },
+        [&target, nexus, request, ticket] { execute(target, nexus, request, ticket); });
   Answer done = target.lun.execute(nexus, request);
+  if (!done.awaited.empty())
+    return wait_at_target(
+        target, [&target, writes = done.awaited] { return target.lun.is_any_in_flight(writes); },
+        [ticket] { answer(ticket, {}); });
   if (done.write == 0) return answer(ticket, std::move(done));
   target.time().after(target.landing(), [&target, boot = target.boots(), id = done.write, ticket] {
     target.arrive([&target, boot, id, ticket] {

@@ -85,10 +85,13 @@ class Target {
     Instant last;                     // when the newest command arrives
   };
   std::shared_ptr<Port> port(int node, uint32_t qualifier);
+  // NVMe: the host id of a node's kernel is the number of the node. This returns one that is unused.
+  Nexus new_host() { return first_new_host + next_nexus_++; }
   // Of a login: the same as before where the target knows its initiators again.
   void enter(Port& port);
 
  private:
+  static constexpr Nexus first_new_host = 1000;
   Scheduler& time_;
   Random random_;
   bool frozen_ = false;
@@ -115,6 +118,12 @@ class Session {
         node_(node),
         path_(qualifier / Target::ports_of_path),
         port_(target.port(node, qualifier)) {}
+  // An NVMe connection of its own, as `host`.
+  Session(Target& target, int node, uint32_t path, Nexus host)
+      : target_(target),
+        node_(node),
+        path_(path),
+        port_(std::make_shared<Target::Port>(Target::Port{host})) {}
   ~Session() { abandon(); }
   Session(const Session&) = delete;
   Session& operator=(const Session&) = delete;
@@ -127,6 +136,9 @@ class Session {
   void abandon();
   int node() const { return node_; }
   Target& target() { return target_; }
+  Nexus nexus() const { return port_->nexus; }
+  uint64_t logins() const { return port_->begun; }
+  bool is_idle() const { return life_ != nullptr && life_->waiting.empty(); }
 
   using Done = std::function<void(Reply)>;
   void login(Duration limit, Done done);
@@ -154,6 +166,7 @@ class Session {
   void watch(Instant until);
   static void lose(const Ticket& ticket);
   static void answer(const Ticket& ticket, Answer answer);
+  static void wait_at_target(Target& target, std::function<bool()> waits, std::function<void()> then);
   static void execute(Target& target, Nexus nexus, const Request& request, const Ticket& ticket);
 
   Target& target_;

@@ -8,6 +8,7 @@
 #include "base/mutant.h"
 #include "base/time/lifetimes.h"
 #include "iscsi/block/named_disks.h"
+#include "iscsi/nvme/keys.h"
 #include "model/lun/layout.h"
 #include "model/properties/bounds.h"
 #include "model/state/disks.h"
@@ -49,8 +50,8 @@ World::World(const WorldConfig& config)
   format_cluster(quorum_.target->lun, config.nodes - config.spares, config.networks, config.full_log);
   if (!config.kind.has_reset) reserve_if_idle(*quorum_.target);  // as 'holdfast cluster create' does
   for (int d = 1; d <= config.disks; ++d) {
-    auto disk =
-        std::make_unique<Target>(time_, random_.next(), data_disk_bytes, config.kind, "600" + number(d));
+    auto disk = std::make_unique<Target>(time_, random_.next(), data_disk_bytes,
+                                         config.disk_kind.value_or(config.kind), "600" + number(d));
     disk->lun.on_landed = [this, t = disk.get()](const LogicalUnit::Write& write) {
       int node = 0;  // "node generation"
       uint64_t generation = 0;
@@ -115,20 +116,23 @@ void World::make_quorum(Quorum& quorum, uint64_t seed) {
 bool World::reserve_if_idle(Target& target) {
   if (!target.lun.holder_key().is_none() || !target.lun.flying().empty()) return false;
   const bool quorum = &target == quorum_.target.get() || &target == second_quorum_.target.get();
-  target.lun.reserve_idle(ReservationKey::make(cluster_tag("c1"), 0, NodeId{1}),
-                          quorum ? scsi::ReservationType::write_exclusive
-                                 : scsi::ReservationType::write_exclusive_registrants_only);
+  const bool nvme_disk = !quorum && target.lun.kind().is_nvme();
+  const auto idle = ReservationKey::make(cluster_tag("c1"), 0, NodeId{1});
+  target.lun.reserve_idle(nvme_disk ? nvme::with_writes(idle, nvme::Writes::none) : idle,
+                          quorum || nvme_disk ? scsi::ReservationType::write_exclusive
+                                              : scsi::ReservationType::write_exclusive_registrants_only);
   return true;
 }
 
 void World::tick() {
   // On storage without a reset, the administrator reserves each LUN that has lost its reservation.
-  if (!config_.kind.has_reset && (config_.reserves_by_itself || healed_) &&
-      random_.below(stale_after_ticks) == 0) {
-    reserve_if_idle(*quorum_.target);
-    reserve_if_idle(*second_quorum_.target);
+  const bool lacks_reset = !config_.kind.has_reset || !config_.disk_kind.value_or(config_.kind).has_reset;
+  if (lacks_reset && (config_.reserves_by_itself || healed_) && random_.below(stale_after_ticks) == 0) {
+    for (Quorum* quorum : {&quorum_, &second_quorum_})
+      if (!config_.kind.has_reset) reserve_if_idle(*quorum->target);
     for (auto& disk : disks_)
-      if (disk->boots() > 0) reserve_if_idle(*disk);
+      if (disk->boots() > 0 && !disk->lun.kind().has_reset) reserve_if_idle(*disk);
+    confirm_stuck_disks();
   }
   network_->tick();
   if (random_.below(stale_after_ticks) == 0) {
@@ -324,6 +328,8 @@ void World::disk_acquired(Target& target, int node, const std::string& resource,
     checker_.broken("I3: node " + number(node) + " acquired the disk of '" + before + "' for '" + resource +
                     "'");
   before = resource;
+  if (target.lun.kind().is_nvme() && target.boots() == 0 && !target.lun.flying().empty())
+    checker_.broken("I3: node " + number(node) + " acquired an NVMe disk while a write is in flight");
   // Who is a member beside the new owner has ended it before; only the removed are fenced, and what they
   // bring along when they come back.
   if (const core::Core* owner = service(node).core())
@@ -595,9 +601,9 @@ bool World::act_on_disk(const std::string& verb, std::istream& words) {
         resource_faults_.hang_permille >> resource_faults_.lie_permille;
     return true;
   }
-  static const std::set<std::string> verbs = {"freeze",   "remember",   "restart-target", "lun-cut",
-                                              "lun-mend", "path-cut",   "path-mend",      "lun-faults",
-                                              "damage",   "lose-reset", "stall-writes",   "reserve"};
+  static const std::set<std::string> verbs = {
+      "freeze",     "remember", "restart-target", "lun-cut",      "lun-mend", "path-cut",   "path-mend",
+      "lun-faults", "damage",   "lose-reset",     "stall-writes", "reserve",  "slow-writes"};
   if (!verbs.count(verb)) return false;
   std::string name;
   words >> name;
@@ -610,7 +616,11 @@ bool World::act_on_disk(const std::string& verb, std::istream& words) {
     t->freeze();
     time_.after(Duration::milliseconds(ms), [t] { t->thaw(); });
   } else if (verb == "reserve") {  // TARGET: the administrator runs 'holdfast disk reserve'
-    return reserve_if_idle(*t);
+    return reserve_if_idle(*t) || confirm_if_idle(*t);
+  } else if (verb == "slow-writes") {  // TARGET MS: each write stays in flight for that time
+    int64_t ms = 0;
+    words >> ms;
+    t->faults.landing_min = t->faults.landing_max = Duration::milliseconds(ms);
   } else if (verb == "remember") {  // TARGET: with this memory it comes back from a stale restart
     t->remember(true);
   } else if (verb == "restart-target") {  // TARGET kept|forgotten|stale [writes]: what is in flight survives

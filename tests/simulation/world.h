@@ -31,6 +31,7 @@ struct WorldConfig {
   int disks = 1;            // data LUNs
   int watchdogs = -1;       // the first so many nodes have a watchdog device; -1 also omits the power switch
   TargetKind kind;
+  std::optional<TargetKind> disk_kind;        // if the data LUNs differ from the quorum LUN
   bool full_log = false;                      // on the quorum LUN, in the beginning
   int bulk_items = core::bulk_items_default;  // of a transaction that takes a step for each stage
   bool gates = false;                         // the kernels have write gates
@@ -162,6 +163,9 @@ class World final : private Witness, private Dependencies, private ServiceObserv
   void tick();
   // Plays 'holdfast disk reserve' by an administrator who waits until no write is in flight.
   bool reserve_if_idle(Target& target);
+  // world_nvme.cc. The same command, for an NVMe disk whose writes no node can prove to have ended.
+  bool confirm_if_idle(Target& target);
+  void confirm_stuck_disks();
 
   const WorldConfig config_;
   bool healed_ = false;
@@ -181,6 +185,7 @@ class World final : private Witness, private Dependencies, private ServiceObserv
   std::set<std::string> discarded_;           // keys of acknowledged updates that the last rebuild left out
   std::vector<std::unique_ptr<Target>> disks_;
   std::map<const Target*, std::string> disk_of_;  // the resource that acquired it last
+  std::map<const Target*, std::pair<ReservationKey, Instant>> stuck_since_;
   std::unique_ptr<Network> network_;
   std::vector<std::unique_ptr<Machine>> machines_;  // by node; 0 is nobody
   std::vector<std::unique_ptr<NodeHost>> services_;

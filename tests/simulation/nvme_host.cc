@@ -1,0 +1,113 @@
+#include "simulation/nvme_host.h"
+
+#include <cstring>
+
+#include "base/bytes.h"
+#include "iscsi/nvme/nvme_lun.h"
+#include "iscsi/scsi/commands.h"
+#include "iscsi/scsi/sense.h"
+#include "simulation/transport.h"
+
+namespace holdfast::sim {
+namespace {
+
+// A connection breaks if an answer takes longer. Slow writes take up to 6 s, so some preempts lose their
+// answer.
+constexpr Duration connection_timeout = Duration::seconds(4);
+
+// Answers Identify itself, and sends the other commands through a simulated SCSI session.
+class NvmeTransport final : public nvme::Transport {
+ public:
+  NvmeTransport(Process& process, const std::shared_ptr<Session>& session, std::string signature,
+                bool kernel_disk)
+      : session_(make_transport(process, session, std::move(signature), kernel_disk)),
+        blocks_(session->target().lun.bytes() / block_bytes),
+        connection_{1, host_id_of(session->nexus()), !kernel_disk, "simulated", ""} {}
+
+  Result<nvme::Connection> open(const scsi::Deadline& deadline) override {
+    RETURN_IF_ERROR(session_->open(deadline));
+    return connection_;
+  }
+  void close() override { session_->close(); }
+  bool is_open() const override { return session_->is_open(); }
+
+  Result<nvme::Completion> execute(const nvme::Command& command, const scsi::Deadline& deadline) override {
+    if (command.admin) return identify(command);
+    const scsi::Deadline limited(std::min(deadline.left(), connection_timeout));
+    HOLDFAST_TRY(const auto done, session_->execute(translate(command), limited));
+    if (done.status == scsi::status_good) return nvme::Completion{};
+    return nvme::Completion{done.status == scsi::status_reservation_conflict ? nvme::status_conflict
+                                                                             : nvme::status_not_ready};
+  }
+
+ private:
+  static constexpr uint32_t block_bytes = 512;
+
+  static scsi::Command translate(const nvme::Command& command) {
+    const uint32_t block = command.words[0], count = (command.words[2] & 0xffff) + 1;
+    if (command.opcode == nvme::opcode::read)
+      return scsi::read_command(block, count, command.data, command.size);
+    if (command.opcode == nvme::opcode::write)
+      return scsi::write_command(block, count, command.data, command.size, true);
+    scsi::Command out{command.name, {nvme_in_cdb, command.opcode},
+                      16,           command.sends_data() ? scsi::Direction::out : scsi::Direction::in,
+                      command.data, command.size};
+    put_le(&out.cdb[4], command.words[0], 4);
+    return out;
+  }
+
+  nvme::Completion identify(const nvme::Command& command) const {
+    auto* page = static_cast<uint8_t*>(command.data);
+    const auto what = static_cast<nvme::Identify>(command.words[0]);
+    if (what == nvme::Identify::identities) return {nvme::status_invalid_field};
+    if (what == nvme::Identify::controller) {
+      page[520] = 0x20;  // reservations
+    } else {
+      put_le(page, blocks_, 8);
+      page[31] = 0x02;  // Write Exclusive
+      page[130] = 9;    // blocks of 512 bytes
+    }
+    return {};
+  }
+
+  const std::unique_ptr<scsi::Transport> session_;
+  const uint64_t blocks_;
+  const nvme::Connection connection_;
+};
+
+// Plans name all disks by NAA identities, which NVMe does not have.
+class NamedNvmeLun final : public nvme::NvmeLun {
+ public:
+  NamedNvmeLun(Process& process, const std::shared_ptr<Session>& session, std::string signature,
+               bool kernel_disk)
+      : NvmeLun({}, std::make_unique<NvmeTransport>(process, session, std::move(signature), kernel_disk)),
+        plan_name_("naa." + session->target().lun.name()) {}
+
+  Result<scsi::Capabilities> capabilities(Duration limit) override {
+    HOLDFAST_TRY(auto can, NvmeLun::capabilities(limit));
+    can.identities = {plan_name_};
+    return can;
+  }
+
+ private:
+  const std::string plan_name_;
+};
+
+}  // namespace
+
+std::unique_ptr<scsi::Lun> make_kernel_nvme_lun(Process& process, Target& target, uint32_t path,
+                                                std::string signature) {
+  return std::make_unique<NamedNvmeLun>(process, process.machine().disk(target, path), std::move(signature),
+                                        true);
+}
+
+std::unique_ptr<scsi::Lun> make_tcp_nvme_lun(Process& process, Target& target, uint32_t path,
+                                             const std::string& host_id, std::string signature) {
+  const Nexus host =
+      host_id.empty() ? target.new_host() : static_cast<Nexus>(get_le(as_u8(*nvme::uuid_bytes(host_id)), 4));
+  return std::make_unique<NamedNvmeLun>(process,
+                                        std::make_shared<Session>(target, process.machine().id, path, host),
+                                        std::move(signature), false);
+}
+
+}  // namespace holdfast::sim

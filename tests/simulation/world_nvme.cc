@@ -1,0 +1,39 @@
+// The administrator's part in a world with NVMe disks.
+#include "iscsi/nvme/keys.h"
+#include "simulation/world.h"
+
+namespace holdfast::sim {
+namespace {
+
+// Long enough for the nodes to solve by themselves what they can.
+constexpr Duration administrator_delay = Duration::seconds(35);
+
+}  // namespace
+
+bool World::confirm_if_idle(Target& target) {
+  const ReservationKey holder = target.lun.holder_key();
+  if (!target.lun.kind().is_nvme() || holder.is_none() || !target.lun.flying().empty()) return false;
+  const bool quorum = &target == quorum_.target.get() || &target == second_quorum_.target.get();
+  say("> holdfast disk reserve");
+  target.lun.give_away();
+  target.lun.reserve_idle(quorum ? ReservationKey::make(holder.tag(), 0, NodeId{1})
+                                 : nvme::with_writes(holder, nvme::Writes::none),
+                          scsi::ReservationType::write_exclusive);
+  return true;
+}
+
+void World::confirm_stuck_disks() {
+  const auto watch = [this](Target& target, bool is_stuck) {
+    auto& [key, since] = stuck_since_[&target];
+    if (!is_stuck || key != target.lun.holder_key()) {
+      key = target.lun.holder_key();
+      since = time_.now();
+    }
+    if (time_.now() - since > administrator_delay) confirm_if_idle(target);
+  };
+  for (auto& disk : disks_)
+    watch(*disk, nvme::writes_in_flight(disk->lun.holder_key()) == nvme::Writes::unknown);
+  if (config_.kind.nvme == TargetKind::Nvme::other_fabric) watch(*target("quorum"), any_member() == 0);
+}
+
+}  // namespace holdfast::sim
