@@ -37,7 +37,7 @@ endforeach()
 
 # Everything that the tests in namespaces and in virtual machines run.
 add_custom_target(end_to_end)
-add_dependencies(end_to_end programs next_releases greeter idle_floor update_load plugin-fault iscsi_conformance)
+add_dependencies(end_to_end programs next_releases greeter idle_floor update_load plugin-fault iscsi_conformance nvme_test)
 
 add_subdirectory(simulation)
 add_subdirectory(fuzz)

@@ -1,11 +1,11 @@
 #!/usr/bin/python3
-"""Writes increasing numbers to one block of a disk, without the page cache, for ever: scribbler.py DISK OFFSET STATUS [scsi]
+"""Writes increasing numbers to one block of a disk, without the page cache, for ever: scribbler.py DISK OFFSET STATUS [scsi|nvme]
 
 STATUS holds "TRIED REFUSED WHY": how many writes were tried, how many of them failed, and the first failure. It is replaced
 atomically, and only after the write has ended, so TRIED never runs ahead of the disk. STATUS.log has a line "BEGUN ENDED ERRNO" for
 each write, in seconds since the boot.
 
-With `scsi` each write is a SCSI command of its own. The kernel does not ask for those whether it holds the disk read-only, so
+With `scsi` or `nvme` each write is a command of its own. The kernel does not ask for those whether it holds the disk read-only, so
 that only the disk can refuse them.
 """
 
@@ -21,6 +21,8 @@ import time
 SG_IO, BLKSSZGET = 0x2285, 0x1268
 SG_IO_HDR = "iiBBHIPPPIIiPBBBBHHiII"  # <scsi/sg.h>
 GOOD, RESERVATION_CONFLICT = 0x00, 0x18
+NVME_IOCTL_ID, NVME_IOCTL_IO_CMD, NVME_RESERVATION_CONFLICT = 0x4E40, 0xC0484E43, 0x83
+NVME_PASSTHRU_CMD = "<B3xI16xQ4xIQI20x"  # <linux/nvme_ioctl.h>
 
 
 def write_by_command(fd: int, block: mmap.mmap, offset: int) -> None:
@@ -47,9 +49,26 @@ def write_by_command(fd: int, block: mmap.mmap, offset: int) -> None:
         time.sleep(0.01)
 
 
+def write_by_nvme_command(fd: int, block: mmap.mmap, offset: int) -> None:
+    """Repeats a write until the namespace takes it or reports a reservation conflict."""
+    size = struct.unpack("i", fcntl.ioctl(fd, BLKSSZGET, b"\0" * 4))[0]
+    data = ctypes.addressof(ctypes.c_char.from_buffer(block))
+    while True:
+        command = struct.pack(NVME_PASSTHRU_CMD, 1, fcntl.ioctl(fd, NVME_IOCTL_ID), data, len(block), offset // size, len(block) // size - 1)
+        try:
+            status = fcntl.ioctl(fd, NVME_IOCTL_IO_CMD, bytearray(command)) & 0x7FF
+        except (BlockingIOError, InterruptedError):  # no path, or a path that has just failed
+            status = None
+        if status == 0:
+            return
+        if status == NVME_RESERVATION_CONFLICT:
+            raise OSError(errno.EBADE, "reservation conflict")
+        time.sleep(0.01)
+
+
 def main() -> None:
     disk, offset, status = sys.argv[1], int(sys.argv[2]), sys.argv[3]
-    write = write_by_command if sys.argv[4:] == ["scsi"] else os.pwrite
+    write = {"scsi": write_by_command, "nvme": write_by_nvme_command}.get("".join(sys.argv[4:]), os.pwrite)
     block = mmap.mmap(-1, 4096)  # O_DIRECT wants an aligned buffer
     fd = os.open(disk, os.O_RDWR | os.O_DIRECT)
     # Every life of the scribbler begins above all earlier ones.

@@ -105,14 +105,13 @@ class LabCluster:
     def make_group(self, group: str = "records", disk: str = "") -> None:
         """`disk`: what the first node calls it, when it is attached already."""
         first = self.nodes[0]
-        naa = "naa." + self.lab.storage.luns[1].naa.removeprefix("naa.")
         self.lab.each(lambda node: node.put(RECORDS, HERE / "record_service.py", mode=0o755, persist=True))
         disk = disk or self.lab.attach_data()[first.name][1]
         # The file system ends before the disk does: what lies behind it belongs to `Scribbler`.
         first.check(f"wipefs -qa {disk}; mkfs.ext4 -q -F {disk} {self.lab.storage.luns[1].megabytes - TAIL_MB}M && sync", timeout=120)
         make = f"holdfast resource create %s --group {group} --type %s %s"
         first.check(f"holdfast group create {group}")
-        first.check(make % ("disk", "physical-disk", f"Device={naa} IsAlivePollInterval=3000"))
+        first.check(make % ("disk", "physical-disk", f"Device={disk} IsAlivePollInterval=3000"))
         first.check(make % ("files", "filesystem", "MountPoint=/mnt/records FileSystemType=ext4 Dependencies=disk"))
         first.check(make % ("address", "ip-address", f"Address={self.address} PrefixLength=24 Network=front"))
         first.check(make % ("service", "generic-program",

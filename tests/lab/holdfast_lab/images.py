@@ -47,6 +47,9 @@ ROOT_PACKAGES = (
 SERVER_PACKAGES = ("dkms", "pahole", "linux-headers-cloud-amd64", "postgresql", "mariadb-server", "libvirt-daemon-system", "qemu-system-x86", "libxml2-utils")
 SERVER_NOT_AT_BOOT = ("mariadb", "libvirtd", "libvirt-guests", "nfs-server")
 
+#: The image of an NVMe target. Its reservations need a newer kernel than the nodes have.
+NVME_TARGET_PACKAGES = ("kmod", "iproute2", "procps")
+
 #: Files of packages that nothing here needs: what PostgreSQL compiles queries with is bigger than PostgreSQL.
 LEFT_OUT = (
     "/usr/share/doc/*", "/usr/share/man/*", "/usr/share/locale/*", "/usr/share/snmp/*",
@@ -88,7 +91,6 @@ KERNELS = {
     "backports": r"^linux-image-[7-9]\.[0-9.]+\+deb1[34]-cloud-amd64(-unsigned)?$",
     "debug": debug_kernel.KEY,
 }
-KERNEL_PATTERN = KERNELS[config.KERNEL]
 
 #: Runs inside mmdebstrap, with the package lists of the new root, so that the host's own sources do not matter.
 CUSTOMIZE_HOOK = r"""
@@ -171,11 +173,12 @@ def _install(temporary: Path, target: Path) -> None:
     temporary.rename(target)
 
 
-def build_system(refresh: bool = False, servers: bool = False) -> Path:
+def build_system(refresh: bool = False, servers: bool = False, nvme_target: bool = False) -> Path:
     """Kernel and Debian root; `refresh` rebuilds with today's packages."""
-    packages = ROOT_PACKAGES + (SERVER_PACKAGES if servers else ())
+    packages = NVME_TARGET_PACKAGES if nvme_target else ROOT_PACKAGES + (SERVER_PACKAGES if servers else ())
+    kernel = "backports" if nvme_target else config.KERNEL
     not_at_boot = NOT_AT_BOOT + (SERVER_NOT_AT_BOOT if servers else ())
-    key = _digest(config.SUITE, config.MIRROR, "\n".join((*packages, *LEFT_OUT, *not_at_boot)), CUSTOMIZE_HOOK, KERNEL_PATTERN)
+    key = _digest(config.SUITE, config.MIRROR, "\n".join((*packages, *LEFT_OUT, *not_at_boot)), CUSTOMIZE_HOOK, KERNELS[kernel])
     target = config.CACHE / f"system-{key}"
     with locked("system"):
         if target.exists() and not refresh:
@@ -184,8 +187,8 @@ def build_system(refresh: bool = False, servers: bool = False) -> Path:
         try:
             os.chmod(work, 0o755)  # apt fetches as a user of its own
             hook = work / "hook.sh"
-            built = debug_kernel.build() if config.KERNEL == "debug" else ""
-            text = CUSTOMIZE_HOOK.replace("{pattern}", KERNEL_PATTERN).replace("{built}", str(built))
+            built = debug_kernel.build() if kernel == "debug" else ""
+            text = CUSTOMIZE_HOOK.replace("{pattern}", KERNELS[kernel]).replace("{built}", str(built))
             hook.write_text(text.replace("{not_at_boot}", " ".join(not_at_boot)))
             out = work / "out"
             out.mkdir()
@@ -194,7 +197,7 @@ def build_system(refresh: bool = False, servers: bool = False) -> Path:
                 f"deb {config.MIRROR} {config.SUITE}-updates main",
                 f"deb {config.SECURITY_MIRROR} {config.SUITE}-security main",
             ]
-            if config.KERNEL == "backports":  # apt takes nothing else from there
+            if kernel == "backports":  # apt takes nothing else from there
                 sources.append(f"deb {config.MIRROR} trixie-backports main")
             config.tool(
                 "mmdebstrap", "--variant=minbase", "--mode=root", f"--include={','.join(packages)}",
@@ -296,9 +299,9 @@ def _forget_old(kept: Path) -> None:
             shutil.rmtree(path, ignore_errors=True)
 
 
-def build(refresh: bool = False, servers: bool = False) -> Images:
+def build(refresh: bool = False, servers: bool = False, nvme_target: bool = False) -> Images:
     """Everything needed to boot, from the cache where possible."""
-    system = build_system(refresh, servers)
+    system = build_system(refresh, servers, nvme_target)
     _forget_old(system)
     _forget_old(build_initramfs(system).parent)
     return Images(

@@ -21,6 +21,7 @@ from . import accel as accelerator
 from . import config, images
 from .machine import Disk, Machine, Node, Spec, make_disk
 from .network import Network, Nic
+from .nvme import NvmeStorage
 from .storage import Lun, Storage
 
 NODE_MEMORY = 512
@@ -76,9 +77,11 @@ class Lab:
         boot_words: str = "",
         keep: bool = False,
         servers: bool = False,
+        nvme: bool = False,
     ) -> None:
         """`luns` are sizes in MiB, LUN 0 (quorum) first; `storage_nets` have portals, the last network by default; `boot_words` are
-        arguments of the nodes' kernels. With `servers`, nodes keep their root file system and run Debian's own storage units."""
+        arguments of the nodes' kernels. With `servers`, nodes keep their root file system and run Debian's own storage units.
+        With `nvme`, the target also offers each LUN as an NVMe namespace."""
         if os.geteuid() != 0:
             raise LabError("the lab needs root (network namespaces, taps)")
         self.name = name or f"hf{secrets.token_hex(3)}"
@@ -95,6 +98,7 @@ class Lab:
             "boot_words": boot_words,
             "keep": keep,
             "servers": servers,
+            "nvme": nvme,
         }
         self._closed = False
         self._guardian: subprocess.Popen[bytes] | None = None
@@ -169,8 +173,9 @@ class Lab:
         spec = Spec("storage", "storage", STORAGE_MEMORY, nics("storage", STORAGE_HOST, storage_nets), "")
         spec.disks.append(disk("storage.disk", "persist", 64, ext4=True))
         spec.disks += [disk(f"lun{lun.number}.img", f"lun{lun.number}", lun.megabytes) for lun in luns]
-        self.storage = Storage(
-            spec, *place, luns=luns, initiators=[_initiator(n) for n in names], nets=storage_nets,
+        kind, system = (NvmeStorage, images.build(nvme_target=True)) if d["nvme"] else (Storage, self.images)
+        self.storage = kind(
+            spec, self.network, system, self.accel, self.run_dir, self.state_dir, luns=luns, initiators=[_initiator(n) for n in names], nets=storage_nets,
             backend=str(d["backend"]),
         )  # fmt: skip
         self.nodes: list[Node] = []
