@@ -71,7 +71,7 @@ class TakeoverCheck {
     RETURN_IF_ERROR(victim_->read(checked_block_at, block_.data(), block_.size(), limit_));
     RETURN_IF_ERROR(second_->register_key({}, key(2), limit_));
     const Status written = rewrite(*second_);
-    if (written) return misbehaves("it accepts a write from a host without the reservation");
+    if (written) return misbehaves("a host without the reservation can write");
     return is_conflict(written) ? Status{} : written;
   }
 
@@ -91,7 +91,7 @@ class TakeoverCheck {
     if (asked_for_data_.get_future().wait_for(std::chrono::nanoseconds(limit_.ns)) !=
         std::future_status::ready) {
       send_data_.set_value();
-      return write.get().and_then([] { return Status(misbehaves("it completes a write without its data")); });
+      return write.get().and_then([] { return Status(misbehaves("a write completes without its data")); });
     }
     auto first = std::async(std::launch::async,
                             [this] { return second_->preempt(key(2), key(1), exclusive, true, limit_); });
@@ -105,7 +105,7 @@ class TakeoverCheck {
     RETURN_IF_ERROR(next.get());
     if (written && (first_was_early || next_was_early))
       return misbehaves("a write of the old holder completes after the takeover");
-    if (rewrite(*victim_)) return misbehaves("it accepts a write from a preempted host");
+    if (rewrite(*victim_)) return misbehaves("a preempted host can write");
     return rewrite(*third_);
   }
 

@@ -151,7 +151,7 @@ Status TcpQueue::send_requested_data(const std::string& request, const Command& 
                                      const Deadline& deadline) {
   const uint64_t start = field(request, 12, 4), end = start + field(request, 16, 4);
   if (!command.sends_data() || start == end || end > command.size)
-    return protocol_error("it asks for data that the command does not have");
+    return protocol_error("a request for data does not fit the command");
   for (uint64_t at = start; at < end; at += data_bytes_max_) {
     const size_t size = std::min<uint64_t>(data_bytes_max_, end - at);
     std::string header = new_header(Pdu::data_to_target, short_header_bytes);
@@ -172,7 +172,7 @@ Result<size_t> TcpQueue::receive_data(const std::string& header, const Command& 
                  size = field(header, 16, 4);
   if (command.sends_data() || field(header, 12, 4) != received || size == 0 ||
       size > command.size - received || field(header, 4, 4) != data_at + size)
-    return protocol_error("its data does not fit the command");
+    return protocol_error("the data does not fit the command");
   HOLDFAST_TRY(const std::string padded, receive(data_at - short_header_bytes + size, deadline));
   padded.copy(static_cast<char*>(command.data) + received, size, padded.size() - size);
   return received + size;
