@@ -3,12 +3,12 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "frontends/cli/common/document.h"
-#include "frontends/cli/objects/template.h"
 #include "model/properties/fields.h"
 #include "model/properties/property.h"
 #include "model/properties/secrets.h"
 #include "model/schema/relation_rules.h"
+#include "ops/input/document.h"
+#include "ops/input/template.h"
 
 namespace holdfast::dbus {
 namespace {
@@ -33,9 +33,9 @@ Json property_json(const core::Property& property) {
 
 // Returns the Device values of the disk resources, such as "{Device}". An invalid template has none, and
 // reports its error when it is used.
-std::set<std::string> disk_placeholders(const cli::Template& source) {
+std::set<std::string> disk_placeholders(const ops::Template& source) {
   std::set<std::string> found;
-  const auto document = cli::parse_document(source.text, source.file);
+  const auto document = ops::parse_document(source.text, source.file);
   const auto* resources = document ? document->find("resources") : nullptr;
   if (resources == nullptr) return found;
   for (const auto& resource : resources->children) {
@@ -61,7 +61,7 @@ Json property_schema() {
 
 Json template_forms() {
   Json forms = Json::array();
-  for (const auto& source : cli::all_templates()) {
+  for (const auto& source : ops::all_templates()) {
     const auto disks = disk_placeholders(source);
     Json parameters = Json::array();
     for (const auto& parameter : source.parameters)

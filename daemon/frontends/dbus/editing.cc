@@ -3,15 +3,15 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "frontends/cli/common/time_zone.h"
-#include "frontends/cli/common/unit_check.h"
-#include "frontends/cli/objects/template.h"
 #include "frontends/dbus/as_user.h"
 #include "model/configuration/past.h"
 #include "model/database/paths.h"
 #include "model/properties/fields.h"
 #include "model/properties/secrets.h"
 #include "ops/configuration/changes.h"
+#include "ops/input/template.h"
+#include "ops/input/time_zone.h"
+#include "ops/input/unit_check.h"
 #include "ops/session/read.h"
 #include "ops/session/service.h"
 
@@ -85,7 +85,7 @@ Json result_json(api::Apply changes, const api::Response& response,
 
 std::vector<std::string> unit_warnings(const Command& command) {
   const bool of_group = command.verb() == Command::GROUP_CREATE || command.verb() == Command::GROUP_SET;
-  return cli::time_unit_warnings(of_group ? core::Scope::group : core::Scope::resource, "",
+  return ops::time_unit_warnings(of_group ? core::Scope::group : core::Scope::resource, "",
                                  {command.properties().begin(), command.properties().end()});
 }
 
@@ -108,7 +108,7 @@ Result<Json> configure(client::Client& client, Command command, bool dry_run) {
                 "Use cluster-set, group-create, group-set, resource-create or resource-set");
   for (auto& property : *command.mutable_properties())
     if (property.name() == core::cluster::TimeZone && !property.value().empty())
-      property.set_value(cli::time_zone_rule(property.value()));
+      property.set_value(ops::time_zone_rule(property.value()));
   // A caller who cannot read secrets must get the permission error, on which polkit is asked.
   RETURN_IF_ERROR(client.call(access_probe(), ops::service_timeout));
   RETURN_IF_ERROR(restore_hidden_items(client, &command));
@@ -135,8 +135,8 @@ Result<Json> create_from_template(client::Client& client, const TemplateUse& use
     return fail(ErrorCode::invalid_argument,
                 fmt::format("Cannot use the template '{}': paths are not accepted", use.name), 0,
                 "Copy the file to /etc/holdfast/templates, and specify its name");
-  HOLDFAST_TRY(const auto source, cli::find_template(use.name));
-  HOLDFAST_TRY(const auto wanted, cli::fill_in(source, use.group, use.parameters));
+  HOLDFAST_TRY(const auto source, ops::find_template(use.name));
+  HOLDFAST_TRY(const auto wanted, ops::fill_in(source, use.group, use.parameters));
   // These commands only create objects, so they cannot undo a concurrent change.
   api::Apply changes;
   for (auto& command : core::difference({}, wanted)) {
@@ -147,7 +147,7 @@ Result<Json> create_from_template(client::Client& client, const TemplateUse& use
     *changes.add_commands() = std::move(command);
   }
   HOLDFAST_TRY(const auto response, ops::submit_changes(client, changes, dry_run));
-  return result_json(changes, response, cli::time_unit_warnings(wanted));
+  return result_json(changes, response, ops::time_unit_warnings(wanted));
 }
 
 }  // namespace holdfast::dbus

@@ -5,8 +5,8 @@
 
 #include "frontends/cli/cluster/new_node.h"
 #include "frontends/cli/common/actions.h"
-#include "frontends/cli/common/time_zone.h"
 #include "iscsi/block/disk_name.h"
+#include "ops/input/time_zone.h"
 #include "ops/session/output.h"
 #include "ops/session/read.h"
 #include "ops/session/redact.h"

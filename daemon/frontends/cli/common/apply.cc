@@ -5,10 +5,10 @@
 
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/common/apply.h"
-#include "frontends/cli/common/configuration_file.h"
-#include "frontends/cli/common/unit_check.h"
 #include "model/configuration/past.h"
 #include "model/properties/secrets.h"
+#include "ops/input/configuration_file.h"
+#include "ops/input/unit_check.h"
 #include "ops/session/output.h"
 #include "ops/session/progress.h"
 #include "ops/session/read.h"

@@ -1,7 +1,7 @@
 #include "frontends/cli/db/export_file.h"
 
 #include "base/text/saved_text.h"
-#include "frontends/cli/common/document.h"
+#include "ops/input/document.h"
 
 namespace holdfast::cli {
 namespace {

@@ -5,8 +5,8 @@
 #include "base/text/shell_word.h"
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/common/apply.h"
-#include "frontends/cli/objects/template.h"
 #include "model/properties/fields.h"
+#include "ops/input/template.h"
 #include "ops/session/read.h"
 #include "ops/session/service.h"
 

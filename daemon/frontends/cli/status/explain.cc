@@ -4,7 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "frontends/cli/common/actions.h"
-#include "frontends/cli/common/time_zone.h"
+#include "ops/input/time_zone.h"
 #include "ops/session/output.h"
 #include "ops/session/service.h"
 

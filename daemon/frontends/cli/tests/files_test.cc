@@ -5,10 +5,10 @@
 #include <sstream>
 
 #include "base/text/saved_text.h"
-#include "frontends/cli/common/configuration_file.h"
-#include "frontends/cli/common/unit_check.h"
 #include "frontends/cli/objects/checkpoint_files.h"
 #include "frontends/cli/objects/text_diff.h"
+#include "ops/input/configuration_file.h"
+#include "ops/input/unit_check.h"
 
 namespace holdfast::cli {
 namespace {

@@ -3,9 +3,9 @@
 
 #include <sstream>
 
-#include "frontends/cli/common/configuration_file.h"
 #include "frontends/cli/db/export_file.h"
 #include "frontends/cli/screen.h"
+#include "ops/input/configuration_file.h"
 #include "ops/session/output.h"
 
 namespace holdfast::cli {

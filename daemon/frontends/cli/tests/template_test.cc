@@ -1,4 +1,4 @@
-#include "frontends/cli/objects/template.h"
+#include "ops/input/template.h"
 
 #include <gtest/gtest.h>
 

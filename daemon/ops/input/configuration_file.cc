@@ -1,4 +1,4 @@
-#include "frontends/cli/common/configuration_file.h"
+#include "ops/input/configuration_file.h"
 
 #include <algorithm>
 #include <map>
@@ -6,12 +6,12 @@
 
 #include "base/text/saved_text.h"
 #include "config/toml_text.h"
-#include "frontends/cli/common/document.h"
-#include "frontends/cli/common/time_zone.h"
 #include "model/configuration/gap.h"
+#include "ops/input/document.h"
+#include "ops/input/time_zone.h"
 #include "ops/session/output.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 using core::Scope;
@@ -158,4 +158,4 @@ Result<core::Configuration> parse_configuration(const std::string& text, const s
   return out;
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -9,7 +9,7 @@
 
 #include "base/error.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 struct DocumentValue {
   // A `number` is a whole number that is not negative. `other` covers the remaining numbers, null and dates.
@@ -32,4 +32,4 @@ Result<DocumentValue> parse_json_document(std::string_view text, const std::stri
 // Accepts JSON or TOML.
 Result<DocumentValue> parse_document(std::string_view text, const std::string& file);
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

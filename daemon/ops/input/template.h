@@ -8,7 +8,7 @@
 
 #include "model/configuration/configuration.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 struct Template {
   struct Parameter {
@@ -31,4 +31,4 @@ Result<Template> parse_template(const std::string& text, const std::string& file
 Result<core::Configuration> fill_in(const Template& from, const std::string& group,
                                     const std::vector<std::string>& given);
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

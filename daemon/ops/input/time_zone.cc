@@ -1,8 +1,8 @@
-#include "frontends/cli/common/time_zone.h"
+#include "ops/input/time_zone.h"
 
 #include "base/io/read_file.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 std::string time_zone_rule(const std::string& name) {
   // A name never leaves the folder, and rules have no '/' before the first ','.
@@ -15,4 +15,4 @@ std::string time_zone_rule(const std::string& name) {
   return before == std::string::npos ? name : text.substr(before + 1, text.size() - before - 2);
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

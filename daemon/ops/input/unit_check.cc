@@ -1,8 +1,8 @@
-#include "frontends/cli/common/unit_check.h"
+#include "ops/input/unit_check.h"
 
 #include <algorithm>
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 // A shorter time is suspicious. For a long default, the threshold is a sixtieth of it, and at most a second.
@@ -67,4 +67,4 @@ std::vector<std::string> time_unit_warnings(const core::Configuration& configura
   return out;
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -9,7 +9,7 @@
 #include "model/properties/property.h"
 #include "proto/api.pb.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 
 // Returns a warning for each short time that was typed without a unit. If `type` is empty, a parameter is
 // known only by its name, and every type that has it must find the value too short.
@@ -18,4 +18,4 @@ std::vector<std::string> time_unit_warnings(core::Scope scope, const std::string
 // Returns a warning for each short time in a file.
 std::vector<std::string> time_unit_warnings(const core::Configuration& configuration);
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -1,4 +1,4 @@
-#include "frontends/cli/objects/template.h"
+#include "ops/input/template.h"
 
 #include <algorithm>
 #include <cctype>
@@ -13,9 +13,9 @@
 #include "build_config.h"
 #include "config/toml.h"
 #include "config/toml_text.h"
-#include "frontends/cli/common/configuration_file.h"
+#include "ops/input/configuration_file.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 namespace files = std::filesystem;
@@ -212,4 +212,4 @@ Result<core::Configuration> fill_in(const Template& from, const std::string& gro
   return out;
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops

@@ -1,4 +1,4 @@
-#include "frontends/cli/common/document.h"
+#include "ops/input/document.h"
 
 #include <algorithm>
 #include <iterator>
@@ -9,7 +9,7 @@
 #include "base/text/saved_text.h"
 #include "config/toml.h"
 
-namespace holdfast::cli {
+namespace holdfast::ops {
 namespace {
 
 using ValueKind = DocumentValue::Kind;
@@ -174,4 +174,4 @@ Result<DocumentValue> parse_document(std::string_view text, const std::string& f
   return from_toml(table, {});
 }
 
-}  // namespace holdfast::cli
+}  // namespace holdfast::ops
