@@ -54,8 +54,8 @@ def write_by_nvme_command(fd: int, block: mmap.mmap, offset: int) -> None:
     size = struct.unpack("i", fcntl.ioctl(fd, BLKSSZGET, b"\0" * 4))[0]
     data = ctypes.addressof(ctypes.c_char.from_buffer(block))
     while True:
-        command = struct.pack(NVME_PASSTHRU_CMD, 1, fcntl.ioctl(fd, NVME_IOCTL_ID), data, len(block), offset // size, len(block) // size - 1)
         try:
+            command = struct.pack(NVME_PASSTHRU_CMD, 1, fcntl.ioctl(fd, NVME_IOCTL_ID), data, len(block), offset // size, len(block) // size - 1)
             status = fcntl.ioctl(fd, NVME_IOCTL_IO_CMD, bytearray(command)) & 0x7FF
         except (BlockingIOError, InterruptedError):  # no path, or a path that has just failed
             status = None
