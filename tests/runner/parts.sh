@@ -197,7 +197,7 @@ part_arm64() {
     -DCMAKE_INSTALL_PREFIX=/usr -DCMAKE_COMPILE_WARNING_AS_ERROR=ON >/dev/null
   cmake --build build/arm64 --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}"
   run_ctest arm64 -j "$(nproc)" -LE 'native|slow' "$@"
-  tests/packaging/same_histories.py build/release/bin/holdfast-sim "qemu-aarch64 -cpu cortex-a72 -L $sysroot build/arm64/bin/holdfast-sim"
+  tests/packaging/same_histories.py build/release/bin/holdfast-sim "packaging/cmake/run-arm64 $sysroot build/arm64/bin/holdfast-sim"
 }
 
 # Profile-guided optimization makes the simulator a quarter faster. To record a new profile, remove build/campaign.
