@@ -91,7 +91,7 @@ Result<Device> find_paths(const std::string& identity, const std::string& sys) {
   for (const auto& entry : files::directory_iterator(sys + "/block", ignored)) {
     std::string name = entry.path().filename();
     const std::string own = identity_of(sys, name);
-    if (!is_whole_disk(sys, name) || own.empty() || !same_disk(own, identity)) continue;
+    if (own.empty() || !same_disk(own, identity) || !is_whole_disk(sys, name)) continue;
     out.identity = own;
     for (const auto& holder : files::directory_iterator(entry.path() / "holders", ignored))
       if (const std::string map = holder.path().filename();

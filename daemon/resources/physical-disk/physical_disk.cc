@@ -133,9 +133,7 @@ class PhysicalDisk : public sdk::Instance {
     claim.is_first_use = context.text("FirstStart") == "1";  // holdfastd adds this parameter
     HOLDFAST_TRY(const std::shared_ptr<NvmeDisk> nvme,
                  NvmeDisk::prepare(device, &claim, [host = host_] { host.request_check(); }));
-    // The initiators of a served disk may keep a quorum on it.
-    if (nvme && !served_whole_) RETURN_IF_ERROR(nvme->check_not_a_quorum(*worker));
-    HOLDFAST_TRY(const Taken taken, take(*worker, claim));
+    HOLDFAST_TRY(const Taken taken, take(*worker, claim, nvme.get()));
     note_unshared_paths(taken, working);
     joined_.clear();
     for (size_t i = 0; i < working.size(); ++i)
@@ -293,9 +291,11 @@ class PhysicalDisk : public sdk::Instance {
  private:
   explicit PhysicalDisk(sdk::Host host) : host_(host) {}
 
-  Result<Taken> take(LunWorker& worker, const Claim& claim) {
+  Result<Taken> take(LunWorker& worker, const Claim& claim, const NvmeDisk* nvme) {
     auto paths = std::make_shared<Taken>();
-    const auto attempt = [&](Duration limit, bool* answered) {
+    const auto attempt = [&](Duration limit, bool* answered) -> Status {
+      // The initiators of a served disk may keep a quorum on it.
+      if (nvme != nullptr && !served_whole_) RETURN_IF_ERROR(nvme->check_not_a_quorum(worker));
       paths = std::make_shared<Taken>();  // an attempt that was given up may still write its own
       const Status taken =
           worker.run([claim, paths](Luns& luns) { return acquire(luns, claim, paths.get()); }, limit);
