@@ -31,8 +31,13 @@ void World::confirm_stuck_disks() {
     }
     if (time_.now() - since > administrator_delay) confirm_if_idle(target);
   };
-  for (auto& disk : disks_)
-    watch(*disk, nvme::writes_in_flight(disk->lun.holder_key()) == nvme::Writes::unknown);
+  for (auto& disk : disks_) {
+    // Without a second host id, a node that is the only possible owner cannot take its own disk back.
+    bool is_unused = healed_ && disk->lun.kind().nvme == TargetKind::Nvme::other_fabric;
+    for (int id = 1; id <= nodes(); ++id) is_unused = is_unused && !machine(id).mounted(*disk);
+    const nvme::Writes writes = nvme::writes_in_flight(disk->lun.holder_key());
+    watch(*disk, writes == nvme::Writes::unknown || (writes == nvme::Writes::of_holder && is_unused));
+  }
   if (config_.kind.nvme == TargetKind::Nvme::other_fabric) watch(*target("quorum"), any_member() == 0);
 }
 
