@@ -74,7 +74,7 @@ int cluster_export(Context& c, const NoOptions&) {
   keep_exact(c.out);
   const auto configuration = core::configuration_of(*tree);
   if (c.json)
-    print_json(c.out, to_json(configuration));
+    print_json(c.out, ops::to_json(configuration));
   else
     c.out << to_toml(configuration);
   return exit_ok;
