@@ -194,7 +194,7 @@ part_arm64() {
   build release holdfast-sim
   mapfile -t libraries < <(printf '%s\n' "${PACKAGES_BUILD[@]}" "${PACKAGES_BUILD_TESTS[@]}" libstdc++6 libc6-dev | grep -E -- '-dev$|^lib')
   tests/packaging/arm64-sysroot.sh "$sysroot" "${libraries[@]}"
-  cmake -B build/arm64 -G Ninja --toolchain packaging/cmake/arm64.cmake -DCMAKE_SYSROOT="$sysroot" -DCMAKE_BUILD_TYPE=None \
+  cmake -B build/arm64 -G Ninja --toolchain packaging/cmake/arm64.cmake -DCMAKE_SYSROOT="$sysroot" -DCMAKE_BUILD_TYPE=None -DCMAKE_CXX_FLAGS=-Og \
     -DCMAKE_INSTALL_PREFIX=/usr -DCMAKE_COMPILE_WARNING_AS_ERROR=ON >/dev/null
   cmake --build build/arm64 --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}"
   run_ctest arm64 -j "$(nproc)" -LE 'native|slow' "$@"
