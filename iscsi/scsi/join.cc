@@ -7,7 +7,10 @@ Result<bool> join_own(Lun& lun, uint16_t tag, NodeId node, Duration limit) {
   HOLDFAST_TRY(const auto before, lun.read_reservation(limit));
   const ReservationKey own = before.key;
   if (!before.held() || own.tag() != tag || own.node() != node) return false;
-  if (before.type == ReservationType::write_exclusive) return true;  // NVMe: all paths of a host are one
+  if (before.type == ReservationType::write_exclusive) {
+    HOLDFAST_TRY(const auto can, lun.capabilities(limit));
+    if (can.is_nvme()) return true;  // The registration of a host covers all its paths.
+  }
   RETURN_IF_ERROR(lun.register_ignore(own, limit));
   HOLDFAST_TRY(const auto after, lun.read_reservation(limit));
   if (after.key == own) return true;
