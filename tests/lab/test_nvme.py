@@ -24,8 +24,12 @@ def move(node, group, to):
     node.check(f"holdfast --wait 120 group move {group} {to.name}", timeout=150)
 
 
+def gate_of(cluster, node, lun):
+    return node.wait("udev names the gate", f"ls /dev/mapper/*{cluster.lab.storage.identity(lun)[:13]}*").strip()
+
+
 def disk_only_group(cluster, node, lun):
-    node.check("holdfast group create lone && holdfast resource create lone --group lone --type physical-disk "
+    node.check("holdfast group create lone PersistentState=0 && holdfast resource create lone --group lone --type physical-disk "
                f"Device={cluster.lab.storage.identity(lun)} RestartAction=0")
 
 
@@ -104,7 +108,7 @@ def test_a_lost_reservation_closes_the_gate_without_polling(cluster):
     disk_only_group(cluster, owner, SPARE)
     owner.check("holdfast resource set lone DiskArbInterval=60 IsAlivePollInterval=600000 LooksAlivePollInterval=600000 && "
                 f"holdfast --wait 60 group online lone --node {owner.name}", timeout=90)
-    gate = owner.check(f"ls /dev/mapper/*{cluster.lab.storage.identity(SPARE)[:13]}*").strip()
+    gate = gate_of(cluster, owner, SPARE)
     # Only the gate fails reads, because the target lets every host read.
     reader = f"exec 3<{gate}; touch /run/reading; while dd if=/proc/self/fd/3 of=/dev/null count=1 iflag=direct; do :; done; touch /run/closed"
     owner.check(f"rm -f /run/reading /run/closed; systemd-run --quiet --collect sh -c '{reader}'")
@@ -145,9 +149,10 @@ def test_a_preempt_without_an_answer_is_followed_by_a_drain(cluster):
     """
     storage = cluster.lab.storage
     owner, other = cluster.owner_and_other("records")
-    gate = owner.check(f"ls /dev/mapper/*{storage.identity(RECORDS)[:13]}*").strip()
+    gate = gate_of(cluster, owner, RECORDS)
     unused_end = lambda: cluster.disk_image.read_bytes()[-TAIL_MB << 20:]  # noqa: E731
     other.check(f"holdfast --wait 60 quorum move {other.name}", timeout=90)
+    before = probe(cluster, other, RECORDS)["probe"]["generation"]
     storage.throttle(RECORDS, 1)
     try:
         owner.check(f"systemd-run --quiet --collect --unit=load fio --name=load --filename={gate} --direct=1 --ioengine=libaio --iodepth=25 "
@@ -164,7 +169,7 @@ def test_a_preempt_without_an_answer_is_followed_by_a_drain(cluster):
     cluster.wait_all()
     assert cluster.wait_owner(other) is other
     assert unused_end() == fenced, "a write of the old owner reached the disk after the takeover"
-    assert "Cannot send Preempt and Abort" in other.journal("-b -u holdfastd")
+    assert probe(cluster, other, RECORDS)["probe"]["generation"] - before >= 9, "a takeover without a drain makes 3 changes"
 
 
 def test_the_quorum_moves_between_namespaces_and_needs_confirmation_after_amnesia(cluster):
