@@ -20,7 +20,8 @@ namespace files = std::filesystem;
 std::string spelled_otherwise(const std::string& text) {
   std::string digits = to_lower_ascii(text);
   for (const std::string_view prefix : {"nvme-", "dm-uuid-mpath-", "mpath-"})
-    if (digits.starts_with(prefix) && is_disk_identity(digits.substr(prefix.size())))
+    if (digits.starts_with(prefix) && is_disk_identity(digits.substr(prefix.size())) &&
+        digits.find("-part") == std::string::npos)
       return digits.substr(prefix.size());
   if (digits.starts_with("wwn-0x")) digits.replace(0, 6, "3");
   for (const char* prefix : {"scsi-", "dm-uuid-mpath-", "mpath-"})

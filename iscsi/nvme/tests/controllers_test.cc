@@ -55,6 +55,7 @@ TEST_F(NvmeSys, EveryNameLeadsToTheOneVisibleDisk) {
   for (const std::string name : {"nvme1n2", "nvme-eui.0025385b71b07e2f", "EUI.0025385B71B07E2F",
                                  "/dev/disk/by-id/nvme-eui.0025385b71b07e2f"})
     EXPECT_EQ(identify(name, sys_).value_or("unknown"), identity) << name;
+  EXPECT_FALSE(identify("nvme-eui.0025385b71b07e2f-part1", sys_));
   EXPECT_EQ(find_device(identity, sys_)->paths, std::vector<std::string>{"/dev/nvme1n2"});
 }
 
