@@ -38,7 +38,9 @@ void World::confirm_stuck_disks() {
     const nvme::Writes writes = nvme::writes_in_flight(disk->lun.holder_key());
     watch(*disk, writes == nvme::Writes::unknown || (writes == nvme::Writes::of_holder && is_unused));
   }
-  if (config_.kind.nvme == TargetKind::Nvme::other_fabric) watch(*target("quorum"), any_member() == 0);
+  // A node may be stuck at the former quorum LUN, which leads it to the present one.
+  for (const Quorum* quorum : {&quorum_, &second_quorum_})
+    if (config_.kind.nvme == TargetKind::Nvme::other_fabric) watch(*quorum->target, any_member() == 0);
 }
 
 }  // namespace holdfast::sim
