@@ -6,7 +6,7 @@ import shlex
 import subprocess
 import sys
 
-KINDS = ([], ["--administrator"], ["--policy"], ["--daily"], ["--network"], ["--relations"], ["--fencing"])
+KINDS = ([], ["--administrator"], ["--policy"], ["--daily"], ["--network"], ["--relations"], ["--fencing"], ["--nvme"])
 
 
 def trace(command: str, arguments: list[str]) -> list[str]:
