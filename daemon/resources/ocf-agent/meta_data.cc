@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "base/text/utf8.h"
+#include "base/text/xml_line.h"
 
 namespace holdfast::ocf {
 namespace {
@@ -21,15 +22,6 @@ std::string attribute(const char** attributes, const char* name) {
 
 bool is_true(const std::string& text) {
   return text == "1" || text == "true" || text == "yes";
-}
-
-// Newer releases of expat warn of the name that older ones have.
-template <typename Parser>
-auto line_of(Parser parser) {
-  if constexpr (requires { XML_GetCurrentLineNumber64(parser); })
-    return XML_GetCurrentLineNumber64(parser);
-  else
-    return XML_GetCurrentLineNumber(parser);
 }
 
 void begin_element(void* data, const char* element, const char** attributes) {
@@ -88,7 +80,7 @@ Result<MetaData> parse_meta_data(const std::string& text) {
   if (XML_Parse(parser.get(), xml.data(), static_cast<int>(xml.size()), 1) != XML_STATUS_OK)
     return fail(ErrorCode::corrupt,
                 fmt::format("the meta-data is invalid: {} in line {}",
-                            XML_ErrorString(XML_GetErrorCode(parser.get())), line_of(parser.get())),
+                            XML_ErrorString(XML_GetErrorCode(parser.get())), current_xml_line(parser.get())),
                 0, "Correct or reinstall the agent");
   return out;
 }

@@ -7,6 +7,7 @@
 
 #include "base/io/user_file.h"
 #include "base/text/saved_text.h"
+#include "base/text/xml_line.h"
 
 namespace holdfast::pacemaker {
 namespace {
@@ -21,15 +22,6 @@ size_t attribute_kib_max(std::string_view name) {
   const bool is_free_text =
       name == "value" || name == "description" || name == "options" || name == "run-command";
   return is_free_text ? free_text_kib_max : 1;
-}
-
-// Newer releases of expat deprecate the older name.
-template <typename Parser>
-size_t current_line(Parser parser) {
-  if constexpr (requires { XML_GetCurrentLineNumber64(parser); })
-    return XML_GetCurrentLineNumber64(parser);
-  else
-    return XML_GetCurrentLineNumber(parser);
 }
 
 class XmlReader {
@@ -56,7 +48,8 @@ class XmlReader {
 
  private:
   Error problem(const std::string& text) const {
-    return error_at(file_, current_line(parser_.get()), text, "Save the CIB with: cibadmin --query >cib.xml");
+    return error_at(file_, current_xml_line(parser_.get()), text,
+                    "Save the CIB with: cibadmin --query >cib.xml");
   }
 
   void stop(const std::string& text) {
@@ -74,7 +67,7 @@ class XmlReader {
     }
     if (++elements_ > xml_elements_max)
       return stop(fmt::format("the configuration has more than {} elements", xml_elements_max));
-    Element element{std::string(name), current_line(parser_.get()), {}, {}};
+    Element element{std::string(name), current_xml_line(parser_.get()), {}, {}};
     for (; *attributes != nullptr; attributes += 2) {
       if (element.attributes.size() == xml_attributes_max)
         return stop(fmt::format("an element has more than {} attributes", xml_attributes_max));
