@@ -101,6 +101,13 @@ class Exercise {
     return {};
   }
 
+  Status learn_type(scsi::Lun& lun) {
+    if (type_ != scsi::ReservationType::none) return {};
+    HOLDFAST_TRY(const auto can, lun.capabilities(order_.command_limit));
+    type_ = can.data_disk_type();
+    return {};
+  }
+
   // Registers only where this node has no key yet, because a resource could have started in the meantime.
   Status join() {
     Status result = fail(ErrorCode::unreachable, "no path to the disk works");
@@ -111,8 +118,7 @@ class Exercise {
         continue;
       }
       RETURN_IF_ERROR(no_other_initiator(lun));
-      HOLDFAST_TRY(const auto can, lun.capabilities(order_.command_limit));
-      type_ = can.data_disk_type();
+      RETURN_IF_ERROR(learn_type(lun));
       Status joined = lun.register_key({}, own_, order_.command_limit);
       // An earlier test may have left a key.
       for (const auto left : {own_, nvme::with_writes(own_, nvme::Writes::unknown)})
@@ -209,7 +215,7 @@ class Exercise {
   // Returns true if the other node holds the disk and has signalled since `first`. A `first` of 0 means not
   // seen yet.
   bool has_gone_on(const scsi::Reservation& now, uint32_t* first) const {
-    if (now.key != other_) return false;
+    if (now.key != other_ || now.type != type_) return false;
     if (*first == 0) *first = now.generation;
     return now.generation - *first >= signs_at_least + signs_of_path * luns_.size();
   }
@@ -217,7 +223,8 @@ class Exercise {
   Status wait_for_writer() {
     uint32_t first = 0;
     return wait_until(
-        [&](scsi::Lun& lun) {
+        [&](scsi::Lun& lun) -> Result<bool> {
+          RETURN_IF_ERROR(learn_type(lun));
           return lun.read_reservation(order_.command_limit).map([&](const auto& now) {
             return has_gone_on(now, &first);
           });
@@ -292,7 +299,7 @@ class Exercise {
   const ExerciseOrder& order_;
   const ReservationKey own_, other_;
   const std::vector<uint8_t> zeros_ = std::vector<uint8_t>(block_bytes);
-  scsi::ReservationType type_ = scsi::ReservationType::write_exclusive_registrants_only;  // set by join()
+  scsi::ReservationType type_ = scsi::ReservationType::none;  // set by learn_type()
   size_t serving_ = 0;
   uint64_t written_ = 0;
   ExerciseSteps steps_;
