@@ -6,6 +6,8 @@
 namespace holdfast::cli {
 namespace {
 
+using ops::DocumentValue;
+
 // More than any database, including those of earlier releases. A short file can imply many parent keys.
 constexpr size_t export_bytes_max = size_t{16} << 20;
 
@@ -101,7 +103,7 @@ std::string DatabaseExport::common_root() const {
 
 Result<DatabaseExport> parse_export(std::string_view text, const std::string& file) {
   const bool blank = text.find_first_not_of(" \t\n") == std::string_view::npos;
-  HOLDFAST_TRY(const DocumentValue root, blank ? DocumentValue() : parse_json_document(text, file));
+  HOLDFAST_TRY(const DocumentValue root, blank ? DocumentValue() : ops::parse_json_document(text, file));
   if (root.kind != DocumentValue::Kind::table)
     return fail(ErrorCode::invalid_argument,
                 fmt::format("Cannot import {}: the file is not a database export", file), 0,

@@ -11,6 +11,10 @@
 namespace holdfast::cli {
 namespace {
 
+using ops::keep_exact;
+using ops::parse_configuration;
+using ops::Table;
+
 template <typename T>
 void expect_refusal(const Result<T>& read, const std::string& start, const std::vector<std::string>& facts) {
   ASSERT_FALSE(read) << start;

@@ -7,6 +7,9 @@
 namespace holdfast::cli {
 namespace {
 
+using ops::find_template;
+using ops::parse_template;
+
 const std::string packaged = HOLDFAST_SOURCE_DIR "/packaging/templates/";
 
 std::string text(const core::Configuration& c, const std::string& resource, const char* name) {
