@@ -11,10 +11,6 @@ namespace {
 constexpr size_t test_block_bytes = 4096;
 constexpr uint64_t test_block_at = examined_head_bytes - test_block_bytes;  // within the range found empty
 
-Status open_if_closed(Lun& lun, Duration limit) {
-  return lun.is_open() ? Status{} : lun.open(limit);
-}
-
 tl::unexpected<Error> not_shared(const ProbePath& path, const ProbePath& other) {
   return fail(
       ErrorCode::unsupported,
@@ -39,8 +35,7 @@ class PathTest {
         out_(*out) {}
 
   bool run() {
-    if (!step("open", open_if_closed(lun_, limit_)) || !step("nobody is registered", is_unused()))
-      return false;
+    if (!step("open", lun_.ensure_open(limit_)) || !step("nobody is registered", is_unused())) return false;
     const bool passed = run_type(ReservationType::write_exclusive) &&
                         (can_.is_nvme() || run_type(can_.data_disk_type())) &&
                         step("register", lun_.register_key({}, first_, limit_)) &&
@@ -108,7 +103,7 @@ class PathTest {
 
   Status is_shown_everywhere(ReservationType type) const {
     for (const ProbePath& other : paths_) {
-      RETURN_IF_ERROR(open_if_closed(*other.lun, limit_));
+      RETURN_IF_ERROR(other.lun->ensure_open(limit_));
       const Status shown = holder_is(*other.lun, second_, type);
       if (!shown && shown.error().code == ErrorCode::conflict) return not_shared(path_, other);
       RETURN_IF_ERROR(shown);
@@ -132,7 +127,7 @@ class PathTest {
 
   // Removes only the keys of this test, also those of a session that broke.
   Status clean_up() {
-    RETURN_IF_ERROR(open_if_closed(lun_, limit_));
+    RETURN_IF_ERROR(lun_.ensure_open(limit_));
     const auto own = {first_, second_, absent_};
     for (const ReservationKey key : own) (void)lun_.register_key(key, {}, limit_);  // verified below
     HOLDFAST_TRY(const auto registered, lun_.read_keys(limit_));
@@ -167,7 +162,7 @@ CommandTest test_commands(const std::vector<ProbePath>& paths, const Capabilitie
 Status check_shared_reservations(const std::vector<ProbePath>& paths, ReservationKey key, Duration limit) {
   if (paths.size() < 2) return {};
   std::vector<ProbePath> working = paths;
-  std::erase_if(working, [&](const ProbePath& path) { return !open_if_closed(*path.lun, limit); });
+  std::erase_if(working, [&](const ProbePath& path) { return !path.lun->ensure_open(limit); });
   if (working.size() < 2) return {};
   Lun& first = *working.front().lun;
   RETURN_IF_ERROR(first.register_ignore(key, limit));

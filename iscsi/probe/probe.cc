@@ -81,7 +81,7 @@ Verdict judge_data_disk(const ProbeReport& report) {
 // Returns true if `other` shows other registrations, while those of `first` do not change.
 Result<bool> differs(Lun& first, Lun& other, Duration limit) {
   const Deadline deadline(limit);
-  if (!other.is_open()) RETURN_IF_ERROR(other.open(deadline.left()));
+  RETURN_IF_ERROR(other.ensure_open(deadline.left()));
   HOLDFAST_TRY(const auto before, first.read_keys(deadline.left()));
   HOLDFAST_TRY(const auto there, other.read_keys(deadline.left()));
   HOLDFAST_TRY(const auto after, first.read_keys(deadline.left()));

@@ -3,7 +3,7 @@
 namespace holdfast::scsi {
 
 Result<bool> join_own(Lun& lun, uint16_t tag, NodeId node, Duration limit) {
-  if (!lun.is_open()) RETURN_IF_ERROR(lun.open(limit));
+  RETURN_IF_ERROR(lun.ensure_open(limit));
   HOLDFAST_TRY(const auto before, lun.read_reservation(limit));
   const ReservationKey own = before.key;
   if (!before.held() || own.tag() != tag || own.node() != node) return false;

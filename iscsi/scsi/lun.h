@@ -157,6 +157,7 @@ class Lun {
   // Drops the session without a logout. Never blocks.
   virtual void close() = 0;
   virtual bool is_open() const = 0;
+  Status ensure_open(Duration deadline) { return is_open() ? Status{} : open(deadline); }
 
   virtual Result<Capabilities> capabilities(Duration deadline) = 0;
   // Also answers the pings of an iSCSI target, which drops sessions that stay silent: LIO after 15 to 30 s.

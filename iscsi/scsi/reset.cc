@@ -7,7 +7,7 @@ namespace holdfast::scsi {
 Status come_back(Lun& lun, Duration limit) {
   constexpr int attempts_max = 100;
   for (int attempt = 1;; ++attempt) {
-    Status back = lun.is_open() ? Status{} : lun.open(limit);
+    Status back = lun.ensure_open(limit);
     if (back) back = lun.test_unit_ready(limit);
     if (back || attempt == attempts_max) return back;
     sleep_for(Duration::milliseconds(100));

@@ -162,6 +162,7 @@ class Disk final : public Simulated {
       disk::Taken paths;
       Status taken = disk::acquire(luns_, claim, &paths);
       *answered = *claim.answered;
+      type_ = paths.type;
       return taken;
     };
     RETURN_IF_ERROR(disk::take_patiently(attempt, acquire_limit, [this] { return !host_.cancelled(); }));
@@ -186,7 +187,7 @@ class Disk final : public Simulated {
   }
   Status is_alive() override {
     if (luns_.empty()) return fail(ErrorCode::not_found, "it is not reserved");
-    const Status verified = disk::verify(*luns_.front(), own_, command_limit);
+    const Status verified = disk::verify(*luns_.front(), own_, type_, command_limit);
     return verified || verified.error().code != ErrorCode::conflict ? Status{} : verified;
   }
 
@@ -198,6 +199,7 @@ class Disk final : public Simulated {
 
   Target* target_ = nullptr;
   ReservationKey own_;
+  scsi::ReservationType type_{};
   disk::Luns luns_;
   uint64_t logins_ = 0;  // of the kernel's session, at the start
 };

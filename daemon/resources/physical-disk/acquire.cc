@@ -16,18 +16,10 @@ namespace {
 using scsi::ReservationType;
 constexpr auto scsi_type = ReservationType::write_exclusive_registrants_only;
 
-bool is_held_by(const scsi::Reservation& now, ReservationKey own) {
-  return now.key == own && (now.type == scsi_type || now.type == ReservationType::write_exclusive);
-}
-
 bool is_older_of_ours(ReservationKey key, ReservationKey own) {
   // An NVMe key with a record is from before this start, even in the same generation.
   const bool has_record = key != nvme::owner_key(key);
   return key.tag() == own.tag() && key.counter() < own.counter() + (has_record ? 1 : 0);
-}
-
-Status ensure_open(scsi::Lun& lun, Duration limit) {
-  return lun.is_open() ? Status{} : lun.open(limit);
 }
 
 // Judges who holds or could write before anything is changed.
@@ -59,10 +51,10 @@ Status judge(const scsi::Reservation& now, const std::vector<ReservationKey>& ke
 }
 
 // After an unknown outcome only the reservation itself tells.
-Result<bool> holds(scsi::Lun& lun, ReservationKey own, Duration limit) {
-  RETURN_IF_ERROR(ensure_open(lun, limit));
+Result<bool> holds(scsi::Lun& lun, ReservationKey own, ReservationType type, Duration limit) {
+  RETURN_IF_ERROR(lun.ensure_open(limit));
   HOLDFAST_TRY(auto now, lun.read_reservation(limit));
-  return is_held_by(now, own);
+  return now.key == own && now.type == type;
 }
 
 // Takes the reservation from `holder`. Sets `reset` when commands of the old owner may still be in flight.
@@ -74,7 +66,7 @@ Status preempt(scsi::Lun& lun, ReservationKey own, ReservationKey holder, bool c
   *reset = true;
   if (done.error().code == ErrorCode::unsupported) done = lun.preempt(own, holder, scsi_type, false, limit);
   if (done) return {};
-  HOLDFAST_TRY(bool ours, holds(lun, own, limit));
+  HOLDFAST_TRY(bool ours, holds(lun, own, scsi_type, limit));
   if (ours) return {};
   return fail(done.error());
 }
@@ -137,7 +129,7 @@ Status take(Luns& luns, scsi::Lun& lun, const Claim& claim, const scsi::Capabili
   if (now.held() && can.is_nvme()) {
     RETURN_IF_ERROR(
         claim.nvme_fence->take(lun, {can.nvme.host_id, now.key, claim.own, claim.identity, limit}));
-    return verify(lun, claim.own, limit);
+    return verify(lun, claim.own, can.data_disk_type(), limit);
   }
   HOLDFAST_TRY(const bool only_reset, now.held() ? Result<bool>(false) : check_may_reserve(lun, claim, can));
   RETURN_IF_ERROR(join(lun, claim));
@@ -146,11 +138,13 @@ Status take(Luns& luns, scsi::Lun& lun, const Claim& claim, const scsi::Capabili
   if (!now.held()) {
     if (claim.is_first_use) RETURN_IF_ERROR(check_paths_share(luns, lun, claim));
     if (auto done = lun.reserve(claim.own, can.data_disk_type(), limit); !done) {
-      HOLDFAST_TRY(bool ours, holds(lun, claim.own, limit));
+      HOLDFAST_TRY(bool ours, holds(lun, claim.own, can.data_disk_type(), limit));
       if (!ours) return done;
     }
-    if (can.is_nvme()) return verify(lun, claim.own, limit);  // a new disk, which only its holder can write
-    reset = true;  // whoever held it before may have commands in flight
+    if (can.is_nvme())
+      return verify(lun, claim.own, can.data_disk_type(),
+                    limit);  // a new disk, which only its holder can write
+    reset = true;            // whoever held it before may have commands in flight
   } else if (now.key != claim.own) {
     RETURN_IF_ERROR(preempt(lun, claim.own, now.key, can.may_abort(), limit, &reset));
   }
@@ -163,7 +157,7 @@ Status take(Luns& luns, scsi::Lun& lun, const Claim& claim, const scsi::Capabili
     RETURN_IF_ERROR(preempt(lun, claim.own, key, can.may_abort(), limit, &reset));
   }
   if (reset && !mutant(Mutant::no_reset_of_a_disk)) RETURN_IF_ERROR(end_writes(lun, claim, can, only_reset));
-  RETURN_IF_ERROR(verify(lun, claim.own, limit));
+  RETURN_IF_ERROR(verify(lun, claim.own, can.data_disk_type(), limit));
   HOLDFAST_TRY(auto left, lun.read_keys(limit));
   for (auto key : left.keys)
     if (key != claim.own)
@@ -178,7 +172,7 @@ Status take(Luns& luns, scsi::Lun& lun, const Claim& claim, const scsi::Capabili
 // ours stays reserved; a disk that does not answer is left as it is. Only the first path was registered then,
 // unless it is ours.
 void withdraw(scsi::Lun& lun, ReservationKey own, Duration limit) {
-  if (!ensure_open(lun, limit)) return;
+  if (!lun.ensure_open(limit)) return;
   auto now = lun.read_reservation(limit);
   if (now && now->key != own) (void)lun.register_key(own, ReservationKey{}, limit);
 }
@@ -201,7 +195,7 @@ Result<scsi::Lun*> first_that_serves(Luns& luns, Duration limit) {
   bool one_stands_by = false;
   Status broken;
   for (auto& lun : luns) {
-    if (const Status opened = ensure_open(*lun, limit); !opened) {
+    if (const Status opened = lun->ensure_open(limit); !opened) {
       if (broken || is_likelier_to_pass(opened.error(), broken.error())) broken = opened;
     } else if (lun->stands_by()) {
       one_stands_by = true;
@@ -223,10 +217,10 @@ std::string describe_key(ReservationKey key, uint16_t tag) {
                      key.counter(), to_string(key));
 }
 
-Status verify(scsi::Lun& lun, ReservationKey own, Duration limit) {
-  RETURN_IF_ERROR(ensure_open(lun, limit));
+Status verify(scsi::Lun& lun, ReservationKey own, ReservationType type, Duration limit) {
+  RETURN_IF_ERROR(lun.ensure_open(limit));
   HOLDFAST_TRY(auto now, lun.read_reservation(limit));
-  if (is_held_by(now, own)) return {};
+  if (now.key == own && now.type == type) return {};
   if (!now.held())
     return fail(ErrorCode::conflict, "the disk has lost its reservation, and no node has reserved it");
   return fail(ErrorCode::conflict,
@@ -249,18 +243,20 @@ Status acquire(Luns& luns, const Claim& claim, Taken* paths) {
   }
   paths->registered.assign(luns.size(), false);
   paths->unshared.clear();
+  paths->type = can.data_disk_type();
   for (size_t i = 0; i < luns.size(); ++i) {
     if (luns[i].get() == first) {
       paths->serving = i;
       paths->registered[i] = true;
     } else if (luns[i]->is_open()) {
-      const auto shown = holds(*luns[i], claim.own, claim.command_limit);
+      const auto shown = holds(*luns[i], claim.own, can.data_disk_type(), claim.command_limit);
       if (shown && !*shown) paths->unshared.push_back(i);
       paths->registered[i] = shown.value_or(false) && (can.is_nvme() || join(*luns[i], claim));
     }
   }
   // A path also shows another holder if another node has just taken the disk.
-  return paths->unshared.empty() ? Status{} : verify(*first, claim.own, claim.command_limit);
+  return paths->unshared.empty() ? Status{}
+                                 : verify(*first, claim.own, can.data_disk_type(), claim.command_limit);
 }
 
 }  // namespace holdfast::disk

@@ -37,6 +37,7 @@ struct Taken {
   size_t serving = 0;            // the path that reads and writes; others may stand by
   std::vector<bool> registered;  // by which paths this node may write; one that does not answer is left out
   std::vector<size_t> unshared;  // paths that do not show the reservation, and are therefore left out
+  scsi::ReservationType type{};  // for verify()
 };
 
 // After ok the reservation was read back as ours, on a LUN that no older command can change any more.
@@ -45,7 +46,7 @@ struct Taken {
 Status acquire(Luns& luns, const Claim& claim, Taken* taken);
 
 // Ok while the reservation is ours. conflict = lost, says to whom; others: the disk does not answer.
-Status verify(scsi::Lun& lun, ReservationKey own, Duration limit);
+Status verify(scsi::Lun& lun, ReservationKey own, scsi::ReservationType type, Duration limit);
 
 // "node 3, ownership generation 17 (key 0x…)", or "a key that is not of this cluster (0x…)".
 std::string describe_key(ReservationKey key, uint16_t tag);

@@ -78,7 +78,7 @@ class Exercise {
     return steps_.back().result.has_value();
   }
   scsi::Lun& serving() { return *luns_[serving_]; }
-  Status opened(scsi::Lun& lun) const { return lun.is_open() ? Status{} : lun.open(order_.command_limit); }
+  Status opened(scsi::Lun& lun) const { return lun.ensure_open(order_.command_limit); }
 
   // Polls until the condition holds. Errors are retried, because the other node's reset aborts commands and
   // sessions.

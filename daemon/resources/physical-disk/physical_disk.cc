@@ -135,6 +135,7 @@ class PhysicalDisk : public sdk::Instance {
                  NvmeDisk::prepare(device, &claim, [host = host_] { host.request_check(); }));
     HOLDFAST_TRY(const Taken taken, take(*worker, claim, nvme.get()));
     note_unshared_paths(taken, working);
+    type_ = taken.type;
     joined_.clear();
     for (size_t i = 0; i < working.size(); ++i)
       if (taken.registered[i]) joined_.insert(working[i]);
@@ -235,10 +236,11 @@ class PhysicalDisk : public sdk::Instance {
     auto [worker, device, own, gate] = current();
     if (!worker) return fail(ErrorCode::not_found, "The disk is not reserved.");
     const auto checked = worker->run(
-        [own = own, limit = command_limit_](Luns& luns) {
+        [own = own, type = type_, limit = command_limit_](Luns& luns) {
           Status answer;
           for (const auto& lun : luns)  // one path that works is enough
-            if ((answer = verify(*lun, own, limit)) || answer.error().code == ErrorCode::conflict) break;
+            if ((answer = verify(*lun, own, type, limit)) || answer.error().code == ErrorCode::conflict)
+              break;
           return answer;
         },
         command_limit_ * static_cast<int64_t>(joined_.size() + 1));
@@ -274,7 +276,7 @@ class PhysicalDisk : public sdk::Instance {
     RETURN_IF_ERROR(worker->run(
         [own = own, text, limit = command_limit_](Luns& luns) -> Status {
           scsi::Lun& lun = *luns.front();
-          if (!lun.is_open()) RETURN_IF_ERROR(lun.open(limit));
+          RETURN_IF_ERROR(lun.ensure_open(limit));
           HOLDFAST_TRY(auto now, lun.read_reservation(limit));
           HOLDFAST_TRY(auto registered, lun.read_keys(limit));
           *text = now.held() ? fmt::format("reserved by {}, {}", describe_key(now.key, own.tag()),
@@ -501,6 +503,7 @@ class PhysicalDisk : public sdk::Instance {
   std::string initiator_;
   int64_t isid_qualifier_ = 1;
   bool served_whole_ = false, mirror_half_ = false;
+  scsi::ReservationType type_{};
   std::set<std::string> joined_;    // paths that are registered
   std::set<std::string> unshared_;  // paths that have reservations of their own, and are never registered
   bool map_is_behind_ = false;      // multipathd has not done what it was told about one
