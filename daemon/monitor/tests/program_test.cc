@@ -104,6 +104,49 @@ TEST_F(Program, ItsEndIsNoticedAtOnce) {
   EXPECT_NE(failed->message().find("exited with status 3"), std::string::npos) << failed->message();
 }
 
+TEST_F(Program, WaitForReadyDelaysOnlineUntilTheMessage) {
+  MonitorProcess m({});
+  // The first two messages do not count. The last must still be accepted after the start.
+  const std::string script =
+      "set -e; systemd-notify --status=READY=1; setsid -w setpriv --reuid=65534 "
+      "systemd-notify --ready; touch early; until test -e go; do sleep 0.01; done; "
+      "systemd-notify --ready; systemd-notify --status=up; echo $$ >pid; exec sleep 1000";
+  const Parameters parameters{{"CommandLine", "/bin/sh -c '" + script + "'"},
+                              {"CurrentDirectory", dir_.path()},
+                              {"WaitForReady", "1"}};
+  m.run(Order::OPEN, "p", "generic-program", parameters);
+  const uint64_t order = m.order(Order::ONLINE, "p", "", parameters);
+  ASSERT_TRUE(eventually([&] { return std::filesystem::exists(dir_.file("early")); }));
+  ASSERT_FALSE(m.result_of(order, 100));
+  ASSERT_EQ(mkdir(dir_.file("go").c_str(), 0700), 0);
+  EXPECT_EQ(m.result_of(order).value().state(), State::ONLINE);
+  EXPECT_TRUE(alive(pid_in("pid")));
+  EXPECT_EQ(m.run(Order::OFFLINE, "p").state(), State::OFFLINE);
+}
+
+TEST_F(Program, WaitForReadyBelievesTheUserOfTheProgram) {
+  MonitorProcess m({});
+  m.bring_up("p", "generic-program",
+             {{"CommandLine", "/bin/sh -c 'setsid -w systemd-notify --ready; exec sleep 1000'"},
+              {"User", "nobody"},
+              {"WaitForReady", "1"}});
+  EXPECT_EQ(m.run(Order::OFFLINE, "p").state(), State::OFFLINE);
+}
+
+TEST_F(Program, WaitForReadyFailsAfterAnExitOrThePendingTimeout) {
+  MonitorProcess m({});
+  const Parameters exits{{"CommandLine", "/bin/sh -c 'exit 3'"}, {"WaitForReady", "1"}};
+  m.run(Order::OPEN, "p", "generic-program", exits);
+  const Report exited = m.run(Order::ONLINE, "p", "", exits);
+  EXPECT_EQ(exited.state(), State::FAILED);
+  EXPECT_NE(exited.message().find("status 3"), std::string::npos) << exited.message();
+
+  const Report silent = m.run(Order::ONLINE, "p", "", {{"CommandLine", shell("")}, {"WaitForReady", "1"}},
+                              [](Order& order) { order.set_pending_timeout_ms(1000); });
+  EXPECT_EQ(silent.state(), State::FAILED);
+  EXPECT_FALSE(alive(pid_in("pid")));
+}
+
 TEST_F(Program, WhatCannotStartSaysWhy) {
   MonitorProcess m({});
   auto message = [&](const Parameters& p) {

@@ -9,8 +9,10 @@
 #include <mutex>
 
 #include "base/process/process.h"
+#include "base/process/users.h"
 #include "base/system/libc.h"
 #include "base/time/clock.h"
+#include "notify_socket.h"
 #include "resources/common/process/command_line.h"
 #include "resources/common/process/output.h"
 #include "resources/common/process/outside.h"
@@ -45,10 +47,14 @@ class GenericProgram : public sdk::Instance {
   Result<std::string> online(const sdk::Context& context, int* event_fd) override {
     RETURN_IF_ERROR(configure(context));
     HOLDFAST_TRY(auto output, Output::make([host = host_](const std::string& line) { host.info(line); }));
+    HOLDFAST_TRY(const auto notify, open_notify_socket(context));
+    if (notify) settings_.environment.push_back(notify->environment_entry());
     settings_.mark = fresh_mark();
     auto control_group = ControlGroup::make(control_group_, context.resource());
-    auto pid =
-        spawn(settings_, output->write_end(), [&](pid_t child) { return prepare(child, control_group); });
+    auto pid = spawn(settings_, output->write_end(), [&](pid_t child) {
+      if (notify) notify->set_session(child);
+      return prepare(child, control_group);
+    });
     output->close_write_end();
     std::shared_ptr<units::Outside> outside;
     {
@@ -59,11 +65,13 @@ class GenericProgram : public sdk::Instance {
       }
       if (tree_.leader != *pid) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
       output_ = std::move(output);
+      notify_ = notify;
       pidfd_ = static_cast<int>(syscall(__NR_pidfd_open, *pid, 0));
       *event_fd = pidfd_;
       outside = outside_;
     }
     host_.publish("ProcessId", std::to_string(*pid));
+    if (notify) RETURN_IF_ERROR(await_ready(*notify));
     settle_outside(host_, *outside, warning_);
     return fmt::format("Process {} was started.", *pid);
   }
@@ -131,6 +139,7 @@ class GenericProgram : public sdk::Instance {
                       tree_.leader),
           0, "Repair the device, or reboot this node");
     output = std::move(output_);
+    notify_.reset();
     if (pidfd_ >= 0) close(std::exchange(pidfd_, -1));
     forget();
     return sdk::Ended{};
@@ -181,6 +190,24 @@ class GenericProgram : public sdk::Instance {
     return {};
   }
 
+  // Returns null without WaitForReady.
+  Result<std::shared_ptr<NotifySocket>> open_notify_socket(const sdk::Context& context) const {
+    HOLDFAST_TRY(const bool waits, context.boolean("WaitForReady", false));
+    if (!waits) return nullptr;
+    HOLDFAST_TRY(const User account, settings_.user.empty() ? User{} : find_user(settings_.user));
+    return NotifySocket::open(account.uid);
+  }
+
+  // Reports progress only once, so that PendingTimeout limits the wait.
+  Status await_ready(const NotifySocket& notify) {
+    host_.progress("Waiting for the program to send READY=1 (WaitForReady).");
+    while (!notify.wait_until_ready(Duration::milliseconds(20))) {
+      if (host_.cancelled()) return fail(ErrorCode::cancelled, "The start was cancelled by a forced stop");
+      RETURN_IF_ERROR(is_alive());
+    }
+    return {};
+  }
+
   // The child waits; after this it is on record, and frozen with the others should the lease lapse.
   Status prepare(pid_t child, const ControlGroup& control_group) {
     auto info = read_process(child);
@@ -224,6 +251,7 @@ class GenericProgram : public sdk::Instance {
   bool held_ = false;
   int pidfd_ = -1;
   std::unique_ptr<Output> output_;
+  std::shared_ptr<NotifySocket> notify_;
 };
 
 }  // namespace

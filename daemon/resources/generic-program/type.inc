@@ -8,3 +8,4 @@ BOOLEAN(generic_program, UseNetworkName, false, "Whether the program sees the ne
 TEXT(generic_program, StopSignal, "TERM", "Signal that stops the program")
 NUMBER(generic_program, StopTimeout, 30000, "Time after StopSignal until the program is killed", .range(0, 3600000).in("ms"))
 TEXT(generic_program, ControlGroup, "auto", "Control group that is used to suspend the processes")
+BOOLEAN(generic_program, WaitForReady, false, "Whether the program is online only after it has sent READY=1 to NOTIFY_SOCKET, as for systemd", .from_level(4))

@@ -1,19 +1,11 @@
 #include "resources/common/process/output.h"
 
 #include <fcntl.h>
-#include <sys/epoll.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include <algorithm>
-#include <array>
-#include <condition_variable>
-#include <set>
-#include <span>
 #include <utility>
 
-#include "base/threads/priority.h"
-#include "base/threads/thread_pool.h"
 #include "base/time/clock.h"
 
 namespace holdfast::program {
@@ -34,75 +26,14 @@ std::string missing(uint64_t lines) {
 
 }  // namespace
 
-// One thread for all, as most programs are silent.
-class Output::Reader {
- public:
-  static Reader& shared() {
-    static auto* one = new Reader;  // its thread ends with the process
-    return *one;
-  }
-
-  Status add(Output* output) {
-    const std::lock_guard lock(mutex_);
-    if (events_ < 0) events_ = epoll_create1(EPOLL_CLOEXEC);
-    epoll_event event{EPOLLIN, {.ptr = output}};
-    if (events_ < 0 || epoll_ctl(events_, EPOLL_CTL_ADD, output->read_end_, &event) != 0)
-      return fail(ErrorCode::internal, "Cannot wait for the output of a program", errno);
-    runs_ = runs_ || start_thread("output", false, [this] { run(); });
-    if (!runs_) return fail(ErrorCode::internal, "Cannot start a thread for the output of programs");
-    all_.insert(output);
-    return {};
-  }
-
-  // It is not read any more after that.
-  void remove(Output* output) {
-    std::unique_lock lock(mutex_);
-    forget(output);
-    done_.wait(lock, [&] { return reading_ != output; });
-  }
-
- private:
-  Reader() { inherit_priority(mutex_); }
-
-  void forget(Output* output) {
-    all_.erase(output);
-    epoll_ctl(events_, EPOLL_CTL_DEL, output->read_end_, nullptr);
-  }
-
-  [[noreturn]] void run() {
-    std::array<epoll_event, 64> ready{};
-    while (true) {
-      const int count = epoll_wait(events_, ready.data(), ready.size(), -1);
-      for (const epoll_event& event : std::span(ready.data(), static_cast<size_t>(std::max(count, 0)))) {
-        auto* output = static_cast<Output*>(event.data.ptr);
-        std::unique_lock lock(mutex_);
-        if (!all_.contains(output)) continue;
-        reading_ = output;
-        lock.unlock();
-        const bool open = output->read_some() != Read::end;
-        lock.lock();
-        if (!open) forget(output);
-        reading_ = nullptr;
-        done_.notify_all();
-      }
-    }
-  }
-
-  std::mutex mutex_;
-  std::condition_variable done_;
-  int events_ = -1;
-  bool runs_ = false;
-  std::set<Output*> all_;
-  Output* reading_ = nullptr;
-};
-
 Result<std::unique_ptr<Output>> Output::make(std::function<void(std::string)> line, size_t line_max) {
   int ends[2];
   if (pipe2(ends, O_CLOEXEC) != 0)
     return fail(ErrorCode::internal, "Cannot create a pipe for the output of a program", errno);
   fcntl(ends[0], F_SETFL, O_NONBLOCK);
   std::unique_ptr<Output> made(new Output(ends[0], ends[1], std::move(line), line_max));
-  RETURN_IF_ERROR(Reader::shared().add(made.get()));
+  RETURN_IF_ERROR(
+      made->watch_.start(ends[0], [self = made.get()] { return self->read_some() != Read::end; }));
   return made;
 }
 
@@ -111,7 +42,7 @@ Output::Output(int read_end, int write_end, std::function<void(std::string)> lin
 
 Output::~Output() {
   close_write_end();
-  Reader::shared().remove(this);
+  watch_.stop();
   for (int chunk = 0; chunk < chunks_max && read_some() == Read::some;) ++chunk;  // who babbles never ends
   if (dropped_ > 0) line_(missing(dropped_));
   if (!unfinished_.empty() && line_) line_(unfinished_);

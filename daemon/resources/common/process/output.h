@@ -10,6 +10,7 @@
 
 #include "base/error.h"
 #include "base/time/time.h"
+#include "resources/common/process/read_watch.h"
 
 namespace holdfast::program {
 
@@ -33,7 +34,6 @@ class Output {
   void forget_lines();
 
  private:
-  class Reader;
   Output(int read_end, int write_end, std::function<void(std::string)> line, size_t line_max);
   enum class Read : uint8_t { some, nothing, end };
   Read read_some();
@@ -48,6 +48,7 @@ class Output {
   Instant period_;  // of whoever reads, as what follows
   int told_ = 0;
   uint64_t dropped_ = 0;
+  ReadWatch watch_;
 };
 
 }  // namespace holdfast::program
