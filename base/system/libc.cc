@@ -1,10 +1,12 @@
 #include "base/system/libc.h"
 
+#include <fcntl.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include <array>
 #include <csignal>
+#include <cstdint>
 #include <cstdio>
 #include <cstring>
 #include <utility>
@@ -13,6 +15,17 @@ namespace holdfast {
 
 int close_descriptors_from(int first, unsigned flags) {
   return static_cast<int>(syscall(__NR_close_range, first, ~0U, flags));
+}
+
+// Older kernel headers lack the names of openat2(2). Its number is the same on all supported processors.
+bool is_cached_on_root_file_system(const char* path) {
+  constexpr long openat2_number = 437;
+  constexpr uint64_t resolve_no_xdev = 0x01, resolve_cached = 0x20;
+  const struct {
+    uint64_t flags, mode, resolve;
+  } how{O_PATH | O_CLOEXEC, 0, resolve_no_xdev | resolve_cached};
+  const auto fd = static_cast<int>(syscall(openat2_number, AT_FDCWD, path, &how, sizeof how));
+  return fd >= 0 && close(fd) == 0;
 }
 
 const char* signal_abbreviation(int number) {

@@ -29,6 +29,11 @@ TEST(Distribution, UsesTheKeyForAnEmptyCellOrAMissingRow) {
   }
 }
 
+TEST(RootFileSystem, ExcludesOtherMountsAndMissingFiles) {
+  for (const char* path : {"/proc", "/proc/self/status", "/no-such-file"})
+    EXPECT_FALSE(is_cached_on_root_file_system(path)) << path;
+}
+
 TEST(Distribution, CombinesNeedsAndNamesTheProcessor) {
   EXPECT_EQ(Distribution("ID=rhel").install_command("module-tools kernel-headers"),
             "dnf install dkms kernel-devel");
