@@ -44,6 +44,13 @@ class WaitingRoom {
     sem_post(waiting_.back());
     waiting_.pop_back();
   }
+  // Releases the lock first, so that the woken thread does not block on it again.
+  void unlock_and_notify_one(std::unique_lock<std::mutex>& lock) {
+    sem_t* called = waiting_.empty() ? nullptr : waiting_.back();
+    if (called != nullptr) waiting_.pop_back();
+    lock.unlock();
+    if (called != nullptr) sem_post(called);
+  }
   void notify_all() {
     while (!waiting_.empty()) notify_one();
   }

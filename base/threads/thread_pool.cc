@@ -106,10 +106,10 @@ ThreadPool::~ThreadPool() {
 }
 
 void ThreadPool::post(const std::string& key, std::function<void()> task) {
-  const std::lock_guard lock(state_->mutex);
+  std::unique_lock lock(state_->mutex);
   const bool is_ready = key.empty() || state_->successors.try_emplace(key).second;
   (is_ready ? state_->ready : state_->successors[key]).push_back({key, std::move(task)});
-  if (is_ready) state_->wake.notify_one();
+  if (is_ready) state_->wake.unlock_and_notify_one(lock);
 }
 
 std::unique_ptr<SerialExecutor> ThreadPool::make_executor() {

@@ -15,6 +15,7 @@ constexpr Duration knock_interval = Duration::seconds(5);
 
 void PeerLink::tick(Instant now, bool was_late) {
   watch_session(now, was_late);
+  if (active_ && active_->unacknowledged_bytes > 0) active_->send({});
   dial_if_needed(now);
 }
 

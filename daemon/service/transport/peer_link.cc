@@ -222,7 +222,7 @@ void PeerLink::handle(Session& session, const FrameHeader& header, std::string_v
 void PeerLink::handle_data(Session& session, const FrameHeader& header, std::string_view body) {
   auto self = shared_from_this();
   std::string message;
-  session.ack_due = true;
+  session.unacknowledged_bytes += frame_header_size + body.size();
   switch (channel_->receive(header, body, message)) {
     case Channel::Receipt::message:
       context_.count("message-received");

@@ -14,6 +14,9 @@ namespace {
 
 // Enough to keep a socket busy; the rest waits in the channel, so that pings overtake it.
 constexpr size_t out_bytes_max = 128 << 10;
+// Less data is acknowledged by the next frame or at the next tick. Separate `ack` frames would almost double
+// the packets of a database update.
+constexpr size_t acknowledge_at_once_bytes = 32 << 10;
 // How long the other side gets to read why it was turned away.
 constexpr Duration linger = Duration::milliseconds(500);
 
@@ -265,7 +268,7 @@ bool Session::take_frames() {
   }
   in_.erase(0, at);
   pump();
-  if (ack_due && stage_ == Stage::active) send({});  // an `ack` frame, when nothing else carried it
+  if (unacknowledged_bytes >= acknowledge_at_once_bytes && stage_ == Stage::active) send({});
   return is_open();
 }
 
@@ -292,7 +295,7 @@ void Session::send(FrameHeader header, std::string_view body) {
   if (!is_open() && header.type != FrameType::refusal) return;
   if (stage_ == Stage::active) {
     header.ack = link_->received();
-    ack_due = false;
+    unacknowledged_bytes = 0;
   }
   encode_frame(header, body, out_);
   write();
@@ -304,7 +307,7 @@ void Session::pump() {
   std::string_view body;
   while (out_.size() < out_bytes_max && link_->next_frame(*this, header, body)) {
     header.ack = link_->received();
-    ack_due = false;
+    unacknowledged_bytes = 0;
     encode_frame(header, body, out_);
   }
   write();

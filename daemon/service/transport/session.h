@@ -69,7 +69,7 @@ class Session : public std::enable_shared_from_this<Session> {
 
   uint64_t channel_generation = 0;  // of PeerLink, when this side's hello was written
   uint32_t version = 0;             // agreed
-  bool ack_due = false;             // data arrived that no sent frame acknowledges yet
+  size_t unacknowledged_bytes = 0;  // of received frames, with their headers
 
  private:
   enum class Stage { connecting, handshaking, greeting, waiting_ready, active, closing, closed };

@@ -2,6 +2,7 @@
 
 #include <time.h>
 
+#include <algorithm>
 #include <asio/io_context.hpp>
 #include <asio/steady_timer.hpp>
 #include <utility>
@@ -22,7 +23,10 @@ namespace {
 // A third of the smallest interval that something waits for (keepalive, dial back-off), so that rounding
 // costs little.
 constexpr Duration tick_interval = Duration::milliseconds(30);
-constexpr Duration tick_quiet = Duration::milliseconds(100);  // while every session is quiet
+// While every session is quiet, heartbeats bring the ticks. The timer exceeds two default intervals, because
+// Asio still wakes up for a cancelled timer that was the earliest.
+constexpr Duration tick_quiet = Duration::milliseconds(250);
+constexpr Duration tick_by_heartbeat = Duration::milliseconds(50);  // the shortest pause for that
 constexpr Duration tick_late = Duration::milliseconds(100);
 
 // The sockets of one local address. Their number changes when an earlier network is removed.
@@ -242,7 +246,7 @@ void Transport::Impl::receive(int network, const uint8_t* bytes, size_t size) {
   context_->count("datagram-received");
   context_->events.on_datagram(link->config().id, keys->peer_incarnation, network, payload, at);
   // A tick comes along with what wakes this thread anyway: most of an idle node's cost are wakeups.
-  if (running_ && at > tick_due_ - tick_pause_ / 2) tick(at);
+  if (running_ && at - (tick_due_ - tick_pause_) > std::min(tick_pause_ / 2, tick_by_heartbeat)) tick(at);
 }
 
 // Null: it is genuine. Otherwise the counter of the reason.

@@ -140,7 +140,7 @@ struct Replica::State {
     if (work.whole) behind = false;
     queued_bytes += work.bytes;
     queue.push_back(std::move(work));
-    changed.notify_all();
+    if (queue.size() == 1) changed.notify_all();  // otherwise the thread is writing or pausing
   }
   // At most batch_max works; empty: the end.
   std::deque<Work> take() {
