@@ -61,7 +61,17 @@ std::string ipv6_header(const Address& from, const Address& to, size_t payload) 
   return out;
 }
 
-// RFC 768, with the pseudo header of either family in its checksum.
+// The checksum of UDP and TCP covers a pseudo header, whose sum is computed alike for both families.
+uint16_t segment_checksum(const Address& from, const Address& to, int protocol, std::string_view segment) {
+  std::string pseudo;
+  put(pseudo, from);
+  put(pseudo, to);
+  put(pseudo, protocol, 2);
+  put(pseudo, segment.size(), 2);
+  return checksum(sum(segment, sum(pseudo)));
+}
+
+// RFC 768.
 std::string udp(const Endpoint& from, const Endpoint& to, std::string_view payload) {
   std::string out;
   put(out, from.port, 2);
@@ -69,12 +79,7 @@ std::string udp(const Endpoint& from, const Endpoint& to, std::string_view paylo
   put(out, 8 + payload.size(), 2);
   put(out, 0, 2);
   out += payload;
-  std::string pseudo;
-  put(pseudo, from.address);
-  put(pseudo, to.address);
-  put(pseudo, IPPROTO_UDP, 2);
-  put(pseudo, out.size(), 2);
-  const uint16_t check = checksum(sum(out, sum(pseudo)));
+  const uint16_t check = segment_checksum(from.address, to.address, IPPROTO_UDP, out);
   put_be(as_u8(out) + 6, check == 0 ? 0xffff : check, 2);  // 0 means that there is none
   return out;
 }
@@ -98,6 +103,19 @@ Result<std::string> udp_frame(const NextHop& hop, const Endpoint& from, const En
     return fail(ErrorCode::invalid_argument,
                 fmt::format("Cannot build a frame of {} bytes: it exceeds the Ethernet limit", frame.size()));
   return frame;
+}
+
+// RFC 9293.
+std::string tcp_ack(const Endpoint& from, const Endpoint& to) {
+  std::string out;
+  put(out, from.port, 2);
+  put(out, to.port, 2);
+  put(out, 0, 8);       // sequence and acknowledgement numbers
+  put(out, 0x5010, 2);  // a header of five words, and the flag
+  put(out, 0xffff, 2);  // window
+  put(out, 0, 4);       // checksum and urgent pointer
+  put_be(as_u8(out) + 16, segment_checksum(from.address, to.address, IPPROTO_TCP, out), 2);
+  return out;
 }
 
 }  // namespace holdfast::netaddr

@@ -34,11 +34,10 @@ inline tl::unexpected<Error> failed(const std::string& what, int nl_error) {
   return fail(code, what + ": " + nl_geterror(nl_error));
 }
 
-inline Result<Owned<nl_sock>> connect() {
+inline Result<Owned<nl_sock>> connect(int protocol = NETLINK_ROUTE) {
   Owned<nl_sock> socket(nl_socket_alloc());
   if (!socket) return fail(ErrorCode::internal, "Cannot allocate a netlink socket");
-  if (int e = nl_connect(socket.get(), NETLINK_ROUTE); e < 0)
-    return failed("Cannot open a netlink socket", e);
+  if (int e = nl_connect(socket.get(), protocol); e < 0) return failed("Cannot open a netlink socket", e);
   return socket;
 }
 

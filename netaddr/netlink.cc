@@ -268,7 +268,9 @@ Result<std::unique_ptr<Watcher>> Watcher::open(Of what) {
   if (fd < 0) return fail(ErrorCode::io, "Cannot open a netlink socket", errno);
   sockaddr_nl to{};
   to.nl_family = AF_NETLINK;
-  to.nl_groups = what == Of::links ? RTMGRP_LINK : RTMGRP_IPV4_ROUTE;
+  to.nl_groups = what == Of::links    ? RTMGRP_LINK
+                 : what == Of::routes ? RTMGRP_IPV4_ROUTE
+                                      : RTMGRP_LINK | RTMGRP_IPV4_ROUTE | RTMGRP_IPV6_ROUTE;
   std::unique_ptr<Watcher> watcher(new Watcher(fd));
   if (bind(fd, reinterpret_cast<sockaddr*>(&to), sizeof to) != 0)
     return fail(ErrorCode::io, "Cannot subscribe to changes of the network interfaces", errno);

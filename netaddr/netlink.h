@@ -86,7 +86,8 @@ std::optional<Address> default_gateway(const InterfaceAddress& source);
 // watch.
 class Watcher {
  public:
-  enum class Of { links, routes };
+  // `network` is both, and IPv6 routes. Adding or removing an address always changes a route.
+  enum class Of { links, routes, network };
   static Result<std::unique_ptr<Watcher>> open(Of what = Of::links);
   ~Watcher();
   int fd() const { return fd_; }  // readable when something changed

@@ -13,7 +13,8 @@ namespace holdfast::netaddr {
 
 class SocketAddress {
  public:
-  SocketAddress(const Address& address, uint16_t port) {
+  // A link-local IPv6 address needs the index of its `interface`.
+  SocketAddress(const Address& address, uint16_t port, int interface = 0) {
     if (address.family == AF_INET) {
       auto* v4 = reinterpret_cast<sockaddr_in*>(&storage_);
       v4->sin_family = AF_INET;
@@ -24,6 +25,7 @@ class SocketAddress {
       auto* v6 = reinterpret_cast<sockaddr_in6*>(&storage_);
       v6->sin6_family = AF_INET6;
       v6->sin6_port = htons(port);
+      v6->sin6_scope_id = static_cast<uint32_t>(interface);
       memcpy(&v6->sin6_addr, address.bytes.data(), address.size());
       size_ = sizeof *v6;
     }
