@@ -1,5 +1,6 @@
 #include "journal/journal_file.h"
 #include "base/process/process.h"
+#include "base/strings.h"
 #include "base/time/clock.h"
 
 #include <fcntl.h>
@@ -83,7 +84,9 @@ journal::Entry entry_of(sd_journal* journal) {
   out.set_cursor(cursor_of(journal));
   uint64_t realtime = 0;
   sd_journal_get_realtime_usec(journal, &realtime);
-  out.set_realtime_us(realtime);
+  // A busy journald stores an entry seconds after it was sent.
+  out.set_realtime_us(
+      to_number<uint64_t>(value_of(journal, "_SOURCE_REALTIME_TIMESTAMP")).value_or(realtime));
   const bool own = is_own(journal);
   const void* data = nullptr;
   size_t size = 0;

@@ -7,6 +7,7 @@ from __future__ import annotations
 import json
 import os
 import re
+import signal
 import subprocess
 import time
 
@@ -130,3 +131,29 @@ def test_lines_say_whose_they_are():
         events = [json.loads(line) for line in n1.cli("events", "--json").stdout.splitlines()]
         causes = [e["cause"] for e in events if e["kind"] == "REGROUP" and e["new_value"] == "heartbeat-timeout"]
         assert causes and all(cause.startswith("n2 was not heard for") for cause in causes), causes
+
+
+def test_a_slow_journald_does_not_shift_the_steps_of_a_postmortem(tmp_path, monkeypatch):
+    # These daemons run in no unit.
+    (tmp_path / "journalctl").write_text('#!/bin/bash\nexec /bin/journalctl "${@/#_SYSTEMD_UNIT=*/--quiet}"\n')
+    (tmp_path / "journalctl").chmod(0o755)
+    monkeypatch.setenv("JOURNAL_STREAM", "0:0")
+    with Cluster(2, journals=True) as c:
+        first = c.nodes[0]
+        first.cli("cluster", "set", "ClusterLogLevel=3")  # the socket of journald holds only a few entries
+        first.start_app()
+        # The start outlasts the error of the clock comparison.
+        first.cli("resource", "set", "app", "WaitForReady=1", "CommandLine=/bin/sh -c 'sleep 0.5; systemd-notify --ready; exec sleep 1000'")
+        target = next(node for node in c.nodes if node.name != c.owner_of("app", first))
+        for node in c.nodes:
+            node.exec("journalctl", "--sync")
+            node.journald.send_signal(signal.SIGSTOP)
+        first.cli("group", "move", "app", target.name)
+        time.sleep(2)  # the delay of journald
+        resumed = time.time()
+        for node in c.nodes:
+            node.journald.send_signal(signal.SIGCONT)
+        monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
+        for node in c.nodes:
+            story = wait_for("the events are in the journal", lambda: (found := node.json("postmortem"))["duration_us"] and found)  # noqa: B023
+            assert story["begun_us"] + story["duration_us"] < resumed * 1e6

@@ -12,8 +12,8 @@ namespace holdfast::ops {
 namespace {
 
 constexpr Duration journal_limit = Duration::seconds(60);
-constexpr const char* kinds_of_steps[] = {"GROUP_OWNER", "RESOURCE_STATE", "REGROUP",     "QUORUM_STATE",
-                                          "VIEW",        "CLUSTER_STATE",  "NODE_REMOVED"};
+constexpr const char* kinds_of_steps[] = {"GROUP_OWNER", "RESOURCE_STATE", "REGROUP",      "QUORUM_STATE",
+                                          "VIEW",        "CLUSTER_STATE",  "NODE_REMOVED", "CLIENTS"};
 
 std::string text_in(const Json& entry, const char* name) {
   auto field = entry.find(name);
@@ -28,7 +28,9 @@ std::vector<Noted> noted_in(const std::string& journal) {
   for (auto& line : split(journal, '\n')) {
     const Json entry = Json::parse(line, nullptr, false);
     if (!entry.is_object() || !entry.contains("HOLDFAST_KIND")) continue;
-    Noted event{number_in(entry, "__REALTIME_TIMESTAMP"),
+    // A busy journald stores an entry seconds after it was sent.
+    const char* sent = "_SOURCE_REALTIME_TIMESTAMP";
+    Noted event{number_in(entry, entry.contains(sent) ? sent : "__REALTIME_TIMESTAMP"),
                 text_in(entry, "HOLDFAST_NODE"),
                 text_in(entry, "HOLDFAST_KIND"),
                 text_in(entry, "HOLDFAST_OBJECT"),

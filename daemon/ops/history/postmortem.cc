@@ -39,8 +39,9 @@ class Story {
     if (regroup_ < events_.size()) at = membership_steps(at);
     add("placement", at, placed, events_[owner_].node + ": " + out_.reason);
     resource_steps(placed);
+    client_step();
     for (const auto& event : events_)
-      if (event.time_us >= noticed_us_ && event.time_us <= std::max(out_.ended_us, placed))
+      if (event.time_us >= noticed_us_ && event.time_us <= out_.steps.back().ended_us)
         out_.timeline.push_back(event);
     return std::move(out_);
   }
@@ -49,9 +50,9 @@ class Story {
   void add(std::string name, int64_t begun, int64_t ended, std::string text) {
     out_.steps.push_back({std::move(name), begun, std::max(begun, ended), std::move(text)});
   }
-  bool of_group(const Noted& event) const {
+  bool of_group(const Noted& event, std::string_view kind = "RESOURCE_STATE") const {
     auto group = groups_.find(event.object);
-    return event.kind == "RESOURCE_STATE" && group != groups_.end() && group->second == out_.group;
+    return event.kind == kind && group != groups_.end() && group->second == out_.group;
   }
 
   void begin_with(size_t i) {
@@ -126,6 +127,22 @@ class Story {
       add(type == types_.end() ? "resource" : type->second, at, event.time_us, event.object + " is online");
       out_.ended_us = at = event.time_us;
     }
+  }
+
+  // This step follows the failover, and is not part of its duration.
+  void client_step() {
+    std::set<std::string> addresses;
+    std::string text;
+    int64_t ended = 0;
+    for (size_t i = owner_; i < events_.size() && events_[i].time_us < until_; ++i) {
+      const Noted& event = events_[i];
+      if (of_group(event) && event.time_us > out_.ended_us) break;  // a later restart
+      if (!of_group(event, "CLIENTS") || event.node != out_.to || !addresses.insert(event.object).second)
+        continue;
+      append_item(text, "; ", event.object + ": " + event.cause);
+      ended = event.time_us;
+    }
+    if (!text.empty()) add("clients", out_.steps.back().ended_us, ended, std::move(text));
   }
 
   const std::vector<Noted>& events_;

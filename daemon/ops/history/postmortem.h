@@ -17,8 +17,8 @@ struct Noted {          // an event of the cluster, as a node wrote it into its 
 };
 
 struct Step {
-  std::string
-      name;  // "detection", "arbitration", "regroup", "recovery", "placement", or the type of a resource
+  std::string name;  // "detection", "arbitration", "regroup", "recovery", "placement", the type of a
+                     // resource, or "clients"
   int64_t begun_us = 0, ended_us = 0;
   std::string text;
 };

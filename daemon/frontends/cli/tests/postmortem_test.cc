@@ -82,6 +82,22 @@ TEST(Postmortem, ARestartLaterIsNoPartOfIt) {
   EXPECT_EQ(found[0].ended_us, 2'000'000);
 }
 
+TEST(Postmortem, TheTickleAcksAreTheLastStep) {
+  auto events = power_loss();
+  events.push_back({2'001'000, "n2", "CLIENTS", "other", "", "notified", "of another group"});
+  events.push_back({2'030'000, "n2", "CLIENTS", "fs", "", "notified", "7 connections"});
+  const Failover f = find_failovers(events, types, groups).at(0);
+  EXPECT_EQ(f.ended_us, 2'000'000);
+  EXPECT_EQ(f.steps.back().name, "clients");
+  EXPECT_EQ(f.steps.back().begun_us, 2'000'000);
+  EXPECT_EQ(f.steps.back().ended_us, 2'030'000);
+  EXPECT_EQ(f.steps.back().text, "fs: 7 connections");
+  EXPECT_EQ(f.timeline.back().kind, "CLIENTS");
+
+  events.push_back({2'020'000, "n2", "RESOURCE_STATE", "fs", "", "Online", "restarted"});
+  EXPECT_EQ(find_failovers(events, types, groups).at(0).steps.back().name, "filesystem");
+}
+
 TEST(Postmortem, WhatNeverCameOnlineSaysSo) {
   auto events = power_loss();
   events.resize(9);
