@@ -2,7 +2,7 @@
 set(out ${CMAKE_BINARY_DIR}/generated/proto)
 file(MAKE_DIRECTORY ${out})
 set(sources)
-foreach(name wire disk monitor api tree transport journal)
+foreach(name wire disk monitor api tree transport journal connections)
   add_custom_command(
     OUTPUT ${out}/${name}.pb.cc ${out}/${name}.pb.h
     COMMAND protobuf::protoc --proto_path=${CMAKE_SOURCE_DIR}/daemon --cpp_out=${CMAKE_BINARY_DIR}/generated proto/${name}.proto

@@ -3,20 +3,11 @@
 #include <filesystem>
 #include "base/io/read_file.h"
 #include "base/time/clock.h"
-#include "check/node/reachability.h"
 #include "service/host/own_heap.h"
 #include "storage/quorum/open_lun.h"
 
 namespace holdfast {
 namespace {
-
-struct Sample {
-  core::Load load;
-  NodePreflight::ReadinessProblems unreachable;
-  uint64_t fingerprint;
-  ProbePlan probes;
-  ApiService::Snapshot tree;
-};
 
 const char* name_of_event(const core::Event& event) {
   static constexpr const char* names[] = {"startup",
@@ -112,13 +103,15 @@ Node::Node(asio::io_context& io, Supervisor& supervisor, const pki::Credentials&
       files_(runtime_.config().state_dir, runtime_.config().tls_dir, poster(), poster()),
       seal_(io, runtime_.config().tls_dir),
       preflight_(io, runtime_.config(), runtime_.monitor_hello()),
-      network_(io, runtime_, credentials, grant_,
-               [this](const auto& key) { certificates_.accept_ca_key(key); }),
+      network_(
+          io, runtime_, credentials, grant_, [this](const auto& key) { certificates_.accept_ca_key(key); },
+          [this](api::Event event) { api_.publish(std::move(event)); }),
       certificates_(io, runtime_, credentials, network_.transport(), seal_, preflight_),
       api_(io, runtime_, seal_, preflight_,
            [this] {
              auto counters = network_.transport().counters();
              counters["certificate-ends"] = static_cast<uint64_t>(certificates_.expires_unix());
+             counters["client-connections"] = network_.tickle_acks().stored_count();
              return counters;
            }),
       dns_cleanup_(io,
@@ -161,22 +154,25 @@ void Node::poll() {
     certificates_.poll();
   }
   api_.poll();
-  api_.with_snapshot([this](ApiService::Snapshot tree) { sample(std::move(tree)); });
+  api_.with_snapshot([this, sequence = core.updates().committed()](ApiService::Snapshot tree) {
+    sample(std::move(tree), sequence);
+  });
 }
 
-void Node::sample(ApiService::Snapshot tree) {
-  auto measure = [load = load_, config = runtime_.config(), tree = std::move(tree)]() mutable {
-    return Sample{load->sample(), out_of_reach(*tree), NodePreflight::fingerprint_of(*tree),
-                  plan_probes(*tree, config), std::move(tree)};
+void Node::sample(ApiService::Snapshot tree, Sequence sequence) {
+  auto measure = [host = host_, config = runtime_.config(), tree = std::move(tree), sequence]() mutable {
+    auto sample = host->sample(*tree, sequence, config);
+    return std::pair(std::move(sample), std::move(tree));
   };
-  sampler_.run(std::move(measure), [this](Sample sample) {
+  sampler_.run(std::move(measure), [this](auto measured) {
+    HostSampler::Sample& sample = measured.first;
     runtime_.deliver(core::LoadSampled{sample.load});
-    prober_.set_plan(std::move(sample.probes));
+    if (sample.probes) prober_.set_plan(std::move(*sample.probes));
     if (runtime_.core().takes_part())
       runtime_.deliver(core::ReadinessChecked{
-          preflight_.with(std::move(sample.unreachable), sample.tree, sample.fingerprint, uptime_now())});
+          preflight_.with(std::move(sample.unreachable), measured.second, sample.fingerprint, uptime_now())});
     next_poll_ = monitors_.after(Duration::seconds(2), [this] { poll(); });
-    sampler_.run([freed_there = std::move(sample.tree)] {});  // freeing a large tree takes long
+    sampler_.run([freed_there = std::move(measured.second)] {});  // freeing a large tree takes long
   });
 }
 
@@ -190,6 +186,7 @@ void Node::before_output(const core::Event&, const core::Output& output) {
     // Before the node takes part, the updates are history from the log.
     if (core.takes_part())
       dns_cleanup_.follow(write.notices, core.tree(), runtime_.config().node, core.membership().view().set());
+    network_.tickle_acks().follow(write, core.tree());
     if (write.news && write.update) compare_clocks(write.update->wall_time_ms());
   }
 }
@@ -197,6 +194,7 @@ void Node::before_output(const core::Event&, const core::Output& output) {
 void Node::after_step(const core::Event& event, const core::Output& output) {
   if (output.incarnation_ended) stall_watch_.reset();
   prober_.set_quick(runtime_.core().wants_quick_probes());
+  network_.tickle_acks().after_step(runtime_.core());
   StallWatch::done(name_of_event(event));
 }
 

@@ -5,7 +5,7 @@
 #include "service/certificates/certificates.h"
 #include "service/host/connectivity_prober.h"
 #include "service/host/fence_runner.h"
-#include "service/host/load.h"
+#include "service/host/host_sampler.h"
 #include "service/host/name_keeper.h"
 #include "service/host/stall_watch.h"
 #include "service/monitors/monitor_processes.h"
@@ -31,7 +31,7 @@ class Node final : private MachinePort, private StepObserver {
  private:
   std::function<void(core::Event)> poster();
   void poll();
-  void sample(ApiService::Snapshot tree);
+  void sample(ApiService::Snapshot tree, Sequence sequence);
   void compare_clocks(uint64_t owner_ms);
 
   uint64_t wall_ms() override;
@@ -61,8 +61,8 @@ class Node final : private MachinePort, private StepObserver {
   ConnectivityProber prober_;
   FenceRunner fence_runner_;
 
-  Background sampler_;  // a sample can wait for a driver that holds the kernel's network lock
-  const std::shared_ptr<LoadSampler> load_ = std::make_shared<LoadSampler>();
+  Background sampler_;
+  const std::shared_ptr<HostSampler> host_ = std::make_shared<HostSampler>();  // used on that thread
   Pending next_poll_;
   Sequence polled_at_;
   asio::steady_timer timer_;

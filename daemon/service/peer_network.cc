@@ -34,7 +34,8 @@ TransportConfig transport_config(const NodeConfig& config, Incarnation incarnati
 
 PeerNetwork::PeerNetwork(asio::io_context& io, NodeRuntime& runtime, const pki::Credentials& credentials,
                          const std::shared_ptr<gates::Grant>& grant,
-                         std::function<void(const std::string&)> on_ca_key)
+                         std::function<void(const std::string&)> on_ca_key,
+                         std::function<void(api::Event)> publish)
     : runtime_(runtime),
       on_ca_key_(std::move(on_ca_key)),
       loop_(io),
@@ -43,6 +44,10 @@ PeerNetwork::PeerNetwork(asio::io_context& io, NodeRuntime& runtime, const pki::
             loop.post([this, to, payload = std::move(payload)] { send_message(to, 0, payload); });
           },
           [](const std::string& why) { log(Priority::warning, why + ", ignoring"); }),
+      tickle_acks_(
+          loop_, runtime.config().node,
+          [this](NodeId to, const std::string& payload) { send_message(to, 0, payload); },
+          std::move(publish)),
       transport_(io, transport_config(runtime.config(), runtime.core().config().incarnation, credentials),
                  *this) {
   if (grant) panic_notification_.emplace(grant, transport_);
@@ -93,16 +98,19 @@ void PeerNetwork::on_datagram(NodeId from, Incarnation incarnation, int network,
 }
 void PeerNetwork::on_message(NodeId from, Incarnation incarnation, const std::string& payload) {
   if (JournalExchange::is_for(payload)) return journals_.received(from, payload);
+  if (ConnectionExchange::is_for(payload)) return tickle_acks_.receive(from, payload);
   if (CaKey::is_for(payload)) return on_ca_key_(payload);
   runtime_.deliver(core::MessageReceived{from, incarnation, payload});
 }
-void PeerNetwork::on_peer_connected(NodeId peer, Incarnation incarnation, uint32_t,
+void PeerNetwork::on_peer_connected(NodeId peer, Incarnation incarnation, uint32_t version,
                                     const std::string& software) {
   journals_.connected(peer, runtime_.peers().name_of(peer));
+  tickle_acks_.connected(peer, version);
   runtime_.deliver(core::PeerConnected{peer, incarnation, software});
 }
 void PeerNetwork::on_peer_disconnected(NodeId peer, const std::string& why) {
   journals_.disconnected(peer);
+  tickle_acks_.disconnected(peer);
   runtime_.deliver(core::PeerDisconnected{peer, why});
 }
 void PeerNetwork::on_peer_refused(const std::string& who, const std::string& why) {

@@ -8,6 +8,7 @@
 #include "pki/pki.h"
 #include "service/host/panic_notification.h"
 #include "service/runtime/node_runtime.h"
+#include "service/tickle/tickle_acks.h"
 #include "service/transport/transport.h"
 
 namespace holdfast {
@@ -15,10 +16,13 @@ namespace holdfast {
 class PeerNetwork final : public NetworkPort, private TransportEvents {
  public:
   // `grant` is null without the kernel module. `on_ca_key` receives a sealed CA key from another node.
+  // `publish` receives the events that do not come from the core.
   PeerNetwork(asio::io_context& io, NodeRuntime& runtime, const pki::Credentials& credentials,
-              const std::shared_ptr<gates::Grant>& grant, std::function<void(const std::string&)> on_ca_key);
+              const std::shared_ptr<gates::Grant>& grant, std::function<void(const std::string&)> on_ca_key,
+              std::function<void(api::Event)> publish);
   ~PeerNetwork() override;
   Transport& transport() { return transport_; }
+  TickleAcks& tickle_acks() { return tickle_acks_; }
   void select_journal_entries(const core::Tree& tree);
 
   void set_peers(const std::vector<NodeConfig::Peer>& peers, const std::set<std::string>& revoked,
@@ -44,6 +48,7 @@ class PeerNetwork final : public NetworkPort, private TransportEvents {
   const std::function<void(const std::string&)> on_ca_key_;
   LoopQueue loop_;
   JournalExchange journals_;
+  TickleAcks tickle_acks_;
   Transport transport_;
   std::optional<PanicNotification> panic_notification_;
   std::string saved_peers_;

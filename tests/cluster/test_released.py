@@ -84,4 +84,5 @@ def test_nodes_of_a_release_are_upgraded_one_by_one(released):
                 c.nodes[turn % 3].cli("group", "move", "web", target.name, check=False)  # it may be there
                 wait_for("it is there", lambda: c.group_online("web", target) == target.name, 30)  # noqa: B023
                 never_twice(c, address)
+        assert not any("Cannot decode" in node.log.read_text() for node in c.nodes)
         c.nodes[1].cli("cluster", "upgrade")

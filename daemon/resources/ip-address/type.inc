@@ -16,3 +16,4 @@ BOOLEAN(ip_address, SourceAddress, false, "Whether outgoing connections on the i
 TEXT(ip_address, OwnInterface, "", "Name of a macvlan interface to create, so that the MAC address moves with the IP address")
 BOOLEAN(ip_address, FailOnCarrierLoss, true, "Whether the resource fails when the interface loses its carrier. If false, the gateway and the heartbeats are not checked either")
 LIST(ip_address, ProbeHosts, "IP addresses that every possible owner pings through the interface. One answer is enough. If empty, the gateway and the heartbeats are checked", .at_once().from_level(4))
+BOOLEAN(ip_address, TickleAcks, true, "Whether a new owner resets the TCP connections of the previous owner, so that clients reconnect at once", .at_once().from_level(4))
