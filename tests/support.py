@@ -53,3 +53,17 @@ def wait_for(what: str, condition: Callable[[], T], timeout: float = 30, every: 
         if time.monotonic() > deadline:
             raise Timeout(f"not within {patient(timeout):g} s: {what}; last seen: {seen}")
         time.sleep(every)
+
+
+def outage_phases(postmortem: dict[str, Any], fault: float, served: float) -> dict[str, float]:
+    """Splits a client's outage into the steps of `holdfast postmortem --json`, and the client's own delay after them.
+
+    Times are in seconds, on the clock of the node that gave the postmortem. Steps with the same name are added up.
+    """
+    phases: dict[str, float] = {}
+    at = fault
+    for step in postmortem["steps"]:
+        end = max(at, min(served, (step["begun_us"] + step["duration_us"]) / 1e6))
+        phases[step["name"]] = phases.get(step["name"], 0) + end - at
+        at = end
+    return phases | {"reconnect": served - at}

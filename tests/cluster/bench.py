@@ -1,9 +1,12 @@
 """The figures of the release, measured in network namespaces: `./run bench [SECTION …] [--rounds N] [--json FILE]`.
 
 Sections: move powerloss groups smallest arbitration join killed hung partition frozen forgot locker away garbage idle updates keys files stress
-groups500 drain among sweep idle100 floor short-timeouts short-timeouts-stress sixteen scrape scale.
+groups500 drain among sweep idle100 floor short-timeouts short-timeouts-stress sixteen scrape scale clients clients10000.
 Without a section: all but `scale`, `smallest`, `stress` and `short-timeouts-stress` (up to half an hour each). Every section prints its figure
 and fails loudly; the exit status is the number of sections that failed. Run it on a machine that does nothing else.
+
+A limit on speed is a ratio to a baseline of the same run: starting a process, a write to a LUN, or the bare loop of `floor`. The waits that
+the cluster's settings require are subtracted first. Only safety bounds and the limit on memory are absolute.
 """
 from __future__ import annotations
 
@@ -15,14 +18,16 @@ import re
 import secrets
 import signal
 import socket
+import statistics
 import subprocess
 import sys
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-from bench_groups import drain, floor, groups, groups500, idle100, one_among, scrape, sweep  # noqa: E402
+from bench_clients import clients, clients10000  # noqa: E402
+from bench_groups import TAKEOVER_MS, drain, floor, groups, groups500, idle100, one_among, report_idle, scrape, sweep  # noqa: E402
 from bench_scale import scale  # noqa: E402
-from figures import FIGURES, idle_cost, must, report, spread  # noqa: E402
+from figures import FIGURES, Limit, idle_cost, load, must, report, spread  # noqa: E402
 from hfcluster import Cluster, Failure, Node, Prober, boot_now, run, wait_for  # noqa: E402
 from scenario import PORT, make_group, never_twice, online_on  # noqa: E402
 
@@ -63,7 +68,7 @@ def move(rounds: int) -> None:
             wait_for("it answers there", lambda d=done: probe.first_answer_after(d), 5)
             outages.append(probe.longest_outage(since))
         probe.stop()
-        report("move", **spread("outage", outages, 50))
+        report("move", **spread("outage", outages, Limit(50, "process")))
 
 
 def set_timeout(c: Cluster, timeout_ms: int) -> None:
@@ -99,13 +104,13 @@ def power_losses(rounds: int, timeout_ms: int | None, nodes: int = 3) -> tuple[l
 def powerloss(rounds: int) -> None:
     """Switch ports down and SIGKILL of every process of the owner, at stock settings."""
     outages, contests = power_losses(rounds, None)
-    report("powerloss", heartbeat_timeout_ms=1000, **spread("outage", outages, 1400))
-    report("arbitration", **spread("contest", contests, 20))
+    report("powerloss", heartbeat_timeout_ms=1000, **spread("outage", outages, Limit(60, "process", TAKEOVER_MS)))
+    report("arbitration", **spread("contest", contests, Limit(60, "lun_write")))
 
 
 def short_timeouts(rounds: int) -> None:
     """The same with a heartbeat timeout of 300 ms."""
-    report("short-timeouts", heartbeat_timeout_ms=300, **spread("outage", power_losses(rounds, 300)[0], 450))
+    report("short-timeouts", heartbeat_timeout_ms=300, **spread("outage", power_losses(rounds, 300)[0], Limit(50, "process", 300 + 60 + 45)))
 
 
 def sixteen(rounds: int) -> None:
@@ -135,7 +140,7 @@ def smallest(rounds: int) -> None:
             print(f"  timeout {timeout_ms} ms does not hold: {failure}", flush=True)
             continue
         outages, _ = power_losses(rounds, timeout_ms)
-        report("smallest", heartbeat_timeout_ms=timeout_ms, stress_s=600, **spread("outage", outages, timeout_ms + 500))
+        report("smallest", heartbeat_timeout_ms=timeout_ms, stress_s=600, **spread("outage", outages, Limit(300, "process", timeout_ms * 1.2 + 45)))
         return
     raise Failure("no timeout below the stock one holds")
 
@@ -153,7 +158,7 @@ def join(rounds: int) -> None:
         took = [int(us) / 1e6 for n in members
                 for us in re.findall(r"-> join .*?regroup took (\d+) us", n.log.read_text(), re.S)]
         must(len(took) >= rounds, f"{rounds} joins, and {len(took)} regroups for them")
-        report("join", **spread("regroup", took, 50))
+        report("join", **spread("regroup", took, Limit(50, "process")))
 
 
 def killed(rounds: int) -> None:
@@ -178,7 +183,7 @@ def killed(rounds: int) -> None:
             owner.start()
         settled(c)
         must(max(taken) <= 4.0, f"a takeover took {max(taken):.1f} s, the bar is heartbeat timeout + 3 s")
-        report("killed", **spread("takeover", taken, 4000), twice=0)
+        report("killed", **spread("takeover", taken), twice=0)
 
 
 def hung(rounds: int) -> None:
@@ -199,7 +204,7 @@ def hung(rounds: int) -> None:
             owner.signal_service(signal.SIGCONT)
         settled(c)
         must(max(gone) <= 3.0, f"an address stayed for {max(gone):.1f} s, the bar is 3 s")
-        report("hung", **spread("address_gone", gone, 3000), **{"elsewhere_worst_ms": round(max(taken) * 1000)})
+        report("hung", **spread("address_gone", gone), **{"elsewhere_worst_ms": round(max(taken) * 1000)})
 
 
 def partition(rounds: int) -> None:
@@ -323,22 +328,20 @@ def away(updates: int = 1000) -> None:
         report("away", updates=updates, updates_per_s=round(rate), formed_after_s=round(time.monotonic() - began, 1), missing=0)
 
 
-def load(node: Node, *argv: object) -> dict:
-    done = node.exec(str(node.build / "tests/update_load"), *(str(a) for a in argv), timeout=300)
-    return json.loads(done.stdout) if done.stdout else {}
-
-
 def updates(seconds: int) -> None:
     """Transactions of 200 bytes by 32 clients, and by one, beside the time of a durable write to another LUN of the same target."""
     with Cluster(3) as c:
-        node = settled_locker(c)
+        node, lun = settled_locker(c), c.target.add_lun(2, 64)
         node.cli("cluster", "set", "ClusterLogLevel=3")  # as stock; these nodes write down every value otherwise
         many = load(node, node.socket, 32, seconds, 200)
-        one = load(node, node.socket, 1, seconds, 200)
-        write = load(node, "lun", c.target.add_lun(2, 64), 2000)
+        # The speed of the machine changes within seconds, so the update and its baseline take turns.
+        turns = [(load(node, node.socket, 1, 1, 200), load(node, "lun", lun, 2000)) for _ in range(seconds)]
+        one, write = ({name: statistics.median(run[name] for run in runs) for name in ("p50_us", "p99_us")} for runs in zip(*turns))
+        ratio, per_write = one["p50_us"] / write["p50_us"], many["per_second"] * write["p50_us"] / 1e6
         report("updates", per_s_32_clients=many["per_second"], p50_us_32=many["p50_us"], p99_us_32=many["p99_us"],
-               p50_us_1=one["p50_us"], p99_us_1=one["p99_us"], lun_p50_us=write["p50_us"], lun_p99_us=write["p99_us"], bar_per_s=5000,
-               held=many["per_second"] >= 5000)
+               p50_us_1=one["p50_us"], p99_us_1=one["p99_us"], lun_p50_us=write["p50_us"], lun_p99_us=write["p99_us"],
+               ratio=round(ratio, 2), ratio_max=2.5, updates_per_write=round(per_write, 2), updates_per_write_min=1.25,
+               held=ratio <= 2.5 and per_write >= 1.25)
 
 
 def settled_locker(c: Cluster) -> Node:
@@ -378,8 +381,8 @@ def keys(count: int) -> None:
                     node.start()
             c.wait_members(c.nodes, 60)
         report("keys", keys=count, export_s=round(export, 2))
-        report("keys-join", **spread("join", joins, 2000))
-        report("keys-form", **spread("form", forms, 2000))  # until it answers questions about them
+        report("keys-join", **spread("join", joins, Limit(2000, "process")))
+        report("keys-form", **spread("form", forms, Limit(2000, "process")))  # until it answers questions about them
 
 
 def files(count: int) -> None:
@@ -412,8 +415,8 @@ def files(count: int) -> None:
             first.cli("group", "move", "app", other.name)
             restores.append(restored(other))
             must(other.exec("cat", "/srv/app/7").stdout == f"changed {turn}\n", "the newest state is not there")
-        report("files", files=count, **spread("capture", captures, 1000))
-        report("restore", **spread("restore", restores, 2000))
+        report("files", files=count, **spread("capture", captures, Limit(1000, "process")))
+        report("restore", **spread("restore", restores, Limit(2000, "process")))
 
 
 def restored(node: Node) -> float:
@@ -429,7 +432,8 @@ def idle(seconds: int = 60) -> None:
         make_group(c, "web", 100)
         owner = settled(c)
         time.sleep(5)
-        report("idle", **idle_cost(c, owner, seconds))
+        cost = idle_cost(c, owner, seconds)
+    report_idle("idle", cost, 1, 4)
 
 
 def garbage(datagrams: int = 100_000) -> None:
@@ -609,6 +613,7 @@ ALL = {"move": (move, 20), "powerloss": (powerloss, 20), "groups": (groups, 10),
        "idle": (idle, 60), "updates": (updates, 10), "keys": (keys, 100_000), "files": (files, 10_000), "smallest": (smallest, 20), "stress": (stress, 1800),
        "groups500": (groups500, 10), "drain": (drain, 10), "idle100": (idle100, 60), "short-timeouts": (short_timeouts, 20),
        "sixteen": (sixteen, 10), "scrape": (scrape, 21), "scale": (scale, 5000),
+       "clients": (clients, 9), "clients10000": (clients10000, 5),
        "among": (one_among, 40), "sweep": (sweep, 3), "floor": (floor, 60), "short-timeouts-stress": (short_timeouts_stress, 1800)}
 LONG = ("scale", "smallest", "stress", "short-timeouts-stress")
 

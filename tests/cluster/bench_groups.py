@@ -10,9 +10,11 @@ import subprocess
 import time
 from collections.abc import Callable, Iterator
 
-from figures import cpu_time, idle_cost, must, report, spread
+from figures import Limit, cpu_time, idle_cost, must, report, spread
 from hfcluster import BUILD, Cluster, boot_now, run, wait_for
 from scenario import PORT
+
+TAKEOVER_MS = 1301 + 45  # takeover_wait and address_probe_time of docs/reference/TIMING.md
 
 
 class Many:
@@ -84,11 +86,11 @@ def power_losses(count: int, rounds: int) -> list[float]:
 
 def groups(rounds: int) -> None:
     """The owner of a hundred loses its power: until the last one is online elsewhere."""
-    report("groups", count=100, heartbeat_timeout_ms=1000, **spread("online", power_losses(100, rounds), 2500))
+    report("groups", count=100, heartbeat_timeout_ms=1000, **spread("online", power_losses(100, rounds), Limit(1000, "process", TAKEOVER_MS)))
 
 
 def groups500(rounds: int) -> None:
-    report("groups500", count=500, heartbeat_timeout_ms=1000, **spread("online", power_losses(500, rounds), 6000))
+    report("groups500", count=500, heartbeat_timeout_ms=1000, **spread("online", power_losses(500, rounds), Limit(5000, "process", TAKEOVER_MS)))
 
 
 def drain(rounds: int) -> None:
@@ -98,7 +100,7 @@ def drain(rounds: int) -> None:
             took.append(m.until_online(lambda: m.first.cli("node", "pause", m.first.name, "--drain")))
             m.first.cli("node", "resume", m.first.name)
             m.gather()
-    report("drain", count=100, **spread("online", took, 1000))
+    report("drain", count=100, **spread("online", took, Limit(1000, "process")))
 
 
 def until_ended(m: Many, action: Callable[[], object]) -> float:
@@ -165,22 +167,31 @@ def one_among(rounds: int) -> None:
 def idle100(seconds: int) -> None:
     with many(100) as m:
         time.sleep(65)  # in its first minute a program is looked at more often
-        report("idle100", **idle_cost(m.cluster, m.first, seconds))
+        cost = idle_cost(m.cluster, m.first, seconds)
+    report_idle("idle100", cost, 100, 2)
+
+
+def floor_cost(seconds: int, addresses: int, *how: str) -> dict:
+    with Cluster(3, start=False) as c:
+        duties = ([c.target.url, str(addresses), *how], [], [])
+        loops = [subprocess.Popen([*node.inside, str(BUILD / "tests/idle_floor"), str(node.number), str(seconds), *duty], stdout=subprocess.PIPE)
+                 for node, duty in zip(c.nodes, duties)]
+        told = [loop.communicate(timeout=seconds * 2 + 30)[0] for loop in loops]
+        must(all(loop.returncode == 0 for loop in loops), "idle_floor failed")
+        return {"seconds": seconds, "owner_cpu_percent": float(told[0]), "heartbeats_cpu_percent": float(told[1])}
+
+
+def report_idle(section: str, cost: dict, addresses: int, ratio_max: float) -> None:
+    """Measures the floor, so no cluster may be running."""
+    baseline = floor_cost(cost["seconds"], addresses)["owner_cpu_percent"]
+    ratio = cost["worst_cpu_percent"] / baseline
+    report(section, **cost, floor_cpu_percent=baseline, ratio=round(ratio, 2), ratio_max=ratio_max, held=ratio <= ratio_max and cost["worst_rss_mib"] < 40)
 
 
 def floor(seconds: int) -> None:
     """What the heartbeats, beacons and renewals of `idle100` cost when a bare loop sends them, and when bare threads do."""
-    with Cluster(3) as c:
-        for node in c.nodes:
-            node.kill_all()
-        lun = c.target.add_lun(2, 64)
-        for name, how in (("floor", []), ("floor-apart", ["apart"])):
-            duties = ([lun, "100", *how], [], [])
-            loops = [subprocess.Popen([*node.inside, str(BUILD / "tests/idle_floor"), str(node.number), str(seconds), *duty], stdout=subprocess.PIPE)
-                     for node, duty in zip(c.nodes, duties)]
-            told = [loop.communicate(timeout=seconds * 2 + 30)[0] for loop in loops]
-            must(all(loop.returncode == 0 for loop in loops), "idle_floor failed")
-            report(name, seconds=seconds, owner_cpu_percent=float(told[0]), heartbeats_cpu_percent=float(told[1]))
+    report("floor", **floor_cost(seconds, 100))
+    report("floor-apart", **floor_cost(seconds, 100, "apart"))
 
 
 def scrape(rounds: int) -> None:
@@ -196,8 +207,8 @@ def scrape(rounds: int) -> None:
         exporter = subprocess.Popen([*node.inside, str(BUILD / "bin/holdfast-metrics"), "--socket", str(node.socket)])
         wait_for("it has all", lambda: ask() and 'holdfast_group_state{group="g999"' in answer.read_text(), 60, 1)
         read = node.log.stat().st_size
-        report("scrape", groups=1000, **spread("gzip", [ask("-H", "Accept-Encoding: gzip") for _ in range(rounds)], 100))
-        report("scrape-plain", groups=1000, **spread("plain", [ask() for _ in range(rounds)], 100))
+        report("scrape", groups=1000, **spread("gzip", [ask("-H", "Accept-Encoding: gzip") for _ in range(rounds)], Limit(100, "process")))
+        report("scrape-plain", groups=1000, **spread("plain", [ask() for _ in range(rounds)], Limit(100, "process")))
         must(b"heartbeats waited" not in node.log.read_bytes()[read:], "the core's thread had to wait")
         exporter.terminate()
         exporter.wait()

@@ -1,6 +1,8 @@
 """What the sections of the benchmark share: how a figure is taken and told."""
 from __future__ import annotations
 
+import dataclasses
+import json
 import os
 import pathlib
 import re
@@ -17,13 +19,49 @@ def report(section: str, **values) -> None:
     print(f"{section:11} " + "  ".join(f"{k}={v}" for k, v in values.items()), flush=True)
 
 
-def spread(name: str, seconds: list[float], bar_ms: float | None = None) -> dict:
+def load(node: Node, *argv: object) -> dict:
+    done = node.exec(str(node.build / "tests/update_load"), *(str(a) for a in argv), timeout=300)
+    return json.loads(done.stdout) if done.stdout else {}
+
+
+def process_ms() -> float:
+    """The median time to start an empty program and wait for it."""
+    times = []
+    for _ in range(500):
+        began = time.perf_counter()
+        os.waitpid(os.posix_spawn("/bin/true", ["true"], {}), 0)
+        times.append(time.perf_counter() - began)
+    return statistics.median(times) * 1000
+
+
+def lun_write_ms() -> float:
+    """The median time of a durable write to the kind of LUN that the clusters use."""
+    with Cluster(1, start=False) as c:
+        return load(c.nodes[0], "lun", c.target.url, 2000)["p50_us"] / 1000
+
+
+BASELINES = {"process": process_ms, "lun_write": lun_write_ms}
+
+
+@dataclasses.dataclass
+class Limit:
+    """A median may exceed the cluster's configured waits by `ratio_max` times a baseline, which is measured beside it."""
+
+    ratio_max: float
+    baseline: str
+    waits_ms: float = 0
+
+    def compare(self, median_ms: float) -> dict:
+        baseline_ms = BASELINES[self.baseline]()
+        ratio = max(0, median_ms - self.waits_ms) / baseline_ms
+        return {f"{self.baseline}_ms": round(baseline_ms, 3), "waits_ms": self.waits_ms, "ratio": round(ratio, 1), "ratio_max": self.ratio_max,
+                "bar_ms": round(self.waits_ms + self.ratio_max * baseline_ms), "held": ratio <= self.ratio_max}
+
+
+def spread(name: str, seconds: list[float], limit: Limit | None = None) -> dict:
     ms = sorted(round(s * 1000, 1) for s in seconds)
-    out = {"n": len(ms), f"{name}_median_ms": statistics.median(ms), f"{name}_worst_ms": ms[-1]}
-    if bar_ms is not None:
-        out["bar_ms"] = bar_ms
-        out["held"] = statistics.median(ms) <= bar_ms
-    return out
+    median = statistics.median(ms)
+    return {"n": len(ms), f"{name}_median_ms": round(median, 1), f"{name}_worst_ms": ms[-1], **(limit.compare(median) if limit else {})}
 
 
 def must(condition: bool, text: str) -> None:
@@ -60,4 +98,4 @@ def idle_cost(c: Cluster, owner: Node, seconds: int) -> dict:
     distinct = max(len(set().union(*map(page_frames, these))) for these in pids.values()) * os.sysconf("SC_PAGE_SIZE") / 2**20
     worst_cpu, worst_memory = max(cpu.values()), max(memory.values())
     return {"seconds": seconds, "owner_cpu_percent": round(cpu[owner.name], 2), "worst_cpu_percent": round(worst_cpu, 2),
-            "worst_rss_mib": round(worst_memory, 1), "worst_distinct_mib": round(distinct, 1), "held": worst_cpu < 0.5 and worst_memory < 40}
+            "worst_rss_mib": round(worst_memory, 1), "worst_distinct_mib": round(distinct, 1)}

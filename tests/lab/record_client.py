@@ -53,6 +53,7 @@ class RecordClient:
         interval: float = 0.02,
         log: TextIO | None = None,
         first: int = 1,
+        retry_pause: float = 0.05,
     ) -> None:
         self.address = parse_address(address)
         self.connect_timeout = connect_timeout
@@ -60,6 +61,7 @@ class RecordClient:
         self.interval = interval
         self.log = log
         self.next = first
+        self.retry_pause = retry_pause
         self.acked: set[int] = set()
         self.report = Report()
         self._stopped = False
@@ -107,7 +109,7 @@ class RecordClient:
             if seconds is not None and now - start >= seconds:
                 break
             if not self._put(self.next):
-                time.sleep(min(0.05, self.connect_timeout))
+                time.sleep(min(self.retry_pause, self.connect_timeout))
                 continue
             now = time.monotonic()
             gap = now - last
@@ -189,13 +191,14 @@ def main(kind: type[RecordClient] = RecordClient, description: str | None = __do
     parser.add_argument("--interval", type=float, default=0.02, help="pause between records")
     parser.add_argument("--first", type=int, default=1, help="number of the first record")
     parser.add_argument("--connect-timeout", type=float, default=0.5)
+    parser.add_argument("--retry-pause", type=float, default=0.05)
     parser.add_argument("--io-timeout", type=float, default=1.0)
     parser.add_argument("--verify-timeout", type=float, default=60.0)
     parser.add_argument("--log", type=Path, help='a line "monotonic-time number" for each acknowledgement')
     options = parser.parse_args()
     log = open(options.log, "w") if options.log else None
     client = kind(
-        options.connect, options.connect_timeout, options.io_timeout, options.interval, log, options.first
+        options.connect, options.connect_timeout, options.io_timeout, options.interval, log, options.first, options.retry_pause
     )
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, lambda *_: client.stop())
