@@ -65,6 +65,8 @@ def timeline(cluster: LabCluster, survivors: list, cut_wall_ms: float, first_rec
                 rows.append((at, node.name, f"group {obj} assigned to {new} ({e['cause']})"))
             elif kind == "RESOURCE_STATE" and new == "Online" and node.name == owner:
                 rows.append((at, node.name, f"{obj} online"))
+            elif kind == "CLIENTS":
+                rows.append((at, node.name, f"{obj}: {e['cause']}"))
     if first_record_ms is not None:
         rows.append((first_record_ms, "client", "first record served again"))
     print("\nTimeline, milliseconds after the power was cut:")
@@ -82,7 +84,7 @@ def main() -> int:
             say("Creating the cluster on node1, and joining node2 and node3")
             cluster.form()
             say("Creating a group: disk, ext4 file system, virtual IP and record service")
-            cluster.make_group()
+            cluster.make_group(service_properties="WaitForReady=1")
             witness = cluster.nodes[0]
             owner = cluster.wait_owner(witness)
             log = Path(folder) / "acks"
@@ -103,9 +105,10 @@ def main() -> int:
                 say(f"Moved to {target.name}. Cutting its power")
                 cut_mono, cut_wall = time.monotonic(), time.time() * 1000
                 target.power_cut()
-                cluster.wait_owner(survivor, other_than=target)
+                # Polling a node instead would take half of its emulated processor during the failover.
                 acked = records()
-                cluster.wait("records resume after the cut", lambda: records() >= acked + 50, 60)
+                cluster.wait("records resume after the cut", lambda: records() >= acked + 50, 180)
+                cluster.wait_owner(survivor, other_than=target)
                 say("The group is online again")
             finally:
                 client.send_signal(signal.SIGTERM)

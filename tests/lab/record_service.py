@@ -134,6 +134,13 @@ def make_server(listen: str, path: Path) -> Server:
     return server
 
 
+def report_ready() -> None:
+    """Implements sd_notify(3) for a program with WaitForReady."""
+    if name := os.environ.get("NOTIFY_SOCKET"):
+        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notify:
+            notify.sendto(b"READY=1", "\0" + name[1:] if name.startswith("@") else name)
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--listen", required=True, metavar="ADDR:PORT")
@@ -148,6 +155,7 @@ def main() -> int:
         print(f"cannot start: {error}", file=sys.stderr)
         return 2
     print(f"serving {len(server.records)} records", flush=True)  # type: ignore[attr-defined]
+    report_ready()
     server.serve_forever()
     return 0
 

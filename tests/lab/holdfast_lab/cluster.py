@@ -102,7 +102,7 @@ class LabCluster:
                                                      if n["state_text"] == "Up") == wanted and
                   all(self.is_member(n) for n in self.nodes), timeout)
 
-    def make_group(self, group: str = "records", disk: str = "") -> None:
+    def make_group(self, group: str = "records", disk: str = "", service_properties: str = "") -> None:
         """`disk`: what the first node calls it, when it is attached already."""
         first = self.nodes[0]
         self.lab.each(lambda node: node.put(RECORDS, HERE / "record_service.py", mode=0o755, persist=True))
@@ -116,7 +116,7 @@ class LabCluster:
         first.check(make % ("address", "ip-address", f"Address={self.address} PrefixLength=24 Network=front"))
         first.check(make % ("service", "generic-program",
                             f"'CommandLine=/usr/bin/python3 {RECORDS} --listen {self.address}:{PORT} --file /mnt/records/records.log' "
-                            "Dependencies=files,address"))
+                            f"Dependencies=files,address {service_properties}"))
         first.check(f"holdfast --wait 120 group online {group}", timeout=150)
 
     def owner(self, seen_by: Machine, group: str = "records") -> Machine | None:
