@@ -25,6 +25,7 @@ class EchoGroup:
         self.cluster, self.log = cluster, cluster.folder / "echo.log"
         ip_in(cluster.switch, "addr", "add", "fd99::254/64", "dev", "br-a", "nodad")
         node = cluster.nodes[0]
+        node.cli("cluster", "set", "QuarantineThreshold=0")  # cut_power() chooses the next owner
         node.cli("group", "create", "echo", "PersistentState=0")
         for name, properties in addresses.items():
             node.cli("resource", "create", name, "--group", "echo", "--type", "ip-address", "Network=a", *properties)
