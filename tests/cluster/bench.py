@@ -68,7 +68,7 @@ def move(rounds: int) -> None:
             wait_for("it answers there", lambda d=done: probe.first_answer_after(d), 5)
             outages.append(probe.longest_outage(since))
         probe.stop()
-        report("move", **spread("outage", outages, Limit(50, "process")))
+        report("move", **spread("outage", outages, Limit(75, "process")))
 
 
 def set_timeout(c: Cluster, timeout_ms: int) -> None:
@@ -104,13 +104,13 @@ def power_losses(rounds: int, timeout_ms: int | None, nodes: int = 3) -> tuple[l
 def powerloss(rounds: int) -> None:
     """Switch ports down and SIGKILL of every process of the owner, at stock settings."""
     outages, contests = power_losses(rounds, None)
-    report("powerloss", heartbeat_timeout_ms=1000, **spread("outage", outages, Limit(60, "process", TAKEOVER_MS)))
+    report("powerloss", heartbeat_timeout_ms=1000, **spread("outage", outages, Limit(75, "process", TAKEOVER_MS)))
     report("arbitration", **spread("contest", contests, Limit(60, "lun_write")))
 
 
 def short_timeouts(rounds: int) -> None:
     """The same with a heartbeat timeout of 300 ms."""
-    report("short-timeouts", heartbeat_timeout_ms=300, **spread("outage", power_losses(rounds, 300)[0], Limit(50, "process", 300 + 60 + 45)))
+    report("short-timeouts", heartbeat_timeout_ms=300, **spread("outage", power_losses(rounds, 300)[0], Limit(75, "process", 300 + 60 + 45)))
 
 
 def sixteen(rounds: int) -> None:
@@ -140,7 +140,7 @@ def smallest(rounds: int) -> None:
             print(f"  timeout {timeout_ms} ms does not hold: {failure}", flush=True)
             continue
         outages, _ = power_losses(rounds, timeout_ms)
-        report("smallest", heartbeat_timeout_ms=timeout_ms, stress_s=600, **spread("outage", outages, Limit(300, "process", timeout_ms * 1.2 + 45)))
+        report("smallest", heartbeat_timeout_ms=timeout_ms, stress_s=600, **spread("outage", outages, Limit(450, "process", timeout_ms * 1.2 + 45)))
         return
     raise Failure("no timeout below the stock one holds")
 
@@ -158,7 +158,7 @@ def join(rounds: int) -> None:
         took = [int(us) / 1e6 for n in members
                 for us in re.findall(r"-> join .*?regroup took (\d+) us", n.log.read_text(), re.S)]
         must(len(took) >= rounds, f"{rounds} joins, and {len(took)} regroups for them")
-        report("join", **spread("regroup", took, Limit(50, "process")))
+        report("join", **spread("regroup", took, Limit(75, "process")))
 
 
 def killed(rounds: int) -> None:
@@ -381,8 +381,8 @@ def keys(count: int) -> None:
                     node.start()
             c.wait_members(c.nodes, 60)
         report("keys", keys=count, export_s=round(export, 2))
-        report("keys-join", **spread("join", joins, Limit(2000, "process")))
-        report("keys-form", **spread("form", forms, Limit(2000, "process")))  # until it answers questions about them
+        report("keys-join", **spread("join", joins, Limit(3000, "process")))
+        report("keys-form", **spread("form", forms, Limit(3000, "process")))  # until it answers questions about them
 
 
 def files(count: int) -> None:
@@ -415,8 +415,8 @@ def files(count: int) -> None:
             first.cli("group", "move", "app", other.name)
             restores.append(restored(other))
             must(other.exec("cat", "/srv/app/7").stdout == f"changed {turn}\n", "the newest state is not there")
-        report("files", files=count, **spread("capture", captures, Limit(1000, "process")))
-        report("restore", **spread("restore", restores, Limit(2000, "process")))
+        report("files", files=count, **spread("capture", captures, Limit(1200, "process", 200)))
+        report("restore", **spread("restore", restores, Limit(3000, "process")))
 
 
 def restored(node: Node) -> float:

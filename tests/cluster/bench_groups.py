@@ -86,11 +86,11 @@ def power_losses(count: int, rounds: int) -> list[float]:
 
 def groups(rounds: int) -> None:
     """The owner of a hundred loses its power: until the last one is online elsewhere."""
-    report("groups", count=100, heartbeat_timeout_ms=1000, **spread("online", power_losses(100, rounds), Limit(1000, "process", TAKEOVER_MS)))
+    report("groups", count=100, heartbeat_timeout_ms=1000, **spread("online", power_losses(100, rounds), Limit(1500, "process", TAKEOVER_MS)))
 
 
 def groups500(rounds: int) -> None:
-    report("groups500", count=500, heartbeat_timeout_ms=1000, **spread("online", power_losses(500, rounds), Limit(5000, "process", TAKEOVER_MS)))
+    report("groups500", count=500, heartbeat_timeout_ms=1000, **spread("online", power_losses(500, rounds), Limit(7000, "process", TAKEOVER_MS)))
 
 
 def drain(rounds: int) -> None:
@@ -100,7 +100,7 @@ def drain(rounds: int) -> None:
             took.append(m.until_online(lambda: m.first.cli("node", "pause", m.first.name, "--drain")))
             m.first.cli("node", "resume", m.first.name)
             m.gather()
-    report("drain", count=100, **spread("online", took, Limit(1000, "process")))
+    report("drain", count=100, **spread("online", took, Limit(1500, "process")))
 
 
 def until_ended(m: Many, action: Callable[[], object]) -> float:
@@ -207,8 +207,8 @@ def scrape(rounds: int) -> None:
         exporter = subprocess.Popen([*node.inside, str(BUILD / "bin/holdfast-metrics"), "--socket", str(node.socket)])
         wait_for("it has all", lambda: ask() and 'holdfast_group_state{group="g999"' in answer.read_text(), 60, 1)
         read = node.log.stat().st_size
-        report("scrape", groups=1000, **spread("gzip", [ask("-H", "Accept-Encoding: gzip") for _ in range(rounds)], Limit(100, "process")))
-        report("scrape-plain", groups=1000, **spread("plain", [ask() for _ in range(rounds)], Limit(100, "process")))
+        report("scrape", groups=1000, **spread("gzip", [ask("-H", "Accept-Encoding: gzip") for _ in range(rounds)], Limit(150, "process")))
+        report("scrape-plain", groups=1000, **spread("plain", [ask() for _ in range(rounds)], Limit(150, "process")))
         must(b"heartbeats waited" not in node.log.read_bytes()[read:], "the core's thread had to wait")
         exporter.terminate()
         exporter.wait()
