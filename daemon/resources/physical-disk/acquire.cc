@@ -141,10 +141,9 @@ Status take(Luns& luns, scsi::Lun& lun, const Claim& claim, const scsi::Capabili
       HOLDFAST_TRY(bool ours, holds(lun, claim.own, can.data_disk_type(), limit));
       if (!ours) return done;
     }
-    if (can.is_nvme())
-      return verify(lun, claim.own, can.data_disk_type(),
-                    limit);  // a new disk, which only its holder can write
-    reset = true;            // whoever held it before may have commands in flight
+    // A new NVMe disk can be written only by its holder.
+    if (can.is_nvme()) return verify(lun, claim.own, can.data_disk_type(), limit);
+    reset = true;  // whoever held it before may have commands in flight
   } else if (now.key != claim.own) {
     RETURN_IF_ERROR(preempt(lun, claim.own, now.key, can.may_abort(), limit, &reset));
   }
