@@ -8,7 +8,7 @@ import json
 import re
 
 import pytest
-from hfcluster import BUILD, Cluster, run
+from hfcluster import BUILD, Cluster, run, wait_for
 from test_released import released  # noqa: F401
 
 pytestmark = pytest.mark.long
@@ -18,6 +18,7 @@ REQUIRED = {"generic-program": ["CommandLine=/bin/true"], "script": ["Script=/bi
             "physical-disk": ["Device=naa.60014050000000000000000000000001"], "volume-group": ["VolumeGroup=shop"],
             "network-name": ["Name=shop.example.org"], "nfs-export": ["Clients=*"], "iscsi-target": ["Target=iqn.2026-01.org.example:shop", "Initiators=*"]}
 CHANGED_DEFAULTS = {"ProbeInterval", "AwaitConflict"}  # see the changelog of 0.2.0
+ONLY_UNDER_LOAD = {("/counters/tick-late", "int")}
 NUMBERS = ("0", "1", "30", "300", "5000")
 SESSION = """
 version
@@ -87,11 +88,12 @@ def session(cli, service):
     results = {}
     with Cluster(1, builds={1: service}) as c:
         node = c.nodes[0]
+        wait_for("the paths are known", lambda: node.status()["quorum"].get("paths") != [])  # 0.1.0 has no such field
         for number, line in enumerate(SESSION.strip().splitlines()):
             words = [word.replace("~", " ").format(folder=c.folder) for word in line.split()]
             done = node.exec(cli / "bin/holdfast", "--socket", node.socket, "--json", *words, check=False)
             printed = json.loads(done.stderr if done.returncode else done.stdout)
-            results[number, line] = done.returncode, printed["error"] if done.returncode else None, fields(printed)
+            results[number, line] = done.returncode, printed["error"] if done.returncode else None, fields(printed) - ONLY_UNDER_LOAD
     return results
 
 
@@ -135,7 +137,7 @@ def test_scripts_get_the_same_exit_codes_and_fields(released):  # noqa: F811
         for line, (exit_code, error, found) in session(cli, service).items():
             old_exit_code, old_error, old_fields = expected[line]
             assert (exit_code, error) == (old_exit_code, old_error), (line, cli, service)
-            assert not old_fields - found, (line, cli, service)
+            assert not old_fields - found, (sorted(old_fields - found), line, cli, service)
 
 
 def test_properties_keep_their_defaults_and_accept_the_same_numbers(released):  # noqa: F811
