@@ -48,8 +48,10 @@ std::string to_toml(const NodeConfig& c) {
          line("timeout", std::to_string(c.watchdog.timeout_s));
   out += "\n[paths]\n" + line("tls", quoted(c.tls_dir)) + line("state", quoted(c.state_dir)) +
          line("runtime", quoted(c.runtime_dir)) + line("plugins", quoted(c.plugin_dirs));
-  // The default differs between releases. Without the line, the file also works after a downgrade.
-  if (c.monitor_program != NodeConfig().monitor_program) out += line("monitor", quoted(c.monitor_program));
+  // Scripts expect this line. Every release has the path of the link, so the file also works after a
+  // downgrade.
+  const bool is_default = c.monitor_program == NodeConfig().monitor_program;
+  out += line("monitor", quoted(is_default ? std::string(HOLDFAST_MONITOR_LINK) : c.monitor_program));
   out += "\n[log]\n" + line("level", quoted(c.log_level));
   return out;
 }

@@ -150,14 +150,11 @@ class Node:
         replace = {
             "tls": f'"{self.folder}/etc/tls"', "state": f'"{self.folder}/state"', "runtime": f'"{self.folder}/run"',
             "plugins": json.dumps([f"{self.build}/lib/holdfast/resources", *self.cluster.plugins]),
-            "level": '"debug"'}
+            "monitor": f'"{self.build}/bin/holdfast-monitor"', "level": '"debug"'}
         out = []
         for line in self.config.read_text().splitlines():
             name = line.split("=")[0].strip()
-            if name != "monitor":
-                out.append(f"{name} = {replace[name]}" if name in replace else line)
-            if name == "plugins":  # a new file has no line for the default monitor
-                out.append(f'monitor = "{self.build}/bin/holdfast-monitor"')
+            out.append(f"{name} = {replace[name]}" if name in replace else line)
         self.config.write_text("\n".join(out) + "\n")
 
     def start_journal(self) -> None:

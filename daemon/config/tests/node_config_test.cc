@@ -302,9 +302,9 @@ TEST(NodeConfig, NetworkAddress) {
   EXPECT_EQ(host_port("192.0.2.1", 1), "192.0.2.1:1");
 }
 
-TEST(NodeConfigFile, NamesOnlyAMonitorThatIsNotTheDefault) {
+TEST(NodeConfigFile, NamesTheDefaultMonitorByItsReleasedPath) {
   NodeConfig config;
-  EXPECT_EQ(to_toml(config).find("monitor"), std::string::npos);
+  EXPECT_NE(to_toml(config).find("/lib/holdfast/holdfast-monitor\""), std::string::npos);
   config.monitor_program = "/opt/monitor";
   EXPECT_NE(to_toml(config).find("monitor = \"/opt/monitor\""), std::string::npos);
 }
