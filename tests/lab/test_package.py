@@ -82,7 +82,7 @@ def test_files_are_where_they_belong(deb):
 def test_the_installed_manual_has_no_broken_links(deb, tmp_path):
     subprocess.run(["dpkg-deb", "-x", str(deb), str(tmp_path)], check=True)
     subprocess.run([config.REPOSITORY / "tests/tidy/links.py", tmp_path / "usr/share/doc/holdfast"], check=True)
-    assert "guides/upgrade.md" in (tmp_path / "usr/share/doc/holdfast/guides/upgrade.md").read_text()
+    assert "guides/upgrade.md" in (tmp_path / "usr/share/doc/holdfast/runbooks/upgrade.md").read_text()
 
 
 def test_plug_in_header_compiles(deb, tmp_path):
