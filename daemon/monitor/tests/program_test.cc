@@ -191,7 +191,9 @@ TEST_F(Program, DescendantsEndWithIt) {
 
 TEST_F(Program, IsFrozenWhenTheLeaseLapsesAndThawed) {
   MonitorProcess m({.grant = false});
-  m.bring_up_for(Duration::milliseconds(700), "p", "generic-program", {{"CommandLine", shell("")}});
+  // A shell that is stopped within vfork() has the state D, so this program must not fork.
+  const std::string line = "/bin/sh -c 'echo $$ >" + dir_.file("pid") + "; exec sleep 1000'";
+  m.bring_up_for(Duration::milliseconds(700), "p", "generic-program", {{"CommandLine", line}});
   pid_t pid = pid_in("pid");
   ASSERT_TRUE(m.wait_report([](const Report& r) { return r.held(); }));
   EXPECT_TRUE(eventually([&] { return read_process(pid)->state == 'T'; }));
