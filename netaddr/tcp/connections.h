@@ -22,7 +22,7 @@ using ConnectionLists = std::map<Address, std::vector<Connection>>;  // by local
 
 // Appends the connections of each address in `lists` that the client may still consider open. An IPv4 client
 // of an IPv6 socket counts as IPv4. Appends at most `limit` connections in total, and returns the number of
-// omitted connections. The kernel scans all its sockets, which takes about a millisecond on an idle machine.
+// omitted connections. The kernel scans its whole table of sockets for each call.
 Result<size_t> list_connections(size_t limit, ConnectionLists* lists);
 
 // Returns a text that changes when a connection is accepted, established or closed. This is much cheaper than

@@ -14,10 +14,6 @@ namespace {
 // A segment for a dead client on the same link occupies the buffer until address resolution fails.
 constexpr int tickle_buffer_bytes = 8 << 20;
 
-bool needs_interface(const Address& address) {
-  return address.family == AF_INET6 && address.bytes[0] == 0xfe && (address.bytes[1] & 0xc0) == 0x80;
-}
-
 }  // namespace
 
 Result<TickleSocket> TickleSocket::open(const InterfaceAddress& source) {
@@ -26,7 +22,8 @@ Result<TickleSocket> TickleSocket::open(const InterfaceAddress& source) {
   out.socket_ =
       Descriptor(socket(source.address.family, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, IPPROTO_TCP));
   const int fd = out.socket_.get();
-  const SocketAddress local(source.address, 0, needs_interface(source.address) ? source.interface : 0);
+  // The kernel uses the interface only for a link-local address.
+  const SocketAddress local(source.address, 0, source.interface);
   if (fd < 0 || bind(fd, local.get(), local.size()) != 0)
     return fail(ErrorCode::io, fmt::format("Cannot open a raw socket on {}", source.address.to_string()),
                 errno);

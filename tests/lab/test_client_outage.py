@@ -15,6 +15,7 @@ import pytest
 from holdfast_lab import config
 from holdfast_lab.cluster import HERE, LabCluster
 from test_postgresql import CONFIG, CUTS, UNIT, VERSION, sql
+from test_storage_changes import UNMASK_NFS
 
 LAB = {"nodes": 3, "product": True, "luns": (64, 512, 256)}
 CLIENTS = [(mode, tickles) for tickles in (1, 0) for mode in ("writing", "waiting")]
@@ -123,14 +124,13 @@ def test_postgresql(cluster, figures, tmp_path):
 def test_nfs(cluster, figures):
     """Version 3 with the default options. A frozen file system makes the server keep the replies of the waiting clients."""
     first, machine = cluster.nodes[0], cluster.nodes[2]
-    units = "nfs-server nfs-mountd nfs-idmapd nfsdcld rpcbind.service rpcbind.socket rpc-statd run-rpc_pipefs.mount"
     first.check("mkdir -p /run/empty")
     create_storage(cluster, "nas", 2, "/run/empty")
     create(first, "nas", "export", "nfs-export", "Clients=10.77.0.0/16 ExportOptions=rw,sync,no_subtree_check,no_root_squash Dependencies=nas-files")
     create_addresses(cluster, "nas", "Dependencies=nas-export")
 
     def unmask():
-        cluster.lab.each(lambda node: node.check(f"systemctl unmask --quiet {units}", timeout=60), cluster.nodes)  # the lab boots without them
+        cluster.lab.each(lambda node: node.check(UNMASK_NFS, timeout=60), cluster.nodes)  # the lab boots without them
 
     unmask()
     first.check("holdfast --wait 180 group online nas", timeout=210)

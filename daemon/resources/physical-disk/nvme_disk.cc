@@ -15,7 +15,7 @@ Status on_any_path(LunWorker& worker, Duration limit, std::function<Status(scsi:
       [limit, work = std::move(work)](Luns& luns) {
         Status opened;
         for (const auto& lun : luns)
-          if (lun->is_open() || (opened = lun->open(limit))) return work(*lun);
+          if ((opened = lun->ensure_open(limit))) return work(*lun);
         return opened;
       },
       limit * commands_max);

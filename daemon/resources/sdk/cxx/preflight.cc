@@ -76,7 +76,7 @@ Status present(const Context& context, const std::string& path) {
 
 Status present_on_owner(const Context& context, const std::string& path, int mode) {
   if (!path.starts_with('/') || !may_come_with_group(context, path)) return {};
-  // Only another file system can hang, and a helper process costs a hundred times more than the check.
+  // Only another file system can hang, and a helper process costs far more than the check.
   if (is_cached_on_root_file_system(path.c_str()) && access(path.c_str(), mode) == 0) return {};
   HOLDFAST_TRY(const int error, run_in_helper([&] { return access(path.c_str(), mode) == 0 ? 0 : errno; },
                                               Duration::seconds(5), "checking " + path));
