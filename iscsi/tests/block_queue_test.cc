@@ -46,7 +46,7 @@ TEST(BlockQueueTest, SilentDeviceTimesOut) {
       Instant start = now();
       Status got = queue.read(0, in.data(), in.size(), Deadline(Duration::milliseconds(100)));
       EXPECT_FALSE(got.has_value());
-      EXPECT_LE((now() - start).ms(), 150);
+      EXPECT_LT(now() - start, soon);
       EXPECT_FALSE(queue.read(0, in.data(), in.size(), Deadline(soon)).has_value());  // abandoned
     }
   }

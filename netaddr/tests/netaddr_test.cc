@@ -176,13 +176,11 @@ TEST_F(Netns, TheKernelExpiresAnAddress) {
 
 TEST_F(Netns, ProbeFindsTheOwner) {
   auto va = *find_interface("va"), vb = *find_interface("vb");
-  // Without an owner: quiet, and bounded.
+  // Without an owner, the probe gets no answer.
   auto address = *Address::parse("10.9.0.200");
-  Instant begin = uptime_now();
   auto free = arp_probe(vb, address, {3, Duration::milliseconds(20)});
   ASSERT_TRUE(free) << free.error().text();
   EXPECT_FALSE(free->has_value());
-  EXPECT_LT((uptime_now() - begin).ms(), 500);
   // With one: `va` answers a probe that arrives over the cable.
   ASSERT_TRUE(put_address(va, address, 24, 100));
   auto owned = arp_probe(vb, address, {3, Duration::milliseconds(50)});

@@ -1,7 +1,7 @@
 """The figures of the release, measured in network namespaces: `./run bench [SECTION …] [--rounds N] [--json FILE]`.
 
 Sections: move powerloss groups smallest arbitration join killed hung partition frozen forgot locker away garbage idle updates keys files stress
-groups500 drain among sweep idle100 floor short-timeouts short-timeouts-stress sixteen scrape scale clients clients10000.
+groups500 drain among sweep idle100 floor short-timeouts short-timeouts-stress sixteen scrape scale clients clients10000 unit thousand.
 Without a section: all but `scale`, `smallest`, `stress` and `short-timeouts-stress` (up to half an hour each). Every section prints its figure
 and fails loudly; the exit status is the number of sections that failed. Run it on a machine that does nothing else.
 
@@ -21,15 +21,17 @@ import socket
 import statistics
 import subprocess
 import sys
+import tempfile
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
 from bench_clients import clients, clients10000  # noqa: E402
-from bench_groups import TAKEOVER_MS, drain, floor, groups, groups500, idle100, one_among, report_idle, scrape, sweep  # noqa: E402
+from bench_groups import TAKEOVER_MS, drain, floor, groups, groups500, idle100, one_among, report_idle, scrape, sweep, thousand  # noqa: E402
 from bench_scale import scale  # noqa: E402
 from figures import FIGURES, Limit, idle_cost, load, must, report, spread  # noqa: E402
 from hfcluster import Cluster, Failure, Node, Prober, boot_now, run, wait_for  # noqa: E402
 from scenario import PORT, make_group, never_twice, online_on  # noqa: E402
+from user_systemd import cluster_with_systemd, kill_unit  # noqa: E402
 
 
 def settled(cluster: Cluster, group: str = "web") -> Node:
@@ -184,6 +186,12 @@ def killed(rounds: int) -> None:
         settled(c)
         must(max(taken) <= 4.0, f"a takeover took {max(taken):.1f} s, the bar is heartbeat timeout + 3 s")
         report("killed", **spread("takeover", taken), twice=0)
+
+
+def unit(rounds: int) -> None:
+    """From the death of a systemd unit until the cluster has logged the failure."""
+    with tempfile.TemporaryDirectory() as folder, cluster_with_systemd(pathlib.Path(folder)) as c:
+        report("unit", **spread("noticed", kill_unit(c, rounds), Limit(50, "process")))
 
 
 def hung(rounds: int) -> None:
@@ -613,7 +621,7 @@ ALL = {"move": (move, 20), "powerloss": (powerloss, 20), "groups": (groups, 10),
        "idle": (idle, 60), "updates": (updates, 10), "keys": (keys, 100_000), "files": (files, 10_000), "smallest": (smallest, 20), "stress": (stress, 1800),
        "groups500": (groups500, 10), "drain": (drain, 10), "idle100": (idle100, 60), "short-timeouts": (short_timeouts, 20),
        "sixteen": (sixteen, 10), "scrape": (scrape, 21), "scale": (scale, 5000),
-       "clients": (clients, 9), "clients10000": (clients10000, 5),
+       "clients": (clients, 9), "clients10000": (clients10000, 5), "unit": (unit, 20), "thousand": (thousand, 5),
        "among": (one_among, 40), "sweep": (sweep, 3), "floor": (floor, 60), "short-timeouts-stress": (short_timeouts_stress, 1800)}
 LONG = ("scale", "smallest", "stress", "short-timeouts-stress")
 

@@ -194,6 +194,34 @@ def floor(seconds: int) -> None:
     report("floor-apart", **floor_cost(seconds, 100, "apart"))
 
 
+def thousand(rounds: int) -> None:
+    """The status, the backup and the restore of a thousand groups."""
+    with Cluster(3) as c:
+        node, file = c.nodes[1], c.folder / "groups.toml"
+        file.write_text(Many(c, 1000).configuration().replace("PersistentState = 1", "PersistentState = 0"))
+        node.cli("cluster", "set", "ClusterLogLevel=3")
+        empty = str(node.json("log", "--limit", "1")[0]["sequence"])
+        node.cli("apply", str(file), "--yes")
+
+        def timed(*words: str) -> float:
+            since = boot_now()
+            node.cli(*words, timeout=120)
+            return boot_now() - since
+
+        backup, restore = [], []
+        for turn in range(rounds):
+            saved = str(c.folder / f"backup-{turn}")
+            backup.append(timed("backup", "create", saved))
+            node.cli("rollback", empty, "--yes", timeout=120)
+            restore.append(timed("backup", "restore", saved, "--yes"))
+        status = [timed("cluster", "status") for _ in range(4 * rounds)]
+        figures = [spread("status", status, Limit(200, "process")), spread("backup", backup, Limit(10_000, "process")),
+                   spread("restore", restore, Limit(10_000, "process"))]
+        for name, figure in zip(("status", "backup", "restore"), figures):
+            report(f"thousand-{name}", **figure)
+        must(all(figure["held"] for figure in figures), "a median exceeds its limit")
+
+
 def scrape(rounds: int) -> None:
     """The metrics of a thousand groups, compressed as Prometheus asks for them, and plain."""
     with Cluster(3) as c:

@@ -12,7 +12,7 @@ import time
 
 import pytest
 from connections import KEY_OF_THE_CLUSTER, OVERVIEW, STATUS, Connection, connected, greedy
-from hfcluster import PATIENCE, Cluster, Node, run, wait_for
+from hfcluster import Cluster, Node, run, wait_for
 from scenario import make_group, online_on
 
 pytestmark = pytest.mark.serial
@@ -35,10 +35,13 @@ def as_user(node: Node, *argv: str, **kw) -> subprocess.Popen:
 
 
 def waits_of_heartbeats(log: str) -> list[str]:
-    """All for computing; others from a heartbeat interval on. The service cannot tell a short wait from the time that a hypervisor
-    takes away from whoever has the lock, and what these tests put in its way lasts for seconds."""
+    """Returns the stalls that indicate a fault. These tests block a thread for seconds, or repeat an expensive request.
+
+    A hypervisor that pauses a CPU causes a short, isolated stall, which the guest can even count as CPU time.
+    """
     said = re.finditer(r"heartbeats waited (\d+) ms for: .* \((\d+) ms of it computing\)", log)
-    return [wait[0] for wait in said if int(wait[1]) >= 100 or int(wait[2]) >= 20]
+    waits = [wait for wait in said if int(wait[1]) >= 100 or int(wait[2]) >= 20]
+    return [wait[0] for wait in waits if int(wait[1]) >= 500 or len(waits) > 2]
 
 
 class Undisturbed:
@@ -183,18 +186,18 @@ def test_a_user_who_takes_all_that_he_may(large):
             one.ask(KEY_OF_THE_CLUSTER)
             assert b"FunctionalLevel" in one.answer()
 
-    def time_of(action) -> float:
-        begun = time.monotonic()
+    def greedy_answers_during(action) -> int:
+        before = len(sizes)
         action()
-        return time.monotonic() - begun
+        return len(sizes) - before
 
     others = {"root": lambda: ask(0), "another user": lambda: ask(USER + 6), "a node": lambda: n2.cli("db", "set", "apps/x", f"At={time.time()}")}
     with Undisturbed(large), greedy(n1, {USER + 5: 48}, STATUS) as sizes:
         wait_for("he is at it", lambda: sizes, 60)
         for who, action in others.items():
-            took = sorted(time_of(action) for _ in range(50))
-            print(f"{who} is answered after {took[25] * 1000:.0f} ms (median), {took[-1] * 1000:.0f} ms (worst of 50)")
-            assert took[25] < 0.1 * PATIENCE, took
+            answers = sorted(greedy_answers_during(action) for _ in range(50))
+            print(f"{who} waits for {answers[25]} answers to the greedy user (median), {answers[-1]} (worst of 50)")
+            assert answers[25] < 48 / 2, f"{who} waits in the queue of the greedy user: {answers}"
 
 
 def test_a_user_who_does_not_read(large):

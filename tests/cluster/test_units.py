@@ -1,102 +1,22 @@
 """Services of systemd at the speed of this machine: a real systemd, run as a user's, stands in for the system's."""
 from __future__ import annotations
 
-import os
-import signal
-import subprocess
-import time
-
 import pytest
 from conftest import REPEAT
-from hfcluster import ROOT, Cluster, run, wait_for
-
-#: Users have one only where the system booted with systemd; this shell's own /run says so. It takes all processes of its control group
-#: for its own, so it gets one where nobody else is.
-START = """
-for hierarchy in /sys/fs/cgroup /sys/fs/cgroup/systemd /sys/fs/cgroup/unified; do
-  [ ! -f $hierarchy/cgroup.procs ] || { mkdir -p $hierarchy/$0 && echo $$ >$hierarchy/$0/cgroup.procs; } || exit 1
-done
-mount -t tmpfs tmpfs /run && mkdir -p /run/systemd/system && exec /lib/systemd/systemd --user
-"""
-NOTICED_MS = 50
-
-
-class Systemd:
-    def __init__(self, folder):
-        self.folder, self.group = folder, f"holdfast-test-{os.getpid()}"
-        units = folder / "config/systemd/user"
-        units.mkdir(parents=True)
-        (units / "demo.service").write_text("[Service]\nExecStart=/bin/sleep infinity\n")
-        for kind in "Service", "Socket":  # the system's systemd can be reached until the end, without a bus
-            drop_in = units / f"dbus.{kind.lower()}.d/stays.conf"
-            drop_in.parent.mkdir()
-            drop_in.write_text(f"[Unit]\nDefaultDependencies=no\n[{kind}]\nSlice=-.slice\n")
-        address = f"unix:path={folder}/bus"
-        os.environ["DBUS_SYSTEM_BUS_ADDRESS"] = address  # what the monitor takes for the system's
-        self.environment = os.environ | {"XDG_RUNTIME_DIR": str(folder), "XDG_CONFIG_HOME": str(folder / "config"),
-                                         "DBUS_SESSION_BUS_ADDRESS": address}
-        self.log = open(folder / "log", "w")
-        self.manager = None
-        self.bus = self.popen("dbus-daemon", "--session", f"--address={address}", "--nofork")
-
-    def start(self) -> None:
-        wait_for("the bus is there", (self.folder / "bus").exists, 10)
-        self.manager = self.popen("unshare", "--mount", "sh", "-c", START, self.group)
-        wait_for("systemd answers", lambda: self.ask("show", "-p", "Version"), 20)
-
-    def popen(self, *argv: str) -> subprocess.Popen:
-        return subprocess.Popen(argv, env=self.environment, stdout=self.log, stderr=self.log, start_new_session=True)
-
-    def ask(self, *argv: str) -> str:
-        return run("systemctl", "--user", *argv, env=self.environment, check=False).stdout.strip()
-
-    def main_pid(self) -> int:
-        return int(self.ask("show", "--value", "-p", "MainPID", "demo") or 0)
-
-    def end(self) -> None:
-        del os.environ["DBUS_SYSTEM_BUS_ADDRESS"]
-        for process in (self.manager, self.bus):
-            if process:
-                process.terminate()
-                process.wait(timeout=20)
-        run("find", "/sys/fs/cgroup", "-depth", "-path", f"*/{self.group}*", "-type", "d", "-exec", "rmdir", "{}", ";", check=False)
+from hfcluster import ROOT, run, wait_for
+from user_systemd import cluster_with_systemd, kill_unit
 
 
 @pytest.fixture
 def cluster(tmp_path):
-    systemd = Systemd(tmp_path)
-    try:
-        systemd.start()
-        with Cluster(1, control_groups=True) as made:
-            made.systemd = systemd
-            yield made
-    finally:
-        systemd.end()
+    with cluster_with_systemd(tmp_path) as made:
+        yield made
 
 
-def test_the_death_of_a_unit_is_noticed_at_once(cluster, record_property):
-    """Until the cluster has recorded the failure, everything that ends with the unit included."""
-    node, systemd = cluster.nodes[0], cluster.systemd
-    node.cli("group", "create", "web")
-    node.cli("resource", "create", "demo", "--group", "web", "--type", "systemd-unit", "Unit=demo", "RestartThreshold=1000000", "RestartDelay=100",
-             "LooksAlivePollInterval=60000", "IsAlivePollInterval=60000")
-    node.cli("group", "online", "web")
-    took = []
-    for _ in range(max(5, REPEAT)):
-        wait_for("it is online", lambda: cluster.group_online("web", node), 20)
-        pid = systemd.main_pid()
-        size = node.log.stat().st_size
-        begun = time.monotonic()
-        os.kill(pid, signal.SIGKILL)
-        while "RESOURCE_STATE demo: Failed" not in node.log.read_text()[size:]:
-            assert time.monotonic() < begun + 20
-            time.sleep(0.001)
-        took.append((time.monotonic() - begun) * 1000)
-        wait_for("it runs anew", lambda: systemd.main_pid() not in (0, pid), 20)  # noqa: B023
-    took.sort()
-    record_property("noticed_ms", f"median {took[len(took) // 2]:.0f}, worst {took[-1]:.0f} of {len(took)}")
-    print(f"noticed: median {took[len(took) // 2]:.1f} ms, worst {took[-1]:.1f} of {len(took)}")
-    assert took[len(took) // 2] < NOTICED_MS
+def test_the_death_of_a_unit_is_noticed_without_polling(cluster):
+    kills = max(5, REPEAT)
+    kill_unit(cluster, kills)
+    wait_for("each death counts once", lambda: cluster.nodes[0].status()["resources"][0]["restarts"] == kills)
 
 
 # What needrestart does with the file, and then with the name of a service.

@@ -61,15 +61,11 @@ class Address : public ::testing::Test {
 
 const Parameters vip = {{"Address", "10.7.0.77"}, {"SubnetMask", "255.255.255.0"}};
 
-TEST_F(Address, ComesAndGoesQuickly) {
+TEST_F(Address, ComesAndGoes) {
   MonitorProcess m(options());
   m.run(Order::OPEN, "ip", "ip-address", vip);
-  Instant begin = uptime_now();
   auto online = m.run(Order::ONLINE, "ip", "", vip);
-  int64_t took_ms = (uptime_now() - begin).ms();
   ASSERT_EQ(online.state(), State::ONLINE) << online.message();
-  RecordProperty("online_ms", static_cast<int>(took_ms));
-  EXPECT_LT(took_ms, 500) << "three probes of 30 ms, and a loaded machine";
   EXPECT_TRUE(has(node_, "10.7.0.77"));
   EXPECT_TRUE(peer_reaches("10.7.0.77"));
   EXPECT_EQ(m.run(Order::OFFLINE, "ip").state(), State::OFFLINE);

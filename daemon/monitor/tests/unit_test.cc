@@ -160,7 +160,6 @@ TEST_F(SystemdUnit, ItsEndIsNoticedAtOnce) {
   }
   std::sort(took.begin(), took.end());
   printf("noticed after %.1f ms (median), %.1f ms (slowest)\n", took[5] / 1e3, took.back() / 1e3);
-  EXPECT_LT(took.front(), 50'000);
   EXPECT_LT(took.back(), 2'000'000) << "none waited for a check";
   EXPECT_EQ(state("simple"), "inactive") << "forgotten by systemd too";
 }

@@ -1,9 +1,9 @@
-// Prints the time that the scheduler needs to place the groups of several nodes. The test fails only at ten
-// times the target, because it also runs on busy machines.
+// Prints the CPU time that the scheduler needs to place the groups of several nodes. The test fails only at
+// ten times the target, because machines differ.
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <chrono>
+#include <ctime>
 
 #include "core/failover/executor/executor.h"
 #include "core/failover/scheduler/group_scheduler.h"
@@ -76,10 +76,9 @@ void measure(uint64_t groups, uint64_t nodes, uint64_t lost, double bar_ms) {
     host.proposals = 0;
     host.lose(lost);
     group_scheduler.on_view(before, before - host.members(), host.members(), Instant{2'000'000});
-    const auto begin = std::chrono::steady_clock::now();
+    const std::clock_t begin = std::clock();
     group_scheduler.evaluate(Instant{2'000'000});
-    took.push_back(
-        std::chrono::duration<double, std::milli>(std::chrono::steady_clock::now() - begin).count());
+    took.push_back(1000.0 * static_cast<double>(std::clock() - begin) / CLOCKS_PER_SEC);
     EXPECT_GE(host.proposals, groups * lost / nodes);
   }
   std::sort(took.begin(), took.end());
