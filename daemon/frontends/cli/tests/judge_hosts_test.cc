@@ -178,8 +178,10 @@ TEST(Meeting, TellsWhoAnswersOnThePort) {
   std::vector<HostPeer> peers(2);
   peers[0].address = "127.0.0.1";  // this very meeting
   peers[1].address = "127.0.0.1";
-  const uint16_t port = 47420;
-  ASSERT_TRUE(meet(&peers, port, Duration::milliseconds(600)));
+  // Outgoing connections and the transport tests use only higher ports.
+  const uint16_t port = 9420;
+  const Status met = meet(&peers, port, Duration::milliseconds(600));
+  ASSERT_TRUE(met) << met.error().text();
   EXPECT_EQ(peers[0].tcp_error + peers[0].udp_error, "");
   const int fd = socket(AF_INET, SOCK_STREAM, 0);
   const int on = 1;
@@ -192,7 +194,7 @@ TEST(Meeting, TellsWhoAnswersOnThePort) {
   const Status taken = meet(&peers, port, Duration::milliseconds(1));
   close(fd);
   ASSERT_FALSE(taken);
-  EXPECT_THAT(taken.error().text(), HasSubstr("Cannot listen on TCP port 47420"));
+  EXPECT_THAT(taken.error().text(), HasSubstr("Cannot listen on TCP port 9420"));
 }
 
 }  // namespace
