@@ -20,6 +20,7 @@ namespace {
 constexpr Duration too_long = Duration::milliseconds(20);
 constexpr Duration look_again = Duration::milliseconds(50);  // the file costs a microsecond
 constexpr Duration count_again = Duration::milliseconds(1);  // most steps are shorter than the two calls
+constexpr Duration stall_warning_interval = Duration::seconds(60);
 
 thread_local StallWatch* watch = nullptr;
 
@@ -70,11 +71,18 @@ void StallWatch::done(const char* what) {
   if (now - watch->counted_at_ >= count_again) watch->begin(now);
 }
 
-void StallWatch::judge(const char* what, Duration took) const {
+void StallWatch::judge(const char* what, Duration took) {
   const Duration computing = read_clock(CLOCK_THREAD_CPUTIME_ID) - computed_;
   const Duration away = sleeps() == sleeps_ ? computing : took - (waited_for_processor() - waited_);
   if (away <= too_long) return;
-  log(Priority::warning,
+  // An overloaded node stalls several times a second, and those warnings would bury the events of a failover.
+  const Instant now = uptime_now();
+  const bool is_warning = now >= quiet_until_ || away >= last_warned_ * 2;
+  if (is_warning) {
+    quiet_until_ = now + stall_warning_interval;
+    last_warned_ = away;
+  }
+  log(is_warning ? Priority::warning : Priority::debug,
       fmt::format("The main thread of holdfastd stalled; heartbeats waited {} ms for: {} ({} ms of it "
                   "computing). If this repeats, check the CPU and memory load of this node",
                   away.ms(), what, computing.ms()));

@@ -23,12 +23,12 @@ class StallWatch {
 
  private:
   void begin(Instant now);
-  void judge(const char* what, Duration took) const;
+  void judge(const char* what, Duration took);
   Duration waited_for_processor() const;
 
   int statistics_;
-  Instant begun_, counted_at_, looked_at_;
-  Duration waited_, computed_;
+  Instant begun_, counted_at_, looked_at_, quiet_until_;
+  Duration waited_, computed_, last_warned_;
   long sleeps_ = 0;
 };
 

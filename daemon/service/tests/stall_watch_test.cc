@@ -11,10 +11,12 @@
 namespace holdfast {
 namespace {
 std::string logged;
-}
+std::vector<Priority> priorities;
+}  // namespace
 
-void log(Priority, const std::string& text) {
+void log(Priority priority, const std::string& text) {
   logged += text;
+  priorities.push_back(priority);
 }
 
 namespace {
@@ -48,6 +50,17 @@ TEST(StallWatch, NamesTheSlowHandler) {
 
 TEST(StallWatch, DetectsStallsOutsideTheCore) {
   EXPECT_NE(log_of([] { usleep(50'000); }).find("sockets and timers"), std::string::npos);
+}
+
+TEST(StallWatch, RepeatsItsWarningOnlyForAMuchLongerStall) {
+  priorities.clear();
+  log_of([] {
+    for (const int ms : {400, 50, 1600}) {
+      usleep(ms * 1000);
+      StallWatch::done("a client");
+    }
+  });
+  EXPECT_EQ(priorities, (std::vector{Priority::warning, Priority::debug, Priority::warning}));
 }
 
 }  // namespace
