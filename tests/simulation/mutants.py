@@ -26,12 +26,21 @@ def kind_of(mutant):
     return ["--conform", *re.findall(r"^// Caught with (--\w+)", above, re.M)][-1]
 
 
+def scenario_of(mutant):
+    """Returns the scenario that names a mutant, or None. Random histories seldom reach the state that such a mutant needs."""
+    scenarios = (ROOT / "tests/simulation/scenarios").glob("*.scn")
+    return next((path for path in scenarios if f"# Catches the mutant {mutant}." in path.read_text()), None)
+
+
 def hunt(mutant, seed, count, kind=None):
     """(histories until it was caught or None, how)"""
     if mutant in OF_DAMAGE:
         done = subprocess.run([OF_DAMAGE[mutant], "--gtest_filter=Damage*"], env={**os.environ, "HOLDFAST_MUTANT": mutant},
                               stdin=subprocess.DEVNULL, capture_output=True, text=True)
         return (1, "the damage test: " + re.findall(r"Failure\n(.*)", done.stdout)[0]) if done.returncode == 1 else (None, "")
+    if scenario := scenario_of(mutant):
+        done = subprocess.run([PROGRAM, "--mutant", mutant, "--scenario", scenario], stdin=subprocess.DEVNULL, capture_output=True, text=True)
+        return (1, done.stdout.splitlines()[0]) if done.returncode == 1 else (None, "")
     done = subprocess.run([PROGRAM, "--mutant", mutant, kind or kind_of(mutant), "--seed", str(seed), "--count", str(count), "--first"],
                           stdin=subprocess.DEVNULL, capture_output=True, text=True)
     seeds = re.findall(r"seed (\d+)", done.stdout)

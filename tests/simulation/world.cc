@@ -548,12 +548,14 @@ bool World::act_on_network(const std::string& verb, std::istream& words) {
       l.late_percent = late;
       l.duplicate_percent = twice;
     });
-  } else if (verb == "delay") {  // FROM TO MAX_US
+  } else if (verb == "delay") {  // FROM TO MAX_US [MIN_US]
     int from = 0, to = 0;
-    int64_t us = 0;
-    words >> from >> to >> us;
+    int64_t max_us = 0, min_us = 0;
+    words >> from >> to >> max_us >> min_us;
     lines([&](int a, int b, int, Line& l) {
-      if (a == from && b == to) l.delay_max = std::max(l.delay_min, Duration::microseconds(us));
+      if (a != from || b != to) return;
+      l.delay_min = std::max(Line().delay_min, Duration::microseconds(min_us));
+      l.delay_max = std::max(l.delay_min, Duration::microseconds(max_us));
     });
   } else if (verb == "clog") {  // FROM TO MS
     int from = 0, to = 0;
