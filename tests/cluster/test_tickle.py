@@ -3,7 +3,7 @@ import signal
 
 import pytest
 from echo_group import EchoGroup, logged
-from hfcluster import wait_for
+from hfcluster import ip_in, wait_for
 
 V4, V6, PLAIN = "10.99.1.100", "fd99::100", "10.99.1.101"
 FIREWALL = """table inet filter { chain input {
@@ -51,6 +51,16 @@ def test_a_move_reaches_the_clients_of_a_service_that_stops_after_its_address(th
         wait_for("the new connections are shared", lambda: first.status()["counters"]["client-connections"] == 4)
         n1.cli("group", "move", "echo", (n2 if first is n1 else n1).name)
         wait_for_reconnect(client, times=2)
+
+
+@pytest.mark.long
+def test_clients_of_a_link_local_address_reconnect(three):
+    ip_in(three.switch, "addr", "add", "fe80::254/64", "dev", "br-a", "nodad")
+    group = EchoGroup(three, {"local": ["Address=fe80::100/64"]})
+    with group.client("waiting", "fe80::100%br-a") as client:
+        group.wait_until_shared(1)
+        group.cut_power(group.owner())
+        wait_for_reconnect(client)
 
 
 @pytest.mark.long
