@@ -21,11 +21,11 @@ class Many:
     def __init__(self, cluster: Cluster, count: int) -> None:
         self.cluster, self.count, self.first = cluster, count, cluster.nodes[0]
 
-    def configuration(self) -> str:
+    def configuration(self, online: bool = True) -> str:
         text = ""
         for i in range(self.count):
             address = f"10.98.{i // 250}.{1 + i % 250}"
-            text += f'[groups.g{i}]\nPersistentState = 1\nPreferredOwners = ["n1"]\n'
+            text += f'[groups.g{i}]\nPersistentState = {online:d}\nPreferredOwners = ["n1"]\n'
             text += f'[resources.ip{i}]\nGroup = "g{i}"\nType = "ip-address"\nAddress = "{address}"\nPrefixLength = 16\nNetwork = "a"\n'
             text += f'[resources.srv{i}]\nGroup = "g{i}"\nType = "generic-program"\nDependencies = ["ip{i}"]\n'
             text += f'CommandLine = "{BUILD}/tests/greeter {address} {PORT} g{i}"\n'
@@ -198,7 +198,7 @@ def thousand(rounds: int) -> None:
     """The status, the backup and the restore of a thousand groups."""
     with Cluster(3) as c:
         node, file = c.nodes[1], c.folder / "groups.toml"
-        file.write_text(Many(c, 1000).configuration().replace("PersistentState = 1", "PersistentState = 0"))
+        file.write_text(Many(c, 1000).configuration(online=False))
         node.cli("cluster", "set", "ClusterLogLevel=3")
         empty = str(node.json("log", "--limit", "1")[0]["sequence"])
         node.cli("apply", str(file), "--yes")
@@ -226,7 +226,7 @@ def scrape(rounds: int) -> None:
     """The metrics of a thousand groups, compressed as Prometheus asks for them, and plain."""
     with Cluster(3) as c:
         node, file, answer = c.nodes[1], c.folder / "groups.toml", c.folder / "metrics"
-        file.write_text(Many(c, 1000).configuration().replace("PersistentState = 1", "PersistentState = 0"))
+        file.write_text(Many(c, 1000).configuration(online=False))
         node.cli("apply", str(file), "--yes")
 
         def ask(*options: str) -> float:
