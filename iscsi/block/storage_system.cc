@@ -6,6 +6,7 @@
 #include "base/io/read_file.h"
 #include "base/strings.h"
 #include "iscsi/block/disk_name.h"
+#include "iscsi/block/iscsi_session.h"
 #include "iscsi/block/nvme_controllers.h"
 
 namespace holdfast::disk {
@@ -42,17 +43,14 @@ void add_names_of_path(const std::string& sys, const std::string& path, std::set
     add_name("NVMe subsystem", controller.subsystem, names);
     add_name("NVMe address", controller.address, names);
   }
+  if (const auto session = iscsi_session(path, sys)) {
+    add_name("iSCSI target", session->target, names);
+    add_name("iSCSI portal", session->address, names);
+  }
   std::error_code ignored;
   const auto device = std::filesystem::canonical(sys + "/block/" + base_name(path) + "/device", ignored);
   for (const std::string part : device) {
-    if (part.starts_with("session")) {
-      add_name("iSCSI target", attribute(fmt::format("{}/class/iscsi_session/{}/targetname", sys, part)),
-               names);
-      add_name("iSCSI portal",
-               attribute(fmt::format("{}/class/iscsi_connection/connection{}:0/persistent_address", sys,
-                                     part.substr(std::string_view("session").size()))),
-               names);
-    } else if (part.starts_with("rport-")) {
+    if (part.starts_with("rport-")) {
       add_name("Fibre Channel node",
                attribute(fmt::format("{}/class/fc_remote_ports/{}/node_name", sys, part)), names);
     }

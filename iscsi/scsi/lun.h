@@ -113,6 +113,7 @@ struct Attachment {
   std::string host;  // iSCSI: numeric address without brackets
   uint16_t port = 3260;
   bool is_one_of_several = false;  // there are other paths: a silent one is given up sooner
+  bool is_quorum = false;          // its resets go before those of other kernel disks
   std::string target;
   uint16_t lun = 0;
   std::string user, password;                // CHAP; both empty = none
@@ -178,7 +179,10 @@ class Lun {
   virtual Result<Reservation> read_reservation(Duration deadline) = 0;
   virtual Result<std::vector<FullStatusEntry>> read_full_status(Duration deadline) = 0;
   // LOGICAL UNIT RESET: every command in flight, of every initiator, is gone when it returns.
-  // unsupported: the target or the host adapter has no reset, or refuses it.
+  // unsupported: the target or the host adapter has no reset, or refuses it. busy: another reset is in the
+  // way. timeout: the target may still finish the reset. Unlike other timeouts, this one can leave the
+  // session open. A kernel disk may also wait up to `deadline` for its turn. Most callers need
+  // reset_and_wait() of reset.h.
   virtual Status lun_reset(Duration deadline) = 0;
 
   // `offset_bytes` and `size` are multiples of 4096 and inside the LUN, else invalid_argument.

@@ -1,8 +1,20 @@
 #include "iscsi/scsi/reset.h"
 
-#include "base/time/clock.h"
+#include <algorithm>
+
+#include "iscsi/scsi/deadline.h"
 
 namespace holdfast::scsi {
+namespace {
+
+// LIO's default pings end the session of a failed node within 45 s.
+constexpr Duration reset_wait_max = Duration::seconds(60);
+constexpr Duration reset_poll = Duration::milliseconds(100);
+// A blind attempt is made without a sign that the target has finished the previous attempt.
+constexpr Duration blind_attempt_max = Duration::milliseconds(500);
+constexpr Duration blind_attempt_pause = Duration::seconds(8);
+
+}  // namespace
 
 Status come_back(Lun& lun, Duration limit) {
   constexpr int attempts_max = 100;
@@ -14,13 +26,40 @@ Status come_back(Lun& lun, Duration limit) {
   }
 }
 
+Status reset_and_wait(Lun& lun, bool is_linux_target, Duration limit,
+                      const KeepWaitingForReset& keep_waiting) {
+  const Deadline end(reset_wait_max);
+  // The kernel blocks all disks of the adapter during an attempt. LIO reports the end of an abandoned reset,
+  // so a short attempt loses nothing.
+  const Duration blind_limit = is_linux_target ? std::min(limit, blind_attempt_max) : limit;
+  bool is_pending = false, may_have_finished = false;
+  while (true) {
+    Status reset = lun.lun_reset(may_have_finished ? limit : blind_limit);
+    if (reset || !lun.is_open()) return reset;
+    const bool is_unanswered = reset.error().code == ErrorCode::timeout;
+    if (!is_unanswered && reset.error().code != ErrorCode::busy) return reset;
+    is_pending = is_pending || is_unanswered;
+    // A finished reset raises a unit attention. It is only a hint, because other programs can consume it.
+    const uint64_t attentions = lun.unit_attention_count();
+    const Deadline pause(is_unanswered ? blind_attempt_pause : Duration{});
+    do {
+      if (const Status ready = lun.test_unit_ready(limit); !ready && !lun.is_open()) return ready;
+      if (is_unanswered) may_have_finished = lun.unit_attention_count() != attentions;
+      if (end.passed() || (keep_waiting && !keep_waiting(is_pending))) return reset;
+      if (is_unanswered && may_have_finished) break;
+      sleep_for(reset_poll);
+    } while (!pause.passed());
+  }
+}
+
 Status reset_and_come_back(Lun& lun, Duration limit) {
-  RETURN_IF_ERROR(lun.lun_reset(limit));
+  RETURN_IF_ERROR(reset_and_wait(lun, false, limit));
   return come_back(lun, limit);
 }
 
-Result<bool> reset_if_possible(Lun& lun, const Capabilities& can, Duration limit) {
-  Status reset = lun.lun_reset(limit);
+Result<bool> reset_if_possible(Lun& lun, const Capabilities& can, Duration limit,
+                               const KeepWaitingForReset& keep_waiting) {
+  Status reset = reset_and_wait(lun, can.is_linux_target(), limit, keep_waiting);
   if (reset) return come_back(lun, limit).map([] { return true; });
   if (reset.error().code != ErrorCode::unsupported) return fail(std::move(reset.error()));
   if (can.may_abort()) return false;

@@ -2,6 +2,8 @@
 // reset (docs/internals/protocols/reservations.md, "Storage without a reset").
 #pragma once
 
+#include <functional>
+
 #include "iscsi/scsi/lun.h"
 
 namespace holdfast::scsi {
@@ -11,14 +13,30 @@ namespace holdfast::scsi {
 // to read.
 Status come_back(Lun& lun, Duration limit);
 
-// Resets the unit and comes back to it. Linux' initiator gives its session up when a command was under way
-// that the reset has ended and whose answer arrives all the same; it logs in again within seconds, as the
-// same nexus.
+// Returns false to end the wait for a reset. `is_pending` is true once the target has left a reset
+// unanswered; until then, the reset only waits for its turn.
+using KeepWaitingForReset = std::function<bool(bool is_pending)>;
+
+// The explanation and the remedy for a pending reset.
+inline constexpr const char* pending_reset_text =
+    "The target has not finished the LUN reset, and is probably waiting for a write of the failed node. To "
+    "shorten such waits, set shorter pings on the target (LIO: nopin_timeout and nopin_response_timeout). "
+    "Show "
+    "the command with: holdfast cluster check";
+
+// Resets the unit, and keeps the session while the target delays the reset but answers other commands.
+// Returns the last error after one minute, or when `keep_waiting` returns false. `limit` is for each command.
+Status reset_and_wait(Lun& lun, bool is_linux_target, Duration limit,
+                      const KeepWaitingForReset& keep_waiting = {});
+
+// Like reset_and_wait(), followed by come_back(). Linux' initiator gives up its session if the answer to an
+// aborted command arrives, and logs in again within seconds as the same nexus.
 Status reset_and_come_back(Lun& lun, Duration limit);
 
 // Like reset_and_come_back(), but returns false if the storage has no reset and PREEMPT AND ABORT can be used
 // instead. Errors: unsupported if the storage has neither.
-Result<bool> reset_if_possible(Lun& lun, const Capabilities& can, Duration limit);
+Result<bool> reset_if_possible(Lun& lun, const Capabilities& can, Duration limit,
+                               const KeepWaitingForReset& keep_waiting = {});
 
 // Reserves an unreserved LUN with `key`. The caller must know that no host has a write in flight, because
 // storage without a reset cannot end such a write. Errors: conflict if the LUN is reserved.

@@ -272,8 +272,9 @@ Result<std::vector<FullStatusEntry>> ScsiLun::read_full_status(Duration limit) {
 
 Status ScsiLun::lun_reset(Duration limit) {
   Status done = transport_->lun_reset(Deadline(limit));
-  if (!done) return drop_if_uncertain(std::move(done.error()));
-  return {};
+  // A new login would wait for the pending reset, and on LIO block the logins of all initiators.
+  if (done || done.error().code == ErrorCode::timeout) return done;
+  return drop_if_uncertain(std::move(done.error()));
 }
 
 Status ScsiLun::check_range(uint64_t offset_bytes, size_t size) const {

@@ -44,6 +44,7 @@ class Transport {
   // Errors mean that there was no answer (timeout, connection_lost, unreachable); the transport is closed
   // then.
   virtual Result<Completion> execute(const Command& command, const Deadline& deadline) = 0;
+  // Like Lun::lun_reset(). The transport stays open after a timeout.
   virtual Status lun_reset(const Deadline& deadline) = 0;
 
   // A transport that has a better way than READ(16) says so. For writes there is none: the block layer of the
@@ -58,5 +59,12 @@ class Transport {
 
 std::unique_ptr<Transport> make_iscsi_transport(const Attachment& attachment);
 std::unique_ptr<Transport> make_sg_transport(const Attachment& attachment);
+
+struct SilentSession {
+  bool was_ended = false;  // by the target, after an unanswered ping
+  unsigned portal_group = 1;
+};
+// Logs in to an iSCSI target, and then behaves like a failed node for at most `limit`. Sends no SCSI command.
+Result<SilentSession> stay_silent(const Attachment& attachment, Duration login_limit, Duration limit);
 
 }  // namespace holdfast::scsi

@@ -3,6 +3,7 @@
 
 #include <csignal>
 
+#include "iscsi/scsi/reset.h"
 #include "iscsi/tests/conformance_fixture.h"
 
 namespace holdfast::scsi {
@@ -61,10 +62,22 @@ TEST_F(SessionTest, FrozenTargetTimesOutAReset) {
     const Instant start = now();
     EXPECT_FAILS(ErrorCode::timeout, lun->lun_reset(limit));
     late = late_ms(start, limit);
-    EXPECT_FALSE(lun->is_open());
+    // The late answer must disturb neither the next command nor the next reset.
     target_->thaw();
-    EXPECT_OK(lun->open(soon));
+    EXPECT_OK(lun->test_unit_ready(soon));
+    EXPECT_OK(lun->lun_reset(soon));
   });
+}
+
+TEST_F(SessionTest, NoWaitForTheResetOfATargetThatAnswersNothing) {
+  auto lun = connect(1);
+  target_->freeze();
+  bool has_waited = false;
+  EXPECT_FAILS(ErrorCode::timeout, reset_and_wait(*lun, false, Duration::milliseconds(100),
+                                                  [&](bool) { return has_waited = true; }));
+  EXPECT_FALSE(has_waited);
+  EXPECT_FALSE(lun->is_open());
+  target_->thaw();
 }
 
 TEST_F(SessionTest, BrokenConnectionIsReportedAndTheLunOpensAgain) {

@@ -95,7 +95,9 @@ inline Error get_error(FrameReader& in) {
 
 inline void put(FrameWriter& out, const Attachment& a) {
   out.number(static_cast<uint64_t>(a.kind)).number(a.port).number(a.lun).number(a.isid_qualifier);
-  out.number(a.is_one_of_several ? 1 : 0).number(a.persist_through_power_loss ? 1 : 0);
+  out.number(a.is_one_of_several ? 1 : 0)
+      .number(a.persist_through_power_loss ? 1 : 0)
+      .number(a.is_quorum ? 1 : 0);
   for (const std::string* field : {&a.host, &a.target, &a.user, &a.password, &a.target_user,
                                    &a.target_password, &a.device, &a.initiator_name})
     out.text(*field);
@@ -108,6 +110,7 @@ inline Attachment get_attachment(FrameReader& in) {
   a.isid_qualifier = static_cast<uint32_t>(in.number());
   a.is_one_of_several = in.number() != 0;
   a.persist_through_power_loss = in.number() != 0;
+  a.is_quorum = in.number() != 0;
   for (std::string* field : {&a.host, &a.target, &a.user, &a.password, &a.target_user, &a.target_password,
                              &a.device, &a.initiator_name})
     *field = in.text();

@@ -18,6 +18,8 @@ namespace {
 
 // The helper keeps the deadline itself; waiting a little longer gets its report instead of ours.
 constexpr Duration grace = Duration::milliseconds(20);
+// A reset also waits for its turn, and the helper needs time to interrupt it.
+constexpr Duration reset_grace = Duration::seconds(1);
 
 struct Arguments {
   uint64_t n[4] = {};
@@ -134,7 +136,8 @@ Result<std::string> HelperLun::call(HelperCall what, const Arguments& arguments,
   request.number(static_cast<uint64_t>(what)).number(static_cast<uint64_t>(limit.ns));
   for (uint64_t value : arguments.n) request.number(value);
   request.text(arguments.data);
-  const auto reply = exchange(request.take(), now() + limit + grace);
+  const Duration wait = what == HelperCall::lun_reset ? limit * 2 + reset_grace : limit + grace;
+  const auto reply = exchange(request.take(), now() + wait);
   if (!reply) {
     close();
     if (reply.error().code == ErrorCode::timeout)

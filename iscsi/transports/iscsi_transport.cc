@@ -6,8 +6,10 @@
 #undef static_assert  // libiscsi 1.20 defines a macro that breaks the C++ headers.
 #include <poll.h>
 #include <signal.h>
+#include <sys/socket.h>
 
 #include <cstring>
+#include <list>
 #include <utility>
 #include <vector>
 
@@ -78,9 +80,14 @@ void on_task_management(iscsi_context*, int status, void* response, void* pendin
 // its log shows whether a response arrived, and the log function has no context argument.
 constexpr int log_level_of_login_replies = 6;
 thread_local bool target_sent_chap_response = false;
+// libiscsi has no other access to this value either.
+thread_local unsigned target_portal_group = 1;
 
 void on_login_log(int, const char* message) {
   if (std::string_view(message).starts_with("TargetLoginReply: CHAP_R=")) target_sent_chap_response = true;
+  constexpr std::string_view group = "TargetLoginReply: TargetPortalGroupTag=";
+  if (std::string_view(message).starts_with(group))
+    target_portal_group = static_cast<unsigned>(std::strtoul(message + group.size(), nullptr, 10));
 }
 
 struct TaskDeleter {
@@ -98,6 +105,8 @@ class IscsiTransport : public Transport {
   bool is_open() const override { return context_ != nullptr && logged_in_; }
   Result<Completion> execute(const Command& command, const Deadline& deadline) override;
   Status lun_reset(const Deadline& deadline) override;
+  // Returns true if the target pings the open session, and then ends it before the deadline.
+  bool is_ended_for_silence(const Deadline& deadline);
 
  private:
   enum class Wait : uint8_t { done, timeout, broken };
@@ -121,6 +130,8 @@ class IscsiTransport : public Transport {
   int address_ = 0;  // how the target wants the LUN to be called
   // Outlives the context: the connect callback may come again when the connection ends.
   Pending connected_;
+  // The answer to a reset may arrive after its timeout, during a later call.
+  std::list<Pending> resets_;
 };
 
 void IscsiTransport::close() {
@@ -130,6 +141,7 @@ void IscsiTransport::close() {
   iscsi_destroy_context(
       context_);  // calls back what is pending as cancelled, closes the socket, sends nothing
   context_ = nullptr;
+  resets_.clear();
 }
 
 IscsiTransport::Wait IscsiTransport::wait(const Pending& pending, const Deadline& deadline) {
@@ -180,6 +192,9 @@ Status IscsiTransport::configure() {
       context_, attachment_.is_one_of_several ? tcp_user_timeout_of_several_ms : tcp_user_timeout_ms);
   iscsi_set_timeout(context_, 0);  // counts whole seconds; wait() has its own clock
   iscsi_set_session_type(context_, ISCSI_SESSION_NORMAL);
+  // LIO's 3 s timer for missing data does not cover data inside the command's own PDU. A node that failed in
+  // the middle of that PDU would block every reset of the LUN until the target's ping times out.
+  iscsi_set_immediate_data(context_, ISCSI_IMMEDIATE_DATA_NO);
   iscsi_set_header_digest(context_, ISCSI_HEADER_DIGEST_NONE_CRC32C);
   iscsi_set_targetname(context_, attachment_.target.c_str());
   // The "random" ISID format, with a value that never changes: the registration belongs to it.
@@ -187,13 +202,12 @@ Status IscsiTransport::configure() {
                         attachment_.isid_qualifier & 0xffff);
   if (!attachment_.user.empty())
     iscsi_set_initiator_username_pwd(context_, attachment_.user.c_str(), attachment_.password.c_str());
-  if (!attachment_.target_user.empty()) {
+  if (!attachment_.target_user.empty())
     iscsi_set_target_username_pwd(context_, attachment_.target_user.c_str(),
                                   attachment_.target_password.c_str());
-    target_sent_chap_response = false;
-    iscsi_set_log_fn(context_, on_login_log);
-    iscsi_set_log_level(context_, log_level_of_login_replies);
-  }
+  target_sent_chap_response = false;
+  iscsi_set_log_fn(context_, on_login_log);
+  iscsi_set_log_level(context_, log_level_of_login_replies);
   return {};
 }
 
@@ -353,12 +367,15 @@ Status IscsiTransport::lun_reset(const Deadline& deadline) {
                 "Check the network path to the storage");
   constexpr const char* what = "LOGICAL UNIT RESET";
   SigpipeGuard guard;
-  Pending pending;
+  resets_.remove_if([](const Pending& earlier) { return earlier.done; });
+  Pending& pending = resets_.emplace_back();
   if (iscsi_task_mgmt_lun_reset_async(context_, static_cast<uint32_t>(address_), on_task_management,
                                       &pending) != 0)
     return lost(Wait::broken, what);
-  if (Wait outcome = wait(pending, deadline); outcome != Wait::done) return lost(outcome, what);
-  if (pending.status != SCSI_STATUS_GOOD) return lost(Wait::broken, what);
+  const Wait outcome = wait(pending, deadline);
+  if (outcome == Wait::timeout)
+    return fail(ErrorCode::timeout, fmt::format("The reset of LUN {} has not finished", name_));
+  if (outcome != Wait::done || pending.status != SCSI_STATUS_GOOD) return lost(Wait::broken, what);
   if (pending.response == ISCSI_TMR_FUNC_COMPLETE) return {};
   return fail(
       ErrorCode::unsupported,
@@ -366,7 +383,26 @@ Status IscsiTransport::lun_reset(const Deadline& deadline) {
       "Test the storage with: holdfast disk probe DEVICE");
 }
 
+bool IscsiTransport::is_ended_for_silence(const Deadline& deadline) {
+  pollfd hangup{iscsi_get_fd(context_), POLLRDHUP, 0};
+  while (!deadline.passed()) {
+    const timespec limit = deadline.left_timespec();
+    if (ppoll(&hangup, 1, &limit, nullptr) <= 0) continue;
+    char ping = 0;
+    return recv(hangup.fd, &ping, 1, MSG_PEEK | MSG_DONTWAIT) == 1;
+  }
+  return false;
+}
+
 }  // namespace
+
+Result<SilentSession> stay_silent(const Attachment& attachment, Duration login_limit, Duration limit) {
+  Attachment without_lun = attachment;
+  without_lun.lun = 0;  // open() asks for the address of a high LUN
+  IscsiTransport transport(without_lun);
+  RETURN_IF_ERROR(transport.open(Deadline(login_limit)));
+  return SilentSession{transport.is_ended_for_silence(Deadline(limit)), target_portal_group};
+}
 
 std::unique_ptr<Transport> make_iscsi_transport(const Attachment& attachment) {
   return std::make_unique<IscsiTransport>(attachment);

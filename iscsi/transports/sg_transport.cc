@@ -13,16 +13,17 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <csignal>
 #include <filesystem>
-#include <thread>
+#include <optional>
 
 #include <iscsi/scsi-lowlevel.h>
 #undef static_assert  // libiscsi 1.20 defines a macro that breaks the C++ headers.
 
+#include "iscsi/block/iscsi_session.h"
 #include "iscsi/scsi/sense.h"
 #include "iscsi/scsi/transport.h"
 #include "iscsi/transports/block_queue.h"
+#include "iscsi/transports/kernel_reset.h"
 
 namespace holdfast::scsi {
 namespace {
@@ -33,12 +34,13 @@ constexpr unsigned host_time_out = 0x03;
 // Bus busy, parity error, internal error, reset, soft error, immediate retry and requeue.
 constexpr std::array<unsigned, 7> host_interruptions{0x02, 0x06, 0x07, 0x08, 0x0b, 0x0c, 0x0d};
 constexpr unsigned driver_sense = 0x08;
-// Of the kernel's scsi/sg.h; the header of the C library is older.
-constexpr int reset_no_escalate = 0x100;
+// SCSI_IOCTL_GET_BUS_NUMBER of scsi/scsi.h, whose other macros clash with libiscsi.
+constexpr unsigned long get_host_number = 0x5386;
 
 class SgTransport : public Transport {
  public:
-  explicit SgTransport(const Attachment& attachment) : name_(attachment.device) {}
+  explicit SgTransport(const Attachment& attachment)
+      : name_(attachment.device), is_quorum_(attachment.is_quorum) {}
   ~SgTransport() override { close(); }
 
   Status open(const Deadline& deadline) override;
@@ -58,9 +60,11 @@ class SgTransport : public Transport {
                              int os_errno = 0);
 
   const std::string name_;
+  const bool is_quorum_;
   int fd_ = -1;
   size_t transfer_bytes_max_ = 0;
   std::unique_ptr<BlockQueue> queue_;
+  std::optional<KernelReset> reset_;
 };
 
 // A reservation belongs to a path. On a partition or a device-mapper device the kernel would choose the path,
@@ -110,6 +114,7 @@ Status SgTransport::open(const Deadline&) {
 
 void SgTransport::close() {
   queue_.reset();
+  reset_.reset();
   if (fd_ >= 0) ::close(fd_);
   fd_ = -1;
 }
@@ -132,6 +137,8 @@ Result<Completion> SgTransport::execute(const Command& command, const Deadline& 
   if (!is_open()) return disk_not_open(name_);
   if (deadline.passed())
     return lost(ErrorCode::unreachable, command.name, "the deadline passed before the command was sent");
+  if (reset_ && command.direction != Direction::in && !command.changes_nothing)
+    reset_->forget_earlier_resets();
   auto cdb = command.cdb;
   uint8_t sense[64] = {};
   sg_io_hdr_t io{};
@@ -181,33 +188,25 @@ Result<Completion> SgTransport::execute(const Command& command, const Deadline& 
   return out;
 }
 
-// Linux' iSCSI initiator calls a reset failed when its caller is interrupted, and io_uring interrupts every
-// thread that used a ring a few milliseconds after that ring was closed, as a disk that was just opened again
-// has one. So a thread asks that has used none, and takes no signals.
-int reset_uninterrupted(int fd) {
-  int error = 0;
-  std::thread([&] {
-    sigset_t all;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, nullptr);
-    // No escalation: a reset of the target or of the bus would hit LUNs that are none of our business.
-    int what = SG_SCSI_RESET_DEVICE | reset_no_escalate;
-    if (ioctl(fd, SG_SCSI_RESET, &what) != 0) error = errno;
-  }).join();
-  return error;
-}
-
-Status SgTransport::lun_reset(const Deadline&) {
+Status SgTransport::lun_reset(const Deadline& deadline) {
   if (!is_open()) return disk_not_open(name_);
-  const int why = reset_uninterrupted(fd_);
-  if (why == 0) return {};
-  if (why == EAGAIN || why == EBUSY)
-    return fail(ErrorCode::busy, fmt::format("Device {} is being reset already", name_), why,
-                "Try again in a few seconds");
-  if (why == EACCES || why == EPERM)
-    return fail(ErrorCode::permission, fmt::format("Device {} may not be reset by this process", name_), why,
-                "Run the command as root");
-  return fail(ErrorCode::unsupported, fmt::format("Device {} cannot be reset", name_), why);
+  if (!reset_) {
+    int host = 0;
+    if (ioctl(fd_, get_host_number, &host) != 0)
+      return lost(ErrorCode::connection_lost, "LOGICAL UNIT RESET", "the disk has no host adapter", errno);
+    using Support = KernelReset::Options::Support;
+    std::error_code ignored;
+    const std::string device = std::filesystem::weakly_canonical(name_, ignored);
+    reset_.emplace(
+        KernelReset::Options{.device = name_,
+                             .turn_file = fmt::format("/run/holdfast/resets/host{}", host),
+                             .goes_first = is_quorum_,
+                             .support = is_on_linux_iscsi_target(device) ? Support::certain
+                                        : disk::iscsi_session(device)    ? Support::likely
+                                                                         : Support::unknown,
+                             .send = [this](Duration limit) { return send_kernel_reset(fd_, limit); }});
+  }
+  return reset_->run(deadline.left());
 }
 
 }  // namespace

@@ -251,6 +251,8 @@ class Author {
         const std::string id = node(any());
         const auto later = 20 + static_cast<int64_t>(random_.below(400));
         add((random_.chance(50) ? "power-off " : "pause ") + id + " 6000", later);
+        // Derived from `later`, because another random number would change the plans of all seeds.
+        if (later % 2 == 0) add("cut-write " + which + " " + std::to_string(later * 25), later);
         add("power-on " + id, 7000);
         add("start " + id, 7100);
         return add("lun-faults " + which + " 0 0 0", 8000);

@@ -75,6 +75,7 @@ void Target::thaw() {
 
 void Target::restart(Memory memory, bool writes_survive) {
   ++boots_;
+  awaits_write_until_ = {};
   frozen_ = false;
   waiting_.clear();
   // What was on its way to the medium may be there in part.
@@ -111,12 +112,17 @@ void Session::login(Duration limit, Done done) {
   port_->last = {};
   target_.enter(*port_);
   transmit(
-      [&target = target_, nexus = port_->nexus](const Ticket& ticket) {
-        auto life = ticket.life.lock();
-        if (!life) return;  // nobody is there to log in any more
-        life->boot = target.boots();
-        target.lun.login(nexus);
-        answer(ticket, {});
+      [&target = target_, port = port_, nexus = port_->nexus](const Ticket& ticket) {
+        target.logins_wait = target.awaits_write() && (target.logins_wait || port->has_pending_reset);
+        wait_at_target(
+            target, [&target] { return target.logins_wait && target.awaits_write(); },
+            [&target, nexus, ticket] {
+              auto life = ticket.life.lock();
+              if (!life) return;  // nobody is there to log in any more
+              life->boot = target.boots();
+              target.lun.login(nexus);
+              answer(ticket, {});
+            });
       },
       limit, std::move(done));
 }
@@ -167,12 +173,25 @@ void Session::execute(Target& target, Nexus nexus, const Request& request, const
 void Session::reset(Duration limit, Done done) {
   if (!life_) return done({});
   transmit(
-      [&target = target_, nexus = port_->nexus, boot = life_->boot](const Ticket& ticket) {
+      [&target = target_, port = port_, nexus = port_->nexus, boot = life_->boot](const Ticket& ticket) {
         if (boot != target.boots()) return lose(ticket);
-        Answer done = target.lun.reset(nexus);
-        if (!std::exchange(target.faults.lose_reset, false)) answer(ticket, std::move(done));
+        port->has_pending_reset = true;
+        wait_at_target(
+            target, [&target] { return target.awaits_write(); },
+            [&target, port, nexus, ticket] {
+              port->has_pending_reset = target.logins_wait = false;
+              Answer done = target.lun.reset(nexus);
+              if (std::exchange(target.faults.lose_reset, false)) return lose(ticket);
+              answer(ticket, std::move(done));
+            });
       },
-      limit, std::move(done));
+      limit * 2, std::move(done));
+  target_.time().after(limit, [weak = std::weak_ptr(life_), call = calls_] {
+    auto life = weak.lock();
+    auto unanswered = life ? life->waiting.extract(call) : decltype(life->waiting)::node_type();
+    life.reset();
+    if (unanswered) unanswered.mapped().done({});
+  });
 }
 
 void Session::transmit(std::function<void(const Ticket&)> at_target, Duration limit, Done done) {

@@ -27,7 +27,7 @@ struct TargetFaults {
   Duration slow_max = Duration::milliseconds(1500);
   // Answers that say that nothing was done: busy, not ready, a full queue, every unit attention.
   int odd_permille = 0;
-  bool lose_reset = false;  // the answer to the next reset
+  bool lose_reset = false;  // the session breaks before the answer to the next reset
 };
 
 class Target {
@@ -48,6 +48,14 @@ class Target {
   void freeze() { frozen_ = true; }
   void thaw();
   bool frozen() const { return frozen_; }
+  // A node has sent only a part of a write. As on LIO, no reset finishes until the target gives up that write
+  // after `timeout`.
+  void await_write(Duration timeout) {
+    awaits_write_until_ = std::max(awaits_write_until_, time_.now() + timeout);
+  }
+  bool awaits_write() const { return time_.now() < awaits_write_until_; }
+  // A login waits for the pending reset of its own port, and later logins of all ports wait behind it.
+  bool logins_wait = false;
   // All sessions break. `memory`: what is left of the reservations. `writes_survive`: what was in flight
   // still lands, unless a reset or an abort stops it.
   enum class Memory : uint8_t { kept, forgotten, stale };
@@ -83,6 +91,7 @@ class Target {
     Nexus nexus = 0;
     uint64_t begun = 0, arrived = 0;  // logins
     Instant last;                     // when the newest command arrives
+    bool has_pending_reset = false;
   };
   std::shared_ptr<Port> port(int node, uint32_t qualifier);
   // NVMe: the host id of a node's kernel is the number of the node. This returns one that is unused.
@@ -95,6 +104,7 @@ class Target {
   Scheduler& time_;
   Random random_;
   bool frozen_ = false;
+  Instant awaits_write_until_;
   std::vector<std::function<void()>> waiting_;
   uint64_t boots_ = 0;
   Nexus next_nexus_ = 1;
@@ -144,6 +154,7 @@ class Session {
   void login(Duration limit, Done done);
   // A write is done when it has landed.
   void send(Request request, Duration limit, Done done);
+  // The session stays open if the reset is not answered within `limit`.
   void reset(Duration limit, Done done);
 
  private:
@@ -152,7 +163,7 @@ class Session {
     uint64_t boot = 0;
     struct Call {
       Done done;
-      Instant until;
+      Instant until;  // then the session closes
     };
     std::map<uint64_t, Call> waiting;
     Instant look_at = Instant::infinite();  // whether one has waited too long

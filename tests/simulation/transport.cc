@@ -62,7 +62,8 @@ class Transport final : public scsi::Transport {
     if (!kernel_is_back(deadline)) return lost("LOGICAL UNIT RESET", ErrorCode::connection_lost);
     const Reply reply = wait([&](Session::Done done) { session_->reset(deadline.left(), std::move(done)); });
     if (reply.answered) return {};
-    return lost("LOGICAL UNIT RESET", ErrorCode::timeout);
+    if (session_->is_open()) return fail(ErrorCode::timeout, "LOGICAL UNIT RESET: not finished");
+    return lost("LOGICAL UNIT RESET", ErrorCode::connection_lost);
   }
 
  private:

@@ -604,8 +604,8 @@ bool World::act_on_disk(const std::string& verb, std::istream& words) {
     return true;
   }
   static const std::set<std::string> verbs = {
-      "freeze",     "remember", "restart-target", "lun-cut",      "lun-mend", "path-cut",   "path-mend",
-      "lun-faults", "damage",   "lose-reset",     "stall-writes", "reserve",  "slow-writes"};
+      "freeze",     "remember", "restart-target", "lun-cut",      "lun-mend", "path-cut",    "path-mend",
+      "lun-faults", "damage",   "lose-reset",     "stall-writes", "reserve",  "slow-writes", "cut-write"};
   if (!verbs.count(verb)) return false;
   std::string name;
   words >> name;
@@ -657,6 +657,10 @@ bool World::act_on_disk(const std::string& verb, std::istream& words) {
     words >> node >> stall_ms;
     if (!valid(node)) return false;
     machine(node).stall_writes(*t, Duration::milliseconds(stall_ms));
+  } else if (verb == "cut-write") {  // TARGET MS: the target waits that long for the rest of a write
+    int64_t ms = 0;
+    words >> ms;
+    t->await_write(Duration::milliseconds(ms));
   } else if (verb == "lose-reset") {  // TARGET: the answer to the next one
     t->faults.lose_reset = true;
   } else if (verb == "damage") {  // TARGET rot|lose|misdirect: once, and to one write

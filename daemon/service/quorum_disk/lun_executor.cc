@@ -13,7 +13,10 @@ using core::LunOp;
 using core::LunResult;
 using scsi::ReservationType;
 
-LunResult execute_op(scsi::Lun& lun, SharedHostGuard& guard, const LunOp& op) {
+}  // namespace
+
+LunResult LunExecutor::execute(const LunOp& op, const scsi::KeepWaitingForReset& keep_waiting) {
+  scsi::Lun& lun = *lun_;
   LunResult r;
   r.token = op.token;
   auto take = [&](const Status& status) {
@@ -44,9 +47,10 @@ LunResult execute_op(scsi::Lun& lun, SharedHostGuard& guard, const LunOp& op) {
       auto capabilities = lun.capabilities(op.deadline);
       if (capabilities) {
         r.preempt_and_abort = capabilities->may_abort();
+        is_linux_target_ = capabilities->is_linux_target();
         r.write_protected = capabilities->write_protected;
         r.identities = capabilities->identities;
-        take(guard.admit(lun, *capabilities, op.deadline));
+        take(guard_.admit(lun, *capabilities, op.deadline));
         if (!r.ok()) lun.close();
       } else {
         take(fail(capabilities.error()));
@@ -87,7 +91,7 @@ LunResult execute_op(scsi::Lun& lun, SharedHostGuard& guard, const LunOp& op) {
       read_reservation();
       break;
     case LunOp::Kind::lun_reset:
-      take(lun.lun_reset(op.deadline));
+      take(scsi::reset_and_wait(lun, is_linux_target_, op.deadline, keep_waiting));
       break;
     case LunOp::Kind::read:
       r.data.resize(op.size_bytes);
@@ -95,7 +99,7 @@ LunResult execute_op(scsi::Lun& lun, SharedHostGuard& guard, const LunOp& op) {
       break;
     case LunOp::Kind::write: {
       const uint64_t attentions = lun.unit_attention_count();
-      take(guard.write(lun, op.offset_bytes, op.data, op.deadline));
+      take(guard_.write(lun, op.offset_bytes, op.data, op.deadline));
       if (!op.then_read_reservation || r.session_lost() || !lun.is_open()) break;
       read_reservation();
       // The target may have restarted between the two, with the reservations of long ago.
@@ -111,9 +115,7 @@ LunResult execute_op(scsi::Lun& lun, SharedHostGuard& guard, const LunOp& op) {
   return r;
 }
 
-}  // namespace
-
-LunResult LunExecutor::run(const LunOp& op) {
+LunResult LunExecutor::run(const LunOp& op, const scsi::KeepWaitingForReset& keep_waiting) {
   Status status;
   if (op.kind == LunOp::Kind::open && !op.device.empty() && op.device != device_) {
     auto other = find_ ? find_(op.device)
@@ -131,7 +133,7 @@ LunResult LunExecutor::run(const LunOp& op) {
   if (status && !lun_)
     status = fail(ErrorCode::connection_lost, "this node has no session to the quorum LUN");
   if (status && (read_only_until_.is_never() || uptime_now() >= read_only_until_)) {
-    LunResult done = execute_op(*lun_, guard_, op);
+    LunResult done = execute(op, keep_waiting);
     if (!done.write_protected && !(op.kind == LunOp::Kind::write && done.code == ErrorCode::permission))
       return done;
     // A node that cannot write cannot own the quorum. Some targets show the protection only by refusing a

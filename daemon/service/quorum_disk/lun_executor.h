@@ -1,5 +1,5 @@
-// LunExecutor: the core's orders to the quorum LUN as calls of the LUN. It blocks as long as those do,
-// repeats nothing and reconnects never by itself.
+// Executes the core's orders to the quorum LUN. It blocks as long as the calls of the LUN do, repeats only a
+// pending reset, and never reconnects by itself.
 #pragma once
 
 #include <functional>
@@ -7,7 +7,7 @@
 #include <string>
 
 #include "core/quorum/lun_op.h"
-#include "iscsi/scsi/lun.h"
+#include "iscsi/scsi/reset.h"
 #include "service/quorum_disk/shared_host_guard.h"
 
 namespace holdfast {
@@ -19,16 +19,19 @@ class LunExecutor {
   // `lun` may be null until then.
   LunExecutor(std::unique_ptr<scsi::Lun> lun, Find find) : lun_(std::move(lun)), find_(std::move(find)) {}
 
-  core::LunResult run(const core::LunOp& op);
+  core::LunResult run(const core::LunOp& op, const scsi::KeepWaitingForReset& keep_waiting = {});
   void close() {
     if (lun_) lun_->close();
   }
 
  private:
+  core::LunResult execute(const core::LunOp& op, const scsi::KeepWaitingForReset& keep_waiting);
+
   std::unique_ptr<scsi::Lun> lun_;  // of `device_`; empty: the one that it was made with
   std::string device_;
   const Find find_;
   SharedHostGuard guard_;  // of `lun_`
+  bool is_linux_target_ = false;
   Instant read_only_until_;
 };
 

@@ -1,6 +1,8 @@
 #include "service/quorum_disk/quorum_disk.h"
 #include <mutex>
+#include <utility>
 #include "base/threads/priority.h"
+#include "journal/journal.h"
 
 namespace holdfast {
 
@@ -27,7 +29,13 @@ QuorumDisk::~QuorumDisk() {
 void QuorumDisk::execute(core::LunOp op) {
   thread_.post([state = state_, op = std::move(op)] {
     if (const std::lock_guard lock(state->mutex); !state->completed) return;
-    auto result = state->executor.run(op);
+    bool is_logged = false;
+    auto result = state->executor.run(op, [&](bool is_pending) {
+      if (is_pending && !std::exchange(is_logged, true))
+        log(Priority::warning, fmt::format("Waiting for the quorum LUN. {}", scsi::pending_reset_text));
+      const std::lock_guard lock(state->mutex);
+      return state->completed != nullptr;
+    });
     if (const std::lock_guard lock(state->mutex); state->completed) state->completed(std::move(result));
   });
 }

@@ -1,5 +1,5 @@
 // QuorumDisk: executes the core's LunOps on the quorum LUN, one after the other, on a thread of its own (a
-// LUN that hangs must never hold the core). It repeats nothing and reconnects never by itself.
+// LUN that hangs must never hold the core). See LunExecutor.
 #pragma once
 
 #include <functional>

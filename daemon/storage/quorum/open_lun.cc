@@ -55,6 +55,7 @@ class PathFinder {
     for (auto& path : paths) {
       path.initiator_name = initiator_name_;
       path.isid_qualifier = session_;
+      path.is_quorum = is_quorum_;
     }
     return paths;
   }
@@ -93,6 +94,7 @@ Result<AllPaths> open_all_paths(const std::string& device, const std::string& in
     out.luns.push_back(make_path_lun(path));
     out.paths.push_back({path.text(), out.luns.back().get()});
   }
+  out.attachments = std::move(attachments);
   Error errors;
   for (auto& path : out.paths) {
     Status opened = path.lun->open(limit);

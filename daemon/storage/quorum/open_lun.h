@@ -25,7 +25,8 @@ Result<std::unique_ptr<scsi::Lun>> make_quorum_lun(
 // A separate session for each path of a LUN.
 struct AllPaths {
   std::vector<std::unique_ptr<scsi::Lun>> luns;
-  std::vector<scsi::ProbePath> paths;  // points into `luns`
+  std::vector<scsi::ProbePath> paths;         // points into `luns`
+  std::vector<scsi::Attachment> attachments;  // in the order of `luns`
 };
 // The first path of the result is open and active. Fails if the LUN has no such path. `limit` applies to each
 // path.
