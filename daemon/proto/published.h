@@ -9,6 +9,7 @@ inline constexpr std::string_view warning = "Warning";
 inline constexpr std::string_view chosen = "Chosen";               // kept, and passed to the next start
 inline constexpr std::string_view start_problem = "StartProblem";  // the result of review()
 inline constexpr std::string_view failed_check = "FailedCheck";    // in maintenance
+inline constexpr std::string_view waiting = "Waiting";             // with progress: why the start takes long
 
 }  // namespace holdfast::published_name
 

@@ -119,14 +119,24 @@ class Story {
   void resource_steps(int64_t placed) {
     int64_t at = placed;
     std::set<std::string> online;
+    std::map<std::string, const Noted*> waits;  // of the resources that are not online yet
+    const auto step_name = [&](const std::string& resource) {
+      const auto type = types_.find(resource);
+      return type == types_.end() ? "resource" : type->second;
+    };
     for (size_t i = owner_; i < events_.size() && events_[i].time_us < until_; ++i) {
       const Noted& event = events_[i];
-      if (!of_group(event) || event.value != "Online" || event.node != out_.to) continue;
-      if (!online.insert(event.object).second) continue;  // a restart later on
-      auto type = types_.find(event.object);
-      add(type == types_.end() ? "resource" : type->second, at, event.time_us, event.object + " is online");
+      if (!of_group(event) || event.node != out_.to || online.contains(event.object)) continue;
+      if (event.value == "OnlinePending" && !event.cause.empty()) waits[event.object] = &event;
+      if (event.value != "Online") continue;
+      online.insert(event.object);
+      const auto wait = waits.extract(event.object);
+      add(step_name(event.object), at, event.time_us,
+          event.object + " is online" + (wait ? " after a wait: " + wait.mapped()->cause : ""));
       out_.ended_us = at = event.time_us;
     }
+    for (const auto& [resource, wait] : waits)
+      add(step_name(resource), at, wait->time_us, resource + " has not come online: " + wait->cause);
   }
 
   // This step follows the failover, and is not part of its duration.

@@ -83,7 +83,8 @@ Status join(scsi::Lun& lun, const Claim& claim) {
 // follow the RESERVE.
 Result<bool> check_may_reserve(scsi::Lun& lun, const Claim& claim, const scsi::Capabilities& can) {
   if (claim.is_first_use || !can.may_abort() || mutant(Mutant::reserves_without_reset)) return false;
-  HOLDFAST_TRY(const bool reset, scsi::reset_if_possible(lun, can, claim.command_limit));
+  HOLDFAST_TRY(const bool reset,
+               scsi::reset_if_possible(lun, can, claim.command_limit, claim.keep_waiting_for_reset));
   if (reset) return true;
   return fail(
       ErrorCode::unsupported,
@@ -97,7 +98,8 @@ Result<bool> check_may_reserve(scsi::Lun& lun, const Claim& claim, const scsi::C
 // Ends the writes in flight on a disk that only `own` is registered on. Without a reset, all of them belong
 // to a path with that key: docs/internals/protocols/reservations.md, "Storage without a reset".
 Status end_writes(scsi::Lun& lun, const Claim& claim, const scsi::Capabilities& can, bool only_reset) {
-  HOLDFAST_TRY(const bool reset, scsi::reset_if_possible(lun, can, claim.command_limit));
+  HOLDFAST_TRY(const bool reset,
+               scsi::reset_if_possible(lun, can, claim.command_limit, claim.keep_waiting_for_reset));
   if (reset || mutant(Mutant::no_abort_without_reset)) return {};
   if (only_reset) {
     RETURN_IF_ERROR(lun.register_key(claim.own, {}, claim.command_limit));

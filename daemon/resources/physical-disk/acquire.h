@@ -16,7 +16,7 @@
 
 #include "base/ids.h"
 #include "host_fence.h"
-#include "iscsi/scsi/lun.h"
+#include "iscsi/scsi/reset.h"
 #include "lun_worker.h"
 
 namespace holdfast::disk {
@@ -31,6 +31,7 @@ struct Claim {
   bool is_registered = false;  // with `own`, by every path: another key of this node's must not be replaced
   bool is_first_use = false;   // no node has had the disk online, so no earlier owner has writes in flight
   std::shared_ptr<HostFence> nvme_fence = std::make_shared<HostFence>();
+  scsi::KeepWaitingForReset keep_waiting_for_reset;  // may be empty
 };
 
 struct Taken {

@@ -1,8 +1,10 @@
 #include "lun_worker.h"
 
+#include <algorithm>
 #include <chrono>
 #include <future>
 
+#include "iscsi/scsi/deadline.h"
 #include "iscsi/transports/helper_process.h"
 
 namespace holdfast::disk {
@@ -19,11 +21,18 @@ LunWorker::~LunWorker() {
   lane_.post([luns = luns_] { luns->clear(); });
 }
 
-Status LunWorker::run(std::function<Status(Luns&)> work, Duration limit) {
+Status LunWorker::run(std::function<Status(Luns&)> work, Duration limit,
+                      const std::function<void()>& meanwhile) {
   const auto done = std::make_shared<std::promise<Status>>();
   auto answer = done->get_future();
   lane_.post([done, work = std::move(work), luns = luns_] { done->set_value(work(*luns)); });
-  if (answer.wait_for(std::chrono::nanoseconds(limit.ns)) == std::future_status::ready) return answer.get();
+  const Duration step = meanwhile ? Duration::milliseconds(100) : limit;
+  const scsi::Deadline deadline(limit);
+  do {
+    const std::chrono::nanoseconds wait(std::min(step, deadline.left()).ns);
+    if (answer.wait_for(wait) == std::future_status::ready) return answer.get();
+    if (meanwhile) meanwhile();
+  } while (!deadline.passed());
   stuck_ = true;
   return fail(ErrorCode::timeout, fmt::format("the disk did not answer within {} ms", limit.ms()), 0,
               "Check the paths with: multipath -ll");

@@ -20,7 +20,8 @@ class LunWorker {
   explicit LunWorker(const std::vector<scsi::Attachment>& attachments);
   ~LunWorker();
   // Runs `work` on the worker's thread; timeout when it takes longer than `limit` (it MAY have happened).
-  Status run(std::function<Status(Luns&)> work, Duration limit);
+  // Calls `meanwhile` on the caller's thread about every 100 ms.
+  Status run(std::function<Status(Luns&)> work, Duration limit, const std::function<void()>& meanwhile = {});
   bool stuck() const { return stuck_; }
 
  private:

@@ -24,6 +24,7 @@
 #include "kmod/user/gate.h"
 #include "left_mounts.h"
 #include "nvme_disk.h"
+#include "reset_wait.h"
 #include "retry.h"
 #include "sdk/plugin.h"
 #include "sdk/preflight.h"
@@ -293,20 +294,28 @@ class PhysicalDisk : public sdk::Instance {
  private:
   explicit PhysicalDisk(sdk::Host host) : host_(host) {}
 
-  Result<Taken> take(LunWorker& worker, const Claim& claim, const NvmeDisk* nvme) {
+  Result<Taken> take(LunWorker& worker, Claim claim, const NvmeDisk* nvme) {
+    ResetWait reset_wait(host_);
+    claim.keep_waiting_for_reset = reset_wait.callback();
     auto paths = std::make_shared<Taken>();
     const auto attempt = [&](Duration limit, bool* answered) -> Status {
       // The initiators of a served disk may keep a quorum on it.
       if (nvme != nullptr && !served_whole_) RETURN_IF_ERROR(nvme->check_not_a_quorum(worker));
       paths = std::make_shared<Taken>();  // an attempt that was given up may still write its own
       const Status taken =
-          worker.run([claim, paths](Luns& luns) { return acquire(luns, claim, paths.get()); }, limit);
+          worker.run([claim, paths](Luns& luns) { return acquire(luns, claim, paths.get()); }, limit,
+                     [&] { reset_wait.poll(); });
       *answered = *claim.answered;
       if (!taken && *answered)
         host_.progress(fmt::format("Reserving disk {}: {}", claim.identity, taken.error().text()));
       return taken;
     };
-    RETURN_IF_ERROR(take_patiently(attempt, acquire_limit_, [this] { return !host_.cancelled(); }));
+    const Status taken = take_patiently(attempt, acquire_limit_, [this] { return !host_.cancelled(); });
+    if (!taken && taken.error().code == ErrorCode::timeout && reset_wait.is_pending())
+      return fail(ErrorCode::timeout,
+                  fmt::format("Cannot take over the disk within AcquireTimeout ({} ms). {}",
+                              acquire_limit_.ms(), scsi::pending_reset_text));
+    RETURN_IF_ERROR(taken);
     return *paths;
   }
 

@@ -45,7 +45,8 @@ void Executor::on_report(monitor::Report report, Instant now) {
   Local& local = it->second;
   report.set_message(without_secrets_of(host_.database(), report.resource(), report.message()));
   for (auto& value : *report.mutable_published())
-    if (value.name() == published_name::failed_check || value.name() == published_name::start_problem)
+    if (value.name() == published_name::failed_check || value.name() == published_name::start_problem ||
+        value.name() == published_name::waiting)
       value.set_value(without_secrets_of(host_.database(), report.resource(), value.value()));
   reported_[local.group].insert(report.resource());
   dirty_groups_.add(local.group);
@@ -82,6 +83,11 @@ void Executor::on_report(monitor::Report report, Instant now) {
         on_failing(local, report, now + facts.pending_timeout + report_slack);
       if (local.phase == Phase::online_pending || local.phase == Phase::offline_pending)
         local.deadline = std::max(local.deadline, now + facts.pending_timeout);
+      if (const auto cause = published_value(published_by(report), published_name::waiting);
+          local.phase == Phase::online_pending && !cause.empty() && cause != local.message) {
+        local.message = cause;
+        host_.event("RESOURCE_STATE", report.resource(), "", "OnlinePending", cause);
+      }
       return;
     }
     case monitor::OFFLINE:
