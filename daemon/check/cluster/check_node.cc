@@ -22,7 +22,8 @@ CheckedNode ask_node(const Context& c, const std::string& name) {
   auto status = client->overview(service_timeout);
   if (!status) return give_up(status.error());
   out.status = std::move(*status);
-  auto node_preflight = run_node_preflight(*client, name, "", true);
+  auto node_preflight =
+      run_node_preflight(*client, name, "", {.disks_and_networks = true, .target_pings = true});
   if (!node_preflight) return give_up(node_preflight.error());
   out.node_preflight = std::move(*node_preflight);
   out.clock_ahead_ms =

@@ -70,4 +70,21 @@ Result<std::vector<Verdict>> drill(const Context& c, client::Client& client, con
   return out;
 }
 
+std::vector<std::string> drill_targets(const Context& c, const api::Status& status,
+                                       const std::string& group) {
+  std::vector<std::future<Result<api::NodePreflight>>> answers;
+  for (const auto& node : status.nodes())
+    if (node.state_text() != "Down")
+      answers.push_back(std::async(std::launch::async, [&c, &group, &node]() -> Result<api::NodePreflight> {
+        HOLDFAST_TRY(auto client, connect_to(c, node.name()));
+        return run_node_preflight(client, node.name(), group, {.target_pings = true});
+      }));
+  std::vector<std::string> out;
+  for (auto& answer : answers)
+    if (const auto found = answer.get())  // drill() reports a node that does not answer.
+      for (const auto& warning : found->target_warnings())
+        out.push_back(fmt::format("node {}: {}", found->node(), warning));
+  return out;
+}
+
 }  // namespace holdfast::ops

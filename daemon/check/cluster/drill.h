@@ -19,4 +19,9 @@ struct Verdict {
 Result<std::vector<Verdict>> drill(const Context& context, client::Client& client,
                                    const api::GroupStatus& group);
 
+// Asks all members about the iSCSI targets of the quorum and of `group`, or of all groups if `group` is
+// empty. A warning does not fail the drill.
+std::vector<std::string> drill_targets(const Context& context, const api::Status& status,
+                                       const std::string& group);
+
 }  // namespace holdfast::ops

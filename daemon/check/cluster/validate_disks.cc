@@ -133,6 +133,8 @@ void validate_disks(const std::vector<CheckedNode>& nodes, CheckReport* report) 
   for (const CheckedNode& node : nodes) {
     if (!node.takes_part() || !node.looked_closely()) continue;
     report->looked(node.name, "disks");
+    for (const auto& warning : node.node_preflight.target_warnings())
+      report->warn(node.name, "disks", warning);
     for (const auto& disk : node.node_preflight.disks())
       by_resource[disk.resource()].push_back({node.name, &disk});
   }

@@ -105,6 +105,24 @@ monitor::Look what_to_look_at(const core::Tree& tree, const NodeConfig& config) 
   return out;
 }
 
+std::vector<std::string> target_warnings(const core::Tree& tree, const NodeConfig& config,
+                                         const std::string& group, Duration limit) {
+  const monitor::Look all = what_to_look_at(tree, config);
+  monitor::Look question;
+  for (const auto& disk : all.disks())
+    if (group.empty() || disk.resource().empty() ||
+        tree.get(core::resource_path(disk.resource()), core::resource::Group) == group)
+      *question.add_measured_targets() = disk;
+  if (question.measured_targets().empty()) return {};
+  const auto answer = ask_monitor(config.monitor_program, "--look", question, limit);
+  if (!answer.ended)
+    return {fmt::format("Cannot measure the pings of the iSCSI targets: {}", answer.ended.error().text())};
+  api::NodePreflight seen;
+  if (!seen.ParseFromString(answer.text))
+    return {"Cannot measure the pings of the iSCSI targets: the result is damaged"};
+  return {seen.target_warnings().begin(), seen.target_warnings().end()};
+}
+
 api::NodePreflight look_closely(const core::Tree& tree, const NodeConfig& config, Duration limit) {
   const auto answer = ask_monitor(config.monitor_program, "--look", what_to_look_at(tree, config), limit);
   api::NodePreflight seen;

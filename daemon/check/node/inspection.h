@@ -3,6 +3,7 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/time/time.h"
 #include "config/node_config.h"
@@ -21,5 +22,9 @@ monitor::Look what_to_look_at(const core::Tree& tree, const NodeConfig& config);
 
 // Blocks for at most `limit`. The result omits unfinished checks.
 api::NodePreflight look_closely(const core::Tree& tree, const NodeConfig& config, Duration limit);
+// Returns the warnings about the iSCSI targets of the quorum and of `group`, or of all groups if `group` is
+// empty. Blocks for at most `limit`.
+std::vector<std::string> target_warnings(const core::Tree& tree, const NodeConfig& config,
+                                         const std::string& group, Duration limit);
 
 }  // namespace holdfast

@@ -1,6 +1,7 @@
 #include "check/node/preflight.h"
 
 #include <algorithm>
+#include <future>
 #include <tuple>
 #include <utility>
 
@@ -89,20 +90,28 @@ void NodePreflight::ask_plugins(std::shared_ptr<const core::Tree> tree, const st
 void NodePreflight::look(std::shared_ptr<const core::Tree> tree, const api::ForesightRequest& wanted,
                          const Done& done) {
   auto seen = std::make_shared<api::NodePreflight>();
-  const auto beside = [config = config_, group = wanted.group(), closely = wanted.closely(), seen,
+  const auto beside = [config = config_, group = wanted.group(), closely = wanted.closely(),
+                       measures = wanted.measure_targets(), seen,
                        until = uptime_now() + both_limit](const core::Tree& all, ReadinessProblems* out) {
     for (auto& missing : out_of_reach(all, group)) out->push_back(std::move(missing));
     for (auto& used : addresses_in_use(all, group)) out->push_back(std::move(used));
     const Duration left = std::min(until - uptime_now(), close_limit);
     if (left < close_limit_min) return;
     if (!group.empty()) test_owner_fence_device(all, group, config.node, left, out);
-    if (!closely) return;
-    for (auto& problem : platform_problems(all, config.node)) out->push_back(std::move(problem));
-    *seen = look_closely(all, config, left);
-    const NodeSet others = core::node_ids(all) - NodeSet::of(config.node);
-    for (auto& test :
-         test_fence_devices(all, others, std::clamp(until - uptime_now(), Duration::seconds(1), close_limit)))
-      *seen->add_fence_devices() = std::move(test);
+    auto warnings = std::async(measures ? std::launch::async : std::launch::deferred, [&] {
+      return target_warnings(all, config, group,
+                             std::clamp(until - uptime_now(), Duration::seconds(1), close_limit));
+    });
+    if (closely) {
+      for (auto& problem : platform_problems(all, config.node)) out->push_back(std::move(problem));
+      *seen = look_closely(all, config, left);
+      const NodeSet others = core::node_ids(all) - NodeSet::of(config.node);
+      for (auto& test : test_fence_devices(
+               all, others, std::clamp(until - uptime_now(), Duration::seconds(1), close_limit)))
+        *seen->add_fence_devices() = std::move(test);
+    }
+    if (measures)
+      for (auto& warning : warnings.get()) seen->add_target_warnings(std::move(warning));
   };
   ask_plugins(std::move(tree), wanted.group(), beside,
               [this, done, seen, whole = wanted.group().empty()](Result<ReadinessProblems> found) {

@@ -16,6 +16,7 @@
 #include "iscsi/block/disk_size.h"
 #include "iscsi/block/nvme_controllers.h"
 #include "iscsi/block/storage_system.h"
+#include "iscsi/probe/target_pings.h"
 #include "iscsi/scsi/lun.h"
 #include "monitor/runtime/monitor.h"
 #include "netaddr/netlink.h"
@@ -89,6 +90,22 @@ api::NodePreflight look_at_disk(const Look::Disk& asked) {
   }
   try_paths(asked, {device->paths.begin(), device->paths.begin() + static_cast<long>(device->working)}, &out);
   if (device->working == 0) out.set_error("no path to the disk works");
+  return seen;
+}
+
+api::NodePreflight measure_targets(const Look& asked) {
+  std::vector<scsi::Attachment> paths;
+  for (const auto& disk : asked.measured_targets()) {
+    const auto device = disk::find_paths(disk.disk());
+    if (!device) continue;  // The check of the disk reports this.
+    for (const auto& path : device->paths)
+      if (auto attachment = scsi::Attachment::parse(path)) {
+        attachment->initiator_name = disk.initiator();
+        paths.push_back(std::move(*attachment));
+      }
+  }
+  api::NodePreflight seen;
+  for (const auto& warning : scsi::TargetPings().warnings(paths)) seen.add_target_warnings(to_utf8(warning));
   return seen;
 }
 
@@ -174,6 +191,7 @@ int look_main(const std::string& question, const std::string& answer) {
       hangs.mutable_disks(0)->set_error(done.error().text());
       add_answer(answer, hangs);
     }
+  if (!asked.measured_targets().empty()) add_answer(answer, measure_targets(asked));
   return exit_orderly;
 }
 

@@ -19,10 +19,11 @@ Result<client::Client> connect_to(const Context& context, const std::string& nod
 }
 
 Result<api::NodePreflight> run_node_preflight(client::Client& client, const std::string& node,
-                                              const std::string& group, bool closely) {
+                                              const std::string& group, PreflightParts parts) {
   api::Request request;
   request.mutable_node_preflight()->set_group(group);
-  request.mutable_node_preflight()->set_closely(closely);
+  request.mutable_node_preflight()->set_closely(parts.disks_and_networks);
+  request.mutable_node_preflight()->set_measure_targets(parts.target_pings);
   HOLDFAST_TRY(auto response, client.call(std::move(request), look_timeout));
   if (!response.has_node_preflight())
     return fail(ErrorCode::version,

@@ -8,9 +8,14 @@ namespace holdfast::ops {
 
 // A connection to the service of this node, whichever it is.
 Result<client::Client> connect_to(const Context& context, const std::string& node);
-// `group`: only what belongs to it; empty: everything. `closely`: its shared disks and networks too.
+// The optional parts of a preflight, which take several seconds each.
+struct PreflightParts {
+  bool disks_and_networks = false;
+  bool target_pings = false;
+};
+// `group`: only what belongs to it; empty: everything.
 Result<api::NodePreflight> run_node_preflight(client::Client& client, const std::string& node,
-                                              const std::string& group, bool closely = false);
+                                              const std::string& group, PreflightParts parts = {});
 // Returns the resources that have a version on the quorum LUN.
 Result<std::vector<std::string>> resources_with_files(client::Client& client);
 // Has the node read the newest files of each, by its own paths and key.

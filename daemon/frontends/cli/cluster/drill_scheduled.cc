@@ -80,6 +80,8 @@ int scheduled_drill(Context& c) {
   if (!is_mine || status->nodes().size() < 2) return exit_ok;
   const auto trouble = find_trouble(c, *client, *status);
   if (!trouble) return report_service(c, trouble.error());
+  for (const auto& warning : drill_targets(c, *status, ""))
+    c.out << as_warning << in_one_line(warning) << "\n";
   if (trouble->empty()) {
     c.out << "Every group could run on another node\n";
     return exit_ok;

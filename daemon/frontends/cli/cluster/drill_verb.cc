@@ -110,7 +110,12 @@ int group_drill(Context& c, const DrillOptions& o) {
     all.push_back(to_json(group.name(), *verdicts, measured->of(group.name())));
     all.back()["pending_changes"] = pending;
   }
-  if (c.json) print_json(c.out, Json{{"ready", ready}, {"groups", all}});
+  progress.next("Checking the storage targets");
+  const auto warnings = drill_targets(c, *status, o.group);
+  if (c.json)
+    print_json(c.out, Json{{"ready", ready}, {"groups", all}, {"warnings", warnings}});
+  else
+    for (const auto& warning : warnings) c.out << "Warning: " << in_one_line(warning) << "\n";
   return ready ? exit_ok : exit_failed;
 }
 

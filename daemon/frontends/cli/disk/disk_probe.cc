@@ -6,6 +6,7 @@
 #include "base/disk_identity.h"
 #include "frontends/cli/common/actions.h"
 #include "iscsi/probe/probe.h"
+#include "iscsi/probe/target_pings.h"
 #include "ops/session/output.h"
 #include "storage/quorum/open_lun.h"
 
@@ -15,9 +16,14 @@ namespace {
 constexpr Duration deadline = Duration::seconds(10);
 constexpr uint32_t probe_isid = 0x4d00;  // a nexus of its own: never the one of a running service
 
-Result<scsi::ProbeReport> look(const std::string& device, const std::string& initiator, bool exercise) {
+Result<scsi::ProbeReport> look(const std::string& device, const std::string& initiator, bool exercise,
+                               scsi::TargetPings& pings) {
   HOLDFAST_TRY(const auto all, open_all_paths(device, initiator, probe_isid, deadline));
-  return scsi::probe(all.paths, {.deadline = deadline, .exercise = exercise});
+  scsi::ProbeReport report = scsi::probe(all.paths, {.deadline = deadline, .exercise = exercise});
+  if (report.error) return report;
+  for (const auto& warning : pings.warnings(all.attachments))
+    for (scsi::Verdict* use : {&report.quorum, &report.data_disk}) use->warnings.push_back(warning);
+  return report;
 }
 
 std::string indented(const std::string& text) {
@@ -40,9 +46,10 @@ int disk_probe(Context& context, const ProbeOptions& o) {
       return no;
   int result = exit_ok;
   Json all = Json::array();
+  scsi::TargetPings pings;
   for (const auto& device : o.devices) {
     std::string shown = shown_device(device);
-    auto found = look(device, initiator, o.exercise);
+    auto found = look(device, initiator, o.exercise, pings);
     Error error = found ? found->error.value_or(Error{ErrorCode::ok, 0, "", ""}) : found.error();
     if (error.code != ErrorCode::ok) {
       result = exit_failed;
