@@ -81,6 +81,7 @@ def main() -> int:
         with Lab(nodes=3, product=product) as lab:
             lab.start()
             cluster = LabCluster(lab)
+            cluster.set_target_pings()
             say("Creating the cluster on node1, and joining node2 and node3")
             cluster.form()
             say("Creating a group: disk, ext4 file system, virtual IP and record service")

@@ -18,7 +18,7 @@ def steps(page, section=""):
     text = text.replace("192.0.2.", "10.77.1.").replace("198.51.100.", "10.77.2.").replace("headers-amd64", "headers-cloud-amd64")
     text = re.sub(r"\b15\b", str(config.POSTGRESQL), text)
     for block in re.findall(r"```console\n(.*?)```", text, re.DOTALL):
-        parts = re.split(r"^ *(n1|n2|both)# (.*)\n", block, flags=re.MULTILINE)
+        parts = re.split(r"^ *(n1|n2|both|array)# (.*)\n", block, flags=re.MULTILINE)
         for prompt, command, output in zip(parts[1::3], parts[2::3], parts[3::3]):
             yield prompt, command, output.strip().splitlines()
 
@@ -38,12 +38,20 @@ class Reader:
         found = list(steps(page, section))
         assert found, f"{page} has no commands"
         for prompt, command, expected in found:
+            if prompt == "array":
+                self.on_array(command, expected)
+                continue
             nodes = {"n1": [n1], "n2": [n2], "both": [n1, n2]}[prompt]
             if command.startswith("apt"):
                 self.lab.each(lambda node: self.apt(node, command), nodes)
             else:
                 for node in nodes:
                     self.step(node, command, expected)
+
+    def on_array(self, command, expected):
+        storage = self.lab.storage
+        for initiator in storage.initiators:
+            self.type(storage, command.replace("TARGET", storage.iqn).replace("INITIATOR", initiator), expected)
 
     def apt(self, node, command):
         node.check(f"cd /root && DEBIAN_FRONTEND=noninteractive {command} -y", timeout=1200)

@@ -53,6 +53,15 @@ class LabCluster:
     def addresses(self, node: Machine) -> str:
         return " ".join(f"--address {net}={node.ip(net)}" for net in ("front", "back"))
 
+    @property
+    def own_initiators(self) -> list[str]:
+        """The names with which holdfastd logs in to an iscsi:// quorum."""
+        return [f"iqn.2026-11.io.holdfast:demo:{node.name}" for node in self.nodes]
+
+    def set_target_pings(self) -> None:
+        """Follows the first-cluster guide."""
+        self.lab.storage.set_attributes([*self.lab.storage.initiators, *self.own_initiators], nopin_timeout=5, nopin_response_timeout=5)
+
     def form(self) -> None:
         first, *others = self.nodes
         first.check(f"holdfast cluster create --name demo --node {first.name} {self.addresses(first)} --quorum {self.quorum}", timeout=120)

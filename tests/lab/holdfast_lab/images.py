@@ -41,6 +41,8 @@ ROOT_PACKAGES = (
     "chrony",
     # And test_stacks.py.
     "cryptsetup-bin", "samba", "smbclient", "cifs-utils",
+    # The target's commands in the manual.
+    "targetcli-fb",
 )  # fmt: skip
 
 #: The image for `Lab(servers=True)` also has the packages that the guides install.
@@ -58,7 +60,8 @@ LEFT_OUT = (
 
 #: Enabled by their packages; in the lab whoever wants one starts it.
 NOT_AT_BOOT = ("nginx", "apache2", "postgresql", "rsync", "lvm2-monitor", "multipathd", "multipath-tools", "docker", "containerd",
-               "podman", "podman-auto-update", "podman-restart", "chrony", "ssh", "smbd", "nmbd", "samba-ad-dc")
+               "podman", "podman-auto-update", "podman-restart", "chrony", "ssh", "smbd", "nmbd", "samba-ad-dc",
+               "rtslib-fb-targetctl", "targetclid")
 
 #: Loaded by the initramfs; everything else is loaded by the guest from its root.
 BOOT_MODULES = (

@@ -103,6 +103,12 @@ class Storage(Machine):
         self.stop_target()
         self.start_target(restore)
 
+    def set_attributes(self, initiators: Sequence[str], **attributes: int) -> None:
+        """Sets timeouts for later sessions of the initiators. A name without an ACL gets one, because a generated ACL has no settings."""
+        self.check(f"{LIO} allow {CONFIG} {' '.join(initiators)}")
+        self.check(" && ".join(f"echo {value} >/sys/kernel/config/target/iscsi/{self.iqn}/tpgt_1/acls/{initiator}/attrib/{name}"
+                               for initiator in initiators for name, value in attributes.items()))
+
     def freeze(self) -> None:
         """The target takes no packet and answers none, but no connection breaks: a controller that is busy."""
         for net in self.portal_nets:
