@@ -51,7 +51,8 @@ class Reader:
     def on_array(self, command, expected):
         storage = self.lab.storage
         for initiator in storage.initiators:
-            self.type(storage, command.replace("TARGET", storage.iqn).replace("INITIATOR", initiator), expected)
+            output = storage.administer(command.replace("TARGET", storage.iqn).replace("INITIATOR", initiator))
+            assert all(has_line(output, line) for line in expected), f"'{command}' did not print {expected}:\n{output}"
 
     def apt(self, node, command):
         node.check(f"cd /root && DEBIAN_FRONTEND=noninteractive {command} -y", timeout=1200)

@@ -90,10 +90,11 @@ def cut_the_disk_heartbeat(cluster, figures, what):
 
 
 def cut_a_data_write(cluster, figures, what, acks, while_waiting=lambda cut: None):
-    cut = Round(cluster, quorum_owner=cluster.nodes[2])
+    cut = Round(cluster, quorum_owner=cluster.nodes[1])
     cut.heir.put("/run/reader.py", READER)
     disk = cut.heir.data_disks([OTHER_DISK])[OTHER_DISK]
-    cut.heir.check(f"systemd-run --quiet --collect --unit=reader -p StandardOutput=truncate:/run/reads /usr/bin/python3 /run/reader.py {disk}")
+    cut.heir.check("systemctl stop reader; systemd-run --quiet --collect --unit=reader -p StandardOutput=truncate:/run/reads "
+                   f"/usr/bin/python3 /run/reader.py {disk}")
     with Client(cluster, acks, figures, what) as client:
         cut.power_cut()
         while_waiting(cut)
@@ -161,7 +162,7 @@ def test_the_checks_warn_until_their_commands_have_run(cluster):
     assert remedies(node, probe) == {command for command in commands if "node1" in command}
     assert "nopin" not in node.check("holdfast cluster status --json")  # Alerts come from the warnings of the status.
     for command in commands:
-        cluster.lab.storage.check(command, 240)
+        cluster.lab.storage.administer(command)
     assert [remedies(node, command) for command in (check, drill, probe)] == [set()] * 3
 
 

@@ -109,6 +109,11 @@ class Storage(Machine):
         self.check(" && ".join(f"echo {value} >/sys/kernel/config/target/iscsi/{self.iqn}/tpgt_1/acls/{initiator}/attrib/{name}"
                                for initiator in initiators for name, value in attributes.items()))
 
+    def administer(self, command: str) -> str:
+        """Runs a command line with targetcli, which needs a system bus. This machine has none of its own."""
+        script = f"export HOME=/root DBUS_SYSTEM_BUS_ADDRESS=$DBUS_SESSION_BUS_ADDRESS; {command}"
+        return self.check(["dbus-run-session", "--", "sh", "-c", script], timeout=240)
+
     def freeze(self) -> None:
         """The target takes no packet and answers none, but no connection breaks: a controller that is busy."""
         for net in self.portal_nets:
