@@ -8,7 +8,6 @@
 #include <string_view>
 #include <vector>
 
-#include "base/mutant.h"
 #include "base/strings.h"
 
 namespace holdfast {
@@ -24,7 +23,7 @@ inline bool is_disk_identity(std::string_view text) {
 }
 
 inline bool is_known_everywhere(std::string_view disk) {
-  return mutant(Mutant::disk_by_its_name) || is_lun_url(disk) || is_disk_identity(disk);
+  return is_lun_url(disk) || is_disk_identity(disk);
 }
 
 // A login is "USER%PASSWORD", or a list of named fields that starts with "user=".

@@ -54,6 +54,7 @@ part_style() {
   for check in layers format property_tests plugin_defaults scripts lint_scope javascript wording links; do
     /usr/bin/python3 "tests/tidy/$check.py"
   done
+  /usr/bin/python3 tests/mutants/replacements.py
 }
 
 part_build() { build release all end_to_end; }
@@ -63,7 +64,7 @@ part_lint() {
   build dev holdfast_proto_sources
   say "Running clang-tidy"
   /usr/bin/python3 tests/tidy/lint.py "$@"
-  [ $# -gt 0 ] || run_pytest tests/tidy
+  [ $# -gt 0 ] || run_pytest tests/tidy tests/mutants
 }
 
 part_unit() {
@@ -133,7 +134,9 @@ part_crash_points() {
 }
 
 part_mutants() {
-  build mutants
+  install_packages python3 git
+  /usr/bin/python3 tests/mutants/replacements.py build/mutants
+  (cd build/mutants && build release holdfast-sim core_quorum_test)
   /usr/bin/python3 -u tests/simulation/mutants.py "$@"
 }
 

@@ -9,7 +9,6 @@
 #include <fstream>
 #include <sstream>
 
-#include "base/mutant.h"
 #include "simulation/administrator.h"
 #include "simulation/daily_history.h"
 #include "simulation/diagram.h"
@@ -37,13 +36,6 @@ void print_failure(uint64_t seed, const Plan& plan, const Outcome& outcome, bool
   for (const auto& line : again.log) printf("%s\n", line.c_str());
   printf("--- sequence ---\n%s", sequence_diagram(again.log, plan.world.nodes).c_str());
 }
-
-const char* const mutant_names[] = {
-    "none",
-#define HOLDFAST_MUTANT(name, what) #name,
-#include "base/mutants.inc"
-#undef HOLDFAST_MUTANT
-};
 
 std::string contents(const std::filesystem::path& path) {
   std::ifstream file(path);
@@ -141,20 +133,6 @@ int conform(uint64_t seed, uint64_t count) {
   return ok ? 0 : 1;
 }
 
-// Empty = it is active, or none was asked for.
-std::string activate(const std::string& name) {
-  for (size_t i = 0; i < std::size(mutant_names); ++i) {
-    if (name != mutant_names[i]) continue;
-#ifdef HOLDFAST_MUTANTS
-    active_mutant = static_cast<Mutant>(i);
-#else
-    if (i != 0) return "this build has no mutants: cmake --preset mutants";
-#endif
-    return {};
-  }
-  return "there is no mutant '" + name + "'; --list-mutants names all";
-}
-
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -165,10 +143,9 @@ int main(int argc, char** argv) {
   uint64_t seed = 1, count = 1;
   int nodes = 0;
   double budget_s = 0;
-  bool verbose = false, live = false, twice = false, no_shrink = false, first = false, list = false;
+  bool verbose = false, live = false, twice = false, no_shrink = false, first = false;
   bool update = false, conforms = false, conforming = false, administrator = false, policy = false,
        daily = false, network = false, relations = false, fencing = false, nvme = false;
-  std::string mutant_name = "none";
   std::vector<std::string> scenarios;
   app.add_option("--seed", seed, "the first seed");
   app.add_option("--count", count, "how many histories");
@@ -180,7 +157,6 @@ int main(int argc, char** argv) {
   app.add_flag("--twice", twice, "play each history twice and compare them");
   app.add_flag("--no-shrink", no_shrink, "print a failing history as it was");
   app.add_flag("--first", first, "stop at the first failure, and print only that");
-  app.add_option("--mutant", mutant_name, "with this deliberate error (a build with HOLDFAST_MUTANTS)");
   app.add_option("--scenario", scenarios, "play these files, or all *.scn of a folder");
   app.add_flag("--conform", conforming, "compare each history with the model (tests/model)");
   app.add_flag("--administrator", administrator,
@@ -204,16 +180,7 @@ int main(int argc, char** argv) {
   app.add_flag("--conforms", conforms,
                "the same, and: all of the model occurs, and falsified histories are refused");
   app.add_flag("--update", update, "write the traces of scenarios anew");
-  app.add_flag("--list-mutants", list, "name the deliberate errors");
   CLI11_PARSE(app, argc, argv);
-  if (list) {
-    for (size_t i = 1; i < std::size(mutant_names); ++i) printf("%s\n", mutant_names[i]);
-    return 0;
-  }
-  if (auto why = activate(mutant_name); !why.empty()) {
-    fprintf(stderr, "holdfast-sim: %s\n", why.c_str());
-    return 2;
-  }
   if (!scenarios.empty()) return play_scenarios(scenarios, update, verbose);
   if (conforms) return conform(seed, count);
 

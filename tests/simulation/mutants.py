@@ -1,10 +1,9 @@
 #!/usr/bin/python3
-"""Mutation test: each deliberate protocol error of base/mutants.inc must be caught.
+"""Mutation test: the simulation must catch each mutant of tests/mutants. `./run test mutants` builds the programs and runs this script.
 
-    mutants.py [--count HISTORIES] [--seed FIRST] [--jobs N] [MUTANT…]      needs: cmake --preset mutants && cmake --build --preset mutants
+    mutants.py [--count HISTORIES] [--seed FIRST] [--jobs N] [MUTANT…]
 
-Each history is also compared with the model. The same seeds are played without an error first: whatever they find then is no
-tooth.
+The same seeds also run without a mutant, and must pass.
 """
 import argparse
 import os
@@ -15,15 +14,24 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-PROGRAM = ROOT / "build/mutants/bin/holdfast-sim"
+sys.path.append(str(ROOT / "tests/mutants"))
+from replacements import read_mutants  # noqa: E402
+
+MUTANTS = read_mutants()
+BUILD = ROOT / "build/mutants/build/release"
+PROGRAM = BUILD / "bin/holdfast-sim"
 #: Errors that only a damaged medium brings to light. Of that a history promises little, so these are played against the damage test.
-OF_DAMAGE = {"replay_across_a_seam": ROOT / "build/mutants/tests/core_quorum_test"}
+OF_DAMAGE = {"replay_across_a_seam": BUILD / "tests/core_quorum_test"}
 
 
 def kind_of(mutant):
-    """The option for the histories that catch a mutant: the last one that a comment names above it in mutants.inc."""
-    above = (ROOT / "base/mutants.inc").read_text().split(f"({mutant},")[0]
-    return ["--conform", *re.findall(r"^// Caught with (--\w+)", above, re.M)][-1]
+    """Returns the option of holdfast-sim for the histories that catch a mutant."""
+    histories = MUTANTS[mutant].histories
+    return "--conform" if histories == "faults" else f"--{histories}"
+
+
+def run_with(mutant, *command):
+    return subprocess.run(command, env={**os.environ, "HOLDFAST_MUTANT": mutant}, stdin=subprocess.DEVNULL, capture_output=True, text=True)
 
 
 def scenario_of(mutant):
@@ -35,14 +43,12 @@ def scenario_of(mutant):
 def hunt(mutant, seed, count, kind=None):
     """(histories until it was caught or None, how)"""
     if mutant in OF_DAMAGE:
-        done = subprocess.run([OF_DAMAGE[mutant], "--gtest_filter=Damage*"], env={**os.environ, "HOLDFAST_MUTANT": mutant},
-                              stdin=subprocess.DEVNULL, capture_output=True, text=True)
+        done = run_with(mutant, OF_DAMAGE[mutant], "--gtest_filter=Damage*")
         return (1, "the damage test: " + re.findall(r"Failure\n(.*)", done.stdout)[0]) if done.returncode == 1 else (None, "")
     if scenario := scenario_of(mutant):
-        done = subprocess.run([PROGRAM, "--mutant", mutant, "--scenario", scenario], stdin=subprocess.DEVNULL, capture_output=True, text=True)
+        done = run_with(mutant, PROGRAM, "--scenario", scenario)
         return (1, done.stdout.splitlines()[0]) if done.returncode == 1 else (None, "")
-    done = subprocess.run([PROGRAM, "--mutant", mutant, kind or kind_of(mutant), "--seed", str(seed), "--count", str(count), "--first"],
-                          stdin=subprocess.DEVNULL, capture_output=True, text=True)
+    done = run_with(mutant, PROGRAM, kind or kind_of(mutant), "--seed", str(seed), "--count", str(count), "--first")
     seeds = re.findall(r"seed (\d+)", done.stdout)
     if done.returncode == 0:
         return None, ""
@@ -60,7 +66,9 @@ def main():
     options.add_argument("--jobs", type=int, default=2)
     options.add_argument("mutants", nargs="*")
     o = options.parse_args()
-    names = o.mutants or subprocess.run([PROGRAM, "--list-mutants"], capture_output=True, text=True, check=True).stdout.split()
+    if unknown := [name for name in o.mutants if name not in MUTANTS]:
+        options.error(f"Cannot run the mutant {unknown[0]}: tests/mutants does not define it")
+    names = o.mutants or list(MUTANTS)
     missed, latest = [], {}
     with ThreadPoolExecutor(o.jobs) as pool:
         found = {name: pool.submit(hunt, name, o.seed, o.count) for name in names}

@@ -4,7 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/mutant.h"
 #include "base/time/lifetimes.h"
 #include "iscsi/scsi/scsi_lun.h"
 #include "model/properties/bounds.h"
@@ -193,9 +192,7 @@ class Disk final : public Simulated {
 
  private:
   // It stays reserved for its next owner.
-  void stop() override {
-    if (mutant(Mutant::disk_given_back) && is_up()) target_->lun.give_away();
-  }
+  void stop() override {}
 
   Target* target_ = nullptr;
   ReservationKey own_;
@@ -294,8 +291,7 @@ class Address final : public Simulated {
     address_ = context.text("Address");
     if (!core::objects::parse_ip(address_)) return fail(ErrorCode::invalid_argument, "it has no address");
     // Waits for an owner whose kernel still has to expire the address; then takes it.
-    const Instant until =
-        uptime_now() + (mutant(Mutant::address_taken_early) ? address_lifetime : address_conflict_wait);
+    const Instant until = uptime_now() + address_conflict_wait;
     while (!context.handed_over()) {
       sleep_for(core::address_probe_time);
       if (host_.cancelled()) return fail(ErrorCode::cancelled, "terminate overtook online");
@@ -368,7 +364,7 @@ class Program final : public Simulated {
     command_ = context.text("CommandLine");
     HOLDFAST_TRY(stop_timeout_, context.milliseconds("StopTimeout", 30'000, 0, 3'600'000));
     checks_ = 0;
-    for (const auto& part : found(parts_)) RETURN_IF_ERROR(host_.record("process", part));
+    for (const auto& part : parts_) RETURN_IF_ERROR(host_.record("process", part));
     // One that is held is frozen before it executes anything.
     for (const auto& part : parts_) machine().start_program(part, held_);
     freeze(held_);
@@ -404,17 +400,14 @@ class Program final : public Simulated {
 
  private:
   using Parts = std::vector<std::string>;
-  static Parts found(const Parts& parts) {
-    return mutant(Mutant::escaped_is_not_found) ? Parts{parts.front()} : parts;
-  }
   void freeze(bool frozen) {
-    for (const auto& part : found(parts_)) machine().freeze_program(part, frozen);
+    for (const auto& part : parts_) machine().freeze_program(part, frozen);
   }
   // With SIGKILL pending it does nothing more, though it may take long until it is gone.
   void kill() override { freeze(true); }
   void stop() override {
     held_ = false;
-    for (const auto& part : found(parts_)) {
+    for (const auto& part : parts_) {
       machine().end_program(part);
       host_.forget("process", part);
     }

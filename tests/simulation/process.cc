@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "base/mutant.h"
 
 namespace holdfast::sim {
 
@@ -90,8 +89,7 @@ void Process::wait_for(const std::function<void(Wake)>& begin) {
 }
 
 Instant Process::now() {
-  const Instant clock = machine_.clock();
-  return mutant(Mutant::lease_by_steered_clock) ? clock + machine_.steered() : clock;
+  return machine_.clock();
 }
 
 void Process::sleep(Duration d) {

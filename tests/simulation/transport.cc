@@ -4,8 +4,6 @@
 #include <cstring>
 #include <utility>
 
-#include "base/mutant.h"
-
 namespace holdfast::sim {
 namespace {
 
@@ -43,7 +41,7 @@ class Transport final : public scsi::Transport {
     else if (command.direction == scsi::Direction::out)
       request.data = std::make_shared<const std::string>(bytes, command.size);
     request.by = signature_;
-    const Duration limit = mutant(Mutant::command_without_end) ? Duration::seconds(3600) : deadline.left();
+    const Duration limit = deadline.left();
     const Reply reply =
         wait([&](Session::Done done) { session_->send(std::move(request), limit, std::move(done)); });
     if (!reply.answered)

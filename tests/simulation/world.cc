@@ -5,7 +5,6 @@
 #include <sstream>
 #include <utility>
 
-#include "base/mutant.h"
 #include "base/time/lifetimes.h"
 #include "iscsi/block/named_disks.h"
 #include "iscsi/nvme/keys.h"
@@ -500,7 +499,7 @@ bool World::act_on_node(const std::string& verb, std::istream& words) {
   } else if (verb == "drift") {
     if (!m.paused()) m.set_drift(amount);
   } else if (verb == "reload") {  // of all units, as logrotate does
-    if (mutant(Mutant::thawed_by_a_reload)) m.thaw_programs();
+    // A reload must leave suspended programs suspended, so nothing changes.
   } else if (verb == "steer") {  // its kernel's clock, by so many thousandths
     if (!m.paused()) m.steer(amount);
   } else if (verb == "wall") {
@@ -690,13 +689,12 @@ void World::ask(int node, api::Command command) {
   r.request.set_version_max(9);
   *r.request.mutable_command() = std::move(command);
   // As the service does for clients of its machine.
-  if (!mutant(Mutant::disk_by_its_name))
-    disk::visit_named_disks(&r.request, [&](api::Property* named) {
-      if (auto identity = identity_of(named->value(), node); !identity.empty())
-        named->set_disk(std::move(identity));
-      else
-        named->set_no_disk("there is no such disk");
-    });
+  disk::visit_named_disks(&r.request, [&](api::Property* named) {
+    if (auto identity = identity_of(named->value(), node); !identity.empty())
+      named->set_disk(std::move(identity));
+    else
+      named->set_no_disk("there is no such disk");
+  });
   service(node).deliver(r);
 }
 

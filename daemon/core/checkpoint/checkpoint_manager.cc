@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/crc32c.h"
-#include "base/mutant.h"
 #include "base/text/shell_word.h"
 #include "base/text/utf8.h"
 #include "model/lun/layout.h"
@@ -360,7 +359,7 @@ Task<void> CheckpointManager::read_job(std::shared_ptr<Reading> reading) {
   reading->data.resize(std::min<uint64_t>(size, reading->data.size()));
   if (problem.empty() && crc32c(reading->data.data(), reading->data.size()) != reading->version.crc) {
     problem = fmt::format("version {} on the quorum LUN fails its checksum", reading->version.number);
-    if (!reading->done && !mutant(Mutant::damaged_files_block_start)) {
+    if (!reading->done) {
       on_damaged(*reading, problem);
       co_return;
     }

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "base/mutant.h"
 #include "base/version.h"
 #include "model/fencing/resets.h"
 #include "model/lun/lineage.h"
@@ -415,8 +414,7 @@ void Core::follow_lun_outage() {
     lun_lost_at_ = now_;
   const bool cluster_stops =
       lost && member_stops && now_ - lun_lost_at_ >= membership_.timing().quorum_stall_max;
-  if (!mutant(Mutant::stop_waits_for_commit))
-    failover_.set_stopping(cluster_stops || std::holds_alternative<Stopping>(life_));
+  failover_.set_stopping(cluster_stops || std::holds_alternative<Stopping>(life_));
 }
 
 bool Core::can_leave(const Stopping& stopping) const {
@@ -429,7 +427,7 @@ bool Core::can_leave(const Stopping& stopping) const {
            });
   if (!ready() || !stopping.told || !failover_.owns_nothing()) return false;
   // Without the flag, the others would count this departure towards a quarantine.
-  if (!notice_over && !stopping.committed && !mutant(Mutant::leaves_before_notice)) return false;
+  if (!notice_over && !stopping.committed) return false;
   // The others would wait for a reset that does not come.
   if (!groups_promised_by(tree(), config_.self).empty()) return false;
   // No other node takes over the groups of a node in maintenance.
@@ -473,8 +471,7 @@ void Core::continue_stopping() {
 }
 
 bool Core::guards_alone() const {
-  return membership_.view().members.size() == 1 && now_ < failover_.guard_until() &&
-         !mutant(Mutant::ends_while_it_guards);
+  return membership_.view().members.size() == 1 && now_ < failover_.guard_until();
 }
 
 Leaving& Core::begin_leaving(const std::string& reason, bool hands_over) {

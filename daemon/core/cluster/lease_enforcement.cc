@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/mutant.h"
 #include "model/properties/bounds.h"
 
 namespace holdfast::core {
@@ -57,16 +56,12 @@ std::optional<monitor::ToMonitor> LeaseEnforcement::grant(Instant now, bool in_v
   last_grant_ = now;
   granted_until_ = membership_.lease_until();
   monitor::ToMonitor m;
-  m.mutable_grant()->set_lease_until_boottime_ns(mutant(Mutant::lease_for_outsiders)
-                                                     ? static_cast<uint64_t>((now + Duration::seconds(1)).ns)
-                                                 : in_view ? static_cast<uint64_t>(granted_until_.ns)
-                                                           : 0);
+  m.mutable_grant()->set_lease_until_boottime_ns(in_view ? static_cast<uint64_t>(granted_until_.ns) : 0);
   m.mutable_grant()->set_counter(++counter_);
   m.mutable_grant()->set_prolonged_until_ns(static_cast<uint64_t>(prolonged_until().ns));
   m.mutable_grant()->set_confirm(!confirmed());
   if (reset_.number() != 0) *m.mutable_grant()->mutable_reset() = reset_;
-  if (!mutant(Mutant::silence_limit_not_updated))
-    m.mutable_grant()->set_silence_ms(static_cast<uint32_t>(silence_limit(membership_.timing()).ms()));
+  m.mutable_grant()->set_silence_ms(static_cast<uint32_t>(silence_limit(membership_.timing()).ms()));
   return m;
 }
 
@@ -85,10 +80,7 @@ std::optional<GateLease> LeaseEnforcement::renew_gates(Instant now) {
   GateLease lease{now, now};
   if (phase != Phase::leaving) {
     lease.close_at = std::max(membership_.lease_until(), now) + gate_held_max(membership_.timing());
-    if (mutant(Mutant::gate_outlives_lease))
-      lease.open_until = lease.close_at;
-    else if (phase == Phase::member || mutant(Mutant::gates_open_in_regroup))
-      lease.open_until = membership_.lease_until();
+    if (phase == Phase::member) lease.open_until = membership_.lease_until();
   }
   if (prolonged) {
     lease.open_until = std::max(lease.open_until, prolonged_until());

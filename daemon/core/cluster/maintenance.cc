@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/mutant.h"
 #include "model/properties/bounds.h"
 #include "model/properties/fields.h"
 #include "model/state/node_maintenance.h"
@@ -56,7 +55,7 @@ void Maintenance::change_own(uint64_t seconds, Instant now) {
   const Duration length = length_of(seconds);
   const Instant until = now + length;  // R1
   if (until < lease_enforcement_.prolonged_until()) lease_enforcement_.prolong(until);
-  if (!lease_enforcement_.confirmed() && !mutant(Mutant::maintenance_ends_unconfirmed)) return;  // R2
+  if (!lease_enforcement_.confirmed()) return;  // R2
   const Tree& tree = host_.database();
   const std::string own = node_path(host_.self()), name = "node '" + node_name(tree, host_.self()) + "'";
   Edit edit;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/mutant.h"
 #include "model/properties/fields.h"
 #include "model/state/disks.h"
 
@@ -194,7 +193,7 @@ Task<Result<ReservationKey>> QuorumReplacement::holder() {
   op.deadline = lun_command_max;
   auto held = co_await parts_.successor.run(std::move(op));
   if (!held.ok()) co_return trouble("the reservation of the new LUN cannot be read", held);
-  if (!held.holder.is_none() && !held.write_exclusive && !mutant(Mutant::quorum_onto_data_disk))
+  if (!held.holder.is_none() && !held.write_exclusive)
     co_return fail(ErrorCode::busy,
                    fmt::format("the LUN is reserved as a data disk by key {}", to_string(held.holder)), 0,
                    "If its data is no longer needed, run: holdfast disk release DEVICE");

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/mutant.h"
 #include "model/properties/fields.h"
 #include "model/relations/parallel.h"
 #include "model/schema/objects.h"
@@ -54,7 +53,6 @@ Result<Transaction> plan_stop_for_undo(const Tree& tree, const api::Apply& offli
     HOLDFAST_TRY(auto plan, plan_apply(tree, offline, context));
     stop = std::move(plan.transaction);
   }
-  if (mutant(Mutant::undo_unchecked)) return stop;
   Edit stopped;
   for (const auto& command : offline.commands()) {
     if (command.verb() != C::RESOURCE_OFFLINE) continue;

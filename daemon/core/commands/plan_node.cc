@@ -1,7 +1,6 @@
 #include <algorithm>
 #include <charconv>
 
-#include "base/mutant.h"
 #include "base/text/shell_word.h"
 #include "core/commands/planner.h"
 #include "model/properties/fields.h"
@@ -124,8 +123,7 @@ void Planner::wait_for_drain(Wait::Kind kind, NodeId node) {
     if (tree_.get(group_path(group), group::Owner) != node.value || failover::is_instance(tree_, group))
       continue;
     if (tree_.get(group_path(group), group::MoveTo) == 0) drop(group_path(group), group::MoveFailedOn);
-    if (effective_group_state(tree_, context_.members, group) != GroupState::failed &&
-        !mutant(Mutant::drain_does_not_wait))
+    if (effective_group_state(tree_, context_.members, group) != GroupState::failed)
       plan_.wait.objects.push_back(group);
   }
   wait_for(kind, {}, node);

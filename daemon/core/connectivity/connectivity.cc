@@ -1,7 +1,6 @@
 #include "core/connectivity/connectivity.h"
 #include <algorithm>
 #include <tuple>
-#include "base/mutant.h"
 #include "model/properties/bounds.h"
 #include "model/properties/fields.h"
 #include "model/state/nodes.h"
@@ -86,7 +85,6 @@ bool Connectivity::has_lost_gateway(const ProbeResult& result, Instant now) {
 // The answers to other nodes count too. Otherwise a restarted node would look healthy behind a dead gateway.
 bool Connectivity::has_answered(const std::string& gateway) const {
   if (is_in(gateway, gateways_)) return true;
-  if (mutant(Mutant::gateway_forgotten)) return false;
   const Tree& tree = host_.database();
   return std::ranges::any_of(all_nodes(tree), [&](const auto& record) {
     return is_in(gateway, tree.get(record.key, node::Gateways));

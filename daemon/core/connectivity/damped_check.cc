@@ -1,7 +1,6 @@
 #include "core/connectivity/damped_check.h"
 #include <algorithm>
 #include <utility>
-#include "base/mutant.h"
 #include "model/properties/bounds.h"
 
 namespace holdfast::core {
@@ -48,7 +47,7 @@ void DampedCheck::add_result(const Findings& found, Instant now) {
     return;
   if (is_better)
     recovered_at_ = now;
-  else if (!has_recovered_lately(now) || mutant(Mutant::flapping_not_damped))
+  else if (!has_recovered_lately(now))
     recovery_time_ = connectivity_recovery_min;
   else
     recovery_time_ = std::min(recovery_time_ * 2, connectivity_recovery_max);

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <optional>
 
-#include "base/mutant.h"
 #include "core/failover/placement/placement_snapshot.h"
 #include "model/fencing/fence_device.h"
 #include "model/fencing/resets.h"
@@ -71,8 +70,7 @@ FenceNeed fence_need(const Tree& tree, NodeSet members, NodeId node, uint64_t wa
   if (need.groups.empty()) return need;
   if (const auto device = fence_device_of(tree, node); !device)
     need.refusal = device.error().message;
-  else if ((in_maintenance(tree, node) || tree.get(node_path(node), node::MaintenanceAsked) != 0) &&
-           !mutant(Mutant::fences_in_maintenance))
+  else if (in_maintenance(tree, node) || tree.get(node_path(node), node::MaintenanceAsked) != 0)
     need.refusal = "the node is in maintenance";
   else if (is_member)
     need.refusal = refusal_for_member(tree, node);

@@ -1,6 +1,5 @@
 #include "core/fencing/power_fencing.h"
 
-#include "base/mutant.h"
 #include "core/fencing/fence_policy.h"
 #include "model/fencing/resets.h"
 #include "model/properties/bounds.h"
@@ -39,7 +38,7 @@ void PowerFencing::interrupt_unless_entitled() {
   if (!host_.is_locker() || tree.get(node_path(victim), node::FenceState) != fence_state::requested ||
       has_returned)
     return cancel();
-  if (run_->step != Run::Step::off || host_.has_lease() || mutant(Mutant::fences_without_lease)) return;
+  if (run_->step != Run::Step::off || host_.has_lease()) return;
   kill_agent();
   run_->step = Run::Step::pause;
   run_->deadline = {};
@@ -116,7 +115,6 @@ void PowerFencing::evaluate_node(NodeId node, bool may_fence, Instant now) {
                    now);
   }
   if (is_member && has_movable_group(tree, host_.members(), node, host_.wall_time_ms()) &&
-      !mutant(Mutant::fences_before_drain) &&
       waits_until(since + cluster_seconds(tree, cluster::ShutdownTimeoutInMinutes) * 60, now))
     return;
   if (run_) return;
@@ -224,11 +222,11 @@ void PowerFencing::on_agent_finished(const FenceAgentFinished& result, Instant n
   run_->order = 0;
   look_again();
   const bool was_off = run_->step == Run::Step::off;
-  if (result.power == Power::unknown && !mutant(Mutant::failed_fence_releases))
+  if (result.power == Power::unknown)
     return fail_attempt(
         fmt::format("the fence agent {} for '{}'", result.failure, was_off ? "off" : "status"), now);
   if (result.power == Power::on) return fail_attempt("the power is still on after 'off'", now);
-  if (was_off && !mutant(Mutant::off_not_confirmed)) return start_agent(FenceAction::status, now);
+  if (was_off) return start_agent(FenceAction::status, now);
   run_->step = Run::Step::confirmed;
   run_->deadline = now + fence_silence_within(timing_from(host_.database()));
 }

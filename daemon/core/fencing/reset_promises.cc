@@ -1,6 +1,5 @@
 #include "core/fencing/reset_promises.h"
 
-#include "base/mutant.h"
 #include "model/fencing/resets.h"
 #include "model/properties/fields.h"
 #include "model/state/facts.h"
@@ -20,7 +19,7 @@ uint64_t ResetPromises::confirmed_timeout_s() const {
 
 bool ResetPromises::may_start(const std::string& group) const {
   const Tree::Key& key = host_.database().key(group_path(group));
-  if (!key.get(group::AwaitReset) || mutant(Mutant::starts_without_promise)) return true;
+  if (!key.get(group::AwaitReset)) return true;
   const auto promise = committed_.find(group);
   return promise != committed_.end() &&
          promise->second == Promise{key.get(group::Generation), confirmed_timeout_s()};

@@ -1,6 +1,5 @@
 #include "core/fencing/reset_waits.h"
 
-#include "base/mutant.h"
 #include "model/fencing/resets.h"
 #include "model/properties/fields.h"
 #include "model/state/node_maintenance.h"
@@ -9,7 +8,6 @@
 namespace holdfast::core {
 
 void ResetWaits::on_view(NodeSet members) {
-  if (mutant(Mutant::reset_wait_not_restarted)) return;
   for (const NodeId member : members) absent_since_.erase(member);
 }
 
@@ -29,7 +27,7 @@ void ResetWaits::on_time(const std::set<std::string>& groups, Instant now) {
     if (is_new && host_.is_locker())
       host_.event("NODE_FENCE", node_name(tree, node), "", "waiting",
                   fmt::format("groups with AwaitReset wait {} s for the watchdog", (wait.ms() + 999) / 1000));
-    const Instant over_at = since->second + (mutant(Mutant::reset_wait_halved) ? wait / 2 : wait);
+    const Instant over_at = since->second + wait;
     if (!waits_until(over_at, now) && host_.is_locker() && !is_proposing()) release(node, now);
   }
 }

@@ -1,5 +1,4 @@
 #include "core/log/log_manager.h"
-#include "base/mutant.h"
 
 #include <algorithm>
 
@@ -283,7 +282,7 @@ Task<void> LogManager::write_job(uint64_t life) {
     Status status;
     if (record.next.position_bytes - tail_bytes_ > ring_bytes_) {
       status = fail(ErrorCode::full, "the log on the quorum LUN is full and no checkpoint could be taken");
-    } else if (!may_write_() && !mutant(Mutant::late_log_write)) {
+    } else if (!may_write_()) {
       status = not_ours();
     } else {
       LunOp op;
@@ -293,9 +292,7 @@ Task<void> LogManager::write_job(uint64_t life) {
       op.deadline = lun_command_max;
       auto written = co_await lane_.run(std::move(op));
       if (life != life_) co_return;
-      const bool attention =
-          written.code == ErrorCode::unit_attention && mutant(Mutant::attention_taken_for_done);
-      if (!written.ok() && !attention && !mutant(Mutant::log_failure_ignored))
+      if (!written.ok())
         status = fail(written.code, fmt::format("writing the log failed: {}", written.message));
     }
     if (status)

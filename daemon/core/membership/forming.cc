@@ -1,7 +1,6 @@
 // Forms a cluster when no member answers (docs/internals/protocols/membership.md).
 #include <algorithm>
 
-#include "base/mutant.h"
 #include "build_config.h"
 #include "core/membership/membership.h"
 #include "model/lun/lineage.h"
@@ -13,7 +12,6 @@ namespace holdfast::core {
 // view only if it had read that superblock, and its incarnation is not listed. If it forms later, the
 // superblock changes and our arbitration fails.
 bool Membership::is_outside(NodeId id, const PeerInfo& peer, const disk::Superblock& superblock) {
-  if (mutant(Mutant::forms_on_stale_news)) return true;
   if (peer.disk_epoch != superblock.epoch()) return false;
   return std::none_of(superblock.members().begin(), superblock.members().end(), [&](const auto& m) {
     return m.node() == id.value && m.incarnation() == peer.incarnation.value;
@@ -58,14 +56,10 @@ bool Membership::forms_first(NodeId id, const PeerInfo& peer) const {
   if (!peer.reaches_lun) return false;
   if (peer.phase == Phase::forming) return true;
   // An earlier release reports any device that answers as reachable.
-  if (peer.quorum_created_ms == 0 && peer.disk_epoch != superblock.epoch() &&
-      !mutant(Mutant::blank_lun_is_reached))
-    return false;
+  if (peer.quorum_created_ms == 0 && peer.disk_epoch != superblock.epoch()) return false;
   const auto lead = [&](const wire::ReplicaState& replica) {
     const bool newer = replica.sequence() > quorum_.logged_mark() && replica.epoch() >= superblock.epoch();
-    return newer && !predates_rebuild(replica, superblock) && !mutant(Mutant::newer_replica_ignored)
-               ? replica.sequence()
-               : 0;
+    return newer && !predates_rebuild(replica, superblock) ? replica.sequence() : 0;
   };
   return lead(peer.replica) == lead(replica_) ? id < self_ : lead(peer.replica) > lead(replica_);
 }
@@ -90,7 +84,6 @@ std::string Membership::why_wait_for_peers(Instant now) const {
 // A LUN that was rolled back looks like a clone of a LUN that the other nodes still use.
 std::string Membership::why_lun_may_be_a_copy(Instant now) const {
   const disk::Superblock& superblock = quorum_.observation()->head.superblock;
-  if (mutant(Mutant::any_lun_is_the_quorum)) return {};
   if (superblock.created_wall_ms() < expected_lun(now).created_ms) return "reading the quorum LUN";
   if (replica_.epoch() <= superblock.epoch() || predates_rebuild(replica_, superblock)) return {};
   NodeSet missing = events_.configured() - NodeSet::of(self_);
@@ -123,7 +116,6 @@ std::string Membership::why_not_form(Instant now, Instant* silent_since) const {
   if (superblock.configured_nodes() != 0 && !NodeSet(superblock.configured_nodes()).contains(self_))
     return "this node was evicted from the cluster: run 'holdfast cluster destroy' here, then join again";
 
-  if (mutant(Mutant::resumes_reservation) && superblock.holder() == self_.value) return {};
   // If all nodes are in contact and forming, no running cluster exists. The lowest id goes first.
   bool all_here = true;
   for (NodeId id : NodeSet(superblock.configured_nodes()) | events_.configured()) {
@@ -138,7 +130,7 @@ std::string Membership::why_not_form(Instant now, Instant* silent_since) const {
     if (here && !evicted && forms_first(id, it->second))
       return fmt::format("{} forms the cluster", events_.node_name(id));
   }
-  if (superblock.orderly_shutdown() || all_here || mutant(Mutant::forms_at_once)) return {};
+  if (superblock.orderly_shutdown() || all_here) return {};
   // The quorum owner may be alive but unreachable, so its key and disk heartbeat must stay unchanged long
   // enough.
   Duration still = now - seen->changed_at;
@@ -178,8 +170,7 @@ void Membership::tick_joining(Instant now) {
   view.members[self_] = incarnation_;
   request.view = view.to_message();
   request.predecessors.push_back(last);
-  if (!superblock.orderly_shutdown() && !mutant(Mutant::forms_at_once))
-    request.still_since = quorum_.observation()->changed_at;
+  if (!superblock.orderly_shutdown()) request.still_since = quorum_.observation()->changed_at;
   request.configured = NodeSet(superblock.configured_nodes()) | NodeSet::of(self_);
   request.time_limit = forming_timeout;
   highest_promise_ = view.epoch.value;

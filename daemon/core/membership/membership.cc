@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/assert.h"
-#include "base/mutant.h"
 #include "base/version.h"
 #include "model/properties/bounds.h"
 
@@ -131,7 +130,7 @@ bool Membership::note_peer(PeerInfo& peer, Incarnation incarnation, int network,
   peer.lease = Duration::milliseconds(hb.lease_ms());
   // A joining node may receive the groups of a node that was just removed, so it adopts the members' wait.
   // Members ignore this field, or they would prolong each other's wait forever.
-  if (view_.members.empty() && hb.guard_left_ms() != 0 && !mutant(Mutant::joiner_does_not_guard)) {
+  if (view_.members.empty() && hb.guard_left_ms() != 0) {
     guard_until_ =
         std::max(guard_until_, received_at + with_drift(Duration::milliseconds(hb.guard_left_ms())));
   }
@@ -254,14 +253,10 @@ void Membership::renew_lease(Instant now) {
     if (id == self_) continue;
     auto it = peers_.find(id);
     if (it == peers_.end() || it->second.echo_epoch != view_.epoch.value ||
-        it->second.incarnation != incarnation) {
-      if (mutant(Mutant::lease_of_some)) continue;
+        it->second.incarnation != incarnation)
       return;
-    }
-    oldest = std::min(oldest, mutant(Mutant::lease_from_reception)
-                                  ? it->second.received_at
-                                  : Instant{static_cast<int64_t>(it->second.echo_ns)});
-    all_know = all_know && (it->second.applied >= timing_since_.value || mutant(Mutant::lease_grows_untold));
+    oldest = std::min(oldest, Instant{static_cast<int64_t>(it->second.echo_ns)});
+    all_know = all_know && it->second.applied >= timing_since_.value;
   }
   if (all_know) lease_ = lease(timing_);
   if (lease_.ns > 0 && oldest + lease_ > lease_until_) {
@@ -278,7 +273,6 @@ void Membership::renew_lease(Instant now) {
 bool Membership::everybody_is_member() const {
   const auto& seen = quorum_.observation();
   const NodeSet named(seen && seen->head.valid ? seen->head.superblock.configured_nodes() : 0);
-  if (mutant(Mutant::stall_without_everybody)) return true;
   return !named.empty() && view_.set().contains_all(named | events_.configured());
 }
 
@@ -294,12 +288,10 @@ void Membership::set_timing(const Timing& timing, Instant now) {
   timing_ = timing;
   lease_ = std::min(lease_, lease(timing_));
   // A forming node waits by the default timing, and only then learns the configured timing.
-  if (!formed_over_.is_never() && !mutant(Mutant::forms_by_stock_timing))
-    guard_until_ = std::max(guard_until_, formed_over_ + forming_wait(timing_));
+  if (!formed_over_.is_never()) guard_until_ = std::max(guard_until_, formed_over_ + forming_wait(timing_));
 }
 
 Duration Membership::longest_lease(Instant now) const {
-  if (mutant(Mutant::old_timing_forgotten)) return lease(timing_);
   return now < old_lease_until_ ? std::max(lease(timing_), old_lease_) : lease(timing_);
 }
 
@@ -339,7 +331,7 @@ wire::Heartbeat Membership::make_heartbeat(Instant now) const {
   hb.set_records_incarnation(true);
   hb.set_runs_resources(!quorum_.reaches() && events_.runs_resources());
   hb.set_quorum_created_ms(quorum_.created_ms());
-  if (view_.members.empty() && !mutant(Mutant::newer_replica_ignored)) *hb.mutable_replica() = replica_;
+  if (view_.members.empty()) *hb.mutable_replica() = replica_;
   if (is_owner()) hb.set_diverged(diverged_.bits());
   if (now < prolonged_until_) hb.set_prolonged_ms(static_cast<uint32_t>((prolonged_until_ - now).ms() + 1));
   hb.set_going(phase_ == Phase::leaving);
@@ -421,18 +413,16 @@ void Membership::install(const View& view, Instant now) {
         it->second.echoed_receipt.is_never())
       continue;
     const PeerInfo& peer = it->second;
-    Duration wait = takeover_wait(timing_);
-    if (!mutant(Mutant::guard_by_own_timing))
-      wait = std::max(wait, with_drift(std::max(peer.lease, longest_lease(now))));
+    const Duration wait =
+        std::max(takeover_wait(timing_), with_drift(std::max(peer.lease, longest_lease(now))));
     guard_until_ = std::max(guard_until_, peer.echoed_receipt + wait);
   }
   // A joining node does not know recent removals, so it waits for a full lease. A node that forms alone need
   // not: it has already waited, or all nodes were in contact, or the last view stopped cleanly.
-  if (previous.members.empty() && view.members.size() > 1 && !mutant(Mutant::joiner_does_not_guard)) {
+  if (previous.members.empty() && view.members.size() > 1) {
     for (const auto& [id, incarnation] : view.members)
       if (id != self_) guard_until_ = std::max(guard_until_, now + with_drift(peers_[id].lease));
   }
-  if (mutant(Mutant::no_guard)) guard_until_ = {};
   if (regroup_) last_regroup_ = now - regroup_->begun;
   bool joiners_missing = false;
   if (regroup_)

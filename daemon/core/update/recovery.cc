@@ -2,7 +2,6 @@
 // before new work begins (docs/internals/protocols/updates.md, "Recovery").
 #include <algorithm>
 
-#include "base/mutant.h"
 #include "core/update/update_manager.h"
 #include "model/lun/lineage.h"
 
@@ -72,7 +71,7 @@ void UpdateManager::on_report(NodeId from, const wire::RecoveryReport& report) {
 void UpdateManager::merge_if_complete() {
   if (!recovered_log_ || merged_ || repairing_) return;
   for (const auto& [id, incarnation] : view_.members)
-    if (!reports_.count(id) && !mutant(Mutant::recovery_without_reports)) return;
+    if (!reports_.count(id)) return;
 
   const auto& checkpoint = recovered_log_->checkpoint;
   // Pending updates that the checkpoint contains were committed by the previous owner. Apply them normally,
@@ -102,8 +101,7 @@ void UpdateManager::merge_if_complete() {
   };
   for (const auto& [id, report] : reports_)
     for (const auto& update : report.pending()) add(update);
-  if (!mutant(Mutant::recovery_without_log))
-    for (const auto& update : recovered_log_->updates) add(update);
+  for (const auto& update : recovered_log_->updates) add(update);
 
   const uint64_t base = committed_.value;
   const uint64_t base_epoch = committed_epoch_;
@@ -224,12 +222,8 @@ void UpdateManager::bring_up_to_date(NodeId member, const wire::RecoveryReport& 
   uint64_t same_epoch = base_epoch;
   for (const auto& update : pending_)
     if (update.sequence() == has) same_epoch = update.epoch();
-  const bool unreported = mutant(Mutant::recovery_without_reports) && report.received_sequence() == 0;
-  if (unreported) has = base;
-  const bool known = unreported
-                         ? has >= base && has <= received_
-                         : has >= base && has <= received_ && has != 0 &&
-                               report.received_epoch() == same_epoch && report.committed_sequence() <= has;
+  const bool known = has >= base && has <= received_ && has != 0 && report.received_epoch() == same_epoch &&
+                     report.committed_sequence() <= has;
   if (!known) {
     wire::Peer peer;
     auto* snapshot = peer.mutable_recovery_snapshot();

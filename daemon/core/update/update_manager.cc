@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/assert.h"
-#include "base/mutant.h"
 #include "base/text/utf8.h"
 
 namespace holdfast::core {
@@ -65,7 +64,7 @@ void UpdateManager::finish_request(uint64_t id, const Status& status, Sequence s
 // Request numbers restart with each incarnation, so a reply goes only to the incarnation that asked.
 void UpdateManager::reply(NodeId origin, Incarnation incarnation, uint64_t request, const Status& status,
                           Sequence sequence) {
-  if (!view_.contains(origin, incarnation) && !mutant(Mutant::answers_another_life)) return;
+  if (!view_.contains(origin, incarnation)) return;
   if (origin == self_) {
     finish_request(request, status, sequence);
     return;
@@ -185,7 +184,7 @@ void UpdateManager::send_all(wire::Peer& message) {
 
 void UpdateManager::advance_commit() {
   if (!is_owner() || (recovering_ && !merged_)) return;
-  uint64_t through = mutant(Mutant::ack_before_durable) ? sent_ : std::min(durable_, sent_);
+  uint64_t through = std::min(durable_, sent_);
   for (const auto& [id, incarnation] : view_.members)
     if (id != self_) through = std::min(through, acked_[id]);
   if (recovering_) {
@@ -321,8 +320,7 @@ void UpdateManager::on_message(NodeId from, wire::Peer m, Instant now) {
         ack.mutable_update_ack()->set_sequence(received_);
         events_.send_peers(NodeSet::of(from), ack);
       }
-      if (ready_)
-        apply_through(mutant(Mutant::acts_on_uncommitted) ? received_ : m.update_order().committed());
+      if (ready_) apply_through(m.update_order().committed());
       break;
     case wire::Peer::kUpdateAck:
       if (!is_owner()) break;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/mutant.h"
 #include "model/database/paths.h"
 #include "model/lun/lineage.h"
 #include "model/properties/fields.h"
@@ -116,13 +115,10 @@ uint64_t highest_key_counter(const Tree& tree) {
 void prepare_rebuilt_database(const disk::Superblock& superblock, uint64_t key_counter, Sequence now,
                               Tree* tree) {
   Edit edit;
-  if (!mutant(Mutant::rebuild_keeps_generations)) {
-    const uint64_t generation = std::max(key_counter, highest_key_counter(*tree)) + 1;
-    edit.set("cluster", cluster::GenerationFloor, generation);
-    for (const auto& name : tree->children("groups"))
-      edit.set(group_path(name), group::Generation, generation);
-    for (const auto& name : tree->children("resources")) edit.unset(resource_path(name), resource::KeyOffset);
-  }
+  const uint64_t generation = std::max(key_counter, highest_key_counter(*tree)) + 1;
+  edit.set("cluster", cluster::GenerationFloor, generation);
+  for (const auto& name : tree->children("groups")) edit.set(group_path(name), group::Generation, generation);
+  for (const auto& name : tree->children("resources")) edit.unset(resource_path(name), resource::KeyOffset);
   for (const auto& name : tree->children("groups"))
     for (const auto value : Names{group::MoveTo, group::MoveReason, group::MoveQuestion, group::Failed,
                                   group::FailedSince, group::SettledGeneration})

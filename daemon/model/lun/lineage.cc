@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "base/mutant.h"
-
 namespace holdfast::core {
 namespace {
 
@@ -37,7 +35,6 @@ std::vector<StartMarker> read_markers(const Tree& tree) {
 
 // A replica without a marker was written by an earlier release. It counts unless the LUN was rebuilt.
 bool is_of_another_quorum(const wire::ReplicaState& replica, uint64_t created_ms, bool rebuilt) {
-  if (mutant(Mutant::replica_overrides_rebuild)) return false;
   return replica.marker() == 0 ? rebuilt : replica.quorum_created_ms() != created_ms;
 }
 

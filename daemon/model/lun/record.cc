@@ -5,7 +5,6 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/crc32c.h"
-#include "base/mutant.h"
 #include "model/lun/layout.h"
 
 namespace holdfast::core {
@@ -112,13 +111,12 @@ Result<DecodedRecord> decode_record(const char* bytes, size_t available, const L
   }
   HOLDFAST_TRY(const LooseRecord loose, decode_loose_record(bytes, available, needed));
   if (loose.log_id != at.log_id) return fail(ErrorCode::corrupt, "the log record belongs to an earlier log");
-  if (!(loose.previous == previous) && !mutant(Mutant::replay_across_a_seam))
+  if (!(loose.previous == previous))
     return fail(ErrorCode::corrupt, "the log record does not follow its predecessor");
 
   DecodedRecord out;
   out.epoch = loose.id.epoch;
-  if (out.epoch < previous.epoch && !mutant(Mutant::replay_across_a_seam))
-    return fail(ErrorCode::corrupt, "the epoch decreases within the log");
+  if (out.epoch < previous.epoch) return fail(ErrorCode::corrupt, "the epoch decreases within the log");
   out.id = loose.id;
   out.size_bytes = loose.size_bytes;
   const auto length = get_le(reinterpret_cast<const uint8_t*>(bytes) + 60, 4);
@@ -126,9 +124,9 @@ Result<DecodedRecord> decode_record(const char* bytes, size_t available, const L
     return fail(ErrorCode::corrupt, "the log record cannot be decoded");
   uint64_t expected = previous.sequence;
   for (const auto& update : out.batch.updates())
-    if (update.sequence() != ++expected && !mutant(Mutant::replay_across_a_seam))
+    if (update.sequence() != ++expected)
       return fail(ErrorCode::corrupt, "the log has a gap in its sequence numbers");
-  if (expected != out.id.sequence && !mutant(Mutant::replay_across_a_seam))
+  if (expected != out.id.sequence)
     return fail(ErrorCode::corrupt, "the header of the log record does not match its content");
   return out;
 }

@@ -4,7 +4,6 @@
 #include <filesystem>
 
 #include "base/disk_identity.h"
-#include "base/mutant.h"
 #include "model/database/paths.h"
 #include "model/properties/fields.h"
 #include "model/properties/ip_text.h"
@@ -71,7 +70,6 @@ bool may_be_running(const Tree& tree, const std::string& resource) {
 
 std::multimap<std::string, std::string> former_claims(const Tree& tree) {
   std::multimap<std::string, std::string> claims;
-  if (mutant(Mutant::former_claim_ignored)) return claims;
   tree.visit_children("resources", [&](std::string_view name, const Tree::Key& key) {
     // An owner that runs an earlier release never removes the value.
     if (key.find(resource::FormerClaims) == nullptr || !may_be_running(tree, std::string(name))) return;

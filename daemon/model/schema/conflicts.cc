@@ -2,7 +2,6 @@
 
 #include <set>
 
-#include "base/mutant.h"
 #include "model/relations/parallel.h"
 #include "model/schema/objects.h"
 #include "model/schema/relation_rules.h"
@@ -31,7 +30,7 @@ std::string defined_as(const Tree& tree, const std::string& resource) {
 bool collides(const Tree& tree, const failover::Claim& claim, NodeSet owners, const std::string& other) {
   if (allows_sharing(tree, other, claim)) return false;
   if (claim.uniqueness != Uniqueness::node) return true;
-  return !(owners & nodes_running(tree, other)).empty() && !mutant(Mutant::unit_claimed_twice);
+  return !(owners & nodes_running(tree, other)).empty();
 }
 
 }  // namespace

@@ -4,7 +4,6 @@
 #include <set>
 
 #include "base/disk_identity.h"
-#include "base/mutant.h"
 #include "model/relations/parallel.h"
 #include "model/schema/claims.h"
 #include "model/schema/objects.h"
@@ -201,7 +200,7 @@ Result<uint64_t> release_old_objects(const Tree& before, const Tree& after, Edit
 }  // namespace
 
 bool is_runtime_state(std::string_view key, std::string_view name) {
-  if (is_application_key(key) || mutant(Mutant::clients_write_runtime_state)) return false;
+  if (is_application_key(key)) return false;
   const std::string_view root = key.substr(0, key.find('/'));
   const auto depth = std::count(key.begin(), key.end(), '/');
   if (root == "unconfirmed" || root == "revoked") return true;

@@ -51,7 +51,6 @@ std::string other_with_disk(const Tree& tree, const std::string& resource, const
 
 Status check_not_a_data_disk(const Tree& tree, const std::string& device,
                              std::vector<std::string> identities) {
-  if (mutant(Mutant::quorum_onto_data_disk)) return {};
   identities.push_back(device);
   for (const auto& name : identities)
     if (const auto resource = other_with_disk(tree, "", name); !name.empty() && !resource.empty())

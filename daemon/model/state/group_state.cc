@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <set>
 
-#include "base/mutant.h"
 #include "model/properties/fields.h"
 #include "model/relations/parallel.h"
 #include "model/state/facts.h"
@@ -90,7 +89,6 @@ GroupState derive_group_state(const Tree& tree, std::string_view group, NodeSet 
 }
 
 std::string running_in_maintenance(const Tree& tree, const std::vector<std::string>& resources) {
-  if (mutant(Mutant::moves_despite_maintenance)) return {};
   for (const auto& name : resources) {
     if (!tree.get(resource_path(name), resource::Maintenance)) continue;
     const ResourceState state = resource_state(tree, name);

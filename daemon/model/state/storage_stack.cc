@@ -1,5 +1,4 @@
 #include "model/state/storage_stack.h"
-#include "base/mutant.h"
 #include "model/properties/bounds.h"
 #include "model/properties/fields.h"
 #include "model/state/group_state.h"
@@ -71,9 +70,7 @@ std::vector<std::string> indirect_disks(const Tree& tree, const ResourceFacts& r
 }
 
 bool is_unfenced_mount(const Tree& tree, const std::string& resource) {
-  if (!traits_of(tree.get(resource_path(resource), resource::Type)).fenced_by_provider ||
-      mutant(Mutant::unfenced_mount_outlives_lease))
-    return false;
+  if (!traits_of(tree.get(resource_path(resource), resource::Type)).fenced_by_provider) return false;
   std::map<std::string, bool> known;
   const std::function<bool(const std::string&)> needs_disk = [&](const std::string& name) {
     const auto [entry, is_new] = known.emplace(name, false);

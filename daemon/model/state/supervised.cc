@@ -1,6 +1,5 @@
 #include "model/state/supervised.h"
 #include <algorithm>
-#include "base/mutant.h"
 #include "model/properties/fields.h"
 #include "model/state/nodes.h"
 
@@ -26,7 +25,7 @@ bool protects_from_new_resources(const Tree& tree, const std::string& group) {
 
 bool is_unproven(const Tree& tree, const std::string& resource) {
   const Tree::Key& key = tree.key(resource_path(resource));
-  if (key.get(resource::Unproven) == 0 || mutant(Mutant::new_resource_fails_group)) return false;
+  if (key.get(resource::Unproven) == 0) return false;
   return std::ranges::none_of(tree.resources_of(key.get(resource::Group)), [&](const std::string& other) {
     return is_in(resource, providers_named(tree.get(resource_path(other), resource::Dependencies)));
   });

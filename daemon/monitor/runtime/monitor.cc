@@ -81,7 +81,6 @@ void Monitor::service_gone(const std::string& why, Instant now) {
   log(5, "",
       fmt::format("{} The node is in maintenance, so its resources keep running for at most {} s.", why,
                   (lease_.prolonged_until() - now).ms() / 1000));
-  if (mutant(Mutant::maintenance_without_end)) lease_.prolong(now + Duration::seconds(40));
 }
 
 std::optional<Handover> Monitor::hand_over(Instant now) {

@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/mutant.h"
 #include "base/time/clock.h"
 #include "base/time/lifetimes.h"
 #include "monitor/runtime/culprit.h"
@@ -255,7 +254,7 @@ bool Resource::must_be_held(Instant now) const {
   if (std::holds_alternative<Down>(life_)) return incomplete() && (lapsed || around_.ending);
   if (!lapsed) return false;
   return std::holds_alternative<ComingUp>(life_) || std::holds_alternative<Up>(life_) ||
-         (std::holds_alternative<GoingDown>(life_) && !mutant(Mutant::stopping_is_not_held));
+         std::holds_alternative<GoingDown>(life_);
 }
 
 // Brings the plug-in to what the lease asks for, one call at a time.

@@ -6,7 +6,6 @@
 #include <functional>
 #include <memory>
 
-#include "base/mutant.h"
 #include "base/threads/loop_queue.h"
 #include "base/threads/thread_pool.h"
 #include "base/time/clock.h"
@@ -24,10 +23,7 @@ class Lease {
   // The service is gone: the others take its next life for the end of the lease that this one had.
   void keep_only_prolonged() { until_ns_ = 0; }
   Instant prolonged_until() const { return Instant{prolonged_ns_.load()}; }
-  Instant until() const {
-    return mutant(Mutant::lapsed_lease_ignored) ? uptime_now() + Duration::seconds(60)
-                                                : std::max(Instant{until_ns_.load()}, prolonged_until());
-  }
+  Instant until() const { return std::max(Instant{until_ns_.load()}, prolonged_until()); }
   bool valid(Instant now) const { return until() > now; }
 
  private:

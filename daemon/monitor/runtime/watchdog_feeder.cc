@@ -3,20 +3,17 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/mutant.h"
-
 namespace holdfast::monitor {
 
 WatchdogFeeder::WatchdogFeeder(const WatchdogSettings& settings) : settings_(settings) {
-  if (settings_.device == nullptr || mutant(Mutant::promise_dies_with_monitor)) return;
+  if (settings_.device == nullptr) return;
   promised_ = settings_.device->load_promise();
   // The other nodes wait for the promised timeout, even if holdfast.toml now has a longer timeout.
   if (promised_.ns > 0) settings_.timeout = std::min(settings_.timeout, promised_);
 }
 
 bool WatchdogFeeder::may_touch_device(bool has_lease) const {
-  return settings_.device != nullptr && !settings_.is_deferred &&
-         (has_lease || promised_.ns == 0 || mutant(Mutant::feeds_without_lease));
+  return settings_.device != nullptr && !settings_.is_deferred && (has_lease || promised_.ns == 0);
 }
 
 void WatchdogFeeder::tick(bool has_lease, Instant now) {

@@ -1,6 +1,5 @@
 #include "service/runtime/node_runtime.h"
 #include "base/disk_identity.h"
-#include "base/mutant.h"
 #include "base/time/clock.h"
 #include "base/version.h"
 #include "model/properties/fields.h"
@@ -18,7 +17,6 @@ NodeRuntime::NodeRuntime(Supervisor& supervisor, Options options)
     c.archive.reset();
     stored = {};
   }
-  if (mutant(Mutant::replica_not_wired)) c.archive.reset();
   c.cluster_id = config_.cluster_id;
   c.cluster_name = config_.cluster_name;
   c.node_name = config_.node_name;
@@ -70,7 +68,6 @@ void NodeRuntime::start(Ports ports, FailedStopsByDirectory left, std::vector<mo
       [this](core::Event event) { deliver(std::move(event)); },
       [&machine](const std::string& text) { machine.log(Priority::warning, text); },
       [&machine](const std::string& why) { machine.report_watchdog_problem(why); }};
-  if (mutant(Mutant::failed_stops_not_wired)) left.clear();
   monitors_.emplace(ports.monitors, std::move(link), std::move(left), std::move(handlers));
   for (const auto& [resource, what] : monitors_->left())
     machine.log(Priority::error,

@@ -1,6 +1,5 @@
 #include "service/runtime/supervisor.h"
 #include <algorithm>
-#include "base/mutant.h"
 
 namespace holdfast {
 namespace {
@@ -14,8 +13,6 @@ void Supervisor::start() {
   // The other nodes take a new incarnation as proof that the resources of the previous incarnation have
   // stopped.
   busy_ = true;
-  if (mutant(Mutant::starts_without_cleanup))
-    return host_.after({}, [this] { on_cleaned_up(FailedStopsByDirectory()); });
   host_.clean_up([this](Result<FailedStopsByDirectory> left) { on_cleaned_up(std::move(left)); });
 }
 

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "base/mutant.h"
 #include "core/failover/placement/placement_snapshot.h"
 #include "core/failover/placement/policy.h"
 #include "model/properties/bounds.h"
@@ -58,7 +57,7 @@ bool Executor::announced() {
 void Executor::reset_states(Edit& edit) const {
   const Tree& tree = host_.database();
   tree.visit_children("groups", [&](std::string_view name, const Tree::Key& group) {
-    if (group.get(group::Owner) != host_.self().value || mutant(Mutant::stale_online_counts)) return;
+    if (group.get(group::Owner) != host_.self().value) return;
     for (const auto& resource : tree.resources_of(name)) {
       const auto local = locals_.find(resource);
       if ((local != locals_.end() && local->second.phase != Phase::closed) ||
@@ -276,7 +275,7 @@ void Executor::watch_deadlines(const std::string& name, Local& local, Instant no
 }
 
 bool Executor::is_permitted(const GroupRun& run, const std::string& resource, Local& local) const {
-  if (local.started_here || mutant(Mutant::starts_on_forbidden_node)) return true;
+  if (local.started_here) return true;
   const Tree& tree = host_.database();
   const Fitness own = failover::permission_to_start(tree, resource, host_.self(), host_.wall_time_ms());
   if (!own.ok())
@@ -290,7 +289,6 @@ bool Executor::may_start(const GroupRun& run, const ResourceFacts& resource, Loc
     // A failure that moves the group does not get here, because the group may not run.
     if (resource.restart_action == 0 || resource.retry_period_ms == infinite || local.failures.empty())
       return false;
-    if (mutant(Mutant::retry_stays_exhausted) && local.restarting) return false;
     const Instant retry_at =
         local.failures.back() + Duration::milliseconds(static_cast<int64_t>(resource.retry_period_ms));
     if (now < retry_at) {
@@ -315,7 +313,7 @@ bool Executor::may_start(const GroupRun& run, const ResourceFacts& resource, Loc
       awaits_lease_ = true;
       return false;
     }
-    if (!clear(group, resource.name, local, now) && !mutant(Mutant::guard_forgotten)) {  // R3
+    if (!clear(group, resource.name, local, now)) {  // R3
       wake(guard_until(resource.name));
       return false;
     }
@@ -394,7 +392,7 @@ void Executor::drive(const GroupRun& run, size_t i, Instant now) {
       if (!local.wanted) choose_monitor(resource, local);
       local.wanted = true;
       if (!ready(local)) return;
-      if (!mutant(Mutant::retry_stays_exhausted)) local.exhausted = false;
+      local.exhausted = false;
       local.started_here = true;
       local.inherits_object = false;
       local.restart = resource.restart_request;

@@ -1,7 +1,6 @@
 // The order in which the resources of a group start and stop (R2).
 #include <algorithm>
 
-#include "base/mutant.h"
 #include "core/failover/executor/executor.h"
 #include "model/properties/bounds.h"
 #include "model/state/storage_stack.h"
@@ -38,8 +37,7 @@ Executor::GroupRun Executor::read_run(const GroupFacts& group, const std::vector
   run.may_repair = !group.repair.empty() && !group.moving() && !group.released() && !is_stopping();
   apply_relations(run, now);
   // No resource outlives holdfastd, and a move that has begun must finish.
-  run.overrides_maintenance =
-      is_stopping() || (group.moving() && !group.maintenance && !mutant(Mutant::moves_despite_maintenance));
+  run.overrides_maintenance = is_stopping() || (group.moving() && !group.maintenance);
   if (std::none_of(run.locals.begin(), run.locals.end(),
                    [](const Local* local) { return local->started_here; }))
     run.permission =

@@ -1,7 +1,6 @@
 // R3: computes when no removed node can still run a resource.
 #include <algorithm>
 
-#include "base/mutant.h"
 #include "core/failover/executor/executor.h"
 #include "model/properties/bounds.h"
 #include "model/state/storage_stack.h"
@@ -50,9 +49,8 @@ void Executor::allow_for_holds(const failover::GroupIndex& index, Instant now) {
 bool Executor::clear(const GroupFacts& group, const std::string& resource, Local& local, Instant now) {
   if (local.clear_in == group.generation) return true;
   const bool handed_over =
-      group.settled() && !mutant(Mutant::waits_needlessly) &&
-      (mutant(Mutant::wait_lost_with_the_move) ||
-       host_.database().get(resource_path(resource), resource::StateGeneration) == group.settled_generation);
+      group.settled() &&
+      host_.database().get(resource_path(resource), resource::StateGeneration) == group.settled_generation;
   if (!handed_over && now < guard_until(resource)) return false;
   local.clear_in = group.generation;
   return true;

@@ -1,7 +1,6 @@
 // Assigns resources to monitors, and handles the death of a monitor.
 #include <algorithm>
 
-#include "base/mutant.h"
 #include "core/failover/executor/executor.h"
 #include "model/properties/fields.h"
 #include "model/state/left.h"
@@ -57,7 +56,7 @@ void Executor::monitor_died(const MonitorDied& death, Instant now) {
   std::vector<Left> left = death.left;
   for (auto& [name, local] : locals_) {
     if (local.monitor != death.monitor || local.left) continue;
-    if (death.unswept && active(local) && !mutant(Mutant::failed_sweep_ignored)) {
+    if (death.unswept && active(local)) {
       left.push_back({name, fmt::format("the resource monitor died, and the cleanup failed: {}", death.why)});
       local.unswept = true;
       continue;
@@ -82,7 +81,7 @@ void Executor::monitor_died(const MonitorDied& death, Instant now) {
     // A monitor's death must not use up the restarts of a whole group, so this failure is not counted.
     local.phase = Phase::closed;
     local.exhausted = false;
-    if (!mutant(Mutant::monitor_death_counts)) local.failures = own_failures;
+    local.failures = own_failures;
     local.restarting = true;
     local.not_before = now + failover::read_resource(host_.database(), name).restart_delay;
   }
@@ -91,7 +90,6 @@ void Executor::monitor_died(const MonitorDied& death, Instant now) {
 
 // R7. Only another cleanup can stop these resources.
 void Executor::keep_left(const std::vector<Left>& left) {
-  if (mutant(Mutant::failed_sweep_ignored)) return;
   std::map<std::string, std::string> found;
   for (const auto& one : left) {
     std::string& text = found[one.resource];

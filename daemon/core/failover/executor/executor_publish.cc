@@ -1,7 +1,6 @@
 // Builds the orders for plug-ins and the state updates for the database.
 #include <algorithm>
 
-#include "base/mutant.h"
 #include "base/time/lifetimes.h"
 #include "core/failover/executor/executor.h"
 #include "core/failover/placement/policy.h"
@@ -223,11 +222,10 @@ void Executor::publish(const GroupRun& run, const std::vector<std::string>& reso
     urgent = true;
   };
   auto asked = failover_asked_.find(group.name);
-  if (group.moving() && !group.released() && (ended || mutant(Mutant::releases_too_early))) {
+  if (group.moving() && !group.released() && ended) {
     edit.set(path, group::ReleasedGeneration, group.generation);
     // R3: the wait of this node also covers all earlier owners.
-    if (mutant(Mutant::wait_lost_with_the_move) ||
-        std::all_of(resources.begin(), resources.end(),
+    if (std::all_of(resources.begin(), resources.end(),
                     [&](const auto& name) { return locals_.at(name).clear_in == group.generation; }))
       edit.set(path, group::SettledGeneration, group.generation);
     for (const auto& name : resources) {

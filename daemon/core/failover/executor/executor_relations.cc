@@ -1,7 +1,6 @@
 // The order in which related groups start and stop (R8).
 #include <algorithm>
 
-#include "base/mutant.h"
 #include "core/failover/executor/executor.h"
 #include "model/properties/fields.h"
 
@@ -55,8 +54,7 @@ void Executor::apply_relations(GroupRun& run, Instant now) {
 bool Executor::has_rival(const std::string& group) const {
   const failover::GroupLinks& links = dirty_groups_.relations().of(group);
   const auto runs = [&](const std::string& other) { return runs_here(other); };
-  return (std::ranges::any_of(links.apart_from, runs) || std::ranges::any_of(links.displaces, runs)) &&
-         !mutant(Mutant::starts_beside_rival);
+  return std::ranges::any_of(links.apart_from, runs) || std::ranges::any_of(links.displaces, runs);
 }
 
 // A stopping node keeps half of its time for its own resources.
@@ -71,8 +69,7 @@ bool Executor::awaits_dependents(const GroupFacts& group, Instant now) {
   failover::RelationState& state = relation_state();
   if (dirty_groups_.relations().of(group.name).dependents.empty() || !runs_here(group.name) ||
       !(is_stopping() || state.will_stop(group.name)) || state.stops_unplanned(group) ||
-      (failover_asked_.contains(group.name) && !mutant(Mutant::failover_waits_for_dependents)) ||
-      mutant(Mutant::stops_before_dependents)) {
+      failover_asked_.contains(group.name)) {
     stop_waits_.erase(group.name);
     return false;
   }

@@ -1,7 +1,6 @@
 // Handles monitor reports, and escalates failures.
 #include <algorithm>
 
-#include "base/mutant.h"
 #include "core/failover/executor/executor.h"
 #include "model/properties/bounds.h"
 #include "model/properties/fields.h"
@@ -279,8 +278,7 @@ void Executor::on_committed(const std::vector<ChangeNotice>& notices) {
     if (n.name == resource::FormerClaims && announced_) local.inherits_object = true;
     // Another node may have run the resource in its previous group.
     if (n.name == resource::Group || n.kind == Kind::key_created) local.clear_in = 0;
-    if ((n.name == resource::Group || n.name == resource::Type || n.kind == Kind::key_deleted) &&
-        announced_ && !mutant(Mutant::instance_outlives_resource))
+    if ((n.name == resource::Group || n.name == resource::Type || n.kind == Kind::key_deleted) && announced_)
       local.replaced = true;
     // Earlier changes are only a replay of the log.
     if (n.name == resource::FailRequest && n.kind == Kind::value_set && local.phase == Phase::online &&

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/mutant.h"
 #include "core/failover/placement/policy.h"
 #include "model/properties/fields.h"
 #include "model/state/facts.h"
@@ -143,7 +142,7 @@ std::vector<std::string> PlacementSnapshot::able(const std::string& group,
   std::vector<std::string> names;
   const auto asked = question(group, resources, PlacementCause::manual, {});
   for (const auto& node : asked.nodes)
-    if (node.can_take(asked.enforced && !mutant(Mutant::anti_affinity_not_asked))) names.push_back(node.name);
+    if (node.can_take(asked.enforced)) names.push_back(node.name);
   return names;
 }
 
@@ -169,8 +168,8 @@ PlacementQuestion PlacementSnapshot::question(const std::string& group,
     const GroupConnectivity reported = connectivity(group, node.id);
     node.connectivity = reported.severity;
     if (reported.severity != 0) node.connectivity_text = reported.why;
-    const bool is_better = (reported.confirmed || mutant(Mutant::moves_unconfirmed)) &&
-                           reported.severity < owner_severity && node.out_of_reach.empty();
+    const bool is_better =
+        reported.confirmed && reported.severity < owner_severity && node.out_of_reach.empty();
     if (cause == PlacementCause::connectivity && node.fitness.ok() && !is_better)
       node.fitness = {Unfit::no_better, {}};
     const NodeHere& here = here_[node.id.value];

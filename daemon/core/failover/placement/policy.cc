@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/mutant.h"
 #include "core/failover/placement/placement_snapshot.h"
 #include "model/fencing/resets.h"
 #include "model/relations/parallel.h"
@@ -55,7 +54,6 @@ Fitness permission_to_start(const Tree& tree, const std::vector<std::string>& re
 Instant next_veto_check(const Tree& tree, const std::vector<std::string>& resources, uint64_t wall_ms,
                         Instant now) {
   Instant next = Instant::infinite();
-  if (mutant(Mutant::no_timer_for_veto)) return next;
   for (const auto& resource : resources)
     tree.visit_children(resource_path(resource) + "/Feedback", [&](std::string_view, const Tree::Key& said) {
       if (said.get(feedback::Veto) && said.get(feedback::Until) > wall_ms)
@@ -101,9 +99,7 @@ bool runs_as_wanted(const Tree& tree, const GroupFacts& group, NodeSet members, 
     const auto needs = needs_of(i);
     const bool wanted =
         tree.number(resource_path(names[i]), resource::PersistentState, group.persistent ? 1 : 0) != 0;
-    if ((!wanted || !std::all_of(needs.begin(), needs.end(), is_met)) &&
-        !mutant(Mutant::needs_every_resource))
-      continue;
+    if (!wanted || !std::all_of(needs.begin(), needs.end(), is_met)) continue;
     const ResourceState state = resource_state(tree, names[i], members);
     if (state == ResourceState::online)
       running.insert(names[i]);
@@ -140,7 +136,6 @@ std::string awaited_group(const Tree& tree, const GroupFacts& group, NodeSet mem
     const GroupFacts other = read_group(tree, name);
     if (!other.exists) continue;
     if (!runs_as_wanted(tree, other, members, wall_ms)) return name;
-    if (mutant(Mutant::stale_online_counts)) continue;
     if ((arriving.contains(other.owner) && !in_maintenance(tree, other.owner)) ||
         is_about_to_stop(tree, other, members, wall_ms))
       return name;
@@ -192,8 +187,7 @@ void set_failback_nodes(const Tree& tree, const std::string& group, NodeSet node
 
 std::string failback_window_warning(const std::string& group, const Tree::Key& key) {
   const bool has_start = key.find(group::FailbackWindowStart) != nullptr;
-  if (has_start == (key.find(group::FailbackWindowEnd) != nullptr) || mutant(Mutant::half_window_is_silent))
-    return {};
+  if (has_start == (key.find(group::FailbackWindowEnd) != nullptr)) return {};
   return fmt::format("the failback window of group '{}' has no effect until you set {}", group,
                      has_start ? "FailbackWindowEnd" : "FailbackWindowStart");
 }

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <set>
 
-#include "base/mutant.h"
 #include "core/failover/placement/placement_snapshot.h"
 #include "core/failover/placement/policy.h"
 #include "model/codes/codes.h"
@@ -129,14 +128,13 @@ std::string RelationState::start_problem(const std::string& group, NodeSet arriv
       !leader.empty() && cold_start_wait(tree_, read_group(tree_, leader), wall_ms_).ns > 0)
     return fmt::format("group '{}' waits for a preferred owner (SameNodeAs)", leader);
   GroupFacts facts = read_group(tree_, group);
-  if (facts.owner.is_none() || mutant(Mutant::starts_before_required)) return {};
+  if (facts.owner.is_none()) return {};
   facts.dependencies = tree_.get(group_path(group), group::Requires);
   const std::string other = awaited_group(tree_, facts, members_, arriving, wall_ms_);
   return other.empty() ? "" : fmt::format("the required group '{}' is not completely online", other);
 }
 
 bool RelationState::stops_unplanned(const GroupFacts& group) const {
-  if (mutant(Mutant::failover_waits_for_dependents)) return false;
   if (group.failed || group.failover_wanted() || (group.moving() && moves_after_failure(tree_, group)))
     return true;
   // The failover of another group waits for this stop. `group online` removes the Reason, and is planned.

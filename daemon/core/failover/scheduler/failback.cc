@@ -1,6 +1,5 @@
 // Moves a group back to a preferred node that has returned. This happens only in the failback window, and at
 // most failback_attempts_max times per FailoverPeriod.
-#include "base/mutant.h"
 #include "core/failover/placement/policy.h"
 #include "core/failover/scheduler/group_scheduler.h"
 #include "model/properties/bounds.h"
@@ -62,13 +61,9 @@ void GroupScheduler::record_returns() {
         .set(path, node::ReturnedJoins, key.get(node::Joins));
     // After an upgrade, the value is also missing for members that never left.
     if (key.find(node::ReturnedJoins) != nullptr || joined_.contains(id)) returned.add(id);
-    if (mutant(Mutant::unfit_return_forgotten) && key.get(node::Paused)) returned.remove(id);
   }
   if (edit.empty()) return;
   tree.visit_children("groups", [&](std::string_view child, const Tree::Key& key) {
-    if (mutant(Mutant::failback_forgotten_at_limit) &&
-        key.get(group::FailbackCount) >= failover::failback_attempts_max)
-      return;
     const std::string name(child);
     forget_failures(key, group_path(name), returned, &edit);
     const NodeId at{key.number(group::MoveTo, key.get(group::Owner))};

@@ -1,5 +1,4 @@
 // A planned move that fails goes back. See model/state/supervised.h.
-#include "base/mutant.h"
 #include "core/failover/placement/policy.h"
 #include "core/failover/scheduler/group_scheduler.h"
 #include "model/codes/codes.h"
@@ -23,9 +22,7 @@ void GroupScheduler::supervise_move(Edit& edit, const failover::GroupFacts& grou
   }
   for (const auto name : Names{group::MoveFailedOn, group::MoveFailure, group::FailedBeforeMove})
     if (tree.find_value(path, name) != nullptr) edit.unset(path, name);
-  if (!planned || to == group.owner || group.failed || !failover::supervises_changes(tree, to) ||
-      mutant(Mutant::failed_move_stays))
-    return;
+  if (!planned || to == group.owner || group.failed || !failover::supervises_changes(tree, to)) return;
 
   const auto resources = tree.resources_of(group.name);
   std::vector<std::string> failed;

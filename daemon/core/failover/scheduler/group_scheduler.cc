@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/assert.h"
-#include "base/mutant.h"
 #include "core/failover/placement/history.h"
 #include "core/failover/placement/placement_text.h"
 #include "core/failover/placement/policy.h"
@@ -68,7 +67,7 @@ size_t GroupScheduler::evaluate(Instant now) {
   count_departures();
   obey_cold_start();
   if (arrivals_until_.is_never()) arrivals_until_ = now + arrival_max;
-  if (now < arrivals_until_ && !host_.arriving().empty() && !mutant(Mutant::stale_stopping_counts)) {
+  if (now < arrivals_until_ && !host_.arriving().empty()) {
     wake(arrivals_until_);
     return 0;
   }
@@ -161,7 +160,7 @@ void GroupScheduler::change_owner(const GroupFacts& group, NodeId to, const std:
                                group::ColdStartSince, group::ColdStartGeneration})
     if (tree.find_value(path, name)) edit.unset(path, name);
   // A failed group gets another chance on another node.
-  if (to != group.owner && !(mutant(Mutant::drain_keeps_failed) && group.released()))
+  if (to != group.owner)
     for (const auto name : Names{group::Failed, group::FailedSince})
       if (tree.find_value(path, name)) edit.unset(path, name);
   host_.event("GROUP_OWNER", group.name, node_name(tree, group.owner), node_name(tree, to), reason);
@@ -185,7 +184,7 @@ void GroupScheduler::take_over(const GroupFacts& group, NodeId to, const std::st
 
 // Used when the owner has released the group.
 void GroupScheduler::finish_move(const GroupFacts& group, NodeId to, const std::string& reason) {
-  HOLDFAST_ASSERT(group.released() || mutant(Mutant::moves_unreleased));  // R2
+  HOLDFAST_ASSERT(group.released());  // R2
   Edit edit;
   for (const auto name : Names{group::MoveTo, group::ReleasedGeneration})
     rely_on(edit, host_.database(), group_path(group.name), name);  // R2
@@ -245,16 +244,14 @@ void GroupScheduler::evaluate_group(const std::string& name, const Resources& re
       return;  // at rest
     evaluate_without_owner(group, resources, now);
   } else if (!host_.members().contains(group.owner)) {
-    if (!in_maintenance(tree, group.owner) || mutant(Mutant::maintenance_ignored))
-      evaluate_without_owner(group, resources, now);
+    if (!in_maintenance(tree, group.owner)) evaluate_without_owner(group, resources, now);
   } else if (!group.move_to.is_none()) {
     evaluate_move(group, resources);
   } else if (group.released()) {
     if (wanted) finish_move(group, group.owner, "the move was cancelled");
   } else if (!group.failover_wanted() && !group.failed && !running_in_maintenance(tree, resources).empty()) {
     return;  // the end of the maintenance puts the group on the agenda again
-  } else if (!group.repair.empty() && !tree.get(node_path(group.owner), node::Stopping) &&
-             !mutant(Mutant::repair_is_interrupted)) {
+  } else if (!group.repair.empty() && !tree.get(node_path(group.owner), node::Stopping)) {
     return;  // until the administrator continues
   } else if (group.failover_wanted() && !group.return_to.is_none()) {
     evaluate_failed_move(group, resources);
@@ -274,8 +271,7 @@ void GroupScheduler::evaluate_group(const std::string& name, const Resources& re
     if (wanted && !group.stuck()) evaluate_failed(group, resources, now);
   } else if (!tree.get(node_path(group.owner), node::Stopping) &&
              failover::is_stopped(tree, resources, host_.members()) &&
-             !failover::permission_to_start(tree, resources, group.owner, host_.wall_time_ms()).ok() &&
-             !mutant(Mutant::starts_on_forbidden_node)) {
+             !failover::permission_to_start(tree, resources, group.owner, host_.wall_time_ms()).ok()) {
     evaluate_forbidden(group, resources);
   } else if (!failover::failback_nodes(tree, name).empty()) {
     evaluate_failback(group, resources, now);
@@ -288,14 +284,14 @@ void GroupScheduler::evaluate_group(const std::string& name, const Resources& re
 
 void GroupScheduler::evaluate_drain(const GroupFacts& group, const Resources& resources) {
   const Tree& tree = host_.database();
-  const NodeSet tried = mutant(Mutant::drain_repeats_failed_move) ? NodeSet() : group.move_failed_on;
+  const NodeSet tried = group.move_failed_on;
   auto placement = choose(group, resources, PlacementCause::drain, tried | NodeSet::of(group.owner));
   if (placement.chosen.is_none() && !tried.empty() && tree.get(node_path(group.owner), node::Stopping))
     placement = choose(group, resources, PlacementCause::drain, NodeSet::of(group.owner));
   if (placement.chosen.is_none()) return;
   Edit edit;
   // The group may fail back after `node resume`.
-  if (tree.get(node_path(group.owner), node::Draining) && !mutant(Mutant::unfit_return_forgotten))
+  if (tree.get(node_path(group.owner), node::Draining))
     failover::set_failback_nodes(tree, group.name,
                                  failover::failback_nodes(tree, group.name) | NodeSet::of(group.owner),
                                  placement.chosen, &edit);
@@ -369,7 +365,7 @@ void GroupScheduler::evaluate_move(const GroupFacts& group, const Resources& res
   if (unfit.empty()) unfit = placement_snapshot().relation_fitness(group.name, group.move_to).text();
   const bool returns = group.move_to == group.return_to && group.move_failed_on.contains(group.owner);
   if (unfit.empty() || (returns && may_return(group, resources))) {
-    if (group.released() || mutant(Mutant::moves_unreleased))  // R2
+    if (group.released())  // R2
       finish_move(group, group.move_to, tree.text(path, group::MoveReason, "moved by an administrator"));
     return;
   }

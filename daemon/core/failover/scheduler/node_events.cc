@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/mutant.h"
 #include "core/failover/placement/policy.h"
 #include "core/failover/scheduler/group_scheduler.h"
 #include "model/properties/bounds.h"
@@ -158,12 +157,10 @@ void GroupScheduler::obey_cold_start() {
       edit.set(path, group::PersistentState, false)
           .set(path, group::Reason, "the cluster started, and this group does not start by itself");
       for (const auto& resource : resources)
-        if (tree.get(resource_path(resource), resource::PersistentState) &&
-            !mutant(Mutant::cold_start_keeps_resources))
+        if (tree.get(resource_path(resource), resource::PersistentState))
           edit.unset(resource_path(resource), resource::PersistentState);
     }
-    if (!tree.get(path, group::PreferredOwners).empty() &&
-        !(mutant(Mutant::only_absent_owners_wait) && group.owner == host_.self()))
+    if (!tree.get(path, group::PreferredOwners).empty())
       edit.set(path, group::ColdStartSince, host_.wall_time_ms())
           .set(path, group::ColdStartGeneration, group.generation);
     if (!edit.empty())

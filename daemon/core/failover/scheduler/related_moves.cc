@@ -1,7 +1,6 @@
 // Moves that restore the relations between groups. A group that gives way never moves the group that it
 // names, and the relations have no cycles. These moves therefore come to an end. The exception is a leader,
 // which moves for its followers. FailedOn and FailoverThreshold limit those moves.
-#include "base/mutant.h"
 #include "core/failover/placement/placement_text.h"
 #include "core/failover/placement/policy.h"
 #include "core/failover/placement/relation_state.h"
@@ -85,7 +84,7 @@ bool GroupScheduler::separates(const GroupFacts& group, const Resources& resourc
     const GroupFacts other = failover::read_group(tree, name);
     const bool arrived = other.owner == group.owner &&
                          failover::runs_as_wanted(tree, other, host_.members(), host_.wall_time_ms());
-    if (arrived || mutant(Mutant::separates_too_early))
+    if (arrived)
       neighbour = name;
     else if (failover::lasting_stop_cause(tree, name, host_.members()).empty())
       return true;
@@ -104,10 +103,7 @@ bool GroupScheduler::separates(const GroupFacts& group, const Resources& resourc
 // Places a group that could also stay. Without a suitable node, the group is evaluated again later.
 Placement GroupScheduler::choose_among(const GroupFacts& group, const Resources& resources, Instant now,
                                        const std::function<bool(const CandidateNode&)>& is_suitable) {
-  const NodeSet failed_on =
-      mutant(Mutant::separates_to_failed_node)
-          ? NodeSet()
-          : failover::recent_failures(host_.database(), group.name, host_.wall_time_ms());
+  const NodeSet failed_on = failover::recent_failures(host_.database(), group.name, host_.wall_time_ms());
   PlacementQuestion question = placement_snapshot().question(group.name, resources, PlacementCause::relation,
                                                              NodeSet::of(group.owner));
   for (auto& node : question.nodes) {

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "base/mutant.h"
 #include "base/time/lifetimes.h"
 
 namespace holdfast {
@@ -132,7 +131,6 @@ void MonitorLink::kill(Running& running) {
 }
 
 void MonitorLink::look_for_its_end(Running& running) {
-  if (mutant(Mutant::stuck_monitor_awaited)) return;
   running.look = host_.after(poll_interval, [this] {
     auto& running = std::get<Running>(state_);
     if (running.process->can_act()) return look_for_its_end(running);
