@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/bytes.h"
-#include "base/mutant.h"
 #include "iscsi/scsi/sense.h"
 
 namespace holdfast::scsi {
@@ -61,11 +60,6 @@ Result<size_t> ScsiLun::run(const Command& command, const Deadline& deadline) {
 }
 
 Result<size_t> ScsiLun::run_write(const Command& command, const Deadline& deadline) {
-  if (mutant(Mutant::write_repeated)) {
-    auto put = run(command, deadline);
-    shaken_ = false;
-    return put;
-  }
   for (int attempt = 1;; ++attempt) {
     auto put = run(command, deadline, 1);
     const bool harmless = !put && put.error().code == ErrorCode::unit_attention && !shaken_;

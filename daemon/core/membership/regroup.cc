@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/mutant.h"
 #include "core/membership/clique.h"
 #include "core/membership/membership.h"
 #include "model/properties/bounds.h"
@@ -207,8 +206,7 @@ void Membership::close_and_nominate(Instant now) {
     NodeId id = todo.lowest();
     todo.remove(id);
     auto row = regroup_->rows.find(id);
-    if (row == regroup_->rows.end() && mutant(Mutant::closes_early)) continue;
-    if (row == regroup_->rows.end() || (!row->second.settled && !mutant(Mutant::closes_early))) return;
+    if (row == regroup_->rows.end() || !row->second.settled) return;
     NodeSet fresh = (row->second.heard & participants()) - closure;
     closure = closure | fresh;
     todo = todo | fresh;
@@ -295,13 +293,11 @@ void Membership::close_and_nominate(Instant now) {
 
 void Membership::accept(const wire::Nomination& n, Instant now) {
   View view = View::from(n.view());
-  const bool promised = mutant(Mutant::accepts_twice)
-                            ? view.epoch.value <= view_.epoch.value || view.epoch.value == regroup_->accepted
-                            : view.epoch.value <= highest_promise_;
+  const bool promised = view.epoch.value <= highest_promise_;
   if (n.base_epoch() != regroup_->base || promised || !view.contains(self_, incarnation_)) return;
   const Row& own = own_row();
   if (!own.settled || !own.heard.contains_all(view.set())) return;
-  if (!mutant(Mutant::promise_forgotten)) highest_promise_ = view.epoch.value;  // R2
+  highest_promise_ = view.epoch.value;  // R2
   regroup_->accepted = view.epoch.value;
   Row& row = own_row();
   row.promises.push_back({view.epoch, view.owner});
@@ -326,8 +322,7 @@ Duration Membership::arbitration_delay(NodeSet set) const {
   const NodeSet rivals = rivals_of(set);
   Duration delay = arbitration_delay_step * (2 * set.size() < before ? 2 : 0);
   if (is_majority) return delay;
-  if (events_.may_be_worse_than(rivals) && !mutant(Mutant::unhealthy_side_wins))
-    delay = poor_connectivity_delay(timing_);
+  if (events_.may_be_worse_than(rivals)) delay = poor_connectivity_delay(timing_);
   return rivals.contains(view_.owner) ? delay + arbitration_delay_step : delay;
 }
 
@@ -336,8 +331,7 @@ void Membership::arbitrate_if_all_accepted(Instant now) {
   View view = View::from(regroup_->nomination->view());
   if (view.owner != self_ || regroup_->accepted != view.epoch.value) return;
   for (const auto& [id, incarnation] : view.members)
-    if (id != self_ && !mutant(Mutant::contests_unaccepted) &&
-        (peers_[id].accepted != view.epoch.value || peers_[id].incarnation != incarnation))
+    if (id != self_ && (peers_[id].accepted != view.epoch.value || peers_[id].incarnation != incarnation))
       return;
   regroup_->arbitrating = view.epoch.value;
   ArbitrationRequest request;

@@ -1,6 +1,5 @@
 // The arbitration for the quorum reservation (docs/internals/protocols/quorum.md, "Arbitration").
 
-#include "base/mutant.h"
 #include "core/quorum/quorum_manager.h"
 #include "core/quorum/round.h"
 
@@ -48,7 +47,7 @@ Task<bool> QuorumManager::write_superblock(const disk::Superblock& superblock) {
     op.data = encode_superblock(superblock, copy);
     op.deadline = config_.op_deadline;
     auto result = co_await lane_.run(std::move(op));
-    if (!result.ok() && !mutant(Mutant::superblock_write_unchecked)) co_return false;
+    if (!result.ok()) co_return false;
   }
   co_return true;
 }

@@ -1,6 +1,5 @@
 #include "core/quorum/quorum_manager.h"
 #include "base/assert.h"
-#include "base/mutant.h"
 
 #include <algorithm>
 #include <utility>
@@ -165,7 +164,6 @@ Task<bool> QuorumManager::proves_ownership() {
   if (!keyed()) co_return false;
   auto held = co_await simple(LunOp::Kind::read_reservation);
   if (!held.ok() || held.holder != key_) co_return false;
-  if (mutant(Mutant::old_reservation_believed)) co_return true;
   HeadView head;
   std::optional<DiskHeartbeat> disk_heartbeat;
   auto read = co_await read_head(&head, &disk_heartbeat);
@@ -197,7 +195,6 @@ void QuorumManager::ask_for_rekey() {
 Task<void> QuorumManager::disk_heartbeat_job() {
   job_waiting_ = false;
   if (!holding_ || arbitrating_) co_return;
-  if (lane_.open && mutant(Mutant::writes_over_new_session)) key_session_ = lane_.session;
   if (!keyed()) {
     // R3: a new session may only read. Once the LUN answers, a view change re-keys.
     degrade(lane_.last_error.empty() ? "the session to the quorum LUN broke" : lane_.last_error);
@@ -237,12 +234,8 @@ Task<void> QuorumManager::disk_heartbeat_job() {
   const bool attention = written.code == ErrorCode::unit_attention;
   const bool ours =
       (written.ok() || attention) && written.holder == key_ && key_ == key_of(epoch_, config_.self);
-  if (ours && (!attention || mutant(Mutant::old_reservation_believed))) {
+  if (ours && !attention) {
     prove();
-    co_return;
-  }
-  if (mutant(Mutant::holder_never_looks)) {
-    proven_at_ = lane_.now();
     co_return;
   }
   // The reservation is lost. The superblock shows whether a newer view took it or the target forgot it.
@@ -256,7 +249,7 @@ Task<void> QuorumManager::disk_heartbeat_job() {
   if (replaced_by(head)) co_return;
   // A new view with this node is coming. Stop writing, because a target that forgets its reservations would
   // accept the writes.
-  if (is_anothers(head) && !mutant(Mutant::writes_until_told)) key_ = {};
+  if (is_anothers(head)) key_ = {};
   if (ours && !is_anothers(head)) {
     prove();
     co_return;
@@ -282,14 +275,13 @@ Task<void> QuorumManager::disk_heartbeat_job() {
 uint64_t QuorumManager::created_ms() const {
   const bool ours = observation_ && observation_->head.valid &&
                     observation_->head.superblock.cluster_id() == config_.cluster_id;
-  return ours && !mutant(Mutant::any_lun_is_the_quorum) ? observation_->head.superblock.created_wall_ms() : 0;
+  return ours ? observation_->head.superblock.created_wall_ms() : 0;
 }
 
 // `expected` must be known before the read starts, because a view can change during the read.
 std::string QuorumManager::find_mismatch(const HeadView& head,
                                          const std::optional<DiskHeartbeat>& disk_heartbeat,
                                          LunVersion expected) const {
-  if (mutant(head.valid ? Mutant::any_lun_is_the_quorum : Mutant::blank_lun_is_reached)) return {};
   const disk::Superblock& found = head.superblock;
   if (!head.valid) return head.blank ? "the quorum LUN is blank" : "the quorum LUN holds no valid superblock";
   if (found.cluster_id() != config_.cluster_id)

@@ -2,20 +2,8 @@
 #include <algorithm>
 #include <array>
 #include "base/assert.h"
-#include "base/mutant.h"
 
 namespace holdfast::core {
-namespace {
-
-// These mutants claim a win after fewer than five steps.
-bool mutant_wins_after(size_t steps, bool resumed) {
-  return (steps == 2 &&
-          (mutant(Mutant::preempt_unknown_is_won) || (resumed && mutant(Mutant::twin_taken_for_won)))) ||
-         (steps == 3 && mutant(Mutant::win_before_superblock)) ||
-         (steps == 4 && mutant(Mutant::superblock_write_unchecked));
-}
-
-}  // namespace
 
 QuorumManager::Round::Round(QuorumManager& quorum, ArbitrationRequest& request, ArbitrationResult& result)
     : quorum_(quorum),
@@ -29,8 +17,8 @@ QuorumManager::Round::Round(QuorumManager& quorum, ArbitrationRequest& request, 
 auto QuorumManager::Round::run() -> Task<Outcome> {
   static constexpr std::array steps{&Round::check_superblock, &Round::take_reservation,
                                     &Round::verify_reservation, &Round::write_view, &Round::confirm};
-  for (size_t i = 0; i < steps.size() && !mutant_wins_after(i, resumed_); ++i) {
-    const Outcome outcome = co_await (this->*steps[i])();
+  for (const auto step : steps) {
+    const Outcome outcome = co_await (this->*step)();
     if (outcome != Outcome::passed) co_return outcome;
   }
   co_return Outcome::passed;
@@ -59,7 +47,7 @@ auto QuorumManager::Round::take_reservation() -> Task<Outcome> {
   if (!read.ok()) co_return Outcome::retry;
   const ReservationKey holder = read.holder;
   const bool of_this_cluster = holder.tag() == quorum_.config_.tag;
-  bool nominated = mutant(Mutant::victim_read_in_race) && of_this_cluster;
+  bool nominated = false;
   for (const auto& [epoch, node] : request_.predecessors)
     nominated = nominated || holder == quorum_.key_of(epoch, node);
   replaces_abandoned_key_ = !nominated && entitles_us() && !holder.is_none() && holder == request_.abandoned;
@@ -113,8 +101,6 @@ auto QuorumManager::Round::confirm() -> Task<Outcome> {
 
 // An earlier round took the reservation, perhaps through a session that has died. Moves it to this session.
 auto QuorumManager::Round::resume() -> Task<Outcome> {
-  resumed_ = true;
-  if (mutant(Mutant::twin_taken_for_won)) co_return Outcome::passed;
   const auto registered = co_await quorum_.simple(LunOp::Kind::register_ignore, own_);
   if (!registered.ok()) co_return Outcome::retry;
   co_await quorum_.simple(LunOp::Kind::preempt, own_, own_);
@@ -129,18 +115,16 @@ auto QuorumManager::Round::reserve() -> Task<Outcome> {
   // LUN must stay unreserved, because the next challenger would trust the reservation.
   if (quorum_.lane_.preempt_and_abort) {
     const auto reset = co_await quorum_.simple(LunOp::Kind::lun_reset);
-    const bool missing = reset.code == ErrorCode::unsupported;
-    if (missing)
+    if (reset.code == ErrorCode::unsupported)
       quorum_.lane_.last_error =
           "the quorum LUN has lost its reservation, and the storage has no LUN reset to stop earlier writes. "
           "When no write is pending on the array, run: holdfast disk reserve DEVICE";
-    if (!reset.ok() && !(missing && mutant(Mutant::reserves_without_reset))) co_return Outcome::retry;
+    if (!reset.ok()) co_return Outcome::retry;
   }
   const auto registered = co_await quorum_.simple(LunOp::Kind::register_ignore, own_);
   if (!registered.ok()) co_return Outcome::retry;
   const auto reserved = co_await quorum_.simple(LunOp::Kind::reserve, own_);
   if (!reserved.ok()) co_return Outcome::retry;
-  if (mutant(Mutant::no_reset_after_reserve)) co_return Outcome::passed;
   co_return co_await reset_lun();
 }
 
@@ -160,12 +144,11 @@ auto QuorumManager::Round::challenge(ReservationKey victim) -> Task<Outcome> {
   const auto registered = co_await quorum_.simple(LunOp::Kind::register_ignore, own_);
   if (!registered.ok()) co_return Outcome::retry;
   const auto taken = co_await quorum_.simple(LunOp::Kind::preempt, own_, victim);
-  if (taken.session_lost() && mutant(Mutant::preempt_unknown_is_won)) co_return Outcome::passed;
   if (!taken.ok()) co_return Outcome::retry;
   // A plain PREEMPT does not stop writes in flight. An abort of this node's own earlier key misses the writes
   // of this nexus, which has the new key by now. A stale registration of the key lets the command succeed.
   const bool aborted = quorum_.lane_.preempt_and_abort && victim.node() != own_.node();
-  if (aborted || mutant(Mutant::no_reset_after_preempt)) co_return Outcome::passed;
+  if (aborted) co_return Outcome::passed;
   co_return co_await end_own_writes();
 }
 
@@ -180,7 +163,6 @@ auto QuorumManager::Round::end_own_writes() -> Task<Outcome> {
   const auto reset = co_await quorum_.simple(LunOp::Kind::lun_reset);
   if (reset.code != ErrorCode::unsupported || !quorum_.lane_.preempt_and_abort)
     co_return reset.ok() ? Outcome::passed : Outcome::retry;
-  if (mutant(Mutant::no_abort_without_reset)) co_return Outcome::passed;
   const auto aborted = co_await quorum_.simple(LunOp::Kind::preempt, own_, own_);
   co_return aborted.ok() ? Outcome::passed : Outcome::retry;
 }
@@ -225,7 +207,7 @@ bool QuorumManager::Round::is_predecessor() const {
 }
 
 bool QuorumManager::Round::entitles_us() const {
-  return is_ours() || is_predecessor() || mutant(Mutant::victim_read_in_race);
+  return is_ours() || is_predecessor();
 }
 
 // Loses if the LUN shows that another view has won, or is still alive.
@@ -239,14 +221,13 @@ auto QuorumManager::Round::check_for_winner() -> Outcome {
 
   // A nominated key may have won with other members, in a partition that never heard of the nomination.
   const bool removed = superblock.epoch() > base && !quorum_.lists_us(superblock);
-  if (removed && !mutant(Mutant::removal_ignored) && !mutant(Mutant::victim_read_in_race))
-    return lose(fmt::format("{}, and continues without this node", owned));
+  if (removed) return lose(fmt::format("{}, and continues without this node", owned));
 
   // A winner writes a disk heartbeat before it knows that it has won. So a new disk heartbeat reveals a
   // holder that was paused during its arbitration, and runs again.
   const bool alive =
       !request_.still_since.is_never() && quorum_.observation_->changed_at != request_.still_since;
-  if (alive && !mutant(Mutant::forms_over_the_living))
+  if (alive)
     return lose(
         fmt::format("the quorum owner is alive and still writes its disk heartbeat (epoch {})", newest));
   return Outcome::passed;

@@ -54,7 +54,7 @@ class QuorumManager::Round {
   HeadView head_;
   std::optional<DiskHeartbeat> disk_heartbeat_;
   disk::Superblock wanted_;
-  bool replaces_abandoned_key_ = false, resumed_ = false;
+  bool replaces_abandoned_key_ = false;
   Instant disk_heartbeat_ordered_at_;
 };
 

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/mutant.h"
 #include "base/text/shell_word.h"
 #include "iscsi/nvme/keys.h"
 #include "iscsi/scsi/reset.h"
@@ -40,7 +39,6 @@ Status judge(const scsi::Reservation& now, const std::vector<ReservationKey>& ke
                       std::string(scsi::to_string(now.type)), describe_key(now.key, claim.own.tag())),
           0,
           "Check whether another cluster uses the disk. If not, run: holdfast disk release --force DEVICE");
-    if (mutant(Mutant::victim_read_at_the_disk)) return {};
     if (now.key != claim.victim && !is_older_of_ours(now.key, claim.own))
       return refuse(now.key, "reserved by");
   }
@@ -82,7 +80,7 @@ Status join(scsi::Lun& lun, const Claim& claim) {
 // must stay unreserved, because the next owner would trust the reservation. Returns true if only a reset can
 // follow the RESERVE.
 Result<bool> check_may_reserve(scsi::Lun& lun, const Claim& claim, const scsi::Capabilities& can) {
-  if (claim.is_first_use || !can.may_abort() || mutant(Mutant::reserves_without_reset)) return false;
+  if (claim.is_first_use || !can.may_abort()) return false;
   HOLDFAST_TRY(const bool reset,
                scsi::reset_if_possible(lun, can, claim.command_limit, claim.keep_waiting_for_reset));
   if (reset) return true;
@@ -100,7 +98,7 @@ Result<bool> check_may_reserve(scsi::Lun& lun, const Claim& claim, const scsi::C
 Status end_writes(scsi::Lun& lun, const Claim& claim, const scsi::Capabilities& can, bool only_reset) {
   HOLDFAST_TRY(const bool reset,
                scsi::reset_if_possible(lun, can, claim.command_limit, claim.keep_waiting_for_reset));
-  if (reset || mutant(Mutant::no_abort_without_reset)) return {};
+  if (reset) return {};
   if (only_reset) {
     RETURN_IF_ERROR(lun.register_key(claim.own, {}, claim.command_limit));
     return fail(ErrorCode::io, "Cannot fence the disk: the LUN reset failed", 0,
@@ -157,7 +155,7 @@ Status take(Luns& luns, scsi::Lun& lun, const Claim& claim, const scsi::Capabili
     if (key == claim.own || (now.held() && key == now.key)) continue;
     RETURN_IF_ERROR(preempt(lun, claim.own, key, can.may_abort(), limit, &reset));
   }
-  if (reset && !mutant(Mutant::no_reset_of_a_disk)) RETURN_IF_ERROR(end_writes(lun, claim, can, only_reset));
+  if (reset) RETURN_IF_ERROR(end_writes(lun, claim, can, only_reset));
   RETURN_IF_ERROR(verify(lun, claim.own, can.data_disk_type(), limit));
   HOLDFAST_TRY(auto left, lun.read_keys(limit));
   for (auto key : left.keys)

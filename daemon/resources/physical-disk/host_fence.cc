@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/mutant.h"
 #include "base/text/shell_word.h"
 #include "iscsi/block/nvme_controllers.h"
 #include "iscsi/nvme/keys.h"
@@ -37,7 +36,7 @@ Result<std::unique_ptr<scsi::Lun>> HostFence::connect(const std::string& host_id
 // registers.
 Status HostFence::drain(scsi::Lun& lun, scsi::Lun& second, const Order& order) {
   const ReservationKey marked = nvme::with_writes(order.own, Writes::unknown);
-  if (!victim_.empty() && !mutant(Mutant::nvme_no_stand_in)) {
+  if (!victim_.empty()) {
     HOLDFAST_TRY(const auto stand_in, connect(victim_, order));
     RETURN_IF_ERROR(stand_in->register_key({}, marked, order.command_limit));
   }
@@ -68,8 +67,7 @@ Status HostFence::try_take(scsi::Lun& lun, const Order& order) {
   const ReservationKey marked = nvme::with_writes(order.own, Writes::unknown);
   const Writes writes = nvme::writes_in_flight(order.holder);
 
-  if (writes == Writes::unknown && !(order.holder == marked && has_marked_) &&
-      !mutant(Mutant::nvme_trusts_marked_key))
+  if (writes == Writes::unknown && !(order.holder == marked && has_marked_))
     return fail(
         ErrorCode::unsupported,
         fmt::format("Cannot reserve the disk: a takeover by node {} was interrupted, so writes of the "
@@ -82,8 +80,7 @@ Status HostFence::try_take(scsi::Lun& lun, const Order& order) {
                             nvme::owner_key(order.holder).node().value, order.host_id),
                 0, how_to_set_host_id);
 
-  const bool skips_drain = writes == Writes::of_holder && holder == self && mutant(Mutant::nvme_no_own_drain);
-  if (writes == Writes::none || skips_drain) {
+  if (writes == Writes::none) {
     RETURN_IF_ERROR(register_as(order.own));
     return holder == self ? Status{} : lun.preempt(order.own, order.holder, holder_only, true, abort_limit);
   }

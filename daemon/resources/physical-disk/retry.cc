@@ -1,6 +1,5 @@
 #include "retry.h"
 
-#include "base/mutant.h"
 #include "base/time/clock.h"
 
 namespace holdfast::disk {
@@ -25,7 +24,6 @@ bool is_likelier_to_pass(const Error& one, const Error& other) {
 
 Status wait_for_earlier_writes(const std::string& disk, const std::function<Status()>& drain,
                                const KeepWaiting& keep_waiting) {
-  if (mutant(Mutant::registers_before_drain)) return {};
   for (const Instant until = uptime_now() + Duration::seconds(10);; sleep_for(between)) {
     const Status drained = drain();
     if (drained) return {};

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "base/mutant.h"
 #include "base/time/clock.h"
 #include "model/properties/bounds.h"
 
@@ -70,15 +69,9 @@ LunResult LunExecutor::execute(const LunOp& op, const scsi::KeepWaitingForReset&
     case LunOp::Kind::reserve:
       take(lun.reserve(op.own, ReservationType::write_exclusive, op.deadline));
       break;
-    case LunOp::Kind::preempt: {
-      bool abort = op.abort;
-      if (mutant(Mutant::asks_again_for_abort)) {
-        auto capabilities = lun.capabilities(op.deadline);
-        abort = capabilities && capabilities->may_abort();
-      }
-      take(lun.preempt(op.own, op.other, ReservationType::write_exclusive, abort, op.deadline));
+    case LunOp::Kind::preempt:
+      take(lun.preempt(op.own, op.other, ReservationType::write_exclusive, op.abort, op.deadline));
       break;
-    }
     case LunOp::Kind::read_keys: {
       auto keys = lun.read_keys(op.deadline);
       if (keys)

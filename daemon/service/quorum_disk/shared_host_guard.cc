@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "base/mutant.h"
 #include "model/lun/layout.h"
 
 namespace holdfast {
@@ -18,7 +17,7 @@ Result<ReservationKey> SharedHostGuard::key_if_holder(scsi::Lun& lun, Duration l
 Status SharedHostGuard::admit(scsi::Lun& lun, const scsi::Capabilities& can, Duration limit) {
   host_id_ = can.nvme.has_own_host_id ? "" : can.nvme.host_id;
   generation_ = 0;
-  if (host_id_.empty() || !may_have_writes_ || mutant(Mutant::nvme_quorum_reopened)) return {};
+  if (host_id_.empty() || !may_have_writes_) return {};
   HOLDFAST_TRY(const ReservationKey key, key_if_holder(lun, limit));
   // Nothing is written under an idle key, or after the mark of an orderly shutdown.
   if (key.counter() != 0) {

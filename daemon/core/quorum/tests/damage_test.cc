@@ -5,25 +5,11 @@
 #include <cstdlib>
 #include <deque>
 #include <random>
-#include <string_view>
 
-#include "base/mutant.h"
 #include "core/log/log_manager.h"
 
 namespace holdfast::core {
 namespace {
-
-#ifdef HOLDFAST_MUTANTS
-// tests/simulation/mutants.py enables the mutants that only damage reveals.
-const bool has_error = [] {
-  const char* wanted = getenv("HOLDFAST_MUTANT");
-#define HOLDFAST_MUTANT(name, what) \
-  if (wanted != nullptr && std::string_view(wanted) == #name) active_mutant = Mutant::name;
-#include "base/mutants.inc"
-#undef HOLDFAST_MUTANT
-  return active_mutant != Mutant::none;
-}();
-#endif
 
 constexpr uint64_t ring_bytes = 512 * 1024, slot_bytes = 64 * 1024;
 constexpr uint64_t slots_at = 64 * 1024, ring_at = slots_at + 2 * slot_bytes,
