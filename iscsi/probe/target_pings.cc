@@ -59,7 +59,7 @@ std::string measure(Attachment path, bool is_identified) {
   return fmt::format(
       "{}. With its default pings, a node that fails during a write can delay the takeover by 45 s. Run on "
       "the target: targetcli {} set attribute nopin_timeout=5 nopin_response_timeout=5 && targetcli "
-      "saveconfig",
+      "saveconfig. Each node's initiator name needs this. If it has no ACL, follow the first-cluster guide",
       finding, shell_word(acl));
 }
 

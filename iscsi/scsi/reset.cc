@@ -38,6 +38,11 @@ Status reset_and_wait(Lun& lun, bool is_linux_target, Duration limit,
     if (reset || !lun.is_open()) return reset;
     const bool is_unanswered = reset.error().code == ErrorCode::timeout;
     if (!is_unanswered && reset.error().code != ErrorCode::busy) return reset;
+    // A reset by another node also raises the unit attention, and can abort this reset without an answer.
+    if (is_unanswered && (may_have_finished || end.passed())) {
+      lun.close();
+      return reset;
+    }
     is_pending = is_pending || is_unanswered;
     // A finished reset raises a unit attention. It is only a hint, because other programs can consume it.
     const uint64_t attentions = lun.unit_attention_count();
@@ -45,7 +50,8 @@ Status reset_and_wait(Lun& lun, bool is_linux_target, Duration limit,
     do {
       if (const Status ready = lun.test_unit_ready(limit); !ready && !lun.is_open()) return ready;
       if (is_unanswered) may_have_finished = lun.unit_attention_count() != attentions;
-      if (end.passed() || (keep_waiting && !keep_waiting(is_pending))) return reset;
+      if (keep_waiting && !keep_waiting(is_pending)) return reset;
+      if (!is_unanswered && end.passed()) return reset;
       if (is_unanswered && may_have_finished) break;
       sleep_for(reset_poll);
     } while (!pause.passed());

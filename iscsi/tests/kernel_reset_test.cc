@@ -82,6 +82,13 @@ TEST_F(KernelResetTest, ACollisionIsNeitherDoneNorUnsupported) {
   EXPECT_EQ(code_of(scripted(results, Support::likely).run(long_limit)), ErrorCode::ok);
 }
 
+TEST_F(KernelResetTest, ATargetMayRefuseAResetBesideAnAbandonedReset) {
+  std::deque<int> results{ETIMEDOUT, EIO};
+  auto reset = scripted(results, Support::likely);
+  EXPECT_EQ(code_of(reset.run(long_limit)), ErrorCode::timeout);
+  EXPECT_EQ(code_of(reset.run(long_limit)), ErrorCode::busy);
+}
+
 TEST_F(KernelResetTest, AMissingResetIsRecognized) {
   for (const Support support : {Support::unknown, Support::likely})
     EXPECT_EQ(code_of(disk([](Duration) { return EIO; }, support).run(long_limit)), ErrorCode::unsupported);

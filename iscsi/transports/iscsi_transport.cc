@@ -9,7 +9,7 @@
 #include <sys/socket.h>
 
 #include <cstring>
-#include <list>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -30,6 +30,7 @@ constexpr Duration ping_after = Duration::milliseconds(100);
 constexpr int redirects_max = 4;
 // libiscsi may ask for no events at all; look again soon instead of spinning.
 constexpr long idle_poll_ns = 1'000'000;
+constexpr const char* reset_name = "LOGICAL UNIT RESET";
 
 // libiscsi writes to its socket without MSG_NOSIGNAL. The guard swallows the SIGPIPE of this thread, so that
 // using this library does not dictate the signal handling of a program.
@@ -112,6 +113,7 @@ class IscsiTransport : public Transport {
   enum class Wait : uint8_t { done, timeout, broken };
   // Serves the socket until `pending` is done, the deadline passes or the session breaks.
   Wait wait(const Pending& pending, const Deadline& deadline);
+  Status await_reset(const Deadline& deadline);
   Status configure();
   Status connect(const std::string& portal, const Deadline& deadline);
   // Ok: the portal where the target wants to be asked instead; empty: logged in.
@@ -131,7 +133,8 @@ class IscsiTransport : public Transport {
   // Outlives the context: the connect callback may come again when the connection ends.
   Pending connected_;
   // The answer to a reset may arrive after its timeout, during a later call.
-  std::list<Pending> resets_;
+  std::optional<Pending> reset_;
+  bool is_reset_outdated_ = false;  // a command that changes the LUN was sent after `reset_`
 };
 
 void IscsiTransport::close() {
@@ -141,7 +144,7 @@ void IscsiTransport::close() {
   iscsi_destroy_context(
       context_);  // calls back what is pending as cancelled, closes the socket, sends nothing
   context_ = nullptr;
-  resets_.clear();
+  reset_.reset();
 }
 
 IscsiTransport::Wait IscsiTransport::wait(const Pending& pending, const Deadline& deadline) {
@@ -332,6 +335,7 @@ Result<Completion> IscsiTransport::execute(const Command& command, const Deadlin
   int direction = command.direction == Direction::in    ? SCSI_XFER_READ
                   : command.direction == Direction::out ? SCSI_XFER_WRITE
                                                         : SCSI_XFER_NONE;
+  if (command.direction != Direction::in && !command.changes_nothing) is_reset_outdated_ = true;
   auto cdb = command.cdb;
   SigpipeGuard guard;
   Pending pending;
@@ -361,26 +365,34 @@ Result<Completion> IscsiTransport::execute(const Command& command, const Deadlin
   return out;
 }
 
+// Never sends a reset beside a pending reset. A target may refuse the second, or answer it while the first
+// still waits for a write.
 Status IscsiTransport::lun_reset(const Deadline& deadline) {
   if (!is_open())
     return fail(ErrorCode::unreachable, fmt::format("This node is not connected to LUN {}", name_), 0,
                 "Check the network path to the storage");
-  constexpr const char* what = "LOGICAL UNIT RESET";
   SigpipeGuard guard;
-  resets_.remove_if([](const Pending& earlier) { return earlier.done; });
-  Pending& pending = resets_.emplace_back();
+  if (reset_) {
+    Status earlier = await_reset(deadline);
+    if (!earlier || !is_reset_outdated_) return earlier;
+  }
+  is_reset_outdated_ = false;
   if (iscsi_task_mgmt_lun_reset_async(context_, static_cast<uint32_t>(address_), on_task_management,
-                                      &pending) != 0)
-    return lost(Wait::broken, what);
-  const Wait outcome = wait(pending, deadline);
+                                      &reset_.emplace()) != 0)
+    return lost(Wait::broken, reset_name);
+  return await_reset(deadline);
+}
+
+Status IscsiTransport::await_reset(const Deadline& deadline) {
+  const Wait outcome = wait(*reset_, deadline);
   if (outcome == Wait::timeout)
     return fail(ErrorCode::timeout, fmt::format("The reset of LUN {} has not finished", name_));
-  if (outcome != Wait::done || pending.status != SCSI_STATUS_GOOD) return lost(Wait::broken, what);
-  if (pending.response == ISCSI_TMR_FUNC_COMPLETE) return {};
-  return fail(
-      ErrorCode::unsupported,
-      fmt::format("{} on LUN {} was refused with response {}", std::string(what), name_, pending.response), 0,
-      "Test the storage with: holdfast disk probe DEVICE");
+  if (outcome != Wait::done || reset_->status != SCSI_STATUS_GOOD) return lost(Wait::broken, reset_name);
+  const uint32_t response = std::exchange(reset_, std::nullopt)->response;
+  if (response == ISCSI_TMR_FUNC_COMPLETE) return {};
+  return fail(ErrorCode::unsupported,
+              fmt::format("{} on LUN {} was refused with response {}", reset_name, name_, response), 0,
+              "Test the storage with: holdfast disk probe DEVICE");
 }
 
 bool IscsiTransport::is_ended_for_silence(const Deadline& deadline) {

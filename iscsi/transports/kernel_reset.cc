@@ -153,7 +153,9 @@ Status KernelReset::run(Duration limit) {
       credit_ = 0;
       return {};
     }
-    if (error == EIO && options_.support == Options::Support::likely && ++refusals < refusals_max)
+    const bool may_collide = error == EIO && options_.support == Options::Support::likely;
+    if (may_collide && abandoned.count > 0) return explain(EAGAIN);
+    if (may_collide && ++refusals < refusals_max)
       sleep_for(refusal_pause);
     else if (error != 0)
       return explain(error);

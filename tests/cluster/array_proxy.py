@@ -18,12 +18,16 @@ TEST_UNIT_READY, RESERVE_OUT, PREEMPT, PREEMPT_AND_ABORT = 0x00, 0x5F, 4, 5
 GOOD, RESERVATION_CONFLICT, FUNCTION_NOT_SUPPORTED = 0, 0x18, 5
 
 
+async def read_pdu(source: asyncio.StreamReader) -> tuple[bytearray, bytes]:
+    header = bytearray(await source.readexactly(HEADER_BYTES))
+    data_bytes = int.from_bytes(header[5:8], "big")
+    return header, await source.readexactly(4 * header[4] + data_bytes + -data_bytes % 4)
+
+
 async def relay(source: asyncio.StreamReader, sink: asyncio.StreamWriter, alter: Callable[[bytearray], None]) -> None:
     with contextlib.closing(sink), contextlib.suppress(asyncio.IncompleteReadError, ConnectionError):
         while True:
-            header = bytearray(await source.readexactly(HEADER_BYTES))
-            data_bytes = int.from_bytes(header[5:8], "big")
-            rest = await source.readexactly(4 * header[4] + data_bytes + -data_bytes % 4)
+            header, rest = await read_pdu(source)
             alter(header)
             sink.write(header + rest)
             await sink.drain()

@@ -104,6 +104,8 @@ int disk_release(Context& context, const ReleaseOptions& o) {
                                               "still has the disk mounted can then write to it",
                                               shown, owner_of(holder, tag))))
       return no;
+    // The target may have ended the session during the question.
+    if (auto opened = (*lun)->open(release_timeout); !opened) return refuse(opened.error());
     if (auto done = scsi::clear_all(**lun, release_timeout); !done) return refuse(done.error());
   }
   // A disk of the cluster is read-only where it is offline.

@@ -100,6 +100,8 @@ int disk_reserve(Context& context, const ReserveOptions& o) {
                                                     "pending on the storage could damage its data",
                                                     shown)))
       return no;
+    // The target may have ended the session during the question.
+    if (auto opened = (*lun)->open(reserve_timeout); !opened) return refuse(opened.error());
     if (auto done = reserve_for_cluster(**lun, disk, ReservationKey::make(tag, 0, config->node), o.quorum);
         !done)
       return refuse(done.error());
