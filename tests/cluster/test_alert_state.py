@@ -143,10 +143,11 @@ def test_a_refused_alert_of_the_drill_is_retried():
 
 
 @pytest.mark.long
-def test_the_recipients_and_alerts_of_a_released_sender_are_continued(programs, tmp_path):
+@pytest.mark.parametrize("release", ["0.2.0", "0.3.0"])
+def test_the_recipients_and_alerts_of_a_released_sender_are_continued(programs, tmp_path, release):
     """Alerts were introduced in 0.2.0."""
     given = os.environ.get("HOLDFAST_RELEASED", "")
-    packages = run("find", given, "-name", "holdfast_0.2.0*.deb").stdout.split() if given else []
+    packages = run("find", given, "-name", f"holdfast_{release}*.deb").stdout.split() if given else []
     if not packages:
         pytest.skip("HOLDFAST_RELEASED has no such package")
     run("dpkg-deb", "-x", packages[0], tmp_path)
@@ -162,10 +163,14 @@ def test_the_recipients_and_alerts_of_a_released_sender_are_continued(programs, 
             """A released sender reports only the changes after its first status."""
             node.cli("group", "online", group)
             node.cli("resource", "fail", group)
+            if release != "0.2.0":
+                return wait_for("the alert is delivered", lambda: hook.alerts(group) and f"group/{group}" in manager.active(), 5)
             return wait_for("the alert is stored", lambda: f"group/{group}/" in node.cli("db", "get", "alerts", "Told").stdout, 5)
 
         for group in ("stays", "ends"):
             wait_for("the released sender reports the failure", lambda: fail_until_reported(group))
+        if release != "0.2.0":
+            wait_for("the deliveries are stored", lambda: not recipient(node, "hook")["pending"])
         released.terminate()
         released.wait()
         assert manager.active() == ["group/ends", "group/stays"]
@@ -175,9 +180,10 @@ def test_the_recipients_and_alerts_of_a_released_sender_are_continued(programs, 
         node.cli("group", "online", "stays")
         wait_for("the other group is resolved", lambda: not manager.active() and hook.alerts("stays")[-1]["status"] == "resolved")
         assert [alert["status"] for alert in hook.alerts("stays")] == ["firing", "resolved"]
-        node.exec(tmp_path / "usr/bin/holdfast", "--socket", node.socket, "alert", "add", "ops/night", "--program", "/bin/true")
-        node.cli("alert", "test", "ops/night")
-        node.cli("alert", "remove", "ops/night")
+        name = "ops/night" if release == "0.2.0" else "night"  # Only 0.2.0 accepts a slash.
+        node.exec(tmp_path / "usr/bin/holdfast", "--socket", node.socket, "alert", "add", name, "--program", "/bin/true")
+        node.cli("alert", "test", name)
+        node.cli("alert", "remove", name)
 
 
 def problems_of(nodes: list[Node]) -> list[str]:

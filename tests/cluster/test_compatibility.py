@@ -16,7 +16,8 @@ pytestmark = pytest.mark.long
 REQUIRED = {"generic-program": ["CommandLine=/bin/true"], "script": ["Script=/bin/true"], "ocf-agent": ["Agent=ocf:heartbeat:Dummy"],
             "ip-address": ["Address=10.99.1.77"], "filesystem": ["MountPoint=/srv/shop"], "systemd-unit": ["Unit=shop"],
             "physical-disk": ["Device=naa.60014050000000000000000000000001"], "volume-group": ["VolumeGroup=shop"],
-            "network-name": ["Name=shop.example.org"], "nfs-export": ["Clients=*"], "iscsi-target": ["Target=iqn.2026-01.org.example:shop", "Initiators=*"]}
+            "network-name": ["Name=shop.example.org"], "nfs-export": ["Clients=*"], "iscsi-target": ["Target=iqn.2026-01.org.example:shop", "Initiators=*"],
+            "luks": ["VolumeName=shop", "KeyFile=/etc/holdfast/shop.key"], "md-mirror": ["ArrayName=shop"]}
 CHANGED_DEFAULTS = {"ProbeInterval", "AwaitConflict"}  # see the changelog of 0.2.0
 ONLY_UNDER_LOAD = {("/counters/tick-late", "int")}
 NUMBERS = ("0", "1", "30", "300", "5000")

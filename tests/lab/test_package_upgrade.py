@@ -20,7 +20,7 @@ MOVE_OUTAGE_MAX = 20
 GAP_MAX = 4
 
 
-@pytest.fixture(scope="module", params=["0.1.0", "0.2.0"])
+@pytest.fixture(scope="module", params=["0.1.0", "0.2.0", "0.3.0"])
 def released(request) -> Path:
     if not os.environ.get("HOLDFAST_RELEASED"):
         pytest.skip("HOLDFAST_RELEASED is not set")
@@ -45,7 +45,8 @@ def test_node_by_node_with_a_running_group(deb, released, lab, tmp_path, figures
     owner, standby = cluster.owner_and_other("records")
     for unit in HELPER_UNITS[:1 if "0.1.0" in released.name else 2]:
         lab.each(lambda node: node.check(f"systemctl enable --now {unit}", timeout=60))
-    assert "/usr/lib/holdfast/holdfast-monitor" in owner.check("cat /etc/holdfast/holdfast.toml")
+    if released.name.startswith(("holdfast_0.1.0", "holdfast_0.2.0")):
+        assert "/usr/lib/holdfast/holdfast-monitor" in owner.check("cat /etc/holdfast/holdfast.toml")
 
     def restart(node) -> None:
         node.check("systemctl restart holdfastd", timeout=180)
