@@ -109,7 +109,10 @@ exec /lib/systemd/systemd-journald
 
 
 # One for the service, as systemd makes it. The /sys of a network namespace has none.
-CONTROL_GROUP = 'mount -t cgroup2 none /sys/fs/cgroup && mkdir -p "/sys/fs/cgroup/$0" && echo $$ >"/sys/fs/cgroup/$0/cgroup.procs" && exec "$@"'
+CONTROL_GROUP = """
+[ -e /sys/fs/cgroup/cgroup.procs ] || mount -t cgroup2 none /sys/fs/cgroup || exit
+mkdir -p "/sys/fs/cgroup/$0" && echo $$ >"/sys/fs/cgroup/$0/cgroup.procs" && exec "$@"
+"""
 
 
 class Node:

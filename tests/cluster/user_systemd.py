@@ -21,7 +21,7 @@ mount -t tmpfs tmpfs /run && mkdir -p /run/systemd/system && exec /lib/systemd/s
 
 class Systemd:
     def __init__(self, folder):
-        self.folder, self.group = folder, f"holdfast-test-{os.getpid()}"
+        self.folder, self.group = folder, f"holdfast-test-{os.getpid()}-{folder.name}"
         units = folder / "config/systemd/user"
         units.mkdir(parents=True)
         (units / "demo.service").write_text("[Service]\nExecStart=/bin/sleep infinity\n")
@@ -52,7 +52,7 @@ class Systemd:
         return int(self.ask("show", "--value", "-p", "MainPID", "demo") or 0)
 
     def end(self) -> None:
-        del os.environ["DBUS_SYSTEM_BUS_ADDRESS"]
+        os.environ.pop("DBUS_SYSTEM_BUS_ADDRESS", None)
         for process in (self.manager, self.bus):
             if process:
                 process.terminate()

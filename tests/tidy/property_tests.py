@@ -10,6 +10,9 @@ TABLE = ROOT / "docs/reference/properties.md"
 OF_VALUES = ("properties_test.cc", "refusals_test.cc", "random_test.cc", "status_test.cc", "node_config_test.cc", "commands_test.cc",
              "verbs_test.cc", "output_test.cc")
 PLACES = ("daemon", "fs-hooks", "netaddr", "tests/cluster", "tests/lab", "tests/cli", "tests/simulation")
+#: A property of a resource type needs a test that runs the plug-in. The tests in NO_PLUGIN only store or convert values.
+PLUGIN_PLACES = ("daemon/monitor/tests/", "daemon/resources/", "tests/cluster/", "tests/lab/")
+NO_PLUGIN = ("tests/cluster/test_import.py", "tests/cluster/test_compatibility.py", "tests/cluster/test_input.py")
 BEGIN = re.compile(r"^(?:TEST(?:_F|_P)?\((\w+), (\w+)\)|def (test_\w+)\()")
 
 
@@ -38,22 +41,34 @@ def stem(kind: str) -> str:
     return kind.replace("-", "_")
 
 
-def main() -> int:
-    known, listed, missing = tests(), [], []
+def properties() -> list[tuple[str, str, str]]:
+    """Returns the section, the resource type (or "") and the name of each property that can be set."""
+    found = []
     for line in TABLE.read_text().splitlines():
         if line.startswith("## "):
             section = line[3:]
             kind = section.removeprefix("Resources of type ") if "of type" in section else ""
-        if not (row := re.match(r"\| `(\w+)` \|(.*)\|", line)) or "| by `" in row[2]:
-            continue
-        uses = re.compile(rf"\"{row[1]}\"|\b{row[1]}=|::{row[1]}\b")
-        hits = [(file, name) for file, name, body in known if uses.search(body) and (kind in body or stem(kind) in file)]
+        if (row := re.match(r"\| `(\w+)` \|(.*)\|", line)) and "| by `" not in row[2]:
+            found.append((section, kind, row[1]))
+    return found
+
+
+def main() -> int:
+    known, settable, listed, missing = tests(), properties(), [], []
+    for section, kind, name in settable:
+        uses = re.compile(rf"\"{name}\"|\b{name}=|::{name}\b")
+        hits = [(file, test, body) for file, test, body in known if uses.search(body)]
+        if kind:
+            hits = [hit for hit in hits if hit[0].startswith(PLUGIN_PLACES) and hit[0] not in NO_PLUGIN]
+        # If several types have a property of this name, the test or its file must name the type.
+        if sum(other == name for _, _, other in settable) > 1:
+            hits = [hit for hit in hits if kind in hit[2] or stem(kind) in hit[0]]
         # A test of the type itself tells most, then one of the policies.
         hits.sort(key=lambda hit: (stem(kind) not in hit[0], not hit[1], "policy_test" not in hit[0], "test_" in hit[0], hit))
         if hits:
-            listed.append(f"{section}: {row[1]}: {' in '.join(filter(None, hits[0][::-1]))}")
-        elif not kind:
-            missing.append(f"{section}: {row[1]}")
+            listed.append(f"{section}: {name}: {' in '.join(filter(None, hits[0][1::-1]))}")
+        else:
+            missing.append(f"{section}: {name}")
     if missing:
         print("no test sets these:\n  " + "\n  ".join(missing))
     elif "--list" in sys.argv:
