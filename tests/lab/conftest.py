@@ -2,7 +2,7 @@
 
 A module says what lab it wants with `LAB = dict(nodes=2, …)` (the arguments of `holdfast_lab.Lab`) and asks for the
 fixture `lab`; the machines boot once a module. A module that must compute them overrides the fixture `lab_options`. When a
-test fails, consoles, journals and states of all machines are saved below $HOLDFAST_ARTIFACTS/<test>.
+test fails or is slow, consoles, journals and states of all machines are saved below $HOLDFAST_ARTIFACTS/<test>.
 """
 
 from __future__ import annotations
@@ -123,7 +123,11 @@ def _save_what_happened(request: pytest.FixtureRequest) -> Iterator[None]:
     wanted = "lab" in request.fixturenames
     made: Lab | None = request.getfixturevalue("lab") if wanted else None
     yield
-    report = request.node.stash.get(_report_key, {}).get("call")
-    if made and report is not None and report.failed:
+    reports = request.node.stash.get(_report_key, {}).values()
+    seconds = sum(report.duration for report in reports)
+    is_slow = seconds > config.SLOW_TEST_SECONDS
+    if made and (is_slow or any(report.failed for report in reports)):
         where = made.dump(_artifacts(request.node.nodeid.rpartition("/")[2]))
         print(f"\nconsoles and journals: {where}")
+        if is_slow:
+            _figures.append(f"{request.node.nodeid} took {seconds:.0f} s; consoles and journals: {where}")

@@ -22,6 +22,8 @@ CACHE = Path(os.environ.get("HOLDFAST_CACHE", "/var/cache/holdfast-lab"))
 RUN = Path(os.environ.get("HOLDFAST_LAB_RUN", "/run/holdfast-lab"))
 #: Consoles and journals of failed tests.
 ARTIFACTS = Path(os.environ.get("HOLDFAST_ARTIFACTS", str(REPOSITORY / "build" / "artifacts")))
+#: A test that takes longer, including its fixtures, keeps the consoles and journals although it passed.
+SLOW_TEST_SECONDS = float(os.environ.get("HOLDFAST_LAB_SLOW", "300"))
 MIRROR = os.environ.get("HOLDFAST_MIRROR", "http://deb.debian.org/debian")
 SECURITY_MIRROR = os.environ.get("HOLDFAST_SECURITY_MIRROR", "http://deb.debian.org/debian-security")
 #: Each release of Debian that guests can have, with its kernel and its PostgreSQL.

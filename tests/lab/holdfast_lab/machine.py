@@ -18,6 +18,7 @@ from . import config
 from .agent import Agent, AgentError, CommandFailed, Result
 from .config import patient, wait_for
 from .images import Images
+from .journal import read_journal
 from .network import Network, Nic
 from .process import Process
 from .qmp import Qmp
@@ -358,9 +359,10 @@ class Machine:
         for path in (self.console_path, self._log_path):
             if path.exists():
                 shutil.copy2(path, directory / path.name)
-        if not self.running:
-            return
         node = self.spec.role == "node"
+        if not self.running:
+            self._dump_journal_from_disk(directory)
+            return
         for name, command in (
             ("journal", "journalctl --no-pager -o short-precise" if node else "dmesg"),
             ("state", "ps axfo pid,stat,wchan:20,args; ip addr; ip neigh; cat /proc/mounts; ss -tanp; systemctl "
@@ -375,6 +377,14 @@ class Machine:
                 (directory / f"{self.name}.{name}").write_bytes(out + err)
             except (AgentError, OSError) as error:
                 (directory / f"{self.name}.{name}").write_text(f"not to be had: {error}\n")
+                if name == "journal":
+                    self._dump_journal_from_disk(directory)
+
+    def _dump_journal_from_disk(self, directory: Path) -> None:
+        """Saves the journal of a node that is off, paused or hung. The storage machine logs only to its console."""
+        if self.spec.role == "node":
+            image = next(disk.path for disk in self.spec.disks if disk.serial == "persist")
+            (directory / f"{self.name}.journal").write_bytes(read_journal(image))
 
     def wait(self, what: str, command: str, timeout: float = 60.0, interval: float = 0.3) -> str:
         """Repeats a command in the guest until it succeeds; returns its output."""
