@@ -12,25 +12,32 @@ cluster       Test real daemons in network namespaces
 browser       Test the main views of the Cockpit page
 failover      Move a service, then cut the power of its owner, in virtual machines"
 
+# Each part must finish within 45 minutes on two cores. The end of this file appends the parts of groups.txt.
 LONG_PARTS="\
-seeds         Simulate histories from new seeds: seeds [SECONDS [FIRST-SEED]]
-crash-points  Simulate a crash after each output of the core
-mutants       Check that the simulation catches each deliberate bug: mutants [NAME...]
-coverage      Check how much of the core the simulation reaches
-model         Check the protocol model with Spin: model [--quick|--full|--mutants]
-fuzz          Fuzz each decoder and the core: fuzz [SECONDS]
-asan          Run the unit tests with the address and undefined-behaviour sanitizers
-tsan          Run the tests of threaded code with the thread sanitizer
-cluster-long  Run the slow tests in network namespaces
-cockpit       Run all tests of the Cockpit page
-lab           Run all tests in virtual machines
-debian13      Build, test and install the package on Debian 13: debian13 [VERB]
-packages      Check the Debian package, the RPM, the table of distributions and the kernel probes
-toolchain     Build and run with CMake 3.22, GCC 11, glibc 2.28 and a current Protobuf (needs micromamba)
-arm64         Cross-compile, run the unit tests in qemu-user, and compare simulated histories with x86-64"
+seeds                 Simulate histories from new seeds: seeds [SECONDS [FIRST-SEED]]
+crash-points          Simulate a crash after each output of the core
+mutants               Check that the simulation catches each deliberate bug: mutants [NAME...]
+coverage              Check how much of the simulated code the histories reach
+model                 Check the protocol model with Spin: model [--quick|--full|--mutants]
+fuzz                  Fuzz each decoder and the core: fuzz [SECONDS]
+asan                  Run the unit tests with the address and undefined-behaviour sanitizers
+asan-simulation       Run the scenarios and short simulations with the same sanitizers
+tsan                  Run the tests of threaded code with the thread sanitizer
+cluster-long-1        Run the slow tests in network namespaces, files test_a* to test_h*
+cluster-long-2        Run the slow tests in network namespaces, files test_i* to test_m*
+cluster-long-3        Run the other slow tests in network namespaces
+cockpit               Run all tests of the Cockpit page
+debian13              Build, test and install the package on Debian 13: debian13 [VERB]
+packages              Check the Debian package, the RPM, the table of distributions and the kernel probes
+toolchain             Build and run with CMake 3.22, GCC 11, glibc 2.28 and a current Protobuf (needs micromamba)
+arm64                 Cross-compile, run the unit tests in qemu-user, and compare simulated histories with x86-64
+arm64-scenarios       Run the scenarios in qemu-user"
 
 EXTRA_PARTS="\
-campaign      Simulate histories on every core for hours: campaign [--histories N]"
+cluster-long          Run all slow tests in network namespaces, or the given tests
+lab                   Run all tests in virtual machines, or the given tests
+bench                 Run the default benchmarks, or the given sections
+campaign              Simulate histories on every core for hours: campaign [--histories N]"
 
 # Most tests wait for timers, so more of them run at once than there are cores.
 TEST_JOBS="${HOLDFAST_TEST_JOBS:-$((2 * $(nproc)))}"
@@ -51,7 +58,7 @@ run_pytest() {
 part_style() {
   local check
   install_packages "${PACKAGES_LINT[@]}"
-  for check in layers format property_tests plugin_defaults scripts lint_scope javascript wording links; do
+  for check in layers format property_tests plugin_defaults part_groups scripts lint_scope javascript wording links; do
     /usr/bin/python3 "tests/tidy/$check.py"
   done
   /usr/bin/python3 tests/mutants/replacements.py
@@ -64,7 +71,7 @@ part_lint() {
   build dev holdfast_proto_sources
   say "Running clang-tidy"
   /usr/bin/python3 tests/tidy/lint.py "$@"
-  [ $# -gt 0 ] || run_pytest tests/tidy tests/mutants
+  [ $# -gt 0 ] || run_pytest tests/tidy tests/mutants tests/runner
 }
 
 part_unit() {
@@ -85,11 +92,12 @@ part_simulation() {
   build/release/bin/holdfast-sim --seed 8000 --count 100 --nvme
 }
 
+# run_cluster_tests MARKERS [FILE...]
 # Tests marked "serial" load every core or compare times, so they run after the other tests.
 run_cluster_tests() {
-  local status=0
-  run_pytest tests/cluster -m "$1 and not serial" -n "$TEST_JOBS" --dist loadfile || status=$?
-  run_pytest tests/cluster -m "$1 and serial" || status=$?
+  local status=0 no_tests_collected=5
+  run_pytest tests/cluster "${@:2}" -m "$1 and not serial" -n "$TEST_JOBS" --dist loadfile || status=$?
+  run_pytest tests/cluster "${@:2}" -m "$1 and serial" || [[ $? = "$no_tests_collected" && $# -gt 1 ]] || status=1
   return "$status"
 }
 
@@ -98,12 +106,20 @@ part_cluster() {
   if [ $# = 0 ]; then run_cluster_tests "not long"; else run_pytest tests/cluster "$@"; fi
 }
 
-part_cluster_long() {
+prepare_cluster_long() {
   prepare_end_to_end
   install_packages resource-agents
   install_packages "${PACKAGES_FENCING[@]}"
+}
+
+part_cluster_long() {
+  prepare_cluster_long
   if [ $# = 0 ]; then run_cluster_tests long; else run_pytest tests/cluster -m long "$@"; fi
 }
+
+part_cluster_long_1() { prepare_cluster_long; run_cluster_tests long tests/cluster/test_[a-h]*.py "$@"; }
+part_cluster_long_2() { prepare_cluster_long; run_cluster_tests long tests/cluster/test_[i-m]*.py "$@"; }
+part_cluster_long_3() { prepare_cluster_long; run_cluster_tests long tests/cluster/test_[!a-m]*.py "$@"; }
 
 part_cockpit() {
   prepare_end_to_end
@@ -119,6 +135,11 @@ part_lab() {
 }
 
 part_failover() { part_lab tests/lab/test_failover.py -m "not long" "$@"; }
+
+part_bench() {
+  prepare_end_to_end
+  /usr/bin/python3 -u tests/cluster/bench.py "$@"
+}
 
 part_seeds() {
   local seconds="${1:-60}" seed="${2:-$(date +%s)000}"
@@ -162,7 +183,12 @@ part_fuzz() {
 part_asan() {
   install_packages "${PACKAGES_UNIT[@]}"
   build asan
-  run_ctest asan -j "$(nproc)" "$@"
+  run_ctest asan -j "$(nproc)" -E '^simulation_' "$@"
+}
+
+part_asan_simulation() {
+  build asan holdfast-sim simulation_world_test
+  run_ctest asan -j "$(nproc)" -R '^simulation_' "$@"
 }
 
 part_tsan() {
@@ -190,18 +216,30 @@ part_toolchain() {
   tests/packaging/toolchain.sh
 }
 
-part_arm64() {
-  local sysroot="${HOLDFAST_CACHE:-/var/cache/holdfast-lab}/arm64" libraries
+ARM64_SYSROOT="${HOLDFAST_CACHE:-/var/cache/holdfast-lab}/arm64"
+
+# build_arm64 TARGET
+build_arm64() {
+  local sysroot="$ARM64_SYSROOT" libraries
   need_root
   install_packages "${PACKAGES_UNIT[@]}" mmdebstrap g++-aarch64-linux-gnu qemu-user
-  build release holdfast-sim
   mapfile -t libraries < <(printf '%s\n' "${PACKAGES_BUILD[@]}" "${PACKAGES_BUILD_TESTS[@]}" libstdc++6 libc6-dev | grep -E -- '-dev$|^lib')
   tests/packaging/arm64-sysroot.sh "$sysroot" "${libraries[@]}"
   cmake -B build/arm64 -G Ninja --toolchain packaging/cmake/arm64.cmake -DCMAKE_SYSROOT="$sysroot" -DCMAKE_BUILD_TYPE=None -DCMAKE_CXX_FLAGS=-Og \
     -DCMAKE_INSTALL_PREFIX=/usr -DCMAKE_COMPILE_WARNING_AS_ERROR=ON >/dev/null
-  cmake --build build/arm64 --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}"
-  run_ctest arm64 -j "$(nproc)" -LE 'native|slow' "$@"
-  tests/packaging/same_histories.py build/release/bin/holdfast-sim "packaging/cmake/run-arm64 $sysroot build/arm64/bin/holdfast-sim"
+  cmake --build build/arm64 --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}" --target "$1"
+}
+
+part_arm64() {
+  build_arm64 all
+  build release holdfast-sim
+  run_ctest arm64 -j "$(nproc)" -LE 'native|slow' -E '^simulation_scenarios$' "$@"
+  tests/packaging/same_histories.py build/release/bin/holdfast-sim "packaging/cmake/run-arm64 $ARM64_SYSROOT build/arm64/bin/holdfast-sim"
+}
+
+part_arm64_scenarios() {
+  build_arm64 holdfast-sim
+  run_ctest arm64 -R '^simulation_scenarios$' "$@"
 }
 
 # Profile-guided optimization makes the simulator a quarter faster. To record a new profile, remove build/campaign.
@@ -218,3 +256,18 @@ part_campaign() {
   compile campaign
   /usr/bin/python3 -u tests/simulation/campaign.py "$@"
 }
+
+# Defines a part of the long tier for each line of groups.txt.
+define_group_parts() {
+  local part names command
+  while read -r part names; do
+    case "$part" in
+      lab-*) command="part_lab $(sed -E 's,[^ ]+,tests/lab/test_&.py,g' <<<"$names")" ;;
+      bench-*) command="part_bench $names" ;;
+      *) continue ;;
+    esac
+    eval "part_${part//-/_}() { $command \"\$@\"; }"
+    LONG_PARTS+="$(printf '\n%-21s Run in the %s: %s' "$part" "${part%%-*}" "$names" | sed 's/the bench:/the benchmark:/')"
+  done <tests/runner/groups.txt
+}
+define_group_parts
