@@ -62,6 +62,7 @@ part_style() {
     /usr/bin/python3 "tests/tidy/$check.py"
   done
   /usr/bin/python3 tests/mutants/replacements.py
+  /usr/bin/python3 tests/simulation/coverage.py --check-rules
 }
 
 part_build() { build release all end_to_end; }
