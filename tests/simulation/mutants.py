@@ -54,7 +54,7 @@ def hunt(mutant, seed, count, kind=None):
         return None, ""
     if done.returncode == 1:
         return int(seeds[-1]) - seed + 1, done.stdout.rsplit(f"seed {seeds[-1]} ", 1)[-1].strip()
-    if done.returncode < 0 and "assertion failed" in done.stderr:
+    if done.returncode < 0 and re.search("assertion failed|terminate called after throwing", done.stderr):
         return int(seeds[-1]) - seed + 1, done.stderr.strip().splitlines()[-1]
     sys.exit(f"mutants: {mutant}: holdfast-sim ended with {done.returncode}: {done.stderr[-500:]}")
 
