@@ -339,6 +339,8 @@ class Writer:
 class Cluster:
     """Use as a context manager. `Cluster(3)` gives three nodes that form one cluster, all members."""
 
+    node_type = Node
+
     def __init__(self, nodes: int, start: bool = True, builds: dict[int, pathlib.Path] | None = None, plugins: list[str] | None = None,
                  control_groups: bool = False, journals: bool = False, second_portal: bool = False):
         """`plugins`: folders of resource types beside those of the build. `control_groups`: each service has its own, as on a real machine.
@@ -378,7 +380,7 @@ class Cluster:
         self.target = Target(self.switch, "10.99.3.254", self.folder, second=self.second_portal)
         self.target.start()
         for number in range(1, self.count + 1):
-            self.nodes.append(Node(self, number, self.builds.get(number)))
+            self.nodes.append(self.node_type(self, number, self.builds.get(number)))
             if self.journals:
                 self.nodes[-1].start_journal()
         if self.start_now:

@@ -1,0 +1,126 @@
+"""The configured rules and the administrator's orders, as stored in the cluster. The rules take no resource states from here."""
+from __future__ import annotations
+
+PROGRAM, ADDRESS, NAME = "generic-program", "ip-address", "network-name"
+
+
+class Configuration:
+    def __init__(self, export: dict, database: dict) -> None:
+        """Takes the JSON output of `cluster export` and `db export`."""
+        self.database = database
+        #: Everything that a restore brings back, as {table: {object: {property: value}}}.
+        self.definition = {table: {name: defined(values) for name, values in export.get(table, {}).items()} for table in ("groups", "resources")}
+        self.definition["types"] = {name: defined(values) for name, values in export.get("types", {}).items() if defined(values)}
+        self.definition["cluster"] = {"": defined(export.get("cluster", {}))}
+        self.groups, self.resources = self.definition["groups"], self.definition["resources"]
+        self.cluster = self.definition["cluster"][""]
+        self.nodes = {values["Name"]: values | {"Id": key.split("/")[1]} for key, values in database.items()
+                      if key.startswith("nodes/") and key.count("/") == 1}
+
+    def stored(self, key: str, name: str, default=None):
+        return self.database.get(key, {}).get(name, default)
+
+    def keys_below(self, top: str) -> dict:
+        return {key: values for key, values in self.database.items() if f"{key}/".startswith(f"{top}/")}
+
+    def group_of(self, resource: str) -> str:
+        return self.resources.get(resource, {}).get("Group", "")
+
+    def of_type(self, *types: str) -> list[str]:
+        return [name for name, values in self.resources.items() if values["Type"] in types]
+
+    def members(self, group: str) -> set[str]:
+        return {name for name in self.resources if self.group_of(name) == group}
+
+    def services(self, group: str) -> set[str]:
+        """The programs and virtual IPs of a group. A network name has no running state that could be observed."""
+        return self.members(group) & set(self.of_type(PROGRAM, ADDRESS))
+
+    def dependencies(self, resource: str) -> set[str]:
+        """The resource, and its direct and indirect dependencies."""
+        return {resource}.union(*map(self.dependencies, self.resources.get(resource, {}).get("Dependencies", [])))
+
+    def dependents(self, resource: str) -> set[str]:
+        """The resource, and its direct and indirect dependents."""
+        return {resource} | {name for name in self.resources if resource in self.dependencies(name)}
+
+    def related(self, group: str, relation: str) -> list[str]:
+        value = self.groups.get(group, {}).get(relation, [])
+        return [value] if isinstance(value, str) else value
+
+    def leader(self, group: str) -> str:
+        """The end of the group's SameNodeAs chain."""
+        return next(map(self.leader, self.related(group, "SameNodeAs")), group)
+
+    def unit(self, group: str) -> set[str]:
+        """The groups that share a node with this group by SameNodeAs, including itself."""
+        return {name for name in self.groups if self.leader(name) == self.leader(group)}
+
+    def is_parallel(self, group: str) -> bool:
+        return bool(self.groups.get(group, {}).get("Parallel"))
+
+    def enforced_rivals(self, group: str) -> set[str]:
+        """The groups that enforced anti-affinity keeps off this group's node."""
+        classes = set(self.related(group, "AntiAffinityClassNames")) if self.cluster.get("ClusterEnforcedAntiAffinity") else set()
+        return {name for name in self.groups if name != group and classes & set(self.related(name, "AntiAffinityClassNames"))}
+
+    def failover_threshold(self, group: str) -> int:
+        return self.groups.get(group, {}).get("FailoverThreshold", len(self.nodes) - 1)
+
+    def switched_on(self, resource: str) -> bool:
+        group_state = self.stored(f"groups/{self.group_of(resource)}", "PersistentState", 1)
+        return bool(self.stored(f"resources/{resource}", "PersistentState", group_state))
+
+    def is_wanted(self, resource: str) -> bool:
+        return resource in self.resources and all(map(self.switched_on, self.dependencies(resource)))
+
+    def wanted(self, group: str) -> set[str]:
+        return set(filter(self.is_wanted, self.services(group)))
+
+    def in_maintenance(self, group: str) -> bool:
+        keys = ["cluster", f"groups/{group}", *(f"resources/{name}" for name in self.members(group))]
+        return any(self.stored(key, "Maintenance") for key in keys)
+
+    def node_in_maintenance(self, node: str) -> bool:
+        return bool(self.nodes.get(node, {}).get("MaintenanceSeconds"))
+
+    def is_paused(self, node: str) -> bool:
+        return bool(self.nodes.get(node, {}).get("Paused"))
+
+    def is_vetoed(self, resource: str, node: str) -> bool:
+        return bool(self.stored(f"resources/{resource}/Feedback/{self.nodes[node]['Id']}", "Veto"))
+
+    def allows(self, resource: str, node: str) -> bool:
+        return node in self.nodes and node in self.resources[resource].get("PossibleOwners", [node]) and not self.is_vetoed(resource, node)
+
+    def orders(self) -> dict[str, object]:
+        """The settings that a restore leaves alone."""
+        found: dict[str, object] = {"the list of nodes": sorted(self.nodes), "the list of revoked certificates": sorted(self.keys_below("revoked")),
+                                    "Maintenance of the cluster": bool(self.stored("cluster", "Maintenance"))}
+        found |= {f"Paused of {node}": self.is_paused(node) for node in self.nodes}
+        for table in "groups", "resources":
+            for name in self.definition[table]:
+                found[f"Maintenance of {name}"] = bool(self.stored(f"{table}/{name}", "Maintenance"))
+                found[f"PersistentState of {name}"] = self.stored(f"{table}/{name}", "PersistentState")
+        return found
+
+
+def defined(values: dict) -> dict:
+    return {name: value for name, value in values.items() if name != "PersistentState" and value not in ([], "")}
+
+
+def differences(old: Configuration, new: Configuration) -> list[tuple[str, str, str]]:
+    """Returns (table, object, property) for each difference between the definitions. The property is empty if only one side has the object."""
+    found = []
+    for table, objects in old.definition.items():
+        for name in sorted(objects.keys() | new.definition[table].keys()):
+            first, second = objects.get(name), new.definition[table].get(name)
+            if first is None or second is None:
+                found.append((table, name, ""))
+            else:
+                found += [(table, name, key) for key in sorted(first.keys() | second.keys()) if first.get(key) != second.get(key)]
+    return found
+
+
+def describe(changes: list[tuple[str, str, str]]) -> str:
+    return ", ".join(".".join(filter(None, change)) for change in changes)

@@ -1,0 +1,139 @@
+"""The record of one step, and the memory that the rules keep from step to step."""
+from __future__ import annotations
+
+import collections
+import dataclasses
+
+from configuration import ADDRESS, Configuration
+from observation import Event, Instance, Observation
+from script import Command, Step
+
+#: A new or restarted resource fails alone for 10 s. The rest is a margin for the delay of the observation.
+PROVEN_SECONDS = 12
+RESTORE_VERBS = ("apply", "rollback", "backup restore")
+
+
+@dataclasses.dataclass
+class Mark:
+    """A moment to which a later step can return."""
+
+    sequence: int
+    config: Configuration
+    #: The pid of each member's holdfastd. A node that has restarted since then may have a gap in its history.
+    daemons: dict[str, int | None]
+
+
+@dataclasses.dataclass
+class Outcome:
+    step: Step
+    before: Observation
+    #: The state when the last command had exited.
+    at_exit: Observation
+    #: The newest state. When the step is over, this is the state at rest.
+    after: Observation
+    #: The output of `whatif` before the step, if `whatif` can preview it.
+    preview: dict | None = None
+    #: The nodes that were outside the cluster at some time during the step.
+    absent: set[str] = dataclasses.field(default_factory=set)
+
+    @property
+    def events(self) -> list[Event]:
+        return self.after.events[len(self.before.events):]
+
+    def commands(self, *verbs: str) -> list[Command]:
+        return [command for command in self.step.commands if command.verb in verbs]
+
+    def succeeded(self, *verbs: str) -> list[Command]:
+        return [command for command in self.commands(*verbs) if command.status == 0]
+
+    def see(self, now: Observation) -> None:
+        self.after = now
+        self.absent |= {name for name, node in now.nodes.items() if name not in now.members or node.daemon_pid != self.before.nodes[name].daemon_pid}
+
+
+class Failures:
+    """Upper bounds for the restarts and failovers that each group has used, counted from the services' log and the rig's faults."""
+
+    def __init__(self) -> None:
+        self.counts: collections.Counter[str] = collections.Counter()
+        self.failovers: collections.Counter[str] = collections.Counter()
+        #: For each group, the nodes on which a resource has used up its restarts since the group last ran.
+        self.exhausted: dict[str, set[str]] = collections.defaultdict(set)
+        #: The services and nodes on which a failure may be final, because it does not affect the group.
+        self.alone: set[tuple[str, str]] = set()
+        self.in_repair: set[str] = set()
+        #: The services that have run for PROVEN_SECONDS since their creation or restart.
+        self.proven: set[str] = set()
+        self._failed_on: dict[str, str] = {}
+        self._first_seen: dict[Instance, float] = {}
+        self._events_read = 0
+
+    def begin_step(self, outcome: Outcome) -> None:
+        config = outcome.before.config
+        self._find_proven(outcome.before)
+        for command in outcome.commands("group restart", "resource restart"):
+            self.proven -= config.members(command.target) | config.dependents(command.target)
+        for command in outcome.commands("resource fail"):
+            for node in outcome.before.nodes_of(command.target):
+                self._count(config, command.target, node)
+        for command in outcome.commands("resource online", "resource offline"):
+            if self.exhausted[config.group_of(command.target)]:
+                self.in_repair.add(config.group_of(command.target))
+
+    def see(self, now: Observation) -> None:
+        config = now.config
+        for event in now.events[self._events_read:]:
+            group = config.group_of(event.service)
+            if event.kind in ("starting", "failed") and self._failed_on.get(group, event.node) != event.node:
+                self.failovers[group] += 1
+                del self._failed_on[group]
+            if event.kind in ("failed", "killed"):
+                self._count(config, event.service, event.node)
+        self._events_read = len(now.events)
+        for address in config.of_type(ADDRESS):
+            taken = any(instance.service != address and instance.identity == config.resources[address]["Address"] for instance in now.running)
+            for name, node in now.nodes.items():
+                if taken or "a" in node.cut_links:
+                    # The failures of a virtual IP leave no log, so assume the worst.
+                    self.counts[address] = self.failovers[config.group_of(address)] = 1000
+                    self._count(config, address, name)
+
+    def end_step(self, outcome: Outcome) -> None:
+        now, config = outcome.after, outcome.after.config
+        self.proven &= set(config.resources)
+        self.alone = {(service, node) for service, node in self.alone if service in config.resources and node not in now.nodes_of(service)}
+        for group in list(self.exhausted):
+            wanted = config.wanted(group)
+            recovered = {node for node in now.nodes if wanted and now.runs_on(wanted, node)}
+            if config.is_parallel(group):
+                self.exhausted[group] -= recovered
+            elif recovered or group not in config.groups:
+                self.exhausted[group].clear()
+                self._failed_on.pop(group, None)
+        self.in_repair -= {command.target for command in outcome.succeeded("group online", "group delete")}
+        for group in self.failovers.keys() - config.groups.keys():
+            del self.failovers[group]
+
+    def _find_proven(self, now: Observation) -> None:
+        self._first_seen = {instance: self._first_seen.get(instance, now.time) for instance in now.running}
+        self.proven |= {instance.service for instance, time in self._first_seen.items() if now.time - time > PROVEN_SECONDS}
+
+    def _count(self, config: Configuration, service: str, node: str) -> None:
+        properties, group = config.resources.get(service, {}), config.group_of(service)
+        self.counts[service] += 1
+        action = properties.get("RestartAction", 2)
+        if action == 0 or self.counts[service] > properties.get("RestartThreshold", 3):
+            self.exhausted[group].add(node)
+            self._failed_on[group] = node
+            if action != 2 or service not in self.proven:
+                self.alone.add((service, node))
+
+
+@dataclasses.dataclass
+class History:
+    marks: dict[str, Mark] = dataclasses.field(default_factory=dict)
+    failures: Failures = dataclasses.field(default_factory=Failures)
+
+    def mark_of(self, command: Command) -> Mark | None:
+        """Returns the mark that an argument such as {m1.backup} names."""
+        return next((mark for name, mark in self.marks.items() for word in command.arguments if word.startswith(f"{{{name}.")), None)

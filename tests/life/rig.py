@@ -1,0 +1,93 @@
+"""The machines of the life test: the cluster of tests/cluster, with a private /srv on each node that survives a power cut."""
+from __future__ import annotations
+
+import contextlib
+import pathlib
+import signal
+import subprocess
+import sys
+from collections.abc import Iterator
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
+from hfcluster import BUILD, NETS, ROOT, Cluster, Node, ip_in, run  # noqa: E402, F401
+from machines import Machines  # noqa: E402
+from support import Failure, patient, wait_for  # noqa: E402, F401
+
+SERVICE = pathlib.Path(__file__).resolve().with_name("service.sh")
+SERVICES = ("s1", "s2", "s3", "s4", "s5")
+FILES = tuple(f"/srv/files/{service}.{suffix}" for service in SERVICES for suffix in ("conf", "data"))
+HOSTS_FILE = "/srv/hosts"
+
+
+class Machine(Node):
+    def __init__(self, *arguments) -> None:
+        super().__init__(*arguments)
+        self.powered = True
+        self.isolated = False
+        self.cut_links: set[str] = set()
+        #: A second address on the storage network, for renumbering.
+        self.spare_address = f"10.99.3.{100 + self.number}"
+        ip_in(self.ns, "addr", "add", f"{self.spare_address}/24", "dev", "san")
+        for directory in "files", "broken", "unhealthy":
+            self.path(f"/srv/{directory}").mkdir(parents=True)
+        self.path("/srv/node").write_text(f"{self.name}\n")
+        self.path(HOSTS_FILE).write_text("127.0.0.1 localhost\n")
+        for file in FILES:
+            self.path(file).write_text(f"installed-on-{self.name}")
+        (self.folder / "mounts").write_text('mount --bind "$HERE/srv" /srv\n')
+
+    def path(self, name: str) -> pathlib.Path:
+        """Returns the host's path of a file below this node's /srv."""
+        if not name.startswith("/srv/") or ".." in name:
+            raise ValueError(f"Cannot use the path '{name}': it is not below /srv")
+        return self.folder / name.lstrip("/")
+
+    @property
+    def inside(self) -> list[str]:
+        return [str(self.cluster.folder / "bin/in-node"), self.name]
+
+    @property
+    def daemon_pid(self) -> int | None:
+        process = self.process
+        return process.pid if process and process.poll() is None else None
+
+    def begin(self, *words: str) -> subprocess.Popen:
+        """Starts a holdfast command on this node."""
+        return subprocess.Popen([*self.inside, str(self.build / "bin/holdfast"), "--config", str(self.config), "--json", "--yes", *words],
+                                stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
+                                preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))
+
+    def cut_power(self) -> None:
+        self.power_loss()
+        self.powered = False
+
+    def boot(self) -> None:
+        """Boots the machine. Links that were cut stay cut."""
+        self.kill_all()
+        Machines.new_boot_id(self)
+        for net in NETS:
+            ip_in(self.ns, "addr", "flush", "dev", net)
+            ip_in(self.ns, "addr", "add", f"{self.address[net]}/24", "dev", net)
+            self.port(net, net not in self.cut_links)
+        ip_in(self.ns, "addr", "add", f"{self.spare_address}/24", "dev", "san")
+        run("rm", "-rf", self.folder / "run")
+        self.powered = True
+        if self.config.exists():
+            self.start()
+
+
+class Rig(Cluster):
+    node_type = Machine
+    nodes: list[Machine]
+
+    @property
+    def service_log(self) -> pathlib.Path:
+        return self.folder / "services.log"
+
+
+@contextlib.contextmanager
+def new_rig(nodes: int) -> Iterator[Rig]:
+    with Rig(nodes, start=False) as rig, Machines(rig):
+        rig.service_log.touch()
+        rig.form()
+        yield rig

@@ -1,0 +1,91 @@
+"""Available: a wanted service runs whenever some node could run it under the configured rules."""
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from configuration import ADDRESS
+from history import Outcome
+from observation import Observation
+from rules.rule import Rule
+
+
+class Available(Rule):
+    name = "available"
+
+    def pending(self, outcome: Outcome) -> Iterator[str]:
+        now, config = outcome.after, outcome.after.config
+        if not now.members:
+            if any(node.daemon_pid for node in now.nodes.values()):
+                yield "holdfastd runs, but no node has the quorum"
+            return
+        if any(config.node_in_maintenance(node) for node in config.nodes if node not in now.members):
+            return
+        for group in config.groups:
+            if config.in_maintenance(group) or group in self.history.failures.in_repair:
+                continue
+            suitable = [node for node in now.members if self.could_run(outcome, group, node)]
+            if config.is_parallel(group):
+                missing = [node for node in suitable if not now.runs_on(self.expected(now, group, node), node)]
+            else:
+                missing = [] if any(now.runs_on(self.expected(now, group, node), node) for node in now.group_nodes(group) or suitable) else suitable
+            if missing:
+                stopped = sorted(service for service in self.expected(now, group, missing[0]) if missing[0] not in now.nodes_of(service))
+                yield f"group {group} does not run {', '.join(stopped)}, although {' and '.join(missing)} could run it"
+
+    def expected(self, now: Observation, group: str, node: str) -> set[str]:
+        """The wanted services, without those that fail alone or may not run on the node of their running group."""
+        config = now.config
+        excused = {service for service, failed_on in self.history.failures.alone if failed_on == node or not now.group_nodes(group)}
+        excused |= {name for name in config.members(group) if not config.allows(name, node)}
+        return {service for service in config.wanted(group) if not config.dependencies(service) & excused}
+
+    def could_run(self, outcome: Outcome, group: str, node: str) -> bool:
+        now, config = outcome.after, outcome.after.config
+        if not self.suits(outcome, group, node):
+            return False
+        leader = config.leader(group)
+        if leader == group or node in (now.group_nodes(leader) or {now.owner(leader)}):
+            return all(config.wanted(name) <= self.running(now, name) for name in config.related(group, "SameNodeAs"))
+        # The leader moves for the sake of a follower.
+        return all(self.suits(outcome, name, node) and not config.in_maintenance(name) and config.failover_threshold(name) > 0
+                   for name in config.unit(group)) and not self.history.failures.exhausted[group] and not now.group_nodes(group)
+
+    def suits(self, outcome: Outcome, group: str, node: str) -> bool:
+        now, config, failures = outcome.after, outcome.after.config, self.history.failures
+        wanted, state = config.wanted(group), now.nodes[node]
+        if wanted & state.broken or ("a" in state.cut_links and wanted & set(config.of_type(ADDRESS))):
+            return False
+        if node in failures.exhausted[group] or not all(config.allows(name, node) for name in config.members(group)):
+            return False
+        if not config.is_parallel(group):
+            if failures.exhausted[group] and failures.failovers[group] >= config.failover_threshold(group):
+                return False
+            # A paused node takes no group, but keeps its own.
+            if config.is_paused(node) and (node in outcome.absent or node not in outcome.before.group_nodes(group) | now.group_nodes(group)):
+                return False
+        elif config.is_paused(node) and node not in outcome.before.group_nodes(group):
+            return False
+        return self.requirements_run(now, group, node) and not self.is_occupied(now, group, node)
+
+    @staticmethod
+    def running(now: Observation, group: str) -> set[str]:
+        return set(filter(now.nodes_of, now.config.services(group)))
+
+    @staticmethod
+    def requirements_run(now: Observation, group: str, node: str) -> bool:
+        config = now.config
+        for required in config.related(group, "Requires"):
+            services = config.services(required)
+            nodes = [node] if config.is_parallel(required) else now.members
+            if not services or not all(map(config.is_wanted, config.members(required))) or not any(now.runs_on(services, name) for name in nodes):
+                return False
+        return True
+
+    @staticmethod
+    def is_occupied(now: Observation, group: str, node: str) -> bool:
+        """Whether the node has a group to which this group gives way. A group that is switched off and has stopped takes no room."""
+        config = now.config
+        rivals = config.enforced_rivals(group) | set(config.related(config.leader(group), "ApartFrom"))
+        rivals |= {name for name in config.groups if group in config.related(name, "ApartFrom") and config.in_maintenance(name)}
+        return any(node in now.group_nodes(rival) or (now.owner(rival) == node and (config.stored(f"groups/{rival}", "PersistentState")
+                                                                                    or config.wanted(rival))) for rival in rivals)

@@ -1,0 +1,101 @@
+"""Truthful: exit status 0 means that the effect is there, a refusal changes nothing, and `status` and `whatif` agree with the machines."""
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from configuration import ADDRESS, PROGRAM, describe, differences
+from history import Outcome
+from rules.promises import broken_promises
+from rules.rule import Rule
+from script import Command
+
+#: These commands also exit with 1 if they were accepted, and a service then failed.
+STARTING_VERBS = ("group online", "group move", "group restart", "resource online", "resource restart", "node pause", "node stop", "cluster patch")
+#: Two of these commands cannot undo each other unless they name the same property or path.
+ADDITIVE_VERBS = ("group set", "resource set", "cluster set", "db set", "checkpoint add", "checkpoint remove")
+
+
+class Truthful(Rule):
+    name = "truthful"
+
+    def pending(self, outcome: Outcome) -> Iterator[str]:
+        now, config = outcome.after, outcome.after.config
+        if any(config.node_in_maintenance(node) for node in config.nodes if node not in now.members):
+            return
+        for service in config.of_type(PROGRAM, ADDRESS):
+            group, nodes = config.group_of(service), now.nodes_of(service)
+            if len(nodes) > 1 and not config.is_parallel(group):
+                yield f"{service} runs on {' and '.join(sorted(nodes))}"
+            for member in now.members:
+                shown = shown_online(now.nodes[member].status, service)
+                if shown != nodes:
+                    yield f"the status on {member} shows {service} online on {sorted(shown)}, but it runs on {sorted(nodes)}"
+
+    def check(self, outcome: Outcome) -> Iterator[str]:
+        yield from self.check_promises(outcome)
+        yield from self.check_refusals(outcome)
+        yield from self.check_preview(outcome)
+
+    @staticmethod
+    def check_promises(outcome: Outcome) -> Iterator[str]:
+        commands = outcome.step.commands
+        broken = [(command, broken_promises(command, outcome)) for command in commands if command.status == 0]
+        if len(commands) > 1 and not are_independent(*commands):
+            # The command that came last may have undone the other.
+            if not all(problems for _, problems in broken) or any(command.status != 0 and not is_refusal(command, outcome) for command in commands):
+                return
+        yield from (f"'{command}' exited with 0, but {problem}" for command, problems in broken for problem in problems)
+
+    @staticmethod
+    def check_refusals(outcome: Outcome) -> Iterator[str]:
+        commands, old, new = outcome.step.commands, outcome.before.config, outcome.after.config
+        if commands and all(is_refusal(command, outcome) for command in commands):
+            orders = new.orders()
+            changed = [describe(differences(old, new)), *(name for name, value in old.orders().items() if orders.get(name) != value)]
+            if any(changed):
+                yield f"'{commands[0]}' was refused, but changed {', '.join(filter(None, changed))}"
+
+    def check_preview(self, outcome: Outcome) -> Iterator[str]:
+        before, after, config = outcome.before, outcome.after, outcome.after.config
+        if not outcome.preview or not after.members or not self.is_predictable(outcome):
+            return
+        moves = {move["group"]: move["to"] for move in outcome.preview["moves"]}
+        for group in config.groups:
+            old, new = before.group_nodes(group), after.group_nodes(group)
+            if config.is_parallel(group) or len(old) != 1 or not before.runs_on(config.services(group), *old):
+                continue
+            predicted = {moves[group]} - {""} if group in moves else old
+            # The load decides between equal nodes, and can change after the preview.
+            free_choice = len(after.members) > 2 or any(config.related(name, "ApartFrom") for name in config.groups)
+            waits = not new and config.related(group, "Requires")
+            if new != predicted and not waits and not (free_choice and new and predicted and old not in (new, predicted)):
+                yield f"whatif predicted group {group} on {sorted(predicted)}, but it runs on {sorted(new)}"
+
+    def is_predictable(self, outcome: Outcome) -> bool:
+        """The preview assumes that every action succeeds, and includes moves that are minutes away."""
+        config, failures = outcome.after.config, self.history.failures
+        faults = any(node.unhealthy or node.cut_links or node.isolated for node in outcome.after.nodes.values())
+        later_moves = any(values.get("AutoFailbackType") or values.get("PreferApartFrom") for values in config.groups.values())
+        failed = any(event.kind == "failed" for event in outcome.events) or any(failures.exhausted.values())
+        return not (faults or later_moves or failed or any(command.status != 0 for command in outcome.step.commands))
+
+
+def shown_online(status: dict, service: str) -> set[str]:
+    owners = {group["name"]: group["owner"] for group in status["groups"] if not group["parallel"]}
+    return {owners[entry["group"]] for entry in status["resources"]
+            if entry["name"].split("@")[0] == service and entry["state_text"] == "Online" and entry["group"] in owners}
+
+
+def is_refusal(command: Command, outcome: Outcome) -> bool:
+    if command.status == 1 and command.verb in STARTING_VERBS:
+        faults = any(node.broken or node.cut_links for node in outcome.after.nodes.values())
+        return not (outcome.events or faults or command.verb == "cluster patch")
+    return command.status in (1, 2)
+
+
+def are_independent(first: Command, second: Command) -> bool:
+    def subjects(command: Command) -> set[tuple[str, str]]:
+        target, names = ("", command.arguments) if command.verb == "cluster set" else (command.target, command.arguments[1:])
+        return {(target, name.split("=")[0]) for name in [*names, command.option("--unset")] if name}
+
+    return first.verb in ADDITIVE_VERBS and second.verb in ADDITIVE_VERBS and not subjects(first) & subjects(second)
