@@ -19,14 +19,16 @@ class Action:
     verbs: tuple[str, ...]
     #: Whether the action is at most one command, which the generator may interrupt, repeat or combine.
     single_command: bool
+    #: Whether the action leaves a condition that `repairs` removes.
+    fault: bool
 
 
 ACTIONS: list[Action] = []
 
 
-def action(weight: float, *verbs: str, single_command: bool = False):
+def action(weight: float, *verbs: str, single_command: bool = False, fault: bool = False):
     def register(steps: Callable[[Administrator], Steps]):
-        ACTIONS.append(Action(steps, weight, verbs, single_command))
+        ACTIONS.append(Action(steps, weight, verbs, single_command, fault))
         return steps
     return register
 
@@ -116,7 +118,7 @@ def start_group(admin: Administrator) -> Steps:
     yield admin.command("group", "online", admin.pick(stopped or admin.config.groups), *admin.sometimes("--node", admin.node()))
 
 
-@command(3, "group offline", "group restart")
+@command(4, "group offline", "group restart")
 def stop_or_restart_group(admin: Administrator) -> Steps:
     yield admin.command("group", admin.chance.choice(("offline", "restart")), admin.group())
 
@@ -132,7 +134,7 @@ def operate_resource(admin: Administrator) -> Steps:
     yield admin.command("resource", verb, admin.program() if verb == "fail" else admin.resource())
 
 
-@action(2, "resource move")
+@action(3, "resource move")
 def move_resource(admin: Administrator) -> Steps:
     name = admin.resource()
     if admin.chance.random() < 0.7:
@@ -158,13 +160,9 @@ def do_small_task(admin: Administrator) -> Steps:
                                               ("alert", "add", "ops", "--program", "/bin/true"), ("alert", "remove", "ops"))))
 
 
-@action(2, "cluster maintenance")
-def toggle_maintenance(admin: Administrator) -> Steps:
-    active = [key for key, values in sorted(admin.config.database.items()) if values.get("Maintenance") and "@" not in key]
-    for key in active:
-        yield admin.command("cluster", "maintenance", *([] if key == "cluster" else [key.replace("s/", ":")]), "--off")
-    if not active:
-        yield admin.command("cluster", "maintenance", *admin.chance.choice(([], [f"group:{admin.group()}"], [f"resource:{admin.resource()}"])))
+@action(2, "cluster maintenance", fault=True)
+def enter_maintenance(admin: Administrator) -> Steps:
+    yield admin.command("cluster", "maintenance", *admin.chance.choice(([], [f"group:{admin.group()}"], [f"resource:{admin.resource()}"])))
 
 
 # Files, keys and history
@@ -179,7 +177,7 @@ def change_checkpoint_paths(admin: Administrator) -> Steps:
 
 @action(4)
 def write_file(admin: Administrator) -> Steps:
-    service = admin.program()
+    service = admin.pick([name for name, values in admin.config.resources.items() if "CheckpointFiles" in values] or admin.config.of_type(PROGRAM))
     yield f"write {service} {admin.file_of(service)} text{next(admin.numbers)}"
 
 
@@ -210,18 +208,14 @@ def go_back(admin: Administrator, *options: str) -> str:
     return admin.command(*words, *one_group, *admin.sometimes("--force", probability=0.8), *options)
 
 
-@command(4, "rollback", "apply", "backup restore")
+@command(5, "rollback", "apply", "backup restore")
 def restore(admin: Administrator) -> Steps:
-    if admin.runner.history.marks:
-        yield go_back(admin)
+    yield go_back(admin)
 
 
-@action(2, "confirm")
+@action(1.5, "confirm")
 def restore_with_care(admin: Administrator) -> Steps:
     """Stops all groups first, and confirms the result."""
-    if not admin.runner.history.marks:
-        yield from mark(admin)
-        return
     for group in admin.shuffled(admin.config.groups):
         yield admin.command("group", "offline", group)
     yield go_back(admin, "--confirm", "10m")
@@ -232,9 +226,8 @@ def restore_with_care(admin: Administrator) -> Steps:
 
 @command(2, "db rollback", "db import")
 def restore_application_keys(admin: Administrator) -> Steps:
-    if admin.runner.history.marks:
-        name = admin.chance.choice(list(admin.runner.history.marks)[-3:])
-        yield admin.command("db", *admin.chance.choice((("rollback", "apps/shop", f"{{{name}.update}}"), ("import", f"{{{name}.keys}}", "--exact"))))
+    name = admin.chance.choice(list(admin.runner.history.marks)[-3:])
+    yield admin.command("db", *admin.chance.choice((("rollback", "apps/shop", f"{{{name}.update}}"), ("import", f"{{{name}.keys}}", "--exact"))))
 
 
 # Nodes, networks and the quorum
@@ -268,10 +261,10 @@ def patch(admin: Administrator) -> Steps:
     """Some updates break a service."""
     node, update = admin.chance.choice(admin.nodes_on()), admin.chance.choice((["true"], ["true"], ["touch", f"/srv/broken/{admin.program()}"]))
     reboot = admin.chance.choice(("--reboot", "--no-reboot"))
-    yield admin.command("cluster", "patch", "--limit", "20", reboot, "--", *update, on=node)
+    yield admin.command("cluster", "patch", "--limit", "15", reboot, "--", *update, on=node)
     if admin.config.keys_below("patch") and reboot == "--reboot" and admin.config.is_paused(node):
         yield f"reboot {node}"
-        yield admin.command("cluster", "patch", "--limit", "20", "--resume")
+        yield admin.command("cluster", "patch", "--limit", "15", "--resume")
     if admin.config.keys_below("patch"):
         yield admin.command("cluster", "patch", "--forget")
 
@@ -322,7 +315,7 @@ def move_quorum(admin: Administrator) -> Steps:
 # Faults and repairs
 
 
-@action(3, "node confirm-off")
+@action(5, "node confirm-off", fault=True)
 def lose_node(admin: Administrator) -> Steps:
     node = admin.chance.choice(admin.nodes_on())
     event = admin.chance.choice(("cut-power", "cut-power", "shut-down", "reboot"))
@@ -336,7 +329,7 @@ def lose_all_power(admin: Administrator) -> Steps:
     yield f"cut-power {' '.join(admin.nodes_on())}"
 
 
-@action(1.5)
+@action(1, fault=True)
 def disturb_network(admin: Administrator) -> Steps:
     if admin.network_works():
         yield admin.chance.choice((f"isolate {admin.node()}", f"cut-link {admin.node()} {admin.chance.choice('ab')}"))
@@ -347,7 +340,7 @@ def pause_array(admin: Administrator) -> Steps:
     yield f"pause-array {admin.chance.choice((1, 4))}"
 
 
-@action(5)
+@action(8, fault=True)
 def break_service(admin: Administrator) -> Steps:
     yield f"break-service {admin.program()} {admin.node()}"
 
@@ -357,7 +350,7 @@ def crash_service(admin: Administrator) -> Steps:
     yield f"crash {admin.program()}"
 
 
-@action(3)
+@action(4, fault=True)
 def break_health(admin: Administrator) -> Steps:
     groups = [name for name, values in admin.config.groups.items() if "HealthProgram" in values]
     if groups:
@@ -365,17 +358,20 @@ def break_health(admin: Administrator) -> Steps:
         yield "wait 5"
 
 
-@action(0.7)
+@action(0.4)
 def let_time_pass(admin: Administrator) -> Steps:
     yield f"wait {PROVEN_SECONDS + 1}"
 
 
-def repair(admin: Administrator) -> Steps:
-    """Removes one fault. This action is part of every phase, so that faults do not pile up."""
-    repairs = [f"boot {node}" for node in admin.nodes_off()] * 3 + ([] if admin.network_works() else ["repair-network"] * 3)
+def repairs(admin: Administrator) -> list[str]:
+    """Returns one step for each fault or order that may keep a service down."""
+    config = admin.config
+    found = [f"boot {node}" for node in admin.nodes_off()] + ([] if admin.network_works() else ["repair-network"])
     for name, node in admin.runner.now.nodes.items():
-        repairs += [f"repair-service {service} {name}" for service in sorted(node.broken)]
-        repairs += [f"repair-health {group} {name}" for group in sorted(node.unhealthy)]
-    repairs += [admin.command("node", "resume", node) for node in sorted(admin.config.nodes) if admin.config.is_paused(node)]
-    if repairs:
-        yield admin.chance.choice(repairs)
+        found += [f"repair-service {service} {name}" for service in sorted(node.broken)]
+        found += [f"repair-health {group} {name}" for group in sorted(node.unhealthy)]
+    found += [admin.command("node", "resume", node) for node in sorted(config.nodes) if config.is_paused(node)]
+    found += [admin.command("resource", "feedback", name, "--node", node) for name in config.resources for node in config.nodes if config.is_vetoed(name, node)]
+    in_maintenance = [key for key, values in config.database.items() if values.get("Maintenance") and "@" not in key]
+    found += [admin.command("cluster", "maintenance", *([] if key == "cluster" else [key.replace("s/", ":")]), "--off") for key in in_maintenance]
+    return found + [admin.command("group", "online", group) for group in config.groups if config.wanted(group) != config.services(group)]

@@ -25,6 +25,8 @@ class Administrator:
         self.runner, self.chance = runner, chance
         self.features: set[str] = set()
         self.numbers = itertools.count(1)
+        #: This node gets more commands than the others, because its replica has the shortest history.
+        self.last_booted = ""
         self._recent: list[str] = []
 
     @property
@@ -58,7 +60,7 @@ class Administrator:
         names = sorted(names)
         recent = [name for name in self._recent if name in names]
         name = self.chance.choice(recent if recent and self.chance.random() < 0.6 else names or ["missing"])
-        self._recent = [*self._recent[-4:], name]
+        self._recent = [*self._recent[-6:], name]
         return name
 
     def node(self) -> str:
@@ -74,10 +76,13 @@ class Administrator:
         return self.pick(self.config.of_type(PROGRAM))
 
     def file_of(self, service: str) -> str:
-        return self.chance.choice([file for file in FILES if f"/{service}." in file] or FILES)
+        return self.pick([file for file in FILES if f"/{service}." in file] or FILES)
 
     def command(self, *words: str, on: str = "") -> str:
-        return f"{on or self.chance.choice(self.nodes_on() or ['n1'])}: {shlex.join(words)}"
+        return f"{on or self.chance.choice(self.nodes_on() + self._returned() or ['n1'])}: {shlex.join(words)}"
+
+    def _returned(self) -> list[str]:
+        return [node for node in self.nodes_on() if node == self.last_booted] * 2
 
     def some_nodes(self) -> str:
         return ",".join(self.shuffled(self.config.nodes)[:self.chance.randint(1, 3)])
@@ -85,11 +90,11 @@ class Administrator:
     def group_properties(self, group: str) -> list[str]:
         choices = {"PreferredOwners": self.some_nodes(), "AutoFailbackType": "1", "FailoverThreshold": self.chance.choice(("0", "1", "10")),
                    "AntiAffinityClassNames": "heavy", "Priority": self.chance.choice(("1000", "3000"))}
-        found = [f"{name}={value}" for name, value in choices.items() if self.uses(name)]
+        found = [f"{name}={value}" for name, value in choices.items() if self.uses(name, 0.7)]
         relations, others = [name for name in RELATIONS if self.uses(name, 0.7)], self.config.groups.keys() - {group}
         if relations and others:
             found.append(f"{self.chance.choice(relations)}={self.pick(others)}")
-        if self.uses("HealthProgram"):
+        if self.uses("HealthProgram", 0.7):
             found += ["HealthProgram=test ! -e /srv/unhealthy/$HOLDFAST_GROUP", "HealthInterval=1"]
         return found
 

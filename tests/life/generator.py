@@ -1,45 +1,71 @@
-"""Chooses the steps of a life from a seed."""
+"""Chooses the steps of a life from a seed. Each phase mixes a random subset of the actions and features (swarm testing)."""
 from __future__ import annotations
 
 import random
-from collections.abc import Iterator
 
-from actions import ACTIONS, Action, new_service_group, repair
+from actions import ACTIONS, Action, Steps, mark, new_service_group, repairs, set_group
 from administrator import FEATURES, Administrator
 from runner import Runner
 
-#: The number of actions after which the generator draws a new subset of actions and features.
-PHASE_ACTIONS = 25
+ROUNDS_PER_PHASE = 8
+FAULTS = [action for action in ACTIONS if action.fault]
 
 
-def generate(runner: Runner, chance: random.Random) -> Iterator[str]:
-    """Yields steps without end. The caller must run each step before it takes the next."""
-    admin = Administrator(runner, chance)
-    while True:
-        admin.features = {feature for feature in FEATURES if chance.random() < 0.4}
-        actions = [action for action in ACTIONS if chance.random() < 0.45] or ACTIONS
-        for _ in range(PHASE_ACTIONS):
-            if not admin.nodes_on():
-                yield f"boot {' '.join(admin.shuffled(admin.config.nodes)[:chance.randint(1, 3)])}"
-            elif len(admin.config.resources) < 2:
-                yield from new_service_group(admin)
-            elif chance.random() < 0.15:
-                yield from repair(admin)
-            else:
-                action = chance.choices(actions, [action.weight for action in actions])[0]
-                yield from perform(admin, action, actions) if action.single_command else action.steps(admin)
+class Generator:
+    def __init__(self, runner: Runner, chance: random.Random) -> None:
+        self.admin, self.chance = Administrator(runner, chance), chance
+        self.actions = ACTIONS
 
+    def steps(self) -> Steps:
+        """Yields steps without end. The caller must run each step before it takes the next."""
+        while True:
+            yield from self.begin_phase()
+            for _ in range(ROUNDS_PER_PHASE):
+                yield from self.round()
 
-def perform(admin: Administrator, action: Action, actions: list[Action]) -> Iterator[str]:
-    """Runs the command of an action plainly, twice, after an interrupted attempt, or together with another command."""
-    chance = admin.chance
-    for line in action.steps(admin):
-        draw = chance.random()
-        if draw < 0.06:
-            yield f"interrupt {chance.choice((0.03, 0.06, 0.2, 0.5))} {line}"
-        elif draw < 0.1:
+    def begin_phase(self) -> Steps:
+        """Draws the subsets, and brings the new features into the configuration."""
+        admin, share = self.admin, self.chance.choice((0.2, 0.3, 0.6))
+        admin.features = {feature for feature in FEATURES if self.chance.random() < 0.4}
+        self.actions = [action for action in ACTIONS if self.chance.random() < share] or ACTIONS
+        yield from self.boot_if_all_are_off()
+        if admin.uses("AntiAffinityClassNames"):
+            yield admin.command("cluster", "set", "ClusterEnforcedAntiAffinity=1")
+        for _ in range(2):
+            yield from new_service_group(admin) if len(admin.config.groups) < 3 else set_group(admin)
+        yield from mark(admin)
+
+    def round(self) -> Steps:
+        """Often begins with a fault. Runs a few actions, and then repairs most of the damage."""
+        if self.chance.random() < 0.5:
+            yield from self.perform(self.choose(FAULTS))
+        for _ in range(self.chance.randint(1, 4)):
+            yield from self.perform(self.choose(self.actions))
+            if self.chance.random() < 0.15 and self.admin.runner.now.members:
+                yield from mark(self.admin)
+        yield from self.boot_if_all_are_off()
+        for line in repairs(self.admin):
+            if self.chance.random() < 0.6:
+                self.admin.last_booted = line.split()[1] if line.startswith("boot ") else self.admin.last_booted
+                yield line
+
+    def choose(self, actions: list[Action]) -> Action:
+        return self.chance.choices(actions, [action.weight for action in actions])[0]
+
+    def boot_if_all_are_off(self) -> Steps:
+        if not self.admin.nodes_on():
+            yield f"boot {' '.join(self.admin.shuffled(self.admin.config.nodes)[:self.chance.randint(1, 3)])}"
+
+    def perform(self, action: Action) -> Steps:
+        """Runs a single command plainly, after an interrupted attempt, twice, or together with another command."""
+        yield from self.boot_if_all_are_off()
+        for line in action.steps(self.admin):
+            draw = self.chance.random() if action.single_command else 1
+            if draw < 0.06:
+                yield f"interrupt {self.chance.choice((0.03, 0.06, 0.2, 0.5))} {line}"
+            elif draw < 0.1:
+                yield line
+            elif draw < 0.28:
+                other = action if self.chance.random() < 0.7 else self.choose([other for other in self.actions if other.single_command])
+                line = " & ".join([line, *other.steps(self.admin)])
             yield line
-        elif draw < 0.22:
-            other = action if chance.random() < 0.6 else chance.choice([other for other in actions if other.single_command])
-            line = " & ".join([line, *other.steps(admin)])
-        yield line

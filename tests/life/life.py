@@ -11,7 +11,7 @@ import signal
 import sys
 import time
 
-from generator import generate
+from generator import Generator
 from rig import ROOT
 from runner import Violation, new_runner
 from script import read_script
@@ -31,7 +31,7 @@ def live(seed: int, deadline: float, steps: int | None) -> tuple[int, str | None
     report(f"# seed: {seed}")
     try:
         with new_runner(chance.choice((2, 3)), report) as runner:
-            for line in itertools.islice(generate(runner, chance), steps):
+            for line in itertools.islice(Generator(runner, chance).steps(), steps):
                 runner.run(line)
                 if time.monotonic() > deadline:
                     break

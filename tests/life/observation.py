@@ -10,7 +10,7 @@ import time
 from typing import NamedTuple
 
 from configuration import ADDRESS, Configuration
-from rig import BUILD, FILES, HOSTS_FILE, SERVICE, Machine, Rig, ip_in, patient, run
+from rig import BUILD, FILES, HOSTS_FILE, SERVICE, Machine, Rig, patient, run
 
 
 class Event(NamedTuple):
@@ -79,7 +79,7 @@ class Observation:
 def query(node: Machine, *words: str):
     """Runs a read-only command, and returns its JSON output or None."""
     try:
-        done = run("ip", "netns", "exec", node.ns, BUILD / "bin/holdfast", "--socket", node.socket, "--json", *words, check=False, timeout=patient(20))
+        done = run(*node.in_network, BUILD / "bin/holdfast", "--socket", node.socket, "--json", *words, check=False, timeout=patient(20))
         return json.loads(done.stdout)
     except (subprocess.TimeoutExpired, ValueError):
         return None
@@ -101,7 +101,7 @@ def is_suspended(pid: int) -> bool:
 
 
 def read_node(node: Machine, status: dict | None) -> NodeState:
-    addresses = set(re.findall(r"inet ([\d.]+)", ip_in(node.ns, "-4", "-o", "addr").stdout))
+    addresses = set(re.findall(r"inet ([\d.]+)", run(*node.in_network, "ip", "-4", "-o", "addr").stdout))
     broken, unhealthy = ({path.name for path in node.path(directory).iterdir()} for directory in ("/srv/broken", "/srv/unhealthy"))
     return NodeState(node.daemon_pid, node.isolated, set(node.cut_links), broken, unhealthy, addresses, read(node.path(HOSTS_FILE)) or "",
                      {file: read(node.path(file)) for file in FILES}, status)

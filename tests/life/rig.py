@@ -47,6 +47,11 @@ class Machine(Node):
         return [str(self.cluster.folder / "bin/in-node"), self.name]
 
     @property
+    def in_network(self) -> list[str]:
+        """A cheaper prefix than `inside`, for commands that need none of the node's files."""
+        return ["nsenter", f"--net=/run/netns/{self.ns}"]
+
+    @property
     def daemon_pid(self) -> int | None:
         process = self.process
         return process.pid if process and process.poll() is None else None

@@ -21,7 +21,11 @@ from script import Command, Step, parse_step
 LIMIT_SECONDS = 30
 #: The cluster is at rest when no service has started or stopped for this time, which exceeds RestartDelay.
 QUIET_SECONDS = 0.7
-COMMAND_WAIT_SECONDS = 20
+#: A transition that shows no progress for this time is blocked, for example by maintenance.
+BLOCKED_SECONDS = 6
+COMMAND_WAIT_SECONDS = 12
+#: The cluster does not react to these steps at once, so one observation is enough.
+PASSIVE_EVENTS = ("mark", "write", "wait", "break-service", "break-health", "repair-health")
 #: Long timeouts keep a loaded machine from causing failovers. Short waits keep the cluster within LIMIT_SECONDS.
 CLUSTER_SETTINGS = ("HeartbeatTimeoutMs=3000", "MonitorSilenceMs=10000", "UpdateTimeoutMs=15000", "ClusterGroupWaitDelay=3", "GroupDependencyTimeout=4")
 
@@ -127,7 +131,9 @@ class Runner:
             pending = {rule.name: list(rule.pending(outcome)) for rule in self.rules}
             if summary(now) != state:
                 state, changed = summary(now), now.time
-            at_rest = now is not outcome.at_exit and now.time - changed > QUIET_SECONDS and not in_transition(now)
+            confirmed = now is not outcome.at_exit or outcome.step.event in PASSIVE_EVENTS
+            quiet = now.time - changed > QUIET_SECONDS and (not in_transition(now) or now.time - max(changed, outcome.at_exit.time) > BLOCKED_SECONDS)
+            at_rest = confirmed and quiet and membership_is_stable(now)
             if (at_rest and not any(pending.values())) or now.time > deadline:
                 return pending
             time.sleep(0.1 if now is outcome.at_exit else 0.35)
@@ -138,19 +144,18 @@ def summary(now: Observation) -> tuple:
     return len(now.events), now.running, now.members, [node.daemon_pid for node in now.nodes.values()]
 
 
-def in_transition(now: Observation) -> bool:
-    """The status only prolongs the wait. No rule depends on this function."""
+def membership_is_stable(now: Observation) -> bool:
     daemons = {name for name, node in now.nodes.items() if node.daemon_pid}
     isolated = {name for name in daemons if now.nodes[name].isolated}
-    if now.processes - now.running or set(now.members) not in ([isolated, daemons - isolated] if isolated and daemons - isolated else [daemons]):
-        return True
-    for status in (now.nodes[member].status for member in now.members):
-        if {node["name"] for node in status["nodes"] if node["state_text"] in ("Up", "Paused")} != set(now.members):
-            return True
-        if any(group["state_text"] == "Pending" or group["moving_to"] for group in status["groups"]
-               if not now.config.in_maintenance(group["instance_of"] or group["name"])):
-            return True
-    return False
+    views = [{node["name"] for node in now.nodes[member].status["nodes"] if node["state_text"] in ("Up", "Paused")} for member in now.members]
+    possible = [isolated, daemons - isolated] if isolated and daemons - isolated else [daemons]
+    return set(now.members) in possible and all(view == set(now.members) for view in views)
+
+
+def in_transition(now: Observation) -> bool:
+    """The status only prolongs the wait. No rule depends on this function."""
+    groups = [group for group in (now.status or {}).get("groups", []) if not now.config.in_maintenance(group["instance_of"] or group["name"])]
+    return bool(now.processes - now.running) or any(group["state_text"] == "Pending" or group["moving_to"] for group in groups)
 
 
 def last_object(text: str) -> dict:

@@ -26,6 +26,7 @@ tsan                  Run the tests of threaded code with the thread sanitizer
 cluster-long-1        Run the slow tests in network namespaces, files test_a* to test_h*
 cluster-long-2        Run the slow tests in network namespaces, files test_i* to test_m*
 cluster-long-3        Run the other slow tests in network namespaces
+life                  Operate real daemons at random, and check six general rules: life [SECONDS [SEED]]
 cockpit               Run all tests of the Cockpit page
 debian13              Build, test and install the package on Debian 13: debian13 [VERB]
 packages              Check the Debian package, the RPM, the table of distributions and the kernel probes
@@ -121,6 +122,11 @@ part_cluster_long() {
 part_cluster_long_1() { prepare_cluster_long; run_cluster_tests long tests/cluster/test_[a-h]*.py "$@"; }
 part_cluster_long_2() { prepare_cluster_long; run_cluster_tests long tests/cluster/test_[i-m]*.py "$@"; }
 part_cluster_long_3() { prepare_cluster_long; run_cluster_tests long tests/cluster/test_[!a-m]*.py "$@"; }
+
+part_life() {
+  prepare_end_to_end
+  /usr/bin/python3 -u tests/life/life.py "$@"
+}
 
 part_cockpit() {
   prepare_end_to_end

@@ -43,8 +43,9 @@ class NothingLost(Rule):
         elif (service, file) in self.newest:
             expected = {known or found}
         else:
-            # The first capture takes the file of the first node that runs the service.
+            # The first capture takes the file of the first node that begins to start the service.
             nodes = {node, *outcome.before.nodes_of(service), *(event.node for event in outcome.events if event.service == service)}
+            nodes.add(outcome.before.owner(outcome.before.config.group_of(service)) or node)
             expected = {outcome.before.nodes[name].files[file] for name in nodes}
         if found not in expected:
             copy = "only a saved copy has it" if expected & self.saved_copies(file) else "no saved copy has it"

@@ -94,12 +94,12 @@ class Undisturbed(Rule):
     def spread(self, outcome: Outcome, config: Configuration, direct: set[str], movers: set[str]) -> set[str]:
         """Adds the resources that failures and relations connect to the directly concerned resources."""
         groups = set(movers)
-        has_started = {event.service for event in outcome.after.events if event.kind == "started"}
+        has_started = {event.service for event in outcome.before.events if event.kind == "started"}
         failed = {event.service for event in outcome.events if event.kind in ("failed", "killed")}
         failed |= {command.target for command in outcome.commands("resource fail")}
         for service in failed:
             group = config.group_of(service)
-            moves_leader = service in has_started and config.failover_threshold(group) > 0
+            moves_leader = has_started & config.members(group) and config.failover_threshold(group) > 0
             groups |= config.unit(group) if moves_leader else {group}
         for command in outcome.commands("group move", "group online"):
             groups |= config.unit(command.target) if command.verb == "group move" or command.option("--node") else set()
