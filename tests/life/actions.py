@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator
 from administrator import GROUPS, RESOURCES, Administrator
 from configuration import ADDRESS, NAME, PROGRAM
 from history import PROVEN_SECONDS
+from rig import SERVICES
 
 Steps = Iterator[str]
 
@@ -48,15 +49,16 @@ def create_resource(admin: Administrator, group: str, types: list[str]) -> Steps
                             *admin.resource_properties(name, group))
 
 
-@action(6, "group create")
+@action(3, "group create")
 def new_service_group(admin: Administrator) -> Steps:
     group = admin.pick(set(GROUPS) - admin.config.groups.keys() or GROUPS)
-    offline = admin.sometimes("PersistentState=0", probability=0.5)
+    offline = admin.sometimes("PersistentState=0")
     if group not in admin.config.groups:
         yield admin.command("group", "create", group, *offline, *(["Parallel=1"] if admin.uses("Parallel", 0.4) else admin.group_properties(group)))
     if group in admin.config.groups:
         for kind in ADDRESS, NAME, PROGRAM:
-            if kind == PROGRAM or (admin.uses(kind, 0.7) and not admin.config.is_parallel(group)):
+            has_address = admin.config.services(group) & set(admin.config.of_type(ADDRESS))
+            if kind == PROGRAM or (admin.uses(kind, 0.7) and not admin.config.is_parallel(group) and (kind == ADDRESS or has_address)):
                 yield from create_resource(admin, group, [kind])
         if offline:
             yield admin.command("group", "online", group)
@@ -125,7 +127,9 @@ def stop_or_restart_group(admin: Administrator) -> Steps:
 
 @command(7, "group move")
 def move_group(admin: Administrator) -> Steps:
-    yield admin.command("group", "move", admin.group(), *admin.sometimes(admin.node(), probability=0.5))
+    leaders = [name for name in admin.config.groups if admin.config.leader(name) == name and not admin.config.is_parallel(name)]
+    group = admin.pick(leaders) if leaders and admin.chance.random() < 0.9 else admin.group()
+    yield admin.command("group", "move", group, *admin.sometimes(admin.node()))
 
 
 @command(5, "resource online", "resource offline", "resource restart", "resource fail")
@@ -168,7 +172,7 @@ def enter_maintenance(admin: Administrator) -> Steps:
 # Files, keys and history
 
 
-@command(4, "checkpoint add", "checkpoint remove")
+@command(6, "checkpoint add", "checkpoint remove")
 def change_checkpoint_paths(admin: Administrator) -> Steps:
     service = admin.program()
     file = admin.file_of(service)
@@ -196,9 +200,10 @@ def change_application_keys(admin: Administrator) -> Steps:
     yield admin.command("db", *admin.chance.choice((setting, setting, setting, ("delete", key, "--recursive"), ("access", key, "*=r"))))
 
 
-@action(4, "backup create")
+@action(7, "backup create")
 def mark(admin: Administrator) -> Steps:
-    yield f"mark m{next(admin.numbers)}"
+    if admin.runner.now.members:
+        yield f"mark m{next(admin.numbers)}"
 
 
 def go_back(admin: Administrator, *options: str) -> str:
@@ -233,7 +238,7 @@ def restore_application_keys(admin: Administrator) -> Steps:
 # Nodes, networks and the quorum
 
 
-@command(4, "node pause", "node resume")
+@command(5, "node pause", "node resume")
 def pause_or_resume(admin: Administrator) -> Steps:
     paused = list(filter(admin.config.is_paused, admin.config.nodes))
     if paused and admin.chance.random() < 0.8:
@@ -242,7 +247,7 @@ def pause_or_resume(admin: Administrator) -> Steps:
         yield admin.command("node", "pause", admin.node(), *admin.sometimes("--drain", probability=0.8))
 
 
-@command(3, "node stop")
+@command(4, "node stop")
 def stop_node(admin: Administrator) -> Steps:
     yield admin.command("node", "stop", admin.node(), *admin.sometimes("--force", probability=0.15))
 
@@ -256,10 +261,10 @@ def restart_daemon(admin: Administrator) -> Steps:
         yield admin.command("node", "maintenance", node, "--off")
 
 
-@action(1.5, "cluster patch")
+@action(2.5, "cluster patch")
 def patch(admin: Administrator) -> Steps:
     """Some updates break a service."""
-    node, update = admin.chance.choice(admin.nodes_on()), admin.chance.choice((["true"], ["true"], ["touch", f"/srv/broken/{admin.program()}"]))
+    node, update = admin.chance.choice(admin.nodes_on()), admin.chance.choice((["true"], ["touch", f"/srv/broken/{admin.program()}"]))
     reboot = admin.chance.choice(("--reboot", "--no-reboot"))
     yield admin.command("cluster", "patch", "--limit", "15", reboot, "--", *update, on=node)
     if admin.config.keys_below("patch") and reboot == "--reboot" and admin.config.is_paused(node):
@@ -315,7 +320,7 @@ def move_quorum(admin: Administrator) -> Steps:
 # Faults and repairs
 
 
-@action(5, "node confirm-off", fault=True)
+@action(4, "node confirm-off", fault=True)
 def lose_node(admin: Administrator) -> Steps:
     node = admin.chance.choice(admin.nodes_on())
     event = admin.chance.choice(("cut-power", "cut-power", "shut-down", "reboot"))
@@ -342,7 +347,8 @@ def pause_array(admin: Administrator) -> Steps:
 
 @action(8, fault=True)
 def break_service(admin: Administrator) -> Steps:
-    yield f"break-service {admin.program()} {admin.node()}"
+    """Also breaks services that do not exist yet."""
+    yield f"break-service {admin.program() if admin.chance.random() < 0.85 else admin.pick(SERVICES)} {admin.node()}"
 
 
 @action(3)

@@ -88,10 +88,12 @@ class Administrator:
         return ",".join(self.shuffled(self.config.nodes)[:self.chance.randint(1, 3)])
 
     def group_properties(self, group: str) -> list[str]:
-        choices = {"PreferredOwners": self.some_nodes(), "AutoFailbackType": "1", "FailoverThreshold": self.chance.choice(("0", "1", "10")),
+        if self.config.is_parallel(group):
+            return []
+        choices = {"PreferredOwners": self.some_nodes(), "AutoFailbackType": "1", "FailoverThreshold": self.chance.choice(("0", "0", "1", "10")),
                    "AntiAffinityClassNames": "heavy", "Priority": self.chance.choice(("1000", "3000"))}
-        found = [f"{name}={value}" for name, value in choices.items() if self.uses(name, 0.7)]
-        relations, others = [name for name in RELATIONS if self.uses(name, 0.7)], self.config.groups.keys() - {group}
+        found = [f"{name}={value}" for name, value in choices.items() if self.uses(name, 0.8)]
+        relations, others = [name for name in RELATIONS if self.uses(name, 0.9)], self.config.groups.keys() - {group}
         if relations and others:
             found.append(f"{self.chance.choice(relations)}={self.pick(others)}")
         if self.uses("HealthProgram", 0.7):
@@ -119,4 +121,4 @@ class Administrator:
             return [f"Name={resource}.cluster.test", "DnsServer=10.99.1.254", "UpdateTimeout=500", f"HostsFile={HOSTS_FILE}", f"Dependencies={address}"]
         times = "1 1" if self.uses("slow services") else "0 0"
         found = [f"CommandLine={{program}} {resource} {times}", "WaitForReady=1", f"RestartThreshold={self.chance.choice((0, 1, 1, 3))}"]
-        return found + ([f"CheckpointFiles={self.file_of(resource)}"] if self.uses("CheckpointFiles", 0.7) else [])
+        return found + ([f"CheckpointFiles={self.file_of(resource)}"] if self.uses("CheckpointFiles", 0.7) and not self.config.is_parallel(group) else [])

@@ -5,10 +5,10 @@ import random
 
 from actions import ACTIONS, Action, Steps, mark, new_service_group, repairs, set_group
 from administrator import FEATURES, Administrator
+from areas import AREAS
 from runner import Runner
 
-ROUNDS_PER_PHASE = 8
-FAULTS = [action for action in ACTIONS if action.fault]
+ROUNDS_PER_PHASE = 7
 
 
 class Generator:
@@ -25,27 +25,34 @@ class Generator:
 
     def begin_phase(self) -> Steps:
         """Draws the subsets, and brings the new features into the configuration."""
-        admin, share = self.admin, self.chance.choice((0.2, 0.3, 0.6))
-        admin.features = {feature for feature in FEATURES if self.chance.random() < 0.4}
-        self.actions = [action for action in ACTIONS if self.chance.random() < share] or ACTIONS
-        yield from self.boot_if_all_are_off()
-        if admin.uses("AntiAffinityClassNames"):
-            yield admin.command("cluster", "set", "ClusterEnforcedAntiAffinity=1")
-        for _ in range(2):
+        admin, chance = self.admin, self.chance
+        area = chance.choices(list(AREAS.values()), [area.weight for area in AREAS.values()])[0]
+        admin.features = {feature for feature in FEATURES if chance.random() < (0.65 if feature in area.features else 0.12)}
+        self.actions = [action for action in ACTIONS if chance.random() < (0.8 if action.steps in area.actions else 0.08)] or ACTIONS
+        yield from self.repair(1)
+        if chance.random() < 0.7:
+            for group in admin.shuffled(admin.config.groups):
+                yield admin.command("group", "offline", group)
+                yield admin.command("group", "delete", group, "--force")
+        if "AntiAffinityClassNames" in admin.features:
+            yield admin.command("cluster", "set", f"ClusterEnforcedAntiAffinity={chance.choice((0, 1, 1))}")
+        for _ in range(chance.choice((2, 2, 3))):
             yield from new_service_group(admin) if len(admin.config.groups) < 3 else set_group(admin)
         yield from mark(admin)
 
     def round(self) -> Steps:
         """Often begins with a fault. Runs a few actions, and then repairs most of the damage."""
-        if self.chance.random() < 0.5:
-            yield from self.perform(self.choose(FAULTS))
-        for _ in range(self.chance.randint(1, 4)):
+        faults = [action for action in self.actions if action.fault]
+        if faults and self.chance.random() < 0.6:
+            yield from self.perform(self.choose(faults))
+        for _ in range(self.chance.randint(2, 4)):
             yield from self.perform(self.choose(self.actions))
-            if self.chance.random() < 0.15 and self.admin.runner.now.members:
-                yield from mark(self.admin)
+        yield from self.repair(0.6)
+
+    def repair(self, probability: float) -> Steps:
         yield from self.boot_if_all_are_off()
         for line in repairs(self.admin):
-            if self.chance.random() < 0.6:
+            if self.chance.random() < probability:
                 self.admin.last_booted = line.split()[1] if line.startswith("boot ") else self.admin.last_booted
                 yield line
 

@@ -30,7 +30,7 @@ def live(seed: int, deadline: float, steps: int | None) -> tuple[int, str | None
 
     report(f"# seed: {seed}")
     try:
-        with new_runner(chance.choice((2, 3)), report) as runner:
+        with new_runner(chance.choice((2, 2, 3)), report) as runner:
             for line in itertools.islice(Generator(runner, chance).steps(), steps):
                 runner.run(line)
                 if time.monotonic() > deadline:
