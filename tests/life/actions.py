@@ -66,7 +66,7 @@ def new_service_group(admin: Administrator) -> Steps:
 
 @command(3, "resource create")
 def add_resource(admin: Administrator) -> Steps:
-    yield from create_resource(admin, admin.group(), [PROGRAM, *admin.features])
+    yield from create_resource(admin, admin.group(), [PROGRAM, *admin.features & {ADDRESS}])
 
 
 @action(2, "group delete")

@@ -8,7 +8,7 @@ from administrator import FEATURES, Administrator
 from areas import AREAS
 from runner import Runner
 
-ROUNDS_PER_PHASE = 7
+ROUNDS_PER_PHASE = 6
 
 
 class Generator:
@@ -47,7 +47,7 @@ class Generator:
             yield from self.perform(self.choose(faults))
         for _ in range(self.chance.randint(2, 4)):
             yield from self.perform(self.choose(self.actions))
-        yield from self.repair(0.6)
+        yield from self.repair(0.75)
 
     def repair(self, probability: float) -> Steps:
         yield from self.boot_if_all_are_off()

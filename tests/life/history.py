@@ -62,8 +62,9 @@ class Failures:
         #: The services and nodes on which a failure may be final, because it does not affect the group.
         self.alone: set[tuple[str, str]] = set()
         self.in_repair: set[str] = set()
-        #: The services that have run for PROVEN_SECONDS since their creation or restart.
-        self.proven: set[str] = set()
+        #: The services that were added beside others or restarted, and have not run for PROVEN_SECONDS since then.
+        self.unproven: set[str] = set()
+        self._groups: dict[str, str] = {}
         self._failed_on: dict[str, str] = {}
         self._first_seen: dict[Instance, float] = {}
         self._events_read = 0
@@ -72,7 +73,7 @@ class Failures:
         config = outcome.before.config
         self._find_proven(outcome.before)
         for command in outcome.commands("group restart", "resource restart"):
-            self.proven -= config.members(command.target) | config.dependents(command.target)
+            self.unproven |= config.members(command.target) | config.dependents(command.target)
         for command in outcome.commands("resource fail"):
             for node in outcome.before.nodes_of(command.target):
                 self._count(config, command.target, node)
@@ -82,6 +83,9 @@ class Failures:
 
     def see(self, now: Observation) -> None:
         config = now.config
+        groups = {name: config.group_of(name) for name in config.resources}
+        self.unproven |= {name for name, group in groups.items() if self._groups.get(name) != group and len(config.members(group)) > 1}
+        self._groups = groups
         for event in now.events[self._events_read:]:
             group = config.group_of(event.service)
             if event.kind in ("starting", "failed") and self._failed_on.get(group, event.node) != event.node:
@@ -100,7 +104,7 @@ class Failures:
 
     def end_step(self, outcome: Outcome) -> None:
         now, config = outcome.after, outcome.after.config
-        self.proven &= set(config.resources)
+        self.unproven &= set(config.resources)
         self.alone = {(service, node) for service, node in self.alone if service in config.resources and node not in now.nodes_of(service)}
         for group in list(self.exhausted):
             wanted = config.wanted(group)
@@ -116,7 +120,7 @@ class Failures:
 
     def _find_proven(self, now: Observation) -> None:
         self._first_seen = {instance: self._first_seen.get(instance, now.time) for instance in now.running}
-        self.proven |= {instance.service for instance, time in self._first_seen.items() if now.time - time > PROVEN_SECONDS}
+        self.unproven -= {instance.service for instance, time in self._first_seen.items() if now.time - time > PROVEN_SECONDS}
 
     def _count(self, config: Configuration, service: str, node: str) -> None:
         properties, group = config.resources.get(service, {}), config.group_of(service)
@@ -125,7 +129,7 @@ class Failures:
         if action == 0 or self.counts[service] > properties.get("RestartThreshold", 3):
             self.exhausted[group].add(node)
             self._failed_on[group] = node
-            if action != 2 or service not in self.proven:
+            if action != 2 or service in self.unproven:
                 self.alone.add((service, node))
 
 

@@ -19,13 +19,13 @@ from script import Command, Step, parse_step
 
 #: The time within which the cluster must be right again after a step.
 LIMIT_SECONDS = 30
-#: The cluster is at rest when no service has started or stopped for this time, which exceeds RestartDelay.
-QUIET_SECONDS = 0.7
+#: The cluster is at rest when no service has started or stopped for this time. After a failure, the time must exceed RestartDelay.
+QUIET_SECONDS, QUIET_SECONDS_AFTER_FAILURE = 0.25, 0.8
 #: A transition that shows no progress for this time is blocked, for example by maintenance.
 BLOCKED_SECONDS = 6
 COMMAND_WAIT_SECONDS = 12
 #: The cluster does not react to these steps at once, so one observation is enough.
-PASSIVE_EVENTS = ("mark", "write", "wait", "break-service", "break-health", "repair-health")
+PASSIVE_EVENTS = ("mark", "write", "wait", "break-service", "repair-service", "break-health", "repair-health")
 #: Long timeouts keep a loaded machine from causing failovers. Short waits keep the cluster within LIMIT_SECONDS.
 CLUSTER_SETTINGS = ("HeartbeatTimeoutMs=3000", "MonitorSilenceMs=10000", "UpdateTimeoutMs=15000", "ClusterGroupWaitDelay=3", "GroupDependencyTimeout=4")
 
@@ -132,11 +132,13 @@ class Runner:
             if summary(now) != state:
                 state, changed = summary(now), now.time
             confirmed = now is not outcome.at_exit or outcome.step.event in PASSIVE_EVENTS
-            quiet = now.time - changed > QUIET_SECONDS and (not in_transition(now) or now.time - max(changed, outcome.at_exit.time) > BLOCKED_SECONDS)
-            at_rest = confirmed and quiet and membership_is_stable(now)
+            failed = outcome.commands("resource fail") or any(event.kind in ("failed", "killed") for event in outcome.events)
+            quiet = now.time - changed > (QUIET_SECONDS_AFTER_FAILURE if failed else QUIET_SECONDS)
+            finished = not in_transition(now) or now.time - max(changed, outcome.at_exit.time) > BLOCKED_SECONDS
+            at_rest = confirmed and quiet and finished and membership_is_stable(now)
             if (at_rest and not any(pending.values())) or now.time > deadline:
                 return pending
-            time.sleep(0.1 if now is outcome.at_exit else 0.35)
+            time.sleep(0.05 if now is outcome.at_exit else 0.25)
             now = self.observer.observe()
 
 

@@ -65,10 +65,11 @@ class Truthful(Rule):
             if config.is_parallel(group) or len(old) != 1 or not before.runs_on(config.services(group), *old):
                 continue
             predicted = {moves[group]} - {""} if group in moves else old
+            if any(warning.startswith(f"group '{group}' would stay offline") for warning in outcome.preview["warnings"]):
+                predicted = set()
             # The load decides between equal nodes, and can change after the preview.
             free_choice = len(after.members) > 2 or any(config.related(name, "ApartFrom") for name in config.groups)
-            waits = not new and config.related(group, "Requires")
-            if new != predicted and not waits and not (free_choice and new and predicted and old not in (new, predicted)):
+            if new != predicted and not (free_choice and new and predicted and old not in (new, predicted)):
                 yield f"whatif predicted group {group} on {sorted(predicted)}, but it runs on {sorted(new)}"
 
     def is_predictable(self, outcome: Outcome) -> bool:
