@@ -101,7 +101,8 @@ class Configuration:
         for table in "groups", "resources":
             for name in self.definition[table]:
                 found[f"Maintenance of {name}"] = bool(self.stored(f"{table}/{name}", "Maintenance"))
-                found[f"PersistentState of {name}"] = self.stored(f"{table}/{name}", "PersistentState")
+                state = self.switched_on(name) if table == "resources" else self.stored(f"groups/{name}", "PersistentState")
+                found[f"the wanted state of {name}"] = state
         return found
 
 

@@ -19,7 +19,7 @@ from script import Command, Step, parse_step
 
 #: The time within which the cluster must be right again after a step.
 LIMIT_SECONDS = 30
-#: The cluster is at rest when no service has started or stopped for this time. After a failure, the time must exceed RestartDelay.
+#: The cluster is at rest when no service has started or stopped for this time. After a failure, the time must exceed RestartDelay and LeaseMarginMs.
 QUIET_SECONDS, QUIET_SECONDS_AFTER_FAILURE = 0.25, 0.8
 #: A transition that shows no progress for this time is blocked, for example by maintenance.
 BLOCKED_SECONDS = 6
@@ -133,7 +133,7 @@ class Runner:
                 state, changed = summary(now), now.time
             confirmed = now is not outcome.at_exit or outcome.step.event in PASSIVE_EVENTS
             failed = outcome.commands("resource fail") or any(event.kind in ("failed", "killed") for event in outcome.events)
-            quiet = now.time - changed > (QUIET_SECONDS_AFTER_FAILURE if failed else QUIET_SECONDS)
+            quiet = now.time - changed > (QUIET_SECONDS_AFTER_FAILURE if failed or set(now.members) != set(outcome.before.members) else QUIET_SECONDS)
             finished = not in_transition(now) or now.time - max(changed, outcome.at_exit.time) > BLOCKED_SECONDS
             at_rest = confirmed and quiet and finished and membership_is_stable(now)
             if (at_rest and not any(pending.values())) or now.time > deadline:

@@ -29,7 +29,7 @@ class NothingLeft(Rule):
             present = now.nodes[node].addresses | set(now.nodes[node].hosts.split())
             for item in sorted(present & self.users.keys()):
                 if self.users[item] not in config.resources:
-                    yield f"{node} still has {item} of the deleted resource {self.users[item]}"
+                    yield f"{node} still has {item} of the deleted resource {self.users[item]}, as an address or in its hosts file"
             if deleted_programs:
                 names = self.services_with_processes(node) | {instance.service for instance in now.processes if instance.node == node}
                 yield from (f"{node} still has a process of the deleted resource {name}" for name in sorted(names & deleted_programs))

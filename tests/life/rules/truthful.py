@@ -22,6 +22,7 @@ class Truthful(Rule):
         now, config = outcome.after, outcome.after.config
         if any(config.node_in_maintenance(node) for node in config.nodes if node not in now.members):
             return
+        yield from self.check_preview(outcome)
         for service in config.of_type(PROGRAM, ADDRESS):
             group, nodes = config.group_of(service), now.nodes_of(service)
             if len(nodes) > 1 and not config.is_parallel(group):
@@ -34,7 +35,6 @@ class Truthful(Rule):
     def check(self, outcome: Outcome) -> Iterator[str]:
         yield from self.check_promises(outcome)
         yield from self.check_refusals(outcome)
-        yield from self.check_preview(outcome)
 
     @staticmethod
     def check_promises(outcome: Outcome) -> Iterator[str]:
