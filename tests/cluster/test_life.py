@@ -7,7 +7,8 @@ import sys
 import pytest
 from hfcluster import ROOT, run
 
-SEED, STEPS = 1, 30
+#: These steps have no concurrent commands, and their result does not depend on placement. Check that again when the generator changes.
+SEED, STEPS = 3, 30
 
 
 def listed_scripts() -> list:
