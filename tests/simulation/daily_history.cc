@@ -6,31 +6,19 @@ namespace holdfast::sim {
 namespace {
 
 // Each group has the programs GROUP-base and GROUP-app, which depends on it.
-class DailyHistory {
+class DailyHistory final : public Driver {
  public:
-  explicit DailyHistory(const WorldConfig& config) : world_(config), random_(config.seed ^ 0xda117ULL) {}
-
-  Outcome play() {
-    const Instant begun = world_.time().now();
-    world_.on_answer = [this](uint64_t, const api::Response& response) { answer_ = response; };
-    set_up();
-    for (int step = 0; step < 6 && world_.failure().empty(); ++step) {
-      random_work(groups_[random_.below(groups_.size())]);
-      if (world_.failure().empty()) expect_rest();
-    }
-    Outcome outcome;
-    outcome.failure = world_.failure();
-    if (!outcome.failure.empty()) outcome.state = world_.describe();
-    outcome.digest = world_.digest();
-    outcome.steps = world_.time().steps();
-    outcome.simulated_s = static_cast<double>((world_.time().now() - begun).ms()) / 1000;
-    outcome.log = world_.log();
-    world_.on_answer = nullptr;
-    return outcome;
-  }
+  explicit DailyHistory(const WorldConfig& config) : Driver(config, "daily", 0xda117ULL) {}
 
  private:
-  int any_node() { return 1 + static_cast<int>(random_.below(static_cast<uint64_t>(world_.nodes()))); }
+  void play_events() override {
+    set_up();
+    for (int step = 0; step < 6 && is_sound(); ++step) {
+      random_work(groups_[random_.below(groups_.size())]);
+      if (is_sound()) expect_rest();
+    }
+  }
+
   uint64_t value(const std::string& group, const char* name) {
     const int member = world_.any_member();
     return member == 0 ? 0 : world_.service(member).core()->tree().number("groups/" + group, name);
@@ -48,11 +36,8 @@ class DailyHistory {
       if (id != node && can_run(group, id)) return true;
     return false;
   }
-  void expect(bool condition, const std::string& what) {
-    if (!condition && world_.failure().empty()) world_.fail("daily: " + what);
-  }
   void await(const std::string& what, const std::function<bool()>& condition) {
-    expect(world_.run_until(condition, Duration::seconds(60)), what + " takes too long");
+    Driver::await(what, Duration::seconds(60), condition);
   }
 
   // Waits for the result. A failure must not be a timeout, and must name `cause`.
@@ -77,7 +62,7 @@ class DailyHistory {
   }
 
   void set_up() {
-    for (int id = 1; id <= world_.nodes(); ++id) (void)world_.act(fmt::format("start {}", id));
+    for (int id = 1; id <= world_.nodes(); ++id) act_on(id, "start");
     await("the first start", [&] { return world_.together(); });
     command("CLUSTER_SET - - HeartbeatIntervalMs=300 LeaseMarginMs=300");
     for (const auto& group : groups_) {
@@ -142,7 +127,7 @@ class DailyHistory {
 
   void rejoin(int node) {
     await("the stop", [&] { return !world_.service(node).running(); });
-    (void)world_.act(fmt::format("start {}", node));
+    act_on(node, "start");
     await("the join", [&] { return world_.together(); });
     world_.run(Duration::seconds(2));
   }
@@ -218,22 +203,14 @@ class DailyHistory {
     break_standbys(group);
   }
 
-  World world_;
-  Random random_;
   const std::vector<std::string> groups_{"a", "b"};
-  std::optional<api::Response> answer_;
   int extras_ = 0;
 };
 
 }  // namespace
 
 Outcome play_daily_history(uint64_t seed, bool keep_log) {
-  WorldConfig config;
-  config.seed = seed;
-  config.nodes = seed % 8 == 0 ? 4 : 2 + static_cast<int>(seed % 2);
-  config.networks = 1;
-  config.keep_log = keep_log;
-  return DailyHistory(config).play();
+  return DailyHistory(small_cluster(seed, keep_log)).play();
 }
 
 }  // namespace holdfast::sim

@@ -6,40 +6,28 @@ namespace holdfast::sim {
 namespace {
 
 // Group g1 has AwaitReset, and an agent that keeps running without a lease. Group g2 is ordinary.
-class FencingHistory {
+class FencingHistory final : public Driver {
  public:
-  explicit FencingHistory(const WorldConfig& config) : world_(config), random_(config.seed ^ 0xfe11ULL) {}
+  explicit FencingHistory(const WorldConfig& config) : Driver(config, "fencing", 0xfe11ULL) {}
 
-  Outcome play() {
-    const Instant begun = world_.time().now();
+ private:
+  void play_events() override {
     set_up();
-    for (int step = 0; step < 6 && world_.failure().empty(); ++step) {
+    for (int step = 0; step < 6 && is_sound(); ++step) {
       inject_fault();
       pass(random_.chance(50) ? 4000 : 40'000);
       if (random_.chance(60)) repair();
     }
     world_.on_trace = nullptr;
-    Outcome outcome;
-    outcome.failure = world_.failure().empty() ? heal_and_settle(world_) : world_.failure();
-    if (!outcome.failure.empty()) outcome.state = world_.describe();
-    outcome.digest = world_.digest();
-    outcome.steps = world_.time().steps();
-    outcome.simulated_s = static_cast<double>((world_.time().now() - begun).ms()) / 1000;
-    outcome.log = world_.log();
-    return outcome;
+    if (!is_sound()) return;
+    if (const std::string failure = heal_and_settle(world_); !failure.empty()) world_.fail(failure);
   }
 
- private:
-  int any_node() { return 1 + static_cast<int>(random_.below(static_cast<uint64_t>(world_.nodes()))); }
   void pass(uint64_t ms_max) {
     world_.run(Duration::milliseconds(static_cast<int64_t>(random_.below(ms_max))));
   }
-  // An action that makes no sense at the moment is skipped.
-  void act(const std::string& verb, int node, const std::string& rest = "") {
-    (void)world_.act(fmt::format("{} {} {}", verb, node, rest));
-  }
   void command(const std::string& words) {
-    act("command", world_.any_member(), words);
+    act_on(world_.any_member(), "command", words);
     world_.run(Duration::milliseconds(50));
   }
   int owner() {
@@ -52,7 +40,7 @@ class FencingHistory {
   // A node that also loses the quorum LUN does not learn of its removal, and keeps its monitor.
   void isolate(int node) {
     (void)world_.act(fmt::format("partition 0|{}", node));
-    if (random_.chance(60)) act("lun-cut quorum", node);
+    if (random_.chance(60)) act_on(node, "lun-cut quorum");
   }
   void choose_switch_mode() {
     constexpr const char* modes[] = {"works", "works", "slow", "slow", "fails", "hangs", "ignores-off"};
@@ -62,7 +50,7 @@ class FencingHistory {
   void set_up() {
     std::string plugs;
     for (int node = 1; node <= world_.nodes(); ++node) {
-      act("start", node);
+      act_on(node, "start");
       append_item(plugs, ",", fmt::format("n{0}:plug={0}", node));
     }
     if (!world_.run_until([&] { return world_.together(); }, Duration::seconds(60)))
@@ -83,7 +71,7 @@ class FencingHistory {
   void inject_fault() {
     const int node = random_.chance(80) ? owner() : any_node();
     if (random_.chance(25)) choose_switch_mode();
-    if (random_.chance(70)) act("cannot-stop", node, "a1");
+    if (random_.chance(70)) act_on(node, "cannot-stop", "a1");
     switch (random_.below(12)) {
       case 0:
       case 1:
@@ -95,23 +83,23 @@ class FencingHistory {
       case 4:
         return isolate_new_owner();
       case 5:
-        act(random_.chance(50) ? "kill" : "kill-all", node);
+        act_on(node, random_.chance(50) ? "kill" : "kill-all");
         pass(8000);
-        return act("start", node);
+        return act_on(node, "start");
       case 6:
-        act("power-off", node);
+        act_on(node, "power-off");
         pass(10'000);
         if (random_.chance(40)) command(fmt::format("NODE_CONFIRM_OFF n{} -", node));
         return;
       case 7:
         command(fmt::format("NODE_MAINTENANCE n{} - Seconds={}", node, 10 + random_.below(30)));
         pass(1000);
-        return random_.chance(50) ? act("restart", node) : isolate(node);
+        return random_.chance(50) ? act_on(node, "restart") : isolate(node);
       case 8:
-        return act("shutdown", node);
+        return act_on(node, "shutdown");
       case 9: {
         const std::string duration = std::to_string(random_.below(30'000));
-        return act(random_.chance(50) ? "stop" : "stop-monitor", node, duration);
+        return act_on(node, random_.chance(50) ? "stop" : "stop-monitor", duration);
       }
       default:
         command(fmt::format("GROUP_MOVE g2 n{}", node));
@@ -126,18 +114,18 @@ class FencingHistory {
   void disturb_isolated_node(int node) {
     isolate(node);
     pass(9000);
-    act(random_.chance(50) ? "kill-monitor" : "kill", node);
+    act_on(node, random_.chance(50) ? "kill-monitor" : "kill");
     pass(3000);
-    act("start", node);
+    act_on(node, "start");
     pass(30'000);
   }
 
   void rejoin_briefly(int node) {
-    act("kill", node);
+    act_on(node, "kill");
     pass(9000);
-    act("start", node);
+    act_on(node, "start");
     pass(4000);
-    act("cannot-stop", node, "a1");
+    act_on(node, "cannot-stop", "a1");
     isolate(node);
     pass(30'000);
   }
@@ -145,8 +133,8 @@ class FencingHistory {
   // The network fails between the assignment of the group and the commit of the promise.
   void isolate_new_owner() {
     const int to = any_node();
-    act("can-stop", owner());
-    act("cannot-stop", to, "a1");
+    act_on(owner(), "can-stop");
+    act_on(to, "cannot-stop", "a1");
     world_.on_trace = [this, to, is_armed = true](const std::string& line) mutable {
       if (line.starts_with(fmt::format("n{} UPDATE (assign group 'g1'", to)) &&
           std::exchange(is_armed, false))
@@ -158,16 +146,14 @@ class FencingHistory {
   void repair() {
     (void)world_.act("heal-network");
     for (int node = 1; node <= world_.nodes(); ++node) {
-      if (random_.chance(50)) act("can-stop", node);
-      act("lun-mend quorum", node);
-      act("power-on", node);
-      act("start", node);
+      if (random_.chance(50)) act_on(node, "can-stop");
+      act_on(node, "lun-mend quorum");
+      act_on(node, "power-on");
+      act_on(node, "start");
     }
     pass(15'000);
   }
 
-  World world_;
-  Random random_;
 };
 
 }  // namespace

@@ -22,7 +22,8 @@ void want_everything_online(World& world) {
     (void)world.act("command " + member + " NODE_RESUME n" + std::to_string(id) + " -");
 }
 
-std::string settle(World& world) {
+std::string settle(World& world, const std::function<bool()>& services_run = {}) {
+  const auto groups_online = [&] { return services_run ? services_run() : world.groups_online(); };
   auto revived = [&] {
     for (int id = 1; id <= world.nodes(); ++id) world.service(id).start();
     return world.together();
@@ -36,7 +37,7 @@ std::string settle(World& world) {
     // What was asked for before the end, such as a failure that is played, may still be done now.
     const Duration time_limit = Duration::seconds(30);
     bool online =
-        world.run_until([&] { return revived() && world.groups_online(); }, std::min(left, time_limit));
+        world.run_until([&] { return revived() && groups_online(); }, std::min(left, time_limit));
     if (!online && left > time_limit) {
       if (world.any_member() != 0) want_everything_online(world);
       continue;
@@ -47,16 +48,16 @@ std::string settle(World& world) {
     // begun anew.
     world.run(Duration::milliseconds(300));
     (void)world.run_until([&] { return world.missing_updates().empty(); }, Duration::seconds(5));
-    if (world.together() && world.groups_online()) break;
+    if (world.together() && groups_online()) break;
   }
   return world.missing_updates();
 }
 
 }  // namespace
 
-std::string heal_and_settle(World& world) {
+std::string heal_and_settle(World& world, const std::function<bool()>& services_run) {
   world.heal();
-  std::string verdict = settle(world);
+  std::string verdict = settle(world, services_run);
   // What a medium has lost may be the cluster itself; nothing else may break by it.
   if (world.damaged()) return world.failure();
   if (!verdict.empty() || !world.failure().empty())
@@ -64,7 +65,7 @@ std::string heal_and_settle(World& world) {
   // Everything ends at once: what the LUN holds must be the same.
   for (int id = 1; id <= world.nodes(); ++id) (void)world.act("power-off " + std::to_string(id));
   world.heal();
-  verdict = settle(world);
+  verdict = settle(world, services_run);
   if (!world.failure().empty()) return world.failure();
   return verdict.empty() ? "" : "after a cold start: " + verdict;
 }
@@ -103,44 +104,44 @@ std::string move_to_a_joiner(World& world) {
   return "a planned move to a node that has just joined took " + std::to_string(took.ms()) + " ms";
 }
 
+class PlannedHistory final : public Driver {
+ public:
+  explicit PlannedHistory(const Plan& plan) : Driver(plan.world, "plan", 0), plan_(plan) {}
+
+ private:
+  void play_events() override {
+    Administrator administrator(world_);
+    const Instant begun = world_.time().now();
+    for (const auto& step : plan_.steps) {
+      const Instant at = begun + Duration::milliseconds(step.at_ms);
+      if (at > world_.time().now()) world_.run(at - world_.time().now());
+      if (!is_sound()) return;
+      if (step.what.starts_with("admin "))
+        administrator.act(std::stoull(step.what.substr(6)));
+      else
+        (void)world_.act(step.what);
+    }
+    if (!is_sound()) return;
+    if (auto verdict = heal_and_settle(world_); !verdict.empty()) world_.fail(verdict);
+    if (!is_sound() || world_.damaged()) return;
+    if (plan_.world.administrator) {
+      run_procedure(world_, administrator, plan_.world.seed);
+      world_.heal();
+      if (auto verdict = settle(world_); !verdict.empty()) world_.fail("after a procedure: " + verdict);
+    } else if (plan_.world.seed % 8 == 0) {
+      if (auto verdict = move_to_a_joiner(world_); !verdict.empty()) world_.fail(verdict);
+    }
+  }
+
+  const Plan& plan_;
+};
+
 }  // namespace
 
 Outcome play(const Plan& plan) {
-  World world(plan.world);
-  Administrator administrator(world);
-  const Instant begun = world.time().now();
-  for (const auto& step : plan.steps) {
-    const Instant at = begun + Duration::milliseconds(step.at_ms);
-    if (at > world.time().now()) world.run(at - world.time().now());
-    if (!world.failure().empty()) break;
-    if (step.what.starts_with("admin "))
-      administrator.act(std::stoull(step.what.substr(6)));
-    else
-      (void)world.act(step.what);
-  }
-  if (world.failure().empty())
-    if (auto verdict = heal_and_settle(world); !verdict.empty()) world.fail(verdict);
-  if (world.failure().empty() && !world.damaged() && plan.world.administrator) {
-    run_procedure(world, administrator, plan.world.seed);
-    world.heal();
-    if (auto verdict = settle(world); !verdict.empty()) world.fail("after a procedure: " + verdict);
-  }
-  if (world.failure().empty() && !world.damaged() && !plan.world.administrator && plan.world.seed % 8 == 0)
-    if (auto verdict = move_to_a_joiner(world); !verdict.empty()) world.fail(verdict);
-  Outcome out;
-  out.failure = world.failure();
-  if (!out.failure.empty()) out.state = world.describe();
-  out.digest = world.digest();
-  out.steps = world.time().steps();
-  out.acknowledged = world.acknowledged();
-  out.simulated_s = static_cast<double>((world.time().now() - begun).ms()) / 1000;
-  out.log = world.log();
-  return out;
+  return PlannedHistory(plan).play();
 }
 
-namespace {
-
-// What failed, without the numbers: a smaller plan has to fail in the same way.
 std::string kind_of(const std::string& failure) {
   std::string out;
   for (char c : failure.substr(std::min(failure.size(), failure.find(" us: "))))
@@ -148,33 +149,15 @@ std::string kind_of(const std::string& failure) {
   return out.substr(0, 60);
 }
 
-}  // namespace
-
-// Drops halves, quarters, … of the steps as long as something still fails (ddmin).
 Plan shrink(const Plan& plan, int attempts) {
-  Plan best = plan;
-  best.world.keep_log = false;
-  const std::string kind = kind_of(play(best).failure);
-  size_t chunk = std::max<size_t>(1, best.steps.size() / 2);
-  while (attempts > 0) {
-    bool smaller = false;
-    for (size_t from = 0; from < best.steps.size() && attempts > 0;) {
-      Plan candidate = best;
-      const size_t to = std::min(from + chunk, candidate.steps.size());
-      candidate.steps.erase(candidate.steps.begin() + static_cast<ptrdiff_t>(from),
-                            candidate.steps.begin() + static_cast<ptrdiff_t>(to));
-      --attempts;
-      if (kind_of(play(candidate).failure) == kind) {
-        best = std::move(candidate);
-        smaller = true;
-      } else {
-        from = to;
-      }
-    }
-    if (chunk == 1 && !smaller) break;
-    chunk = std::max<size_t>(1, chunk / 2);
-  }
-  return best;
+  Plan candidate = plan;
+  candidate.world.keep_log = false;
+  const std::string kind = kind_of(play(candidate).failure);
+  candidate.steps = minimize(plan.steps, attempts, [&](const std::vector<PlanStep>& steps) {
+    candidate.steps = steps;
+    return kind_of(play(candidate).failure) == kind;
+  });
+  return candidate;
 }
 
 }  // namespace holdfast::sim

@@ -10,44 +10,28 @@ namespace {
 constexpr Duration served_within = Duration::seconds(10);
 
 // Group g1 has a disk and an address. Group g2 has an address and a health program. Clients use network 0.
-class NetworkHistory {
+class NetworkHistory final : public Driver {
  public:
   explicit NetworkHistory(const WorldConfig& config)
-      : world_(config), random_(config.seed ^ 0x11e7ULL), networks_(config.networks) {}
+      : Driver(config, "network", 0x11e7ULL), networks_(config.networks) {}
 
-  Outcome play() {
-    const Instant begun = world_.time().now();
+ private:
+  void play_events() override {
     set_up();
-    for (int step = 0; step < 4 && world_.failure().empty(); ++step) {
+    for (int step = 0; step < 4 && is_sound(); ++step) {
       inject_fault();
       heal();
     }
-    if (world_.failure().empty() && random_.chance(10)) fail_wherever_it_runs();
-    Outcome outcome;
-    outcome.failure = world_.failure();
-    if (!outcome.failure.empty()) outcome.state = world_.describe();
-    outcome.digest = world_.digest();
-    outcome.steps = world_.time().steps();
-    outcome.simulated_s = static_cast<double>((world_.time().now() - begun).ms()) / 1000;
-    outcome.log = world_.log();
-    return outcome;
+    if (is_sound() && random_.chance(10)) fail_wherever_it_runs();
   }
 
- private:
   using Generations = std::array<uint64_t, 2>;
 
-  int any_node() { return 1 + static_cast<int>(random_.below(static_cast<uint64_t>(world_.nodes()))); }
   Duration up_to(uint64_t ms) { return Duration::milliseconds(static_cast<int64_t>(random_.below(ms))); }
   void act(const std::string& line) { expect(world_.act(line), "cannot play: " + line); }
   void command(const std::string& words) {
     act(fmt::format("command {} {}", world_.any_member(), words));
     world_.run(Duration::milliseconds(50));
-  }
-  void expect(bool condition, const std::string& what) {
-    if (!condition && world_.failure().empty()) world_.fail("network: " + what);
-  }
-  void await(const std::string& what, Duration limit, const std::function<bool()>& condition) {
-    expect(world_.run_until(condition, limit), what + " takes too long");
   }
 
   // Waits for a member, because no node is a member during a regroup.
@@ -197,8 +181,6 @@ class NetworkHistory {
     expect_moves(before, 5 * static_cast<uint64_t>(world_.nodes()));
   }
 
-  World world_;
-  Random random_;
   const int networks_;
   bool has_gateway_ = false, answers_pings_ = false;
 };

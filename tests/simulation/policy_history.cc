@@ -13,15 +13,14 @@ using std::to_string;
 // Covers the start of a cluster and a start delay, and is shorter than every timeout of the policy.
 constexpr double reaction_max = 14;
 
-class PolicyHistory {
+class PolicyHistory final : public Driver {
  public:
-  explicit PolicyHistory(const WorldConfig& config) : world_(config), random_(config.seed ^ 0x9011c7ULL) {}
+  explicit PolicyHistory(const WorldConfig& config) : Driver(config, "policy", 0x9011c7ULL) {}
 
-  Outcome play() {
-    const double begun = seconds();
+ private:
+  void play_events() override {
     set_up();
-    world_.on_trace = [this](const std::string& line) {
-      if (line.starts_with("answer to command")) answer_ = line;
+    world_.on_trace = [this](const std::string&) {
       if (observing_) observe();
     };
     for (size_t i = 0; i < model_.groups.size(); ++i) create_group(i);
@@ -30,44 +29,20 @@ class PolicyHistory {
     if (random_.chance(2)) exceed_failback_limit();
     for (int step = 0; step < 10 && settle(); ++step) random_event();
     await_failbacks();
-    Outcome outcome;
-    outcome.failure = world_.failure();
-    if (!outcome.failure.empty()) outcome.state = world_.describe();
-    outcome.digest = world_.digest();
-    outcome.steps = world_.time().steps();
-    outcome.simulated_s = seconds() - begun;
-    outcome.log = world_.log();
-    world_.on_trace = nullptr;
-    return outcome;
   }
 
- private:
   double seconds() { return static_cast<double>(world_.time().now().ns) / 1e9; }
-  int below(int n) { return static_cast<int>(random_.below(static_cast<uint64_t>(n))); }
-  int any_node() { return 1 + below(world_.nodes()); }
-  void act(const std::string& verb, int node) { (void)world_.act(verb + " " + to_string(node)); }
   const core::Tree& tree() { return world_.service(world_.any_member()).core()->tree(); }
   int nodes_up() const {
     return static_cast<int>(std::count_if(model_.nodes.begin(), model_.nodes.end(),
                                           [](const auto& node) { return node.second.up; }));
   }
-  template <typename Nodes>
-  static std::string names(const Nodes& nodes) {
-    std::string list;
-    for (const int id : nodes) list += (list.empty() ? "n" : ",n") + to_string(id);
-    return list;
-  }
-
-  void expect(const std::string& what, double limit, const std::function<bool()>& condition) {
-    if (!world_.run_until(condition, Duration::milliseconds(static_cast<int64_t>(limit * 1000))))
-      world_.fail("policy: " + what + " takes too long");
-  }
 
   void command(const std::string& words) {
-    answer_.clear();
+    answer_.reset();
     (void)world_.act("command " + to_string(world_.any_member()) + " " + words);
-    expect(words, 5, [&] { return !answer_.empty(); });
-    if (!answer_.ends_with(": done")) world_.fail("policy: " + answer_);
+    await(words, Duration::seconds(5), [&] { return answer_.has_value(); });
+    if (answer_) expect(answer_->error() == 0, words + " failed: " + answer_->message());
   }
 
   void set_clock(int id) {
@@ -79,9 +54,9 @@ class PolicyHistory {
     for (int id = 1; id <= world_.nodes(); ++id) {
       set_clock(id);
       model_.nodes[id].back_since = seconds();
-      act("start", id);
+      act_on(id, "start");
     }
-    expect("the first start", 10, [&] { return world_.together(); });
+    await("the first start", Duration::seconds(10), [&] { return world_.together(); });
     model_.groups.resize(2 + below(2));
     model_.enforced = random_.chance(40);
     model_.wait_delay = 25 + below(20);
@@ -131,19 +106,17 @@ class PolicyHistory {
     group.forgets_failures = random_.chance(20);
     group.owner = group.apart ? static_cast<int>(index) + 1 : any_node();
     const std::string failback = failback_settings(group);
-    std::string remark;
-    world_.on_answer = [&](uint64_t, const api::Response& response) { remark = response.message(); };
     const auto default_owner = to_string(any_node());
     const auto period = to_string(1 + below(12));
     const auto priority = to_string(group.priority_zero ? 0 : 1000 + below(2001));
     command("GROUP_CREATE " + group.name + " - PersistentState=0 Description=random PreferredOwners=" +
-            names(group.preferred) + (group.after < 0 ? "" : " Dependencies=g" + to_string(group.after)) +
+            node_names(group.preferred) + (group.after < 0 ? "" : " Dependencies=g" + to_string(group.after)) +
             (group.apart ? " AntiAffinityClassNames=apart" : "") +
             " ColdStartSetting=" + to_string(group.cold_start_offline ? 1 : 2 * below(2)) +
             " Priority=" + priority + " GroupStartDelay=" + to_string(group.start_delay * 1000) +
             " FailoverThreshold=" + to_string(group.failover_threshold) + " FailoverPeriod=" + period +
             " DefaultOwner=" + default_owner + failback);
-    world_.on_answer = nullptr;
+    const std::string remark = answer_ ? answer_->message() : "";
     if (failback.ends_with("Start=22") == remark.empty()) world_.fail("policy: wrong warning for" + failback);
     for (const char* part : {"-main", "-side"}) create_resource(group, group.name + part);
     command("GROUP_MOVE " + group.name + " n" + to_string(group.owner));
@@ -175,7 +148,7 @@ class PolicyHistory {
 
   // Compares the owners and the running programs with the last observation.
   void observe() {
-    if (!world_.failure().empty()) return;
+    if (!is_sound()) return;
     const core::Tree* newest = nullptr;
     for (auto& [id, node] : model_.nodes) {
       const core::Core* core = world_.service(id).core();
@@ -212,7 +185,7 @@ class PolicyHistory {
 
   // Lets time pass, and checks that the cluster does in time whatever is due.
   void run(double length) {
-    for (const double end = seconds() + length; seconds() < end && world_.failure().empty();) {
+    for (const double end = seconds() + length; seconds() < end && is_sound();) {
       world_.run(Duration::milliseconds(250));
       observe();
       const std::string due = model_.due();
@@ -224,7 +197,7 @@ class PolicyHistory {
 
   // Waits until no timer of the policy is near, so that the next event has one right outcome.
   bool settle() {
-    for (int quiet = 0; quiet < 2 && world_.failure().empty();) {
+    for (int quiet = 0; quiet < 2 && is_sound();) {
       run(1);
       policy::Model later = model_;
       later.advance(seconds() + 6);
@@ -238,12 +211,12 @@ class PolicyHistory {
       quiet =
           due_.empty() && later.due().empty() && !timer_is_near && world_.any_member() != 0 ? quiet + 1 : 0;
     }
-    if (!world_.failure().empty()) return false;
+    if (!is_sound()) return false;
     for (const auto& [id, node] : model_.nodes)
       if ((tree().number("nodes/" + to_string(id), "QuarantinedUntil") >
            world_.machine(world_.any_member()).wall_ms()) != (node.quarantined_until > 0))
         world_.fail("policy: wrong quarantine of node " + to_string(id));
-    return world_.failure().empty();
+    return is_sound();
   }
 
   void await_failbacks() {
@@ -251,7 +224,7 @@ class PolicyHistory {
     policy::Model later = model_;
     later.advance(seconds() + 80);
     if (later.due().empty()) return;
-    for (const double end = later.now; seconds() < end && due_.empty() && world_.failure().empty();)
+    for (const double end = later.now; seconds() < end && due_.empty() && is_sound();)
       run(0.25);
     settle();
   }
@@ -270,17 +243,17 @@ class PolicyHistory {
 
   void leave(int id, bool crash) {
     model_.node_leaves(id, crash || !drains_, crash);
-    act(!crash ? "shutdown" : random_.chance(30) ? "panic" : "power-off", id);
-    expect("the stop of a node", 8, [&] { return !world_.service(id).running(); });
+    act_on(id, !crash ? "shutdown" : random_.chance(30) ? "panic" : "power-off");
+    await("the stop of a node", Duration::seconds(8), [&] { return !world_.service(id).running(); });
     if (crash) run(1.5);
   }
 
   void boot(int id) {
     booting_.insert(id);
-    act("power-on", id);
+    act_on(id, "power-on");
     set_clock(id);
-    act("start", id);
-    expect("the start of a node", 30, [&] { return model_.nodes[id].up; });
+    act_on(id, "start");
+    await("the start of a node", Duration::seconds(30), [&] { return model_.nodes[id].up; });
     due_since_ = seconds();
   }
 
@@ -290,8 +263,8 @@ class PolicyHistory {
       if (node.up) model_.node_leaves(id, crash, false);
     if (!crash) command("CLUSTER_SHUTDOWN - -");
     for (int id = 1; id <= world_.nodes(); ++id) {
-      if (crash) act("power-off", id);
-      expect("the shutdown", 8, [&] { return !world_.service(id).running(); });
+      if (crash) act_on(id, "power-off");
+      await("the shutdown", Duration::seconds(8), [&] { return !world_.service(id).running(); });
     }
     observe();
     boot(any_node());
@@ -332,7 +305,7 @@ class PolicyHistory {
     if (!one_monitor_ || !model_.nodes[id].up) return;
     for (Group& group : model_.groups)
       if (group.owner == id) group.runs = false;
-    act("kill-monitor", id);
+    act_on(id, "kill-monitor");
   }
 
   // The clocks jump by a week, which ends every period and keeps the day and the hour.
@@ -371,7 +344,7 @@ class PolicyHistory {
     if (dice < 85) return command("RESOURCE_OFFLINE " + side + " -");
     if (dice < 90) {
       group.possible = {id, any_node()};
-      return command("RESOURCE_SET " + side + " - PossibleOwners=" + names(group.possible));
+      return command("RESOURCE_SET " + side + " - PossibleOwners=" + node_names(group.possible));
     }
     if (dice < 95) {
       const int length = 15 + below(20);
@@ -385,8 +358,6 @@ class PolicyHistory {
     command("GROUP_MOVE " + group.name + " n" + to_string(id));
   }
 
-  World world_;
-  Random random_;
   policy::Model model_;
   uint64_t wall_ms_at_start_ =
       1'700'049'600'000ULL - static_cast<uint64_t>(seconds() * 1000);  // noon on a Wednesday
@@ -396,7 +367,6 @@ class PolicyHistory {
   uint64_t sequence_ = 0;  // of the newest database that was observed
   std::set<int> booting_;
   std::map<std::string, int> seen_at_;
-  std::string answer_;
   std::string due_;
   double due_since_ = 0;
 };
@@ -404,12 +374,7 @@ class PolicyHistory {
 }  // namespace
 
 Outcome play_policy_history(uint64_t seed, bool keep_log) {
-  WorldConfig config;
-  config.seed = seed;
-  config.nodes = seed % 8 == 0 ? 4 : 2 + static_cast<int>(seed % 2);
-  config.networks = 1;
-  config.keep_log = keep_log;
-  return PolicyHistory(config).play();
+  return PolicyHistory(small_cluster(seed, keep_log)).play();
 }
 
 }  // namespace holdfast::sim

@@ -15,14 +15,13 @@ constexpr Duration tick = Duration::milliseconds(100);
 // Far below GroupDependencyTimeout and the limit of a shutdown, so that a wait for either is a failure.
 constexpr Duration reaction_max = Duration::seconds(120);
 
-class RelationsHistory {
+class RelationsHistory final : public Driver {
  public:
   explicit RelationsHistory(const WorldConfig& config)
-      : world_(config), random_(config.seed ^ 0x7e1a7edULL) {}
+      : Driver(config, "relations", 0x7e1a7edULL) {}
 
-  Outcome play() {
-    const Instant begun = world_.time().now();
-    world_.on_answer = [this](uint64_t, const api::Response& response) { answer_ = response; };
+ private:
+  void play_events() override {
     set_up();
     world_.on_activity = [this] { model_.observe(); };
     start_all_groups();
@@ -36,27 +35,6 @@ class RelationsHistory {
       await_rest();
     }
     heal();
-    Outcome outcome;
-    outcome.failure = world_.failure();
-    if (!outcome.failure.empty()) outcome.state = world_.describe();
-    outcome.digest = world_.digest();
-    outcome.steps = world_.time().steps();
-    outcome.simulated_s = static_cast<double>((world_.time().now() - begun).ms()) / 1000;
-    outcome.log = world_.log();
-    world_.on_answer = nullptr;
-    world_.on_activity = nullptr;
-    return outcome;
-  }
-
- private:
-  bool is_sound() const { return world_.failure().empty(); }
-  int below(size_t n) { return static_cast<int>(random_.below(n)); }
-  int any_node() { return 1 + below(static_cast<size_t>(world_.nodes())); }
-  void act(const char* verb, int node) { (void)world_.act(fmt::format("{} {}", verb, node)); }
-  static std::string names(const std::set<int>& nodes) {
-    std::string list;
-    for (const int id : nodes) append_item(list, ",", "n" + std::to_string(id));
-    return list;
   }
 
   // Like systemd, this restarts a holdfastd that has exited after it lost its membership.
@@ -64,7 +42,7 @@ class RelationsHistory {
     for (const Instant end = world_.time().now() + length; world_.time().now() < end && is_sound();) {
       world_.run(tick);
       for (const int id : model_.up)
-        if (!world_.service(id).running() && !world_.machine(id).paused()) act("start", id);
+        if (!world_.service(id).running() && !world_.machine(id).paused()) act_on(id, "start");
       model_.observe_database();
     }
   }
@@ -139,7 +117,7 @@ class RelationsHistory {
     command(fmt::format("GROUP_CREATE {} - PersistentState=0 {}", group.name, placement));
     command(fmt::format(
         "RESOURCE_CREATE {0}-base - Type=generic-program Group={0} CommandLine=/bin/app PossibleOwners={1}",
-        group.name, names(group.possible)));
+        group.name, node_names(group.possible)));
     command(fmt::format(
         "RESOURCE_CREATE {0}-app - Type=generic-program Group={0} Dependencies={0}-base CommandLine={1} "
         "StopTimeout=4000 RestartThreshold={2} RestartDelay=300",
@@ -195,7 +173,7 @@ class RelationsHistory {
   }
 
   void boot(int id) {
-    act("power-on", id);
+    act_on(id, "power-on");
     model_.up.insert(id);
   }
 
@@ -219,17 +197,17 @@ class RelationsHistory {
     } else if (dice < 60) {
       model_.up.erase(id);
       if (!drains_) fault_of(id);  // Its groups then fail over.
-      act("shutdown", id);
+      act_on(id, "shutdown");
       await_exit(id);
     } else if (dice < 85) {
       fault_of(id);
       model_.up.erase(id);
-      act("power-off", id);
+      act_on(id, "power-off");
       model_.observe();
     } else {
       fault_of(id);
       model_.phase.may_return = true;
-      act(random_.chance(50) ? "kill" : "kill-monitor", id);
+      act_on(id, random_.chance(50) ? "kill" : "kill-monitor");
       run(Duration::seconds(2));
     }
   }
@@ -246,7 +224,7 @@ class RelationsHistory {
     const std::set<int> before = group.possible, nodes = random_owners();
     group.possible.insert(nodes.begin(), nodes.end());  // An instance can start before the answer arrives.
     const bool done =
-        try_command(fmt::format("RESOURCE_SET {}-base - PossibleOwners={}", group.name, names(nodes)));
+        try_command(fmt::format("RESOURCE_SET {}-base - PossibleOwners={}", group.name, node_names(nodes)));
     group.possible = done ? nodes : before;
   }
 
@@ -314,10 +292,7 @@ class RelationsHistory {
     await_rest();
   }
 
-  World world_;
-  Random random_;
   relations::Model model_{world_};
-  std::optional<api::Response> answer_;
   std::vector<std::string> in_maintenance_;
   const bool drains_ = random_.chance(85);
   bool fails_back_ = false;
@@ -326,12 +301,7 @@ class RelationsHistory {
 }  // namespace
 
 Outcome play_relations_history(uint64_t seed, bool keep_log) {
-  WorldConfig config;
-  config.seed = seed;
-  config.nodes = seed % 8 == 0 ? 4 : 2 + static_cast<int>(seed % 2);
-  config.networks = 1;
-  config.keep_log = keep_log;
-  return RelationsHistory(config).play();
+  return RelationsHistory(small_cluster(seed, keep_log)).play();
 }
 
 }  // namespace holdfast::sim
