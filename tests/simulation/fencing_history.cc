@@ -153,7 +153,6 @@ class FencingHistory final : public Driver {
     }
     pass(15'000);
   }
-
 };
 
 }  // namespace

@@ -36,8 +36,7 @@ std::string settle(World& world, const std::function<bool()>& services_run = {})
     const Duration left = end - world.time().now();
     // What was asked for before the end, such as a failure that is played, may still be done now.
     const Duration time_limit = Duration::seconds(30);
-    bool online =
-        world.run_until([&] { return revived() && groups_online(); }, std::min(left, time_limit));
+    bool online = world.run_until([&] { return revived() && groups_online(); }, std::min(left, time_limit));
     if (!online && left > time_limit) {
       if (world.any_member() != 0) want_everything_online(world);
       continue;

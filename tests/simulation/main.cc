@@ -12,8 +12,10 @@
 #include "simulation/administrator.h"
 #include "simulation/daily_history.h"
 #include "simulation/diagram.h"
+#include "simulation/expected_failures.h"
 #include "simulation/fencing_history.h"
 #include "simulation/history.h"
+#include "simulation/mixed_series.h"
 #include "simulation/network_history.h"
 #include "simulation/policy_history.h"
 #include "simulation/relations_history.h"
@@ -35,13 +37,6 @@ void print_failure(uint64_t seed, const Plan& plan, const Outcome& outcome, bool
   printf("--- trace: %s ---\n", again.failure.c_str());
   for (const auto& line : again.log) printf("%s\n", line.c_str());
   printf("--- sequence ---\n%s", sequence_diagram(again.log, plan.world.nodes).c_str());
-}
-
-std::string contents(const std::filesystem::path& path) {
-  std::ifstream file(path);
-  std::ostringstream text;
-  text << file.rdbuf();
-  return text.str();
 }
 
 // Plays one file and compares what was decided with the .trace beside it. "" = as it should be.
@@ -147,6 +142,8 @@ int main(int argc, char** argv) {
   bool update = false, conforms = false, conforming = false, administrator = false, policy = false,
        daily = false, network = false, relations = false, fencing = false, nvme = false;
   std::vector<std::string> scenarios;
+  bool mixed = false;
+  std::string script_file, expected;
   app.add_option("--seed", seed, "the first seed");
   app.add_option("--count", count, "how many histories");
   app.add_option("--nodes", nodes, "size of the cluster; by default it follows from the seed")
@@ -177,12 +174,36 @@ int main(int argc, char** argv) {
       ->excludes("--conform", "--administrator", "--twice", "--policy", "--daily", "--network");
   app.add_flag("--nvme", nvme, "Use NVMe namespaces for the quorum and the data disks")
       ->excludes("--conform", "--policy", "--daily", "--network", "--relations", "--fencing");
+  app.add_flag("--mixed", mixed, "Mix a random subset of all features, faults and commands")
+      ->excludes("--conform", "--administrator", "--policy", "--daily", "--network", "--relations",
+                 "--fencing", "--nvme", "--live");
+  app.add_option("--script", script_file, "Play this mixed history")
+      ->check(CLI::ExistingFile)
+      ->excludes("--count");
+  app.add_option(
+         "--expected", expected,
+         "Play the expected failures in this directory. With --mixed or --script, accept their kinds of "
+         "violation")
+      ->check(CLI::ExistingDirectory);
   app.add_flag("--conforms", conforms,
                "the same, and: all of the model occurs, and falsified histories are refused");
   app.add_flag("--update", update, "write the traces of scenarios anew");
   CLI11_PARSE(app, argc, argv);
   if (!scenarios.empty()) return play_scenarios(scenarios, update, verbose);
   if (conforms) return conform(seed, count);
+  std::optional<Script> script;
+  if (!script_file.empty()) {
+    auto parsed = parse_script(contents(script_file));
+    if (!parsed) {
+      fprintf(stderr, "holdfast-sim: %s\n", parsed.error().text().c_str());
+      return 2;
+    }
+    script = std::move(*parsed);
+    seed = script->seed;
+    mixed = true;
+  }
+  if (!mixed && !expected.empty()) return play_expected_failures(expected) ? 0 : 1;
+  MixedSeries series(expected.empty() ? std::set<std::string>() : expected_kinds(expected));
 
   const auto begun = std::chrono::steady_clock::now();
   auto passed_s = [&] {
@@ -192,7 +213,14 @@ int main(int argc, char** argv) {
   double simulated_s = 0;
   for (uint64_t s = seed; s < seed + count && (budget_s <= 0 || passed_s() < budget_s); ++s) {
     const bool only_network = network && s % 2 == 0;
-    Plan plan = policy || daily || relations || fencing || only_network ? Plan() : random_plan(s, nodes);
+    // These presets choose each event from the state of the cluster, so they have no plan.
+    const auto preset = daily          ? play_daily_history
+                        : fencing      ? play_fencing_history
+                        : only_network ? play_network_history
+                        : relations    ? play_relations_history
+                        : policy       ? play_policy_history
+                                       : nullptr;
+    Plan plan = mixed || preset != nullptr ? Plan() : random_plan(s, nodes);
     if (network && !only_network) add_network_faults(&plan);
     if (nvme) use_nvme(&plan);
     if (administrator) add_administrator(&plan);
@@ -203,17 +231,15 @@ int main(int argc, char** argv) {
     plan.world.keep_log = verbose;
     plan.world.live = live;
     plan.world.conformance.on = conforming;
-    Outcome outcome = daily          ? play_daily_history(s, verbose)
-                      : fencing      ? play_fencing_history(s, verbose)
-                      : only_network ? play_network_history(s, verbose)
-                      : relations    ? play_relations_history(s, verbose)
-                      : policy       ? play_policy_history(s, verbose)
-                                     : play(plan);
+    const auto history = [&] { return script ? *script : random_script(s, nodes); };
+    const Outcome outcome = mixed               ? series.play(history(), verbose)
+                            : preset != nullptr ? preset(s, verbose)
+                                                : play(plan);
     ++played;
     acknowledged += outcome.acknowledged;
     steps += outcome.steps;
     simulated_s += outcome.simulated_s;
-    if (twice && play(plan).digest != outcome.digest) {
+    if (twice && (mixed ? play(history(), false).outcome : play(plan)).digest != outcome.digest) {
       printf("seed %llu: played twice, two histories\n", static_cast<unsigned long long>(s));
       ++failed;
     }
@@ -227,10 +253,14 @@ int main(int argc, char** argv) {
       printf("%s\n", outcome.failure.c_str());
       return 1;
     }
-    print_failure(s, plan, outcome, !no_shrink);
+    if (mixed)
+      series.print_failure(!no_shrink);
+    else
+      print_failure(s, plan, outcome, !no_shrink);
     fflush(stdout);
-    if (failed >= 5) break;
+    if (failed >= 5 && !mixed) break;
   }
+  series.print_counts();
   const double worked_s = static_cast<double>(std::clock()) / CLOCKS_PER_SEC;
   printf(
       "%llu histories from seed %llu: %llu failed; %.0f simulated s in %.1f s of the processor (%.0f a "

@@ -109,8 +109,9 @@ class PolicyHistory final : public Driver {
     const auto default_owner = to_string(any_node());
     const auto period = to_string(1 + below(12));
     const auto priority = to_string(group.priority_zero ? 0 : 1000 + below(2001));
-    command("GROUP_CREATE " + group.name + " - PersistentState=0 Description=random PreferredOwners=" +
-            node_names(group.preferred) + (group.after < 0 ? "" : " Dependencies=g" + to_string(group.after)) +
+    command("GROUP_CREATE " + group.name +
+            " - PersistentState=0 Description=random PreferredOwners=" + node_names(group.preferred) +
+            (group.after < 0 ? "" : " Dependencies=g" + to_string(group.after)) +
             (group.apart ? " AntiAffinityClassNames=apart" : "") +
             " ColdStartSetting=" + to_string(group.cold_start_offline ? 1 : 2 * below(2)) +
             " Priority=" + priority + " GroupStartDelay=" + to_string(group.start_delay * 1000) +
@@ -224,8 +225,7 @@ class PolicyHistory final : public Driver {
     policy::Model later = model_;
     later.advance(seconds() + 80);
     if (later.due().empty()) return;
-    for (const double end = later.now; seconds() < end && due_.empty() && is_sound();)
-      run(0.25);
+    for (const double end = later.now; seconds() < end && due_.empty() && is_sound();) run(0.25);
     settle();
   }
 

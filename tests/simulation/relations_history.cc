@@ -17,8 +17,7 @@ constexpr Duration reaction_max = Duration::seconds(120);
 
 class RelationsHistory final : public Driver {
  public:
-  explicit RelationsHistory(const WorldConfig& config)
-      : Driver(config, "relations", 0x7e1a7edULL) {}
+  explicit RelationsHistory(const WorldConfig& config) : Driver(config, "relations", 0x7e1a7edULL) {}
 
  private:
   void play_events() override {

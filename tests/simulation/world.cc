@@ -815,11 +815,18 @@ bool World::act_as_administrator(const std::string& verb, std::istream& words) {
     return enroll(node, whom);
   }
   if (verb != "command") return false;
+  auto command = parse_command(words);
+  // The model has one LUN.
+  if (!command || (command->verb() == api::Command::QUORUM_REPLACE && config_.conformance.on)) return false;
+  ask(node, std::move(*command));
+  return true;
+}
+
+std::optional<api::Command> parse_command(std::istream& words) {
   std::string what, object, target;
   words >> what >> object >> target;
   api::Command::Verb known;
-  if (!api::Command::Verb_Parse(what, &known)) return false;
-  if (known == api::Command::QUORUM_REPLACE && config_.conformance.on) return false;  // the model has one LUN
+  if (!api::Command::Verb_Parse(what, &known)) return std::nullopt;
   api::Command command;
   command.set_verb(known);
   if (object != "-") command.set_object(object);
@@ -838,8 +845,7 @@ bool World::act_as_administrator(const std::string& verb, std::istream& words) {
     p->set_name(pair.substr(0, equals));
     p->set_value(equals == std::string::npos ? "" : pair.substr(equals + 1));
   }
-  ask(node, std::move(command));
-  return true;
+  return command;
 }
 
 // --- the end of a history ---

@@ -45,6 +45,9 @@ struct WorldConfig {
   ConformanceConfig conformance;
 };
 
+// Reads "VERB OBJECT TARGET NAME=VALUE… [force] [wait]", in which "-" stands for an empty word.
+std::optional<api::Command> parse_command(std::istream& words);
+
 class World final : private Witness, private Dependencies, private ServiceObserver {
  public:
   explicit World(const WorldConfig& config);
@@ -60,6 +63,7 @@ class World final : private Witness, private Dependencies, private ServiceObserv
   // As an administrator's program on that node does. `on_answer` gets the number back.
   uint64_t request(int node, api::Request request);
   std::function<void(uint64_t client, const api::Response& response)> on_answer;
+  uint64_t next_client() const { return next_client_; }  // The number that the next request will get.
 
   // Sees every line of the trace.
   std::function<void(const std::string& line)> on_trace;

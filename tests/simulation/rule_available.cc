@@ -1,0 +1,157 @@
+#include "simulation/rule_available.h"
+
+#include <algorithm>
+
+#include "base/strings.h"
+
+namespace holdfast::sim {
+namespace {
+
+using Resource = Services::Resource;
+
+bool has_failed(const Resource& resource) {
+  return resource.is_wanted && resource.state == core::ResourceState::failed;
+}
+
+bool has_failure(const Services::Group& group) {
+  return group.has_failed || std::ranges::any_of(group.resources, has_failed);
+}
+
+}  // namespace
+
+bool AvailableRule::is_exempt(const Group& group) const {
+  if (std::ranges::any_of(services_.related(group), &Group::is_exempt)) return true;
+  return std::ranges::any_of(group.resources, [&](const Resource& resource) {
+    // A running group stays on its node, even if a resource may no longer start there.
+    return (has_failed(resource) && resource.restart_action == 0) ||
+           (!resource.permitted.contains(group.owner) && services_.is_up(group.owner) &&
+            std::ranges::any_of(group.resources, [&](const Resource& other) {
+              return services_.runs(group, other, group.owner);
+            }));
+  });
+}
+
+bool AvailableRule::may_leave_owner(const Group& group) const {
+  if (!services_.is_up(group.owner) || !has_failure(group)) return true;
+  if (group.failover_threshold && group.failovers >= *group.failover_threshold) return false;
+  return std::ranges::none_of(group.resources, [](const Resource& resource) {
+    return has_failed(resource) && (resource.restart_action != 2 || resource.fails_alone);
+  });
+}
+
+bool AvailableRule::could_take_unit(const Group& group, int node) const {
+  if (services_.is_paused(node) || !may_leave_owner(group) || !has_run_.contains(group.name)) return false;
+  const Group& leader = services_.root(group);
+  return services_.node_of(leader) != 0 && std::ranges::all_of(services_.groups(), [&](const auto& entry) {
+           const Group& other = entry.second;
+           if (&services_.root(other) == &leader)
+             return !other.is_wanted || (services_.permits(other, node) && !services_.is_broken(other, node));
+           // A follower has no right to displace a group.
+           return other.owner != node ||
+                  (other.apart_from.empty() && other.avoids.empty() && other.name != leader.avoids);
+         });
+}
+
+bool AvailableRule::could_run(const Group& group, int node) const {
+  if (!services_.permits(group, node) || services_.is_broken(group, node)) return false;
+  if (const Group& leader = services_.root(group); &leader != &group) {
+    if (leader.owner != node) return could_take_unit(group, node);
+    return node == group.owner || !services_.is_paused(node) || services_.node_of(leader) == node;
+  }
+  return node == group.owner || (!services_.is_paused(node) && may_leave_owner(group));
+}
+
+std::optional<AvailableRule::Remedy> AvailableRule::find_remedy(const Group& group,
+                                                                const std::set<int>& tried) const {
+  if (is_exempt(group)) return std::nullopt;
+  std::optional<Remedy> remedy;
+  for (int node = 1; node <= world_.nodes(); ++node)
+    if (could_run(group, node) && (!remedy || tried.contains(remedy->node))) remedy = Remedy{node, ""};
+  if (remedy) return remedy;
+
+  // A group with nowhere to go keeps the resources that work, unless its storage has failed.
+  const int node = group.owner;
+  const auto is_lost = [&](const Resource& resource) {
+    return resource.is_wanted && (has_failed(resource) || services_.is_broken(resource, node));
+  };
+  if (!services_.permits(group, node) || services_.root(group).owner != node ||
+      std::ranges::any_of(group.resources,
+                          [&](const Resource& one) { return one.is_storage && is_lost(one); }))
+    return std::nullopt;
+  for (const Resource& resource : group.resources) {
+    const auto blocks = [&](const Resource& other) {
+      return is_lost(other) && (&other == &resource || resource.providers.contains(other.name));
+    };
+    if (resource.is_wanted && !services_.runs(group, resource, node) &&
+        std::ranges::none_of(group.resources, blocks))
+      return Remedy{node, resource.name};
+  }
+  return std::nullopt;
+}
+
+Duration AvailableRule::time_allowed(const Group& group, const Outage& outage, int node) const {
+  Duration time = reaction_max;
+  if (group.has_dependencies) time = time + services_.dependency_timeout();
+  if (!services_.root(group).preferred.empty()) time = time + services_.cold_start_wait();
+  if (!outage.tried.contains(node)) return time;
+  // Without RetryPeriodOnFailure the pauses double, so the next pause is as long as the outage so far.
+  Duration retry;
+  for (const Resource& resource : group.resources)
+    retry =
+        std::max(retry, resource.retry_ms ? Duration::milliseconds(static_cast<int64_t>(*resource.retry_ms))
+                                          : world_.time().now() - outage.since);
+  return time + retry;
+}
+
+std::string AvailableRule::kind_of(const Group& group, const Outage& outage, const Remedy& remedy) const {
+  if (!remedy.resource.empty()) return "a working resource is down in a group that has no node";
+  if (has_failure(group))
+    return outage.tried.contains(remedy.node)
+               ? "a failed group is not retried on a node that works again"
+               : "a failed group is not started on a node that it has not tried";
+  if (std::ranges::any_of(services_.groups(), [&](const auto& entry) {
+        return entry.second.owner == remedy.node && services_.share_enforced_class(group, entry.second);
+      }))
+    return "a group stays down because of an offline group of its class";
+  if (group.leader.empty()) return group.is_instance() ? "an instance stays down" : "a group stays down";
+  if (services_.root(group).owner != remedy.node)
+    return "a follower stays down although its leader could move";
+  return services_.is_paused(remedy.node) ? "a follower stays down while its leader runs on a paused node"
+                                          : "a follower stays down although the node of its leader suits it";
+}
+
+void AvailableRule::observe(bool applies) {
+  const Instant now = world_.time().now();
+  std::erase_if(outages_, [&](const auto& entry) { return services_.find(entry.first) == nullptr; });
+  std::erase_if(has_run_, [&](const auto& name) { return services_.find(name) == nullptr; });
+  for (const auto& [name, group] : services_.groups()) {
+    if (!group.is_wanted || services_.node_of(group) != 0) {
+      if (group.is_wanted) has_run_.insert(name);
+      outages_.erase(name);
+      continue;
+    }
+    Outage& outage = outages_.try_emplace(name, Outage{now, {}, std::nullopt, false}).first->second;
+    if (has_failure(group) || services_.is_broken(group, group.owner)) outage.tried.insert(group.owner);
+    const auto remedy = applies ? find_remedy(group, outage.tried) : std::nullopt;
+    if (!remedy) {
+      outage.deadline.reset();
+    } else if (!outage.deadline) {
+      outage.deadline = now + time_allowed(group, outage, remedy->resource.empty() ? remedy->node : 0);
+    } else if (now > *outage.deadline && !std::exchange(outage.is_reported, true)) {
+      report_("Available: " + kind_of(group, outage, *remedy),
+              fmt::format("{} could run on node {}", remedy->resource.empty() ? name : remedy->resource,
+                          remedy->node));
+    }
+  }
+}
+
+bool AvailableRule::must_start(const Group& group) const {
+  return group.is_wanted && services_.node_of(group) == 0 && find_remedy(group, {}).has_value();
+}
+
+bool AvailableRule::is_waiting() const {
+  return std::ranges::any_of(
+      outages_, [](const auto& entry) { return entry.second.deadline && !entry.second.is_reported; });
+}
+
+}  // namespace holdfast::sim

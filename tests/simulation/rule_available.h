@@ -1,0 +1,59 @@
+// Available: a wanted service runs, within a stated time, whenever some node could run it under the
+// configured rules.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "simulation/services.h"
+#include "simulation/violation.h"
+
+namespace holdfast::sim {
+
+class AvailableRule {
+ public:
+  // The time that the cluster has for any reaction, in addition to the configured delays.
+  static constexpr Duration reaction_max = Duration::seconds(120);
+
+  AvailableRule(World& world, const Services& services, ReportViolation report)
+      : world_(world), services_(services), report_(std::move(report)) {}
+
+  // Call it regularly. `applies` is false while the cluster lacks its quorum or suffers from other faults.
+  void observe(bool applies);
+  // True if a service that could run is down, and has not been reported yet.
+  bool is_waiting() const;
+  // True if the group is down although it could run.
+  bool must_start(const Services::Group& group) const;
+
+ private:
+  using Group = Services::Group;
+  struct Outage {
+    Instant since;
+    std::set<int> tried;
+    std::optional<Instant> deadline;  // Set while the service could run.
+    bool is_reported = false;
+  };
+  struct Remedy {
+    int node = 0;
+    std::string resource;  // Set if only a part of the group could run.
+  };
+
+  std::optional<Remedy> find_remedy(const Group& group, const std::set<int>& tried) const;
+  bool is_exempt(const Group& group) const;
+  bool may_leave_owner(const Group& group) const;
+  bool could_run(const Group& group, int node) const;
+  bool could_take_unit(const Group& group, int node) const;
+  Duration time_allowed(const Group& group, const Outage& outage, int node) const;
+  std::string kind_of(const Group& group, const Outage& outage, const Remedy& remedy) const;
+
+  World& world_;
+  const Services& services_;
+  const ReportViolation report_;
+  std::map<std::string, Outage> outages_;
+  std::set<std::string> has_run_;
+};
+
+}  // namespace holdfast::sim

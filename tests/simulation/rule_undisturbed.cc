@@ -1,0 +1,191 @@
+#include "simulation/rule_undisturbed.h"
+
+#include <algorithm>
+
+#include "base/strings.h"
+
+namespace holdfast::sim {
+namespace {
+
+// The longest time for which a repaired connectivity check still counts as failed.
+constexpr Duration damping_max = Duration::seconds(340);
+
+bool names(const std::set<std::string>& list, const std::string& name) {
+  return list.contains(name) || list.contains(name.substr(0, name.find('@')));
+}
+
+}  // namespace
+
+Instant UndisturbedRule::end_of(bool fails) const {
+  return fails ? Instant::infinite() : world_.time().now() + damping_max;
+}
+
+bool UndisturbedRule::has_connectivity_problems() const {
+  const auto lasts = [&](const auto& entry) { return entry.second > world_.time().now(); };
+  return std::ranges::any_of(unhealthy_until_, lasts) || std::ranges::any_of(unreachable_until_, lasts);
+}
+
+bool UndisturbedRule::has_poor_connectivity(const Group& group, int node) const {
+  const auto fails = [&](const std::map<int, Instant>& until) {
+    return until.contains(node) && until.at(node) > world_.time().now();
+  };
+  const auto is_address = [](const Resource& resource) {
+    return resource.sign == Resource::Sign::address || resource.sign == Resource::Sign::none;
+  };
+  return group.failover_threshold != 0U &&
+         ((group.has_health_program && fails(unhealthy_until_)) ||
+          (fails(unreachable_until_) && std::ranges::any_of(group.resources, is_address)));
+}
+
+bool UndisturbedRule::was_running(const Resource& resource) const {
+  if (resource.sign != Resource::Sign::program) return resource.state == core::ResourceState::online;
+  const auto found = seen_.find(resource.name);
+  return found != seen_.end() && !found->second.empty();
+}
+
+bool UndisturbedRule::was_running(const Group& group, int node) const {
+  return std::ranges::any_of(group.resources, [&](const Resource& resource) {
+    const auto found = seen_.find(resource.name);
+    return found != seen_.end() && found->second.contains(node);
+  });
+}
+
+bool UndisturbedRule::may_fail_over(const Group& group) const {
+  return group.has_failed || std::ranges::any_of(group.resources, [&](const Resource& resource) {
+           const bool fails =
+               names(causes.failed_resources, resource.name) ||
+               resource.state == core::ResourceState::failed ||
+               (resource.is_wanted && !was_running(resource) && services_.is_broken(resource, group.owner));
+           const bool has_dependents = std::ranges::any_of(group.resources, [&](const Resource& other) {
+             return other.providers.contains(resource.name);
+           });
+           return fails && (group.may_return ||
+                            (resource.restart_action == 2 && (!resource.fails_alone || has_dependents)));
+         });
+}
+
+bool UndisturbedRule::may_move_by_itself(const Group& group) const {
+  const Group* avoided = services_.find(group.avoids);
+  return (services_.is_draining(group.owner) && !group.is_instance()) ||
+         (group.fails_back && !group.preferred.empty() &&
+          group.preferred.front() != "n" + std::to_string(group.owner)) ||
+         (avoided != nullptr && avoided->owner == group.owner) || has_poor_connectivity(group, group.owner);
+}
+
+bool UndisturbedRule::may_move_leader(const Group& follower) const {
+  const int node = services_.root(follower).owner;
+  if (!follower.is_wanted) return false;
+  if (!services_.permits(follower, node) || has_poor_connectivity(follower, node)) return true;
+  if (services_.is_paused(node) && !was_running(follower, node)) return true;
+  return may_fail_over(follower) &&
+         (follower.may_return || (follower.failover_threshold != 0U && has_run_.contains(follower.name)));
+}
+
+bool UndisturbedRule::is_concerned(const Group* group) const {
+  return group != nullptr && names(causes.groups, group->name);
+}
+
+bool UndisturbedRule::is_concerned(const Resource& resource) const {
+  return names(causes.resources, resource.name) ||
+         std::ranges::any_of(resource.providers,
+                             [&](const auto& name) { return names(causes.resources, name); });
+}
+
+bool UndisturbedRule::is_concerned_by_others(const Group& group) const {
+  for (const auto& name : {group.leader, group.apart_from, group.avoids})
+    if (is_concerned(services_.find(name))) return true;
+  return std::ranges::any_of(group.required, [&](const std::string& name) {
+    const Group* required = services_.find_on(name, group.owner);
+    return required == nullptr || is_concerned(required) ||
+           std::ranges::any_of(required->resources, [&](const Resource& one) { return is_concerned(one); });
+  });
+}
+
+// Uses the programs of the last observation, so that a stop cannot be its own cause.
+void UndisturbedRule::add_lasting_causes() {
+  for (const auto& [name, group] : services_.groups()) {
+    for (const Resource& resource : group.resources)
+      if (resource.is_wanted && !was_running(resource)) causes.resources.insert(resource.name);
+    const bool is_starting = group.is_wanted && !was_running(group, group.owner);
+    const bool is_retired = group.is_instance() && !group.is_wanted;
+    if (is_starting || is_retired || causes.nodes.contains(group.owner) || may_fail_over(group) ||
+        may_move_by_itself(group))
+      causes.groups.insert(name);
+    if (!group.leader.empty() && may_move_leader(group)) causes.groups.insert(services_.root(group).name);
+  }
+  for (bool has_grown = true; has_grown;) {
+    const size_t count = causes.groups.size();
+    for (const auto& [name, group] : services_.groups())
+      if (!is_concerned(&group) && is_concerned_by_others(group)) causes.groups.insert(name);
+    has_grown = causes.groups.size() != count;
+  }
+}
+
+void UndisturbedRule::check_stop(const Group& group, const Resource& resource, int node) {
+  if (causes.is_planned) check_stop_order(group, node);
+  if (causes.nodes.contains(node) || is_concerned(&group) || is_concerned(resource)) return;
+  std::string kind = "a program stops without a cause";
+  for (const auto& [name, other] : services_.groups()) {
+    if (other.leader.empty() || services_.root(other).name != services_.root(group).name) continue;
+    if (!has_run_.contains(name) && other.is_wanted)
+      kind = "a follower that has never run stops its leader";
+    else if (other.failover_threshold == 0U)
+      kind = "a follower with FailoverThreshold=0 stops its leader";
+  }
+  const auto has_agent = [](const Group* other) {
+    return std::ranges::any_of(other->resources, &Resource::is_agent);
+  };
+  if (!causes.nodes.empty() && std::ranges::any_of(services_.related(group), has_agent))
+    kind = "an agent stops when another node fails";
+  // The stops that follow from this one would repeat the report.
+  causes.is_everywhere = true;
+  report_("Undisturbed: " + kind, fmt::format("{} on node {}", resource.name, node));
+}
+
+void UndisturbedRule::check_stop_order(const Group& group, int node) {
+  if (std::ranges::any_of(services_.related(group),
+                          [&](const Group* other) { return other->is_exempt || may_fail_over(*other); }))
+    return;
+  for (const auto& [name, other] : services_.groups()) {
+    const std::string details = fmt::format("{} on node {} stops before {}", group.name, node, name);
+    if (!services_.has_program_on(other, other.owner)) continue;
+    if (is_in(group.definition, other.required) && (!group.is_instance() || other.owner == node))
+      report_("Relations: a required group stops before its dependent", details);
+    else if (node == causes.stopping_node && group.is_instance() && !other.is_instance() &&
+             other.owner == node)
+      report_("Relations: a stopping node does not stop its instances last", details);
+  }
+}
+
+void UndisturbedRule::check_start(const Group& group, int node) {
+  if (causes.changes_relations) return;
+  for (const auto& [name, other] : services_.groups()) {
+    if (!services_.has_program_on(other, node)) continue;
+    const std::string details = fmt::format("{} starts beside {} on node {}", group.name, name, node);
+    if (group.apart_from == name || other.apart_from == group.name)
+      report_("Relations: groups with ApartFrom share a node", details);
+    else if (services_.share_enforced_class(group, other))
+      report_("Relations: groups of an enforced anti-affinity class share a node", details);
+  }
+}
+
+void UndisturbedRule::observe() {
+  if (!causes.is_everywhere) add_lasting_causes();
+  std::erase_if(has_run_, [&](const auto& name) { return services_.find(name) == nullptr; });
+  for (const auto& [name, group] : services_.groups()) {
+    if (services_.node_of(group) != 0) has_run_.insert(name);
+    for (int node = 1; node <= world_.nodes(); ++node) {
+      if (!causes.is_everywhere && !was_running(group, node) && services_.has_program_on(group, node))
+        check_start(group, node);
+      for (const Resource& resource : group.resources) {
+        if (resource.sign != Resource::Sign::program) continue;
+        if (services_.runs(group, resource, node))
+          seen_[resource.name].insert(node);
+        else if (seen_[resource.name].erase(node) != 0 && !causes.is_everywhere)
+          check_stop(group, resource, node);
+      }
+    }
+  }
+}
+
+}  // namespace holdfast::sim

@@ -1,0 +1,66 @@
+// Undisturbed: a running program stops only for a cause that concerns it. This class also checks the order
+// and the separation that the relations promise, because it sees every start and stop.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "simulation/services.h"
+#include "simulation/violation.h"
+
+namespace holdfast::sim {
+
+class UndisturbedRule {
+ public:
+  UndisturbedRule(World& world, const Services& services, ReportViolation report)
+      : world_(world), services_(services), report_(std::move(report)) {}
+
+  // The causes since the cluster was last at rest. A cause for a parallel group covers its instances.
+  struct Causes {
+    bool is_everywhere = false;
+    std::set<int> nodes;
+    std::set<std::string> groups, resources;
+    std::set<std::string> failed_resources;
+    bool changes_relations = false;  // The relations need not hold yet.
+    bool is_planned = false;         // The only event is a planned stop, so the order must be kept.
+    int stopping_node = 0;           // Set if that event stops a node.
+  } causes;
+
+  // The checks of a node count as failed for some time after its repair.
+  void set_unhealthy(int node, bool fails) { unhealthy_until_[node] = end_of(fails); }
+  void set_unreachable(int node, bool fails) { unreachable_until_[node] = end_of(fails); }
+  bool has_connectivity_problems() const;
+
+  // Call it regularly, and after each start and stop.
+  void observe();
+
+ private:
+  using Group = Services::Group;
+  using Resource = Services::Resource;
+
+  Instant end_of(bool fails) const;
+  bool was_running(const Resource& resource) const;
+  bool was_running(const Group& group, int node) const;
+  bool has_poor_connectivity(const Group& group, int node) const;
+  bool may_fail_over(const Group& group) const;
+  bool may_move_by_itself(const Group& group) const;
+  bool may_move_leader(const Group& follower) const;
+  bool is_concerned(const Group* group) const;
+  bool is_concerned(const Resource& resource) const;
+  bool is_concerned_by_others(const Group& group) const;
+  void add_lasting_causes();
+  void check_stop(const Group& group, const Resource& resource, int node);
+  void check_stop_order(const Group& group, int node);
+  void check_start(const Group& group, int node);
+
+  World& world_;
+  const Services& services_;
+  const ReportViolation report_;
+  std::map<std::string, std::set<int>> seen_;  // The nodes of each program at the last observation.
+  std::set<std::string> has_run_;
+  std::map<int, Instant> unhealthy_until_, unreachable_until_;
+};
+
+}  // namespace holdfast::sim

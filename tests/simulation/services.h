@@ -1,0 +1,95 @@
+// The configured groups, and the places where the simulated machines really run them. The rules of a mixed
+// history use this model, which shares no decisions with the scheduler or the executor.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "model/state/group_state.h"
+#include "simulation/world.h"
+
+namespace holdfast::sim {
+
+class Services {
+ public:
+  struct Resource {
+    // The sign on a machine that the resource runs. Without a sign, the model believes the database.
+    enum class Sign : uint8_t { none, program, address, mount };
+    std::string name, address;
+    Sign sign = Sign::none;
+    Target* disk = nullptr;
+    bool is_wanted = false;  // Its dependencies are wanted too.
+    bool is_storage = false, is_agent = false;
+    std::set<int> permitted;
+    std::set<std::string> providers;  // direct and indirect
+    uint64_t restart_action = 0;
+    std::optional<uint64_t> retry_ms;
+    bool fails_alone = false;  // It is new, or an administrator has just restarted it.
+    core::ResourceState state = core::ResourceState::offline;
+  };
+
+  // An ordinary group, or one instance of a parallel group.
+  struct Group {
+    std::string name, definition;  // They differ only for an instance.
+    std::vector<Resource> resources;
+    std::vector<std::string> required, classes, preferred;
+    std::string leader, apart_from, avoids;
+    std::optional<uint64_t> failover_threshold;
+    bool is_wanted = false, fails_back = false, has_health_program = false, has_dependencies = false;
+    int owner = 0;
+    uint64_t failovers = 0;
+    bool has_failed = false, is_moving = false, may_return = false;
+    // Maintenance, a failed stop, a repair or AwaitReset may rightly keep the group where it is.
+    bool is_exempt = false;
+
+    bool is_instance() const { return name != definition; }
+  };
+
+  explicit Services(World& world) : world_(world) {}
+
+  // Reads the newest database, if a member has one. Invalidates all references to groups.
+  void refresh();
+
+  const std::map<std::string, Group>& groups() const { return groups_; }
+  const Group* find(const std::string& name) const;
+  // Returns the group itself, or the instance on `node` if the group is parallel.
+  const Group* find_on(const std::string& name, int node) const;
+  // Returns the end of the SameNodeAs chain.
+  const Group& root(const Group& group) const;
+  bool share_enforced_class(const Group& a, const Group& b) const;
+  // Returns the group and all groups that a chain of relations connects with it.
+  std::vector<const Group*> related(const Group& group) const;
+
+  bool is_up(int node) const;
+  bool is_paused(int node) const { return paused_.contains(node); }
+  bool is_draining(int node) const { return draining_.contains(node); }
+  Duration cold_start_wait() const { return cold_start_wait_; }
+  Duration dependency_timeout() const { return dependency_timeout_; }
+
+  bool runs(const Group& group, const Resource& resource, int node) const;
+  // Returns the node that runs all wanted resources, or 0.
+  int node_of(const Group& group) const;
+  bool has_program_on(const Group& group, int node) const;
+  bool is_broken(const Resource& resource, int node) const;
+  bool is_broken(const Group& group, int node) const;
+  bool required_groups_run(const Group& group, int node) const;
+  // True if the configuration lets the group start on the node. Ignores SameNodeAs and paused nodes.
+  bool permits(const Group& group, int node) const;
+
+ private:
+  Group read_group(const core::Tree& tree, const std::string& name) const;
+  Resource read_resource(const core::Tree& tree, const std::string& name) const;
+  bool are_related(const Group& a, const Group& b) const;
+
+  World& world_;
+  std::pair<uint64_t, uint64_t> version_;  // epoch and sequence number
+  std::map<std::string, Group> groups_;
+  std::set<int> paused_, draining_;
+  bool enforces_classes_ = false;
+  Duration cold_start_wait_, dependency_timeout_;
+};
+
+}  // namespace holdfast::sim
