@@ -2,11 +2,13 @@
 """Checks that two builds of holdfast-sim print the same trace for the same seeds, in each kind of history."""
 import argparse
 import itertools
+import pathlib
 import shlex
 import subprocess
 import sys
 
-KINDS = ([], ["--administrator"], ["--policy"], ["--daily"], ["--network"], ["--relations"], ["--fencing"], ["--nvme"])
+KINDS = ([], ["--administrator"], ["--policy"], ["--daily"], ["--network"], ["--relations"], ["--fencing"], ["--nvme"],
+         ["--mixed", "--expected", str(pathlib.Path(__file__).resolve().parents[1] / "expected_failures")])
 
 
 def trace(command: str, arguments: list[str]) -> list[str]:

@@ -84,7 +84,9 @@ part_unit() {
 
 part_simulation() {
   build release holdfast-sim
-  build/release/bin/holdfast-sim --seed 1000 --count 500
+  build/release/bin/holdfast-sim --expected tests/expected_failures
+  build/release/bin/holdfast-sim --seed 9000 --count 40 --mixed --expected tests/expected_failures
+  build/release/bin/holdfast-sim --seed 1000 --count 300
   build/release/bin/holdfast-sim --seed 2000 --count 200 --administrator
   build/release/bin/holdfast-sim --seed 3000 --count 200 --policy
   build/release/bin/holdfast-sim --seed 4000 --count 200 --daily
@@ -153,7 +155,7 @@ part_seeds() {
   build release holdfast-sim
   build/release/bin/holdfast-sim --scenario tests/simulation/scenarios
   say "Simulating histories from seed $seed for $seconds s"
-  build/release/bin/holdfast-sim --seed "$seed" --count 1000000 --seconds "$seconds"
+  build/release/bin/holdfast-sim --mixed --expected tests/expected_failures --seed "$seed" --count 1000000 --seconds "$seconds"
 }
 
 part_crash_points() {
@@ -256,7 +258,7 @@ part_campaign() {
   if [ ! -f build/campaign/profiled ]; then
     cmake --preset campaign -DCMAKE_CXX_FLAGS_RELEASE="-O2 -fprofile-generate -fprofile-update=single" >/dev/null
     compile campaign
-    build/campaign/bin/holdfast-sim --seed 1 --count 200 --no-shrink
+    build/campaign/bin/holdfast-sim --mixed --expected tests/expected_failures --seed 1 --count 100 --no-shrink
     touch build/campaign/profiled
   fi
   cmake --preset campaign -DCMAKE_CXX_FLAGS_RELEASE="$optimized" >/dev/null

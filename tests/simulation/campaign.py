@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""Random histories on every core, for hours: campaign.py [--histories N] [--minutes N] [--seed FIRST] [--nodes N] [--program FILE]
+"""Mixed histories on every core, for hours: campaign.py [--histories N] [--minutes N] [--seed FIRST] [--nodes N] [--program FILE]
 
-Ends when so many were played, or so much time has passed. Names each seed that failed; `holdfast-sim --seed N` shows it.
+Ends when so many were played, or so much time has passed. Names each seed that failed; `holdfast-sim --mixed --seed N` shows it.
 """
 import argparse
 import os
@@ -13,7 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-BATCH = 500
+BATCH = 100
 BATCH_MAX_S = 1800  # a history that does not end is a failure too
 
 
@@ -32,7 +32,8 @@ def main():
     def play(first):
         if time.monotonic() >= end:
             return
-        command = [o.program, "--seed", str(first), "--count", str(BATCH), "--no-shrink", *(["--nodes", str(o.nodes)] if o.nodes else [])]
+        command = [o.program, "--mixed", "--expected", ROOT / "tests/expected_failures", "--seed", str(first), "--count", str(BATCH), "--no-shrink",
+                   *(["--nodes", str(o.nodes)] if o.nodes else [])]
         try:
             done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace", timeout=BATCH_MAX_S)
             text, found = done.stdout, re.search(r"(\d+) histories from seed \d+: \d+ failed; (\d+) simulated s in ([\d.]+) s", done.stdout)

@@ -41,7 +41,7 @@ def play(histories):
     program = BUILD / "bin/holdfast-sim"
     half = str(histories // 2)
     runs = [["--scenario", ROOT / "tests/simulation/scenarios"], ["--seed", "1", "--count", half],
-            ["--seed", str(1 + histories // 2), "--count", half]]
+            ["--mixed", "--expected", ROOT / "tests/expected_failures", "--no-shrink", "--seed", "1", "--count", half]]
     runs += [["--seed", "1", "--count", str(histories // 10), kind] for kind in KINDS]
     environment = dict(os.environ, LLVM_PROFILE_FILE=str(PROFILES / "%p.profraw"))
     with ThreadPoolExecutor(2) as pool:
