@@ -308,7 +308,8 @@ class MixedHistory final : public Driver {
   }
 
   void check_preview() {
-    if (!phase_.preview) return;
+    // A needless stop is a failed action, which no preview can know.
+    if (!phase_.preview || undisturbed_.causes.is_everywhere) return;
     const auto preview = *phase_.preview;
     // A preview includes failbacks and separations, which wait for a minute.
     std::string difference;

@@ -125,11 +125,11 @@ void UndisturbedRule::check_stop(const Group& group, const Resource& resource, i
   if (causes.is_planned) check_stop_order(group, node);
   if (causes.nodes.contains(node) || is_concerned(&group) || is_concerned(resource)) return;
   std::string kind = "a program stops without a cause";
-  for (const auto& [name, other] : services_.groups()) {
-    if (other.leader.empty() || services_.root(other).name != services_.root(group).name) continue;
-    if (!has_run_.contains(name) && other.is_wanted)
+  for (const Group* other : services_.related(group)) {
+    if (other->leader.empty()) continue;
+    if (!has_run_.contains(other->name) && other->is_wanted)
       kind = "a follower that has never run stops its leader";
-    else if (other.failover_threshold == 0U)
+    else if (other->failover_threshold == 0U)
       kind = "a follower with FailoverThreshold=0 stops its leader";
   }
   const auto has_agent = [](const Group* other) {
