@@ -11,15 +11,11 @@ from hfcluster import ROOT, run
 SEED, STEPS = 3, 30
 
 
-def listed_scripts() -> list:
-    return [pytest.param(path, id=path.stem, marks=[pytest.mark.long] if "\n# race: yes\n" in path.read_text() else [])
-            for path in sorted((ROOT / "tests/expected_failures").glob("*.life"))]
-
-
 def test_a_short_life_violates_no_rule():
     run(sys.executable, ROOT / "tests/life/life.py", "--steps", str(STEPS), "600", str(SEED), timeout=None)
 
 
-@pytest.mark.parametrize("script", listed_scripts())
+@pytest.mark.long
+@pytest.mark.parametrize("script", sorted((ROOT / "tests/expected_failures").glob("*.life")), ids=lambda path: path.stem)
 def test_a_listed_script_still_fails(script: pathlib.Path):
     run(sys.executable, ROOT / "tests/life/expected_failures.py", script, timeout=None)
