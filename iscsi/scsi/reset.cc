@@ -49,6 +49,8 @@ Status reset_and_wait(Lun& lun, bool is_linux_target, Duration limit,
     const Deadline pause(is_unanswered ? blind_attempt_pause : Duration{});
     do {
       if (const Status ready = lun.test_unit_ready(limit); !ready && !lun.is_open()) return ready;
+      // A call without any time sends nothing, and succeeds if the pending reset has been answered.
+      if (is_unanswered && lun.lun_reset(Duration{})) return {};
       if (is_unanswered) may_have_finished = lun.unit_attention_count() != attentions;
       if (keep_waiting && !keep_waiting(is_pending)) return reset;
       if (!is_unanswered && end.passed()) return reset;

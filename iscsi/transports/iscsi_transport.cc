@@ -16,6 +16,7 @@
 #include "base/bytes.h"
 #include "iscsi/scsi/sense.h"
 #include "iscsi/scsi/transport.h"
+#include "iscsi/transports/single_pdu_reader.h"
 
 namespace holdfast::scsi {
 namespace {
@@ -112,7 +113,7 @@ class IscsiTransport : public Transport {
  private:
   enum class Wait : uint8_t { done, timeout, broken };
   // Serves the socket until `pending` is done, the deadline passes or the session breaks.
-  Wait wait(const Pending& pending, const Deadline& deadline);
+  Wait wait(const Pending& pending, const Deadline& deadline, bool sends_data = false);
   Status await_reset(const Deadline& deadline);
   Status configure();
   Status connect(const std::string& portal, const Deadline& deadline);
@@ -132,6 +133,7 @@ class IscsiTransport : public Transport {
   int address_ = 0;  // how the target wants the LUN to be called
   // Outlives the context: the connect callback may come again when the connection ends.
   Pending connected_;
+  SinglePduReader reader_;
   // The answer to a reset may arrive after its timeout, during a later call.
   std::optional<Pending> reset_;
   bool is_reset_outdated_ = false;  // a command that changes the LUN was sent after `reset_`
@@ -147,7 +149,7 @@ void IscsiTransport::close() {
   reset_.reset();
 }
 
-IscsiTransport::Wait IscsiTransport::wait(const Pending& pending, const Deadline& deadline) {
+IscsiTransport::Wait IscsiTransport::wait(const Pending& pending, const Deadline& deadline, bool sends_data) {
   const Deadline time_limit(ping_after);
   bool pings = attachment_.is_one_of_several && logged_in_;
   while (!pending.done) {
@@ -159,6 +161,7 @@ IscsiTransport::Wait IscsiTransport::wait(const Pending& pending, const Deadline
     }
     pollfd p{iscsi_get_fd(context_), static_cast<short>(iscsi_which_events(context_)), 0};
     if (p.fd < 0) return Wait::broken;
+    if (sends_data && (p.events & POLLOUT) != 0) p.events = POLLOUT;  // see single_pdu_reader.h
     timespec limit =
         pings && time_limit.left() < deadline.left() ? time_limit.left_timespec() : deadline.left_timespec();
     bool idle = p.events == 0;
@@ -168,7 +171,9 @@ IscsiTransport::Wait IscsiTransport::wait(const Pending& pending, const Deadline
     if (ready <= 0) continue;
     // An answer that arrived before the hang-up still counts, and libiscsi would drop it on seeing POLLHUP.
     int events = (p.revents & POLLIN) != 0 ? p.revents & (POLLIN | POLLOUT) : p.revents;
-    if (iscsi_service(context_, events) < 0 && !pending.done) return Wait::broken;
+    const auto serve = [&] { return iscsi_service(context_, events) >= 0; };
+    const bool is_served = sends_data && events == POLLIN ? reader_.serve(p.fd, serve) : serve();
+    if (!is_served && !pending.done) return Wait::broken;
     if (idle && (p.revents & (POLLHUP | POLLERR)) != 0 && !pending.done) return Wait::broken;
   }
   return Wait::done;
@@ -350,7 +355,8 @@ Result<Completion> IscsiTransport::execute(const Command& command, const Deadlin
   if (command.direction == Direction::out) scsi_task_add_data_out_buffer(task.get(), size, bytes);
   if (iscsi_scsi_command_async(context_, address_, task.get(), on_done, nullptr, &pending) != 0)
     return lost(Wait::broken, command.name);
-  if (Wait outcome = wait(pending, deadline); outcome != Wait::done) return lost(outcome, command.name);
+  if (Wait outcome = wait(pending, deadline, command.direction == Direction::out); outcome != Wait::done)
+    return lost(outcome, command.name);
   // Beyond the SAM byte are libiscsi's own: cancelled, error, timeout. All of them mean that there was no
   // answer.
   if (pending.status < 0 || pending.status > 0xff) return lost(Wait::broken, command.name);
@@ -376,6 +382,8 @@ Status IscsiTransport::lun_reset(const Deadline& deadline) {
     Status earlier = await_reset(deadline);
     if (!earlier || !is_reset_outdated_) return earlier;
   }
+  if (deadline.passed())
+    return fail(ErrorCode::timeout, fmt::format("No time is left to reset LUN {}", name_));
   is_reset_outdated_ = false;
   if (iscsi_task_mgmt_lun_reset_async(context_, static_cast<uint32_t>(address_), on_task_management,
                                       &reset_.emplace()) != 0)

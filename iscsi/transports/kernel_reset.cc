@@ -140,6 +140,7 @@ bool is_on_linux_iscsi_target(const std::string& device) {
 // an abandoned reset of another disk. A reset has therefore finished only when this disk has more answers
 // than such resets could explain.
 Status KernelReset::run(Duration limit) {
+  if (limit.ns == 0) return explain(ETIMEDOUT);
   HOLDFAST_TRY(const Turn turn, Turn::take(options_, limit));
   HOLDFAST_TRY(const Turn::Abandoned abandoned, turn.read());
   const Deadline deadline(limit);

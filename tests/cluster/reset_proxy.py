@@ -1,4 +1,4 @@
-"""An iSCSI proxy that delays each LUN reset for longer than the pause between two attempts, and forwards all other commands.
+"""An iSCSI proxy that delays each LUN reset for longer than the pause between two attempts, and pings directly behind each R2T.
 
     reset_proxy.py ADDRESS PORT TARGET_PORT
 
@@ -10,7 +10,8 @@ import sys
 
 from array_proxy import read_pdu
 
-TASK_REQUEST = 0x02
+NOP_OUT, TASK_REQUEST, NOP_IN, R2T = 0x00, 0x02, 0x20, 0x31
+PING_TAG = b"ping"
 DELAY_SECONDS = 13
 
 
@@ -25,7 +26,10 @@ async def relay(source: asyncio.StreamReader, sink: asyncio.StreamWriter) -> Non
             if header[0] & 0x3F == TASK_REQUEST:
                 print("reset", flush=True)
                 asyncio.get_running_loop().call_later(DELAY_SECONDS, forward, header + rest)
-            else:
+            elif header[0] & 0x3F == R2T:
+                # The ping repeats the sequence numbers of the R2T.
+                sink.write(header + rest + bytes([NOP_IN, 0x80]) + bytes(14) + b"\xff" * 4 + PING_TAG + header[24:36] + bytes(12))
+            elif header[0] & 0x3F != NOP_OUT or header[20:24] != PING_TAG:
                 sink.write(header + rest)
 
 

@@ -1,4 +1,4 @@
-"""A target delays a LUN reset. tests/lab/test_cut_writes.py covers the real cause, a half-sent write."""
+"""A target delays a LUN reset, and pings during writes. tests/lab/test_cut_writes.py covers the real cause, a half-sent write."""
 import pathlib
 import subprocess
 import sys
@@ -9,7 +9,7 @@ PROXY_PORT = 3261
 EXPLANATION = "has not finished the LUN reset"
 
 
-def test_a_disk_explains_its_wait_and_sends_no_second_reset():
+def test_a_disk_explains_its_wait_and_keeps_its_session():
     with Cluster(1) as c:
         node = c.nodes[0]
         argv = ["ip", "netns", "exec", c.switch, sys.executable, str(pathlib.Path(__file__).with_name("reset_proxy.py")),

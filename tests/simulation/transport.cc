@@ -57,6 +57,7 @@ class Transport final : public scsi::Transport {
   Status lun_reset(const scsi::Deadline& deadline) override {
     if (!session_->target().lun.kind().has_reset)
       return fail(ErrorCode::unsupported, "the host adapter has no LUN reset");
+    if (deadline.passed()) return fail(ErrorCode::timeout, "LOGICAL UNIT RESET: not sent");
     if (!kernel_is_back(deadline)) return lost("LOGICAL UNIT RESET", ErrorCode::connection_lost);
     const Reply reply = wait([&](Session::Done done) { session_->reset(deadline.left(), std::move(done)); });
     if (reply.answered) return {};
