@@ -12,10 +12,10 @@ namespace holdfast::scsi {
 
 bool SinglePduReader::serve(int fd, const std::function<bool()>& read) {
   if (feed_.get() < 0) {
-    std::array<int, 2> ends{};
-    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends.data()) != 0) return false;
-    feed_ = Descriptor(ends[0]);
-    copy_ = Descriptor(ends[1]);
+    auto ends = socket_pair();
+    if (!ends || fcntl(ends->second.get(), F_SETFL, O_NONBLOCK) != 0) return false;
+    feed_ = std::move(ends->first);
+    copy_ = std::move(ends->second);
   }
   std::array<char, 48> bytes{};  // no PDU is shorter
   const ssize_t offered = recv(fd, bytes.data(), bytes.size(), MSG_PEEK | MSG_DONTWAIT);
