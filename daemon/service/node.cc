@@ -114,7 +114,7 @@ Node::Node(asio::io_context& io, Supervisor& supervisor, const pki::Credentials&
              counters["client-connections"] = network_.tickle_acks().stored_count();
              return counters;
            }),
-      dns_cleanup_(io,
+      dns_cleanup_(io, runtime_.config().state_dir,
                    [post = poster()](auto change, auto cause, auto done) {
                      post(core::TransactionAsked{std::move(change), std::move(cause), std::move(done)});
                    }),

@@ -94,4 +94,15 @@ Status correct_hosts(const std::string& path, const RecordsOf& now) {
   });
 }
 
+Status remember_hosts_files(const std::string& list, std::set<std::string>* files) {
+  const auto before = read_file(list);
+  if (!before && before.error().code != ErrorCode::not_found) return fail(before.error());
+  for (auto& file : split(before.value_or(""), '\0'))
+    if (!file.empty()) files->insert(std::move(file));
+  std::string after;
+  for (const auto& file : *files)
+    if (file != "/etc/hosts") after += file + '\0';
+  return after == before.value_or("") ? Status() : replace_file(list, after, 0600);
+}
+
 }  // namespace holdfast::names

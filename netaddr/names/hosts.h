@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "base/error.h"
@@ -21,5 +22,12 @@ Status put_into_hosts(const std::string& path, const std::string& owner, const R
 // file has lines of, `now` says what they have to be. Without a value they stay as they are.
 using RecordsOf = std::function<std::optional<Records>(const std::string& owner)>;
 Status correct_hosts(const std::string& path, const RecordsOf& now);
+
+// The list of all hosts files that may contain names of the cluster on this node.
+inline std::string hosts_list_path(const std::string& state_dir) {
+  return state_dir + "/hosts-files";
+}
+// Adds `files` to the list durably, and the listed files to `files`.
+Status remember_hosts_files(const std::string& list, std::set<std::string>* files);
 
 }  // namespace holdfast::names

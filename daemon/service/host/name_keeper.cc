@@ -7,6 +7,7 @@
 #include "base/time/clock.h"
 #include "journal/journal.h"
 #include "model/properties/fields.h"
+#include "model/schema/claims.h"
 #include "model/schema/objects.h"
 #include "model/state/facts.h"
 #include "netaddr/names/hosts.h"
@@ -63,7 +64,8 @@ const core::Value* deleted_value(const std::vector<ChangeNotice>& notices, const
 
 struct NameKeeper::Names {
   std::map<std::string, names::Registration> registered;  // by resource
-  std::set<std::string> resources;                        // all of the type
+  std::set<std::string> resources;                        // that may be about to register
+  std::set<std::string> hosts_files;                      // that a resource has written, or may write
   std::set<std::string> used, awaited;  // names that a resource has, and that one will have when it is online
 
   bool has(const std::string& name, const netaddr::Address& address) const {
@@ -79,14 +81,17 @@ NameKeeper::Names NameKeeper::read(const core::Tree& tree) {
   for (const auto& resource :
        core::failover::resources_with(tree, core::resource::Type, core::network_name::type_name)) {
     const std::string key = core::resource_path(resource);
-    out.resources.insert(resource);
+    if (core::failover::may_be_running(tree, resource)) out.resources.insert(resource);
     auto what = names::Registration::from_published(tree.get(key, core::resource::Published));
     const std::string wanted = tree.get(core::parameters_path(resource), core::network_name::Name);
     const bool registered = !what.records.addresses.empty();
     (registered && same_letters(what.records.name, wanted) ? out.used : out.awaited)
         .insert(to_lower_ascii(wanted));
+    out.hosts_files.insert(
+        {what.hosts_file, tree.get(core::parameters_path(resource), core::network_name::HostsFile)});
     if (registered) out.registered[resource] = std::move(what);
   }
+  std::erase_if(out.hosts_files, [](const std::string& file) { return !file.starts_with('/'); });
   return out;
 }
 
@@ -123,7 +128,8 @@ void NameKeeper::follow(const std::vector<ChangeNotice>& notices, const core::Tr
 
 void NameKeeper::look(const core::Tree& tree, NodeId self, NodeSet members) {
   const Names now = read(tree);
-  if (!looked_ || now.registered != registered_) correct_hosts(now);
+  if (!looked_ || now.registered != registered_ || !std::ranges::includes(hosts_files_, now.hosts_files))
+    correct_hosts(now);
   looked_ = true;
   registered_ = now.registered;
   std::erase_if(former_, [&](const Former& former) {
@@ -195,9 +201,13 @@ void NameKeeper::forget(const std::string& id) {
 }
 
 void NameKeeper::correct_hosts(const Names& now) {
-  for (const auto& [resource, what] : now.registered)
-    if (!what.hosts_file.empty()) hosts_files_.insert(what.hosts_file);
-  worker_.run([files = hosts_files_, now] {
+  hosts_files_.insert(now.hosts_files.begin(), now.hosts_files.end());
+  worker_.run([files = hosts_files_, now, list = hosts_list_]() mutable {
+    // A resource may be deleted while this node is off. Only the list then names its hosts file.
+    if (const Status listed = names::remember_hosts_files(list, &files); !listed)
+      log(Priority::warning,
+          fmt::format("Cannot remember the hosts files, so names of deleted resources may stay in them: {}",
+                      listed.error().text()));
     for (const auto& file : files) {
       const auto records = [&](const std::string& resource) -> std::optional<names::Records> {
         auto what = now.registered.find(resource);

@@ -13,6 +13,7 @@
 #include "base/threads/loop_queue.h"
 #include "base/threads/thread_pool.h"
 #include "model/database/tree.h"
+#include "netaddr/names/hosts.h"
 #include "netaddr/names/registration.h"
 #include "service/certificates/renewal.h"
 
@@ -21,7 +22,8 @@ namespace holdfast {
 class NameKeeper {
  public:
   // `propose` must not run the core within the call.
-  NameKeeper(asio::io_context& io, Propose propose) : propose_(std::move(propose)), worker_("names", io) {}
+  NameKeeper(asio::io_context& io, const std::string& state_dir, Propose propose)
+      : hosts_list_(names::hosts_list_path(state_dir)), propose_(std::move(propose)), worker_("names", io) {}
 
   // True while look() must be called even if the database does not change.
   bool has_work(const core::Tree& tree) const;
@@ -43,6 +45,7 @@ class NameKeeper {
   void try_withdrawal(const std::string& id, const std::vector<std::string>& entry, const Names& now);
   void forget(const std::string& id);
 
+  std::string hosts_list_;
   bool looked_ = false;  // into all hosts_files_
   std::map<std::string, names::Registration>
       registered_;  // by resource, when hosts files were looked at last
