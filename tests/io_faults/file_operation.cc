@@ -32,11 +32,11 @@ Status run(const std::string& operation, const std::string& directory, const std
     RETURN_IF_ERROR(files.started(paths));
     HOLDFAST_TRY(const Capture capture, files.capture(paths));
     std::cout << capture.archive;
-    return files.stored(capture.archive);
+    return files.stored(capture.archive, 1);
   }
   if (operation == "restore") {
     HOLDFAST_TRY(const auto archive, read_file(argument));
-    return files.restore(archive, "1", paths).map([](const std::string& remark) { std::cout << remark; });
+    return files.restore(archive, "1", 1, paths).map([](const std::string& remark) { std::cout << remark; });
   }
   if (operation == "key") return write_config_file(argument, file);
   if (operation == "hosts")

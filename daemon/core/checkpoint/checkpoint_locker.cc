@@ -10,7 +10,8 @@ namespace holdfast::core {
 
 bool CheckpointManager::may_store(NodeId from, const wire::CheckpointPut& put) const {
   const Tree& tree = host_.database();
-  if (!put.given_by().empty()) return tree.exists(resource_path(put.resource())) && is_free(put.resource());
+  if (wanted_paths(put).empty()) return false;
+  if (!put.given_by().empty()) return is_free(put.resource());
   const std::string group = group_path(tree.get(resource_path(put.resource()), resource::Group));
   return tree.get(group, group::Owner) == from.value &&
          tree.get(group, group::Generation) == put.generation();
@@ -99,9 +100,9 @@ void CheckpointManager::name(const Writing& writing) {
   const Tree& tree = host_.database();
   const auto& put = writing.put;
   const std::string key = resource_path(put.resource()), group = group_path(tree.get(key, resource::Group));
-  if (!may_store(writing.from, put)) return forget(put.token());
+  if (!taken_.contains(put.token()) || !may_store(writing.from, put)) return forget(put.token());
   Edit edit;
-  edit.require_key(key);
+  edit.require_equal(key, resource::CheckpointFiles, tree.get(key, resource::CheckpointFiles));
   if (put.given_by().empty()) {
     edit.require_equal(group, group::Owner, writing.from.value)
         .require_equal(group, group::Generation, put.generation());
@@ -120,7 +121,7 @@ void CheckpointManager::name(const Writing& writing) {
   version.restored = !put.given_by().empty();
   version.wall_time_ms = host_.wall_time_ms();
   version.files = put.files();
-  version.paths = {put.paths().begin(), put.paths().end()};
+  version.paths = wanted_paths(put);
   add_version(tree, put.resource(), version, tree.get(key, resource::CheckpointKeep), &edit);
   const std::string given = put.given_by().empty() ? "" : fmt::format(", given by {}", put.given_by());
   host_.propose(edit.done(), fmt::format("store the files of resource '{}'{}", put.resource(), given),

@@ -65,13 +65,13 @@ bool CheckpointManager::may_start(const std::string& resource, Instant now) {
   const auto versions = versions_of(host_.database(), resource);
   if (versions.empty()) return true;
   if (local.files == Files::right) {
-    if (local.version == versions.back().number) return true;
+    if (local.version == version_id(versions.back())) return true;
     local.files = Files::unknown;  // An administrator has chosen another version.
   }
   if (local.files != Files::unknown || now < local.read_at) return false;
   local.files = Files::reading;
   local.token = ++next_token_;
-  local.version = versions.back().number;
+  local.version = version_id(versions.back());
   read_on(std::make_shared<Reading>(Reading{resource, local.token, versions.back(), {}, {}}));
   return false;
 }
@@ -128,6 +128,12 @@ void CheckpointManager::lost(const std::string& resource) {
   host_.order_files({FileOrder::Kind::forget, resource, ++next_token_, {}, {}});
 }
 
+void CheckpointManager::deleted(const std::string& resource) {
+  lost(resource);
+  queued_.erase(resource);
+  std::erase_if(taken_, [&](const auto& entry) { return entry.second.resource == resource; });
+}
+
 void CheckpointManager::on_captured(FilesCaptured captured, Instant now) {
   auto it = locals_.find(captured.resource);
   if (it == locals_.end()) return;
@@ -164,9 +170,13 @@ bool CheckpointManager::can_fit(const wire::CheckpointPut& put) const {
 
 // Follows the last capture until it is stored, or until a stopped resource must no longer wait for it.
 void CheckpointManager::follow_capture(const std::string& resource, Local& local, Instant now) {
-  if (local.unstored && is_named(*local.unstored)) {
-    host_.order_files(
-        {FileOrder::Kind::stored, resource, local.token, {}, std::move(*local.unstored->mutable_data())});
+  if (local.unstored && wanted_paths(*local.unstored).empty()) local.unstored.reset();
+  if (const auto stored = local.unstored ? version_made_of(*local.unstored) : std::nullopt) {
+    host_.order_files({.kind = FileOrder::Kind::stored,
+                       .resource = resource,
+                       .token = local.token,
+                       .data = std::move(*local.unstored->mutable_data()),
+                       .lineage = stored->lineage});
     local.unstored.reset();
     local.problem.clear();
     local.store_problem.clear();
@@ -242,10 +252,16 @@ void CheckpointManager::send(const wire::CheckpointPut& put, Instant* again, Ins
     host_.send_to_locker(put);
 }
 
-bool CheckpointManager::is_named(const wire::CheckpointPut& put) const {
-  const auto versions = versions_of(host_.database(), put.resource());
-  return std::any_of(versions.begin(), versions.end(),
-                     [&](const FileVersion& version) { return version.token == put.token(); });
+std::optional<FileVersion> CheckpointManager::version_made_of(const wire::CheckpointPut& put) const {
+  for (auto& version : versions_of(host_.database(), put.resource()))
+    if (version.token == put.token()) return std::move(version);
+  return std::nullopt;
+}
+
+std::vector<std::string> CheckpointManager::wanted_paths(const wire::CheckpointPut& put) const {
+  auto paths = paths_covered({.paths = {put.paths().begin(), put.paths().end()}}, paths_of(put.resource()));
+  std::ranges::sort(paths);
+  return paths;
 }
 
 bool CheckpointManager::is_free(const std::string& resource) const {
@@ -260,6 +276,11 @@ void CheckpointManager::give(wire::CheckpointPut put, Instant now, std::function
   if (put.data().empty())
     return done(fail(ErrorCode::invalid_argument,
                      fmt::format("Cannot store the files of {}: the request is empty", name)));
+  if (wanted_paths(put).empty())
+    return done(fail(
+        ErrorCode::invalid_argument,
+        fmt::format("Cannot store the files: {} checkpoints none of their paths", name), 0,
+        fmt::format("Add the paths first: holdfast checkpoint add {} PATH", shell_word(put.resource()))));
   if (!is_free(put.resource()))
     return done(fail(ErrorCode::busy,
                      fmt::format("Cannot store the files: {} is running and uses its files", name), 0,
@@ -410,9 +431,14 @@ void CheckpointManager::read_done(Reading& reading, const std::string& problem) 
     return;
   }
   local->files = Files::restoring;
-  host_.order_files({FileOrder::Kind::restore, reading.resource, reading.token,
-                     paths_covered(reading.version, paths_of(reading.resource)), std::move(reading.data),
-                     version_id(reading.version)});
+  host_.order_files({FileOrder::Kind::restore,
+                     reading.resource,
+                     reading.token,
+                     paths_covered(reading.version, paths_of(reading.resource)),
+                     std::move(reading.data),
+                     version_id(reading.version),
+                     {},
+                     reading.version.lineage});
 }
 
 void CheckpointManager::on_restored(const FilesRestored& restored, Instant now) {

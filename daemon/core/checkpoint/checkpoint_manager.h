@@ -56,6 +56,8 @@ class CheckpointManager {
   bool may_leave(const std::string& resource) const;
   void used(const std::string& resource, bool runs, Instant now);
   void lost(const std::string& resource);
+  // Forgets everything about the resource, so that a new resource with its name inherits nothing.
+  void deleted(const std::string& resource);
 
   // Reads a version for a client, or the newest for 0. `done` is called once, possibly within this call.
   void read(const std::string& resource, uint64_t version, std::function<void(Result<std::string>)> done);
@@ -84,7 +86,7 @@ class CheckpointManager {
     bool runs = false;
     uint64_t token = 0;              // The token of the newest order.
     uint64_t watched = 0;            // After a stop, the token of the previous order.
-    uint64_t version = 0;            // The last restored version.
+    std::string version;             // Identifies the last restored version.
     std::vector<std::string> paths;  // As of the last start or stop on this node.
     uint64_t generation = 0;         // As of the last start or stop on this node.
     bool capturing = false;          // The final capture is pending.
@@ -137,7 +139,10 @@ class CheckpointManager {
   void cannot_restore(const std::string& resource, Local& local, const std::string& why, Instant now);
   void complain(const std::string& resource, Local& local, const std::string& problem);
   void send(const wire::CheckpointPut& put, Instant* again, Instant now);
-  bool is_named(const wire::CheckpointPut& put) const;
+  std::optional<FileVersion> version_made_of(const wire::CheckpointPut& put) const;
+  bool is_named(const wire::CheckpointPut& put) const { return version_made_of(put).has_value(); }
+  // Returns the paths of the capture that the resource still checkpoints.
+  std::vector<std::string> wanted_paths(const wire::CheckpointPut& put) const;
   bool is_free(const std::string& resource) const;  // True if the resource does not use its files.
   bool may_store(NodeId from, const wire::CheckpointPut& put) const;
   void follow_gifts(Instant now);

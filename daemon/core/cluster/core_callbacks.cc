@@ -127,6 +127,10 @@ void Core::on_committed_update(wire::Update update, std::vector<ChangeNotice> no
       serving->takes_back_stop = false;
     nodes = nodes || n.key.starts_with("nodes") || n.key.starts_with("revoked");
     cluster = cluster || n.key == "cluster";
+    if (n.kind == ChangeNotice::Kind::key_deleted && parent_path(n.key) == "resources")
+      checkpoints_.deleted(n.key.substr(n.key.find('/') + 1));
+    if (n.kind == ChangeNotice::Kind::key_deleted && parent_path(n.key) == "groups")
+      connectivity_.forget_group(n.key.substr(n.key.find('/') + 1));
     if (n.name == resource::CheckpointFiles ||
         (n.kind == ChangeNotice::Kind::key_created && n.key.starts_with("resources/")) ||
         n.key.find("/Checkpoints/") != std::string::npos)

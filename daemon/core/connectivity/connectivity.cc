@@ -51,6 +51,10 @@ void Connectivity::on_health_checked(const HealthChecked& result, Instant now) {
   is_due_ = true;
 }
 
+void Connectivity::forget_group(const std::string& group) {
+  if (programs_.erase(group) + addresses_.erase(group) + probed_.erase(group) != 0) is_due_ = true;
+}
+
 DampedCheck::Finding Connectivity::evaluate(const ProbeResult& result, Instant now) {
   using Outcome = ProbeResult::Outcome;
   if (result.outcome == Outcome::no_link) return {severity::no_link, "the network interface has no link"};

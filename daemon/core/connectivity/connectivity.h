@@ -24,6 +24,8 @@ class Connectivity {
   void on_health_checked(const HealthChecked& result, Instant now);
   // Call after a change of the node keys.
   void look_again() { is_due_ = true; }
+  // Call when a group is deleted. A new group with its name starts without results.
+  void forget_group(const std::string& group);
   void on_time(Instant now);
 
   // True while an arbitration may follow soon.

@@ -24,6 +24,7 @@ struct FileOrder {
   std::string data;
   std::string version;               // restore, not_stored: identifies the newest version
   std::vector<std::string> covered;  // watch: the paths that the newest version describes
+  uint64_t lineage = 0;              // restore, stored: see FileVersion
 };
 
 // A snapshot of all checkpointed files of a resource, as one archive.

@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <map>
 
 #include "base/crc32c.h"
 #include "model/lun/layout.h"
 #include "model/properties/fields.h"
+#include "model/state/group_state.h"
 
 namespace holdfast::core {
 namespace {
@@ -46,7 +48,8 @@ std::vector<FileVersion> versions_of(const Tree& tree, const std::string& resour
                    key.get(checkpoint::Time),
                    static_cast<uint32_t>(key.get(checkpoint::Files)),
                    key.get(checkpoint::Paths),
-                   key.get(checkpoint::Restored)});
+                   key.get(checkpoint::Restored),
+                   key.get(checkpoint::Lineage)});
   }
   std::sort(out.begin(), out.end(), [](const auto& a, const auto& b) { return a.number < b.number; });
   return out;
@@ -82,6 +85,47 @@ std::vector<std::string> paths_covered(const FileVersion& version, const std::ve
       if (!covered && at_or_below(then, path)) out.push_back(then);
   }
   return out;
+}
+
+void forget_removed_paths(const Tree& tree, const std::string& resource, std::vector<std::string> next,
+                          Edit* edit) {
+  for (auto& path : next) path = plain_path(path);
+  const auto before = paths_of(tree, resource);
+  if (next == before) return;
+  const auto versions = versions_of(tree, resource);
+  edit->require_absent(version_key(resource, versions.empty() ? 1 : versions.back().number + 1));
+  for (FileVersion version : versions) {
+    const std::string key = version_key(resource, version.number);
+    const auto described = version.paths;
+    // An earlier release may have removed a path without changing the versions.
+    for (const auto& listed : {before, next}) {
+      version.paths = paths_covered(version, listed);
+      if (version.paths.empty()) break;
+    }
+    std::ranges::sort(version.paths);
+    if (!version.paths.empty() && version.paths == described) continue;
+    edit->require_key(key);
+    if (version.paths.empty())
+      edit->remove(key);
+    else  // A node that has stored the removed path may now have its only copy.
+      edit->set(key, checkpoint::Paths, version.paths).set(key, checkpoint::Lineage, version.lineage + 1);
+  }
+}
+
+void forget_removed_paths(const Tree& tree, Transaction* transaction) {
+  std::map<std::string, std::vector<std::string>> next;  // by resource
+  for (const auto& change : transaction->changes()) {
+    if (parent_path(change.key()) != "resources") continue;
+    const std::string name = change.key().substr(change.key().find('/') + 1);
+    if (change.kind() == tree::Change::DELETE_KEY) next.erase(name);
+    const auto& paths = change.value().list().items();
+    if (change.name() == resource::CheckpointFiles)
+      next[name].assign(paths.begin(),
+                        change.kind() == tree::Change::SET_VALUE ? paths.end() : paths.begin());
+  }
+  Edit edit;
+  for (auto& [name, paths] : next) forget_removed_paths(tree, name, std::move(paths), &edit);
+  transaction->MergeFrom(edit.done());
 }
 
 std::optional<uint64_t> find_space(const Tree& tree, const std::vector<Extent>& taken, Extent region,
@@ -138,9 +182,16 @@ std::optional<std::string> capture_report(const Tree& tree, const std::string& r
 
 std::string unsaved_warning(const Tree& tree, const std::string& resource, uint64_t generation) {
   const std::string problem = capture_report(tree, resource, generation).value_or("");
-  return problem.empty() ? ""
-                         : fmt::format("The checkpointed files of resource '{}' have unsaved changes: {}",
-                                       resource, problem);
+  if (!problem.empty())
+    return fmt::format("The checkpointed files of resource '{}' have unsaved changes: {}", resource, problem);
+  if (tree.get(resource_path(resource), resource::CheckpointFiles).empty() ||
+      resource_state(tree, resource) != ResourceState::online ||
+      !tree.children(versions_key(resource)).empty())
+    return {};
+  return fmt::format(
+      "Resource '{}' runs, but no version of its checkpointed files is stored, so another node would start "
+      "without them. Check that the paths exist on its node",
+      resource);
 }
 
 void add_version(const Tree& tree, const std::string& resource, FileVersion version, uint64_t keep,
@@ -149,6 +200,7 @@ void add_version(const Tree& tree, const std::string& resource, FileVersion vers
   version.number = known.empty() ? 1 : known.back().number + 1;
   const std::string root = versions_key(resource), key = root + "/" + std::to_string(version.number);
   edit->require_absent(key)
+      .set(key, checkpoint::Lineage, known.empty() ? version.token : known.back().lineage)
       .set(key, checkpoint::Number, version.number)
       .set(key, checkpoint::Offset, version.place.offset_bytes)
       .set(key, checkpoint::Size, version.place.size_bytes)

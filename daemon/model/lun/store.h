@@ -28,6 +28,9 @@ struct FileVersion {
   uint32_t files = 0;
   std::vector<std::string> paths;  // the version contains all files at or below these paths
   bool restored = false;           // an administrator chose this content, so `node` does not have it
+  // Shared by the versions of one resource, until a path is removed. A later resource with the same name has
+  // another lineage. Releases before 0.4.0 stored none, which reads as 0.
+  uint64_t lineage = 0;
 };
 
 // Returns the part of the LUN that stores checkpointed files.
@@ -43,6 +46,12 @@ std::vector<std::string> paths_of(const Tree& tree, const std::string& resource)
 // Returns the parts of the current paths `now` that the version covers. Paths may have been added or removed
 // since the capture.
 std::vector<std::string> paths_covered(const FileVersion& version, const std::vector<std::string>& now);
+// Call this when `edit` changes CheckpointFiles to `next`. The stored versions then stop describing the
+// removed paths, and a version without any other path is dropped.
+void forget_removed_paths(const Tree& tree, const std::string& resource, std::vector<std::string> next,
+                          Edit* edit);
+// The same for each resource whose CheckpointFiles a valid raw transaction changes.
+void forget_removed_paths(const Tree& tree, Transaction* transaction);
 // Finds contiguous free space outside the recorded versions and `taken`. Returns nothing if there is not
 // enough.
 std::optional<uint64_t> find_space(const Tree& tree, const std::vector<Extent>& taken, Extent region,
@@ -61,7 +70,8 @@ std::string version_key(const std::string& resource, uint64_t number);
 // Returns the report of the owner in `generation` on the current paths: why changes are not stored, or an
 // empty string. Returns none if there is no such report.
 std::optional<std::string> capture_report(const Tree& tree, const std::string& resource, uint64_t generation);
-// Returns a warning if that report names a problem, and an empty string otherwise.
+// Returns a warning if that report names a problem, or if the resource runs without any stored version.
+// Otherwise returns an empty string.
 std::string unsaved_warning(const Tree& tree, const std::string& resource, uint64_t generation);
 
 // Records `version` as the newest version, and removes the oldest versions beyond `keep`.

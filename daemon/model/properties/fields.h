@@ -138,6 +138,8 @@ inline constexpr NumberField RestartRequest{"RestartRequest"}, RestartGeneration
 inline constexpr ListField PendingChanges{"PendingChanges"};
 // An object that the plug-in has chosen by itself, such as a volume. See proto/published.h.
 inline constexpr TextField Chosen{"Chosen"};
+// `backup restore` keeps the resource offline until its files are stored.
+inline constexpr FlagField AwaitsFiles{"AwaitsFiles"};
 }  // namespace resource
 
 namespace feedback {
@@ -153,7 +155,7 @@ inline constexpr TextField What{"What"};
 
 namespace checkpoint {
 inline constexpr NumberField Number{"Number"}, Time{"Time"}, Node{"Node"}, Files{"Files"}, Token{"Token"},
-    Offset{"Offset"}, Size{"Size"}, Crc{"Crc"};
+    Offset{"Offset"}, Size{"Size"}, Crc{"Crc"}, Lineage{"Lineage"};
 inline constexpr ListField Paths{"Paths"};
 inline constexpr FlagField Restored{"Restored"};
 }  // namespace checkpoint

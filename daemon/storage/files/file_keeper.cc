@@ -12,6 +12,7 @@
 #include "base/threads/polling_worker.h"
 #include "storage/files/file_seal.h"
 #include "storage/files/resource_files.h"
+#include "storage/files/safe_paths.h"
 
 namespace holdfast {
 namespace {
@@ -38,8 +39,9 @@ Note note_of(const std::string& archive) {
 struct Watched {
   ResourceFiles files;
   FileOrder order;
-  Note last;        // capture, or restore
-  std::string key;  // with which that is sealed; "": with none
+  Note last;                         // capture, or restore
+  std::vector<std::string> covered;  // the paths that the newest version, or a later capture, describes
+  std::string key;                   // with which that is sealed; "": with none
   Clock::time_point changed_at, due_at, look_at;
   bool watching = false, changed = false;
   std::vector<int> watches;
@@ -69,6 +71,7 @@ class Worker {
         return restore(watched, order);
       case FileOrder::Kind::watch:
         watched.order = order;
+        watched.covered = order.covered;
         watched.reported.reset();
         watch(watched);
         touch(watched);  // it may never have been captured
@@ -80,7 +83,7 @@ class Worker {
         return report_record_error(order, watched.files.stopped(order.paths));
       case FileOrder::Kind::stored:
         return report_record_error(order, seal_.open(order.data).and_then([&](const std::string& archive) {
-          return watched.files.stored(archive);
+          return watched.files.stored(archive, order.lineage);
         }));
       case FileOrder::Kind::not_stored:
         watched.last = {};
@@ -114,7 +117,7 @@ class Worker {
     (void)seal_.refresh();
     const auto archive = seal_.open(order.data);
     if (!archive) return restored_({order.resource, order.token, archive.error().text()});
-    const auto remark = watched.files.restore(*archive, order.version, order.paths);
+    const auto remark = watched.files.restore(*archive, order.version, order.lineage, order.paths);
     if (!remark)
       return restored_({.resource = order.resource,
                         .token = order.token,
@@ -150,15 +153,18 @@ class Worker {
     if (reported && !out.data.empty()) out.error.clear();
     captured_(std::move(out));
   }
-  // Leaves `out->data` empty if neither the files nor the key have changed since the last capture.
+  // Leaves `out->data` empty if the files, their paths and the key are unchanged since the last capture.
   Status pack_changes(Watched& watched, core::FilesCaptured* out) {
     HOLDFAST_TRY(Capture capture, watched.files.capture(watched.order.paths));
     out->unsaved = std::move(capture.problem);
     const Note now = note_of(capture.archive);
-    if (capture.covered.empty() || (now == watched.last && seal_.key_name() == watched.key)) return {};
+    const bool same_paths = std::ranges::all_of(
+        capture.covered, [&](const std::string& path) { return is_within_any(path, watched.covered); });
+    if (capture.covered.empty() || (now == watched.last && same_paths && seal_.key_name() == watched.key))
+      return {};
     HOLDFAST_TRY(out->data, seal_.seal(capture.archive));
     out->files = capture.files;
-    out->covered = std::move(capture.covered);
+    watched.covered = out->covered = std::move(capture.covered);
     watched.last = now;
     watched.key = seal_.key_name();
     return {};

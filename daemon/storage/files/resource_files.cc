@@ -131,16 +131,17 @@ Paths ResourceFiles::unmounted(const Paths& roots) const {
 }
 
 Result<std::string> ResourceFiles::restore(const std::string& archive, const std::string& version,
-                                           const Paths& paths) {
+                                           uint64_t lineage, const Paths& paths) {
   RETURN_IF_ERROR(load_record());
   const Paths roots = allowed(paths);
-  RestoreOptions options{state_dir_, resource_, to_map(record_->stored()), {}};
+  RestoreOptions options{state_dir_, resource_, {}, {}};
+  if (record_->lineage() == lineage) options.stored = to_map(record_->stored());
   if (record_->unstored_base() == version)
     options.keep = {{record_->unstored_roots().begin(), record_->unstored_roots().end()},
                     to_map(record_->unstored_stamps())};
   HOLDFAST_TRY(std::string remark, restore_files(archive, roots, options));
   if (!options.keep.roots.empty()) remark += "Kept the changes that were not stored at the last stop. ";
-  if (const Status recorded = stored(archive); !recorded) remark += recorded.error().text();
+  if (const Status recorded = stored(archive, lineage); !recorded) remark += recorded.error().text();
   covered_ = {roots.begin(), roots.end()};
   // Parent directories and user ids differ between nodes. Such a difference must not become a new version.
   previous_ = archive;
@@ -210,10 +211,11 @@ Status ResourceFiles::stopped(const Paths& paths) {
   return {};
 }
 
-Status ResourceFiles::stored(const std::string& archive) {
+Status ResourceFiles::stored(const std::string& archive, uint64_t lineage) {
   RETURN_IF_ERROR(load_record());
   HOLDFAST_TRY(const FileDigests digests, digests_of(archive));
-  if (digests == to_map(record_->stored())) return {};
+  if (digests == to_map(record_->stored()) && lineage == record_->lineage()) return {};
+  record_->set_lineage(lineage);
   *record_->mutable_stored() = to_facts(digests);
   return save_record();
 }

@@ -34,7 +34,8 @@ class ResourceFiles {
       : state_dir_(std::move(state_dir)), tls_dir_(std::move(tls_dir)), resource_(std::move(resource)) {}
 
   // Restores `archive`, which `version` identifies. Returns a remark, which may be empty.
-  Result<std::string> restore(const std::string& archive, const std::string& version, const Paths& paths);
+  Result<std::string> restore(const std::string& archive, const std::string& version, uint64_t lineage,
+                              const Paths& paths);
   // After restore(): the archive that a capture returns if it has nothing new to store.
   const std::string& baseline() const { return previous_; }
   // The resource has started, or its paths have changed. The newest version describes the `covered` paths.
@@ -43,8 +44,8 @@ class ResourceFiles {
   // The resource has stopped. Call it after the last capture.
   Status stopped(const Paths& paths);
 
-  // `archive` is on the quorum LUN, so its files need no copy before a later restore.
-  Status stored(const std::string& archive);
+  // `archive` is on the quorum LUN, so its files need no copy before a later restore of the same lineage.
+  Status stored(const std::string& archive, uint64_t lineage);
   // The last changes before stopped() were not stored. A restore of `version` will keep them.
   Status not_stored(const std::string& version);
 

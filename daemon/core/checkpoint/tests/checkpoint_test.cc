@@ -115,6 +115,39 @@ TEST_F(Checkpoints, FilesComeBackAsTheyWereLeft) {
   EXPECT_EQ(versions_of(host.tree, "app").size(), 2u) << "CheckpointKeep";
 }
 
+TEST_F(Checkpoints, ANewResourceInheritsNothingFromItsName) {
+  run_once("first");
+  const uint64_t lineage = version_of(host.tree, "app", 0)->lineage;
+  manager.used("app", true, now);
+  manager.on_captured({"app", host.orders.back().token, false, "late", 1, "", {"/etc/app"}, ""}, now);
+  host.commit(Edit().remove("resources/app/Checkpoints"));
+  manager.deleted("app");
+  host.work();
+  EXPECT_FALSE(version_of(host.tree, "app", 0)) << "the capture belongs to the deleted resource";
+  run_once("second");
+  EXPECT_NE(version_of(host.tree, "app", 0)->lineage, lineage);
+}
+
+TEST_F(Checkpoints, ACaptureOfARemovedPathIsNotStored) {
+  manager.used("app", true, now);
+  manager.used("app", false, now);
+  manager.on_captured({"app", host.orders.back().token, true, "old", 1, "", {"/etc/app"}, ""}, now);
+  host.commit(Edit().set("resources/app", "CheckpointFiles", std::vector<std::string>{"/etc/other"}));
+  manager.look_again();
+  pass(Duration::milliseconds(1));
+  EXPECT_FALSE(version_of(host.tree, "app", 0));
+  EXPECT_TRUE(manager.may_leave("app"));
+}
+
+TEST_F(Checkpoints, ARunningResourceWithoutAVersionCausesAWarning) {
+  EXPECT_EQ(unsaved_warning(host.tree, "app", 3), "");
+  host.commit(
+      Edit().set("resources/app", "State", uint64_t{2}).set("resources/app", "StateGeneration", uint64_t{3}));
+  EXPECT_NE(unsaved_warning(host.tree, "app", 3).find("no version"), std::string::npos);
+  run_once("first");
+  EXPECT_EQ(unsaved_warning(host.tree, "app", 3), "");
+}
+
 TEST_F(Checkpoints, ARestoreThatFailedIsTriedAgainWhenNothingElseHappens) {
   run_once("first");
   EXPECT_FALSE(manager.may_start("app", now));

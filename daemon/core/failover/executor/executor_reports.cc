@@ -256,6 +256,14 @@ void Executor::on_committed(const std::vector<ChangeNotice>& notices) {
   using Kind = ChangeNotice::Kind;
   dirty_groups_.add_changed(host_.database(), notices);
   relation_state_.reset();
+  for (const auto& notice : notices) {
+    if (notice.kind != Kind::key_deleted || parent_path(notice.key) != "groups") continue;
+    const std::string group = notice.key.substr(notice.key.find('/') + 1);
+    failover_asked_.erase(group);
+    unpublished_since_.erase(group);
+    stop_waits_.erase(group);
+    turns_.erase(group);
+  }
   if (locals_.empty()) return;
   std::map<std::string_view, bool> new_generation;  // For each group, whether its generation has changed.
   for (const auto& n : notices) {

@@ -53,6 +53,13 @@ void GroupScheduler::on_view(NodeSet previous, NodeSet removed, NodeSet members,
 
 void GroupScheduler::on_committed(const std::vector<ChangeNotice>& notices, Instant now) {
   dirty_groups_.add_changed(host_.database(), notices);
+  for (const auto& notice : notices) {
+    if (notice.kind != ChangeNotice::Kind::key_deleted || parent_path(notice.key) != "groups") continue;
+    const std::string group = notice.key.substr(notice.key.find('/') + 1);
+    lacked_.erase(group);
+    remarks_.erase(group);
+    connectivity_attempts_.erase(group);
+  }
   // The end of a drain or of poor connectivity counts as a return, so FailbackDelay starts again.
   for (const auto& notice : notices)
     if ((notice.name == node::Draining || notice.name == node::ConnectivityProblems) &&

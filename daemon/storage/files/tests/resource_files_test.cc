@@ -32,10 +32,10 @@ class OneResource : public testing::Test {
   Capture capture() { return files_->capture(paths_).value(); }
   void store() {
     version_ = capture().archive;
-    ASSERT_TRUE(files_->stored(version_));
+    ASSERT_TRUE(files_->stored(version_, 1));
   }
-  void restore(const char* id) {
-    const auto restored = files_->restore(version_, id, paths_);
+  void restore(const char* id, uint64_t lineage = 1) {
+    const auto restored = files_->restore(version_, id, lineage, paths_);
     ASSERT_TRUE(restored) << restored.error().text();
   }
   void stop_with_unstored_changes() {
@@ -81,11 +81,21 @@ TEST_F(OneResource, APowerCutRestoresTheVersion) {
 TEST_F(OneResource, StoredFilesNeedNoCopyAndOldCopiesStay) {
   version_ = capture().archive;
   sh("echo 2 >app/a; mkdir app/d; echo 2 >app/d/x; echo old >app/d/x.before-restore");
-  ASSERT_TRUE(files_->stored(capture().archive));
+  ASSERT_TRUE(files_->stored(capture().archive, 1));
   restart_service();
   restore("v3");
   EXPECT_EQ(live(), "a:1 b:1 c:1 d/x.before-restore:old\n");
   EXPECT_EQ(copies(), "\n");
+}
+
+TEST_F(OneResource, FilesThatWereStoredForAnEarlierResourceGetACopy) {
+  version_ = capture().archive;
+  sh("echo earlier >app/a");
+  ASSERT_TRUE(files_->stored(capture().archive, 1));
+  restart_service();
+  restore("v1", 2);
+  EXPECT_EQ(live(), "a:1 b:1 c:1\n");
+  EXPECT_EQ(copies(), "earlier\n");
 }
 
 TEST_F(OneResource, AMissingPathCountsAsDeletedOnlyAfterItWasCaptured) {
