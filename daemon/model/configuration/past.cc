@@ -41,8 +41,8 @@ bool is_configuration(std::string_view key, std::string_view name) {
                             settable(Scope::group, name));
   if (root == "resources")
     return rest == "Parameters" ||
-           (rest.empty() &&
-            (itself || name == resource::Group || name == resource::Type || settable(Scope::resource, name)));
+           (rest.empty() && (itself || name == resource::Group || name == resource::Type ||
+                             name == resource::PersistentState || settable(Scope::resource, name)));
   if (root == "nodes")
     return rest.empty() && (itself || name == node::Name || name == node::Addresses || name == node::Port ||
                             name == node::Paused);
@@ -101,6 +101,23 @@ std::vector<ChangeNotice> changes_between(const Tree& from, const Tree& to) {
     return true;
   });
   return out;
+}
+
+// The stored entries of all releases have the first update only as the first number in their cause.
+std::string gap_cause(uint64_t first, uint64_t last) {
+  return fmt::format("updates {} to {}, made while this node was out of the cluster", first, last);
+}
+
+std::optional<api::HistoryGap> gap_of(const tree::PastUpdate& update) {
+  if (!update.several()) return std::nullopt;
+  const auto words = split(update.cause(), ' ');
+  const auto number =
+      std::ranges::find_if(words, [](const auto& word) { return to_number<uint64_t>(word).has_value(); });
+  api::HistoryGap gap;
+  gap.set_first(number == words.end() ? 1 : to_number<uint64_t>(*number).value_or(1));
+  gap.set_last(update.sequence());
+  gap.set_wall_time_ms(update.wall_time_ms());
+  return gap;
 }
 
 void take_back(const tree::PastUpdate& update, Tree* tree) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "model/database/tree.h"
+#include "proto/api.pb.h"
 #include "proto/wire.pb.h"
 
 namespace holdfast::core {
@@ -21,6 +22,11 @@ Past past_of(const wire::Update& update, const std::vector<ChangeNotice>& notice
 
 // Returns the differences between two trees as the notices of one update.
 std::vector<ChangeNotice> changes_between(const Tree& from, const Tree& to);
+
+// The cause of the entry that sums up the updates which a node has missed.
+std::string gap_cause(uint64_t first, uint64_t last);
+// Returns the missed updates of such an entry, and nothing for any other entry.
+std::optional<api::HistoryGap> gap_of(const tree::PastUpdate& update);
 
 // Reverts `update`. Revert updates newest first to reach an earlier configuration.
 void take_back(const tree::PastUpdate& update, Tree* tree);

@@ -1,5 +1,6 @@
 #include "ops/history/change_log.h"
 #include <nlohmann/json.hpp>
+#include "model/configuration/past.h"
 #include "ops/session/output.h"
 #include "ops/session/service.h"
 
@@ -32,6 +33,8 @@ Json to_json(const ChangeLog& log) {
                    {"node", log.origin(update)},
                    {"cause", update.cause()},
                    {"changes", std::move(changes)}});
+    if (const auto gap = core::gap_of(update))
+      out.back()["gap"] = {{"first", gap->first()}, {"last", gap->last()}};
   }
   return out;
 }

@@ -1,7 +1,9 @@
 #include "ops/session/read.h"
 
 #include "base/text/saved_text.h"
+#include "base/text/shell_word.h"
 #include "model/configuration/past.h"
+#include "ops/session/gaps.h"
 #include "ops/session/service.h"
 
 namespace holdfast::ops {
@@ -28,6 +30,17 @@ Result<std::string> read_word(Context& context, const std::string& word) {
 
 Status go_back(client::Client& client, uint64_t sequence, const std::string& key, bool applications,
                core::Tree* tree) {
+  HOLDFAST_TRY(const auto status, client.overview(service_timeout));
+  const auto refuse = [&](const std::string& cause, const std::string& hint) {
+    return fail(ErrorCode::not_found, fmt::format("Cannot roll back to update {}: {}", sequence, cause), 0,
+                hint);
+  };
+  if (sequence > status.quorum().last_sequence())
+    return refuse(fmt::format("the newest update is {}", status.quorum().last_sequence()),
+                  "List the updates with: holdfast log");
+  const std::string elsewhere =
+      other_node_hint(status, applications ? fmt::format("db rollback {} {}", shell_word(key), sequence)
+                                           : fmt::format("rollback {}", sequence));
   api::HistoryRequest wanted;
   wanted.set_prefix(key);
   wanted.set_applications(applications);
@@ -36,10 +49,14 @@ Status go_back(client::Client& client, uint64_t sequence, const std::string& key
   for (bool more = true; more;) {
     HOLDFAST_TRY(const auto history, client.history(wanted, service_timeout));
     if (history.since() > sequence)
-      return fail(ErrorCode::not_found,
-                  fmt::format("Cannot roll back to update {}: the history of this node begins with update {}",
-                              sequence, history.since()),
-                  0, "Try another node, which may have a longer history: 'holdfast --node NAME …'");
+      return refuse(
+          fmt::format("the history of node '{}' begins with update {}", status.node_name(), history.since()),
+          elsewhere);
+    for (const auto& gap : gaps_of(history))
+      if (gap.first() <= sequence && sequence < gap.last())
+        return refuse(fmt::format("node '{}' was out of the cluster during updates {} to {}",
+                                  status.node_name(), gap.first(), gap.last()),
+                      elsewhere);
     for (const auto& update : history.updates()) core::take_back(update, tree);
     more = history.more();
     if (more) wanted.set_before(history.updates().rbegin()->sequence());

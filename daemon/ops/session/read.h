@@ -20,7 +20,7 @@ Result<std::string> read_input(Context& context, const std::string& file, size_t
 Result<std::string> read_word(Context& context, const std::string& word);
 
 // Leads `tree` back to how it was after update `sequence`: the configuration, or the keys of `applications`,
-// at and below `key`. not_found: this node does not remember it.
+// at and below `key`. Fails with not_found unless this node knows that state exactly.
 Status go_back(client::Client& client, uint64_t sequence, const std::string& key, bool applications,
                core::Tree* tree);
 

@@ -8,8 +8,8 @@ namespace holdfast {
 namespace {
 
 // History of the configuration, and of what applications keep.
-enum Kind : int { configuration = 0, applications = 1 };
-constexpr size_t history_bytes_max[] = {32 << 20, 8 << 20};
+enum Kind : int { configuration = 0, applications = 1, gaps = 2 };
+constexpr size_t history_bytes_max[] = {32 << 20, 8 << 20, 1 << 20};
 constexpr size_t answer_bytes_max = 2 << 20;
 constexpr uint32_t entries_default = 100;
 
@@ -198,12 +198,18 @@ Status ReplicaFile::replace(const std::vector<std::pair<std::string, std::string
     wire::Update update;
     update.set_sequence(sequence.value);
     update.set_wall_time_ms(wall_time_ms);
-    update.set_cause(fmt::format("updates {} to {}, made while this node was out of the cluster", *known + 1,
-                                 sequence.value));
+    update.set_cause(core::gap_cause(*known + 1, sequence.value));
     auto past = core::past_of(update, core::changes_between(before, now));
     for (auto* entry : {&past.configuration, &past.applications})
       if (*entry) (*entry)->set_several(true);
     RETURN_IF_ERROR(add(past));
+    // The missed updates may have undone each other, which leaves no entry above.
+    tree::PastUpdate gap;
+    gap.set_sequence(sequence.value);
+    gap.set_wall_time_ms(wall_time_ms);
+    gap.set_cause(update.cause());
+    gap.set_several(true);
+    RETURN_IF_ERROR(add(gaps, gap));
   } else {
     // A checkpoint: what was committed after it comes again, unless it never happened.
     RETURN_IF_ERROR(run((fmt::format("DELETE FROM history WHERE sequence>{}", sequence.value)).c_str()));
@@ -240,7 +246,20 @@ Result<disk::Checkpoint> ReplicaFile::read(const std::string& root) {
 }
 
 Result<api::History> ReplicaFile::read_history(const api::HistoryRequest& request) {
-  const int kind = request.applications() ? applications : configuration;
+  HOLDFAST_TRY(api::History out,
+               read_entries(request.applications() ? applications : configuration, request));
+  api::HistoryRequest all_later;
+  all_later.set_after(request.after());
+  all_later.set_limit(INT32_MAX);
+  HOLDFAST_TRY(const api::History missed, read_entries(gaps, all_later));
+  for (const auto& entry : missed.updates())
+    if (auto gap = core::gap_of(entry)) *out.add_gaps() = std::move(*gap);
+  out.set_since(
+      std::max({out.since(), missed.since(), missed.more() ? missed.updates().rbegin()->sequence() : 0}));
+  return out;
+}
+
+Result<api::History> ReplicaFile::read_entries(int kind, const api::HistoryRequest& request) {
   HOLDFAST_TRY(auto* raw, prepare("SELECT data FROM history WHERE kind=?1 AND sequence>?2 AND sequence<?3 "
                                   "ORDER BY sequence DESC"));
   const Statement statement(raw);
@@ -257,7 +276,7 @@ Result<api::History> ReplicaFile::read_history(const api::HistoryRequest& reques
       return fail(ErrorCode::corrupt,
                   "Cannot read the change history: an entry in the local replica is damaged", 0,
                   "Ask another node with: holdfast --node NAME log");
-    if (!concerns(update, request.prefix())) continue;
+    if (kind != gaps && !concerns(update, request.prefix())) continue;
     bytes += static_cast<size_t>(sqlite3_column_bytes(raw, 0));
     if (out.updates_size() == limit || (bytes > answer_bytes_max && out.updates_size() > 0)) {
       out.set_more(true);

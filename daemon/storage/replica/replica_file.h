@@ -49,13 +49,14 @@ class ReplicaFile {
   Status step_once(sqlite3_stmt* statement);
   Status add(int kind, const tree::PastUpdate& update);
   Status shorten(int kind);
+  Result<api::History> read_entries(int kind, const api::HistoryRequest& request);
   Result<std::optional<uint64_t>> meta(const std::string& name);
   Status set_meta(const std::string& name, uint64_t value);
   tl::unexpected<Error> failed() const;
 
   sqlite3* handle_ = nullptr;
   std::map<const char*, sqlite3_stmt*> prepared_;
-  size_t unshortened_[2] = {};  // bytes of each kind that came since it was last cut
+  size_t unshortened_[3] = {};  // bytes of each kind that came since it was last cut
 };
 
 }  // namespace holdfast

@@ -3,8 +3,10 @@
 #include <nlohmann/json.hpp>
 
 #include "frontends/cli/common/actions.h"
+#include "ops/history/change_log.h"
 #include "ops/history/failovers.h"
 #include "ops/history/postmortem.h"
+#include "ops/session/gaps.h"
 #include "ops/session/output.h"
 #include "ops/session/service.h"
 
@@ -32,12 +34,28 @@ void print(std::ostream& out, const Failover& f) {
         << (e.cause.empty() ? "" : " (" + e.cause + ")") << "\n";
 }
 
+// The journal of a node may lack events from the time in which the node was out of the cluster.
+void warn_of_gap(Context& c, const Result<ChangeLog>& log, int64_t since_ms) {
+  if (!log) return print_warning(c, "Cannot check this node's history for gaps: " + log.error().message);
+  const auto gaps = gaps_of(log->history);
+  if (gaps.empty() || static_cast<int64_t>(gaps.front().wall_time_ms()) < since_ms) return;
+  const api::HistoryGap& gap = gaps.front();
+  print_warning(c, fmt::format("This node was out of the cluster until {}, and missed the updates {} to {}. "
+                               "Events of that time may be missing",
+                               wall_time(gap.wall_time_ms()), gap.first(), gap.last()));
+}
+
 }  // namespace
 
 int postmortem(Context& c, const PostmortemOptions& o) {
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
+  const auto log = read_change_log(*client, {.limit = 1});
   const auto found = select_failovers(c, *client, o);
+  constexpr int64_t day_s = 86'400;
+  warn_of_gap(
+      c, log,
+      found && !o.list ? found->back().begun_us / 1000 : (c.environment.unix_time() - o.days * day_s) * 1000);
   if (!found) return report_service(c, found.error());
   if (o.list) {
     Table table({"ID", "FROM", "TO", "WHY"});

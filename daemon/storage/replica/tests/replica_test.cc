@@ -134,6 +134,19 @@ TEST_F(ReplicaTest, WhatHappenedWhileItWasAwayIsOneEntry) {
   expect_same();
 }
 
+TEST_F(ReplicaTest, MissedUpdatesThatUndidEachOtherAreAGap) {
+  commit(core::Edit().set("groups/web", "FailoverThreshold", uint64_t{3}));
+  replica_->write_all(tree_, Sequence{sequence_}, 1, 0);
+  replica_->write_all(tree_, Sequence{5}, 1, 0);
+  api::HistoryRequest applications;
+  applications.set_applications(true);
+  for (const auto& read : {history(), history(applications)}) {
+    ASSERT_EQ(read.gaps_size(), 1);
+    EXPECT_EQ(read.gaps(0).first(), 2U);
+    EXPECT_EQ(read.gaps(0).last(), 5U);
+  }
+}
+
 // What is read at the start is sound, and what every update is written into is not.
 TEST_F(ReplicaTest, OneWithADamagedHistoryIsWrittenAnew) {
   commit(core::Edit().set("groups/web", "FailoverThreshold", uint64_t{3}));
