@@ -70,6 +70,7 @@ auto planner_of(Transaction transaction, std::string cause) {
     plan.cause = cause;
     RETURN_IF_ERROR(keep_timing_legal(tree, &plan.transaction));
     RETURN_IF_ERROR(hold_to_schema(tree, &plan.transaction));
+    forget_removed_paths(tree, &plan.transaction);
     return plan;
   };
 }
@@ -329,7 +330,7 @@ void ApiHandler::start(Call call) {
   call.planned_on = around_.updates.committed();
   CommandContext with = context(call.who);
   if (!call.plan) {
-    auto plan = plan_command(around_.core.tree(), call.command, with);
+    auto plan = plan_expected_command(around_.core.tree(), call.command, with);
     return order(std::move(call), std::move(plan));
   }
   with.load_of = loads_now();

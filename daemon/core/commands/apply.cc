@@ -4,11 +4,9 @@
 
 #include "core/commands/confirmation.h"
 #include "core/commands/planner.h"
+#include "model/configuration/expected.h"
 #include "model/properties/fields.h"
-#include "model/schema/conflicts.h"
-#include "model/schema/relation_rules.h"
-#include "model/state/dependency_graph.h"
-#include "model/state/facts.h"
+#include "model/schema/configuration_rules.h"
 
 namespace holdfast::core {
 namespace {
@@ -73,26 +71,45 @@ class MergedUpdate {
   std::map<std::string, int> cluster_values_;  // the position of each change
 };
 
-// Returns a cycle among the dependencies of "groups" or "resources" as "a -> b -> a", or an empty string.
-std::string find_cycle(const Tree& tree, const std::string& root) {
-  const auto names = tree.children(root);
-  const failover::DependencyGraph graph(names, [&](size_t i) {
-    const Tree::Key& key = tree.key(root + "/" + names[i]);
-    return root == "groups" ? key.get(group::Dependencies)
-                            : failover::providers_named(key.get(resource::Dependencies));
-  });
-  return graph.cycle(names);
+// Two resources may exchange their disks. The keys of each disk must then continue above those of its
+// previous resource, whichever command comes first.
+Transaction raise_floor_above_released_disks(const Tree& tree, const api::Apply& apply) {
+  const uint64_t before = tree.get("cluster", cluster::GenerationFloor);
+  uint64_t floor = before;
+  for (const auto& command : apply.commands()) {
+    const Tree::Key& key = tree.key(resource_path(command.object()));
+    const bool may_release = command.verb() == api::Command::RESOURCE_DELETE ||
+                             (command.verb() == api::Command::RESOURCE_SET &&
+                              std::ranges::any_of(command.properties(), [](const auto& p) {
+                                return p.name() == physical_disk::Device;
+                              }));
+    if (may_release && key.get(resource::Type) == physical_disk::type_name)
+      floor = std::max(floor, tree.get(group_path(key.get(resource::Group)), group::Generation) +
+                                  key.get(resource::KeyOffset));
+  }
+  Edit edit;
+  if (floor == before) return edit.done();
+  if (const Value* value = tree.find_value("cluster", cluster::GenerationFloor))
+    edit.require_equal("cluster", cluster::GenerationFloor, *value);
+  else
+    edit.require_unset("cluster", cluster::GenerationFloor);
+  return edit.set("cluster", cluster::GenerationFloor, floor).done();
 }
 
-Status check_no_cycles(const Tree& before, const Tree& after) {
-  for (const std::string root : {"groups", "resources"})
-    if (const auto cycle = find_cycle(after, root); !cycle.empty() && cycle != find_cycle(before, root))
-      return fail(
-          ErrorCode::invalid_argument,
-          fmt::format("Cannot apply the configuration: the dependencies of the {} would form a cycle: {}",
-                      root, cycle),
-          0, "Remove one of these dependencies");
-  return {};
+// The expected values must not make an update too large. A coarser condition only causes another plan.
+void add_expected(const Tree& tree, Sequence now, const api::Apply& apply, Transaction* transaction) {
+  Transaction expected;
+  for (const auto& command : apply.commands())
+    expected.mutable_preconditions()->MergeFrom(command.expected());
+  const auto count = static_cast<size_t>(transaction->preconditions_size()) +
+                     static_cast<size_t>(expected.preconditions_size());
+  if (count <= TreeLimits::preconditions_max &&
+      transaction->ByteSizeLong() + expected.ByteSizeLong() <= TreeLimits::transaction_bytes_max)
+    return transaction->MergeFrom(expected);
+  Edit coarse;
+  for (const char* root : {"cluster", "types", "groups", "resources"})
+    if (tree.exists(root)) coarse.require_unchanged(root, now);
+  transaction->MergeFrom(coarse.done());
 }
 
 uint64_t newest_change(const Tree& tree) {
@@ -109,8 +126,10 @@ uint64_t newest_change(const Tree& tree) {
 Result<CommandPlan> plan_apply(const Tree& tree, const api::Apply& apply, const CommandContext& asked) {
   if (apply.commands().empty())
     return fail(ErrorCode::invalid_argument, "Cannot apply the configuration: the request has no commands");
+  for (const auto& command : apply.commands()) RETURN_IF_ERROR(check_expected(tree, command));
   CommandContext context = asked;
   context.stored |= apply.stored();
+  context.complete = apply.complete();
   CommandPlan out;
   Tree scratch = tree;
   // A newer sequence would hide concurrent updates from KEY_UNCHANGED preconditions.
@@ -119,6 +138,9 @@ Result<CommandPlan> plan_apply(const Tree& tree, const api::Apply& apply, const 
   ObjectLookup lookup(scratch);
   lookup.begin_batch();
   MergedUpdate update(tree);
+  const Transaction floor = raise_floor_above_released_disks(tree, apply);
+  update.add(floor);
+  scratch.apply(floor, now, Tree::NoticeDetail::nothing);
   for (const auto& command : apply.commands()) {
     ++number;
     // A template creates its resources without `force`, and gets the checks of `resource create`.
@@ -147,17 +169,20 @@ Result<CommandPlan> plan_apply(const Tree& tree, const api::Apply& apply, const 
     lookup.update(plan->transaction);
     if (!plan->remark.empty()) append_item(out.remark, "; ", command.object() + ": " + plan->remark);
   }
-  RETURN_IF_ERROR(check_no_cycles(tree, scratch));
-  if (const Status legal = check_changed_relations(tree, scratch); !legal)
-    return fail(legal.error().code, "Cannot apply the configuration: " + legal.error().message, 0,
-                legal.error().hint);
+  const auto warnings = check_configuration(tree, scratch, context.stored);
+  if (!warnings)
+    return fail(warnings.error().code, "Cannot apply the configuration: " + warnings.error().message, 0,
+                warnings.error().hint);
+  if (!warnings->empty()) append_item(out.remark, "; ", *warnings);
+  for (const auto& name : apply.awaiting_files())
+    if (valid_component(name) && scratch.exists(resource_path(name)))
+      update.add(Edit().set(resource_path(name), resource::AwaitsFiles, true).done());
   out.transaction = std::move(update.transaction());
-  if (const auto unsafe = new_unsafe_settings(tree, scratch); !unsafe.empty())
-    append_item(out.remark, "; ", unsafe);
   out.cause =
       fmt::format("{}, asked by {}", number == 1 ? "a change" : fmt::format("{} changes at once", number),
                   context.who.empty() ? "an unknown client" : context.who);
   if (apply.confirm_s() != 0) RETURN_IF_ERROR(keep_way_back(tree, apply, context, &out.transaction));
+  add_expected(tree, now, apply, &out.transaction);
   RETURN_IF_ERROR(tree.check(out.transaction));
   if (apply.only_judge()) out.transaction.Clear();
   // The transaction is scattered across the heap. The core processes a compact copy twice as fast.

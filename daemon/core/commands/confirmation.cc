@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "model/configuration/configuration.h"
 #include "model/properties/fields.h"
 #include "model/relations/parallel.h"
 #include "model/schema/objects.h"
@@ -28,17 +29,17 @@ api::Apply read_way_back(const Tree::Key& kept) {
   return apply;
 }
 
-// Returns the command that stops the object which `command` deletes, if it still runs.
+// Returns the command that stops the object which `command` deletes or moves, if it still runs.
 std::optional<api::Command> offline_before(const Tree& tree, NodeSet members, const api::Command& command) {
   api::Command offline;
   offline.set_object(command.object());
-  if (command.verb() == C::RESOURCE_DELETE && tree.exists(resource_path(command.object()))) {
+  if (command.verb() == C::RESOURCE_DELETE || command.verb() == C::RESOURCE_MOVE) {
     offline.set_verb(C::RESOURCE_OFFLINE);
     const auto state = objects::effective_resource_state(tree, members, command.object());
     if (state != ResourceState::offline && state != ResourceState::failed) return offline;
     if (objects::wanted_online(tree, command.object())) return offline;
   }
-  if (command.verb() == C::GROUP_DELETE && tree.exists(group_path(command.object()))) {
+  if (command.verb() == C::GROUP_DELETE) {
     offline.set_verb(C::GROUP_OFFLINE);
     if (tree.number(group_path(command.object()), group::PersistentState) != 0) return offline;
   }
@@ -56,7 +57,8 @@ Result<Transaction> plan_stop_for_undo(const Tree& tree, const api::Apply& offli
   Edit stopped;
   for (const auto& command : offline.commands()) {
     if (command.verb() != C::RESOURCE_OFFLINE) continue;
-    stopped.unset(resource_path(command.object()), resource::State);
+    stopped.unset(resource_path(command.object()), resource::State)
+        .unset(resource_path(command.object()), resource::Published);
     for (const NodeId node : node_ids(tree))
       if (const auto copy = failover::instance_name(tree, command.object(), node);
           failover::belongs_to_instance(tree, copy))
@@ -126,8 +128,14 @@ void Confirmation::on_time(Instant now) {
 void Confirmation::take_back(const Tree::Key& kept) {
   const Tree& tree = host_.database();
   const std::string by = kept.get(unconfirmed::By);
-  const api::Apply back = read_way_back(kept);
-  if (back.commands().empty()) return give_up("the stored undo commands are unreadable");
+  const api::Apply stored = read_way_back(kept);
+  if (stored.commands().empty()) return give_up("the stored undo commands are unreadable");
+  // An administrator may have undone a part of the change, or changed its objects again.
+  const Configuration present = configuration_of(tree);
+  const api::Apply back = changes_between(present, with_commands(present, stored.commands()));
+  const std::string undone = fmt::format("undo the change by {}, which was not confirmed", by);
+  const Transaction forget = Edit().require_key(key).remove(key).done();
+  if (back.commands().empty()) return propose(forget, undone);
   CommandContext context{host_.self(),
                          host_.members(),
                          {},
@@ -146,8 +154,8 @@ void Confirmation::take_back(const Tree::Key& kept) {
         *stop, fmt::format("the change of {} was not confirmed: stopping the resources that it added", by));
   auto plan = plan_apply(tree, back, context);
   if (!plan) return;  // the resources are still stopping
-  plan->transaction.MergeFrom(Edit().require_key(key).remove(key).done());
-  propose(plan->transaction, fmt::format("undo the change by {}, which was not confirmed", by));
+  plan->transaction.MergeFrom(forget);
+  propose(plan->transaction, undone);
 }
 
 void Confirmation::report_problem(const Tree::Key& kept, const std::string& problem) {

@@ -12,7 +12,6 @@
 #include <vector>
 
 #include "model/database/tree.h"
-#include "model/properties/ip_text.h"
 
 namespace holdfast::core {
 
@@ -24,18 +23,12 @@ class ObjectLookup {
   // Builds the index. From then on, call update() after each change of the tree.
   void begin_batch();
   void update(const Transaction& applied);
-  // A batch checks for dependency cycles once, at its end.
   bool in_batch() const { return in_batch_; }
 
-  // These return candidates, which the caller must still compare. `root` is "groups" or "resources".
-  std::vector<std::string> maybe_named(std::string_view root, std::string_view name) const;
-  std::vector<std::string> maybe_with_address(const objects::IpBytes& address) const;
+  // Returns the groups that may depend on `group`. The caller must still compare them.
   std::vector<std::string> maybe_after_group(const std::string& group) const;
-  // Covers each distinct PossibleOwners in the group, apart from that of `except`.
-  std::vector<std::string> limiting_owners(const std::string& group, const std::string& except = {}) const;
 
   // These return the same as the functions of the same name in model/.
-  std::string other_with_disk(const std::string& resource, const std::string& disk) const;
   std::vector<std::string> dependents_of(const std::string& resource) const;
   std::vector<std::string> connected_with(const std::string& resource, bool providers_too = true) const;
   bool protects_from_new_resources(const std::string& group);

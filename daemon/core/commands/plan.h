@@ -30,6 +30,8 @@ struct CommandContext {
   bool stored = false;                  // True if the values come from a database instead of a user.
   // Part of a whole configuration. Settings that an earlier release accepted cause warnings, not refusals.
   bool whole_configuration = false;
+  // The batch names every change (Apply.complete), so a command changes no other object.
+  bool complete = false;
 };
 
 struct CommandPlan {
@@ -45,8 +47,14 @@ struct CommandPlan {
 Result<CommandPlan> plan_command(const Tree& tree, const api::Command& command,
                                  const CommandContext& context);
 
-// Plans several commands as one update. Each command sees the result of the earlier commands. With confirm_s,
-// the update also stores the undo commands (confirmation.h).
+// Like plan_command(), but also applies Command.expected. A preview must not use this function, because the
+// result would let any user guess secrets.
+Result<CommandPlan> plan_expected_command(const Tree& tree, const api::Command& command,
+                                          const CommandContext& context);
+
+// Plans several commands as one update. Each command sees the result of the earlier commands, but the rules
+// that connect objects apply only to the final state. With confirm_s, the update also stores the undo
+// commands (confirmation.h).
 Result<CommandPlan> plan_apply(const Tree& tree, const api::Apply& apply, const CommandContext& context);
 
 // The result of planning on another thread.

@@ -29,7 +29,7 @@ Status Planner::set_group_dependencies(const std::vector<std::string>& names) {
 }
 
 Status Planner::group_create() {
-  RETURN_IF_ERROR(check_new_name(object_, lookup_.maybe_named("groups", object_)));
+  RETURN_IF_ERROR(check_new_object_name("groups"));
   std::string key = group_path(object_);
   change_structure();
   edit_.require_absent(key);
@@ -57,6 +57,10 @@ Status Planner::group_delete() {
   RETURN_IF_ERROR(need_group(object_));
   std::string key = group_path(object_);
   auto resources = tree_.resources_of(object_);
+  if (!resources.empty() && context_.complete && !is_repeated_)
+    return refuse(ErrorCode::busy,
+                  fmt::format("the resources {} still belong to the group", quoted_list(resources)),
+                  "Keep the group, or remove its resources from the configuration too");
   if (!resources.empty() && !command_.force())
     return refuse(ErrorCode::busy,
                   fmt::format("the group still has the resources {}", quoted_list(resources)),
@@ -88,7 +92,8 @@ Status Planner::group_delete() {
     say_that_disk_stays_reserved(resource);
     edit_.remove(resource_path(resource));
   }
-  for (const auto& other : lookup_.maybe_after_group(object_)) {
+  for (const auto& other :
+       context_.complete ? std::vector<std::string>{} : lookup_.maybe_after_group(object_)) {
     auto before = tree_.get(group_path(other), group::Dependencies);
     if (std::erase(before, object_) != 0) edit_.set(group_path(other), group::Dependencies, before);
   }
@@ -199,7 +204,7 @@ Status Planner::group_online() {
   auto resources = tree_.resources_of(object_);
   for (const auto& resource : resources) {
     edit_.require_key(resource_path(resource));
-    drop(resource_path(resource), resource::PersistentState);
+    want_online(resource, std::nullopt);
     drop(resource_path(resource), resource::RestartRequest);
     forget_failure(resource);
   }
@@ -226,7 +231,7 @@ Status Planner::group_offline() {
     drop(key, group::OwnerCauseGeneration);
   for (const auto& resource : tree_.resources_of(object_)) {
     edit_.require_key(resource_path(resource));
-    drop(resource_path(resource), resource::PersistentState);
+    want_online(resource, std::nullopt);
   }
   name_dependents();
   wait_for(Wait::Kind::group_offline, object_);

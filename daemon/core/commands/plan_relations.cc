@@ -64,7 +64,8 @@ Status Planner::plan_with_relations(Status (Planner::*plan_verb)()) {
     return {};
   Tree after = tree_;
   after.apply(edit_.done(), Sequence{1}, Tree::NoticeDetail::nothing);
-  if (const Status legal = check_changed_relations(tree_, after); !legal) return refuse(legal.error());
+  if (const Status legal = check_relations(after); !legal) return refuse(legal.error());
+  if (const Status legal = check_owner_conflicts(tree_, after); !legal) return refuse(legal.error());
   return {};
 }
 
@@ -125,7 +126,8 @@ Status Planner::set_parallel() {
   if (!tree_.resources_of(object_).empty())
     return refuse(ErrorCode::busy, "Parallel cannot change while the group has resources",
                   "Create a new group, or delete the resources first");
-  for (const auto name : Names{group::Owner, group::MoveTo}) {
+  // A group that has only a PreviousOwner would count as evicted from that node.
+  for (const auto name : Names{group::Owner, group::PreviousOwner, group::MoveTo}) {
     rely_on(key, name);
     drop(key, name);
   }

@@ -3,6 +3,7 @@
 #include "base/disk_identity.h"
 #include "base/text/shell_word.h"
 #include "core/commands/planner.h"
+#include "model/lun/store.h"
 #include "model/properties/fields.h"
 #include "model/schema/conflicts.h"
 #include "model/state/disks.h"
@@ -19,6 +20,7 @@ Status Planner::set_dependencies(const std::string& resource, const std::string&
     if (name == resource) return refuse(ErrorCode::invalid_argument, "a resource cannot depend on itself");
     if (!seen.insert(name).second)
       return refuse(ErrorCode::invalid_argument, fmt::format("Dependencies lists '{}' twice", name));
+    if (lookup_.in_batch()) continue;
     if (!valid_component(name) || !tree_.exists(resource_path(name)))
       return refuse(ErrorCode::not_found, fmt::format("the dependency '{}' does not exist", name),
                     fmt::format("Create '{}' first", name));
@@ -46,9 +48,9 @@ Status Planner::set_possible_owners(const std::string& resource, const std::stri
   NodeSet left;
   for (const auto& node : all_nodes(tree_)) left.add(node.id);
   if (!names.empty()) left = nodes_of_list(tree_, names);
-  for (const auto& other : lookup_.limiting_owners(group, resource)) {
+  for (const auto& other : lookup_.in_batch() ? std::vector<std::string>{} : tree_.resources_of(group)) {
     auto theirs = tree_.get(resource_path(other), resource::PossibleOwners);
-    if (theirs.empty()) continue;
+    if (theirs.empty() || other == resource) continue;
     if ((left & nodes_of_list(tree_, theirs)).empty())
       return refuse(ErrorCode::invalid_argument,
                     fmt::format("no node could own group '{}' any more, since '{}' runs only on {}", group,
@@ -69,10 +71,11 @@ Status Planner::set_possible_owners(const std::string& resource, const std::stri
 // Disk keys follow the generation of the group. A second resource on the disk would mistake the first one's
 // owner for a predecessor, and preempt it.
 Status Planner::check_disk_is_free(const std::string& resource, const std::string& device) {
-  if (const auto other = lookup_.other_with_disk(resource, device); !device.empty() && !other.empty())
+  change_structure();  // Two concurrent commands must not both find the disk free.
+  if (lookup_.in_batch()) return {};
+  if (const auto other = other_with_disk(tree_, resource, device); !device.empty() && !other.empty())
     return refuse(ErrorCode::already_exists, fmt::format("disk '{}' belongs to resource '{}'", device, other),
                   fmt::format("Move resource '{}' into this group, or delete it", other));
-  change_structure();  // Two concurrent commands must not both find the disk free.
   return {};
 }
 
@@ -136,7 +139,9 @@ Status Planner::check_address_is_free(const std::string& resource, const std::st
   if (!wanted)
     return refuse(ErrorCode::invalid_argument, fmt::format("'{}' is not an IP address", address),
                   "Write for example 192.0.2.7, 192.0.2.7/24 or 2001:db8::7/64");
-  for (const auto& other : lookup_.maybe_with_address(*wanted)) {
+  change_structure();
+  if (lookup_.in_batch()) return {};
+  for (const auto& other : tree_.children("resources")) {
     if (other == resource || tree_.get(resource_path(other), resource::Type) != ip_address::type_name)
       continue;
     if (parse_ip(tree_.get(parameters_path(other), ip_address::Address)) == wanted)
@@ -150,7 +155,6 @@ Status Planner::check_address_is_free(const std::string& resource, const std::st
         return refuse(ErrorCode::invalid_argument,
                       fmt::format("address {} belongs to node '{}' ({})", address, node.name, own),
                       "Choose an unused address. A virtual IP moves with its group");
-  change_structure();
   return {};
 }
 
@@ -191,6 +195,9 @@ Status Planner::set_resource_properties(const std::string& resource, const std::
       RETURN_IF_ERROR(set_property(Scope::resource, type, resource_path(resource), p));
     }
   }
+  if (!creating && given(resource::CheckpointFiles) != nullptr)
+    forget_removed_paths(tree_, resource, edited(resource_path(resource)).get(resource::CheckpointFiles),
+                         &edit_);
   RETURN_IF_ERROR(check_parameters(type));
   RETURN_IF_ERROR(check_storage(type));
   return check_claim(group, type);
@@ -244,7 +251,7 @@ Status Planner::check_can_stop(const std::vector<std::string>& resources) {
 }
 
 Status Planner::resource_create() {
-  RETURN_IF_ERROR(check_new_name(object_, lookup_.maybe_named("resources", object_)));
+  RETURN_IF_ERROR(check_new_object_name("resources"));
   std::string group = given(resource::Group) ? given(resource::Group)->value() : "",
               type = given(resource::Type) ? given(resource::Type)->value() : "";
   if (group.empty()) return refuse(ErrorCode::invalid_argument, "no Group is given", "Add Group=NAME");
@@ -307,7 +314,7 @@ Status Planner::resource_delete() {
     return refuse(ErrorCode::busy, "the resource is set to be online and may start at any moment",
                   fmt::format("Add --force, or take the resource offline first: holdfast resource offline {}",
                               shell_word(object_)));
-  auto dependents = lookup_.dependents_of(object_);
+  const auto dependents = context_.complete ? std::vector<std::string>{} : lookup_.dependents_of(object_);
   if (!dependents.empty() && !command_.force())
     return refuse(ErrorCode::busy, fmt::format("the resource is needed by {}", quoted_list(dependents)),
                   "Delete the dependents first, or add --force to remove the dependency from them");
@@ -369,6 +376,16 @@ void Planner::forget_report(const std::string& resource) {
     drop(resource_path(resource), name);
 }
 
+// The administrator's decision replaces that of an interrupted restore.
+void Planner::want_online(const std::string& resource, std::optional<bool> wanted) {
+  const std::string key = resource_path(resource);
+  drop(key, resource::AwaitsFiles);
+  if (wanted)
+    put(key, resource::PersistentState, *wanted);
+  else
+    drop(key, resource::PersistentState);
+}
+
 // Returns the highest possible counter of a key on the disk. An offline disk keeps its last key.
 uint64_t Planner::key_counter(const std::string& resource) const {
   const std::string key = resource_path(resource);
@@ -420,10 +437,7 @@ Status Planner::resource_online() {
   chain.push_back(object_);
   for (const auto& name : chain) {
     rely_on(resource_path(name), resource::Group);
-    if (group_wanted)
-      drop(resource_path(name), resource::PersistentState);
-    else
-      put(resource_path(name), resource::PersistentState, 1);
+    want_online(name, group_wanted ? std::nullopt : std::optional(true));
     forget_failure(name);
     drop(resource_path(name), resource::RestartRequest);
   }
@@ -442,7 +456,7 @@ Status Planner::resource_offline() {
   std::string key = resource_path(object_), group = tree_.get(key, resource::Group);
   RETURN_IF_ERROR(check_can_stop(lookup_.connected_with(object_, false)));
   rely_on(key, resource::Group);
-  put(key, resource::PersistentState, 0);
+  want_online(object_, false);
   auto dependents = lookup_.dependents_of(object_);
   const auto has_alternative = [&](const std::string& need) {
     const auto either = failover::alternatives(need);
@@ -470,11 +484,13 @@ Status Planner::resource_move() {
     return {};
   }
   RETURN_IF_ERROR(owner_not_in_maintenance(from));
-  auto moved = lookup_.connected_with(object_);  // Dependencies cannot cross groups.
+  // Dependencies cannot cross groups.
+  const auto moved = context_.complete ? std::vector{object_} : lookup_.connected_with(object_);
   if (moved.size() > 1 && !command_.force())
     return refuse(ErrorCode::busy, fmt::format("dependencies connect the resources {}", quoted_list(moved)),
                   "Add --force to move all of them, or remove the dependencies first");
-  NodeSet owners = possible_owners(tree_, lookup_.limiting_owners(to));
+  NodeSet owners =
+      possible_owners(tree_, lookup_.in_batch() ? std::vector<std::string>{} : tree_.resources_of(to));
   change_structure();
   edit_.require_key(group_path(to));
   for (const auto& name : moved) {
@@ -505,9 +521,10 @@ Status Planner::resource_move() {
     forget_report(name);
   }
   for (const auto value : Names{group::PersistentState, group::Generation}) rely_on(group_path(from), value);
-  if (owners.empty())
+  if (owners.empty() && !lookup_.in_batch())
     return refuse(ErrorCode::invalid_argument, fmt::format("no node could own group '{}' any more", to),
                   "Change PossibleOwners first");
+  if (context_.complete && tree_.number(group_path(to), group::PersistentState) == 0) return {};
   plan_.remark = fmt::format("the resource stays offline until you run: holdfast resource online {}",
                              shell_word(object_));
   return {};

@@ -4,8 +4,8 @@
 #include "core/commands/planner.h"
 #include "model/lun/store.h"
 #include "model/properties/fields.h"
+#include "model/schema/configuration_rules.h"
 #include "model/state/disks.h"
-#include "model/state/facts.h"
 #include "model/state/storage_stack.h"
 
 namespace holdfast::core {
@@ -40,17 +40,9 @@ Status Planner::choose_survivor(const std::string& disk) {
 // Checks the resource as it will be after the command.
 Status Planner::check_storage(const std::string& type) {
   const Tree::Key own = edited(resource_path(object_));
-  if (type == md_mirror::type_name && given(resource::Dependencies)) {
-    const auto needs = own.get(resource::Dependencies);
-    const auto halves = failover::providers_named(needs);
-    if (needs.size() > 1 || halves.size() > 2 || std::ranges::any_of(halves, [&](const std::string& name) {
-          return tree_.get(resource_path(name), resource::Type) != physical_disk::type_name;
-        }))
-      return refuse(ErrorCode::invalid_argument,
-                    fmt::format("Dependencies is '{}', but a mirror needs two physical disks as alternatives",
-                                join(needs, ",")),
-                    "Write 'Dependencies=DISK1|DISK2'");
-  }
+  if (type == md_mirror::type_name && given(resource::Dependencies) && !lookup_.in_batch())
+    if (const Status valid = check_mirror_halves(tree_, own.get(resource::Dependencies)); !valid)
+      return refuse(valid.error());
   const bool sets_key = type == luks::type_name && given(luks::KeyFile);
   if (!sets_key && !given(resource::CheckpointFiles)) return {};
   const auto own_paths = own.get(resource::CheckpointFiles);
@@ -59,6 +51,7 @@ Status Planner::check_storage(const std::string& type) {
   if (sets_key && !own_key.empty() && !own_key.starts_with('/'))
     return refuse(ErrorCode::invalid_argument,
                   "KeyFile must be the absolute path of a file, and not the key");
+  if (lookup_.in_batch()) return {};
   std::string exposed = covers_key(own_paths, own_key) ? own_key : "";
   tree_.visit_children("resources", [&](std::string_view name, const Tree::Key& other) {
     if (name == object_) return;
@@ -68,10 +61,7 @@ Status Planner::check_storage(const std::string& type) {
       exposed = file;
   });
   if (exposed.empty()) return {};
-  return refuse(
-      ErrorCode::invalid_argument,
-      fmt::format("CheckpointFiles would copy the LUKS key {} to the quorum LUN and to backups", exposed),
-      "Keep the key outside the checkpointed paths");
+  return refuse(exposed_key_error(exposed));
 }
 
 }  // namespace holdfast::core

@@ -1,6 +1,7 @@
 #include "core/commands/planner.h"
 
 #include "base/text/utf8.h"
+#include "model/configuration/expected.h"
 #include "model/properties/fields.h"
 #include "model/properties/secrets.h"
 #include "model/time/local_time.h"
@@ -202,8 +203,9 @@ Status Planner::need_resource(std::string_view name) const {
 }
 
 Status Planner::check_new_name(std::string_view name, const std::vector<std::string>& taken) const {
-  if (!valid_component(name) || name.size() > object_name_bytes_max || in_one_line(name) != name ||
-      name.find_first_of(",|") != std::string_view::npos)
+  // Release 0.1.0 accepted some characters that a terminal cannot show.
+  if (!valid_component(name) || name.size() > object_name_bytes_max ||
+      (in_one_line(name) != name && !context_.stored) || name.find_first_of(",|") != std::string_view::npos)
     return refuse(ErrorCode::invalid_argument, "the name is not allowed",
                   "Use 1 to 64 bytes, without '/', ',', '|', control characters or outer spaces");
   for (const auto& other : taken)
@@ -212,6 +214,12 @@ Status Planner::check_new_name(std::string_view name, const std::vector<std::str
                     other == name ? "Choose another name"
                                   : "Choose a name that differs by more than upper and lower case");
   return {};
+}
+
+Status Planner::check_new_object_name(const std::string& root) const {
+  if (!lookup_.in_batch()) return check_new_name(object_, tree_.children(root));
+  return check_new_name(
+      object_, tree_.exists(root + "/" + object_) ? std::vector{object_} : std::vector<std::string>{});
 }
 
 Status Planner::check_node_names(std::string_view property, const std::vector<std::string>& names) const {
@@ -350,6 +358,14 @@ Result<CommandPlan> plan_command(const Tree& tree, const api::Command& command,
                                  const CommandContext& context) {
   ObjectLookup lookup(tree);
   return Planner(tree, command, context, lookup).plan();
+}
+
+Result<CommandPlan> plan_expected_command(const Tree& tree, const api::Command& command,
+                                          const CommandContext& context) {
+  RETURN_IF_ERROR(check_expected(tree, command));
+  HOLDFAST_TRY(CommandPlan plan, plan_command(tree, command, context));
+  plan.transaction.mutable_preconditions()->MergeFrom(command.expected());
+  return plan;
 }
 
 }  // namespace holdfast::core

@@ -1,7 +1,10 @@
 // The shared part of all command plans. It is internal to core/commands; see plan.h.
+//
+// In a batch, a plan leaves the rules that connect objects to check_configuration().
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -116,6 +119,8 @@ class Planner {
   Status set_possible_owners(const std::string& resource, const std::string& group,
                              const std::vector<std::string>& names);
   void forget_report(const std::string& resource);
+  // Sets the PersistentState of a resource. Without a value, the resource follows its group.
+  void want_online(const std::string& resource, std::optional<bool> wanted);
   uint64_t key_counter(const std::string& resource) const;
   void continue_keys_above(const std::string& resource, const std::string& group, uint64_t counter);
   void say_that_disk_stays_reserved(const std::string& resource);
@@ -140,6 +145,7 @@ class Planner {
   Status need_group(std::string_view name) const;
   Status need_resource(std::string_view name) const;
   Status check_new_name(std::string_view name, const std::vector<std::string>& taken) const;
+  Status check_new_object_name(const std::string& root) const;  // `root` is "groups" or "resources".
   Status check_node_names(std::string_view property, const std::vector<std::string>& names) const;
   // Sets or unsets a property at `key`, or a parameter below it.
   Status set_property(Scope scope, std::string_view type, const std::string& key,

@@ -4,11 +4,13 @@
 #include <nlohmann/json.hpp>
 
 #include "frontends/dbus/as_user.h"
+#include "model/configuration/expected.h"
 #include "model/configuration/past.h"
 #include "model/database/paths.h"
 #include "model/properties/fields.h"
 #include "model/properties/secrets.h"
 #include "ops/configuration/changes.h"
+#include "ops/configuration/modify.h"
 #include "ops/input/template.h"
 #include "ops/input/time_zone.h"
 #include "ops/input/unit_check.h"
@@ -23,6 +25,7 @@ using client::Json;
 
 // The stored settings of one object.
 struct StoredObject {
+  core::Tree keys;
   core::Settings exact;
   core::Settings shown;
   uint64_t secrets_version = 0;  // changes whenever a hidden value does
@@ -43,7 +46,7 @@ Result<StoredObject> read_object(client::Client& client, const std::string& kind
   if (!tree.exists(root))
     return fail(ErrorCode::not_found,
                 fmt::format("Cannot read the settings of {} '{}': the {} does not exist", kind, name, kind));
-  StoredObject object;
+  StoredObject object{.keys = tree};
   for (const std::string& path : {root, root + "/Parameters"})
     for (const auto& [property, value] : tree.key(path).values) {
       if (!core::is_configuration(path, property)) continue;
@@ -54,16 +57,58 @@ Result<StoredObject> read_object(client::Client& client, const std::string& kind
   return object;
 }
 
-Status restore_hidden_items(client::Client& client, Command* command) {
-  for (auto& property : *command->mutable_properties()) {
-    const auto given = core::list_value({property.list().begin(), property.list().end()});
-    if (!core::is_withheld(given)) continue;
-    const bool of_cluster = command->verb() == Command::CLUSTER_SET;
-    HOLDFAST_TRY(auto object, read_object(client, of_cluster ? "cluster" : "resource", command->object()));
-    // holdfastd refuses the mark if the property has no value.
-    if (const auto stored = object.exact.find(property.name()); stored != object.exact.end())
-      *property.mutable_list() = core::with_hidden_of(stored->second, given).list().items();
+Json settings_json(const StoredObject& object) {
+  Json values = Json::object();
+  for (const auto& [property, value] : object.shown)
+    client::append_member(values, property,
+                          value.has_list() ? client::value_json(value) : Json(core::display(value)));
+  return Json{{"values", values}, {"secrets_version", object.secrets_version}};
+}
+
+tl::unexpected<Error> changed_meanwhile(const std::string& what) {
+  return fail(ErrorCode::conflict,
+              fmt::format("Cannot make the change: another command has changed {} meanwhile", what), 0,
+              "Review the current configuration, then repeat the change");
+}
+
+Status check_seen(const StoredObject& object, const Command& command, const std::string& seen_text) {
+  const Json seen = Json::parse(seen_text, nullptr, false);
+  if (!seen.is_object() || !seen.contains("values") || !seen["values"].is_object())
+    return fail(ErrorCode::invalid_argument,
+                "Cannot configure the cluster: the argument 'seen' is not an answer of Settings");
+  const Json now = settings_json(object);
+  const bool same_secrets = seen.value("secrets_version", Json()) == now["secrets_version"];
+  std::vector<std::string> names{std::string(core::resource::Type.name)};
+  for (const auto& property : command.properties()) names.push_back(property.name());
+  for (const auto& name : names) {
+    const auto shown = object.shown.find(name);
+    if (seen["values"].value(name, Json()) != now["values"].value(name, Json()) ||
+        (!same_secrets && shown != object.shown.end() && core::is_withheld(shown->second)))
+      return changed_meanwhile(name);
   }
+  return {};
+}
+
+// Replaces the marks for hidden items, and makes the command depend on the values that it was derived from.
+Status tie_to_stored_values(client::Client& client, const std::string& seen, Command* command) {
+  const Command::Verb verb = command->verb();
+  const auto list_of = [](const api::Property& p) {
+    return core::list_value({p.list().begin(), p.list().end()});
+  };
+  const bool has_mark = std::ranges::any_of(command->properties(),
+                                            [&](const auto& p) { return core::is_withheld(list_of(p)); });
+  if (verb == Command::GROUP_CREATE || verb == Command::RESOURCE_CREATE || (seen.empty() && !has_mark))
+    return {};
+  const char* kind = verb == Command::GROUP_SET ? "group" : "resource";
+  HOLDFAST_TRY(const auto object,
+               read_object(client, verb == Command::CLUSTER_SET ? "cluster" : kind, command->object()));
+  if (!seen.empty()) RETURN_IF_ERROR(check_seen(object, *command, seen));
+  for (auto& property : *command->mutable_properties())
+    // holdfastd refuses the mark if the property has no value.
+    if (const auto stored = object.exact.find(property.name());
+        stored != object.exact.end() && core::is_withheld(list_of(property)))
+      *property.mutable_list() = core::with_hidden_of(stored->second, list_of(property)).list().items();
+  core::expect_replaced_values(object.keys, command);
   return {};
 }
 
@@ -93,14 +138,10 @@ std::vector<std::string> unit_warnings(const Command& command) {
 
 Result<Json> read_settings(client::Client& client, const std::string& kind, const std::string& name) {
   HOLDFAST_TRY(const auto object, read_object(client, kind, name));
-  Json values = Json::object();
-  for (const auto& [property, value] : object.shown)
-    client::append_member(values, property,
-                          value.has_list() ? client::value_json(value) : Json(core::display(value)));
-  return Json{{"values", values}, {"secrets_version", object.secrets_version}};
+  return settings_json(object);
 }
 
-Result<Json> configure(client::Client& client, Command command, bool dry_run) {
+Result<Json> configure(client::Client& client, Command command, const std::string& seen, bool dry_run) {
   const auto verbs = {Command::CLUSTER_SET, Command::GROUP_CREATE, Command::GROUP_SET,
                       Command::RESOURCE_CREATE, Command::RESOURCE_SET};
   if (!is_in(command.verb(), verbs))
@@ -111,7 +152,7 @@ Result<Json> configure(client::Client& client, Command command, bool dry_run) {
       property.set_value(ops::time_zone_rule(property.value()));
   // A caller who cannot read secrets must get the permission error, on which polkit is asked.
   RETURN_IF_ERROR(client.call(access_probe(), ops::service_timeout));
-  RETURN_IF_ERROR(restore_hidden_items(client, &command));
+  RETURN_IF_ERROR(tie_to_stored_values(client, seen, &command));
   api::Apply changes;
   *changes.add_commands() = command;
   if (!dry_run) {
@@ -130,6 +171,26 @@ Result<Json> configure(client::Client& client, Command command, bool dry_run) {
   return result;
 }
 
+Result<Json> roll_back(client::Client& client, uint64_t sequence, bool redacted,
+                       const std::optional<std::vector<std::string>>& seen, bool dry_run) {
+  api::Apply shown;
+  bool differs = false;
+  HOLDFAST_TRY(const auto response,
+               ops::read_then_write(client, "", [&](const core::Tree& present) -> Result<api::Response> {
+                 HOLDFAST_TRY(const auto changes, ops::plan_rollback(client, present, sequence, {}));
+                 shown = changes;
+                 if (redacted)
+                   for (auto& command : *shown.mutable_commands()) core::hide_secrets(&command);
+                 // A caller who cannot read secrets sees other changes, and must get the permission error
+                 // first.
+                 if (seen) RETURN_IF_ERROR(client.call(access_probe(), ops::service_timeout));
+                 differs = seen && ops::changes_json(shown, 0)["changes"] != Json(*seen);
+                 return differs ? api::Response() : ops::submit_changes(client, changes, dry_run);
+               }));
+  if (differs) return changed_meanwhile("the configuration");
+  return ops::changes_json(shown, response.sequence());
+}
+
 Result<Json> create_from_template(client::Client& client, const TemplateUse& use, bool dry_run) {
   if (use.name.find('/') != std::string::npos)
     return fail(ErrorCode::invalid_argument,
@@ -137,15 +198,8 @@ Result<Json> create_from_template(client::Client& client, const TemplateUse& use
                 "Copy the file to /etc/holdfast/templates, and specify its name");
   HOLDFAST_TRY(const auto source, ops::find_template(use.name));
   HOLDFAST_TRY(const auto wanted, ops::fill_in(source, use.group, use.parameters));
-  // These commands only create objects, so they cannot undo a concurrent change.
-  api::Apply changes;
-  for (auto& command : core::difference({}, wanted)) {
-    // Without `force`, a resource gets the checks of `resource create`. A custom type needs it.
-    if (command.verb() == Command::RESOURCE_CREATE)
-      command.set_force(!core::is_builtin_type(
-          wanted.resources.at(command.object()).find(core::resource::Type.name)->second.text()));
-    *changes.add_commands() = std::move(command);
-  }
+  HOLDFAST_TRY(const auto present, ops::read_database(client));
+  HOLDFAST_TRY(const auto changes, ops::plan_additions(present, wanted));
   HOLDFAST_TRY(const auto response, ops::submit_changes(client, changes, dry_run));
   return result_json(changes, response, ops::time_unit_warnings(wanted));
 }

@@ -1,6 +1,8 @@
-// Reads and changes the configuration for a form. All functions block, and hide secrets in their results.
+// Reads and changes the configuration for a form. All functions block, and hide secrets in their results
+// unless stated otherwise.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -13,8 +15,15 @@ namespace holdfast::dbus {
 Result<client::Json> read_settings(client::Client& client, const std::string& kind, const std::string& name);
 
 // Previews or runs a command that creates an object or sets properties. In a list, the item
-// core::secret_shown stands for the current items.
-Result<client::Json> configure(client::Client& client, api::Command command, bool dry_run);
+// core::secret_shown stands for the current items. `seen` is empty, or the result of read_settings() from
+// which the caller derived the command. The command then fails with `conflict` if one of its properties has
+// changed.
+Result<client::Json> configure(client::Client& client, api::Command command, const std::string& seen,
+                               bool dry_run);
+
+// Previews or runs a rollback. If `seen` has a value, fails with `conflict` unless the changes are these.
+Result<client::Json> roll_back(client::Client& client, uint64_t sequence, bool redacted,
+                               const std::optional<std::vector<std::string>>& seen, bool dry_run);
 
 struct TemplateUse {
   std::string name;  // of an installed template, never a path

@@ -69,7 +69,9 @@ int read_lists(sd_bus_message* message, api::Command* command) {
   return result < 0 ? result : sd_bus_message_exit_container(message);
 }
 
+template <bool IfUnchanged>
 int on_configure(sd_bus_message* message, void* self, sd_bus_error* error) {
+  const char* seen = "";
   const char* verb = nullptr;
   const char* object = nullptr;
   int dry_run = 0;
@@ -77,12 +79,25 @@ int on_configure(sd_bus_message* message, void* self, sd_bus_error* error) {
   int result = sd_bus_message_read(message, "ss", &verb, &object);
   if (result >= 0) result = read_properties(message, &command);
   if (result >= 0) result = read_lists(message, &command);
+  if (result >= 0 && IfUnchanged) result = sd_bus_message_read(message, "s", &seen);
   if (result >= 0) result = sd_bus_message_read(message, "b", &dry_run);
   if (result < 0) return result;
   command.set_verb(client::command_named(verb));
   command.set_object(object);
-  return begin_operation(message, self, error, true, [command, dry_run](const auto&, auto& client) {
-    return configure(client, command, dry_run != 0).map(json_text);
+  return begin_operation(message, self, error, true,
+                         [command, settings = std::string(seen), dry_run](const auto&, auto& client) {
+                           return configure(client, command, settings, dry_run != 0).map(json_text);
+                         });
+}
+
+int on_rollback_if_unchanged(sd_bus_message* message, void* self, sd_bus_error* error) {
+  uint64_t sequence = 0;
+  std::vector<std::string> seen;
+  int result = sd_bus_message_read(message, "t", &sequence);
+  if (result >= 0) result = read_texts(message, [&](const char* item) { seen.emplace_back(item); });
+  if (result < 0) return result;
+  return begin_operation(message, self, error, true, [sequence, seen](const auto&, auto& client) {
+    return roll_back(client, sequence, true, seen, false).map(json_text);
   });
 }
 
@@ -114,7 +129,13 @@ std::vector<sd_bus_vtable> form_methods() {
       HOLDFAST_QUESTION("Configure", "ssasa{sas}b",
                         SD_BUS_PARAM(verb) SD_BUS_PARAM(object) SD_BUS_PARAM(properties) SD_BUS_PARAM(lists)
                             SD_BUS_PARAM(dry_run),
-                        on_configure),
+                        on_configure<false>),
+      HOLDFAST_QUESTION("ConfigureIfUnchanged", "ssasa{sas}sb",
+                        SD_BUS_PARAM(verb) SD_BUS_PARAM(object) SD_BUS_PARAM(properties) SD_BUS_PARAM(lists)
+                            SD_BUS_PARAM(seen) SD_BUS_PARAM(dry_run),
+                        on_configure<true>),
+      HOLDFAST_QUESTION("RollbackIfUnchanged", "tas", SD_BUS_PARAM(sequence) SD_BUS_PARAM(changes),
+                        on_rollback_if_unchanged),
       HOLDFAST_QUESTION("CreateFromTemplate", "ssasb",
                         SD_BUS_PARAM(name) SD_BUS_PARAM(group) SD_BUS_PARAM(parameters) SD_BUS_PARAM(dry_run),
                         on_create_from_template)};

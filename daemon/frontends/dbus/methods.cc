@@ -7,6 +7,7 @@
 
 #include "base/time/clock.h"
 #include "check/cluster/check_node.h"
+#include "frontends/dbus/editing.h"
 #include "frontends/dbus/objects.h"
 #include "holdfast/api_json.h"
 #include "holdfast/client.h"
@@ -174,11 +175,7 @@ int on_rollback(sd_bus_message* m, void* self, sd_bus_error* error) {
   int dry_run = 0;
   if (int r = sd_bus_message_read(m, "tb", &sequence, &dry_run); r < 0) return r;
   return begin_operation(m, self, error, true, [=](const auto&, auto& client) -> Result<std::string> {
-    HOLDFAST_TRY(auto changes, ops::plan_rollback(client, sequence, {}));
-    HOLDFAST_TRY(const auto response, ops::submit_changes(client, changes, dry_run != 0));
-    if (Redacted)
-      for (auto& command : *changes.mutable_commands()) core::hide_secrets(&command);
-    return json_text(ops::changes_json(changes, response.sequence()));
+    return roll_back(client, sequence, Redacted, std::nullopt, dry_run != 0).map(json_text);
   });
 }
 

@@ -102,35 +102,39 @@ class Difference {
 
   std::vector<api::Command> run() {
     delete_resources();
-    for (const auto& [name, settings] : from_.groups)
-      if (!to_.groups.count(name)) out_.push_back(command(C::GROUP_DELETE, name));
     change(command(C::CLUSTER_SET, ""), from_.cluster, to_.cluster, {}, &out_);
     for (const auto& [name, settings] : to_.types)
       change(command(C::RESOURCE_TYPE_SET, name, true), settings_of(from_.types, name), settings, {}, &out_);
     for (const auto& [name, settings] : from_.types)
       if (!to_.types.count(name)) change(command(C::RESOURCE_TYPE_SET, name, true), settings, {}, {}, &out_);
-    groups();
+    // Parallel changes only in an empty group, and resources move only between groups that are not parallel.
+    create_groups();
+    set_groups(false);
+    move_resources();
+    set_groups(true);
+    for (const auto& [name, settings] : from_.groups)
+      if (!to_.groups.count(name)) out_.push_back(command(C::GROUP_DELETE, name));
+    set_group_dependencies();
     create_resources();
-    for (const auto& [name, settings] : to_.resources) {
-      if (!from_.resources.count(name) || gone_.count(name)) continue;
-      Settings before = from_.resources.at(name);
-      if (const auto rest = remaining_needs_.find(name); rest != remaining_needs_.end())
-        before[std::string(resource::Dependencies.name)] = list_value(rest->second);
-      if (text(before, resource::Group) != text(settings, resource::Group)) {
-        out_.push_back(command(C::RESOURCE_MOVE, name, true));
-        out_.back().set_target(text(settings, resource::Group));
-      }
-      change(command(C::RESOURCE_SET, name), before, settings, {resource::Group, resource::Type}, &out_);
-    }
+    set_resources();
     return std::move(out_);
   }
 
  private:
-  // A change of type replaces the resource.
+  static bool is_parallel(const Configuration& configuration, const std::string& group) {
+    return text(settings_of(configuration.groups, group), group::Parallel) == "1";
+  }
   bool stays(const std::string& name) const {
-    auto now = to_.resources.find(name);
-    return now != to_.resources.end() &&
-           text(now->second, resource::Type) == text(from_.resources.at(name), resource::Type);
+    const auto now = to_.resources.find(name);
+    const Settings& before = from_.resources.at(name);
+    if (now == to_.resources.end() || text(now->second, resource::Type) != text(before, resource::Type))
+      return false;
+    const std::string old_group = text(before, resource::Group);
+    const std::string new_group = text(now->second, resource::Group);
+    // The cluster reports a missing group.
+    if (!to_.groups.contains(new_group)) return true;
+    const bool parallel = is_parallel(to_, new_group);
+    return is_parallel(from_, old_group) == parallel && (!parallel || old_group == new_group);
   }
   static const Settings& settings_of(const Objects& objects, const std::string& name) {
     static const Settings none;
@@ -157,19 +161,45 @@ class Difference {
       out_.push_back(command(C::RESOURCE_DELETE, name));
   }
 
-  void groups() {
+  void create_groups() {
     for (const auto& [name, settings] : to_.groups) {
-      if (from_.groups.count(name)) {
-        change(command(C::GROUP_SET, name), from_.groups.at(name), settings,
-               {group::PersistentState, group::Dependencies}, &out_);
-        continue;
-      }
+      if (from_.groups.count(name)) continue;
       auto create = command(C::GROUP_CREATE, name);
       for (const auto& [property, value] : settings)
         if (property != group::Dependencies && !says_nothing(&value)) give(create, property, value);
       out_.push_back(std::move(create));
     }
-    // Set dependencies only after all groups exist.
+  }
+
+  void set_groups(bool parallel) {
+    for (const auto& [name, settings] : to_.groups)
+      if (from_.groups.count(name) && is_parallel(to_, name) == parallel)
+        change(command(C::GROUP_SET, name), from_.groups.at(name), settings,
+               {group::PersistentState, group::Dependencies}, &out_);
+  }
+
+  void move_resources() {
+    for (const auto& [name, settings] : from_.resources) {
+      if (gone_.count(name)) continue;
+      const std::string target = text(to_.resources.at(name), resource::Group);
+      if (target == text(settings, resource::Group)) continue;
+      out_.push_back(command(C::RESOURCE_MOVE, name, true));
+      out_.back().set_target(target);
+    }
+  }
+
+  void set_resources() {
+    for (const auto& [name, settings] : from_.resources) {
+      if (gone_.count(name)) continue;
+      Settings before = settings;
+      if (const auto rest = remaining_needs_.find(name); rest != remaining_needs_.end())
+        before[std::string(resource::Dependencies.name)] = list_value(rest->second);
+      change(command(C::RESOURCE_SET, name), before, to_.resources.at(name),
+             {resource::Group, resource::Type, resource::PersistentState}, &out_);
+    }
+  }
+
+  void set_group_dependencies() {
     for (const auto& [name, settings] : to_.groups) {
       const Value* wanted = find(settings, group::Dependencies);
       if (same(find(settings_of(from_.groups, name), group::Dependencies), wanted)) continue;
@@ -216,6 +246,13 @@ class Difference {
 
 std::vector<api::Command> difference(const Configuration& from, const Configuration& to) {
   return Difference(from, with_normal_addresses(to)).run();
+}
+
+api::Apply changes_between(const Configuration& from, const Configuration& to) {
+  api::Apply changes;
+  changes.set_complete(true);
+  for (auto& step : difference(from, to)) *changes.add_commands() = std::move(step);
+  return changes;
 }
 
 std::string describe(const api::Command& command) {

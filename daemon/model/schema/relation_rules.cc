@@ -260,8 +260,7 @@ std::vector<std::string> owner_conflicts(const Tree& tree) {
   return conflicts;
 }
 
-Status check_changed_relations(const Tree& before, const Tree& after) {
-  RETURN_IF_ERROR(check_relations(after));
+Status check_owner_conflicts(const Tree& before, const Tree& after) {
   const auto conflicts = owner_conflicts(after);
   if (conflicts.empty()) return {};
   const auto earlier = owner_conflicts(before);

@@ -17,8 +17,8 @@ Status check_relations(const Tree& tree);
 // a valid database may contain it.
 std::vector<std::string> owner_conflicts(const Tree& tree);
 
-// Like check_relations(after), but also fails for an owner conflict that `before` does not have.
-Status check_changed_relations(const Tree& before, const Tree& after);
+// Fails for an owner conflict that `after` has and `before` does not have.
+Status check_owner_conflicts(const Tree& before, const Tree& after);
 
 // Returns whether a parallel group cannot have the type, because its instances would share a disk, address or
 // name.

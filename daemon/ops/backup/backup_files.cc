@@ -1,11 +1,15 @@
 #include "ops/backup/backup_files.h"
 
+#include <algorithm>
 #include <iostream>
 #include <nlohmann/json.hpp>
 
 #include "base/text/shell_word.h"
-#include "model/lun/store.h"
+#include "holdfast/named.h"
+#include "model/properties/fields.h"
+#include "ops/backup/backup.h"
 #include "ops/configuration/file_versions.h"
+#include "ops/configuration/modify.h"
 #include "ops/session/progress.h"
 #include "ops/session/read.h"
 #include "ops/session/service.h"
@@ -13,99 +17,151 @@
 namespace holdfast::ops {
 namespace {
 
+using core::resource::AwaitsFiles;
+using core::resource::PersistentState;
+
 constexpr Duration store_timeout = Duration::seconds(30);  // the cluster gives up after 20 s
+
+std::vector<std::string> sorted(std::vector<std::string> paths) {
+  std::ranges::sort(paths);
+  return paths;
+}
 
 }  // namespace
 
 FileRestore::FileRestore(Context& context, client::Client& client, const disk::Backup& backup,
                          const RestoreOptions& options)
-    : c_(context), client_(client), backup_(backup), options_(options) {
-  (void)then_.load(backup.state().tree());  // decode_backup() has loaded it too
+    : c_(context), client_(client), backup_(backup), options_(options), then_(tree_of(backup)) {}
+
+// A backup of an earlier release can contain paths that were no longer checkpointed.
+core::FileVersion FileRestore::version_in_backup(const disk::BackupFiles& files) const {
+  auto version = core::version_of(then_, files.resource(), files.version()).value_or(core::FileVersion{});
+  version.paths = sorted(core::paths_covered(version, core::paths_of(then_, files.resource())));
+  return version;
 }
 
-void FileRestore::hold_back(const core::Tree& present, core::Configuration* wanted) {
-  for (const auto& files : backup_.files()) {
-    auto found = wanted->resources.find(files.resource());
-    if (found == wanted->resources.end() || present.exists("resources/" + files.resource())) continue;
-    found->second["PersistentState"] = core::number_value(0);
-    held_back_.insert(files.resource());
+bool FileRestore::is_selected(const std::string& resource) const {
+  return options_.group.empty() ||
+         then_.get(core::resource_path(resource), core::resource::Group) == options_.group;
+}
+
+// A holdfastd of an earlier release does not store the mark.
+bool FileRestore::is_waiting(const core::Tree& present, const std::string& resource) const {
+  return held_back_.contains(resource) || present.get(core::resource_path(resource), AwaitsFiles);
+}
+
+void FileRestore::hold_back(api::Apply* changes) {
+  held_back_.clear();
+  std::set<std::string> with_files;
+  for (const auto& files : backup_.files())
+    if (!version_in_backup(files).paths.empty()) with_files.insert(files.resource());
+  for (auto& command : *changes->mutable_commands()) {
+    if (command.verb() != api::Command::RESOURCE_CREATE || !with_files.contains(command.object())) continue;
+    auto& properties = *command.mutable_properties();
+    const auto given = std::find_if(properties.begin(), properties.end(),
+                                    [](const api::Property& p) { return p.name() == PersistentState; });
+    api::Property* state = given == properties.end() ? properties.Add() : &*given;
+    state->set_name(std::string(PersistentState.name));
+    state->set_value("0");
+    changes->add_awaiting_files(command.object());
+    held_back_.insert(command.object());
   }
 }
 
-std::string FileRestore::why_they_stay(const core::Tree& present, const api::Status& status,
-                                       const disk::BackupFiles& files) const {
-  const auto now = core::version_of(present, files.resource(), 0);
-  // The database knows them only as they lie on the quorum LUN. Some that cannot be read are not the same.
-  const auto data = now ? read_version(client_, files.resource(), now->number) : std::string();
-  if (data && *data == files.data()) return "they match the backup";
-  if (now && options_.group.empty())
-    return fmt::format("the cluster has newer files. Add --group {} to restore the files of the backup",
-                       present.text("resources/" + files.resource(), "Group"));
-  for (const auto& resource : status.resources())
-    if (resource.name() == files.resource() && resource.state_text() != "Offline" &&
-        resource.state_text() != "Failed")
-      return "the resource is running. Take it offline, and restore again";
+std::string FileRestore::reason_to_skip(const core::Tree& present, const api::Status& status,
+                                        const disk::BackupFiles& files) const {
+  const std::string& name = files.resource();
+  const auto paths = version_in_backup(files).paths;
+  if (paths.empty()) return "their paths were no longer checkpointed when the backup was made";
+  if (options_.apply.dry_run && held_back_.contains(name)) return "";
+  if (const auto now = core::version_of(present, name, 0)) {
+    // Files that cannot be read do not match.
+    const auto data = read_version(client_, name, now->number);
+    if (data && *data == files.data() && sorted(core::paths_covered(*now, paths)) == paths)
+      return "they match the backup";
+    if (options_.group.empty() && !is_waiting(present, name))
+      return fmt::format("the cluster has newer files. Add --group {} to restore the files of the backup",
+                         present.get(core::resource_path(name), core::resource::Group));
+  }
+  const auto* resource = client::find_named(status.resources(), name);
+  if (resource != nullptr && resource->state_text() != "Offline" && resource->state_text() != "Failed")
+    return "the resource is running. Take it offline, and restore again";
   return "";
 }
 
 Status FileRestore::give(const disk::BackupFiles& files) {
-  const auto version = core::version_of(then_, files.resource(), files.version());
+  const core::FileVersion version = version_in_backup(files);
   api::Request request;
   auto* gift = request.mutable_give_files();
   gift->set_resource(files.resource());
   gift->set_files(files.data());
-  gift->set_count(version->files);
-  for (const auto& path : version->paths) gift->add_paths(path);
+  gift->set_count(version.files);
+  for (const auto& path : version.paths) gift->add_paths(path);
   RETURN_IF_ERROR(client_.call(std::move(request), store_timeout));
   return {};
 }
 
-Status FileRestore::start(const core::Tree& present, const std::string& resource) {
-  // One whose group is offline comes online with it.
-  const std::string group = present.text("resources/" + resource, "Group");
-  if (present.number("groups/" + group, "PersistentState") == 0) return {};
-  api::Command command;
-  command.set_verb(api::Command::RESOURCE_ONLINE);
-  command.set_object(resource);
-  RETURN_IF_ERROR(client_.command(command, service_timeout));
+// `resource online` would also start providers that were offline, or that still wait for their files.
+Status FileRestore::release(const std::set<std::string>& without_files) {
+  RETURN_IF_ERROR(
+      read_then_write(client_, "resources", [&](const core::Tree& present) -> Result<api::Response> {
+        core::Edit edit;
+        for (const auto& name : present.children("resources")) {
+          const std::string key = core::resource_path(name);
+          if (!then_.exists(key) || !is_selected(name) || !is_waiting(present, name) ||
+              without_files.contains(name))
+            continue;
+          if (present.number(key, PersistentState, 1) != 0) continue;  // An administrator has started it.
+          edit.require_equal(key, PersistentState, false).unset(key, AwaitsFiles);
+          if (present.get(key, AwaitsFiles)) edit.require_equal(key, AwaitsFiles, true);
+          if (const core::Value* wanted = then_.find_value(key, PersistentState))
+            edit.set(key, PersistentState, *wanted);
+          else
+            edit.unset(key, PersistentState);
+        }
+        if (edit.empty()) return api::Response();
+        return client_.transact(edit.done(), "the files of the backup are restored", service_timeout);
+      }));
   return {};
 }
 
-int FileRestore::run(Json* told) {
-  *told = Json::array();
-  if (backup_.files().empty()) return exit_ok;
-  const auto present = read_database(client_);
+int FileRestore::run(Json* results) {
+  *results = Json::array();
+  const auto present = read_database(client_, "resources");
   if (!present) return report_service(c_, present.error());
-  const auto status = client_.status(service_timeout);
+  const auto status = client_.overview(service_timeout);
   if (!status) return report_service(c_, status.error());
   int exit_code = exit_ok;
+  std::set<std::string> without_files;
   Progress progress(c_, client_, "");
   for (const auto& files : backup_.files()) {
     const std::string& name = files.resource();
-    const bool there = present->exists("resources/" + name), fresh = held_back_.count(name) != 0;
-    if (!options_.group.empty() && then_.text("resources/" + name, "Group") != options_.group) continue;
-    if (!there && !fresh) continue;
+    if (!is_selected(name) || (!present->exists(core::resource_path(name)) && !held_back_.contains(name)))
+      continue;
     progress.next(fmt::format("Restoring the files of resource '{}'", name));
-    const std::string stays = why_they_stay(*present, *status, files);
-    const bool back = stays.empty() && !options_.apply.dry_run;
-    told->push_back({{"resource", name}, {"done", back}, {"remark", stays}});
-    if (!c_.json)
-      c_.out << fmt::format(
-          "  files of resource '{}': {}\n", name,
-          (stays.empty() ? "restored for the next start" : fmt::format("not restored: {}", stays)));
-    if (!back) continue;
-    Status done = give(files);
-    if (done && fresh) done = start(*present, name);
-    if (done) continue;
-    told->back()["done"] = false;
-    told->back()["remark"] = done.error().message;
-    Error error = done.error();
-    if (fresh)
-      error.hint = fmt::format(
+    const std::string skipped = reason_to_skip(*present, *status, files);
+    const bool gives = skipped.empty() && !options_.apply.dry_run;
+    Status given = gives ? give(files) : Status();
+    results->push_back(
+        {{"resource", name}, {"done", gives && given}, {"remark", given ? skipped : given.error().message}});
+    if (given) {
+      if (!c_.json)
+        c_.out << fmt::format("  files of resource '{}': {}\n", in_one_line(name),
+                              skipped.empty() ? "restored for the next start" : "not restored: " + skipped);
+      continue;
+    }
+    without_files.insert(name);
+    if (is_waiting(*present, name))
+      given.error().hint = fmt::format(
           "The resource stays offline. Repeat the restore, or start without the files: holdfast resource "
           "online {}",
           shell_word(name));
-    exit_code = report(c_, error);
+    exit_code = report(c_, given.error());
+  }
+  if (options_.apply.dry_run) return exit_code;
+  if (Status released = release(without_files); !released) {
+    released.error().hint = "The restored resources stay offline. Repeat the restore";
+    return report_service(c_, released.error());
   }
   return exit_code;
 }

@@ -1,4 +1,7 @@
-// The files of resources in a backup, and their way back to the cluster.
+// Gives the checkpointed files of a backup back to the cluster.
+//
+// A resource that the restore creates must not start before its files are stored. It is therefore created
+// offline and marked AwaitsFiles. The mark lets a repeated restore finish an interrupted one.
 #pragma once
 
 #include <set>
@@ -6,6 +9,7 @@
 
 #include "holdfast/client.h"
 #include "model/configuration/configuration.h"
+#include "model/lun/store.h"
 #include "ops/configuration/changes.h"
 #include "ops/session/context.h"
 #include "ops/session/output.h"
@@ -22,28 +26,31 @@ struct RestoreOptions {
 
 class FileRestore {
  public:
-  // All of them have to live as long as this.
+  // All arguments must outlive this object.
   FileRestore(Context& context, client::Client& client, const disk::Backup& backup,
               const RestoreOptions& options);
 
-  // A resource that is made anew must not start before its files are there: it is created offline.
-  void hold_back(const core::Tree& present, core::Configuration* wanted);
-  // Gives each resource its files, and starts those that were held back. `told` gets what became of each;
-  // returns the exit code. With --dry-run it only tells.
-  int run(Json* told);
+  // Makes `changes` create each resource offline that has files in the backup.
+  void hold_back(api::Apply* changes);
+  // Stores the files, and gives each waiting resource the wanted state that it has in the backup. `results`
+  // gets one entry for each resource with files. Returns the exit code. A dry run only reports.
+  int run(Json* results);
 
  private:
-  std::string why_they_stay(const core::Tree& present, const api::Status& status,
-                            const disk::BackupFiles& files) const;
+  core::FileVersion version_in_backup(const disk::BackupFiles& files) const;
+  bool is_selected(const std::string& resource) const;
+  bool is_waiting(const core::Tree& present, const std::string& resource) const;
+  std::string reason_to_skip(const core::Tree& present, const api::Status& status,
+                             const disk::BackupFiles& files) const;
   Status give(const disk::BackupFiles& files);
-  Status start(const core::Tree& present, const std::string& resource);
+  Status release(const std::set<std::string>& without_files);
 
   Context& c_;
   client::Client& client_;
   const disk::Backup& backup_;
   const RestoreOptions& options_;
   core::Tree then_;
-  std::set<std::string> held_back_;
+  std::set<std::string> held_back_;  // by this run
 };
 
 }  // namespace holdfast::ops

@@ -1,6 +1,9 @@
 #include "ops/configuration/changes.h"
+#include <algorithm>
 #include <nlohmann/json.hpp>
+#include "model/configuration/expected.h"
 #include "model/configuration/merge.h"
+#include "model/properties/fields.h"
 #include "ops/session/read.h"
 #include "ops/session/service.h"
 
@@ -37,35 +40,54 @@ Status check_new_objects(const core::Configuration& present, const core::Configu
 
 }  // namespace
 
-Result<api::Apply> plan_changes(client::Client& client, core::Configuration wanted,
+Result<api::Apply> plan_changes(const core::Tree& present, core::Configuration wanted,
                                 const ApplyOptions& options) {
-  HOLDFAST_TRY(const auto tree, read_database(client));
-  const auto present = core::configuration_of(tree);
-  RETURN_IF_ERROR(check_new_objects(present, wanted));
-  core::keep_given_disks(tree, &wanted);
-  // The commands carry only the differences, so they cannot undo a concurrent change of anything else.
+  const auto before = core::configuration_of(present);
+  RETURN_IF_ERROR(check_new_objects(before, wanted));
+  core::keep_given_disks(present, &wanted);
   if (options.merge) {
-    HOLDFAST_TRY(wanted, core::merged(present, wanted));
+    HOLDFAST_TRY(wanted, core::merged(before, wanted));
   }
-  api::Apply changes;
+  // The commands carry only the differences, so they cannot undo a concurrent change of anything else.
+  api::Apply changes = core::changes_between(before, wanted);
   changes.set_stored(options.stored);
   changes.set_confirm_s(options.confirm_s);
-  for (auto& command : core::difference(present, wanted)) {
-    const bool deletes =
-        command.verb() == api::Command::RESOURCE_DELETE || command.verb() == api::Command::GROUP_DELETE;
-    if (deletes && options.force) command.set_force(true);
-    *changes.add_commands() = std::move(command);
+  for (auto& command : *changes.mutable_commands()) {
+    if (command.verb() == api::Command::RESOURCE_DELETE) command.set_force(options.force);
+    core::expect_replaced_values(present, &command);
   }
   if (options.confirm_s != 0)
-    for (auto& command : core::difference(wanted, present)) *changes.add_undo() = std::move(command);
+    for (auto& command : core::difference(wanted, before)) *changes.add_undo() = std::move(command);
   return changes;
 }
 
-Result<api::Apply> plan_rollback(client::Client& client, uint64_t sequence, ApplyOptions options) {
-  HOLDFAST_TRY(auto tree, read_database(client));
-  RETURN_IF_ERROR(go_back(client, sequence, "", false, &tree));
+Result<api::Apply> plan_rollback(client::Client& client, const core::Tree& present, uint64_t sequence,
+                                 ApplyOptions options) {
+  core::Tree then = present;
+  RETURN_IF_ERROR(go_back(client, sequence, "", false, &then));
   options.stored = true;
-  return plan_changes(client, core::configuration_of(tree), options);
+  return plan_changes(present, core::configuration_of(then), options);
+}
+
+Result<api::Apply> plan_additions(const core::Tree& present, const core::Configuration& added) {
+  for (const auto& [name, settings] : added.groups)
+    if (present.exists(core::group_path(name)))
+      return fail(ErrorCode::already_exists,
+                  fmt::format("Cannot create group '{}': the group already exists", name), 0,
+                  "Choose another name");
+  for (const auto& [name, settings] : added.resources)
+    if (present.exists(core::resource_path(name)))
+      return fail(ErrorCode::already_exists,
+                  fmt::format("Cannot create resource '{}': the resource already exists", name), 0,
+                  "Choose another name for the group");
+  api::Apply changes = core::changes_between({}, {.groups = added.groups, .resources = added.resources});
+  // A custom type needs `force`.
+  for (auto& command : *changes.mutable_commands())
+    if (command.verb() == api::Command::RESOURCE_CREATE)
+      command.set_force(std::ranges::none_of(command.properties(), [](const api::Property& property) {
+        return property.name() == core::resource::Type && core::is_builtin_type(property.value());
+      }));
+  return changes;
 }
 
 Result<api::Response> submit_changes(client::Client& client, api::Apply changes, bool dry_run) {

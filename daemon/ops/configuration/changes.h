@@ -1,4 +1,4 @@
-// Changes the whole configuration in one update, for apply, rollback and restore.
+// Changes the configuration in one update, for apply, rollback, restore and templates.
 #pragma once
 #include <string>
 #include "holdfast/api_json.h"
@@ -15,11 +15,15 @@ struct ApplyOptions {
   bool stored = false;  // the wanted configuration comes from a database, not from a person
 };
 
-// Returns the commands that turn the present configuration into `wanted`. Changes nothing.
-Result<api::Apply> plan_changes(client::Client& client, core::Configuration wanted,
+// Each of these returns the commands for the database `present`, and changes nothing. The cluster refuses
+// the commands with `conflict` if a value that they replace has changed since `present` was read.
+Result<api::Apply> plan_changes(const core::Tree& present, core::Configuration wanted,
                                 const ApplyOptions& options);
-// Returns the commands that restore the configuration as of update `sequence`. Changes nothing.
-Result<api::Apply> plan_rollback(client::Client& client, uint64_t sequence, ApplyOptions options);
+// Restores the configuration as of update `sequence`.
+Result<api::Apply> plan_rollback(client::Client& client, const core::Tree& present, uint64_t sequence,
+                                 ApplyOptions options);
+// Creates the objects of a template, with the checks of `resource create`.
+Result<api::Apply> plan_additions(const core::Tree& present, const core::Configuration& added);
 
 // Commits the commands as one update. A dry run only has the cluster validate them.
 Result<api::Response> submit_changes(client::Client& client, api::Apply changes, bool dry_run);

@@ -7,6 +7,7 @@
 
 #include "core/commands/planner.h"
 #include "core/commands/tests/test_cluster.h"
+#include "model/schema/configuration_rules.h"
 #include "model/schema/objects.h"
 #include "model/schema/schema.h"
 
@@ -226,9 +227,15 @@ TEST(RandomCommands, HaveTheSamePlanInABatch) {
       for (int step = 0; step < 60; ++step) {
         const api::Command command = random_command(random);
         const auto alone = plan_command(tree, command, with);
-        if (!alone && alone.error().message.find("cycle") != std::string::npos) continue;
         const auto batched = Planner(tree, command, with, lookup).plan();
-        ASSERT_EQ(batched.has_value(), alone.has_value()) << "seed " << seed << ": " << command.verb();
+        Result<std::string> valid = "";
+        if (batched) {
+          Tree after = tree;
+          apply(after, batched->transaction);
+          valid = check_configuration(tree, after, false);
+        }
+        ASSERT_EQ(batched && valid, alone.has_value())
+            << "seed " << seed << ": " << (alone ? alone->cause : alone.error().text());
         if (!alone) continue;
         ASSERT_EQ(batched->transaction.SerializeAsString(), alone->transaction.SerializeAsString())
             << "seed " << seed << ": " << alone->cause;

@@ -58,7 +58,10 @@ Status begin_replacement(const Context& c, client::Client& client) {
         fmt::format("Cannot replace the CA: the cluster needs functional level {}", level_of_replacement), 0,
         "Upgrade all nodes, then run: holdfast cluster upgrade");
   HOLDFAST_TRY(const auto tree, read_database(client, "nodes"));
+  HOLDFAST_TRY(const auto settings, read_database(client, "cluster", 1));
+  const core::Value* begun = settings.find_value("cluster", core::cluster::NextAuthority);
   core::Edit edit;
+  edit.require_equal("cluster", core::cluster::NextAuthority, begun != nullptr ? *begun : core::Value());
   for (const auto& node : status.nodes()) {
     const std::string key = core::node_path(NodeId{node.id()});
     if (node.state_text() == "Down" && !tree.get(key, core::node::Fingerprint).empty())

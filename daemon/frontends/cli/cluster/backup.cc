@@ -134,26 +134,26 @@ int backup_restore(Context& c, const RestoreOptions& o) {
   core::rename_nodes(names, &then);
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
-  auto tree = read_database(*client);
-  if (!tree) return report_service(c, tree.error());
-  std::string what = fmt::format("Restored the configuration from {}", o.apply.file);
-  if (!o.group.empty()) {
-    auto partly = core::with_group_of(then, o.group, core::configuration_of(*tree));
-    if (!partly) return report(c, partly.error());
-    then = std::move(*partly);
-    what = fmt::format("Restored group '{}' from {}", o.group, o.apply.file);
-  }
   if (o.files)
     warn_of_missing_files(c, *backup);
   else
     backup->clear_files();
   FileRestore files(c, *client, *backup, o);
-  files.hold_back(*tree, &then);
-  Json result;
   ApplyOptions back = o.apply;
   back.stored = true;
-  int exit_code =
-      confirm_and_apply(c, *client, plan_changes(*client, then, back), back.dry_run, what, &result);
+  const auto plan = [&](const core::Tree& present) -> Result<api::Apply> {
+    HOLDFAST_TRY(auto wanted, o.group.empty()
+                                  ? Result<core::Configuration>(then)
+                                  : core::with_group_of(then, o.group, core::configuration_of(present)));
+    HOLDFAST_TRY(auto changes, plan_changes(present, std::move(wanted), back));
+    files.hold_back(&changes);
+    return changes;
+  };
+  const std::string done = o.group.empty()
+                               ? fmt::format("Restored the configuration from {}", o.apply.file)
+                               : fmt::format("Restored group '{}' from {}", o.group, o.apply.file);
+  Json result;
+  int exit_code = confirm_and_apply(c, *client, plan, back.dry_run, done, &result);
   if (exit_code != exit_ok) return exit_code;
   exit_code = files.run(&result["files"]);
   if (c.json) print_json(c.out, result);

@@ -10,8 +10,11 @@
 
 #include "base/time/clock.h"
 #include "holdfast/named.h"
+#include "model/configuration/expected.h"
+#include "model/properties/fields.h"
 #include "model/properties/timing.h"
 #include "ops/session/output.h"
+#include "ops/session/read.h"
 #include "ops/session/service.h"
 
 namespace holdfast::cli {
@@ -135,8 +138,12 @@ class NetworkChange {
     return client_.apply(both, service_timeout);
   }
 
-  Result<api::Response> run_and_try(const api::Command& command, const api::Command& undo) {
+  Result<api::Response> run_and_try(const api::Command& command, api::Command undo) {
     HOLDFAST_TRY(auto response, client_.command(command, service_timeout));
+    // The undo must not overwrite addresses that another administrator sets during the trial.
+    HOLDFAST_TRY(const auto nodes, read_database(client_, "nodes"));
+    for (const auto& id : nodes.children("nodes"))
+      core::expect_value(nodes, "nodes/" + id, core::node::Addresses, &undo);
     HOLDFAST_TRY(const bool works, wait_until_up(command.object()));
     if (works) return response;
     if (const auto undone = client_.command(undo, service_timeout); !undone)

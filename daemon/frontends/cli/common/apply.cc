@@ -7,8 +7,10 @@
 #include "frontends/cli/common/apply.h"
 #include "model/configuration/past.h"
 #include "model/properties/secrets.h"
+#include "ops/configuration/modify.h"
 #include "ops/input/configuration_file.h"
 #include "ops/input/unit_check.h"
+#include "ops/session/gaps.h"
 #include "ops/session/output.h"
 #include "ops/session/progress.h"
 #include "ops/session/read.h"
@@ -16,44 +18,88 @@
 
 namespace holdfast::cli {
 
-int confirm_and_apply(Context& c, client::Client& client, const Result<api::Apply>& changes, bool dry_run,
-                      const std::string& done, Json* result) {
-  if (!changes) return report_service(c, changes.error());
-  const auto finish = [&](uint64_t sequence, const std::string& text) {
-    if (result != nullptr) *result = changes_json(*changes, sequence);
-    if (!c.json) c.out << text << "\n";
-    if (c.json && result == nullptr) print_json(c.out, changes_json(*changes, sequence));
-    return exit_ok;
-  };
-  if (changes->commands().empty())
-    return finish(0, "There is nothing to change: the configuration already matches");
+namespace {
+
+void print_changes(Context& c, const api::Apply& changes) {
+  for (api::Command command : changes.commands()) {
+    core::hide_secrets(&command);
+    c.out << "  " << in_one_line(core::describe(command)) << "\n";
+  }
+}
+
+// Sets `declined` to the exit code if the user does not confirm the changes.
+Result<api::Response> validate_and_submit(Context& c, client::Client& client, const api::Apply& changes,
+                                          bool dry_run, int* declined) {
+  if (changes.commands().empty()) return api::Response();
   const std::string count =
-      fmt::format("{} change{}", changes->commands_size(), changes->commands_size() == 1 ? "" : "s");
+      fmt::format("{} change{}", changes.commands_size(), changes.commands_size() == 1 ? "" : "s");
   const auto submit = [&](bool only_validate) {
     const Progress progress(c, client, (only_validate ? "Validating " : "Applying ") + count);
-    return submit_changes(client, *changes, only_validate);
+    return submit_changes(client, changes, only_validate);
   };
-  const auto valid = submit(true);
-  if (!c.json && (valid || valid.error().code != ErrorCode::full))
-    for (api::Command command : changes->commands()) {
-      core::hide_secrets(&command);
-      c.out << "  " << in_one_line(core::describe(command)) << "\n";
-    }
-  if (!valid) return report(c, valid.error());
+  auto valid = submit(true);
+  if (!c.json &&
+      (valid || (valid.error().code != ErrorCode::full && valid.error().code != ErrorCode::conflict)))
+    print_changes(c, changes);
+  if (!valid) return valid;
   if (!valid->message().empty() && (dry_run || c.json || !c.yes))
     c.err << "holdfast: " << in_one_line(valid->message()) << "\n";
-  if (dry_run) return finish(0, "Dry run: the changes are valid, and nothing was changed");
+  if (!dry_run)
+    *declined = confirm(c, "This makes " + count + (changes.commands_size() == 1 ? "" : " at once"));
+  if (dry_run || *declined != exit_ok) return valid;
+  auto response = submit(false);
+  if (!response && response.error().code == ErrorCode::conflict && !c.json)
+    c.out << "Nothing was changed, because another command has interfered.\n";
+  return response;
+}
 
-  if (int no = confirm(c, "This makes " + count + (changes->commands_size() == 1 ? "" : " at once")))
-    return no;
-  const auto response = submit(false);
+// Names the gaps among the listed updates.
+void print_gaps(Context& c, const ChangeLog& log, const LogOptions& o) {
+  const auto& updates = log.history.updates();
+  const uint64_t oldest = log.history.more() ? updates.rbegin()->sequence() : o.after + 1;
+  std::string ranges;
+  for (const auto& gap : gaps_of(log.history))
+    if (gap.last() >= oldest && (o.before == 0 || gap.first() < o.before))
+      append_item(ranges, ", ",
+                  gap.first() == gap.last() ? std::to_string(gap.last())
+                                            : fmt::format("{} to {}", gap.first(), gap.last()));
+  if (!ranges.empty())
+    c.out << fmt::format("Node '{}' missed the updates {}, and knows only their total effect.\n  next: {}\n",
+                         in_one_line(log.status.node_name()), ranges,
+                         in_one_line(other_node_hint(log.status, "log")));
+}
+
+}  // namespace
+
+int confirm_and_apply(Context& c, client::Client& client, const PlanChanges& plan, bool dry_run,
+                      const std::string& done, Json* result) {
+  api::Apply changes;
+  int declined = exit_ok;
+  bool awaits_confirmation = false;
+  const auto response = read_then_write(client, "", [&](const core::Tree& present) -> Result<api::Response> {
+    awaits_confirmation = present.exists("unconfirmed");
+    HOLDFAST_TRY(changes, plan(present));
+    return validate_and_submit(c, client, changes, dry_run, &declined);
+  });
   if (!response) return report_service(c, response.error());
-  std::string text = fmt::format("{}, as update {}", in_one_line(done), response->sequence());
-  if (!response->message().empty()) text += "\n  " + in_one_line(response->message());
-  if (changes->confirm_s() != 0)
-    text += fmt::format("\n  The change is undone after {} s unless you run: holdfast confirm",
-                        changes->confirm_s());
-  return finish(response->sequence(), text);
+  if (declined != exit_ok) return declined;
+  if (awaits_confirmation)
+    print_warning(c, "An earlier change will be undone unless you run: holdfast confirm");
+  if (result != nullptr) *result = changes_json(changes, response->sequence());
+  if (c.json) {
+    if (result == nullptr) print_json(c.out, changes_json(changes, response->sequence()));
+  } else if (changes.commands().empty()) {
+    c.out << "There is nothing to change: the configuration already matches\n";
+  } else if (dry_run) {
+    c.out << "Dry run: the changes are valid, and nothing was changed\n";
+  } else {
+    c.out << fmt::format("{}, as update {}\n", in_one_line(done), response->sequence());
+    if (!response->message().empty()) c.out << "  " << in_one_line(response->message()) << "\n";
+    if (changes.confirm_s() != 0)
+      c.out << fmt::format("  The change is undone after {} s unless you run: holdfast confirm\n",
+                           changes.confirm_s());
+  }
+  return exit_ok;
 }
 
 void tell_withheld(Context& c, const core::Tree& tree, const std::string& next) {
@@ -72,7 +118,7 @@ int cluster_export(Context& c, const NoOptions&) {
   if (!tree) return report_service(c, tree.error());
   tell_withheld(c, *tree);
   keep_exact(c.out);
-  const auto configuration = core::configuration_of(*tree);
+  const auto configuration = core::without_implied_states(core::configuration_of(*tree));
   if (c.json)
     print_json(c.out, ops::to_json(configuration));
   else
@@ -88,8 +134,8 @@ int apply_file(Context& c, const ApplyOptions& o) {
   for (const auto& slip : time_unit_warnings(*wanted)) print_warning(c, slip);
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
-  return confirm_and_apply(c, *client, plan_changes(*client, *wanted, o), o.dry_run,
-                           fmt::format("Applied {}", o.file));
+  const auto plan = [&](const core::Tree& present) { return plan_changes(present, *wanted, o); };
+  return confirm_and_apply(c, *client, plan, o.dry_run, fmt::format("Applied {}", o.file));
 }
 
 int confirm_change(Context& c, const NoOptions&) {
@@ -116,6 +162,7 @@ int show_log(Context& c, const LogOptions& o) {
     for (const auto& change : update.changes()) c.out << "      " << change_text(c.out, change) << "\n";
   }
   if (log->history.updates().empty()) c.out << "This node has no matching log entries.\n";
+  print_gaps(c, *log, o);
   if (log->history.more())
     c.out << fmt::format("For older entries, add: --before {}\n",
                          log->history.updates().rbegin()->sequence());
@@ -125,7 +172,10 @@ int show_log(Context& c, const LogOptions& o) {
 int rollback(Context& c, const RollbackOptions& o) {
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
-  return confirm_and_apply(c, *client, plan_rollback(*client, o.sequence, o.apply), o.apply.dry_run,
+  const auto plan = [&](const core::Tree& present) {
+    return plan_rollback(*client, present, o.sequence, o.apply);
+  };
+  return confirm_and_apply(c, *client, plan, o.apply.dry_run,
                            fmt::format("Rolled the configuration back to update {}", o.sequence));
 }
 

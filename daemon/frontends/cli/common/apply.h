@@ -1,6 +1,7 @@
 // Leading the cluster to another configuration: what `apply`, `rollback` and `backup restore` have in common.
 #pragma once
 
+#include <functional>
 #include <string>
 
 #include "frontends/cli/common/cli.h"
@@ -11,10 +12,13 @@
 
 namespace holdfast::cli {
 
-// Shows the planned changes, asks for confirmation and commits them. Returns the exit code.
+using PlanChanges = std::function<Result<api::Apply>(const core::Tree& present)>;
+
+// Reads the database, shows the changes of `plan`, asks for confirmation and commits them. Starts again if
+// another command has interfered. Returns the exit code.
 // If `result` is not null, it receives the JSON instead of the output.
-int confirm_and_apply(Context& context, client::Client& client, const Result<api::Apply>& changes,
-                      bool dry_run, const std::string& done, Json* result = nullptr);
+int confirm_and_apply(Context& context, client::Client& client, const PlanChanges& plan, bool dry_run,
+                      const std::string& done, Json* result = nullptr);
 
 // Says on `err` what a file that was made of `tree` lacks, as who made it may not see it, and what comes of
 // that.

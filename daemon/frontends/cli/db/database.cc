@@ -132,6 +132,26 @@ Status check_update_size(const tree::Transaction& update) {
   return fits ? Status() : core::Tree().check(update);
 }
 
+// Requires that the values and keys which `changes` replace are still those of `present`. The condition on a
+// whole key is smaller than the old values, but the cluster's own keys change all the time.
+Edit expect_old_values(const core::Tree& present, const std::vector<core::ChangeNotice>& changes) {
+  using Kind = core::ChangeNotice::Kind;
+  Edit edit;
+  std::set<std::string> unchanged;
+  for (const auto& change : changes) {
+    const core::Tree::Key* key = present.find(change.key);
+    if (key == nullptr) continue;
+    if (core::is_application_key(change.key)) {
+      if (!unchanged.contains(core::parent_path(change.key)) && !unchanged.contains(change.key))
+        edit.require_unchanged(change.key, Sequence{key->newest_below});
+      unchanged.insert(change.key);
+    } else if (change.kind != Kind::key_deleted) {
+      edit.require_equal(change.key, change.name, change.old_value);
+    }
+  }
+  return edit;
+}
+
 // Shows the changes and makes them; `edit` holds what has to be true.
 int make_changes(Context& c, client::Client& client, const std::vector<core::ChangeNotice>& changes,
                  Edit edit, bool dry_run, const std::string& done) {
@@ -280,6 +300,7 @@ int database_delete(Context& c, const DatabaseOptions& o) {
     if (!tree->children(o.key).empty() && !o.recursive)
       return report(c, {ErrorCode::busy, 0, fmt::format("Cannot delete key '{}': it has subkeys", o.key),
                         "Add --recursive to delete them too"});
+    if (!o.recursive) edit.require_unchanged(o.key, Sequence{tree->key(o.key).changed_at});
     edit.remove(o.key);
   }
   if (int no = confirm_on_terminal(
@@ -388,7 +409,9 @@ int database_import(Context& c, const DatabaseOptions& o) {
         "holdfast: Skipped {} changes to runtime state, such as owners and members. Only the cluster writes "
         "that state.\n",
         skipped);
-  return make_changes(c, compared->client, compared->changes, {}, o.dry_run, "imported " + o.file);
+  return make_changes(c, compared->client, compared->changes,
+                      expect_old_values(compared->present, compared->changes), o.dry_run,
+                      "imported " + o.file);
 }
 
 int database_rollback(Context& c, const DatabaseOptions& o) {

@@ -7,7 +7,10 @@
 #include "frontends/cli/common/actions.h"
 #include "frontends/cli/objects/checkpoint_files.h"
 #include "holdfast/named.h"
+#include "model/configuration/expected.h"
 #include "model/lun/files.h"
+#include "model/properties/fields.h"
+#include "ops/configuration/modify.h"
 #include "ops/session/output.h"
 #include "ops/session/read.h"
 #include "ops/session/service.h"
@@ -42,15 +45,33 @@ api::Command set_paths(const std::string& resource, const PathList& paths) {
   return command;
 }
 
-// A restore for one resource would replace the live files of the other resource.
-Status check_not_shared(const core::Tree& tree, const std::string& resource, const PathList& added) {
-  for (const auto& other : tree.children("resources"))
-    for (const auto& theirs : other == resource ? PathList{} : core::paths_of(tree, other))
+// `fresh` receives the paths that the resource does not checkpoint yet.
+Result<api::Command> add_paths(const core::Tree& tree, const std::string& resource, const PathList& added,
+                               PathList* fresh) {
+  PathList paths = core::paths_of(tree, resource);
+  fresh->clear();
+  for (const auto& path : added) {
+    if (std::erase(paths, path) == 0) fresh->push_back(path);
+    paths.push_back(path);
+  }
+  api::Command command = set_paths(resource, paths);
+  // A restore for one resource would replace the live files of the other resource.
+  for (const auto& other : tree.children("resources")) {
+    if (other == resource) continue;
+    core::expect_value(tree, core::resource_path(other), core::resource::CheckpointFiles, &command);
+    for (const auto& theirs : core::paths_of(tree, other))
       for (const auto& path : added)
         if (is_within(path, theirs) || is_within(theirs, path))
           return fail(ErrorCode::already_exists, fmt::format("{}resource '{}' already checkpoints {}",
                                                              core::unusable_path(path), other, theirs));
-  return {};
+  }
+  return command;
+}
+
+api::Command remove_paths(const core::Tree& tree, const std::string& resource, const PathList& removed) {
+  PathList paths = core::paths_of(tree, resource);
+  std::erase_if(paths, [&](const std::string& path) { return is_in(path, removed); });
+  return set_paths(resource, paths);
 }
 
 struct CaptureOutcome {
@@ -109,26 +130,21 @@ Result<CaptureOutcome> await_capture(client::Client& client, const std::string& 
 
 int checkpoint_add(Context& c, const CheckpointOptions& o) {
   auto client = connect(c);
-  const auto tree = client ? read_database(*client, "resources") : fail(client.error());
-  if (!tree) return report_service(c, tree.error());
+  if (!client) return report_service(c, client.error());
   const auto added = absolute_paths(o.paths);
   if (!added) return report(c, added.error(), exit_usage);
-  if (const Status unshared = check_not_shared(*tree, o.resource, *added); !unshared)
-    return report(c, unshared.error());
-  const PathList before = core::paths_of(*tree, o.resource);
-  PathList paths = before;
-  for (const auto& path : *added) {
-    std::erase(paths, path);
-    paths.push_back(path);
-  }
-  const auto response = client->command(set_paths(o.resource, paths), service_timeout);
+  PathList fresh;
+  const auto response = modify(*client, "resources", [&](const core::Tree& tree) {
+    return add_paths(tree, o.resource, *added, &fresh);
+  });
   if (!response) return report_service(c, response.error());
   auto outcome = await_capture(*client, o.resource, *added,
                                std::min(capture_timeout, Duration::seconds(c.wait_seconds)));
   if (!outcome) outcome = CaptureOutcome{"", {"Cannot check the capture: " + outcome.error().text()}};
   for (const auto& path : *added) {
     if (outcome->problem.find(core::unusable_path(path)) == std::string::npos) continue;
-    const auto undone = client->command(set_paths(o.resource, before), service_timeout);
+    const auto undone = modify(*client, "resources",
+                               [&](const core::Tree& tree) { return remove_paths(tree, o.resource, fresh); });
     return report(
         c, {ErrorCode::invalid_argument, 0,
             outcome->problem +
@@ -148,19 +164,23 @@ int checkpoint_add(Context& c, const CheckpointOptions& o) {
 
 int checkpoint_remove(Context& c, const CheckpointOptions& o) {
   auto client = connect(c);
-  const auto tree = client ? read_database(*client, "resources") : fail(client.error());
-  if (!tree) return report_service(c, tree.error());
+  if (!client) return report_service(c, client.error());
   const auto removed = absolute_paths(o.paths);
   if (!removed) return report(c, removed.error(), exit_usage);
-  PathList paths = core::paths_of(*tree, o.resource);
-  for (const auto& path : *removed)
-    if (std::erase(paths, path) == 0)
-      return report(c,
-                    {ErrorCode::not_found, 0,
-                     fmt::format("Cannot remove {}: resource '{}' does not checkpoint it", path, o.resource),
-                     "List the paths: holdfast checkpoint list"});
-  return run_command(c, set_paths(o.resource, paths), false,
-                     "Removed from the checkpointed paths of resource '" + o.resource + "'.");
+  const auto response = modify(*client, "resources", [&](const core::Tree& tree) -> Result<api::Command> {
+    for (const auto& path : *removed)
+      if (!is_in(path, core::paths_of(tree, o.resource)))
+        return fail(ErrorCode::not_found,
+                    fmt::format("Cannot remove {}: resource '{}' does not checkpoint it", path, o.resource),
+                    0, "List the paths: holdfast checkpoint list");
+    return remove_paths(tree, o.resource, *removed);
+  });
+  if (!response) return report_service(c, response.error());
+  if (c.json)
+    print_json(c.out, command_json(o.resource, *response));
+  else
+    c.out << "Removed from the checkpointed paths of resource '" << in_one_line(o.resource) << "'.\n";
+  return exit_ok;
 }
 
 }  // namespace holdfast::cli

@@ -7,7 +7,6 @@
 #include "frontends/cli/common/apply.h"
 #include "model/properties/fields.h"
 #include "ops/input/template.h"
-#include "ops/session/read.h"
 #include "ops/session/service.h"
 
 namespace holdfast::cli {
@@ -29,21 +28,6 @@ void print(std::ostream& out, const Template& one) {
   table.print(out, "  ");
 }
 
-// Fails if the name of the group or of a resource is taken.
-Status add(const core::Configuration& fresh, core::Configuration* to) {
-  for (const auto& [name, settings] : fresh.groups)
-    if (!to->groups.emplace(name, settings).second)
-      return fail(ErrorCode::already_exists,
-                  fmt::format("Cannot create group '{}': the group already exists", name), 0,
-                  "Choose another name");
-  for (const auto& [name, settings] : fresh.resources)
-    if (!to->resources.emplace(name, settings).second)
-      return fail(ErrorCode::already_exists,
-                  fmt::format("Cannot create resource '{}': the resource already exists", name), 0,
-                  "Choose another name for the group");
-  return {};
-}
-
 }  // namespace
 
 int group_from_template(Context& c, const ChangeOptions& o) {
@@ -58,12 +42,8 @@ int group_from_template(Context& c, const ChangeOptions& o) {
   if (!fresh) return report(c, fresh.error(), exit_usage);
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
-  const auto tree = read_database(*client);
-  if (!tree) return report_service(c, tree.error());
-  auto wanted = core::configuration_of(*tree);
-  if (const auto added = add(*fresh, &wanted); !added) return report(c, added.error());
-  const int exit_code = confirm_and_apply(c, *client, plan_changes(*client, wanted, {}), false,
-                                          "created group '" + o.object + "'");
+  const auto plan = [&](const core::Tree& present) { return plan_additions(present, *fresh); };
+  const int exit_code = confirm_and_apply(c, *client, plan, false, "created group '" + o.object + "'");
   const bool has_disk = std::ranges::any_of(fresh->resources, [](const auto& entry) {
     return entry.second.contains(std::string(core::filesystem::MountPoint.name));
   });

@@ -33,14 +33,11 @@ class Rollback {
         this.look();
     }
 
-    ask(isTrial) {
-        return this.page.cluster.ask("RedactedRollback", "tb", [this.sequence, isTrial]);
-    }
-
     async look() {
         const before = JSON.stringify(this.steps);
         try {
-            this.steps = (await this.ask(true)).changes.map(withHiddenSecrets);
+            this.changes = (await this.page.cluster.ask("RedactedRollback", "tb", [this.sequence, true])).changes;
+            this.steps = this.changes.map(withHiddenSecrets);
         } catch (error) {
             this.steps = null;
             this.error = error;
@@ -59,7 +56,7 @@ class Rollback {
             return;
         }
         try {
-            await this.ask(false);
+            await this.page.cluster.ask("RollbackIfUnchanged", "tas", [this.sequence, this.changes]);
             this.page.tell("good", `The cluster is configured as after update ${this.sequence}.`);
             this.dialog.close();
         } catch (error) {

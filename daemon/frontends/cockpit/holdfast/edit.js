@@ -112,7 +112,7 @@ export function editProperties(page, subject) {
                     throw new Error(`Cannot save ${title}: the configuration has changed since you opened this form. ${stale.join(". ")}. ` +
                         "Review your input, and preview it again to overwrite the change.");
                 }
-                return configure(cluster, { verb: `${subject.kind}-set`, object: subject.name, inputs: changed }, isDryRun);
+                return configure(cluster, { verb: `${subject.kind}-set`, object: subject.name, inputs: changed, seen: current }, isDryRun);
             },
             done: outcome => page.tell("good", `Saved the properties of ${title}. ${outcome.remark}`),
         };

@@ -118,11 +118,12 @@ export class PropertyInput {
 /**
  * Previews or applies the inputs that the user has changed. Other properties are not sent, and so keep their values.
  * @param {import("./types.js").Cluster} cluster
- * @param {{verb: string, object: string, inputs: PropertyInput[], fixed?: string[]}} change
+ * @param {{verb: string, object: string, inputs: PropertyInput[], fixed?: string[], seen?: import("./types.js").Settings}} change
+ * `seen` makes the change fail if another command has changed one of its properties.
  * @param {boolean} isDryRun
  * @returns {Promise<import("./types.js").Outcome>}
  */
-export function configure(cluster, { verb, object, inputs, fixed = [] }, isDryRun) {
+export function configure(cluster, { verb, object, inputs, fixed = [], seen }, isDryRun) {
     const texts = [...fixed];
     const lists = [];
     for (const input of inputs.filter(candidate => candidate.isChanged())) {
@@ -133,5 +134,5 @@ export function configure(cluster, { verb, object, inputs, fixed = [] }, isDryRu
         else
             texts.push(value === null ? name : `${name}=${value}`);
     }
-    return cluster.ask("Configure", "ssasa{sas}b", [verb, object, texts, Object.fromEntries(lists), isDryRun]);
+    return cluster.ask("ConfigureIfUnchanged", "ssasa{sas}sb", [verb, object, texts, Object.fromEntries(lists), seen ? JSON.stringify(seen) : "", isDryRun]);
 }
