@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "model/configuration/expected.h"
 #include "model/configuration/past.h"
 #include "model/schema/raw_changes.h"
 
@@ -45,9 +46,11 @@ void Administrator::apply(const core::Configuration& wanted, uint32_t confirm_s)
   api::Request request;
   api::Apply* apply = request.mutable_apply();
   apply->set_stored(true);
+  apply->set_complete(true);
   apply->set_confirm_s(confirm_s);
   for (auto& step : core::difference(present, wanted)) {
     (void)world_.act("apply: " + core::describe(step));
+    core::expect_replaced_values(tree(), &step);
     *apply->add_commands() = std::move(step);
   }
   for (auto& step : core::difference(wanted, present)) *apply->add_undo() = std::move(step);

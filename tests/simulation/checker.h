@@ -39,6 +39,8 @@ class Checker {
   // I3: no write lands that is older than the present owner. A kernel that owned the disk without a break may
   // still write for its earlier generations: it mounts a device again only after the writes of the mount
   // before.
+  // The disk now belongs to another group, whose generations say nothing about those of the previous group.
+  void changed_group(const void* disk) { owners_.erase(disk); }
   void acquired(const void* disk, int node, uint64_t kernel, uint64_t generation);
   void landed(const void* disk, int node, uint64_t generation);
   // What nothing guards. The monitor of a node is dead or stopped: an address that it served lives on in the

@@ -323,10 +323,20 @@ bool World::somebody_answers_for(const std::string& address, int asking) {
 void World::disk_acquired(Target& target, int node, const std::string& resource, uint64_t generation) {
   std::string& before = disk_of_[&target];
   const core::Core* core = service(node).core();
-  if (!before.empty() && before != resource && core != nullptr && core->tree().exists("resources/" + before))
+  // The previous resource must be deleted, or have got another disk.
+  const auto has_given_up = [&](const core::Tree& tree) {
+    const std::string disk = core::disk_of(tree, before);
+    return !tree.exists("resources/" + before) || (!disk.empty() && find_disk(disk, node) != &target);
+  };
+  if (!before.empty() && before != resource && core != nullptr && !has_given_up(core->tree()))
     checker_.broken("I3: node " + number(node) + " acquired the disk of '" + before + "' for '" + resource +
                     "'");
   before = resource;
+  if (core != nullptr) {
+    const std::string group = core->tree().get(core::resource_path(resource), core::resource::Group);
+    const std::string previous = group.empty() ? "" : std::exchange(group_of_disk_[&target], group);
+    if (!previous.empty() && previous != group) checker_.changed_group(&target);
+  }
   if (target.lun.kind().is_nvme() && target.boots() == 0 && !target.lun.flying().empty())
     checker_.broken("I3: node " + number(node) + " acquired an NVMe disk while a write is in flight");
   // Who is a member beside the new owner has ended it before; only the removed are fenced, and what they

@@ -189,6 +189,7 @@ class World final : private Witness, private Dependencies, private ServiceObserv
   std::set<std::string> discarded_;           // keys of acknowledged updates that the last rebuild left out
   std::vector<std::unique_ptr<Target>> disks_;
   std::map<const Target*, std::string> disk_of_;  // the resource that acquired it last
+  std::map<const Target*, std::string> group_of_disk_;
   std::map<const Target*, std::pair<ReservationKey, Instant>> stuck_since_;
   std::unique_ptr<Network> network_;
   std::vector<std::unique_ptr<Machine>> machines_;  // by node; 0 is nobody
