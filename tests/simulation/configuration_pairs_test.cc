@@ -14,7 +14,9 @@ using core::testing_cluster::RandomConfiguration;
 class ConfigurationPair {
  public:
   explicit ConfigurationPair(uint64_t seed)
-      : world_({.seed = seed, .disks = RandomConfiguration::disk_count}), administrator_(world_), random_(seed) {}
+      : world_({.seed = seed, .disks = RandomConfiguration::disk_count}),
+        administrator_(world_),
+        random_(seed) {}
 
   void run() {
     world_.on_answer = [this](uint64_t, const api::Response& answer) {
@@ -25,7 +27,8 @@ class ConfigurationPair {
     administrator_.command("CLUSTER_UPGRADE - -");
     world_.run(Duration::seconds(1));
     const core::Configuration first = random_.next();
-    for (const core::Configuration& wanted : {first, random_.next(), first}) ASSERT_NO_FATAL_FAILURE(live_with(wanted));
+    for (const core::Configuration& wanted : {first, random_.next(), first})
+      ASSERT_NO_FATAL_FAILURE(live_with(wanted));
   }
 
  private:
@@ -39,13 +42,15 @@ class ConfigurationPair {
     const core::Tree& tree = administrator_.tree();
     return std::ranges::all_of(tree.children("resources"), [&](const std::string& name) {
       const std::string group = tree.get(core::resource_path(name), core::resource::Group);
-      if (core::failover::is_parallel(tree, group)) return !core::failover::instance_nodes(tree, group).empty();
+      if (core::failover::is_parallel(tree, group))
+        return !core::failover::instance_nodes(tree, group).empty();
       return core::resource_state(tree, name) == state;
     });
   }
 
   void command_all(const core::Configuration& wanted, const std::string& verb, const std::string& options) {
-    for (const auto& [name, settings] : wanted.groups) administrator_.command(fmt::format("{} {} -{}", verb, name, options));
+    for (const auto& [name, settings] : wanted.groups)
+      administrator_.command(fmt::format("{} {} -{}", verb, name, options));
     world_.run(Duration::seconds(1));
   }
 
@@ -55,7 +60,9 @@ class ConfigurationPair {
       return core::difference(core::configuration_of(administrator_.tree()), wanted).empty();
     }));
     command_all(wanted, "GROUP_ONLINE", " force");
-    const auto online = [&] { return all_resources_are(core::ResourceState::online) && world_.groups_online(); };
+    const auto online = [&] {
+      return all_resources_are(core::ResourceState::online) && world_.groups_online();
+    };
     ASSERT_NO_FATAL_FAILURE(await("all resources start", online));
     // The groups, and so the keys on their disks, get different generations.
     administrator_.command("GROUP_MOVE " + wanted.groups.begin()->first + " -");

@@ -3,6 +3,7 @@
 #include <set>
 
 #include "core/commands/confirmation.h"
+#include "core/commands/former_places.h"
 #include "core/commands/planner.h"
 #include "model/configuration/expected.h"
 #include "model/properties/fields.h"
@@ -178,6 +179,7 @@ Result<CommandPlan> plan_apply(const Tree& tree, const api::Apply& apply, const 
     if (valid_component(name) && scratch.exists(resource_path(name)))
       update.add(Edit().set(resource_path(name), resource::AwaitsFiles, true).done());
   out.transaction = std::move(update.transaction());
+  forget_places_of_deleted(tree, &out.transaction);
   out.cause =
       fmt::format("{}, asked by {}", number == 1 ? "a change" : fmt::format("{} changes at once", number),
                   context.who.empty() ? "an unknown client" : context.who);

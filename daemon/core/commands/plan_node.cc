@@ -2,6 +2,7 @@
 #include <charconv>
 
 #include "base/text/shell_word.h"
+#include "core/commands/former_places.h"
 #include "core/commands/planner.h"
 #include "model/properties/fields.h"
 #include "model/relations/parallel.h"
@@ -195,15 +196,8 @@ std::vector<std::string> Planner::places_of(const NodeRecord& node) const {
 
 // A new node inherits the list entries of the evicted node with the same name.
 void Planner::take_former_places(NodeId now) {
-  std::string last;
-  uint64_t evicted = 0;
-  for (const auto& former : tree_.children("revoked")) {
-    const std::string key = "revoked/" + former;
-    if (tree_.get(key, revoked::Node) != object_ || tree_.find(key)->changed_at < evicted) continue;
-    last = key;
-    evicted = tree_.find(key)->changed_at;
-  }
-  for (const auto& place : tree_.get(last, revoked::WasIn)) take_former_place(now, place);
+  for (const auto& place : tree_.get(last_evictions(tree_)[object_], revoked::WasIn))
+    take_former_place(now, place);
 }
 
 void Planner::take_former_place(NodeId now, const std::string& place) {

@@ -1,6 +1,7 @@
 #include "core/commands/planner.h"
 
 #include "base/text/utf8.h"
+#include "core/commands/former_places.h"
 #include "model/configuration/expected.h"
 #include "model/properties/fields.h"
 #include "model/properties/secrets.h"
@@ -357,7 +358,9 @@ void Planner::drop(const std::string& key, std::string_view name) {
 Result<CommandPlan> plan_command(const Tree& tree, const api::Command& command,
                                  const CommandContext& context) {
   ObjectLookup lookup(tree);
-  return Planner(tree, command, context, lookup).plan();
+  HOLDFAST_TRY(CommandPlan plan, Planner(tree, command, context, lookup).plan());
+  forget_places_of_deleted(tree, &plan.transaction);
+  return plan;
 }
 
 Result<CommandPlan> plan_expected_command(const Tree& tree, const api::Command& command,

@@ -20,7 +20,8 @@ void expect_replaced_values(const Tree& read, api::Command* command) {
   if (verb == Command::CLUSTER_SET) key = "cluster";
   if (verb == Command::GROUP_SET) key = group_path(command->object());
   if (verb == Command::RESOURCE_TYPE_SET) key = type_path(command->object());
-  const bool of_resource = verb == Command::RESOURCE_SET || verb == Command::RESOURCE_MOVE || verb == Command::RESOURCE_DELETE;
+  const bool of_resource =
+      verb == Command::RESOURCE_SET || verb == Command::RESOURCE_MOVE || verb == Command::RESOURCE_DELETE;
   if (of_resource) {
     key = resource_path(command->object());
     expect_value(read, key, resource::Type, command);

@@ -15,7 +15,8 @@ void set_properties(const Command& command, Scope scope, Settings* settings) {
   for (const auto& property : command.properties()) {
     settings->erase(property.name());
     if (property.unset() || (property.is_list() && property.list().empty())) continue;
-    const PropertyInput input{property.value(), {property.list().begin(), property.list().end()}, property.is_list()};
+    const PropertyInput input{
+        property.value(), {property.list().begin(), property.list().end()}, property.is_list()};
     // An invalid value stays as it is, and the plan reports it.
     Value value = read_setting(scope, type, property.name(), input)
                       .value_or(input.is_list ? list_value(input.list) : text_value(input.text));

@@ -61,14 +61,16 @@ class FlawFinder {
     std::map<std::string, std::string> spellings;
     for (const auto& name : names)
       if (const auto [other, is_new] = spellings.emplace(to_lower_ascii(name), name); !is_new)
-        add(ErrorCode::already_exists, fmt::format("the {} '{}' and '{}' have the same name", kind, other->second, name),
+        add(ErrorCode::already_exists,
+            fmt::format("the {} '{}' and '{}' have the same name", kind, other->second, name),
             "Choose a name that differs by more than upper and lower case");
   }
 
   void check_no_cycle(std::string_view kind, const failover::DependencyGraph& graph,
                       const std::vector<std::string>& names) {
     if (const std::string cycle = graph.cycle(names); !cycle.empty())
-      add(ErrorCode::invalid_argument, fmt::format("the dependencies of the {} form a cycle: {}", kind, cycle),
+      add(ErrorCode::invalid_argument,
+          fmt::format("the dependencies of the {} form a cycle: {}", kind, cycle),
           "Remove one of these dependencies");
   }
 
@@ -81,7 +83,8 @@ class FlawFinder {
       if (failover::is_instance(tree_, name)) continue;
       for (const auto& other : needs(i))
         if (!graph.index.contains(other))
-          add(ErrorCode::not_found, fmt::format("group '{}' depends on group '{}', which does not exist", name, other),
+          add(ErrorCode::not_found,
+              fmt::format("group '{}' depends on group '{}', which does not exist", name, other),
               "Add that group, or remove it from Dependencies");
       if (objects::possible_owners(tree_, name).empty())
         add(ErrorCode::invalid_argument, fmt::format("no node could own group '{}'", name),
@@ -100,11 +103,13 @@ class FlawFinder {
       const std::string group = tree_.get(resource_path(name), resource::Group);
       for (const auto& provider : needs(i)) {
         if (!graph.index.contains(provider))
-          add(ErrorCode::not_found, fmt::format("resource '{}' depends on '{}', which does not exist", name, provider),
+          add(ErrorCode::not_found,
+              fmt::format("resource '{}' depends on '{}', which does not exist", name, provider),
               "Add that resource, or remove it from Dependencies");
         else if (const auto other = tree_.get(resource_path(provider), resource::Group); other != group)
           add(ErrorCode::invalid_argument,
-              fmt::format("resource '{}' of group '{}' depends on '{}' of group '{}'", name, group, provider, other),
+              fmt::format("resource '{}' of group '{}' depends on '{}' of group '{}'", name, group, provider,
+                          other),
               "Put both resources into one group, or remove the dependency");
       }
     }
@@ -143,10 +148,12 @@ class FlawFinder {
     const std::string disk = without_logins(first.disk, "***");
     if (second.is_configured)
       return add(ErrorCode::already_exists,
-                 fmt::format("resources '{}' and '{}' have the same disk '{}'", first.resource, second.resource, disk),
+                 fmt::format("resources '{}' and '{}' have the same disk '{}'", first.resource,
+                             second.resource, disk),
                  "Change or remove one of these resources");
     add(ErrorCode::already_exists,
-        fmt::format("resource '{}' still uses the disk '{}' of resource '{}'", second.resource, disk, first.resource),
+        fmt::format("resource '{}' still uses the disk '{}' of resource '{}'", second.resource, disk,
+                    first.resource),
         "Take the resource offline first: holdfast resource offline " + shell_word(second.resource));
   }
 
@@ -166,7 +173,8 @@ class FlawFinder {
     std::set<std::pair<std::string, std::string>> reported;
     for (const DiskUse& use : uses)
       for (const auto& path : each_portal(use.disk)) {
-        const std::string spelling = to_lower_ascii(is_lun_url(path) ? std::string(without_login(path)) : path);
+        const std::string spelling =
+            to_lower_ascii(is_lun_url(path) ? std::string(without_login(path)) : path);
         const auto [first, last] = by_spelling.equal_range(spelling);
         const auto other = std::find_if(first, last, [&](const auto& entry) {
           return entry.second->resource != use.resource && same_disk(entry.second->disk, use.disk);
@@ -184,8 +192,11 @@ class FlawFinder {
         checkpointed.insert(as_directory(path));
     for (const auto& name : resources_) {
       if (has_type(name, md_mirror::type_name))
-        if (const Status valid = check_mirror_halves(tree_, tree_.get(resource_path(name), resource::Dependencies)); !valid)
-          add(valid.error().code, fmt::format("resource '{}': {}", name, valid.error().message), valid.error().hint, true);
+        if (const Status valid =
+                check_mirror_halves(tree_, tree_.get(resource_path(name), resource::Dependencies));
+            !valid)
+          add(valid.error().code, fmt::format("resource '{}': {}", name, valid.error().message),
+              valid.error().hint, true);
       if (!has_type(name, luks::type_name)) continue;
       const std::string key_file = tree_.get(parameters_path(name), luks::KeyFile);
       auto path = as_directory(key_file);
@@ -209,14 +220,16 @@ Status check_mirror_halves(const Tree& tree, const std::vector<std::string>& nee
       }))
     return {};
   return fail(ErrorCode::invalid_argument,
-              fmt::format("Dependencies is '{}', but a mirror needs two physical disks as alternatives", join(needs, ",")),
+              fmt::format("Dependencies is '{}', but a mirror needs two physical disks as alternatives",
+                          join(needs, ",")),
               0, "Write 'Dependencies=DISK1|DISK2'");
 }
 
 Error exposed_key_error(const std::string& key_file) {
-  return {ErrorCode::invalid_argument, 0,
-          fmt::format("CheckpointFiles would copy the LUKS key {} to the quorum LUN and to backups", key_file),
-          "Keep the key outside the checkpointed paths"};
+  return {
+      ErrorCode::invalid_argument, 0,
+      fmt::format("CheckpointFiles would copy the LUKS key {} to the quorum LUN and to backups", key_file),
+      "Keep the key outside the checkpointed paths"};
 }
 
 Result<std::string> check_configuration(const Tree& before, const Tree& after, bool stored) {

@@ -23,9 +23,11 @@ std::string other_node_hint(const api::Status& status, const std::string& argume
   std::vector<std::string> names;
   for (const bool down : {false, true})
     for (const auto& node : status.nodes())
-      if (node.name() != status.node_name() && (node.state_text() == "Down") == down) names.push_back(node.name());
+      if (node.name() != status.node_name() && (node.state_text() == "Down") == down)
+        names.push_back(node.name());
   if (names.empty()) return "Restore a backup of that time instead: holdfast backup restore FILE";
-  return fmt::format("Ask node {}: holdfast --node {} {}", join(names, " or "), shell_word(names.front()), arguments);
+  return fmt::format("Ask node {}: holdfast --node {} {}", join(names, " or "), shell_word(names.front()),
+                     arguments);
 }
 
 }  // namespace holdfast::ops

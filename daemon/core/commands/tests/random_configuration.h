@@ -35,7 +35,8 @@ class RandomConfiguration {
     }
     // An empty group never comes online, so its dependents would wait for it.
     for (const auto& group : groups_)
-      if (std::ranges::none_of(out_.resources, [&](const auto& other) { return other.second.at("Group").text() == group; }))
+      if (std::ranges::none_of(out_.resources,
+                               [&](const auto& other) { return other.second.at("Group").text() == group; }))
         add_program("only-" + group, group);
     if (chance(30)) out_.cluster["Description"] = text_value(pick({"blue", "green"}));
     if (chance(30)) out_.types["generic-program"]["PendingTimeout"] = number_value(60'000 + random_() % 2);

@@ -5,6 +5,7 @@
 #include <map>
 #include <vector>
 
+#include "core/commands/former_places.h"
 #include "core/commands/planner.h"
 #include "core/commands/tests/test_cluster.h"
 #include "model/schema/configuration_rules.h"
@@ -227,7 +228,7 @@ TEST(RandomCommands, HaveTheSamePlanInABatch) {
       for (int step = 0; step < 60; ++step) {
         const api::Command command = random_command(random);
         const auto alone = plan_command(tree, command, with);
-        const auto batched = Planner(tree, command, with, lookup).plan();
+        auto batched = Planner(tree, command, with, lookup).plan();
         Result<std::string> valid = "";
         if (batched) {
           Tree after = tree;
@@ -237,6 +238,7 @@ TEST(RandomCommands, HaveTheSamePlanInABatch) {
         ASSERT_EQ(batched && valid, alone.has_value())
             << "seed " << seed << ": " << (alone ? alone->cause : alone.error().text());
         if (!alone) continue;
+        forget_places_of_deleted(tree, &batched->transaction);
         ASSERT_EQ(batched->transaction.SerializeAsString(), alone->transaction.SerializeAsString())
             << "seed " << seed << ": " << alone->cause;
         apply(tree, alone->transaction);

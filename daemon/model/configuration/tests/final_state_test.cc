@@ -21,7 +21,8 @@ using testing_cluster::Asked;
 std::string settings_text(const Configuration& configuration) {
   std::string text;
   const std::map<std::string, Settings> cluster{{"", configuration.cluster}};
-  for (const auto* objects : {&cluster, &configuration.types, &configuration.groups, &configuration.resources})
+  for (const auto* objects :
+       {&cluster, &configuration.types, &configuration.groups, &configuration.resources})
     for (const auto& [object, settings] : *objects) {
       text += "[" + object + "]\n";
       for (const auto& [name, value] : settings)
@@ -37,7 +38,8 @@ class FinalState : public ::testing::Test {
   void edit(const Edit& changes) { testing_cluster::apply(tree_, changes.done()); }
   void stop_web() {
     ASSERT_TRUE(run(tree_, Asked(api::Command::GROUP_OFFLINE, "web")));
-    for (const auto& name : tree_.resources_of("web")) edit(Edit().unset(resource_path(name), resource::State));
+    for (const auto& name : tree_.resources_of("web"))
+      edit(Edit().unset(resource_path(name), resource::State));
   }
   Configuration present() const { return configuration_of(tree_); }
 
@@ -67,10 +69,12 @@ class FinalState : public ::testing::Test {
   uint64_t next_key(const std::string& disk) const {
     const Tree::Key& key = tree_.key(resource_path(disk));
     const Tree::Key& group = tree_.key(group_path(key.get(resource::Group)));
-    return group.get(group::Generation) + (group.get(group::Owner) == 0 ? 1 : 0) + key.get(resource::KeyOffset);
+    return group.get(group::Generation) + (group.get(group::Owner) == 0 ? 1 : 0) +
+           key.get(resource::KeyOffset);
   }
   static Settings disk_in(const std::string& group, const std::string& device) {
-    return {{"Group", text_value(group)}, {"Type", text_value("physical-disk")}, {"Device", text_value(device)}};
+    return {
+        {"Group", text_value(group)}, {"Type", text_value("physical-disk")}, {"Device", text_value(device)}};
   }
 
   Tree tree_ = testing_cluster::small_cluster();
@@ -139,18 +143,25 @@ TEST_F(FinalState, RefusesAnInvalidConfigurationWithoutChangingOtherObjects) {
     change(wanted);
     return refusal(wanted);
   };
-  EXPECT_THAT(refusal_of([](auto& c) { c.resources["ip"]["Group"] = text_value("db"); }), HasSubstr("of group 'web'"));
-  EXPECT_THAT(refusal_of([](auto& c) { c.resources.erase("disk"); }), HasSubstr("'disk', which does not exist"));
+  EXPECT_THAT(refusal_of([](auto& c) { c.resources["ip"]["Group"] = text_value("db"); }),
+              HasSubstr("of group 'web'"));
+  EXPECT_THAT(refusal_of([](auto& c) { c.resources.erase("disk"); }),
+              HasSubstr("'disk', which does not exist"));
   EXPECT_THAT(refusal_of([](auto& c) { c.groups.erase("db"); }), HasSubstr("'dbd' still belong"));
   EXPECT_THAT(refusal_of([](auto& c) { c.groups["DB"]; }), HasSubstr("same name"));
   EXPECT_THAT(refusal_of([](auto& c) { c.resources["ip2"] = c.resources["ip"]; }), HasSubstr("same address"));
-  EXPECT_THAT(refusal_of([](auto& c) { c.resources["ip"]["Address"] = text_value("192.0.2.2"); }), HasSubstr("node 'n2'"));
-  EXPECT_THAT(refusal_of([](auto& c) { c.resources["ip"]["PossibleOwners"] = list_value({"n9"}); }), HasSubstr("unknown node"));
+  EXPECT_THAT(refusal_of([](auto& c) { c.resources["ip"]["Address"] = text_value("192.0.2.2"); }),
+              HasSubstr("node 'n2'"));
+  EXPECT_THAT(refusal_of([](auto& c) { c.resources["ip"]["PossibleOwners"] = list_value({"n9"}); }),
+              HasSubstr("unknown node"));
   EXPECT_THAT(refusal_of([](auto& c) {
-                c.resources["crypt"] = {{"Group", text_value("web")}, {"Type", text_value("luks")}, {"VolumeName", text_value("v")},
+                c.resources["crypt"] = {{"Group", text_value("web")},
+                                        {"Type", text_value("luks")},
+                                        {"VolumeName", text_value("v")},
                                         {"KeyFile", text_value("/etc/db/key")}};
                 c.resources["dbd"]["CheckpointFiles"] = list_value({"/etc/db/"});
-              }), HasSubstr("LUKS key"));
+              }),
+              HasSubstr("LUKS key"));
 }
 
 TEST_F(FinalState, AFlawIsOnlyAWarningIfItExistsOrWasStored) {
@@ -170,7 +181,8 @@ TEST_F(FinalState, TheWantedStateAppliesOnlyAtCreation) {
   wanted.resources["spare"] = wanted.resources["ip"];
   wanted.resources["spare"]["Address"] = text_value("192.0.2.10");
   reach(wanted);
-  EXPECT_EQ(without_implied_states(present()).resources["spare"]["PersistentState"].kind_case(), Value::kNumber);
+  EXPECT_EQ(without_implied_states(present()).resources["spare"]["PersistentState"].kind_case(),
+            Value::kNumber);
   EXPECT_EQ(tree_.number("resources/spare", "PersistentState", 1), 0U);
   EXPECT_EQ(tree_.find_value("resources/ip", "PersistentState"), nullptr);
 }
@@ -178,7 +190,8 @@ TEST_F(FinalState, TheWantedStateAppliesOnlyAtCreation) {
 TEST_F(FinalState, AChangedValueIsAConflictThatShowsNoValue) {
   for (const std::string name : {"Description", "CommandLine"}) {
     api::Apply changes;
-    api::Command& command = *changes.add_commands() = Asked(api::Command::RESOURCE_SET, "dbd").with(name, "/mine").command;
+    api::Command& command = *changes.add_commands() =
+        Asked(api::Command::RESOURCE_SET, "dbd").with(name, "/mine").command;
     expect_replaced_values(tree_, &command);
     const auto early_batch = plan_apply(tree_, changes, testing_cluster::context());
     const auto early = plan_expected_command(tree_, command, testing_cluster::context());
@@ -196,7 +209,8 @@ TEST_F(FinalState, AChangedValueIsAConflictThatShowsNoValue) {
 TEST_F(FinalState, ExpectedValuesDoNotCountTowardsTheSizeLimit) {
   Configuration wanted = present();
   for (const char letter : {'a', 'b'}) {
-    for (int i = 0; i < 40; ++i) wanted.groups["g" + std::to_string(i)]["Description"] = text_value(std::string(60'000, letter));
+    for (int i = 0; i < 40; ++i)
+      wanted.groups["g" + std::to_string(i)]["Description"] = text_value(std::string(60'000, letter));
     reach(wanted);
   }
 }
@@ -221,12 +235,29 @@ TEST_F(FinalState, NoVersionDescribesARemovedPath) {
   EXPECT_FALSE(version_of(tree_, "dbd", 0));
 }
 
+TEST_F(FinalState, ANewGroupDoesNotInheritThePlacesOfAnEvictedNode) {
+  using Command = api::Command;
+  const NodeSet members(3);
+  ASSERT_TRUE(run(tree_, Asked(Command::GROUP_CREATE, "shop").with("PreferredOwners", "n3,n1")));
+  ASSERT_TRUE(run(tree_, Asked(Command::NODE_EVICT, "n3").force(), members));
+  ASSERT_TRUE(run(tree_, Asked(Command::GROUP_DELETE, "shop"), members));
+  ASSERT_TRUE(run(tree_, Asked(Command::GROUP_CREATE, "shop").with("PreferredOwners", "n2"), members));
+  ASSERT_TRUE(run(tree_,
+                  Asked(Command::NODE_ADD, "n3")
+                      .with("Addresses", "lan=192.0.2.3")
+                      .with("Fingerprint", std::string(64, 'd')),
+                  members));
+  EXPECT_THAT(tree_.get("groups/shop", group::PreferredOwners), ::testing::ElementsAre("n2"));
+  EXPECT_THAT(tree_.get("groups/web", group::PreferredOwners), ::testing::ElementsAre("n1", "n3"));
+}
+
 TEST(HistoryGap, IsReadFromTheEntriesOfAllReleases) {
   tree::PastUpdate entry;
   entry.set_sequence(20);
   EXPECT_FALSE(gap_of(entry));
   entry.set_several(true);
-  for (const std::string& cause : {gap_cause(12, 20), std::string("while this node was away: updates 12 to 20")}) {
+  for (const std::string& cause :
+       {gap_cause(12, 20), std::string("while this node was away: updates 12 to 20")}) {
     entry.set_cause(cause);
     EXPECT_EQ(gap_of(entry).value_or(api::HistoryGap()).first(), 12U);
   }
