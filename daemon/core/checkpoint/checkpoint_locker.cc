@@ -119,6 +119,8 @@ void CheckpointManager::name(const Writing& writing) {
   version.token = put.token();
   version.node = writing.from;
   version.restored = !put.given_by().empty();
+  // Given files can push out the newest version, and a node then has the only copy of that version.
+  if (version.restored) version.lineage = put.token();
   version.wall_time_ms = host_.wall_time_ms();
   version.files = put.files();
   version.paths = wanted_paths(put);

@@ -5,7 +5,7 @@
 #include "base/text/utf8.h"
 #include "base/version.h"
 #include "core/cluster/core.h"
-#include "core/commands/former_places.h"
+#include "core/commands/deleted_objects.h"
 #include "core/commands/wait.h"
 #include "core/explain/forecast.h"
 #include "core/status/status.h"
@@ -72,7 +72,7 @@ auto planner_of(Transaction transaction, std::string cause) {
     RETURN_IF_ERROR(keep_timing_legal(tree, &plan.transaction));
     RETURN_IF_ERROR(hold_to_schema(tree, &plan.transaction));
     forget_removed_paths(tree, &plan.transaction);
-    forget_places_of_deleted(tree, &plan.transaction);
+    forget_deleted_objects(tree, &plan.transaction);
     return plan;
   };
 }

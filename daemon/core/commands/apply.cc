@@ -3,7 +3,7 @@
 #include <set>
 
 #include "core/commands/confirmation.h"
-#include "core/commands/former_places.h"
+#include "core/commands/deleted_objects.h"
 #include "core/commands/planner.h"
 #include "model/configuration/expected.h"
 #include "model/properties/fields.h"
@@ -72,6 +72,14 @@ class MergedUpdate {
   std::map<std::string, int> cluster_values_;  // the position of each change
 };
 
+Transaction raise_counter(const Tree& tree, const NumberField& counter, uint64_t next) {
+  const Value* present = tree.find_value("cluster", counter);
+  return Edit()
+      .require_equal("cluster", counter, present != nullptr ? *present : Value())
+      .set("cluster", counter, next)
+      .done();
+}
+
 // Two resources may exchange their disks. The keys of each disk must then continue above those of its
 // previous resource, whichever command comes first.
 Transaction raise_floor_above_released_disks(const Tree& tree, const api::Apply& apply) {
@@ -88,13 +96,7 @@ Transaction raise_floor_above_released_disks(const Tree& tree, const api::Apply&
       floor = std::max(floor, tree.get(group_path(key.get(resource::Group)), group::Generation) +
                                   key.get(resource::KeyOffset));
   }
-  Edit edit;
-  if (floor == before) return edit.done();
-  if (const Value* value = tree.find_value("cluster", cluster::GenerationFloor))
-    edit.require_equal("cluster", cluster::GenerationFloor, *value);
-  else
-    edit.require_unset("cluster", cluster::GenerationFloor);
-  return edit.set("cluster", cluster::GenerationFloor, floor).done();
+  return floor == before ? Transaction() : raise_counter(tree, cluster::GenerationFloor, floor);
 }
 
 // The expected values must not make an update too large. A coarser condition only causes another plan.
@@ -139,9 +141,12 @@ Result<CommandPlan> plan_apply(const Tree& tree, const api::Apply& apply, const 
   ObjectLookup lookup(scratch);
   lookup.begin_batch();
   MergedUpdate update(tree);
-  const Transaction floor = raise_floor_above_released_disks(tree, apply);
-  update.add(floor);
-  scratch.apply(floor, now, Tree::NoticeDetail::nothing);
+  Transaction counters = raise_floor_above_released_disks(tree, apply);
+  // Two whole configurations must not be mixed, even if they change different values.
+  if (apply.complete())
+    counters.MergeFrom(raise_counter(tree, cluster::Structure, tree.get("cluster", cluster::Structure) + 1));
+  update.add(counters);
+  scratch.apply(counters, now, Tree::NoticeDetail::nothing);
   for (const auto& command : apply.commands()) {
     ++number;
     // A template creates its resources without `force`, and gets the checks of `resource create`.
@@ -179,7 +184,7 @@ Result<CommandPlan> plan_apply(const Tree& tree, const api::Apply& apply, const 
     if (valid_component(name) && scratch.exists(resource_path(name)))
       update.add(Edit().set(resource_path(name), resource::AwaitsFiles, true).done());
   out.transaction = std::move(update.transaction());
-  forget_places_of_deleted(tree, &out.transaction);
+  forget_deleted_objects(tree, &out.transaction);
   out.cause =
       fmt::format("{}, asked by {}", number == 1 ? "a change" : fmt::format("{} changes at once", number),
                   context.who.empty() ? "an unknown client" : context.who);

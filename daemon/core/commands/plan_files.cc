@@ -30,6 +30,7 @@ Status Planner::resource_restore() {
   edit_.require_key(version_key(object_, found->number));  // the space of a dropped version is reused
   FileVersion chosen = *found;
   chosen.restored = true;
+  chosen.lineage = 0;  // It continues that of the newest version.
   add_version(tree_, object_, chosen, tree_.get(key, resource::CheckpointKeep), &edit_);
   plan_.remark = fmt::format("the files of version {} are restored at the next start", wanted->value());
   return {};

@@ -2,7 +2,7 @@
 #include <charconv>
 
 #include "base/text/shell_word.h"
-#include "core/commands/former_places.h"
+#include "core/commands/deleted_objects.h"
 #include "core/commands/planner.h"
 #include "model/properties/fields.h"
 #include "model/relations/parallel.h"

@@ -195,9 +195,17 @@ Status Planner::set_resource_properties(const std::string& resource, const std::
       RETURN_IF_ERROR(set_property(Scope::resource, type, resource_path(resource), p));
     }
   }
-  if (!creating && given(resource::CheckpointFiles) != nullptr)
-    forget_removed_paths(tree_, resource, edited(resource_path(resource)).get(resource::CheckpointFiles),
-                         &edit_);
+  if (!creating && given(resource::CheckpointFiles) != nullptr) {
+    const auto next = edited(resource_path(resource)).get(resource::CheckpointFiles);
+    const auto newest = version_of(tree_, resource, 0);
+    forget_removed_paths(tree_, resource, next, &edit_);
+    if (newest &&
+        std::ranges::any_of(paths_covered(*newest, paths_of(tree_, resource)), [&](const auto& stored) {
+          return std::ranges::none_of(
+              next, [&](const auto& path) { return at_or_below(stored, plain_path(path)); });
+        }))
+      add_remark("the stored versions of the removed paths are dropped, and an undo cannot bring them back");
+  }
   RETURN_IF_ERROR(check_parameters(type));
   RETURN_IF_ERROR(check_storage(type));
   return check_claim(group, type);
@@ -335,6 +343,8 @@ Status Planner::resource_delete() {
   rely_on(group_path(group), group::Generation);
   raise_generation_floor(key_counter(object_));
   say_that_disk_stays_reserved(object_);
+  if (version_of(tree_, object_, 0))
+    add_remark("the stored versions of its files are dropped, and an undo cannot bring them back");
   return {};
 }
 

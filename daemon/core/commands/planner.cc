@@ -1,7 +1,7 @@
 #include "core/commands/planner.h"
 
 #include "base/text/utf8.h"
-#include "core/commands/former_places.h"
+#include "core/commands/deleted_objects.h"
 #include "model/configuration/expected.h"
 #include "model/properties/fields.h"
 #include "model/properties/secrets.h"
@@ -359,7 +359,7 @@ Result<CommandPlan> plan_command(const Tree& tree, const api::Command& command,
                                  const CommandContext& context) {
   ObjectLookup lookup(tree);
   HOLDFAST_TRY(CommandPlan plan, Planner(tree, command, context, lookup).plan());
-  forget_places_of_deleted(tree, &plan.transaction);
+  forget_deleted_objects(tree, &plan.transaction);
   return plan;
 }
 

@@ -174,10 +174,12 @@ Result<Json> configure(client::Client& client, Command command, const std::strin
 Result<Json> roll_back(client::Client& client, uint64_t sequence, bool redacted,
                        const std::optional<std::vector<std::string>>& seen, bool dry_run) {
   api::Apply shown;
+  std::string warning;
   bool differs = false;
   HOLDFAST_TRY(const auto response,
                ops::read_then_write(client, "", [&](const core::Tree& present) -> Result<api::Response> {
-                 HOLDFAST_TRY(const auto changes, ops::plan_rollback(client, present, sequence, {}));
+                 HOLDFAST_TRY(const auto changes,
+                              ops::plan_rollback(client, present, sequence, {}, &warning));
                  shown = changes;
                  if (redacted)
                    for (auto& command : *shown.mutable_commands()) core::hide_secrets(&command);
@@ -188,7 +190,9 @@ Result<Json> roll_back(client::Client& client, uint64_t sequence, bool redacted,
                  return differs ? api::Response() : ops::submit_changes(client, changes, dry_run);
                }));
   if (differs) return changed_meanwhile("the configuration");
-  return ops::changes_json(shown, response.sequence());
+  Json result = ops::changes_json(shown, response.sequence());
+  if (!warning.empty()) result["warning"] = warning;
+  return result;
 }
 
 Result<Json> create_from_template(client::Client& client, const TemplateUse& use, bool dry_run) {

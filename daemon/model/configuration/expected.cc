@@ -40,10 +40,13 @@ Status check_expected(const Tree& tree, const api::Command& command) {
     Transaction alone;
     *alone.add_preconditions() = expected;
     if (tree.check(alone)) continue;
+    const std::string what =
+        expected.name() == cluster::Structure
+            ? "the configuration"
+            : fmt::format("{}'{}'", expected.name().empty() ? "" : expected.name() + " of ", expected.key());
     return fail(ErrorCode::conflict,
-                fmt::format("Cannot make the change: another command has changed {}'{}' meanwhile",
-                            expected.name().empty() ? "" : expected.name() + " of ", expected.key()),
-                0, "Check the other change with 'holdfast log', then repeat the command");
+                fmt::format("Cannot make the change: another command has changed {} meanwhile", what), 0,
+                "Check the other change with 'holdfast log', then repeat the command");
   }
   return {};
 }

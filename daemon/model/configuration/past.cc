@@ -28,6 +28,10 @@ bool settable(Scope scope, std::string_view name) {
   return property && property->access == PropertyAccess::open;
 }
 
+bool counts_instance_update(const ChangeNotice& notice) {
+  return notice.key == "cluster" && notice.name == cluster::InstanceUpdates;
+}
+
 }  // namespace
 
 bool is_configuration(std::string_view key, std::string_view name) {
@@ -52,10 +56,7 @@ bool is_configuration(std::string_view key, std::string_view name) {
 Past past_of(const wire::Update& update, const std::vector<ChangeNotice>& notices) {
   Past out;
   // Copying a parallel group to its instances does not change the configuration.
-  if (std::ranges::any_of(notices, [](const ChangeNotice& notice) {
-        return notice.key == "cluster" && notice.name == cluster::InstanceUpdates;
-      }))
-    return out;
+  if (std::ranges::any_of(notices, counts_instance_update)) return out;
   const auto add = [&](std::optional<tree::PastUpdate>& to, tree::PastChange change) {
     if (!to) {
       to.emplace();
@@ -73,6 +74,9 @@ Past past_of(const wire::Update& update, const std::vector<ChangeNotice>& notice
       auto change = past_change(notice);
       for (auto it = change.mutable_deleted()->begin(); it != change.mutable_deleted()->end();)
         it = is_configuration(notice.key, it->first) ? std::next(it) : change.mutable_deleted()->erase(it);
+      // A value without a kind records that the resource followed its group.
+      if (lacks_wanted_state(change))
+        (*change.mutable_deleted())[std::string(resource::PersistentState.name)];
       add(out.configuration, std::move(change));
     }
   }
@@ -103,6 +107,24 @@ std::vector<ChangeNotice> changes_between(const Tree& from, const Tree& to) {
   return out;
 }
 
+Past past_of_gap(const tree::PastUpdate& gap, const Tree& before, const Tree& after) {
+  wire::Update update;
+  update.set_sequence(gap.sequence());
+  update.set_wall_time_ms(gap.wall_time_ms());
+  update.set_cause(gap.cause());
+  auto notices = changes_between(before, after);
+  std::erase_if(notices, counts_instance_update);  // Other updates of the gap may have changed anything.
+  Past past = past_of(update, notices);
+  for (auto* entry : {&past.configuration, &past.applications})
+    if (*entry) (*entry)->set_several(true);
+  return past;
+}
+
+bool lacks_wanted_state(const tree::PastChange& change) {
+  return change.kind() == tree::Change::DELETE_KEY && parent_path(change.key()) == "resources" &&
+         change.deleted().count(std::string(resource::PersistentState.name)) == 0;
+}
+
 // The stored entries of all releases have the first update only as the first number in their cause.
 std::string gap_cause(uint64_t first, uint64_t last) {
   return fmt::format("updates {} to {}, made while this node was out of the cluster", first, last);
@@ -130,7 +152,8 @@ void take_back(const tree::PastUpdate& update, Tree* tree) {
         break;
       case Change::DELETE_KEY:
         edit.create(change->key());
-        for (const auto& [name, value] : change->deleted()) edit.set(change->key(), name, value);
+        for (const auto& [name, value] : change->deleted())
+          if (value.kind_case() != Value::KIND_NOT_SET) edit.set(change->key(), name, value);
         break;
       default:
         if (change->has_old_value())

@@ -4,6 +4,7 @@
 
 #include "model/database/paths.h"
 #include "model/lun/lineage.h"
+#include "model/lun/store.h"
 #include "model/properties/fields.h"
 #include "model/relations/parallel.h"
 #include "model/state/nodes.h"
@@ -119,6 +120,10 @@ void prepare_rebuilt_database(const disk::Superblock& superblock, uint64_t key_c
   edit.set("cluster", cluster::GenerationFloor, generation);
   for (const auto& name : tree->children("groups")) edit.set(group_path(name), group::Generation, generation);
   for (const auto& name : tree->children("resources")) edit.unset(resource_path(name), resource::KeyOffset);
+  // The nodes may have the only copies of versions that the rebuilt database lacks.
+  for (const auto& name : tree->children("resources"))
+    for (const auto& version : versions_of(*tree, name))
+      edit.unset(version_key(name, version.number), checkpoint::Lineage);
   for (const auto& name : tree->children("groups"))
     for (const auto value : Names{group::MoveTo, group::MoveReason, group::MoveQuestion, group::Failed,
                                   group::FailedSince, group::SettledGeneration})

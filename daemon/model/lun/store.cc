@@ -108,7 +108,8 @@ void forget_removed_paths(const Tree& tree, const std::string& resource, std::ve
     if (version.paths.empty())
       edit->remove(key);
     else  // A node that has stored the removed path may now have its only copy.
-      edit->set(key, checkpoint::Paths, version.paths).set(key, checkpoint::Lineage, version.lineage + 1);
+      edit->set(key, checkpoint::Paths, version.paths)
+          .set(key, checkpoint::Lineage, version.lineage == 0 ? 0 : version.lineage + 1);
   }
 }
 
@@ -198,9 +199,11 @@ void add_version(const Tree& tree, const std::string& resource, FileVersion vers
                  Edit* edit) {
   auto known = versions_of(tree, resource);
   version.number = known.empty() ? 1 : known.back().number + 1;
+  if (version.lineage == 0)
+    version.lineage = known.empty() || known.back().lineage == 0 ? version.token : known.back().lineage;
   const std::string root = versions_key(resource), key = root + "/" + std::to_string(version.number);
   edit->require_absent(key)
-      .set(key, checkpoint::Lineage, known.empty() ? version.token : known.back().lineage)
+      .set(key, checkpoint::Lineage, version.lineage)
       .set(key, checkpoint::Number, version.number)
       .set(key, checkpoint::Offset, version.place.offset_bytes)
       .set(key, checkpoint::Size, version.place.size_bytes)

@@ -89,6 +89,25 @@ std::string FileRestore::reason_to_skip(const core::Tree& present, const api::St
   return "";
 }
 
+Status FileRestore::check_undo(const core::Tree& present) {
+  if (options_.apply.confirm_s == 0) return {};
+  HOLDFAST_TRY(const auto status, client_.overview(service_timeout));
+  for (const auto& files : backup_.files()) {
+    const std::string& name = files.resource();
+    if (!is_selected(name) || !present.exists(core::resource_path(name)) || is_waiting(present, name) ||
+        !reason_to_skip(present, status, files).empty())
+      continue;
+    const std::string cause =
+        fmt::format("the undo would not bring back the present files of resource '{}'", name);
+    if (!options_.apply.force)
+      return fail(
+          ErrorCode::busy, "Cannot restore with --confirm: " + cause, 0,
+          "Add --no-files to restore only the configuration, or --force to replace the files permanently");
+    print_warning(c_, "--confirm covers only the configuration: " + cause);
+  }
+  return {};
+}
+
 Status FileRestore::give(const disk::BackupFiles& files) {
   const core::FileVersion version = version_in_backup(files);
   api::Request request;
@@ -114,9 +133,10 @@ Status FileRestore::release(const std::set<std::string>& without_files) {
           if (present.number(key, PersistentState, 1) != 0) continue;  // An administrator has started it.
           edit.require_equal(key, PersistentState, false).unset(key, AwaitsFiles);
           if (present.get(key, AwaitsFiles)) edit.require_equal(key, AwaitsFiles, true);
+          const std::string group = core::group_path(then_.get(key, core::resource::Group));
           if (const core::Value* wanted = then_.find_value(key, PersistentState))
             edit.set(key, PersistentState, *wanted);
-          else
+          else if (then_.number(group, PersistentState) != 0)
             edit.unset(key, PersistentState);
         }
         if (edit.empty()) return api::Response();

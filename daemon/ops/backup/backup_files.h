@@ -32,6 +32,9 @@ class FileRestore {
 
   // Makes `changes` create each resource offline that has files in the backup.
   void hold_back(api::Apply* changes);
+  // With --confirm, fails if files of an existing resource would be replaced, because the undo leaves files
+  // alone. Call after hold_back().
+  Status check_undo(const core::Tree& present);
   // Stores the files, and gives each waiting resource the wanted state that it has in the backup. `results`
   // gets one entry for each resource with files. Returns the exit code. A dry run only reports.
   int run(Json* results);

@@ -38,6 +38,18 @@ Status check_new_objects(const core::Configuration& present, const core::Configu
       "--from FILE");
 }
 
+// A resource that was offline with its group must not start because that group is online now.
+void keep_offline_resources(core::Configuration* then) {
+  const std::string state(core::resource::PersistentState.name);
+  for (auto& [name, settings] : then->resources) {
+    const auto group = then->groups.find(settings[std::string(core::resource::Group.name)].text());
+    if (group == then->groups.end()) continue;
+    if (const auto wanted = group->second.find(state);
+        wanted != group->second.end() && wanted->second.number() == 0)
+      settings.emplace(state, wanted->second);
+  }
+}
+
 }  // namespace
 
 Result<api::Apply> plan_changes(const core::Tree& present, core::Configuration wanted,
@@ -45,6 +57,7 @@ Result<api::Apply> plan_changes(const core::Tree& present, core::Configuration w
   const auto before = core::configuration_of(present);
   RETURN_IF_ERROR(check_new_objects(before, wanted));
   core::keep_given_disks(present, &wanted);
+  if (options.stored) keep_offline_resources(&wanted);
   if (options.merge) {
     HOLDFAST_TRY(wanted, core::merged(before, wanted));
   }
@@ -56,17 +69,32 @@ Result<api::Apply> plan_changes(const core::Tree& present, core::Configuration w
     if (command.verb() == api::Command::RESOURCE_DELETE) command.set_force(options.force);
     core::expect_replaced_values(present, &command);
   }
+  // The result must have exactly the wanted objects.
+  if (!options.merge && !changes.commands().empty())
+    core::expect_value(present, "cluster", core::cluster::Structure, changes.mutable_commands(0));
   if (options.confirm_s != 0)
-    for (auto& command : core::difference(wanted, before)) *changes.add_undo() = std::move(command);
+    for (auto& command : core::difference(core::with_commands(before, changes.commands()), before))
+      *changes.add_undo() = std::move(command);
   return changes;
 }
 
 Result<api::Apply> plan_rollback(client::Client& client, const core::Tree& present, uint64_t sequence,
-                                 ApplyOptions options) {
+                                 ApplyOptions options, std::string* warning) {
   core::Tree then = present;
-  RETURN_IF_ERROR(go_back(client, sequence, "", false, &then));
+  std::set<std::string> unknown_states;
+  RETURN_IF_ERROR(go_back(client, sequence, "", false, &then, &unknown_states));
   options.stored = true;
-  return plan_changes(present, core::configuration_of(then), options);
+  HOLDFAST_TRY(auto changes, plan_changes(present, core::configuration_of(then), options));
+  std::string names;
+  for (const auto& command : changes.commands())
+    if (command.verb() == api::Command::RESOURCE_CREATE && unknown_states.contains(command.object()))
+      append_item(names, ", ", "'" + command.object() + "'");
+  *warning = names.empty() ? ""
+                           : fmt::format(
+                                 "An earlier release did not record whether these resources were offline, so "
+                                 "they start with their groups: {}",
+                                 names);
+  return changes;
 }
 
 Result<api::Apply> plan_additions(const core::Tree& present, const core::Configuration& added) {

@@ -19,9 +19,10 @@ struct ApplyOptions {
 // the commands with `conflict` if a value that they replace has changed since `present` was read.
 Result<api::Apply> plan_changes(const core::Tree& present, core::Configuration wanted,
                                 const ApplyOptions& options);
-// Restores the configuration as of update `sequence`.
+// Restores the configuration as of update `sequence`. Sets `warning` if the history lacks a part of that
+// state.
 Result<api::Apply> plan_rollback(client::Client& client, const core::Tree& present, uint64_t sequence,
-                                 ApplyOptions options);
+                                 ApplyOptions options, std::string* warning);
 // Creates the objects of a template, with the checks of `resource create`.
 Result<api::Apply> plan_additions(const core::Tree& present, const core::Configuration& added);
 

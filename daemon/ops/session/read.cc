@@ -29,7 +29,7 @@ Result<std::string> read_word(Context& context, const std::string& word) {
 }
 
 Status go_back(client::Client& client, uint64_t sequence, const std::string& key, bool applications,
-               core::Tree* tree) {
+               core::Tree* tree, std::set<std::string>* unknown_states) {
   HOLDFAST_TRY(const auto status, client.overview(service_timeout));
   const auto refuse = [&](const std::string& cause, const std::string& hint) {
     return fail(ErrorCode::not_found, fmt::format("Cannot roll back to update {}: {}", sequence, cause), 0,
@@ -57,7 +57,12 @@ Status go_back(client::Client& client, uint64_t sequence, const std::string& key
         return refuse(fmt::format("node '{}' was out of the cluster during updates {} to {}",
                                   status.node_name(), gap.first(), gap.last()),
                       elsewhere);
-    for (const auto& update : history.updates()) core::take_back(update, tree);
+    for (const auto& update : history.updates()) {
+      core::take_back(update, tree);
+      for (const auto& change : update.changes())
+        if (unknown_states != nullptr && core::lacks_wanted_state(change))
+          unknown_states->insert(change.key().substr(change.key().find('/') + 1));
+    }
     more = history.more();
     if (more) wanted.set_before(history.updates().rbegin()->sequence());
   }

@@ -1,6 +1,7 @@
 // What a verb reads before it decides: the database, and a file that it was given.
 #pragma once
 
+#include <set>
 #include <string>
 
 #include "base/io/user_file.h"
@@ -21,7 +22,8 @@ Result<std::string> read_word(Context& context, const std::string& word);
 
 // Leads `tree` back to how it was after update `sequence`: the configuration, or the keys of `applications`,
 // at and below `key`. Fails with not_found unless this node knows that state exactly.
+// `unknown_states` gets the deleted resources whose wanted state an earlier release did not record.
 Status go_back(client::Client& client, uint64_t sequence, const std::string& key, bool applications,
-               core::Tree* tree);
+               core::Tree* tree, std::set<std::string>* unknown_states = nullptr);
 
 }  // namespace holdfast::ops

@@ -6,6 +6,7 @@
 #include "base/io/file_io.h"
 #include "journal/journal.h"
 #include "model/configuration/backup.h"
+#include "storage/files/resource_files.h"
 
 namespace holdfast {
 
@@ -40,6 +41,9 @@ void Readers::set_aside(std::shared_ptr<const disk::Checkpoint> replica, disk::B
                         std::string directory) {
   lane_.post([replica = std::move(replica), backup = std::move(header),
               directory = std::move(directory)]() mutable {
+    // The cluster may also have lost versions of checkpointed files that this node has stored.
+    if (const Status forgotten = remove_tree(file_records_dir(directory)); !forgotten)
+      log(Priority::error, forgotten.error().text());
     *backup.mutable_state() = *replica;
     const std::string path = directory + "/replica-" + std::to_string(backup.wall_time_ms()) + ".backup";
     if (const Status saved = replace_file(path, core::encode_backup(backup), 0600))

@@ -135,7 +135,7 @@ Result<std::string> ResourceFiles::restore(const std::string& archive, const std
   RETURN_IF_ERROR(load_record());
   const Paths roots = allowed(paths);
   RestoreOptions options{state_dir_, resource_, {}, {}};
-  if (record_->lineage() == lineage) options.stored = to_map(record_->stored());
+  if (lineage != 0 && record_->lineage() == lineage) options.stored = to_map(record_->stored());
   if (record_->unstored_base() == version)
     options.keep = {{record_->unstored_roots().begin(), record_->unstored_roots().end()},
                     to_map(record_->unstored_stamps())};

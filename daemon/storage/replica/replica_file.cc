@@ -177,42 +177,68 @@ Status ReplicaFile::shorten(int kind) {
   return {};
 }
 
+// Visits the newest entry first.
+Status ReplicaFile::visit_after(int kind, Sequence sequence,
+                                const std::function<void(const tree::PastUpdate&)>& visit) {
+  api::HistoryRequest wanted;
+  wanted.set_after(sequence.value);
+  for (;;) {
+    HOLDFAST_TRY(const api::History page, read_entries(kind, wanted));
+    for (const auto& entry : page.updates()) visit(entry);
+    if (!page.more()) return {};
+    wanted.set_before(page.updates().rbegin()->sequence());
+  }
+}
+
+// Makes the history end at `sequence`, whose database is `keys`. The stored keys are still those of `known`.
+Status ReplicaFile::move_history(uint64_t known, const std::vector<std::pair<std::string, std::string>>& keys,
+                                 Sequence sequence, uint64_t wall_time_ms) {
+  // The cluster starts from a checkpoint, and repeats the later updates. The checkpoint may lie in a gap.
+  uint64_t first_missed = known + 1;
+  for (const int kind : {gaps, configuration, applications})
+    RETURN_IF_ERROR(visit_after(kind, sequence, [&](const tree::PastUpdate& entry) {
+      const auto gap = core::gap_of(entry);
+      if (!gap || gap->first() > sequence.value) return;
+      first_missed = gap->first();
+      wall_time_ms = gap->wall_time_ms();
+    }));
+  const std::string forget_later = fmt::format("DELETE FROM history WHERE sequence>{}", sequence.value);
+  if (first_missed > sequence.value) return run(forget_later.c_str());
+
+  tree::Tree proto;
+  for (const auto& [path, data] : keys)
+    if (!proto.add_keys()->ParseFromString(data))
+      return fail(ErrorCode::internal,
+                  "Cannot write the local replica of the cluster database: a database key is malformed", 0,
+                  "holdfastd rebuilds the replica when this node joins the cluster again");
+  core::Tree now;
+  RETURN_IF_ERROR(now.load(proto));
+  HOLDFAST_TRY(const auto stored, read());
+  core::Tree before;
+  RETURN_IF_ERROR(before.load(stored.tree()));
+  for (const int kind : {configuration, applications})
+    RETURN_IF_ERROR(
+        visit_after(kind, sequence, [&](const tree::PastUpdate& entry) { core::take_back(entry, &before); }));
+  RETURN_IF_ERROR(run(forget_later.c_str()));
+
+  tree::PastUpdate gap;
+  gap.set_sequence(sequence.value);
+  gap.set_wall_time_ms(wall_time_ms);
+  gap.set_cause(core::gap_cause(first_missed, sequence.value));
+  gap.set_several(true);
+  RETURN_IF_ERROR(add(core::past_of_gap(gap, before, now)));
+  // The missed updates may have undone each other, which leaves no entry above.
+  return add(gaps, gap);
+}
+
 Status ReplicaFile::replace(const std::vector<std::pair<std::string, std::string>>& keys, Sequence sequence,
                             uint64_t epoch, uint64_t wall_time_ms) {
   HOLDFAST_TRY(const auto known, meta("sequence"));
   if (!known) {
     for (int kind : {configuration, applications})
       RETURN_IF_ERROR(set_meta("since" + std::to_string(kind), sequence.value));
-  } else if (*known < sequence.value) {
-    tree::Tree proto;
-    for (const auto& [path, data] : keys)
-      if (!proto.add_keys()->ParseFromString(data))
-        return fail(ErrorCode::internal,
-                    "Cannot write the local replica of the cluster database: a database key is malformed", 0,
-                    "holdfastd rebuilds the replica when this node joins the cluster again");
-    core::Tree now;
-    RETURN_IF_ERROR(now.load(proto));
-    HOLDFAST_TRY(const auto stored, read());
-    core::Tree before;
-    RETURN_IF_ERROR(before.load(stored.tree()));
-    wire::Update update;
-    update.set_sequence(sequence.value);
-    update.set_wall_time_ms(wall_time_ms);
-    update.set_cause(core::gap_cause(*known + 1, sequence.value));
-    auto past = core::past_of(update, core::changes_between(before, now));
-    for (auto* entry : {&past.configuration, &past.applications})
-      if (*entry) (*entry)->set_several(true);
-    RETURN_IF_ERROR(add(past));
-    // The missed updates may have undone each other, which leaves no entry above.
-    tree::PastUpdate gap;
-    gap.set_sequence(sequence.value);
-    gap.set_wall_time_ms(wall_time_ms);
-    gap.set_cause(update.cause());
-    gap.set_several(true);
-    RETURN_IF_ERROR(add(gaps, gap));
   } else {
-    // A checkpoint: what was committed after it comes again, unless it never happened.
-    RETURN_IF_ERROR(run((fmt::format("DELETE FROM history WHERE sequence>{}", sequence.value)).c_str()));
+    RETURN_IF_ERROR(move_history(*known, keys, sequence, wall_time_ms));
   }
   RETURN_IF_ERROR(run("DELETE FROM keys"));
   for (const auto& [path, data] : keys) RETURN_IF_ERROR(put(path, data));

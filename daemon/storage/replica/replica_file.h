@@ -1,6 +1,7 @@
 // ReplicaFile: the SQLite file of a replica. Of the replica's thread only. docs/internals/formats/replica.md.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -49,6 +50,9 @@ class ReplicaFile {
   Status step_once(sqlite3_stmt* statement);
   Status add(int kind, const tree::PastUpdate& update);
   Status shorten(int kind);
+  Status visit_after(int kind, Sequence sequence, const std::function<void(const tree::PastUpdate&)>& visit);
+  Status move_history(uint64_t known, const std::vector<std::pair<std::string, std::string>>& keys,
+                      Sequence sequence, uint64_t wall_time_ms);
   Result<api::History> read_entries(int kind, const api::HistoryRequest& request);
   Result<std::optional<uint64_t>> meta(const std::string& name);
   Status set_meta(const std::string& name, uint64_t value);

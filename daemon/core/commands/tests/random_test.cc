@@ -5,7 +5,7 @@
 #include <map>
 #include <vector>
 
-#include "core/commands/former_places.h"
+#include "core/commands/deleted_objects.h"
 #include "core/commands/planner.h"
 #include "core/commands/tests/test_cluster.h"
 #include "model/schema/configuration_rules.h"
@@ -238,7 +238,7 @@ TEST(RandomCommands, HaveTheSamePlanInABatch) {
         ASSERT_EQ(batched && valid, alone.has_value())
             << "seed " << seed << ": " << (alone ? alone->cause : alone.error().text());
         if (!alone) continue;
-        forget_places_of_deleted(tree, &batched->transaction);
+        forget_deleted_objects(tree, &batched->transaction);
         ASSERT_EQ(batched->transaction.SerializeAsString(), alone->transaction.SerializeAsString())
             << "seed " << seed << ": " << alone->cause;
         apply(tree, alone->transaction);

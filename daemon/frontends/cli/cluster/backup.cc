@@ -147,6 +147,7 @@ int backup_restore(Context& c, const RestoreOptions& o) {
                                   : core::with_group_of(then, o.group, core::configuration_of(present)));
     HOLDFAST_TRY(auto changes, plan_changes(present, std::move(wanted), back));
     files.hold_back(&changes);
+    RETURN_IF_ERROR(files.check_undo(present));
     return changes;
   };
   const std::string done = o.group.empty()

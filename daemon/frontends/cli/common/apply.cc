@@ -173,7 +173,10 @@ int rollback(Context& c, const RollbackOptions& o) {
   auto client = connect(c);
   if (!client) return report_service(c, client.error());
   const auto plan = [&](const core::Tree& present) {
-    return plan_rollback(*client, present, o.sequence, o.apply);
+    std::string warning;
+    auto changes = plan_rollback(*client, present, o.sequence, o.apply, &warning);
+    if (!warning.empty()) print_warning(c, warning);
+    return changes;
   };
   return confirm_and_apply(c, *client, plan, o.apply.dry_run,
                            fmt::format("Rolled the configuration back to update {}", o.sequence));

@@ -12,6 +12,7 @@
 #include "ops/session/output.h"
 #include "ops/session/read.h"
 #include "ops/session/service.h"
+#include "storage/files/safe_paths.h"
 
 namespace holdfast::cli {
 namespace {
@@ -66,6 +67,10 @@ struct VersionReader {
     out.node = node_name(status, static_cast<uint32_t>(version.node.value));
     out.wall_time_ms = version.wall_time_ms;
     HOLDFAST_TRY(out.files, read_archive(data));
+    // The archive still contains the paths that were removed from the version.
+    if (!version.paths.empty())
+      std::erase_if(out.files,
+                    [&](const ArchivedFile& file) { return !is_within_any(file.path, version.paths); });
     return out;
   }
   Result<Moment> here(Context& c, const std::string& resource) {

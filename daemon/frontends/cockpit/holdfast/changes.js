@@ -36,7 +36,7 @@ class Rollback {
     async look() {
         const before = JSON.stringify(this.steps);
         try {
-            this.changes = (await this.page.cluster.ask("RedactedRollback", "tb", [this.sequence, true])).changes;
+            ({ changes: this.changes, warning: this.warning } = await this.page.cluster.ask("RedactedRollback", "tb", [this.sequence, true]));
             this.steps = this.changes.map(withHiddenSecrets);
         } catch (error) {
             this.steps = null;
@@ -78,7 +78,7 @@ class Rollback {
 
     view() {
         return [
-            el("div", { "aria-live": "polite" }, this.stepsView(), this.note && el("p", { class: "note" }, this.note)),
+            el("div", { "aria-live": "polite" }, this.stepsView(), [this.warning, this.note].filter(Boolean).map(text => el("p", { class: "note" }, text))),
             this.error && el("p", { class: "bad message", role: "alert" }, errorText(this.error)),
             el("footer", {},
                 el("button", { type: "button", onclick: () => this.dialog.close() }, "Cancel"),

@@ -147,6 +147,27 @@ TEST_F(ReplicaTest, MissedUpdatesThatUndidEachOtherAreAGap) {
   }
 }
 
+TEST_F(ReplicaTest, AGapSurvivesAStartFromACheckpointInsideIt) {
+  commit(core::Edit().set("groups/web", "FailoverThreshold", uint64_t{3}));
+  replica_->write_all(tree_, Sequence{sequence_}, 1, 0);
+  tree_.apply(core::Edit()
+                  .set("groups/web", "FailoverThreshold", uint64_t{4})
+                  .set("cluster", "InstanceUpdates", uint64_t{1})
+                  .done(),
+              Sequence{3});
+  const core::Tree checkpoint = tree_;
+  tree_.apply(core::Edit().set("groups/web", "FailoverThreshold", uint64_t{5}).done(), Sequence{6});
+  replica_->write_all(tree_, Sequence{6}, 1, 0);
+  replica_->write_all(checkpoint, Sequence{4}, 2, 0);
+  const auto all = history();
+  ASSERT_EQ(all.gaps_size(), 1);
+  EXPECT_EQ(all.gaps(0).first(), 2U);
+  EXPECT_EQ(all.gaps(0).last(), 4U);
+  ASSERT_EQ(all.updates_size(), 2);
+  EXPECT_EQ(all.updates(0).changes(0).old_value().number(), 3U);
+  EXPECT_EQ(all.updates(0).changes(0).new_value().number(), 4U);
+}
+
 // What is read at the start is sound, and what every update is written into is not.
 TEST_F(ReplicaTest, OneWithADamagedHistoryIsWrittenAnew) {
   commit(core::Edit().set("groups/web", "FailoverThreshold", uint64_t{3}));
