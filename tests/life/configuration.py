@@ -1,6 +1,8 @@
 """The configured rules and the administrator's orders, as stored in the cluster. The rules take no resource states from here."""
 from __future__ import annotations
 
+from collections.abc import Container
+
 PROGRAM, ADDRESS, NAME = "generic-program", "ip-address", "network-name"
 
 
@@ -93,13 +95,17 @@ class Configuration:
     def allows(self, resource: str, node: str) -> bool:
         return node in self.nodes and node in self.resources[resource].get("PossibleOwners", [node]) and not self.is_vetoed(resource, node)
 
-    def orders(self) -> dict[str, object]:
-        """The settings that a restore leaves alone."""
+    def awaiting_files(self) -> set[str]:
+        """The resources that an interrupted restore has created, and keeps offline."""
+        return {name for name in self.resources if self.stored(f"resources/{name}", "AwaitsFiles")}
+
+    def orders(self, without: Container[str] = ()) -> dict[str, object]:
+        """The settings that a restore leaves alone, except those of the objects in `without`."""
         found: dict[str, object] = {"the list of nodes": sorted(self.nodes), "the list of revoked certificates": sorted(self.keys_below("revoked")),
                                     "Maintenance of the cluster": bool(self.stored("cluster", "Maintenance"))}
         found |= {f"Paused of {node}": self.is_paused(node) for node in self.nodes}
         for table in "groups", "resources":
-            for name in self.definition[table]:
+            for name in (name for name in self.definition[table] if name not in without):
                 found[f"Maintenance of {name}"] = bool(self.stored(f"{table}/{name}", "Maintenance"))
                 state = self.switched_on(name) if table == "resources" else self.stored(f"groups/{name}", "PersistentState")
                 found[f"the wanted state of {name}"] = state
@@ -121,6 +127,14 @@ def differences(old: Configuration, new: Configuration) -> list[tuple[str, str, 
             else:
                 found += [(table, name, key) for key in sorted(first.keys() | second.keys()) if first.get(key) != second.get(key)]
     return found
+
+
+def new_resources(old: Configuration, new: Configuration) -> set[str]:
+    """The resources that a change from `old` to `new` creates. A resource is replaced if its type changes, or if it enters or leaves a parallel group."""
+    def identity(config: Configuration, name: str) -> tuple:
+        return config.resources.get(name, {}).get("Type"), config.is_parallel(config.group_of(name)) and config.group_of(name)
+
+    return {name for name in new.resources if identity(old, name) != identity(new, name)}
 
 
 def describe(changes: list[tuple[str, str, str]]) -> str:

@@ -19,7 +19,7 @@ class Mark:
 
     sequence: int
     config: Configuration
-    #: The pid of each member's holdfastd. A node that has restarted since then may have a gap in its history.
+    #: The pid of each member's holdfastd. Only a node that is missing here, or has restarted since then, may lack this update.
     daemons: dict[str, int | None]
 
 

@@ -7,6 +7,8 @@ import re
 import shlex
 
 SINGLE_WORD_VERBS = ("apply", "confirm", "rollback")
+#: A step with this value of --confirm includes the timed undo.
+UNDO_TIME = "2s"
 OPTIONS_WITH_VALUE = ("--node", "--group", "--type", "--unset", "--for", "--confirm", "--score", "--program", "--address", "--remove", "--limit", "--dir")
 
 
@@ -37,6 +39,11 @@ class Command:
     @property
     def properties(self) -> dict[str, str]:
         return dict(word.split("=", 1) for word in self.arguments if "=" in word)
+
+    @property
+    def is_undone(self) -> bool:
+        """Whether the cluster undoes the command within its step."""
+        return self.status == 0 and self.option("--confirm") == UNDO_TIME
 
     def option(self, name: str) -> str | None:
         return self.words[self.words.index(name) + 1] if name in self.words else None

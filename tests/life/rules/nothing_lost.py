@@ -26,6 +26,10 @@ class NothingLost(Rule):
         now = outcome.after
         listed = {(name, file) for name, values in now.config.resources.items() for file in values.get("CheckpointFiles", [])}
         self.newest = {key: content for key, content in self.newest.items() if key in listed}
+        if any(command.is_undone for command in outcome.step.commands):
+            # The undo cannot bring back the versions of a deleted resource or a removed path.
+            kept = outcome.at_exit.config.resources if "unconfirmed" in outcome.at_exit.config.database else {}
+            self.newest |= {(name, file): None for name, file in listed if file not in kept.get(name, {}).get("CheckpointFiles", [])}
         for command in outcome.commands("checkpoint restore", "backup restore", "quorum rebuild"):
             stopped = {(name, file) for name, file in listed if not outcome.before.nodes_of(name)}
             self.newest |= {key: None for key in stopped if command.status != 2 and (command.verb != "checkpoint restore" or key[0] == command.target)}
