@@ -1,4 +1,4 @@
-"""The life test with a fixed seed, and its list of expected failures. See tests/life/README.md."""
+"""The life test with a fixed seed, its regression scripts, and its list of expected failures. See tests/life/README.md."""
 from __future__ import annotations
 
 import pathlib
@@ -13,6 +13,12 @@ SEED, STEPS = 3, 30
 
 def test_a_short_life_violates_no_rule():
     run(sys.executable, ROOT / "tests/life/life.py", "--steps", str(STEPS), "600", str(SEED), timeout=None)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("script", sorted((ROOT / "tests/life/scripts").glob("*.life")), ids=lambda path: path.stem)
+def test_a_script_violates_no_rule(script: pathlib.Path):
+    run(sys.executable, ROOT / "tests/life/life.py", "--replay", script, timeout=None)
 
 
 @pytest.mark.long
