@@ -8,6 +8,7 @@ from administrator import GROUPS, RESOURCES, Administrator
 from configuration import ADDRESS, NAME, PROGRAM
 from history import PROVEN_SECONDS
 from rig import SERVICES
+from script import UNDO_TIME
 
 Steps = Iterator[str]
 
@@ -220,13 +221,54 @@ def restore(admin: Administrator) -> Steps:
 
 @action(1.5, "confirm")
 def restore_with_care(admin: Administrator) -> Steps:
-    """Stops all groups first, and confirms the result."""
+    """Stops all groups first. Confirms the result, or lets the cluster undo it."""
+    yield from switch_all_groups(admin, "offline")
+    yield go_back(admin, "--confirm", admin.chance.choice(("10m", UNDO_TIME)))
+    if "unconfirmed" in admin.config.database:
+        yield admin.command("confirm")
+    yield from switch_all_groups(admin, "online")
+
+
+def switch_all_groups(admin: Administrator, verb: str) -> Steps:
     for group in admin.shuffled(admin.config.groups):
-        yield admin.command("group", "offline", group)
-    yield go_back(admin, "--confirm", "10m")
-    yield admin.command("confirm")
-    for group in admin.shuffled(admin.config.groups):
-        yield admin.command("group", "online", group)
+        yield admin.command("group", verb, group)
+
+
+def rename_group(admin: Administrator) -> Steps:
+    old, new = admin.group(), admin.pick(set(GROUPS) - admin.config.groups.keys() or GROUPS)
+    yield admin.command("group", "create", new, "PersistentState=0")
+    for name in sorted(admin.config.members(old)):
+        yield admin.command("resource", "move", name, new, "--force")
+    yield admin.command("group", "delete", old, "--force")
+
+
+def swap_addresses(admin: Administrator) -> Steps:
+    first, second = admin.config.of_type(ADDRESS)
+    addresses = {name: admin.config.resources[name]["Address"] for name in (first, second)}
+    for name, address in (first, admin.free_address()), (second, addresses[first]), (first, addresses[second]):
+        yield admin.command("resource", "set", name, f"Address={address}")
+
+
+@action(2)
+def rearrange_and_restore(admin: Administrator) -> Steps:
+    """Renames a group or swaps two addresses, and then returns to a mark."""
+    yield from mark(admin)
+    yield from switch_all_groups(admin, "offline")
+    yield from swap_addresses(admin) if len(admin.config.of_type(ADDRESS)) == 2 else rename_group(admin)
+    yield go_back(admin)
+    yield from switch_all_groups(admin, "online")
+
+
+@action(1.5)
+def interrupt_restore(admin: Administrator) -> Steps:
+    """Deletes a group, and restores it at the second attempt."""
+    yield from mark(admin)
+    group, name = admin.group(), list(admin.runner.history.marks)[-1]
+    yield admin.command("group", "offline", group)
+    yield admin.command("group", "delete", group, "--force")
+    line = admin.command("backup", "restore", f"{{{name}.backup}}")
+    yield f"interrupt {admin.chance.randint(2, 12) / 100} {line}"
+    yield line
 
 
 @command(2, "db rollback", "db import")
