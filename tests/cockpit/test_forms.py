@@ -263,7 +263,7 @@ def test_a_lost_answer_is_not_applied_twice(two, desk):
         const { ask } = prototype;
         prototype.ask = async function(method, type, args) {
             const answer = await ask.call(this, method, type, args);
-            if (method === "Configure" && !args.at(-1))
+            if (method === "ConfigureIfUnchanged" && !args.at(-1))
                 throw { problem: "disconnected" };
             return answer;
         };
