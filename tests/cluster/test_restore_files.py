@@ -190,15 +190,13 @@ def test_a_repeated_restore_keeps_the_decisions_of_an_administrator(pair, shop):
 
 @pytest.mark.long
 def test_files_of_a_release_survive_the_upgrade_without_needless_copies(released):  # noqa: F811
-    """Releases before 0.3.0 did not record the files that a node has stored, so each node then saves one copy."""
+    """The versions of earlier releases have no lineage, so nodes save copies until they have stored or restored a newer version."""
     with Cluster(2, journals=True, builds={1: released, 2: released}) as cluster:
         n1, n2 = cluster.nodes
         shop, texts = Shop(cluster), (f"text{number}" for number in itertools.count())
         start_group(n1, shop.name, f"CheckpointFiles={shop.directory}")
         wait_for("the first version", lambda: versions(n1, shop.name))
         assert [shop.move(n2), shop.move(n1)] == ["good", "good"]
-        copies = [saved_copies(node, shop.file) for node in cluster.nodes]
-        has_records = copies == [[], ["factory"]]
 
         def change_and_move() -> None:
             for _ in range(3):
@@ -209,7 +207,7 @@ def test_files_of_a_release_survive_the_upgrade_without_needless_copies(released
         for node in n2, n1:
             cluster.upgrade(node, BUILD)
             change_and_move()
+        copies = [saved_copies(node, shop.file) for node in cluster.nodes]
         n1.cli("cluster", "upgrade")
         change_and_move()
-        for node, earlier in zip(cluster.nodes, copies):
-            assert len(saved_copies(node, shop.file)) - len(earlier) <= (0 if has_records else 1)
+        assert [saved_copies(node, shop.file) for node in cluster.nodes] == copies

@@ -3,8 +3,42 @@
 #include <set>
 
 #include "model/properties/fields.h"
+#include "model/properties/ip_text.h"
+#include "model/state/facts.h"
+#include "model/state/group_state.h"
 
 namespace holdfast::core {
+namespace {
+
+// The records of a network name stay while it is offline. The hosts files follow its Published value.
+void withdraw_deleted_addresses(const Tree& tree, const std::set<std::string>& deleted, Edit* edit) {
+  std::set<objects::IpBytes> addresses;
+  for (const auto& key : deleted)
+    if (tree.get(key, resource::Type) == ip_address::type_name)
+      if (const auto ip = objects::parse_ip(tree.get(key + "/Parameters", ip_address::Address)))
+        addresses.insert(*ip);
+  if (addresses.empty()) return;
+  constexpr std::string_view prefix = "Addresses=";
+  for (const auto& name : failover::resources_with(tree, resource::Type, network_name::type_name)) {
+    const std::string key = resource_path(name);
+    if (deleted.contains(key) || resource_state(tree, name) == ResourceState::online) continue;
+    const auto before = tree.get(key, resource::Published);
+    auto after = before;
+    for (auto& item : after) {
+      if (!item.starts_with(prefix)) continue;
+      auto listed = split(item.substr(prefix.size()), ' ');
+      std::erase_if(listed, [&](const std::string& text) {
+        const auto ip = objects::parse_ip(text);
+        return ip && addresses.contains(*ip);
+      });
+      item = std::string(prefix) + join(listed, " ");
+    }
+    if (after != before)
+      edit->require_equal(key, resource::Published, before).set(key, resource::Published, after);
+  }
+}
+
+}  // namespace
 
 std::map<std::string, std::string> last_evictions(const Tree& tree) {
   std::map<std::string, std::string> keys;
@@ -30,6 +64,7 @@ void forget_deleted_objects(const Tree& tree, Transaction* transaction) {
   for (const auto& [node, key] : last_evictions(tree))
     if (auto places = tree.get(key, revoked::WasIn); std::erase_if(places, is_deleted) != 0)
       edit.set(key, revoked::WasIn, places);
+  withdraw_deleted_addresses(tree, deleted, &edit);
   if (tree.exists("unconfirmed")) {
     edit.require_key("unconfirmed");
     for (const auto& key : deleted) edit.create(deleted_before_undo(key));

@@ -18,7 +18,8 @@ inline std::string deleted_before_undo(const std::string& key) {
   return "unconfirmed/" + key;
 }
 
-// Extends `transaction`, so that the evictions and the pending undo forget the objects that it deletes.
+// Extends `transaction`, so that the evictions, the network names and the pending undo forget the objects
+// that it deletes.
 void forget_deleted_objects(const Tree& tree, Transaction* transaction);
 
 }  // namespace holdfast::core

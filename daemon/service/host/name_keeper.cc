@@ -81,7 +81,9 @@ NameKeeper::Names NameKeeper::read(const core::Tree& tree) {
   for (const auto& resource :
        core::failover::resources_with(tree, core::resource::Type, core::network_name::type_name)) {
     const std::string key = core::resource_path(resource);
-    if (core::failover::may_be_running(tree, resource)) out.resources.insert(resource);
+    const bool withdrawn = tree.find_value(key, core::resource::Published) != nullptr &&
+                           core::resource_state(tree, resource) != core::ResourceState::online_pending;
+    if (!withdrawn && core::failover::may_be_running(tree, resource)) out.resources.insert(resource);
     auto what = names::Registration::from_published(tree.get(key, core::resource::Published));
     const std::string wanted = tree.get(core::parameters_path(resource), core::network_name::Name);
     const bool registered = !what.records.addresses.empty();
