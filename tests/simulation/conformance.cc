@@ -96,6 +96,7 @@ void Conformance::stepped(int node, const core::Event& event, const core::Output
     if (e.kind() == "QUORUM_STATE" && epoch_in(e.object()) != 0)
       outcome(node, n, epoch_in(e.object()), e.new_value());
   views(node, n, core);
+  std::optional<wire::Heartbeat> leaving;
   // The same to everybody, but for the echo.
   for (const auto& d : output.datagrams) {
     wire::Heartbeat hb;
@@ -104,7 +105,10 @@ void Conformance::stepped(int node, const core::Event& event, const core::Output
       hb.set_accepted(n.promised);
       hb.mutable_nomination()->mutable_view()->set_epoch(n.promised);
     }
-    heartbeat(node, n, hb);
+    if (hb.phase() == wire::Heartbeat::LEAVING)
+      leaving = hb;
+    else
+      heartbeat(node, n, hb);
   }
   // The only configured node has nobody to tell.
   const core::Membership& m = core.membership();
@@ -121,6 +125,8 @@ void Conformance::stepped(int node, const core::Event& event, const core::Output
     if (text.rfind("Arbitrating for the quorum", 0) == 0) contest(node, n, false);
     if (text.rfind("Forming the cluster", 0) == 0) contest(node, n, true);
   }
+  // A node can begin an arbitration and then leave in the same step. The output does not record that order.
+  if (leaving) heartbeat(node, n, *leaving);
   updates(node, n, event, output, core);
   for (Op op : output.lun) {
     const bool log = op.kind == Kind::write && op.offset_bytes >= core::log_offset_bytes;
