@@ -3,7 +3,7 @@
 
     mutants.py [--count HISTORIES] [--seed FIRST] [--jobs N] [MUTANT…]
 
-The same seeds also run without a mutant, and must pass.
+A mutant counts as caught only if the same scenario, unit test or seeds pass without it.
 """
 import argparse
 import os
@@ -11,6 +11,7 @@ import re
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -20,69 +21,88 @@ from replacements import read_mutants  # noqa: E402
 MUTANTS = read_mutants()
 BUILD = ROOT / "build/mutants/build/release"
 PROGRAM = BUILD / "bin/holdfast-sim"
-#: Errors that only a damaged medium brings to light. Of that a history promises little, so these are played against the damage test.
-OF_DAMAGE = {"replay_across_a_seam": BUILD / "tests/core_quorum_test"}
+#: The mutants that a unit test catches, with its program and filter. part_mutants in tests/runner/parts.sh builds these programs.
+UNIT_TESTS = {
+    # Needs a damaged medium, after which a history promises little.
+    "replay_across_a_seam": ("core_quorum_test", "Damage*"),
+    # Needs a target that fails every retry of one query, and then executes the next command.
+    "asks_again_for_abort": ("quorum_disk_test", "LunExecutor.WhetherATakeoverAborts*"),
+}
 
 
-def kind_of(mutant):
-    """Returns the option of holdfast-sim for the histories that catch a mutant."""
+@dataclass
+class Failure:
+    position: int  # The number of the history that failed, counted from 1. Always 1 for a scenario or a unit test.
+    message: str
+
+
+@dataclass(frozen=True)
+class Check:
+    command: tuple[str | Path, ...]
+    first_seed: int | None = None  # Set for random histories.
+
+    def run(self, mutant: str, count: int) -> Failure | None:
+        """Returns the first failure. Random histories stop after `count`. Exits on a crash, which proves nothing about the checkers."""
+        seeds = () if self.first_seed is None else ("--seed", str(self.first_seed), "--count", str(count), "--first")
+        done = subprocess.run([*self.command, *seeds], env={**os.environ, "HOLDFAST_MUTANT": mutant}, stdin=subprocess.DEVNULL,
+                              capture_output=True, text=True)
+        if done.returncode == 0:
+            return None
+        position, output = 1, done.stdout
+        if seeds and (last := re.match(r"(?s).*(?:^|\n)seed (\d+) (.*)", output)):
+            position, output = int(last[1]) - self.first_seed + 1, last[2]
+        if done.returncode < 0 and "assertion failed" in done.stderr:
+            return Failure(position, done.stderr.strip().splitlines()[-1])
+        if done.returncode != 1:
+            sys.exit(f"Cannot test the mutant {mutant}: {self.command[0]} exited with status {done.returncode}: {done.stderr[-500:]}")
+        unit_test = re.search(r"\[  FAILED  \] (\S+)", output)
+        return Failure(position, f"unit test {unit_test[1]}" if unit_test else output.splitlines()[0])
+
+
+def check_for(mutant: str, first_seed: int) -> Check:
+    """Returns the unit test or the scenario that names a mutant, and otherwise the random histories of its file."""
+    if mutant in UNIT_TESTS:
+        program, tests = UNIT_TESTS[mutant]
+        return Check((BUILD / "tests" / program, f"--gtest_filter={tests}"))
+    for path in sorted((ROOT / "tests/simulation/scenarios").glob("*.scn")):
+        if f"# Catches the mutant {mutant}." in path.read_text():
+            return Check((PROGRAM, "--scenario", path))
     histories = MUTANTS[mutant].histories
-    return "--conform" if histories == "faults" else f"--{histories}"
+    return Check((PROGRAM, "--conform" if histories == "faults" else f"--{histories}"), first_seed)
 
 
-def run_with(mutant, *command):
-    return subprocess.run(command, env={**os.environ, "HOLDFAST_MUTANT": mutant}, stdin=subprocess.DEVNULL, capture_output=True, text=True)
-
-
-def scenario_of(mutant):
-    """Returns the scenario that names a mutant, or None. Random histories seldom reach the state that such a mutant needs."""
-    scenarios = (ROOT / "tests/simulation/scenarios").glob("*.scn")
-    return next((path for path in scenarios if f"# Catches the mutant {mutant}." in path.read_text()), None)
-
-
-def hunt(mutant, seed, count, kind=None):
-    """(histories until it was caught or None, how)"""
-    if mutant in OF_DAMAGE:
-        done = run_with(mutant, OF_DAMAGE[mutant], "--gtest_filter=Damage*")
-        return (1, "the damage test: " + re.findall(r"Failure\n(.*)", done.stdout)[0]) if done.returncode == 1 else (None, "")
-    if scenario := scenario_of(mutant):
-        done = run_with(mutant, PROGRAM, "--scenario", scenario)
-        return (1, done.stdout.splitlines()[0]) if done.returncode == 1 else (None, "")
-    done = run_with(mutant, PROGRAM, kind or kind_of(mutant), "--seed", str(seed), "--count", str(count), "--first")
-    seeds = re.findall(r"seed (\d+)", done.stdout)
-    if done.returncode == 0:
-        return None, ""
-    if done.returncode == 1:
-        return int(seeds[-1]) - seed + 1, done.stdout.rsplit(f"seed {seeds[-1]} ", 1)[-1].strip()
-    if done.returncode < 0 and re.search("assertion failed|terminate called after throwing", done.stderr):
-        return int(seeds[-1]) - seed + 1, done.stderr.strip().splitlines()[-1]
-    sys.exit(f"mutants: {mutant}: holdfast-sim ended with {done.returncode}: {done.stderr[-500:]}")
+def is_violation(failure: Failure | None) -> bool:
+    """A changed golden trace is not a violation, because a harmless change of the timing also causes it."""
+    return failure is not None and ".trace, line " not in failure.message
 
 
 def main():
     options = argparse.ArgumentParser()
-    options.add_argument("--count", type=int, default=20_000)
+    options.add_argument("--count", type=int, default=2000)
     options.add_argument("--seed", type=int, default=1)
     options.add_argument("--jobs", type=int, default=2)
     options.add_argument("mutants", nargs="*")
     o = options.parse_args()
     if unknown := [name for name in o.mutants if name not in MUTANTS]:
         options.error(f"Cannot run the mutant {unknown[0]}: tests/mutants does not define it")
-    names = o.mutants or list(MUTANTS)
-    missed, latest = [], {}
+    checks = {name: check_for(name, o.seed) for name in o.mutants or MUTANTS}
+    caught, lengths = {}, {}
     with ThreadPoolExecutor(o.jobs) as pool:
-        found = {name: pool.submit(hunt, name, o.seed, o.count) for name in names}
-        for name in names:
-            after, how = found[name].result()
-            latest[kind_of(name)] = max(latest.get(kind_of(name), 1), after or 0)
-            if after is None:
-                missed.append(name)
-            print(f"{name:28} " + (f"caught in history {after:5}: {how}" if after else f"NOT CAUGHT in {o.count} histories"), flush=True)
-    after, how = max((hunt("none", o.seed, count, kind) for kind, count in latest.items()), key=lambda result: result[0] or 0)
-    if after:
-        print(f"without any error history {after} fails too: {how}")
-    print(f"{len(names) - len(missed)} of {len(names)} mutants were caught" + (": not " + ", ".join(missed) if missed else ""))
-    return 1 if missed or after else 0
+        for (name, check), failure in zip(checks.items(), pool.map(lambda name: checks[name].run(name, o.count), checks)):
+            if is_violation(failure):
+                caught[name] = failure.position
+                lengths[check] = max(lengths.get(check, 1), failure.position)
+                print(f"{name:30} caught in history {failure.position:4}: {failure.message}", flush=True)
+            else:
+                print(f"{name:30} NOT CAUGHT by {' '.join(map(str, check.command))}", flush=True)
+        controls = dict(zip(lengths, pool.map(lambda check: check.run("none", lengths[check]), lengths)))
+    for name, position in list(caught.items()):
+        if (control := controls[checks[name]]) and control.position <= position:
+            print(f"{name:30} NOT CAUGHT: history {control.position} also fails without a mutant: {control.message}")
+            del caught[name]
+    missed = [name for name in checks if name not in caught]
+    print(f"{len(caught)} of {len(checks)} mutants were caught" + (". Not caught: " + ", ".join(missed) if missed else ""))
+    return 1 if missed else 0
 
 
 if __name__ == "__main__":
