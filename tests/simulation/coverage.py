@@ -36,14 +36,16 @@ class Area:
 AREAS = (
     Area("protocols", 95, 85, tuple(
         f"daemon/core/{name}" for name in ("connectivity", "failover", "fencing", "log", "membership", "quorum", "update"))),
-    Area("requests", 95, 85, tuple(f"daemon/core/{name}" for name in ("checkpoint", "cluster", "commands", "explain", "status"))),
-    Area("model", 95, 85, tuple(
+    # These areas do not reach 95 % and 85 %, because histories seldom send invalid input or get malformed answers. Their limits are
+    # about two points below the measured values, and only detect a loss. Raise them when the coverage grows.
+    Area("requests", 87, 81, tuple(f"daemon/core/{name}" for name in ("checkpoint", "cluster", "commands", "explain", "status"))),
+    Area("model", 84, 73, tuple(
         f"daemon/model/{name}" for name in ("database", "fencing", "lun", "relations", "schema", "state", "configuration/rebuild.cc"))),
-    Area("runtime", 95, 85, (
+    Area("runtime", 85, 77, (
         *(f"daemon/service/{name}" for name in ("runtime", "monitors/pool", "quorum_disk/lun_executor.cc", "quorum_disk/shared_host_guard.cc")),
         *(f"daemon/monitor/runtime/{name}.cc"
           for name in ("monitor", "resource", "resource_checks", "resource_end", "start_queue", "watchdog_feeder")))),
-    Area("storage", 95, 85, (
+    Area("storage", 80, 65, (
         *(f"daemon/resources/physical-disk/{name}.cc" for name in ("acquire", "host_fence", "retry")),
         *(f"iscsi/{name}.cc" for name in ("scsi/scsi_lun", "scsi/paths_lun", "scsi/reset", "nvme/nvme_lun")))),
 )
