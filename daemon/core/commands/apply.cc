@@ -3,8 +3,8 @@
 #include <set>
 
 #include "core/commands/confirmation.h"
-#include "core/commands/deleted_objects.h"
 #include "core/commands/planner.h"
+#include "model/configuration/deleted_objects.h"
 #include "model/configuration/expected.h"
 #include "model/properties/fields.h"
 #include "model/schema/configuration_rules.h"

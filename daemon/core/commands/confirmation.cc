@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <set>
 
-#include "core/commands/deleted_objects.h"
 #include "model/configuration/configuration.h"
+#include "model/configuration/deleted_objects.h"
 #include "model/properties/fields.h"
 #include "model/relations/parallel.h"
 #include "model/schema/objects.h"

@@ -2,8 +2,8 @@
 #include <charconv>
 
 #include "base/text/shell_word.h"
-#include "core/commands/deleted_objects.h"
 #include "core/commands/planner.h"
+#include "model/configuration/deleted_objects.h"
 #include "model/properties/fields.h"
 #include "model/relations/parallel.h"
 #include "model/state/left.h"

@@ -1,7 +1,7 @@
 #include "core/commands/planner.h"
 
 #include "base/text/utf8.h"
-#include "core/commands/deleted_objects.h"
+#include "model/configuration/deleted_objects.h"
 #include "model/configuration/expected.h"
 #include "model/properties/fields.h"
 #include "model/properties/secrets.h"

@@ -5,9 +5,9 @@
 #include <map>
 #include <vector>
 
-#include "core/commands/deleted_objects.h"
 #include "core/commands/planner.h"
 #include "core/commands/tests/test_cluster.h"
+#include "model/configuration/deleted_objects.h"
 #include "model/schema/configuration_rules.h"
 #include "model/schema/objects.h"
 #include "model/schema/schema.h"

@@ -1,4 +1,4 @@
-#include "core/commands/deleted_objects.h"
+#include "model/configuration/deleted_objects.h"
 
 #include <set>
 
