@@ -57,7 +57,7 @@ def test_device_chooses_the_encrypted_disk(cluster, node):
 
 
 def test_mdadm_times_out(node):
-    assert_times_out(node, "mdadm", "--type md-mirror ArrayName=m Dependencies=a,b CommandTimeout=1200", 1200)
+    assert_times_out(node, "mdadm", "--type md-mirror ArrayName=m 'Dependencies=a|b' CommandTimeout=1200", 1200)
 
 
 def test_the_start_of_a_target_times_out(node):

@@ -167,7 +167,7 @@ class FlawFinder {
       uses.push_back({name, published_value(key.get(resource::Published), "Identity"), false});
     }
     std::erase_if(uses, [](const DiskUse& use) { return use.disk.empty(); });
-    std::ranges::stable_partition(uses, &DiskUse::is_configured);
+    std::ranges::stable_sort(uses, std::greater<>(), &DiskUse::is_configured);
     // Two names of one disk have at least one spelling in common.
     std::multimap<std::string, const DiskUse*> by_spelling;
     std::set<std::pair<std::string, std::string>> reported;
