@@ -1,10 +1,8 @@
 #include "core/commands/confirmation.h"
 
 #include <algorithm>
-#include <set>
 
-#include "model/configuration/configuration.h"
-#include "model/configuration/deleted_objects.h"
+#include "model/configuration/undo.h"
 #include "model/properties/fields.h"
 #include "model/relations/parallel.h"
 #include "model/schema/objects.h"
@@ -29,28 +27,6 @@ api::Apply read_way_back(const Tree::Key& kept) {
   api::Apply apply;
   if (!apply.ParseFromString(bytes)) apply.Clear();
   return apply;
-}
-
-// Omits the commands that would reach an object which an administrator has created under an old name.
-api::Apply for_same_objects(const Tree& tree, const api::Apply& undo) {
-  api::Apply kept;
-  std::set<std::string> freed;    // The undo deletes these keys.
-  std::set<std::string> created;  // The undo creates these keys.
-  std::set<std::string> taken;    // The undo cannot create these keys.
-  for (const auto& command : undo.commands()) {
-    const C::Verb verb = command.verb();
-    const bool of_group = verb == C::GROUP_CREATE || verb == C::GROUP_SET || verb == C::GROUP_DELETE;
-    const std::string path = of_group ? group_path(command.object()) : resource_path(command.object());
-    if (verb != C::CLUSTER_SET && verb != C::RESOURCE_TYPE_SET) {
-      if (verb == C::GROUP_CREATE || verb == C::RESOURCE_CREATE)
-        (tree.exists(path) && !freed.contains(path) ? taken : created).insert(path);
-      if (taken.contains(path) || (tree.exists(deleted_before_undo(path)) && !created.contains(path)))
-        continue;
-      if (verb == C::GROUP_DELETE || verb == C::RESOURCE_DELETE) freed.insert(path);
-    }
-    *kept.add_commands() = command;
-  }
-  return kept;
 }
 
 // Returns the command that stops the object which `command` deletes or moves, if it still runs.
@@ -154,10 +130,7 @@ void Confirmation::take_back(const Tree::Key& kept) {
   const std::string by = kept.get(unconfirmed::By);
   const api::Apply stored = read_way_back(kept);
   if (stored.commands().empty()) return give_up("the stored undo commands are unreadable");
-  // An administrator may have undone a part of the change, or changed its objects again.
-  const Configuration present = configuration_of(tree);
-  const api::Apply back =
-      changes_between(present, with_commands(present, for_same_objects(tree, stored).commands()));
+  const api::Apply back = changes_between(configuration_of(tree), configuration_after_undo(tree, stored));
   const std::string undone = fmt::format("undo the change by {}, which was not confirmed", by);
   const Transaction forget = Edit().require_key(key).remove(key).done();
   if (back.commands().empty()) return propose(forget, undone);

@@ -179,6 +179,12 @@ void Planner::check_failback_window(const std::string& key) {
     add_remark("Warning: " + warning);
 }
 
+// A resource that waits for a restore would start with the files that its node happens to have.
+void Planner::follow_group(const std::string& resource) {
+  if (!tree_.get(resource_path(resource), resource::AwaitsFiles)) return want_online(resource, std::nullopt);
+  add_remark(fmt::format("resource '{}' stays offline until you repeat the interrupted restore", resource));
+}
+
 Status Planner::group_online() {
   RETURN_IF_ERROR(only_properties({}));
   RETURN_IF_ERROR(need_group(object_));
@@ -204,7 +210,7 @@ Status Planner::group_online() {
   auto resources = tree_.resources_of(object_);
   for (const auto& resource : resources) {
     edit_.require_key(resource_path(resource));
-    want_online(resource, std::nullopt);
+    follow_group(resource);
     drop(resource_path(resource), resource::RestartRequest);
     forget_failure(resource);
   }
@@ -231,7 +237,7 @@ Status Planner::group_offline() {
     drop(key, group::OwnerCauseGeneration);
   for (const auto& resource : tree_.resources_of(object_)) {
     edit_.require_key(resource_path(resource));
-    want_online(resource, std::nullopt);
+    follow_group(resource);
   }
   name_dependents();
   wait_for(Wait::Kind::group_offline, object_);

@@ -389,6 +389,9 @@ void Planner::forget_report(const std::string& resource) {
 // The administrator's decision replaces that of an interrupted restore.
 void Planner::want_online(const std::string& resource, std::optional<bool> wanted) {
   const std::string key = resource_path(resource);
+  if (tree_.get(key, resource::AwaitsFiles))
+    add_remark(fmt::format("Warning: resource '{}' no longer waits for the files of the interrupted restore",
+                           resource));
   drop(key, resource::AwaitsFiles);
   if (wanted)
     put(key, resource::PersistentState, *wanted);

@@ -74,6 +74,7 @@ class Planner {
   Status group_online();
   Status group_offline();
   Status group_move();
+  void follow_group(const std::string& resource);
   void keep_chosen_node(const std::string& key);
   bool needs_another_owner(NodeId owner) const;
   void check_failback_window(const std::string& key);

@@ -25,7 +25,10 @@ Configuration configuration_of(const Tree& tree) {
   for (const auto& name : tree.children("groups"))
     if (!failover::is_instance(tree, name)) read(tree, group_path(name), &out.groups[name]);
   for (const auto& name : tree.children("resources")) {
-    if (failover::belongs_to_instance(tree, name)) continue;
+    // The history omits the updates of instances, so a reverted tree can have their resources without a
+    // group.
+    const std::string group = tree.get(resource_path(name), resource::Group);
+    if (!out.groups.contains(group)) continue;
     Settings& resource = out.resources[name];
     read(tree, resource_path(name), &resource);
     read(tree, parameters_path(name), &resource);

@@ -52,6 +52,18 @@ Transaction add_start_marker(const Tree& tree, uint64_t id, const disk::Superblo
   return edit.done();
 }
 
+std::optional<uint64_t> last_shared_update(const Tree& own, const Tree& other) {
+  const auto known = read_markers(own);
+  std::optional<uint64_t> shared;
+  for (const StartMarker& marker : read_markers(other)) {
+    // An older checkpoint of the same history has markers that `own` has already dropped.
+    const bool dropped = !known.empty() && marker.sequence < known.back().sequence &&
+                         marker.created_ms <= known.front().created_ms;
+    if (!dropped && marker.sequence != 0 && !own.exists(marker_key(marker.id))) shared = marker.sequence - 1;
+  }
+  return shared;
+}
+
 uint64_t quorum_created_ms(const Tree& tree) {
   const auto markers = read_markers(tree);
   return markers.empty() ? 0 : markers.front().created_ms;

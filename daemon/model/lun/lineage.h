@@ -5,6 +5,8 @@
 // marker to the database. See docs/internals/protocols/quorum.md, "The current LUN".
 #pragma once
 
+#include <optional>
+
 #include "model/database/tree.h"
 #include "proto/disk.pb.h"
 
@@ -28,5 +30,9 @@ enum class ReplicaRelation : uint8_t {
   diverged,   // the replica has updates that the database has lost
 };
 ReplicaRelation relate_replica(const wire::ReplicaState& replica, const Tree& tree, Sequence committed);
+
+// A rebuilt or rolled back quorum uses sequence numbers again. Returns the update before the first start that
+// `other` has and `own` lacks, or nothing if there is no such start.
+std::optional<uint64_t> last_shared_update(const Tree& own, const Tree& other);
 
 }  // namespace holdfast::core

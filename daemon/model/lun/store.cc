@@ -108,8 +108,7 @@ void forget_removed_paths(const Tree& tree, const std::string& resource, std::ve
     if (version.paths.empty())
       edit->remove(key);
     else  // A node that has stored the removed path may now have its only copy.
-      edit->set(key, checkpoint::Paths, version.paths)
-          .set(key, checkpoint::Lineage, version.lineage == 0 ? 0 : version.lineage + 1);
+      edit->set(key, checkpoint::Paths, version.paths).unset(key, checkpoint::Lineage);
   }
 }
 
@@ -182,6 +181,11 @@ std::optional<std::string> capture_report(const Tree& tree, const std::string& r
 }
 
 std::string unsaved_warning(const Tree& tree, const std::string& resource, uint64_t generation) {
+  if (tree.get(resource_path(resource), resource::AwaitsFiles))
+    return fmt::format(
+        "Resource '{}' stays offline until a restore has stored its files. If 'holdfast backup restore' was "
+        "interrupted, repeat it",
+        resource);
   const std::string problem = capture_report(tree, resource, generation).value_or("");
   if (!problem.empty())
     return fmt::format("The checkpointed files of resource '{}' have unsaved changes: {}", resource, problem);

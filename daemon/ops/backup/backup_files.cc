@@ -68,25 +68,29 @@ void FileRestore::hold_back(api::Apply* changes) {
   }
 }
 
+// Files that cannot be read do not match.
+bool FileRestore::matches(const core::Tree& present, const disk::BackupFiles& files) const {
+  const auto newest = core::version_of(present, files.resource(), 0);
+  const auto paths = version_in_backup(files).paths;
+  return newest && sorted(core::paths_covered(*newest, paths)) == paths &&
+         read_version(client_, files.resource(), newest->number).value_or("") == files.data();
+}
+
 std::string FileRestore::reason_to_skip(const core::Tree& present, const api::Status& status,
                                         const disk::BackupFiles& files) const {
   const std::string& name = files.resource();
-  const auto paths = version_in_backup(files).paths;
-  if (paths.empty()) return "their paths were no longer checkpointed when the backup was made";
+  if (version_in_backup(files).paths.empty())
+    return "their paths were no longer checkpointed when the backup was made";
   if (options_.apply.dry_run && held_back_.contains(name)) return "";
-  if (const auto now = core::version_of(present, name, 0)) {
-    // Files that cannot be read do not match.
-    const auto data = read_version(client_, name, now->number);
-    if (data && *data == files.data() && sorted(core::paths_covered(*now, paths)) == paths)
-      return "they match the backup";
-    if (options_.group.empty() && !is_waiting(present, name))
-      return fmt::format("the cluster has newer files. Add --group {} to restore the files of the backup",
-                         present.get(core::resource_path(name), core::resource::Group));
-  }
   const auto* resource = client::find_named(status.resources(), name);
-  if (resource != nullptr && resource->state_text() != "Offline" && resource->state_text() != "Failed")
-    return "the resource is running. Take it offline, and restore again";
-  return "";
+  const bool runs =
+      resource != nullptr && resource->state_text() != "Offline" && resource->state_text() != "Failed";
+  // A node may have unsaved changes on top of a matching version. Only a new version replaces them.
+  if ((runs || options_.group.empty()) && matches(present, files)) return "they match the backup";
+  if (options_.group.empty() && core::version_of(present, name, 0) && !is_waiting(present, name))
+    return fmt::format("the cluster has newer files. Add --group {} to restore the files of the backup",
+                       present.get(core::resource_path(name), core::resource::Group));
+  return runs ? "the resource is running. Take it offline, and restore again" : "";
 }
 
 Status FileRestore::check_undo(const core::Tree& present) {
@@ -95,7 +99,7 @@ Status FileRestore::check_undo(const core::Tree& present) {
   for (const auto& files : backup_.files()) {
     const std::string& name = files.resource();
     if (!is_selected(name) || !present.exists(core::resource_path(name)) || is_waiting(present, name) ||
-        !reason_to_skip(present, status, files).empty())
+        !reason_to_skip(present, status, files).empty() || matches(present, files))
       continue;
     const std::string cause =
         fmt::format("the undo would not bring back the present files of resource '{}'", name);

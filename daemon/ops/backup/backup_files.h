@@ -43,6 +43,7 @@ class FileRestore {
   core::FileVersion version_in_backup(const disk::BackupFiles& files) const;
   bool is_selected(const std::string& resource) const;
   bool is_waiting(const core::Tree& present, const std::string& resource) const;
+  bool matches(const core::Tree& present, const disk::BackupFiles& files) const;
   std::string reason_to_skip(const core::Tree& present, const api::Status& status,
                              const disk::BackupFiles& files) const;
   Status give(const disk::BackupFiles& files);

@@ -2,7 +2,10 @@
 
 #include <sqlite3.h>
 
+#include <algorithm>
+
 #include <memory>
+#include "model/lun/lineage.h"
 
 namespace holdfast {
 namespace {
@@ -190,19 +193,35 @@ Status ReplicaFile::visit_after(int kind, Sequence sequence,
   }
 }
 
+Result<uint64_t> ReplicaFile::last_shared_update(
+    const std::vector<std::pair<std::string, std::string>>& keys) {
+  HOLDFAST_TRY(const auto stored, read(std::string(core::start_markers_key)));
+  tree::Tree markers;
+  for (const auto& [path, data] : keys)
+    if (core::parent_path(path) == core::start_markers_key && !markers.add_keys()->ParseFromString(data))
+      markers.mutable_keys()->RemoveLast();
+  core::Tree own;
+  core::Tree other;
+  RETURN_IF_ERROR(own.load(stored.tree()));
+  RETURN_IF_ERROR(other.load(markers));
+  return core::last_shared_update(own, other).value_or(INT64_MAX);
+}
+
 // Makes the history end at `sequence`, whose database is `keys`. The stored keys are still those of `known`.
 Status ReplicaFile::move_history(uint64_t known, const std::vector<std::pair<std::string, std::string>>& keys,
                                  Sequence sequence, uint64_t wall_time_ms) {
-  // The cluster starts from a checkpoint, and repeats the later updates. The checkpoint may lie in a gap.
-  uint64_t first_missed = known + 1;
+  // Later entries go: the cluster repeats these updates from its checkpoint, or has discarded them.
+  HOLDFAST_TRY(const uint64_t shared, last_shared_update(keys));
+  const Sequence last_kept{std::min(sequence.value, shared)};
+  uint64_t first_missed = std::min(known, shared) + 1;
   for (const int kind : {gaps, configuration, applications})
-    RETURN_IF_ERROR(visit_after(kind, sequence, [&](const tree::PastUpdate& entry) {
+    RETURN_IF_ERROR(visit_after(kind, last_kept, [&](const tree::PastUpdate& entry) {
       const auto gap = core::gap_of(entry);
-      if (!gap || gap->first() > sequence.value) return;
+      if (!gap || gap->first() > last_kept.value) return;
       first_missed = gap->first();
       wall_time_ms = gap->wall_time_ms();
     }));
-  const std::string forget_later = fmt::format("DELETE FROM history WHERE sequence>{}", sequence.value);
+  const std::string forget_later = fmt::format("DELETE FROM history WHERE sequence>{}", last_kept.value);
   if (first_missed > sequence.value) return run(forget_later.c_str());
 
   tree::Tree proto;
@@ -217,8 +236,8 @@ Status ReplicaFile::move_history(uint64_t known, const std::vector<std::pair<std
   core::Tree before;
   RETURN_IF_ERROR(before.load(stored.tree()));
   for (const int kind : {configuration, applications})
-    RETURN_IF_ERROR(
-        visit_after(kind, sequence, [&](const tree::PastUpdate& entry) { core::take_back(entry, &before); }));
+    RETURN_IF_ERROR(visit_after(kind, last_kept,
+                                [&](const tree::PastUpdate& entry) { core::take_back(entry, &before); }));
   RETURN_IF_ERROR(run(forget_later.c_str()));
 
   tree::PastUpdate gap;

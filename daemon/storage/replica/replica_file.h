@@ -51,6 +51,7 @@ class ReplicaFile {
   Status add(int kind, const tree::PastUpdate& update);
   Status shorten(int kind);
   Status visit_after(int kind, Sequence sequence, const std::function<void(const tree::PastUpdate&)>& visit);
+  Result<uint64_t> last_shared_update(const std::vector<std::pair<std::string, std::string>>& keys);
   Status move_history(uint64_t known, const std::vector<std::pair<std::string, std::string>>& keys,
                       Sequence sequence, uint64_t wall_time_ms);
   Result<api::History> read_entries(int kind, const api::HistoryRequest& request);

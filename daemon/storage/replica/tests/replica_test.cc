@@ -168,6 +168,26 @@ TEST_F(ReplicaTest, AGapSurvivesAStartFromACheckpointInsideIt) {
   EXPECT_EQ(all.updates(0).changes(0).new_value().number(), 4U);
 }
 
+TEST_F(ReplicaTest, UpdatesThatARebuildDiscardedBecomeAGap) {
+  commit(core::Edit().set("cluster/Starts/1", "Id", uint64_t{1}));
+  commit(core::Edit().set("cluster/Starts/2", "Id", uint64_t{2}));
+  replica_->write_all(tree_, Sequence{sequence_}, 1, 0);
+  commit(core::Edit().set("groups/web", "Description", "good"));
+  core::Tree other = tree_;
+  commit(core::Edit().remove("cluster/Starts/1").set("groups/web", "Description", "discarded"));
+  replica_->write_all(other, Sequence{3}, 2, 0);
+  EXPECT_EQ(history().gaps_size(), 0) << "a checkpoint with a dropped marker belongs to the same history";
+
+  commit(core::Edit().set("groups/web", "Description", "discarded too"));
+  other.apply(core::Edit().set("cluster/Starts/3", "Id", uint64_t{3}).done(), Sequence{4});
+  replica_->write_all(other, Sequence{9}, 3, 0);
+  const auto all = history();
+  ASSERT_EQ(all.gaps_size(), 1);
+  EXPECT_EQ(all.gaps(0).first(), 4U);
+  ASSERT_EQ(all.updates_size(), 1);
+  EXPECT_EQ(all.updates(0).sequence(), 3U);
+}
+
 // What is read at the start is sound, and what every update is written into is not.
 TEST_F(ReplicaTest, OneWithADamagedHistoryIsWrittenAnew) {
   commit(core::Edit().set("groups/web", "FailoverThreshold", uint64_t{3}));
