@@ -57,6 +57,7 @@ class MixedHistory final : public Driver {
       services_.refresh();
       undisturbed_.observe();
     };
+    if (!is_in("random-hardware", script_.equipment)) synchronize_clocks();
     expect(run_until([&] { return world_.together(); }, reaction_max), "the cluster does not form");
     run(Duration::milliseconds(500));  // The upgrade needs the versions from the heartbeats.
     if (is_sound()) command(1, "CLUSTER_UPGRADE - -", true);
@@ -65,6 +66,12 @@ class MixedHistory final : public Driver {
   }
 
   Instant now() { return world_.time().now(); }
+
+  // The wall clocks of new machines differ by up to 1000 s.
+  void synchronize_clocks() {
+    for (int node = 2; node <= world_.nodes(); ++node)
+      world_.machine(node).wall_offset_ms += world_.machine(1).wall_ms() - world_.machine(node).wall_ms();
+  }
 
   void report(const std::string& kind, const std::string& details) {
     if (world_.damaged() || is_in(kind, kinds_)) return;
@@ -176,8 +183,7 @@ class MixedHistory final : public Driver {
            world_.any_member() != 0 && !undisturbed_.has_connectivity_problems() &&
            std::ranges::none_of(services_.groups(), [&](const auto& entry) {
              const Services::Group& group = entry.second;
-
-             return group.is_exempt || group.has_failed || is_in_state(group, {core::ResourceState::failed});
+             return group.is_exempt || group.has_timed_veto() || group.has_failed || is_in_state(group, {core::ResourceState::failed});
            });
   }
 

@@ -20,7 +20,9 @@ bool has_failure(const Services::Group& group) {
 }  // namespace
 
 bool AvailableRule::is_exempt(const Group& group) const {
-  if (std::ranges::any_of(services_.related(group), &Group::is_exempt)) return true;
+  if (std::ranges::any_of(services_.related(group),
+                          [](const Group* other) { return other->is_exempt || other->has_timed_veto(); }))
+    return true;
   return std::ranges::any_of(group.resources, [&](const Resource& resource) {
     // A running group stays on its node, even if a resource may no longer start there.
     return (has_failed(resource) && resource.restart_action == 0) ||
@@ -42,6 +44,7 @@ bool AvailableRule::may_leave_owner(const Group& group) const {
 bool AvailableRule::could_take_unit(const Group& group, int node) const {
   if (services_.is_paused(node) || !may_leave_owner(group) || !has_run_.contains(group.name)) return false;
   const Group& leader = services_.root(group);
+  if (leader.failed_on.contains(node)) return false;
   return services_.node_of(leader) != 0 && std::ranges::all_of(services_.groups(), [&](const auto& entry) {
            const Group& other = entry.second;
            if (&services_.root(other) == &leader)

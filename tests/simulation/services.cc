@@ -24,6 +24,13 @@ void add_providers(const core::Tree& tree, const std::string& resource, std::set
 
 }  // namespace
 
+uint64_t Services::earliest_wall_ms() const {
+  uint64_t earliest = UINT64_MAX;
+  for (int node = 1; node <= world_.nodes(); ++node)
+    earliest = std::min(earliest, world_.machine(node).wall_ms());
+  return earliest;
+}
+
 Services::Resource Services::read_resource(const core::Tree& tree, const std::string& name) const {
   const core::Tree::Key& key = tree.key(core::resource_path(name));
   const std::string type = key.text("Type");
@@ -46,10 +53,14 @@ Services::Resource Services::read_resource(const core::Tree& tree, const std::st
   const auto is_wanted = [&](const std::string& other) { return core::objects::wanted_online(tree, other); };
   resource.is_wanted = is_wanted(name) && std::ranges::all_of(resource.providers, is_wanted);
   const auto possible = key.list("PossibleOwners");
-  for (int node = 1; node <= world_.nodes(); ++node)
-    if ((possible.empty() || is_in("n" + std::to_string(node), possible)) &&
-        !tree.exists(fmt::format("resources/{}/Feedback/{}", name, node)))
+  for (int node = 1; node <= world_.nodes(); ++node) {
+    const core::Tree::Key& feedback = tree.key(fmt::format("resources/{}/Feedback/{}", name, node));
+    const auto until = number_if_set(feedback, "Until");
+    const bool is_vetoed = feedback.number("Veto") != 0 && (!until || earliest_wall_ms() < *until);
+    if (is_vetoed && until) resource.has_timed_veto = true;
+    if (!is_vetoed && (possible.empty() || is_in("n" + std::to_string(node), possible)))
       resource.permitted.insert(node);
+  }
   resource.restart_action = key.number("RestartAction", 2);
   resource.retry_ms = number_if_set(key, "RetryPeriodOnFailure");
   resource.fails_alone = key.number("Unproven") != 0 || key.number("RestartRequest") != 0;
@@ -75,6 +86,7 @@ Services::Group Services::read_group(const core::Tree& tree, const std::string& 
   group.has_dependencies = !facts.dependencies.empty();
   group.owner = static_cast<int>(facts.owner.value);
   group.failovers = key.number("FailoverCount");
+  for (const NodeId node : NodeSet(key.number("FailedOn"))) group.failed_on.insert(static_cast<int>(node.value));
   group.has_failed = facts.failed;
   group.is_moving = facts.moving();
   group.may_return = !facts.return_to.is_none();
@@ -97,8 +109,12 @@ void Services::refresh() {
   const core::Core& core = *world_.service(member).core();
   const std::pair version(core.membership().view().epoch.value, core.updates().committed().value);
   // The member that knows most may be in a regroup, or a rebuild may have restarted the sequence.
-  if (version.first <= version_.first && version.second <= version_.second) return;
+  const bool is_newer = version.first > version_.first || version.second > version_.second;
+  // A veto expires without an update, and a clock that is set back revives it.
+  const bool is_stale = version == version_ && world_.time().now() >= read_at_ + Duration::seconds(5);
+  if (!is_newer && !is_stale) return;
   version_ = version;
+  read_at_ = world_.time().now();
 
   const core::Tree& tree = core.tree();
   groups_.clear();

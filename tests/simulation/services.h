@@ -2,6 +2,7 @@
 // history use this model, which shares no decisions with the scheduler or the executor.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <set>
@@ -24,6 +25,8 @@ class Services {
     bool is_wanted = false;  // Its dependencies are wanted too.
     bool is_storage = false, is_agent = false;
     std::set<int> permitted;
+    // A veto expires by the wall clock. Until all clocks have passed its end, the nodes may disagree about it.
+    bool has_timed_veto = false;
     std::set<std::string> providers;  // direct and indirect
     uint64_t restart_action = 0;
     std::optional<uint64_t> retry_ms;
@@ -41,11 +44,13 @@ class Services {
     bool is_wanted = false, fails_back = false, has_health_program = false, has_dependencies = false;
     int owner = 0;
     uint64_t failovers = 0;
+    std::set<int> failed_on;  // A relation does not move the group back to these nodes.
     bool has_failed = false, is_moving = false, may_return = false;
     // Maintenance, a failed stop, a repair or AwaitReset may rightly keep the group where it is.
     bool is_exempt = false;
 
     bool is_instance() const { return name != definition; }
+    bool has_timed_veto() const { return std::ranges::any_of(resources, &Resource::has_timed_veto); }
   };
 
   explicit Services(World& world) : world_(world) {}
@@ -82,10 +87,12 @@ class Services {
  private:
   Group read_group(const core::Tree& tree, const std::string& name) const;
   Resource read_resource(const core::Tree& tree, const std::string& name) const;
+  uint64_t earliest_wall_ms() const;
   bool are_related(const Group& a, const Group& b) const;
 
   World& world_;
   std::pair<uint64_t, uint64_t> version_;  // epoch and sequence number
+  Instant read_at_;
   std::map<std::string, Group> groups_;
   std::set<int> paused_, draining_;
   bool enforces_classes_ = false;
