@@ -23,6 +23,8 @@ constexpr Duration aftermath = Duration::seconds(100);
 constexpr Duration harmless_pause = Duration::seconds(3);
 // Ends a rest in which a group is retried again and again.
 constexpr Duration rest_max = Duration::seconds(900);
+// A failback or a separation waits until its destination has been a member for this time.
+constexpr Duration settling_time = Duration::seconds(60);
 // The status may lag behind the machines for this time.
 constexpr Duration status_delay_max = Duration::seconds(8);
 
@@ -40,12 +42,17 @@ class MixedHistory final : public Driver {
     int node = 0;
     std::set<int> stopped;  // by this command
   };
+  struct Preview {
+    api::Forecast forecast;
+    TruthfulRule::Before before;
+    bool has_new_member = false;
+  };
   // The events since the cluster was last at rest.
   struct Phase {
     int events = 0;
     int node_stops = 0;  // The number of events that are an unforced 'node stop'.
     bool has_fault = false;
-    std::optional<std::pair<api::Forecast, TruthfulRule::Before>> preview;
+    std::optional<Preview> preview;
   };
 
   void play_events() override {
@@ -200,7 +207,13 @@ class MixedHistory final : public Driver {
     if (is_predictable()) answer = query(world_.any_member(), std::move(request));
     begin_event(is_fault);
     if (answer && answer->has_forecast() && world_.any_member() != 0)
-      phase_.preview.emplace(answer->forecast(), truthful_.record());
+      phase_.preview = Preview{answer->forecast(), truthful_.record(), has_new_member()};
+  }
+
+  bool has_new_member() {
+    return std::ranges::any_of(population_, [&](int node) {
+      return services_.is_up(node) && services_.uptime(node) < settling_time;
+    });
   }
 
   std::set<int> nodes_stopped_by(const Command& command) {
@@ -274,7 +287,7 @@ class MixedHistory final : public Driver {
     add_causes(*parsed);
 
     const uint64_t client = world_.next_client();
-    pending_[client] = {*parsed, truthful_.record(), node, stopped};
+    pending_[client] = {*parsed, truthful_.record(node), node, stopped};
     if (!world_.act(fmt::format("command {} {} wait", node, words))) pending_.erase(client);
     if (awaits_answer)
       run_until([&] { return !is_pending(client); }, reaction_max, Duration::milliseconds(20));
@@ -320,10 +333,11 @@ class MixedHistory final : public Driver {
     // A preview includes failbacks and separations, which wait for a minute.
     std::string difference;
     const auto agrees = [&] {
-      return (difference = truthful_.compare(preview.first, preview.second)).empty();
+      return (difference = truthful_.compare(preview.forecast, preview.before)).empty();
     };
-    if (!run_until(agrees, reaction_max) && is_sound())
-      report("Truthful: whatif predicts another node", difference);
+    if (run_until(agrees, reaction_max) || !is_sound()) return;
+    const bool separates = std::ranges::any_of(services_.groups(), [](const auto& entry) { return !entry.second.avoids.empty(); });
+    report(separates && preview.has_new_member ? "Truthful: whatif predicts another node for a separation after a join" : "Truthful: whatif predicts another node", difference);
   }
 
   // Waits until every service that could run does so, and no program has started or stopped for `quiet`.
@@ -350,7 +364,7 @@ class MixedHistory final : public Driver {
     check_status();
     check_preview();
     if (phase_.events != 0 && phase_.events == phase_.node_stops && world_.any_member() == 0)
-      report("Truthful: node stop is not refused although no other node keeps running", "all nodes are down");
+      report(phase_.node_stops == 1 ? "Truthful: NODE_STOP stops the last node" : "Truthful: overlapping NODE_STOP commands stop the last node", "all nodes are down");
     if (is_busy()) return;
     phase_ = {};
     pending_.clear();

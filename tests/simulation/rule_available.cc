@@ -106,16 +106,27 @@ Duration AvailableRule::time_allowed(const Group& group, const Outage& outage, i
   return time + retry;
 }
 
+std::string AvailableRule::kind_of_failure(const Group& group, const Outage& outage, int node) const {
+  if (node != group.owner && !group.failover_threshold &&
+      group.failovers + 1 >= static_cast<uint64_t>(services_.configured_nodes()))
+    return "a failed group stays on its node because of the default FailoverThreshold";
+  if (std::ranges::all_of(group.resources, [](const Resource& one) { return one.retry_ms.has_value(); }))
+    return "a failed group stays down in spite of its RetryPeriodOnFailure";
+  if (outage.tried.contains(node)) return "a failed group is not retried on a node that works again";
+  return outage.unsuitable.contains(node) ? "a failed group is not started on a node that has become suitable"
+                                          : "a failed group does not fail over";
+}
+
 std::string AvailableRule::kind_of(const Group& group, const Outage& outage, const Remedy& remedy) const {
-  if (!remedy.resource.empty()) return "a working resource is down in a group that has no node";
-  if (has_failure(group))
-    return outage.tried.contains(remedy.node)
-               ? "a failed group is not retried on a node that works again"
-               : "a failed group is not started on a node that it has not tried";
+  if (!remedy.resource.empty())
+    return outage.has_failure ? "a working resource is down in a failed group that has no node"
+                              : "a working resource is down in a group without a failure";
   if (std::ranges::any_of(services_.groups(), [&](const auto& entry) {
         return entry.second.owner == remedy.node && services_.share_enforced_class(group, entry.second);
       }))
     return "a group stays down because of an offline group of its class";
+  if (outage.has_failure && services_.is_up(group.owner) && services_.root(group).owner == group.owner)
+    return kind_of_failure(group, outage, remedy.node);
   if (group.leader.empty()) return group.is_instance() ? "an instance stays down" : "a group stays down";
   if (services_.root(group).owner != remedy.node)
     return "a follower stays down although its leader could move";
@@ -133,7 +144,10 @@ void AvailableRule::observe(bool applies) {
       outages_.erase(name);
       continue;
     }
-    Outage& outage = outages_.try_emplace(name, Outage{now, {}, std::nullopt, false}).first->second;
+    Outage& outage = outages_.try_emplace(name, Outage{now, {}, {}, false, std::nullopt, false}).first->second;
+    outage.has_failure = outage.has_failure || has_failure(group);
+    for (int node = 1; node <= world_.nodes(); ++node)
+      if (!applies || !could_run(group, node)) outage.unsuitable.insert(node);
     if (has_failure(group) || services_.is_broken(group, group.owner)) outage.tried.insert(group.owner);
     const auto remedy = applies ? find_remedy(group, outage.tried) : std::nullopt;
     if (!remedy) {

@@ -33,6 +33,8 @@ class AvailableRule {
   struct Outage {
     Instant since;
     std::set<int> tried;
+    std::set<int> unsuitable;  // These nodes could not run the group at some time during the outage.
+    bool has_failure = false;  // It stays set during a retry.
     std::optional<Instant> deadline;  // Set while the service could run.
     bool is_reported = false;
   };
@@ -47,6 +49,7 @@ class AvailableRule {
   bool could_run(const Group& group, int node) const;
   bool could_take_unit(const Group& group, int node) const;
   Duration time_allowed(const Group& group, const Outage& outage, int node) const;
+  std::string kind_of_failure(const Group& group, const Outage& outage, int node) const;
   std::string kind_of(const Group& group, const Outage& outage, const Remedy& remedy) const;
 
   World& world_;

@@ -36,8 +36,9 @@ int TruthfulRule::starts_of(const std::string& resource) const {
   return starts;
 }
 
-TruthfulRule::Before TruthfulRule::record() const {
+TruthfulRule::Before TruthfulRule::record(int receiver) const {
   Before before;
+  before.receiver = receiver;
   before.configuration = core::configuration_of(world_.service(world_.any_member()).core()->tree());
   for (const auto& [name, group] : services_.groups()) {
     if (const int node = services_.node_of(group); node != 0) before.nodes[name] = node;
@@ -47,8 +48,8 @@ TruthfulRule::Before TruthfulRule::record() const {
 }
 
 void TruthfulRule::fail(const Command& command, const std::string& kind, const std::string& object) const {
-  report_("Truthful: " + kind, fmt::format("{} after {} {} {}", object, Command::Verb_Name(command.verb()),
-                                           command.object(), command.target()));
+  report_(fmt::format("Truthful: {} {}", Command::Verb_Name(command.verb()), kind),
+          trim(fmt::format("{} after the command for {} {}", object, command.object(), command.target())));
 }
 
 void TruthfulRule::check_resource(const Command& command, const Before& before, const Group& group,
@@ -57,17 +58,17 @@ void TruthfulRule::check_resource(const Command& command, const Before& before, 
   const Command::Verb verb = command.verb();
   const bool runs = services_.runs(group, resource, group.owner);
   if (verb == Command::GROUP_OFFLINE || verb == Command::RESOURCE_OFFLINE) {
-    if (runs) fail(command, "an offline command succeeds while the resource runs", resource.name);
+    if (runs) fail(command, "succeeds while the resource runs", resource.name);
     return;
   }
   const bool restarts = verb == Command::GROUP_RESTART || verb == Command::RESOURCE_RESTART;
   if (!resource.is_wanted || (!restarts && verb != Command::GROUP_ONLINE && verb != Command::RESOURCE_ONLINE))
     return;
   if (!runs)
-    fail(command, "a start or restart succeeds while the resource is down", resource.name);
+    fail(command, group.is_instance() && !before.nodes.contains(group.name) ? "succeeds while an instance stays down" : "succeeds while the resource is down", resource.name);
   else if (restarts && before.starts.contains(resource.name) &&
            starts_of(resource.name) == before.starts.at(resource.name))
-    fail(command, "a restart succeeds without a restart", resource.name);
+    fail(command, "succeeds without a restart", resource.name);
 }
 
 // The followers and dependents that ran before must run again, unless the configuration forbids it.
@@ -79,7 +80,7 @@ void TruthfulRule::check_companions(const Command& command, const Before& before
       continue;
     const int node = services_.root(other).owner;
     if (services_.node_of(other) != node && services_.permits(other, node))
-      fail(command, fmt::format("a command succeeds while a {} is down", follows ? "follower" : "dependent"),
+      fail(command, fmt::format("succeeds while a {} is down", follows ? "follower" : "dependent"),
            name);
   }
 }
@@ -90,10 +91,10 @@ void TruthfulRule::check_group(const Command& command, const Before& before, con
   if (!before.nodes.contains(group.name) || (!moves && command.verb() != Command::GROUP_RESTART)) return;
   const int node = services_.node_of(group);
   if (node == 0 && moves)
-    fail(command, "a move succeeds while the group is down", group.name);
+    fail(command, "succeeds while the group is down", group.name);
   else if (moves && (command.target().empty() ? node == before.nodes.at(group.name)
                                               : node_name(node) != command.target()))
-    fail(command, "a move succeeds while the group is on another node", group.name);
+    fail(command, "succeeds while the group is on another node", group.name);
   else
     check_companions(command, before, group);
 }
@@ -105,11 +106,12 @@ void TruthfulRule::check_drain(const Command& command, const Before& before) con
     const int now = services_.node_of(*group);
     if (now != 0 && now != node)
       check_companions(command, before, *group);
+    else if (group->is_exempt)
+      fail(command, "succeeds while a group in maintenance does not run elsewhere", name);
+    else if (node == before.receiver)
+      fail(command, "succeeds on its own node while a group does not run elsewhere", name);
     else
-      fail(command,
-           fmt::format("a drain or node stop succeeds while a group{} does not run elsewhere",
-                       group->is_exempt ? " in maintenance" : ""),
-           name);
+      fail(command, "succeeds while a group does not run elsewhere", name);
   }
 }
 
@@ -118,7 +120,7 @@ void TruthfulRule::check_answer(const Command& command, const Before& before,
   if (is_refusal(response) && world_.any_member() != 0) {
     const auto changes = core::difference(before.configuration, record().configuration);
     if (!changes.empty())
-      fail(command, "a refusal changes the configuration", core::describe(changes.front()));
+      fail(command, "is refused, but changes the configuration", core::describe(changes.front()));
   }
   if (response.error() != 0) return;
   const bool drains = command.verb() == Command::NODE_STOP ||

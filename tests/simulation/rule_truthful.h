@@ -19,6 +19,7 @@ class TruthfulRule {
  public:
   // The state at the start of a command.
   struct Before {
+    int receiver = 0;  // of the command
     core::Configuration configuration;
     std::map<std::string, int> nodes;   // of the running groups
     std::map<std::string, int> starts;  // by resource
@@ -28,7 +29,7 @@ class TruthfulRule {
       : world_(world), services_(services), report_(std::move(report)) {}
 
   // Needs a member.
-  Before record() const;
+  Before record(int receiver = 0) const;
   // Call it at the moment of the answer, and only if no other event has overlapped the command.
   void check_answer(const api::Command& command, const Before& before, const api::Response& response) const;
 

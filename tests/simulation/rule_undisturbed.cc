@@ -25,16 +25,19 @@ bool UndisturbedRule::has_connectivity_problems() const {
   return std::ranges::any_of(unhealthy_until_, lasts) || std::ranges::any_of(unreachable_until_, lasts);
 }
 
-bool UndisturbedRule::has_poor_connectivity(const Group& group, int node) const {
+bool UndisturbedRule::fails_connectivity_check(const Group& group, int node) const {
   const auto fails = [&](const std::map<int, Instant>& until) {
     return until.contains(node) && until.at(node) > world_.time().now();
   };
   const auto is_address = [](const Resource& resource) {
     return resource.sign == Resource::Sign::address || resource.sign == Resource::Sign::none;
   };
-  return group.failover_threshold != 0U &&
-         ((group.has_health_program && fails(unhealthy_until_)) ||
-          (fails(unreachable_until_) && std::ranges::any_of(group.resources, is_address)));
+  return (group.has_health_program && fails(unhealthy_until_)) ||
+         (fails(unreachable_until_) && std::ranges::any_of(group.resources, is_address));
+}
+
+bool UndisturbedRule::has_poor_connectivity(const Group& group, int node) const {
+  return group.failover_threshold != 0U && fails_connectivity_check(group, node);
 }
 
 bool UndisturbedRule::was_running(const Resource& resource) const {
@@ -121,25 +124,26 @@ void UndisturbedRule::add_lasting_causes() {
   }
 }
 
+std::string UndisturbedRule::kind_of_stop(const Group& group, const Resource& resource) const {
+  if (resource.is_agent && !causes.nodes.empty() && services_.has_short_heartbeat())
+    return "with a short heartbeat interval, an agent stops when another node fails";
+  for (const Group* other : services_.related(group)) {
+    if (other->leader.empty()) continue;
+    const int leader_node = services_.root(*other).owner;
+    if (!has_run_.contains(other->name) && services_.is_broken(*other, leader_node))
+      return "a broken follower that has never run stops its leader";
+    if (other->failover_threshold == 0U && fails_connectivity_check(*other, leader_node))
+      return "an unhealthy follower with FailoverThreshold=0 stops its leader";
+  }
+  return "a program stops without a cause";
+}
+
 void UndisturbedRule::check_stop(const Group& group, const Resource& resource, int node) {
   if (causes.is_planned) check_stop_order(group, node);
   if (causes.nodes.contains(node) || is_concerned(&group) || is_concerned(resource)) return;
-  std::string kind = "a program stops without a cause";
-  for (const Group* other : services_.related(group)) {
-    if (other->leader.empty()) continue;
-    if (!has_run_.contains(other->name) && other->is_wanted)
-      kind = "a follower that has never run stops its leader";
-    else if (other->failover_threshold == 0U)
-      kind = "a follower with FailoverThreshold=0 stops its leader";
-  }
-  const auto has_agent = [](const Group* other) {
-    return std::ranges::any_of(other->resources, &Resource::is_agent);
-  };
-  if (!causes.nodes.empty() && std::ranges::any_of(services_.related(group), has_agent))
-    kind = "an agent stops when another node fails";
   // The stops that follow from this one would repeat the report.
   causes.is_everywhere = true;
-  report_("Undisturbed: " + kind, fmt::format("{} on node {}", resource.name, node));
+  report_("Undisturbed: " + kind_of_stop(group, resource), fmt::format("{} on node {}", resource.name, node));
 }
 
 void UndisturbedRule::check_stop_order(const Group& group, int node) {
@@ -159,13 +163,15 @@ void UndisturbedRule::check_stop_order(const Group& group, int node) {
 
 void UndisturbedRule::check_start(const Group& group, int node) {
   if (causes.changes_relations) return;
+  const bool has_moved = !is_in(causes.first_owners.at(group.name), {0, node});
   for (const auto& [name, other] : services_.groups()) {
     if (!services_.has_program_on(other, node)) continue;
     const std::string details = fmt::format("{} starts beside {} on node {}", group.name, name, node);
     if (group.apart_from == name || other.apart_from == group.name)
       report_("Relations: groups with ApartFrom share a node", details);
     else if (services_.share_enforced_class(group, other))
-      report_("Relations: groups of an enforced anti-affinity class share a node", details);
+      report_(fmt::format("Relations: a group {} beside a group of its enforced class",
+                          has_moved ? "moves" : "starts"), details);
   }
 }
 
@@ -174,6 +180,7 @@ void UndisturbedRule::observe() {
   std::erase_if(has_run_, [&](const auto& name) { return services_.find(name) == nullptr; });
   for (const auto& [name, group] : services_.groups()) {
     if (services_.node_of(group) != 0) has_run_.insert(name);
+    causes.first_owners.try_emplace(name, group.owner);
     for (int node = 1; node <= world_.nodes(); ++node) {
       if (!causes.is_everywhere && !was_running(group, node) && services_.has_program_on(group, node))
         check_start(group, node);

@@ -23,6 +23,7 @@ class UndisturbedRule {
     std::set<int> nodes;
     std::set<std::string> groups, resources;
     std::set<std::string> failed_resources;
+    std::map<std::string, int> first_owners;  // by group
     bool changes_relations = false;  // The relations need not hold yet.
     bool is_planned = false;         // The only event is a planned stop, so the order must be kept.
     int stopping_node = 0;           // Set if that event stops a node.
@@ -43,6 +44,7 @@ class UndisturbedRule {
   Instant end_of(bool fails) const;
   bool was_running(const Resource& resource) const;
   bool was_running(const Group& group, int node) const;
+  bool fails_connectivity_check(const Group& group, int node) const;
   bool has_poor_connectivity(const Group& group, int node) const;
   bool may_fail_over(const Group& group) const;
   bool may_move_by_itself(const Group& group) const;
@@ -51,6 +53,7 @@ class UndisturbedRule {
   bool is_concerned(const Resource& resource) const;
   bool is_concerned_by_others(const Group& group) const;
   void add_lasting_causes();
+  std::string kind_of_stop(const Group& group, const Resource& resource) const;
   void check_stop(const Group& group, const Resource& resource, int node);
   void check_stop_order(const Group& group, int node);
   void check_start(const Group& group, int node);

@@ -104,6 +104,12 @@ Services::Group Services::read_group(const core::Tree& tree, const std::string& 
 }
 
 void Services::refresh() {
+  for (int node = 1; node <= world_.nodes(); ++node) {
+    if (is_up(node))
+      up_since_.try_emplace(node, world_.time().now());
+    else
+      up_since_.erase(node);
+  }
   const int member = world_.any_member();
   if (member == 0) return;
   const core::Core& core = *world_.service(member).core();
@@ -129,6 +135,8 @@ void Services::refresh() {
     if (key.number("Draining") != 0) draining_.insert(node);
   }
   enforces_classes_ = tree.number("cluster", "ClusterEnforcedAntiAffinity") != 0;
+  has_short_heartbeat_ = tree.number("cluster", "HeartbeatIntervalMs", UINT64_MAX) <= 300;
+  configured_nodes_ = static_cast<int>(tree.children("nodes").size());
   const auto seconds = [&](std::string_view name, uint64_t fallback) {
     return Duration::seconds(static_cast<int64_t>(tree.number("cluster", name, fallback)));
   };
@@ -174,6 +182,10 @@ bool Services::is_up(int node) const {
   if (node < 1 || node > world_.nodes()) return false;
   const core::Core* core = world_.service(node).core();
   return core != nullptr && core->takes_part() && core->updates().ready();
+}
+
+Duration Services::uptime(int node) const {
+  return up_since_.contains(node) ? world_.time().now() - up_since_.at(node) : Duration();
 }
 
 bool Services::runs(const Group& group, const Resource& resource, int node) const {

@@ -71,6 +71,10 @@ class Services {
   bool is_up(int node) const;
   bool is_paused(int node) const { return paused_.contains(node); }
   bool is_draining(int node) const { return draining_.contains(node); }
+  bool has_short_heartbeat() const { return has_short_heartbeat_; }
+  int configured_nodes() const { return configured_nodes_; }
+  // The time since the node last became a member, or zero while it is down.
+  Duration uptime(int node) const;
   Duration cold_start_wait() const { return cold_start_wait_; }
   Duration dependency_timeout() const { return dependency_timeout_; }
 
@@ -95,7 +99,9 @@ class Services {
   Instant read_at_;
   std::map<std::string, Group> groups_;
   std::set<int> paused_, draining_;
-  bool enforces_classes_ = false;
+  std::map<int, Instant> up_since_;
+  int configured_nodes_ = 0;
+  bool enforces_classes_ = false, has_short_heartbeat_ = false;
   Duration cold_start_wait_, dependency_timeout_;
 };
 
