@@ -23,8 +23,6 @@ constexpr Duration aftermath = Duration::seconds(100);
 constexpr Duration harmless_pause = Duration::seconds(3);
 // Ends a rest in which a group is retried again and again.
 constexpr Duration rest_max = Duration::seconds(900);
-// A failback or a separation waits until its destination has been a member for this time.
-constexpr Duration settling_time = Duration::seconds(60);
 // The status may lag behind the machines for this time.
 constexpr Duration status_delay_max = Duration::seconds(8);
 
@@ -121,7 +119,10 @@ class MixedHistory final : public Driver {
       }
     undisturbed_.causes.nodes.insert(stopped_.begin(), stopped_.end());
     undisturbed_.observe();
-    available_.observe(has_quorum() && !world_.damaged() && is_one_view());
+    const bool is_whole = has_quorum() && !world_.damaged() && is_one_view();
+    available_.observe(is_whole);
+    failback_.observe(is_whole && !undisturbed_.has_connectivity_problems());
+    if (in_storm_) failback_.cancel_all();
   }
 
   void run(Duration length) {
@@ -190,7 +191,8 @@ class MixedHistory final : public Driver {
            world_.any_member() != 0 && !undisturbed_.has_connectivity_problems() &&
            std::ranges::none_of(services_.groups(), [&](const auto& entry) {
              const Services::Group& group = entry.second;
-             return group.is_exempt || group.has_timed_veto() || group.has_failed || is_in_state(group, {core::ResourceState::failed});
+             return group.is_exempt || group.has_timed_veto() || group.has_failed ||
+                    is_in_state(group, {core::ResourceState::failed});
            });
   }
 
@@ -285,6 +287,8 @@ class MixedHistory final : public Driver {
     if (parsed->verb() == Command::NODE_STOP && !parsed->force()) ++phase_.node_stops;
     const std::set<int> stopped = nodes_stopped_by(*parsed);
     add_causes(*parsed);
+    if (parsed->verb() == Command::GROUP_MOVE || parsed->verb() == Command::GROUP_SET)
+      failback_.cancel(parsed->object());
 
     const uint64_t client = world_.next_client();
     pending_[client] = {*parsed, truthful_.record(node), node, stopped};
@@ -336,8 +340,12 @@ class MixedHistory final : public Driver {
       return (difference = truthful_.compare(preview.forecast, preview.before)).empty();
     };
     if (run_until(agrees, reaction_max) || !is_sound()) return;
-    const bool separates = std::ranges::any_of(services_.groups(), [](const auto& entry) { return !entry.second.avoids.empty(); });
-    report(separates && preview.has_new_member ? "Truthful: whatif predicts another node for a separation after a join" : "Truthful: whatif predicts another node", difference);
+    const bool separates = std::ranges::any_of(
+        services_.groups(), [](const auto& entry) { return !entry.second.avoids.empty(); });
+    report(separates && preview.has_new_member
+               ? "Truthful: whatif predicts another node for a separation after a join"
+               : "Truthful: whatif predicts another node",
+           difference);
   }
 
   // Waits until every service that could run does so, and no program has started or stopped for `quiet`.
@@ -364,8 +372,11 @@ class MixedHistory final : public Driver {
     check_status();
     check_preview();
     if (phase_.events != 0 && phase_.events == phase_.node_stops && world_.any_member() == 0)
-      report(phase_.node_stops == 1 ? "Truthful: NODE_STOP stops the last node" : "Truthful: overlapping NODE_STOP commands stop the last node", "all nodes are down");
+      report(phase_.node_stops == 1 ? "Truthful: NODE_STOP stops the last node"
+                                    : "Truthful: overlapping NODE_STOP commands stop the last node",
+             "all nodes are down");
     if (is_busy()) return;
+    if (world_.any_member() != 0) undisturbed_.check_relations();
     phase_ = {};
     pending_.clear();
     // Maintenance or a failed stop may postpone the effect of an event.
@@ -476,6 +487,8 @@ class MixedHistory final : public Driver {
 
   // Checks I2 and I4, directly and after a cold start. The relations may rightly keep some groups offline.
   void finish() {
+    // Earlier rests do not wait for a failback, so that other events can overlap it.
+    run_until([&] { return !failback_.is_waiting(); }, rest_max);
     begin_storm();
     world_.on_activity = nullptr;
     pending_.clear();
@@ -493,6 +506,7 @@ class MixedHistory final : public Driver {
   const ReportViolation report_ = [this](const auto& kind, const auto& details) { report(kind, details); };
   Services services_{world_};
   AvailableRule available_{world_, services_, report_};
+  FailbackRule failback_{world_, services_, report_};
   UndisturbedRule undisturbed_{world_, services_, report_};
   TruthfulRule truthful_{world_, services_, report_};
   Administrator administrator_{world_};

@@ -17,12 +17,15 @@ bool has_failure(const Services::Group& group) {
   return group.has_failed || std::ranges::any_of(group.resources, has_failed);
 }
 
+// True if the rules cannot tell where the group and its related groups must run.
+bool is_undecided(const Services::Group* group) {
+  return group->is_exempt || group->has_timed_veto();
+}
+
 }  // namespace
 
 bool AvailableRule::is_exempt(const Group& group) const {
-  if (std::ranges::any_of(services_.related(group),
-                          [](const Group* other) { return other->is_exempt || other->has_timed_veto(); }))
-    return true;
+  if (std::ranges::any_of(services_.related(group), is_undecided)) return true;
   return std::ranges::any_of(group.resources, [&](const Resource& resource) {
     // A running group stays on its node, even if a resource may no longer start there.
     return (has_failed(resource) && resource.restart_action == 0) ||
@@ -144,7 +147,8 @@ void AvailableRule::observe(bool applies) {
       outages_.erase(name);
       continue;
     }
-    Outage& outage = outages_.try_emplace(name, Outage{now, {}, {}, false, std::nullopt, false}).first->second;
+    Outage& outage =
+        outages_.try_emplace(name, Outage{now, {}, {}, false, std::nullopt, false}).first->second;
     outage.has_failure = outage.has_failure || has_failure(group);
     for (int node = 1; node <= world_.nodes(); ++node)
       if (!applies || !could_run(group, node)) outage.unsuitable.insert(node);
@@ -169,6 +173,69 @@ bool AvailableRule::must_start(const Group& group) const {
 bool AvailableRule::is_waiting() const {
   return std::ranges::any_of(
       outages_, [](const auto& entry) { return entry.second.deadline && !entry.second.is_reported; });
+}
+
+// Returns 0 if the group never fails back. A follower moves only with its leader.
+int FailbackRule::preferred_node(const Group& group) const {
+  for (int node = 1; node <= world_.nodes(); ++node)
+    if (group.fails_back && group.leader.empty() && !group.preferred.empty() &&
+        group.preferred.front() == fmt::format("n{}", node))
+      return node;
+  return 0;
+}
+
+bool FailbackRule::could_fail_back(const Group& group, int node) const {
+  constexpr uint64_t failbacks_max = 3;
+  if (services_.node_of(group) == 0 || group.failbacks >= failbacks_max || services_.is_paused(node) ||
+      services_.was_quarantined(node) || std::ranges::any_of(services_.related(group), is_undecided))
+    return false;
+  return std::ranges::all_of(services_.groups(), [&](const auto& entry) {
+    const Group& other = entry.second;
+    if (&services_.root(other) == &group)
+      return services_.permits(other, node) && !services_.is_broken(other, node) && !has_failure(other);
+    const auto is_shared = [&](const std::string& name) { return is_in(name, group.classes); };
+    return other.owner != node || (other.avoids != group.name && other.name != group.avoids &&
+                                   std::ranges::none_of(other.classes, is_shared));
+  });
+}
+
+bool FailbackRule::has_rival_on(const Group& group, int node) const {
+  return std::ranges::any_of(services_.groups(), [&](const auto& entry) {
+    const Group* rival = services_.find(entry.second.apart_from);
+    return entry.second.owner == node && rival != nullptr && &services_.root(*rival) == &group;
+  });
+}
+
+void FailbackRule::observe(bool applies) {
+  const Instant now = world_.time().now();
+  std::erase_if(deadlines_, [&](const auto& entry) { return services_.find(entry.first) == nullptr; });
+  for (const auto& [name, group] : services_.groups()) {
+    const int node = preferred_node(group);
+    if (node == 0) {
+      cancel(name);
+    } else if (world_.service(node).core() == nullptr ||
+               (services_.is_draining(node) && group.owner == node)) {
+      deadlines_[name].reset();
+    } else if (const auto entry = deadlines_.find(name); entry != deadlines_.end()) {
+      std::optional<Instant>& deadline = entry->second;
+      if (services_.is_up(node) && (group.owner == node || group.is_moving)) {
+        cancel(name);
+      } else if (!applies || !could_fail_back(group, node)) {
+        deadline.reset();
+      } else if (!deadline) {
+        deadline = now + settling_time + AvailableRule::reaction_max;
+      } else if (now > *deadline) {
+        report_(has_rival_on(group, node) ? "Available: a group that must give way prevents a failback"
+                                          : "Available: a group does not fail back",
+                fmt::format("{} could return to node {}", name, node));
+        cancel(name);
+      }
+    }
+  }
+}
+
+bool FailbackRule::is_waiting() const {
+  return std::ranges::any_of(deadlines_, [](const auto& entry) { return entry.second.has_value(); });
 }
 
 }  // namespace holdfast::sim

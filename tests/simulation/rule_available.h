@@ -1,5 +1,5 @@
 // Available: a wanted service runs, within a stated time, whenever some node could run it under the
-// configured rules.
+// configured rules. It also returns to its preferred node, if failback is configured.
 #pragma once
 
 #include <map>
@@ -33,8 +33,8 @@ class AvailableRule {
   struct Outage {
     Instant since;
     std::set<int> tried;
-    std::set<int> unsuitable;  // These nodes could not run the group at some time during the outage.
-    bool has_failure = false;  // It stays set during a retry.
+    std::set<int> unsuitable;         // These nodes could not run the group at some time during the outage.
+    bool has_failure = false;         // It stays set during a retry.
     std::optional<Instant> deadline;  // Set while the service could run.
     bool is_reported = false;
   };
@@ -57,6 +57,34 @@ class AvailableRule {
   const ReportViolation report_;
   std::map<std::string, Outage> outages_;
   std::set<std::string> has_run_;
+};
+
+// A group with AutoFailbackType=1 moves to its first preferred owner when that node returns and suits it.
+class FailbackRule {
+ public:
+  FailbackRule(World& world, const Services& services, ReportViolation report)
+      : world_(world), services_(services), report_(std::move(report)) {}
+
+  // Call it regularly. `applies` is false while any node may lack the quorum or its connectivity.
+  void observe(bool applies);
+  // Call it when a command or a fault may cancel the failback of a group, or of all groups.
+  void cancel(const std::string& group) { deadlines_.erase(group); }
+  void cancel_all() { deadlines_.clear(); }
+  // True if a failback is due, and has not been reported yet.
+  bool is_waiting() const;
+
+ private:
+  using Group = Services::Group;
+
+  int preferred_node(const Group& group) const;
+  bool could_fail_back(const Group& group, int node) const;
+  bool has_rival_on(const Group& group, int node) const;
+
+  World& world_;
+  const Services& services_;
+  const ReportViolation report_;
+  // The groups whose preferred node has been away. A deadline is set while the group could fail back.
+  std::map<std::string, std::optional<Instant>> deadlines_;
 };
 
 }  // namespace holdfast::sim

@@ -65,7 +65,10 @@ void TruthfulRule::check_resource(const Command& command, const Before& before, 
   if (!resource.is_wanted || (!restarts && verb != Command::GROUP_ONLINE && verb != Command::RESOURCE_ONLINE))
     return;
   if (!runs)
-    fail(command, group.is_instance() && !before.nodes.contains(group.name) ? "succeeds while an instance stays down" : "succeeds while the resource is down", resource.name);
+    fail(command,
+         group.is_instance() && !before.nodes.contains(group.name) ? "succeeds while an instance stays down"
+                                                                   : "succeeds while the resource is down",
+         resource.name);
   else if (restarts && before.starts.contains(resource.name) &&
            starts_of(resource.name) == before.starts.at(resource.name))
     fail(command, "succeeds without a restart", resource.name);
@@ -80,8 +83,7 @@ void TruthfulRule::check_companions(const Command& command, const Before& before
       continue;
     const int node = services_.root(other).owner;
     if (services_.node_of(other) != node && services_.permits(other, node))
-      fail(command, fmt::format("succeeds while a {} is down", follows ? "follower" : "dependent"),
-           name);
+      fail(command, fmt::format("succeeds while a {} is down", follows ? "follower" : "dependent"), name);
   }
 }
 

@@ -163,7 +163,8 @@ void UndisturbedRule::check_stop_order(const Group& group, int node) {
 
 void UndisturbedRule::check_start(const Group& group, int node) {
   if (causes.changes_relations) return;
-  const bool has_moved = !is_in(causes.first_owners.at(group.name), {0, node});
+  const int first_owner = causes.first_owners.at(group.name);
+  const bool has_moved = first_owner != 0 && first_owner != node;
   for (const auto& [name, other] : services_.groups()) {
     if (!services_.has_program_on(other, node)) continue;
     const std::string details = fmt::format("{} starts beside {} on node {}", group.name, name, node);
@@ -171,7 +172,38 @@ void UndisturbedRule::check_start(const Group& group, int node) {
       report_("Relations: groups with ApartFrom share a node", details);
     else if (services_.share_enforced_class(group, other))
       report_(fmt::format("Relations: a group {} beside a group of its enforced class",
-                          has_moved ? "moves" : "starts"), details);
+                          has_moved ? "moves" : "starts"),
+              details);
+  }
+}
+
+void UndisturbedRule::check_requirements(const Group& group, int node) const {
+  for (const std::string& name : group.required) {
+    const Group* required = services_.find_on(name, node);
+    if (required == nullptr || required->resources.empty()) continue;
+    const std::string details = fmt::format("{} on node {} requires {}", group.name, node, required->name);
+    if (std::ranges::none_of(required->resources, [&](const Resource& one) {
+          return services_.runs(*required, one, required->owner);
+        }))
+      report_("Relations: a group runs while its required group is down", details);
+    else if (!std::ranges::all_of(required->resources, &Resource::is_wanted))
+      report_("Relations: a group runs while a resource of its required group is switched off", details);
+  }
+}
+
+void UndisturbedRule::check_relations() const {
+  for (const auto& [name, group] : services_.groups()) {
+    const int node = group.owner;
+    if (!services_.is_up(node) || !services_.has_program_on(group, node) ||
+        std::ranges::any_of(services_.related(group), &Group::is_exempt))
+      continue;
+    check_requirements(group, node);
+    if (const Group& leader = services_.root(group); leader.owner != node && services_.node_of(leader) != 0)
+      report_("Relations: a follower runs on another node than its leader",
+              fmt::format("{} on node {}", name, node));
+    if (const Group* rival = services_.find(group.apart_from);
+        rival != nullptr && services_.has_program_on(*rival, node))
+      report_("Relations: groups with ApartFrom stay on one node", fmt::format("{} on node {}", name, node));
   }
 }
 

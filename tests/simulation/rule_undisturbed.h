@@ -24,9 +24,9 @@ class UndisturbedRule {
     std::set<std::string> groups, resources;
     std::set<std::string> failed_resources;
     std::map<std::string, int> first_owners;  // by group
-    bool changes_relations = false;  // The relations need not hold yet.
-    bool is_planned = false;         // The only event is a planned stop, so the order must be kept.
-    int stopping_node = 0;           // Set if that event stops a node.
+    bool changes_relations = false;           // The relations need not hold yet.
+    bool is_planned = false;                  // The only event is a planned stop, so the order must be kept.
+    int stopping_node = 0;                    // Set if that event stops a node.
   } causes;
 
   // The checks of a node count as failed for some time after its repair.
@@ -36,6 +36,8 @@ class UndisturbedRule {
 
   // Call it regularly, and after each start and stop.
   void observe();
+  // Checks that the running programs obey the relations. Call it when the cluster is at rest.
+  void check_relations() const;
 
  private:
   using Group = Services::Group;
@@ -56,6 +58,7 @@ class UndisturbedRule {
   std::string kind_of_stop(const Group& group, const Resource& resource) const;
   void check_stop(const Group& group, const Resource& resource, int node);
   void check_stop_order(const Group& group, int node);
+  void check_requirements(const Group& group, int node) const;
   void check_start(const Group& group, int node);
 
   World& world_;

@@ -86,7 +86,9 @@ Services::Group Services::read_group(const core::Tree& tree, const std::string& 
   group.has_dependencies = !facts.dependencies.empty();
   group.owner = static_cast<int>(facts.owner.value);
   group.failovers = key.number("FailoverCount");
-  for (const NodeId node : NodeSet(key.number("FailedOn"))) group.failed_on.insert(static_cast<int>(node.value));
+  for (const NodeId node : NodeSet(key.number("FailedOn")))
+    group.failed_on.insert(static_cast<int>(node.value));
+  group.failbacks = key.number("FailbackCount");
   group.has_failed = facts.failed;
   group.is_moving = facts.moving();
   group.may_return = !facts.return_to.is_none();
@@ -129,10 +131,12 @@ void Services::refresh() {
       groups_.emplace(name, read_group(tree, name));
   paused_.clear();
   draining_.clear();
+  quarantined_.clear();
   for (int node = 1; node <= world_.nodes(); ++node) {
     const core::Tree::Key& key = tree.key(core::node_path(NodeId{static_cast<uint64_t>(node)}));
     if (key.number("Paused") != 0 || key.number("Stopping") != 0) paused_.insert(node);
     if (key.number("Draining") != 0) draining_.insert(node);
+    if (key.number("QuarantinedUntil") != 0) quarantined_.insert(node);
   }
   enforces_classes_ = tree.number("cluster", "ClusterEnforcedAntiAffinity") != 0;
   has_short_heartbeat_ = tree.number("cluster", "HeartbeatIntervalMs", UINT64_MAX) <= 300;

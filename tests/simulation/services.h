@@ -14,6 +14,9 @@
 
 namespace holdfast::sim {
 
+// A failback or a separation waits until its destination has been a member for this time.
+constexpr Duration settling_time = Duration::seconds(60);
+
 class Services {
  public:
   struct Resource {
@@ -25,7 +28,8 @@ class Services {
     bool is_wanted = false;  // Its dependencies are wanted too.
     bool is_storage = false, is_agent = false;
     std::set<int> permitted;
-    // A veto expires by the wall clock. Until all clocks have passed its end, the nodes may disagree about it.
+    // A veto expires by the wall clock. Until all clocks have passed its end, the nodes may disagree about
+    // it.
     bool has_timed_veto = false;
     std::set<std::string> providers;  // direct and indirect
     uint64_t restart_action = 0;
@@ -43,7 +47,7 @@ class Services {
     std::optional<uint64_t> failover_threshold;
     bool is_wanted = false, fails_back = false, has_health_program = false, has_dependencies = false;
     int owner = 0;
-    uint64_t failovers = 0;
+    uint64_t failovers = 0, failbacks = 0;
     std::set<int> failed_on;  // A relation does not move the group back to these nodes.
     bool has_failed = false, is_moving = false, may_return = false;
     // Maintenance, a failed stop, a repair or AwaitReset may rightly keep the group where it is.
@@ -70,6 +74,8 @@ class Services {
 
   bool is_up(int node) const;
   bool is_paused(int node) const { return paused_.contains(node); }
+  // True until 'node resume', even if the quarantine has expired.
+  bool was_quarantined(int node) const { return quarantined_.contains(node); }
   bool is_draining(int node) const { return draining_.contains(node); }
   bool has_short_heartbeat() const { return has_short_heartbeat_; }
   int configured_nodes() const { return configured_nodes_; }
@@ -98,7 +104,7 @@ class Services {
   std::pair<uint64_t, uint64_t> version_;  // epoch and sequence number
   Instant read_at_;
   std::map<std::string, Group> groups_;
-  std::set<int> paused_, draining_;
+  std::set<int> paused_, draining_, quarantined_;
   std::map<int, Instant> up_since_;
   int configured_nodes_ = 0;
   bool enforces_classes_ = false, has_short_heartbeat_ = false;
