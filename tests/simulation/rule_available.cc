@@ -128,6 +128,9 @@ std::string AvailableRule::kind_of(const Group& group, const Outage& outage, con
         return entry.second.owner == remedy.node && services_.share_enforced_class(group, entry.second);
       }))
     return "a group stays down because of an offline group of its class";
+  if (const Group* rival = services_.find(services_.root(group).apart_from);
+      rival != nullptr && rival->is_blocked && rival->owner == remedy.node)
+    return "a group gives way to a group that needs a resource that is switched off";
   if (outage.has_failure && services_.is_up(group.owner) && services_.root(group).owner == group.owner)
     return kind_of_failure(group, outage, remedy.node);
   if (group.leader.empty()) return group.is_instance() ? "an instance stays down" : "a group stays down";

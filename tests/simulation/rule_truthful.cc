@@ -74,17 +74,24 @@ void TruthfulRule::check_resource(const Command& command, const Before& before, 
     fail(command, "succeeds without a restart", resource.name);
 }
 
-// The followers and dependents that ran before must run again, unless the configuration forbids it.
-void TruthfulRule::check_companions(const Command& command, const Before& before, const Group& group) const {
-  for (const auto& [name, other] : services_.groups()) {
-    const bool follows = &other != &group && &services_.root(other) == &group;
-    if ((!follows && !is_in(group.definition, other.required)) || !before.nodes.contains(name) ||
-        !other.is_wanted || other.is_exempt)
-      continue;
-    const int node = services_.root(other).owner;
-    if (services_.node_of(other) != node && services_.permits(other, node))
-      fail(command, fmt::format("succeeds while a {} is down", follows ? "follower" : "dependent"), name);
-  }
+// A follower or dependent that ran before must run again, unless the configuration forbids it.
+bool TruthfulRule::is_left_behind(const Before& before, const Group& group) const {
+  const int node = services_.root(group).owner;
+  return before.nodes.contains(group.name) && group.is_wanted && !group.is_exempt &&
+         services_.node_of(group) != node && services_.permits(group, node);
+}
+
+void TruthfulRule::check_followers(const Command& command, const Before& before, const Group& group) const {
+  for (const auto& [name, other] : services_.groups())
+    if (&other != &group && &services_.root(other) == &group && is_left_behind(before, other))
+      fail(command, "succeeds while a follower is down", name);
+}
+
+void TruthfulRule::check_dependents(const Command& command, const Before& before, const Group& group) const {
+  for (const auto& [name, other] : services_.groups())
+    if (is_in(group.definition, other.required) && is_left_behind(before, other))
+      report_("Truthful: a move, restart or drain succeeds while a dependent is down",
+              fmt::format("{} after {} {}", name, Command::Verb_Name(command.verb()), command.object()));
 }
 
 void TruthfulRule::check_group(const Command& command, const Before& before, const Group& group) const {
@@ -97,8 +104,8 @@ void TruthfulRule::check_group(const Command& command, const Before& before, con
   else if (moves && (command.target().empty() ? node == before.nodes.at(group.name)
                                               : node_name(node) != command.target()))
     fail(command, "succeeds while the group is on another node", group.name);
-  else
-    check_companions(command, before, group);
+  check_followers(command, before, group);
+  check_dependents(command, before, group);
 }
 
 void TruthfulRule::check_drain(const Command& command, const Before& before) const {
@@ -107,7 +114,7 @@ void TruthfulRule::check_drain(const Command& command, const Before& before) con
     if (group == nullptr || group->is_instance() || node_name(node) != command.object()) continue;
     const int now = services_.node_of(*group);
     if (now != 0 && now != node)
-      check_companions(command, before, *group);
+      check_dependents(command, before, *group);
     else if (group->is_exempt)
       fail(command, "succeeds while a group in maintenance does not run elsewhere", name);
     else if (node == before.receiver)

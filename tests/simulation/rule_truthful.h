@@ -45,7 +45,9 @@ class TruthfulRule {
   void check_resource(const api::Command& command, const Before& before, const Group& group,
                       const Services::Resource& resource) const;
   void check_drain(const api::Command& command, const Before& before) const;
-  void check_companions(const api::Command& command, const Before& before, const Group& group) const;
+  bool is_left_behind(const Before& before, const Group& group) const;
+  void check_followers(const api::Command& command, const Before& before, const Group& group) const;
+  void check_dependents(const api::Command& command, const Before& before, const Group& group) const;
   void fail(const api::Command& command, const std::string& kind, const std::string& object) const;
 
   World& world_;

@@ -102,6 +102,9 @@ Services::Group Services::read_group(const core::Tree& tree, const std::string& 
     group.is_exempt = group.is_exempt || tree.number(core::resource_path(resource), "Maintenance") != 0 ||
                       !core::failover::read_left(tree, resource).empty();
   }
+  group.is_blocked = !group.is_wanted && std::ranges::any_of(group.resources, [&](const Resource& resource) {
+    return core::objects::wanted_online(tree, resource.name);
+  });
   return group;
 }
 

@@ -46,6 +46,8 @@ class Services {
     std::string leader, apart_from, avoids;
     std::optional<uint64_t> failover_threshold;
     bool is_wanted = false, fails_back = false, has_health_program = false, has_dependencies = false;
+    bool is_blocked =
+        false;  // A resource is switched on, but each such resource needs one that is switched off.
     int owner = 0;
     uint64_t failovers = 0, failbacks = 0;
     std::set<int> failed_on;  // A relation does not move the group back to these nodes.
