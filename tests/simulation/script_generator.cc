@@ -150,7 +150,10 @@ class Generator {
   std::string some_nodes() {
     std::set<int> nodes;
     for (int node = 1; node <= script_.nodes; ++node) nodes.insert(node);
-    nodes.erase(any_node());
+    // The administrator creates two resources for one unit. Holdfast refuses the second, and I3 holds for the
+    // unit, only if their possible owners overlap.
+    const int node = any_node();
+    nodes.erase(has("administrator") ? 1 + static_cast<int>(script_.seed % nodes.size()) : node);
     return node_names(nodes);
   }
 
