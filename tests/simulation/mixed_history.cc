@@ -43,7 +43,7 @@ class MixedHistory final : public Driver {
   struct Preview {
     api::Forecast forecast;
     TruthfulRule::Before before;
-    bool has_new_member = false;
+    bool has_returned_node = false;
   };
   // The events since the cluster was last at rest.
   struct Phase {
@@ -209,10 +209,10 @@ class MixedHistory final : public Driver {
     if (is_predictable()) answer = query(world_.any_member(), std::move(request));
     begin_event(is_fault);
     if (answer && answer->has_forecast() && world_.any_member() != 0)
-      phase_.preview = Preview{answer->forecast(), truthful_.record(), has_new_member()};
+      phase_.preview = Preview{answer->forecast(), truthful_.record(), has_returned_node()};
   }
 
-  bool has_new_member() {
+  bool has_returned_node() {
     return std::ranges::any_of(population_, [&](int node) {
       return services_.is_up(node) && services_.uptime(node) < settling_time;
     });
@@ -340,12 +340,16 @@ class MixedHistory final : public Driver {
       return (difference = truthful_.compare(preview.forecast, preview.before)).empty();
     };
     if (run_until(agrees, reaction_max) || !is_sound()) return;
+    report("Truthful: whatif " + kind_of_wrong_preview(preview), difference);
+  }
+
+  std::string kind_of_wrong_preview(const Preview& preview) {
+    if (!preview.has_returned_node) return "predicts another node";
+    if (failback_.has_rival()) return "predicts a failback that a group with ApartFrom prevents";
     const bool separates = std::ranges::any_of(
         services_.groups(), [](const auto& entry) { return !entry.second.avoids.empty(); });
-    report(separates && preview.has_new_member
-               ? "Truthful: whatif predicts another node for a separation after a join"
-               : "Truthful: whatif predicts another node",
-           difference);
+    return separates ? "predicts another node for a separation after a node returns"
+                     : "predicts another node";
   }
 
   // Waits until every service that could run does so, and no program has started or stopped for `quiet`.

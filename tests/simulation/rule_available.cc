@@ -209,6 +209,13 @@ bool FailbackRule::has_rival_on(const Group& group, int node) const {
   });
 }
 
+bool FailbackRule::has_rival() const {
+  return std::ranges::any_of(services_.groups(), [&](const auto& entry) {
+    const int node = preferred_node(entry.second);
+    return node != 0 && node != entry.second.owner && has_rival_on(entry.second, node);
+  });
+}
+
 void FailbackRule::observe(bool applies) {
   const Instant now = world_.time().now();
   std::erase_if(deadlines_, [&](const auto& entry) { return services_.find(entry.first) == nullptr; });

@@ -70,6 +70,8 @@ class FailbackRule {
   // Call it when a command or a fault may cancel the failback of a group, or of all groups.
   void cancel(const std::string& group) { deadlines_.erase(group); }
   void cancel_all() { deadlines_.clear(); }
+  // True if the preferred node of a group has another group that must give way to it.
+  bool has_rival() const;
   // True if a failback is due, and has not been reported yet.
   bool is_waiting() const;
 

@@ -125,7 +125,10 @@ void UndisturbedRule::add_lasting_causes() {
 }
 
 std::string UndisturbedRule::kind_of_stop(const Group& group, const Resource& resource) const {
-  if (resource.is_agent && !causes.nodes.empty() && services_.has_short_heartbeat())
+  const bool needs_agent = std::ranges::any_of(group.resources, [&](const Resource& other) {
+    return other.is_agent && (&other == &resource || resource.providers.contains(other.name));
+  });
+  if (needs_agent && !causes.nodes.empty() && services_.has_short_heartbeat())
     return "with a short heartbeat interval, an agent stops when another node fails";
   for (const Group* other : services_.related(group)) {
     if (other->leader.empty()) continue;

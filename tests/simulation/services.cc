@@ -110,7 +110,7 @@ Services::Group Services::read_group(const core::Tree& tree, const std::string& 
 
 void Services::refresh() {
   for (int node = 1; node <= world_.nodes(); ++node) {
-    if (is_up(node))
+    if (is_up(node) && !is_draining(node))
       up_since_.try_emplace(node, world_.time().now());
     else
       up_since_.erase(node);

@@ -81,7 +81,7 @@ class Services {
   bool is_draining(int node) const { return draining_.contains(node); }
   bool has_short_heartbeat() const { return has_short_heartbeat_; }
   int configured_nodes() const { return configured_nodes_; }
-  // The time since the node last became a member, or zero while it is down.
+  // The time since the node joined or its drain ended, or zero while it is down or drained.
   Duration uptime(int node) const;
   Duration cold_start_wait() const { return cold_start_wait_; }
   Duration dependency_timeout() const { return dependency_timeout_; }
