@@ -557,6 +557,8 @@ Script shrink(const Script& script, const std::string& kind) {
   };
   drop_steps();
   for (const std::string& name : script.equipment) {
+    // Without watchdogs, a group with AwaitReset stays down for another reason.
+    if (name == "watchdogs" && to_text(best).find("AwaitReset") != std::string::npos) continue;
     Script candidate = best;
     candidate.equipment.erase(name);
     accept(candidate);

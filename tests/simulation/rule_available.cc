@@ -26,6 +26,10 @@ bool is_undecided(const Services::Group* group) {
 
 bool AvailableRule::is_exempt(const Group& group) const {
   if (std::ranges::any_of(services_.related(group), is_undecided)) return true;
+  // A failed stop of any group can keep a node in its shutdown, during which it starts nothing.
+  if (services_.is_stopping(group.owner) && services_.is_up(group.owner) &&
+      std::ranges::any_of(services_.groups(), [](const auto& entry) { return entry.second.is_exempt; }))
+    return true;
   return std::ranges::any_of(group.resources, [&](const Resource& resource) {
     // A running group stays on its node, even if a resource may no longer start there.
     return (has_failed(resource) && resource.restart_action == 0) ||

@@ -134,11 +134,13 @@ void Services::refresh() {
       groups_.emplace(name, read_group(tree, name));
   paused_.clear();
   draining_.clear();
+  stopping_.clear();
   quarantined_.clear();
   for (int node = 1; node <= world_.nodes(); ++node) {
     const core::Tree::Key& key = tree.key(core::node_path(NodeId{static_cast<uint64_t>(node)}));
     if (key.number("Paused") != 0 || key.number("Stopping") != 0) paused_.insert(node);
     if (key.number("Draining") != 0) draining_.insert(node);
+    if (key.number("Stopping") != 0) stopping_.insert(node);
     if (key.number("QuarantinedUntil") != 0) quarantined_.insert(node);
   }
   enforces_classes_ = tree.number("cluster", "ClusterEnforcedAntiAffinity") != 0;

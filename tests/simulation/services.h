@@ -78,6 +78,7 @@ class Services {
   bool is_paused(int node) const { return paused_.contains(node); }
   // True until 'node resume', even if the quarantine has expired.
   bool was_quarantined(int node) const { return quarantined_.contains(node); }
+  bool is_stopping(int node) const { return stopping_.contains(node); }
   bool is_draining(int node) const { return draining_.contains(node); }
   bool has_short_heartbeat() const { return has_short_heartbeat_; }
   int configured_nodes() const { return configured_nodes_; }
@@ -106,7 +107,7 @@ class Services {
   std::pair<uint64_t, uint64_t> version_;  // epoch and sequence number
   Instant read_at_;
   std::map<std::string, Group> groups_;
-  std::set<int> paused_, draining_, quarantined_;
+  std::set<int> paused_, draining_, stopping_, quarantined_;
   std::map<int, Instant> up_since_;
   int configured_nodes_ = 0;
   bool enforces_classes_ = false, has_short_heartbeat_ = false;
