@@ -17,6 +17,10 @@ bool has_failure(const Services::Group& group) {
   return group.has_failed || std::ranges::any_of(group.resources, has_failed);
 }
 
+bool has_retry_period(const Services::Group& group) {
+  return std::ranges::all_of(group.resources, [](const Resource& one) { return one.retry_ms.has_value(); });
+}
+
 // True if the rules cannot tell where the group and its related groups must run.
 bool is_undecided(const Services::Group* group) {
   return group->is_exempt || group->has_timed_veto();
@@ -113,12 +117,18 @@ Duration AvailableRule::time_allowed(const Group& group, const Outage& outage, i
   return time + retry;
 }
 
+// RetryPeriodOnFailure counts from a wall time of the quorum owner. A new quorum owner with an earlier clock
+// retries later. Holdfast ignores a time that is more than five minutes ahead.
+Duration AvailableRule::retry_delay_by_clocks(const Group& group, const Outage& outage) const {
+  if (!has_retry_period(group) || !outage.has_failure) return {};
+  return std::min(services_.wall_clock_spread(), Duration::seconds(300));
+}
+
 std::string AvailableRule::kind_of_failure(const Group& group, const Outage& outage, int node) const {
   if (node != group.owner && !group.failover_threshold &&
       group.failovers + 1 >= static_cast<uint64_t>(services_.configured_nodes()))
     return "a failed group stays on its node because of the default FailoverThreshold";
-  if (std::ranges::all_of(group.resources, [](const Resource& one) { return one.retry_ms.has_value(); }))
-    return "a failed group stays down in spite of its RetryPeriodOnFailure";
+  if (has_retry_period(group)) return "a failed group stays down in spite of its RetryPeriodOnFailure";
   if (outage.tried.contains(node)) return "a failed group is not retried on a node that works again";
   return outage.unsuitable.contains(node) ? "a failed group is not started on a node that has become suitable"
                                           : "a failed group does not fail over";
@@ -165,7 +175,8 @@ void AvailableRule::observe(bool applies) {
       outage.deadline.reset();
     } else if (!outage.deadline) {
       outage.deadline = now + time_allowed(group, outage, remedy->resource.empty() ? remedy->node : 0);
-    } else if (now > *outage.deadline && !std::exchange(outage.is_reported, true)) {
+    } else if (now > *outage.deadline + retry_delay_by_clocks(group, outage) &&
+               !std::exchange(outage.is_reported, true)) {
       report_("Available: " + kind_of(group, outage, *remedy),
               fmt::format("{} could run on node {}", remedy->resource.empty() ? name : remedy->resource,
                           remedy->node));

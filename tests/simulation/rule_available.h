@@ -49,6 +49,7 @@ class AvailableRule {
   bool could_run(const Group& group, int node) const;
   bool could_take_unit(const Group& group, int node) const;
   Duration time_allowed(const Group& group, const Outage& outage, int node) const;
+  Duration retry_delay_by_clocks(const Group& group, const Outage& outage) const;
   std::string kind_of_failure(const Group& group, const Outage& outage, int node) const;
   std::string kind_of(const Group& group, const Outage& outage, const Remedy& remedy) const;
 

@@ -31,6 +31,13 @@ uint64_t Services::earliest_wall_ms() const {
   return earliest;
 }
 
+Duration Services::wall_clock_spread() const {
+  uint64_t latest = 0;
+  for (int node = 1; node <= world_.nodes(); ++node)
+    latest = std::max(latest, world_.machine(node).wall_ms());
+  return Duration::milliseconds(static_cast<int64_t>(latest - earliest_wall_ms()));
+}
+
 Services::Resource Services::read_resource(const core::Tree& tree, const std::string& name) const {
   const core::Tree::Key& key = tree.key(core::resource_path(name));
   const std::string type = key.text("Type");

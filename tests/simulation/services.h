@@ -84,6 +84,8 @@ class Services {
   int configured_nodes() const { return configured_nodes_; }
   // The time since the node joined or its drain ended, or zero while it is down or drained.
   Duration uptime(int node) const;
+  // The largest difference between the wall clocks of two machines.
+  Duration wall_clock_spread() const;
   Duration cold_start_wait() const { return cold_start_wait_; }
   Duration dependency_timeout() const { return dependency_timeout_; }
 
