@@ -105,7 +105,7 @@ class MixedHistory final : public Driver {
   void start_daemons() {
     if (in_storm_ || now() < next_start_) return;
     next_start_ = now() + Duration::seconds(1);
-    for (const int node : world_.population())
+    for (const int node : population_)
       if (!stopped_.contains(node) && world_.machine(node).powered() && !world_.service(node).running())
         act_on(node, "start");
   }

@@ -126,10 +126,10 @@ void Services::refresh() {
   if (member == 0) return;
   const core::Core& core = *world_.service(member).core();
   const std::pair version(core.membership().view().epoch.value, core.updates().committed().value);
-  // The member that knows most may be in a regroup, or a rebuild may have restarted the sequence.
+  // The member that knows most may be in a regroup.
   const bool is_newer = version.first > version_.first || version.second > version_.second;
-  // A veto expires without an update, and a clock that is set back revives it.
-  const bool is_stale = version == version_ && world_.time().now() >= read_at_ + Duration::seconds(5);
+  // A veto expires without an update, and a rebuild can lower both the epoch and the sequence number.
+  const bool is_stale = world_.time().now() >= read_at_ + Duration::seconds(5);
   if (!is_newer && !is_stale) return;
   version_ = version;
   read_at_ = world_.time().now();
