@@ -53,12 +53,12 @@ bool UndisturbedRule::was_running(const Group& group, int node) const {
   });
 }
 
-bool UndisturbedRule::may_fail_over(const Group& group) const {
+bool UndisturbedRule::may_fail_over_from(const Group& group, int node) const {
   return group.has_failed || std::ranges::any_of(group.resources, [&](const Resource& resource) {
            const bool fails =
                names(causes.failed_resources, resource.name) ||
                resource.state == core::ResourceState::failed ||
-               (resource.is_wanted && !was_running(resource) && services_.is_broken(resource, group.owner));
+               (resource.is_wanted && !was_running(resource) && services_.is_broken(resource, node));
            const bool has_dependents = std::ranges::any_of(group.resources, [&](const Resource& other) {
              return other.providers.contains(resource.name);
            });
@@ -80,7 +80,8 @@ bool UndisturbedRule::may_move_leader(const Group& follower) const {
   if (!follower.is_wanted) return false;
   if (!services_.permits(follower, node) || has_poor_connectivity(follower, node)) return true;
   if (services_.is_paused(node) && !was_running(follower, node)) return true;
-  return may_fail_over(follower) &&
+  // The follower may have failed and left its leader between two observations.
+  return (may_fail_over(follower) || may_fail_over_from(follower, node)) &&
          (follower.may_return || (follower.failover_threshold != 0U && has_run_.contains(follower.name)));
 }
 

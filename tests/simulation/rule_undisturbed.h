@@ -48,7 +48,8 @@ class UndisturbedRule {
   bool was_running(const Group& group, int node) const;
   bool fails_connectivity_check(const Group& group, int node) const;
   bool has_poor_connectivity(const Group& group, int node) const;
-  bool may_fail_over(const Group& group) const;
+  bool may_fail_over(const Group& group) const { return may_fail_over_from(group, group.owner); }
+  bool may_fail_over_from(const Group& group, int node) const;
   bool may_move_by_itself(const Group& group) const;
   bool may_move_leader(const Group& follower) const;
   bool is_concerned(const Group* group) const;
