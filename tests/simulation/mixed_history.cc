@@ -44,6 +44,7 @@ class MixedHistory final : public Driver {
     api::Forecast forecast;
     TruthfulRule::Before before;
     bool has_returned_node = false;
+    uint64_t failovers = 0;
   };
   // The events since the cluster was last at rest.
   struct Phase {
@@ -209,7 +210,14 @@ class MixedHistory final : public Driver {
     if (is_predictable()) answer = query(world_.any_member(), std::move(request));
     begin_event(is_fault);
     if (answer && answer->has_forecast() && world_.any_member() != 0)
-      phase_.preview = Preview{answer->forecast(), truthful_.record(), has_returned_node()};
+      phase_.preview =
+          Preview{answer->forecast(), truthful_.record(), has_returned_node(), count_failovers()};
+  }
+
+  uint64_t count_failovers() const {
+    uint64_t count = 0;
+    for (const auto& [name, group] : services_.groups()) count += group.failovers;
+    return count;
   }
 
   bool has_returned_node() {
@@ -331,8 +339,9 @@ class MixedHistory final : public Driver {
   }
 
   void check_preview() {
-    // A needless stop is a failed action, which no preview can know.
-    if (!phase_.preview || undisturbed_.causes.is_everywhere) return;
+    // No preview can know of a needless stop, or of a resource that fails.
+    if (!phase_.preview || undisturbed_.causes.is_everywhere || count_failovers() > phase_.preview->failovers)
+      return;
     const auto preview = *phase_.preview;
     // A preview includes failbacks and separations, which wait for a minute.
     std::string difference;
