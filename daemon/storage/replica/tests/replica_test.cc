@@ -178,6 +178,8 @@ TEST_F(ReplicaTest, UpdatesThatARebuildDiscardedBecomeAGap) {
   replica_->write_all(other, Sequence{3}, 2, 0);
   EXPECT_EQ(history().gaps_size(), 0) << "a checkpoint with a dropped marker belongs to the same history";
 
+  tree_ = other;
+  sequence_ = 3;
   commit(core::Edit().set("groups/web", "Description", "discarded too"));
   other.apply(core::Edit().set("cluster/Starts/3", "Id", uint64_t{3}).done(), Sequence{4});
   replica_->write_all(other, Sequence{9}, 3, 0);
