@@ -129,7 +129,7 @@ def test_a_restore_of_files_cannot_be_undone_and_keeps_a_copy(pair):
     n1.sh(f"echo june >{FILE}")
     n1.cli("group", "offline", "shop")
     refused = n1.cli("--yes", "backup", "restore", backup, "--group", "shop", "--confirm", "1m", check=False)
-    assert refused.returncode == 1 and "--no-files" in refused.stderr
+    assert refused.returncode == 1 and "--force" in refused.stderr
     restore(n1, backup, "--group", "shop")
     n1.cli("group", "online", "shop", "--node", "n1")
     assert (n1.sh(f"cat {FILE}"), saved_copies(n1, FILE)) == ("january", ["june"])
@@ -207,6 +207,53 @@ def test_the_undo_leaves_new_objects_with_old_names_alone(pair):
     await_undo(n1)
     assert exported(n1)["groups"] == {"shop": {"Description": "good"}, "web": {}}
     assert pid_of(pair, "added") == pid and not stored(n1, "resources/old")
+
+
+def test_the_undo_keeps_the_dependencies_of_a_rollback(pair):
+    n1 = pair.nodes[0]
+    n1.cli("group", "create", "web", "PersistentState=0")
+    create_program(n1, "db", "web")
+    create_program(n1, "app", "web", "Dependencies=db")
+    update, before = last_update(n1), exported(n1)
+    apply(n1, {"groups": {"web": {}}, "resources": {"app": program("web", "app")}}, "--confirm", "5s")
+    n1.cli("--yes", "rollback", update)
+    await_undo(n1)
+    assert exported(n1) == before
+
+
+def test_a_node_that_cannot_write_its_history_refuses_a_rollback(pair):
+    n1, n2 = pair.nodes
+    state = n2.folder / "state"
+    n2.stop()
+    n2.sh(f"cp -a {state} /srv/state; mount -t tmpfs -o size=8m tmpfs {state}; cp -a /srv/state/. {state}")
+    n2.start()
+    pair.wait_members(pair.nodes)
+    n1.cli("group", "create", "web")
+    update = describe(n2, "good")
+    n2.sh(f"cat /dev/zero >{state}/filler || true")
+    for number in range(20):
+        describe(n2, f"wrong{number}")
+    assert_exact_or_refused(n2, update, "good")
+
+
+def test_an_old_version_does_not_revive_the_record_of_a_removed_path(pair):
+    n1, n2 = pair.nodes
+    n1.sh(f"mkdir /srv/shop; touch /srv/first; echo good >{FILE}")
+    n2.sh(f"mkdir /srv/shop; echo stale >{FILE}")
+    start_group(n1, "shop", "CheckpointFiles=/srv/first,/srv/shop")
+    await_capture(n1, "shop")
+    n1.cli("group", "offline", "shop")
+    n1.cli("checkpoint", "remove", "shop", "/srv/shop")
+    n1.cli("--yes", "checkpoint", "restore", "shop", "1")
+    n1.cli("group", "online", "shop", "--node", "n2")
+    n2.cli("checkpoint", "add", "shop", "/srv/shop")
+    n1.cli("group", "move", "shop", "n1")
+    assert saved_copies(n1, FILE) == ["good"]
+
+
+def test_a_configuration_with_a_shared_path_causes_a_warning(pair):
+    resources = {name: program("web", name, CheckpointFiles=[path]) for name, path in (("a", "/srv/shop/"), ("b", FILE))}
+    assert f"'a' and 'b' both checkpoint {FILE}" in apply(pair.nodes[0], {"groups": {"web": {"PersistentState": 0}}, "resources": resources}).stdout
 
 
 def test_two_whole_configurations_are_not_mixed(pair):

@@ -32,7 +32,9 @@ Status Planner::resource_restore() {
   chosen.restored = true;
   // The lineage of the newest version continues, unless the nodes have stored paths that this version lacks.
   const bool same_paths = chosen.paths == versions.back().paths;
-  chosen.lineage = same_paths ? 0 : (context_.wall_time_ms << 16U) + versions.back().number;
+  chosen.lineage = versions.back().lineage;
+  if (!same_paths || chosen.lineage == 0)
+    chosen.lineage = (context_.wall_time_ms << 16U) + versions.back().number;
   add_version(tree_, object_, chosen, tree_.get(key, resource::CheckpointKeep), &edit_);
   plan_.remark = fmt::format("the files of version {} are restored at the next start", wanted->value());
   if (!same_paths) add_remark("paths that this version lacks keep the files that the node has at that start");

@@ -1,5 +1,6 @@
 #include "model/schema/conflicts.h"
 
+#include <filesystem>
 #include <set>
 
 #include "model/relations/parallel.h"
@@ -33,6 +34,24 @@ bool collides(const Tree& tree, const failover::Claim& claim, NodeSet owners, co
   return !(owners & nodes_running(tree, other)).empty();
 }
 
+// A restore for one resource would replace the live files of the other resource.
+void add_shared_paths(const Tree& tree, std::vector<std::string>* warnings) {
+  std::multimap<std::filesystem::path, std::string> users;
+  tree.visit_children("resources", [&](std::string_view name, const Tree::Key& key) {
+    for (const auto& path : key.get(resource::CheckpointFiles))
+      users.emplace(std::filesystem::path(path + "/").lexically_normal().parent_path(), name);
+  });
+  for (const auto& [path, name] : users)
+    for (auto above = path; above.has_relative_path(); above = above.parent_path()) {
+      const auto other = users.lower_bound(above);
+      if (other == users.end() || other->first != above || other->second == name) continue;
+      warnings->push_back(
+          fmt::format("resources '{}' and '{}' both checkpoint {}. Remove the path from one of them",
+                      other->second, name, path.string()));
+      break;
+    }
+}
+
 }  // namespace
 
 std::string conflicting_resource(const Tree& tree, const std::string& resource, const failover::Claim& claim,
@@ -56,6 +75,7 @@ std::string unfenced_mount_warning(const std::string& resource) {
 
 std::vector<std::string> unsafe_settings(const Tree& tree) {
   std::vector<std::string> warnings = owner_conflicts(tree);
+  add_shared_paths(tree, &warnings);
   auto claimed = failover::former_claims(tree);
   const bool shared = node_ids(tree).size() > 1;
   for (const auto& name : tree.children("resources")) {

@@ -96,17 +96,23 @@ std::string FileRestore::reason_to_skip(const core::Tree& present, const api::St
 Status FileRestore::check_undo(const core::Tree& present) {
   if (options_.apply.confirm_s == 0) return {};
   HOLDFAST_TRY(const auto status, client_.overview(service_timeout));
-  for (const auto& files : backup_.files()) {
-    const std::string& name = files.resource();
-    if (!is_selected(name) || !present.exists(core::resource_path(name)) || is_waiting(present, name) ||
-        !reason_to_skip(present, status, files).empty() || matches(present, files))
-      continue;
+  std::set<std::string> replaced;
+  for (const auto& files : backup_.files())
+    if (!is_waiting(present, files.resource()) && reason_to_skip(present, status, files).empty() &&
+        !matches(present, files))
+      replaced.insert(files.resource());
+  for (const auto& name : present.children("resources")) {
+    if (!then_.exists(core::resource_path(name)) || !is_selected(name)) continue;
+    const auto newest = core::version_of(present, name, 0);
+    const bool loses_paths =
+        newest && sorted(core::paths_covered(*newest, core::paths_of(then_, name))) !=
+                      sorted(core::paths_covered(*newest, core::paths_of(present, name)));
+    if (!loses_paths && !replaced.contains(name)) continue;
     const std::string cause =
         fmt::format("the undo would not bring back the present files of resource '{}'", name);
     if (!options_.apply.force)
-      return fail(
-          ErrorCode::busy, "Cannot restore with --confirm: " + cause, 0,
-          "Add --no-files to restore only the configuration, or --force to replace the files permanently");
+      return fail(ErrorCode::busy, "Cannot restore with --confirm: " + cause, 0,
+                  "Omit --confirm, or add --force to change the stored files permanently");
     print_warning(c_, "--confirm covers only the configuration: " + cause);
   }
   return {};

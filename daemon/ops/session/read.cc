@@ -49,9 +49,9 @@ Status go_back(client::Client& client, uint64_t sequence, const std::string& key
   for (bool more = true; more;) {
     HOLDFAST_TRY(const auto history, client.history(wanted, service_timeout));
     if (history.since() > sequence)
-      return refuse(
-          fmt::format("the history of node '{}' begins with update {}", status.node_name(), history.since()),
-          elsewhere);
+      return refuse(fmt::format("the history of node '{}' is complete only from update {}",
+                                status.node_name(), history.since()),
+                    elsewhere);
     for (const auto& gap : gaps_of(history))
       if (gap.first() <= sequence && sequence < gap.last())
         return refuse(fmt::format("node '{}' was out of the cluster during updates {} to {}",

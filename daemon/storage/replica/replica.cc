@@ -128,6 +128,7 @@ struct Replica::State {
   std::condition_variable changed;
   std::deque<Work> queue;
   size_t queued_bytes = 0;
+  Sequence newest;      // of the last write that was requested
   bool behind = false;  // something was not written: only a whole tree helps
   std::chrono::steady_clock::time_point catch_up_at, pause_until;
   bool stopping = false;
@@ -135,6 +136,7 @@ struct Replica::State {
 
   void push(Work work) {
     std::lock_guard lock(mutex);
+    if (!work.read) newest = work.sequence;
     if (behind && !work.whole && !work.read) return;
     if (queued_bytes > queue_bytes_max && !work.read) return fall_behind();
     if (work.whole) behind = false;
@@ -235,10 +237,14 @@ bool Replica::wants_all() const {
 
 void Replica::read_history(api::HistoryRequest request, std::function<void(Result<api::History>)> done) {
   Work work;
-  work.read = [request = std::move(request), done = std::move(done)](Copy& copy) {
+  const Sequence newest = [this] {
+    const std::lock_guard lock(state_->mutex);
+    return state_->newest;
+  }();
+  work.read = [newest, request = std::move(request), done = std::move(done)](Copy& copy) {
     api::History found;
     const Status read = copy.use([&](ReplicaFile& file) -> Status {
-      HOLDFAST_TRY(found, file.read_history(request));
+      HOLDFAST_TRY(found, file.read_history(request, newest));
       return {};
     });
     done(read ? Result<api::History>(std::move(found)) : fail(read.error()));

@@ -290,9 +290,16 @@ Result<disk::Checkpoint> ReplicaFile::read(const std::string& root) {
   return out;
 }
 
-Result<api::History> ReplicaFile::read_history(const api::HistoryRequest& request) {
+Result<api::History> ReplicaFile::read_history(const api::HistoryRequest& request, Sequence newest) {
   HOLDFAST_TRY(api::History out,
                read_entries(request.applications() ? applications : configuration, request));
+  HOLDFAST_TRY(const auto written, meta("sequence"));
+  if (written.value_or(0) < newest.value) {
+    api::HistoryGap* gap = out.add_gaps();
+    gap->set_first(written.value_or(0) + 1);
+    gap->set_last(newest.value);
+    out.set_since(newest.value);
+  }
   api::HistoryRequest all_later;
   all_later.set_after(request.after());
   all_later.set_limit(INT32_MAX);

@@ -42,7 +42,8 @@ class ReplicaFile {
 
   // The keys at or below `root`; of everything without one. not_found: nothing was written yet.
   Result<disk::Checkpoint> read(const std::string& root = {});
-  Result<api::History> read_history(const api::HistoryRequest& request);
+  // The updates up to `newest` that the file lacks, because writes have failed, are a gap of unknown effect.
+  Result<api::History> read_history(const api::HistoryRequest& request, Sequence newest = {});
 
  private:
   Status run(const char* sql);

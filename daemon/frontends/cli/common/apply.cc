@@ -64,7 +64,7 @@ void print_gaps(Context& c, const ChangeLog& log, const LogOptions& o) {
                   gap.first() == gap.last() ? std::to_string(gap.last())
                                             : fmt::format("{} to {}", gap.first(), gap.last()));
   if (!ranges.empty())
-    c.out << fmt::format("Node '{}' missed the updates {}, and knows only their total effect.\n  next: {}\n",
+    c.out << fmt::format("Node '{}' missed the updates {}, and cannot list them one by one.\n  next: {}\n",
                          in_one_line(log.status.node_name()), ranges,
                          in_one_line(other_node_hint(log.status, "log")));
 }
