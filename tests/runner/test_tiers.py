@@ -53,7 +53,9 @@ class Repository:
 
 
 @pytest.fixture
-def repository(tmp_path):
+def repository(tmp_path, monkeypatch):
+    for name in "PYTEST_ADDOPTS", "GTEST_FILTER", "HOLDFAST_BUILD", "HOLDFAST_STAGE":
+        monkeypatch.delenv(name, raising=False)
     return Repository(tmp_path)
 
 
@@ -95,6 +97,36 @@ def test_results_of_earlier_commits_count_only_on_request(repository):
     assert repository.test("--long", "--since", second) == (True, ["one"])
     assert repository.test("--long") == (True, ["two"])
     assert repository.test("--long", "--since", "missing") == (False, [])
+
+
+def test_a_pass_of_an_older_commit_does_not_hide_a_failure(repository):
+    second = repository.commit()
+    repository.script("one", "false")
+    assert not repository.test("--long")[0]
+    repository.script("one", "true")
+    repository.git("checkout", "-q", repository.first)
+    assert repository.test("one")[0]
+    repository.git("checkout", "-q", second)
+    assert repository.test("--long", "--since", repository.first) == (True, ["one"])
+
+
+def test_tests_that_did_not_run_are_no_pass(repository, monkeypatch):
+    repository.script("two", "echo 'SKIPPED [3] test_released.py:61: HOLDFAST_RELEASED is not set'")
+    assert not repository.test("--long")[0]
+    assert "incomplete at" in repository.output
+    repository.script("two", "true")
+    monkeypatch.setenv("PYTEST_ADDOPTS", "--collect-only")
+    assert repository.test("--long") == (False, ["two"])
+    monkeypatch.delenv("PYTEST_ADDOPTS")
+    assert repository.test("--long") == (True, ["two"])
+
+
+def test_a_failure_counts_although_the_source_changed_meanwhile(repository):
+    assert repository.test("--long")[0]
+    repository.script("one", "touch source; false")
+    assert not repository.test("one")[0]
+    (repository.path / "source").unlink()
+    assert not repository.test("--long", "--status")[0]
 
 
 def test_uncommitted_changes_are_another_version(repository):

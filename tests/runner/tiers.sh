@@ -20,27 +20,35 @@ source_version() {
   fi
 }
 
-# record_result PART VERSION STATUS SECONDS: VERSION is the source at the start of the part. Runs with arguments are not recorded.
+# record_result PART VERSION STATUS SECONDS LOG: VERSION is the source at the start of the part.
+# A run is not recorded if arguments or variables may have selected fewer tests, or another build.
 record_result() {
   local version="$2" result=passed
   [ ${#PART_ARGUMENTS[@]} = 0 ] && grep -qxF -- "$1" <<<"$(part_names "$LONG_PARTS")" || return 0
-  [ "$version" = "$(source_version)" ] || version=unknown
+  if [ -n "${PYTEST_ADDOPTS:-}${GTEST_FILTER:-}${HOLDFAST_BUILD:-}${HOLDFAST_STAGE:-}" ]; then
+    echo "The result is not recorded, because PYTEST_ADDOPTS, GTEST_FILTER, HOLDFAST_BUILD or HOLDFAST_STAGE is set."
+    return 0
+  fi
+  ! grep -qE '^SKIPPED .*(HOLDFAST_RELEASED|no build to|needs root|needs loop)' "$5" || result=incomplete
   [ "$3" = 0 ] || result=failed
+  [ "$result" != passed ] || [ "$version" = "$(source_version)" ] || version=unknown
   echo "$1 $version $result $4 $(date -u +%FT%TZ)" >>"$LONG_RESULTS"
 }
 
-# long_state [SINCE]: prints "PART STATE DETAILS" for each part of the long tier. STATE is passed, failed or pending.
-# The last result for the current source counts. With SINCE, the results for that commit and the later commits count too.
+# long_state [SINCE]: prints "PART STATE DETAILS" for each part of the long tier. STATE is passed, failed, incomplete or pending.
+# The last result for the current source counts. With SINCE, the results for that commit and the later commits count too,
+# and the newest commit decides.
 long_state() {
   local versions
   versions="$(source_version)"
-  [ -z "${1:-}" ] || versions+=" $(git rev-parse --short=12 "$1^{commit}") $(git log --ancestry-path --abbrev=12 --format=%h "$1..HEAD" | xargs)"
+  [ -z "${1:-}" ] || versions+=" $(git log --topo-order --ancestry-path --abbrev=12 --format=%h "$1..HEAD" | xargs) $(git rev-parse --short=12 "$1^{commit}")"
   mkdir -p build
   touch "$LONG_RESULTS"
   part_names "$LONG_PARTS" | awk -v versions=" $versions " -v results="$LONG_RESULTS" '
     FILENAME == results {
-      counts = $2 != "unknown" && index(versions, " " $2 " ")
-      if (counts) state[$1] = $3
+      age = $2 == "unknown" ? 0 : index(versions, " " $2 " ")
+      counts = age && (!($1 in state) || age <= newest[$1])
+      if (counts) { state[$1] = $3; newest[$1] = age }
       if (counts || !($1 in state)) details[$1] = sprintf("%s at %s on %s in %d:%02d", $3, $2, substr($5, 1, 10), $4 / 60, $4 % 60)
       next
     }
@@ -69,7 +77,7 @@ run_parts() {
     status=$?
     set -e
     seconds=$((SECONDS - started))
-    record_result "$part" "$version" "$status" "$seconds"
+    record_result "$part" "$version" "$status" "$seconds" "${logs[-1]}"
     result=passed
     if [ "$status" != 0 ]; then
       result="FAILED (see ${logs[-1]})"
@@ -105,7 +113,7 @@ run_long_tier() {
   done
   state="$(long_state "$since")"
   case "$mode" in
-    continue) mapfile -t parts < <(awk '$2 == "pending" { print $1 }' <<<"$state"; awk '$2 == "failed" { print $1 }' <<<"$state") ;;
+    continue) mapfile -t parts < <(awk '$2 == "pending" { print $1 }' <<<"$state"; awk '$2 == "failed" || $2 == "incomplete" { print $1 }' <<<"$state") ;;
     again) mapfile -t parts < <(part_names "$state") ;;
     status) parts=() ;;
   esac
