@@ -466,14 +466,16 @@ class Cluster:
         if self.target:
             self.target.stop()
         run("ip", "netns", "del", self.switch, check=False)
+        keep = None
         if self.failed or os.environ.get("HOLDFAST_KEEP"):
             keep = pathlib.Path(os.environ.get("HOLDFAST_ARTIFACTS", ROOT / "build/artifacts")) / self.prefix
             keep.mkdir(parents=True, exist_ok=True)
             for node in self.nodes:
                 if node.log.exists():
                     shutil.copy(node.log, keep / f"{node.name}.log")
-            print(f"logs: {keep}")
         shutil.rmtree(self.folder, ignore_errors=True)
+        if keep:
+            print(f"logs: {keep}")  # This comes last, because it fails if the terminal is gone.
 
 
 class Prober:

@@ -18,7 +18,8 @@ def test_a_short_life_violates_no_rule():
 @pytest.mark.long
 @pytest.mark.parametrize("script", sorted((ROOT / "tests/life/scripts").glob("*.life")), ids=lambda path: path.stem)
 def test_a_script_violates_no_rule(script: pathlib.Path):
-    run(sys.executable, ROOT / "tests/life/life.py", "--replay", script, timeout=None)
+    steps = run(sys.executable, ROOT / "tests/life/life.py", "--replay", script, timeout=None).stdout
+    assert "exit 2:" not in steps and "there is no" not in steps, "a command of the script is misspelled"
 
 
 @pytest.mark.long

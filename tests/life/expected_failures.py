@@ -4,17 +4,14 @@ from __future__ import annotations
 
 import argparse
 import pathlib
-import signal
 import sys
 
-from rig import ROOT
+from rig import ROOT, clean_up_on_signals
 from runner import Violation, new_runner
 from script import Script, read_script
 
 DIRECTORY = ROOT / "tests/expected_failures"
 RACE_ATTEMPTS = 20
-#: A listed fault does not go away with time, so the last step need not use the full time limit.
-LAST_STEP_LIMIT_SECONDS = 6
 
 
 def attempt(script: Script, lines: list[str]) -> Violation | None:
@@ -23,7 +20,7 @@ def attempt(script: Script, lines: list[str]) -> Violation | None:
         for line in script.lines[:-1]:
             runner.run(line)
         try:
-            runner.run(script.lines[-1], LAST_STEP_LIMIT_SECONDS)
+            runner.run(script.lines[-1])
         except Violation as violation:
             return violation
     return None
@@ -51,7 +48,7 @@ def is_race(script: Script) -> bool:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("scripts", nargs="*", type=pathlib.Path, help="Check these scripts (default: all)")
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit("Stopped by SIGTERM"))  # removes the namespaces
+    clean_up_on_signals()
     status = 0
     for path in parser.parse_args().scripts or sorted(DIRECTORY.glob("*.life")):
         problem = problem_of(read_script(path))

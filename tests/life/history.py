@@ -35,6 +35,8 @@ class Outcome:
     preview: dict | None = None
     #: The nodes that were outside the cluster at some time during the step.
     absent: set[str] = dataclasses.field(default_factory=set)
+    #: The programs that ran on two nodes at some time during the step, although their group is not parallel.
+    twice: set[str] = dataclasses.field(default_factory=set)
 
     @property
     def events(self) -> list[Event]:
@@ -48,6 +50,9 @@ class Outcome:
 
     def see(self, now: Observation) -> None:
         self.after = now
+        programs = collections.Counter(instance.service for instance in now.running & now.processes)
+        self.twice |= {name for name, count in programs.items()
+                       if count > 1 and not any(seen.config.is_parallel(seen.config.group_of(name)) for seen in (self.before, now))}
         self.absent |= {name for name, node in now.nodes.items() if name not in now.members or node.daemon_pid != self.before.nodes[name].daemon_pid}
 
 

@@ -7,12 +7,11 @@ import itertools
 import os
 import pathlib
 import random
-import signal
 import sys
 import time
 
 from generator import Generator
-from rig import ROOT
+from rig import ROOT, clean_up_on_signals
 from runner import Violation, new_runner
 from script import read_script
 from verbs import verb_problems
@@ -76,7 +75,7 @@ def main() -> int:
     options = parser.parse_args()
     if os.geteuid() != 0:
         sys.exit("Cannot create network namespaces: this user is not root. Run: sudo ./run test life")
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit("Stopped by SIGTERM"))  # removes the namespaces
+    clean_up_on_signals()
     if options.replay:
         return replay(options.replay)
     if problems := verb_problems():

@@ -90,6 +90,19 @@ class Rig(Cluster):
         return self.folder / "services.log"
 
 
+def clean_up_on_signals() -> None:
+    """Makes a signal unwind the stack, which removes the namespaces. Further signals do not interrupt that."""
+    numbers = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+
+    def stop(number: int, _: object) -> None:
+        for other in numbers:
+            signal.signal(other, lambda *_: None)
+        sys.exit(f"Stopped by {signal.Signals(number).name}")
+
+    for number in numbers:
+        signal.signal(number, stop)
+
+
 @contextlib.contextmanager
 def new_rig(nodes: int) -> Iterator[Rig]:
     with Rig(nodes, start=False) as rig, Machines(rig):

@@ -49,7 +49,7 @@ class Runner:
         self.luns = 1
         self.now = self.observer.observe()
 
-    def run(self, line: str, limit: float = LIMIT_SECONDS) -> Step:
+    def run(self, line: str) -> Step:
         """Runs one step and waits until the cluster is at rest. Raises Violation."""
         step = parse_step(line)
         # Changes between two steps belong to the second step.
@@ -58,7 +58,7 @@ class Runner:
         try:
             self.execute(step)
             outcome.at_exit = self.observer.observe()
-            overdue = self.settle(outcome, limit)
+            overdue = self.settle(outcome)
         finally:
             self.report(annotated(step, outcome))
         self.now = outcome.after
@@ -121,10 +121,10 @@ class Runner:
             return None
         return query(self.rig.node(self.now.members[0]), "whatif", *question) if self.now.members else None
 
-    def settle(self, outcome: Outcome, limit: float) -> dict[str, list[str]]:
+    def settle(self, outcome: Outcome) -> dict[str, list[str]]:
         """Waits until the cluster is at rest and no rule has a pending condition. Returns the conditions that the time limit left unmet."""
         now, state, changed = outcome.at_exit, summary(outcome.before), 0.0
-        deadline = now.time + patient(limit)
+        deadline = now.time + patient(LIMIT_SECONDS)
         while True:
             outcome.see(now)
             self.history.failures.see(now)

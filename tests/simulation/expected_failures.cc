@@ -29,6 +29,7 @@ std::string expectation(const std::string& text) {
 }
 
 std::string check_scenario(const std::string& text) {
+  if (expectation(text).empty()) return "The scenario has no line '# expect: TEXT'.";
   const std::string failure = run_scenario(text).failure;
   if (failure.empty()) return passes;
   return failure.find(expectation(text)) == std::string::npos

@@ -13,6 +13,7 @@ PLACES = ("daemon", "fs-hooks", "netaddr", "tests/cluster", "tests/lab", "tests/
 #: A property of a resource type needs a test that runs the plug-in. The tests in NO_PLUGIN only store or convert values.
 PLUGIN_PLACES = ("daemon/monitor/tests/", "daemon/resources/", "tests/cluster/", "tests/lab/")
 NO_PLUGIN = ("tests/cluster/test_import.py", "tests/cluster/test_compatibility.py", "tests/cluster/test_input.py")
+COMMENT = re.compile(r"(^\s*|  )(#|//) .*")
 BEGIN = re.compile(r"^(?:TEST(?:_F|_P)?\((\w+), (\w+)\)|def (test_\w+)\()")
 
 
@@ -32,7 +33,7 @@ def tests() -> list[tuple[str, str, str]]:
                 if begin := BEGIN.match(line):
                     found.append((name, current, "\n".join(lines)))
                     current, lines = begin[3] or f"{begin[1]}.{begin[2]}", []
-                lines.append(line)
+                lines.append(COMMENT.sub("", line))
     return found
 
 

@@ -18,6 +18,9 @@ class Available(Rule):
             if any(node.daemon_pid for node in now.nodes.values()):
                 yield "holdfastd runs, but no node has the quorum"
             return
+        if not any(node.isolated or node.cut_links for node in now.nodes.values()):
+            yield from (f"holdfastd runs on {name}, but the node does not join" for name in config.nodes
+                        if now.nodes[name].daemon_pid and name not in now.members)
         if any(config.node_in_maintenance(node) for node in config.nodes if node not in now.members):
             return
         for group in config.groups:

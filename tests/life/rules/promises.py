@@ -170,6 +170,21 @@ def paths_are_listed(command: Command, outcome: Outcome) -> Iterator[str]:
         yield f"CheckpointFiles is '{as_text(paths)}'"
 
 
+@promise("checkpoint restore")
+def version_is_the_newest(command: Command, outcome: Outcome) -> Iterator[str]:
+    root = f"resources/{command.target}/Checkpoints/"
+    chosen = outcome.before.config.database.get(root + command.arguments[1])
+    new = [values for key, values in outcome.at_exit.config.database.items() if key.startswith(root) and key not in outcome.before.config.database]
+    if chosen and not any(values["Crc"] == chosen["Crc"] for values in new):
+        yield "no new version has the chosen content"
+
+
+@promise("confirm")
+def change_is_confirmed(command: Command, outcome: Outcome) -> Iterator[str]:
+    if "unconfirmed" in outcome.at_exit.config.database:
+        yield "the change still awaits its confirmation"
+
+
 @promise("db set")
 def values_are_stored(command: Command, outcome: Outcome) -> Iterator[str]:
     for name, value in command.properties.items():

@@ -33,6 +33,7 @@ class Truthful(Rule):
                     yield f"the status on {member} shows {service} online on {sorted(shown)}, but it runs on {sorted(nodes)}"
 
     def check(self, outcome: Outcome) -> Iterator[str]:
+        yield from (f"{service} ran twice at the same time" for service in sorted(outcome.twice))
         yield from self.check_promises(outcome)
         yield from self.check_refusals(outcome)
 

@@ -1,4 +1,4 @@
-"""Undisturbed: a running service stops only for a cause that concerns it."""
+"""Undisturbed: a running service or node stops only for a cause that concerns it."""
 from __future__ import annotations
 
 from collections.abc import Iterator
@@ -12,6 +12,7 @@ from script import Command
 RELATIONS = ("Requires", "SameNodeAs", "ApartFrom", "PreferApartFrom", "Parallel")
 #: A failed health or link check can still move a group for this time after its repair.
 CHECK_DELAY_SECONDS = 10
+NODE_EVENTS = ("cut-power", "shut-down", "reboot", "restart-daemon")
 
 
 class Undisturbed(Rule):
@@ -21,10 +22,13 @@ class Undisturbed(Rule):
         super().__init__(*arguments)
         #: The instances that an unfinished command may still stop.
         self.ordered: set[Instance] = set()
+        #: The pids of holdfastd that an unfinished command may still stop.
+        self.ordered_daemons: set[int | None] = set()
         #: For each group, when it last had a failed check.
         self.failed_checks: dict[str, float] = {}
 
     def check(self, outcome: Outcome) -> Iterator[str]:
+        yield from self.check_nodes(outcome)
         before, after = outcome.before, outcome.after
         ordered = set().union(*(self.named_by(command, before) for command in outcome.step.commands))
         if any(command.status not in (0, 2) for command in outcome.step.commands):
@@ -41,6 +45,24 @@ class Undisturbed(Rule):
         for instance in sorted(before.running - after.running, key=str):
             if instance.service not in concerned and instance.node not in lost_nodes:
                 yield f"{instance.service} of group {before.config.group_of(instance.service)} stopped on {instance.node} without a cause"
+
+    def check_nodes(self, outcome: Outcome) -> Iterator[str]:
+        before, after = outcome.before, outcome.after
+        named = set(outcome.step.arguments) if outcome.step.event in NODE_EVENTS else set()
+        for command in outcome.commands("node stop", "node evict", "node replace", "cluster shutdown", "cluster patch"):
+            nodes = {command.target} & before.nodes.keys() if command.words[0] == "node" else set(before.nodes)
+            named |= nodes
+            if command.status not in (1, 2):
+                self.ordered_daemons |= {before.nodes[name].daemon_pid for name in nodes}
+        cut_off = outcome.step.event == "pause-array" or any(node.isolated or node.cut_links for seen in (before, after) for node in seen.nodes.values())
+        for name, node in before.nodes.items():
+            if not node.daemon_pid or name in named or node.daemon_pid in self.ordered_daemons:
+                continue
+            joins = [seen.config.nodes.get(name, {}).get("Joins") for seen in (before, after)]
+            if after.nodes[name].daemon_pid != node.daemon_pid:
+                yield f"holdfastd exited on {name} without a cause"
+            elif name in before.members and all(joins) and joins[0] != joins[1] and not cut_off:
+                yield f"{name} left the cluster and joined again without a cause"
 
     @staticmethod
     def named_by(command: Command, before: Observation) -> set[str]:
