@@ -205,7 +205,7 @@ def test_the_undo_leaves_new_objects_with_old_names_alone(pair):
     create_program(n1, "added", "shop")
     pid = wait_for("the new program runs", lambda: pid_of(pair, "added"))
     await_undo(n1)
-    assert exported(n1)["groups"] == {"shop": {"Description": "good"}, "web": {}}
+    assert exported(n1)["groups"] == {"shop": {"Dependencies": ["web"], "Description": "good"}, "web": {}}
     assert pid_of(pair, "added") == pid and not stored(n1, "resources/old")
 
 

@@ -202,6 +202,10 @@ int main(int argc, char** argv) {
     seed = script->seed;
     mixed = true;
   }
+  if (!mixed && !expected.empty() && app.parse_order().size() > 1) {
+    fprintf(stderr, "holdfast-sim: Cannot use --expected with other options: add --mixed or --script\n");
+    return 2;
+  }
   if (!mixed && !expected.empty()) return play_expected_failures(expected) ? 0 : 1;
   MixedSeries series(expected.empty() ? std::set<std::string>() : expected_kinds(expected));
 
