@@ -42,6 +42,12 @@ class Outcome:
     def events(self) -> list[Event]:
         return self.after.events[len(self.before.events):]
 
+    @property
+    def may_lose_leases(self) -> bool:
+        """Whether a fault of the network or the array was present during the step."""
+        nodes = [node for seen in (self.before, self.after) for node in seen.nodes.values()]
+        return self.step.event == "pause-array" or any(node.isolated or node.cut_links for node in nodes)
+
     def commands(self, *verbs: str) -> list[Command]:
         return [command for command in self.step.commands if command.verb in verbs]
 

@@ -38,6 +38,7 @@ class NodeState:
     broken: set[str]
     unhealthy: set[str]
     addresses: set[str]
+    removed_addresses: list[str]
     hosts: str
     files: dict[str, str | None]
     #: The output of `holdfast status`, or None if holdfastd did not answer.
@@ -103,8 +104,8 @@ def is_suspended(pid: int) -> bool:
 def read_node(node: Machine, status: dict | None) -> NodeState:
     addresses = set(re.findall(r"inet ([\d.]+)", run(*node.in_network, "ip", "-4", "-o", "addr").stdout))
     broken, unhealthy = ({path.name for path in node.path(directory).iterdir()} for directory in ("/srv/broken", "/srv/unhealthy"))
-    return NodeState(node.daemon_pid, node.isolated, set(node.cut_links), broken, unhealthy, addresses, read(node.path(HOSTS_FILE)) or "",
-                     {file: read(node.path(file)) for file in FILES}, status)
+    return NodeState(node.daemon_pid, node.isolated, set(node.cut_links), broken, unhealthy, addresses, node.removed_addresses(),
+                     read(node.path(HOSTS_FILE)) or "", {file: read(node.path(file)) for file in FILES}, status)
 
 
 class Observer:

@@ -1,8 +1,9 @@
-"""The machines of the life test: the cluster of tests/cluster, with a private /srv on each node that survives a power cut."""
+"""The machines of the life test: the cluster of tests/cluster, with a private /srv and /var/lib on each node that survive a power cut."""
 from __future__ import annotations
 
 import contextlib
 import pathlib
+import re
 import signal
 import subprocess
 import sys
@@ -34,7 +35,17 @@ class Machine(Node):
         self.path(HOSTS_FILE).write_text("127.0.0.1 localhost\n")
         for file in FILES:
             self.path(file).write_text(f"installed-on-{self.name}")
-        (self.folder / "mounts").write_text('mount --bind "$HERE/srv" /srv\n')
+        (self.folder / "var-lib").mkdir()
+        (self.folder / "mounts").write_text('mount --bind "$HERE/srv" /srv && mount --bind "$HERE/var-lib" /var/lib\n')
+        self._address_monitor: subprocess.Popen | None = None
+
+    def removed_addresses(self) -> list[str]:
+        """Returns each address that was removed since the first call, oldest first. A power cut interrupts the list until the next call."""
+        log = self.folder / "addresses.log"
+        if not self._address_monitor or self._address_monitor.poll() is not None:
+            with log.open("a") as output:
+                self._address_monitor = subprocess.Popen([*self.in_network, "ip", "-4", "-o", "monitor", "address"], stdout=output)
+        return re.findall(r"^Deleted .*? inet ([\d.]+)/", log.read_text(), re.MULTILINE)
 
     def path(self, name: str) -> pathlib.Path:
         """Returns the host's path of a file below this node's /srv."""

@@ -5,6 +5,7 @@ import re
 
 from actions import ACTIONS
 from rig import BUILD, run
+from rules.promises import PROMISES
 
 READ_ONLY = {
     "status", "log", "events", "watch", "postmortem", "whatif", "report", "version", "why group", "why resource", "host check", "cluster status",
@@ -19,6 +20,10 @@ WITHOUT_ACTION = {
     "alert test": "sends a message, and changes nothing in the cluster",
     "resource-type test": "runs a plug-in outside the cluster",
 } | dict.fromkeys(("group prepare", "disk probe", "disk reserve", "disk release", "disk grow", "disk dismount"), BLOCK_DEVICE)
+#: The rule 'truthful' has no promise for these verbs.
+WITHOUT_PROMISE = dict.fromkeys(("apply", "rollback", "backup restore", "db rollback", "db import"), "the rule 'reversible' checks the result") | dict.fromkeys(
+    ("backup create", "cluster authority", "cluster destroy", "cluster join", "cluster upgrade", "db access", "node confirm-off", "quorum rebuild",
+     "quorum replace"), "only its effect on the other rules and on later steps is checked")
 
 
 def subcommands(*words: str) -> list[str]:
@@ -28,6 +33,8 @@ def subcommands(*words: str) -> list[str]:
 
 def verb_problems() -> list[str]:
     verbs = {f"{noun} {verb}".strip() for noun in subcommands() for verb in subcommands(noun) or [""]}
-    known = READ_ONLY | WITHOUT_ACTION.keys() | {verb for action in ACTIONS for verb in action.verbs}
+    used = {verb for action in ACTIONS for verb in action.verbs}
+    known, unchecked = READ_ONLY | WITHOUT_ACTION.keys() | used, used - READ_ONLY - PROMISES.keys() - WITHOUT_PROMISE.keys()
     return ([f"The verb '{verb}' has no action. Add one to actions.py, or a reason to verbs.py." for verb in sorted(verbs - known)]
+            + [f"The verb '{verb}' has no promise. Add one to rules/promises.py, or a reason to verbs.py." for verb in sorted(unchecked)]
             + [f"The verb '{verb}' does not exist. Remove it from actions.py or verbs.py." for verb in sorted(known - verbs)])

@@ -190,6 +190,7 @@ part_fuzz() {
 }
 
 part_asan() {
+  need_root "run all unit tests"
   install_packages "${PACKAGES_UNIT[@]}"
   build asan
   run_ctest asan -j "$(nproc)" -E '^simulation_' "$@"
@@ -201,6 +202,7 @@ part_asan_simulation() {
 }
 
 part_tsan() {
+  need_root "run all unit tests"
   install_packages "${PACKAGES_UNIT[@]}"
   build tsan tsan_tests
   run_ctest tsan -j "$(nproc)" -L adapters "$@"

@@ -41,6 +41,7 @@ std::string check_script(const std::string& text, const std::set<std::string>& l
   const auto script = parse_script(text);
   if (!script) return script.error().text();
   const std::string kind = expectation(text);
+  if (text.find("# reason:") == std::string::npos) return "The script has no line '# reason: TEXT'.";
   if (kind.empty()) return "The script has no line '# expect: KIND'.";
   const MixedOutcome result = play(*script, false, kind);
   for (const Violation& violation : result.violations)

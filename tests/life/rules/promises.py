@@ -161,6 +161,31 @@ def resource_has_moved(command: Command, outcome: Outcome) -> Iterator[str]:
 def veto_is_set(command: Command, outcome: Outcome) -> Iterator[str]:
     if outcome.at_exit.config.is_vetoed(command.target, command.option("--node")) != ("--veto" in command.words):
         yield "the veto has not changed"
+    node = outcome.at_exit.config.nodes[command.option("--node")]["Id"]
+    score = outcome.at_exit.config.stored(f"resources/{command.target}/Feedback/{node}", "Score")
+    if command.option("--score") not in (None, str(score)):
+        yield f"the score is {score}"
+
+
+@promise("resource fail")
+def program_has_stopped(command: Command, outcome: Outcome) -> Iterator[str]:
+    instances = {instance for instance in outcome.before.running & outcome.before.processes if instance.service == command.target}
+    if instances and instances <= outcome.after.running and not outcome.after.config.in_maintenance(outcome.after.config.group_of(command.target)):
+        yield f"{command.target} still runs"
+
+
+@promise("node add", "node replace")
+def node_is_new(command: Command, outcome: Outcome) -> Iterator[str]:
+    old, new = (seen.config.nodes.get(command.target, {}).get("Id") for seen in (outcome.before, outcome.at_exit))
+    if new in (old, None):
+        yield f"the id of {command.target} is {new}"
+
+
+@promise("cluster patch")
+def update_has_run(command: Command, outcome: Outcome) -> Iterator[str]:
+    if "touch" in command.words:
+        service = command.words[-1].rpartition("/")[2]
+        yield from (f"the update has not run on {name}" for name in outcome.before.members if service not in outcome.after.nodes[name].broken)
 
 
 @promise("checkpoint add", "checkpoint remove")

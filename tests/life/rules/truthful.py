@@ -33,7 +33,7 @@ class Truthful(Rule):
                     yield f"the status on {member} shows {service} online on {sorted(shown)}, but it runs on {sorted(nodes)}"
 
     def check(self, outcome: Outcome) -> Iterator[str]:
-        yield from (f"{service} ran twice at the same time" for service in sorted(outcome.twice))
+        yield from (f"{service} ran twice at the same time" for service in sorted(outcome.twice | overlaps_in_log(outcome)))
         yield from self.check_promises(outcome)
         yield from self.check_refusals(outcome)
 
@@ -80,6 +80,24 @@ class Truthful(Rule):
         later_moves = any(values.get("AutoFailbackType") or values.get("PreferApartFrom") for values in config.groups.values())
         failed = any(event.kind == "failed" for event in outcome.events) or any(failures.exhausted.values())
         return not (faults or later_moves or failed or any(command.status != 0 for command in outcome.step.commands))
+
+
+def overlaps_in_log(outcome: Outcome) -> set[str]:
+    """Finds the programs that started while an instance ran that later began to stop. A suspended instance does not count."""
+    if outcome.may_lose_leases:
+        return set()
+    running = {(instance.service, instance.identity) for instance in outcome.before.running & outcome.before.processes}
+    overtaken, found = set(), set()
+    for event in outcome.events:
+        instance = event.service, event.pid
+        if event.kind == "started":
+            overtaken |= {other for other in running if other[0] == event.service}
+            running.add(instance)
+        else:
+            running.discard(instance)
+            if event.kind == "stopping" and instance in overtaken:
+                found.add(event.service)
+    return {name for name in found if not any(seen.config.is_parallel(seen.config.group_of(name)) for seen in (outcome.before, outcome.after))}
 
 
 def shown_online(status: dict, service: str) -> set[str]:

@@ -42,9 +42,17 @@ class Undisturbed(Rule):
                    if instance.node in lost_nodes and not before.config.is_parallel(before.config.group_of(instance.service))}
         movers = self.may_move(outcome)
         concerned = set().union(*(self.spread(outcome, config, direct, movers) for config in (before.config, after.config)))
-        for instance in sorted(before.running - after.running, key=str):
+        for instance in sorted(before.running - after.running | self.interrupted_addresses(outcome), key=str):
             if instance.service not in concerned and instance.node not in lost_nodes:
                 yield f"{instance.service} of group {before.config.group_of(instance.service)} stopped on {instance.node} without a cause"
+
+    @staticmethod
+    def interrupted_addresses(outcome: Outcome) -> set[Instance]:
+        """A virtual IP looks the same after a restart. Without a lease, its node removes it for a while."""
+        if outcome.may_lose_leases or outcome.absent:
+            return set()
+        removed = {name: node.removed_addresses[len(outcome.before.nodes[name].removed_addresses):] for name, node in outcome.after.nodes.items()}
+        return {instance for instance in outcome.before.running if instance.identity in removed[instance.node]}
 
     def check_nodes(self, outcome: Outcome) -> Iterator[str]:
         before, after = outcome.before, outcome.after
@@ -54,14 +62,13 @@ class Undisturbed(Rule):
             named |= nodes
             if command.status not in (1, 2):
                 self.ordered_daemons |= {before.nodes[name].daemon_pid for name in nodes}
-        cut_off = outcome.step.event == "pause-array" or any(node.isolated or node.cut_links for seen in (before, after) for node in seen.nodes.values())
         for name, node in before.nodes.items():
             if not node.daemon_pid or name in named or node.daemon_pid in self.ordered_daemons:
                 continue
             joins = [seen.config.nodes.get(name, {}).get("Joins") for seen in (before, after)]
             if after.nodes[name].daemon_pid != node.daemon_pid:
                 yield f"holdfastd exited on {name} without a cause"
-            elif name in before.members and all(joins) and joins[0] != joins[1] and not cut_off:
+            elif name in before.members and all(joins) and joins[0] != joins[1] and not outcome.may_lose_leases:
                 yield f"{name} left the cluster and joined again without a cause"
 
     @staticmethod
