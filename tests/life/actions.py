@@ -333,6 +333,8 @@ def replace_node(admin: Administrator) -> Steps:
     addresses = [word for address in admin.config.nodes[node]["Addresses"] for word in ("--address", address)]
     old_id = admin.config.nodes[node]["Id"]
     yield admin.command("cluster", "authority", "--replace", on=authority)
+    if admin.config.stored("cluster", "NextAuthority"):
+        return  # A new node cannot join before the replacement has finished.
     yield f"shut-down {node}"
     if admin.chance.random() < 0.5:
         yield admin.command("node", "replace", node, on=authority)

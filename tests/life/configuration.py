@@ -99,11 +99,18 @@ class Configuration:
         """The resources that an interrupted restore has created, and keeps offline."""
         return {name for name in self.resources if self.stored(f"resources/{name}", "AwaitsFiles")}
 
+    def other_settings(self) -> dict[str, object]:
+        """Returns the settings that are neither in an export nor among the orders."""
+        return {"the keys of applications": self.keys_below("apps"), "the alert recipients": self.keys_below("alerts/recipients"),
+                "the addresses of the nodes": {name: node.get("Addresses") for name, node in self.nodes.items()},
+                "the feedback": {key: values for key, values in self.database.items() if "/Feedback/" in key}}
+
     def orders(self, without: Container[str] = ()) -> dict[str, object]:
         """The settings that a restore leaves alone, except those of the objects in `without`."""
         found: dict[str, object] = {"the list of nodes": sorted(self.nodes), "the list of revoked certificates": sorted(self.keys_below("revoked")),
                                     "Maintenance of the cluster": bool(self.stored("cluster", "Maintenance"))}
         found |= {f"Paused of {node}": self.is_paused(node) for node in self.nodes}
+        found |= {f"the maintenance of {node}": self.node_in_maintenance(node) for node in self.nodes}
         for table in "groups", "resources":
             for name in (name for name in self.definition[table] if name not in without):
                 found[f"Maintenance of {name}"] = bool(self.stored(f"{table}/{name}", "Maintenance"))

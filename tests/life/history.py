@@ -31,7 +31,7 @@ class Outcome:
     at_exit: Observation
     #: The newest state. When the step is over, this is the state at rest.
     after: Observation
-    #: The output of `whatif` before the step, if `whatif` can preview it.
+    #: The output of `whatif` before the step, if `whatif` can preview it. Empty if `whatif` failed.
     preview: dict | None = None
     #: The nodes that were outside the cluster at some time during the step.
     absent: set[str] = dataclasses.field(default_factory=set)

@@ -101,22 +101,45 @@ class Rig(Cluster):
         return self.folder / "services.log"
 
 
+class Interruption:
+    """Makes a signal unwind the stack, which removes the namespaces. No signal interrupts that removal."""
+
+    SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+    is_deferred = False
+    received: int | None = None
+
+    @classmethod
+    def handle(cls, number: int, _: object = None) -> None:
+        cls.received = number
+        if not cls.is_deferred:
+            cls.is_deferred = True
+            sys.exit(f"Stopped by {signal.Signals(number).name}")
+
+    @classmethod
+    def defer(cls) -> None:
+        cls.is_deferred = True
+        signal.pthread_sigmask(signal.SIG_BLOCK, cls.SIGNALS)  # The programs that clean up inherit the mask.
+
+    @classmethod
+    def resume(cls) -> None:
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, cls.SIGNALS)
+        cls.is_deferred = False
+        if cls.received:
+            cls.handle(cls.received)
+
+
 def clean_up_on_signals() -> None:
-    """Makes a signal unwind the stack, which removes the namespaces. Further signals do not interrupt that."""
-    numbers = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
-
-    def stop(number: int, _: object) -> None:
-        for other in numbers:
-            signal.signal(other, lambda *_: None)
-        sys.exit(f"Stopped by {signal.Signals(number).name}")
-
-    for number in numbers:
-        signal.signal(number, stop)
+    for number in Interruption.SIGNALS:
+        signal.signal(number, Interruption.handle)
 
 
 @contextlib.contextmanager
 def new_rig(nodes: int) -> Iterator[Rig]:
-    with Rig(nodes, start=False) as rig, Machines(rig):
+    with contextlib.ExitStack() as stack:
+        stack.callback(Interruption.resume)
+        rig = stack.enter_context(Rig(nodes, start=False))
+        stack.enter_context(Machines(rig))
+        stack.callback(Interruption.defer)
         rig.service_log.touch()
         rig.form()
         yield rig

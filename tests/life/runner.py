@@ -119,7 +119,7 @@ class Runner:
             question = ["--drain", command.target]
         else:
             return None
-        return query(self.rig.node(self.now.members[0]), "whatif", *question) if self.now.members else None
+        return (query(self.rig.node(self.now.members[0]), "whatif", *question) or {}) if self.now.members else None
 
     def settle(self, outcome: Outcome) -> dict[str, list[str]]:
         """Waits until the cluster is at rest and no rule has a pending condition. Returns the conditions that the time limit left unmet."""

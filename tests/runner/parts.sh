@@ -53,7 +53,7 @@ run_ctest() {
 run_pytest() {
   [[ " ${*:2}" != *" $1/"* ]] || shift
   say "Running pytest $*"
-  PYTHONHASHSEED=0 /usr/bin/python3 -u -m pytest -q -ra --durations=5 "$@"
+  PYTHONHASHSEED=0 /usr/bin/python3 -u -m pytest -q -ra --color=no --durations=5 "$@"
 }
 
 part_style() {

@@ -129,6 +129,12 @@ def test_a_failure_counts_although_the_source_changed_meanwhile(repository):
     assert not repository.test("--long", "--status")[0]
 
 
+def test_parts_after_a_commit_do_not_count_for_that_commit(repository):
+    repository.script("one", "git -c user.name=Test -c user.email=test@example.org commit -q --allow-empty -m Later")
+    assert not repository.test("--long")[0]
+    assert "0 of 3 " in repository.output
+
+
 def test_uncommitted_changes_are_another_version(repository):
     for content in "a", "b":
         (repository.path / "source").write_text(content)

@@ -20,7 +20,7 @@ source_version() {
   fi
 }
 
-# record_result PART VERSION STATUS SECONDS LOG: VERSION is the source at the start of the part.
+# record_result PART VERSION STATUS SECONDS LOG: VERSION is the source at the start of the run.
 # A run is not recorded if arguments or variables may have selected fewer tests, or another build.
 record_result() {
   local version="$2" result=passed
@@ -66,9 +66,9 @@ report_long_tier() {
 run_parts() {
   local part version started seconds status result failed=0 rows=() logs=()
   mkdir -p build/logs
+  version="$(source_version)"  # ./run has read the definitions of all parts from this source
   for part in "$@"; do
     say "Part $part"
-    version="$(source_version)"
     started=$SECONDS
     logs+=("build/logs/$part.log")
     # Bash ignores `set -e` in a command whose status is tested, so the status is read afterwards.
@@ -113,7 +113,7 @@ run_long_tier() {
   done
   state="$(long_state "$since")"
   case "$mode" in
-    continue) mapfile -t parts < <(awk '$2 == "pending" { print $1 }' <<<"$state"; awk '$2 == "failed" || $2 == "incomplete" { print $1 }' <<<"$state") ;;
+    continue) mapfile -t parts < <(awk '$2 == "pending" { print $1 }' <<<"$state"; awk '$2 != "pending" && $2 != "passed" { print $1 }' <<<"$state") ;;
     again) mapfile -t parts < <(part_names "$state") ;;
     status) parts=() ;;
   esac

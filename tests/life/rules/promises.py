@@ -109,6 +109,11 @@ def group_has_moved(command: Command, outcome: Outcome) -> Iterator[str]:
     for service in ran_before(outcome, command.target):
         if not has_started(outcome, service, destination) and not gives_way(outcome.after, command.target):
             yield f"{service} does not run on {destination or 'any node'}"
+    before, now = outcome.before.owner(command.target), outcome.at_exit.owner(command.target)
+    # A relation can move the group back at once, and so can a failure.
+    moves_back = outcome.events or any(config.groups.get(command.target, {}).get(name) for name in ("SameNodeAs", "ApartFrom", "PreferApartFrom"))
+    if now == before != destination and not moves_back:
+        yield f"the owner is still {now or 'unset'}"
     for follower in sorted(config.unit(command.target) - {command.target}):
         if not gives_way(outcome.after, follower):
             yield from (f"{service} of follower {follower} does not run" for service in ran_before(outcome, follower) if not outcome.after.nodes_of(service))
@@ -127,10 +132,11 @@ def services_run_elsewhere(command: Command, outcome: Outcome) -> Iterator[str]:
                 yield f"{service} runs on {' and '.join(after.nodes_of(service)) or 'no node'}"
 
 
-@promise("node stop")
+@promise("node stop", "cluster shutdown")
 def node_has_left(command: Command, outcome: Outcome) -> Iterator[str]:
-    if outcome.after.nodes[command.target].daemon_pid:
-        yield f"holdfastd still runs on {command.target}"
+    for node in [command.target] if command.target else outcome.before.members:
+        if outcome.after.nodes[node].daemon_pid:
+            yield f"holdfastd still runs on {node}"
 
 
 @promise("node pause", "node resume")

@@ -34,6 +34,8 @@ class Truthful(Rule):
 
     def check(self, outcome: Outcome) -> Iterator[str]:
         yield from (f"{service} ran twice at the same time" for service in sorted(outcome.twice | overlaps_in_log(outcome)))
+        if outcome.preview == {}:
+            yield from (f"whatif failed, but '{command}' succeeded" for command in outcome.step.commands if command.status == 0)
         yield from self.check_promises(outcome)
         yield from self.check_refusals(outcome)
 
@@ -51,8 +53,8 @@ class Truthful(Rule):
     def check_refusals(outcome: Outcome) -> Iterator[str]:
         commands, old, new = outcome.step.commands, outcome.before.config, outcome.after.config
         if commands and all(is_refusal(command, outcome) for command in commands):
-            orders = new.orders()
-            changed = [describe(differences(old, new)), *(name for name, value in old.orders().items() if orders.get(name) != value)]
+            earlier, orders = old.orders() | old.other_settings(), new.orders() | new.other_settings()
+            changed = [describe(differences(old, new)), *(name for name, value in earlier.items() if orders.get(name) != value)]
             if any(changed):
                 yield f"'{commands[0]}' was refused, but changed {', '.join(filter(None, changed))}"
 
@@ -109,7 +111,10 @@ def shown_online(status: dict, service: str) -> set[str]:
 def is_refusal(command: Command, outcome: Outcome) -> bool:
     if command.status == 1 and command.verb in STARTING_VERBS:
         faults = any(node.broken or node.cut_links for node in outcome.after.nodes.values())
-        return not (outcome.events or faults or command.verb == "cluster patch")
+        # These commands exit with 1 after their start only if a service has failed.
+        all_or_nothing = len(outcome.step.commands) == 1 and command.verb in ("group move", "group restart", "resource restart")
+        events = [event for event in outcome.events if not all_or_nothing or event.kind in ("failed", "killed")]
+        return not (events or faults or command.verb == "cluster patch")
     return command.status in (1, 2)
 
 

@@ -7,6 +7,7 @@ from configuration import ADDRESS, Configuration, differences
 from history import Outcome
 from observation import Instance, Observation
 from rules.rule import Rule
+from rules.truthful import is_refusal
 from script import Command
 
 RELATIONS = ("Requires", "SameNodeAs", "ApartFrom", "PreferApartFrom", "Parallel")
@@ -30,7 +31,7 @@ class Undisturbed(Rule):
     def check(self, outcome: Outcome) -> Iterator[str]:
         yield from self.check_nodes(outcome)
         before, after = outcome.before, outcome.after
-        ordered = set().union(*(self.named_by(command, before) for command in outcome.step.commands))
+        ordered = set().union(*(self.named_by(command, before) for command in outcome.step.commands if not is_refusal(command, outcome)))
         if any(command.status not in (0, 2) for command in outcome.step.commands):
             self.ordered |= {instance for instance in before.running if instance.service in ordered}
         direct = ordered | {instance.service for instance in self.ordered & before.running} | self.reconfigured(outcome)
@@ -131,7 +132,8 @@ class Undisturbed(Rule):
             moves_leader = has_started & config.members(group) and config.failover_threshold(group) > 0
             groups |= config.unit(group) if moves_leader else {group}
         for command in outcome.commands("group move", "group online"):
-            groups |= config.unit(command.target) if command.verb == "group move" or command.option("--node") else set()
+            if (command.verb == "group move" or command.option("--node")) and not is_refusal(command, outcome):
+                groups |= config.unit(command.target)
         affected = groups | {config.group_of(name) for name in direct}
         while more := {group for group in config.groups if group not in groups and self.follows(outcome, config, group, affected)}:
             groups |= more
