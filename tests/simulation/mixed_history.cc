@@ -25,6 +25,8 @@ constexpr Duration harmless_pause = Duration::seconds(3);
 constexpr Duration rest_max = Duration::seconds(900);
 // The status may lag behind the machines for this time.
 constexpr Duration status_delay_max = Duration::seconds(8);
+// The administrator leaves the cluster this time to start a disk on another node.
+constexpr Duration reserve_delay = Duration::seconds(35);
 
 class MixedHistory final : public Driver {
  public:
@@ -111,6 +113,29 @@ class MixedHistory final : public Driver {
         act_on(node, "start");
   }
 
+  bool is_mounted(const std::string& disk) {
+    Target* target = world_.target(disk);
+    for (int node = 1; target != nullptr && node <= world_.nodes(); ++node)
+      if (world_.machine(node).mounted(*target)) return true;
+    return false;
+  }
+
+  // The administrator runs 'holdfast disk reserve' for a disk that keeps asking for it.
+  void reserve_disks() {
+    for (const auto& [name, group] : services_.groups())
+      for (const Services::Resource& resource : group.resources) {
+        const std::string& disk = resource.disk_to_reserve;
+        if (!has_quorum() || resource.state == core::ResourceState::online) {
+          reserve_at_.erase(resource.name);
+        } else if (!disk.empty() && resource.state == core::ResourceState::failed &&
+                   services_.is_up(group.owner)) {
+          const Instant due = reserve_at_.try_emplace(resource.name, now() + reserve_delay).first->second;
+          if (now() >= due && !is_mounted(disk) && world_.act("reserve " + disk))
+            reserve_at_.erase(resource.name);
+        }
+      }
+  }
+
   void observe() {
     services_.refresh();
     for (int node = 1; node <= world_.nodes(); ++node)
@@ -131,6 +156,7 @@ class MixedHistory final : public Driver {
       start_daemons();
       world_.run(std::min(tick, end - now()));
       observe();
+      reserve_disks();
     }
   }
 
@@ -525,7 +551,8 @@ class MixedHistory final : public Driver {
   Administrator administrator_{world_};
   Phase phase_;
   std::vector<std::string> kinds_;
-  std::map<uint64_t, Pending> pending_;  // by client
+  std::map<uint64_t, Pending> pending_;        // by client
+  std::map<std::string, Instant> reserve_at_;  // by resource
   uint64_t query_ = 0;
   std::set<int> population_;  // as the last member knew it
   std::set<int> stopped_;     // An administrator has stopped these nodes.

@@ -55,6 +55,9 @@ Services::Resource Services::read_resource(const core::Tree& tree, const std::st
     resource.disk = world_.target(disk.substr(disk.size() - 1));
     if (resource.disk != nullptr) resource.sign = Resource::Sign::mount;
   }
+  if (const std::string disk = core::disk_of(tree, name);
+      disk.starts_with("naa.600") && key.text("Message").find("disk reserve") != std::string::npos)
+    resource.disk_to_reserve = disk.substr(disk.size() - 1);
 
   add_providers(tree, name, &resource.providers);
   const auto is_wanted = [&](const std::string& other) { return core::objects::wanted_online(tree, other); };

@@ -25,7 +25,8 @@ class Services {
     std::string name, address;
     Sign sign = Sign::none;
     Target* disk = nullptr;
-    bool is_wanted = false;  // Its dependencies are wanted too.
+    std::string disk_to_reserve;  // Set while the message of a disk asks for 'holdfast disk reserve'.
+    bool is_wanted = false;       // Its dependencies are wanted too.
     bool is_storage = false, is_agent = false;
     std::set<int> permitted;
     // A veto expires by the wall clock. Until all clocks have passed its end, the nodes may disagree about
