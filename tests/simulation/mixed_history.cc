@@ -213,7 +213,7 @@ class MixedHistory final : public Driver {
   // True if every action will succeed, as a preview assumes.
   bool is_predictable() {
     for (int node = 1; node <= world_.nodes(); ++node)
-      if (!world_.machine(node).cannot_start.empty()) return false;
+      if (!world_.machine(node).cannot_start.empty() || services_.has_disputed_quarantine(node)) return false;
     return phase_.events == 0 && !phase_.has_fault && !undisturbed_.causes.is_everywhere && has_quorum() &&
            world_.any_member() != 0 && !undisturbed_.has_connectivity_problems() &&
            std::ranges::none_of(services_.groups(), [&](const auto& entry) {

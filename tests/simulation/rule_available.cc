@@ -118,10 +118,10 @@ Duration AvailableRule::time_allowed(const Group& group, const Outage& outage, i
 }
 
 // RetryPeriodOnFailure counts from a wall time of the quorum owner. A new quorum owner with an earlier clock
-// retries later. Holdfast ignores a time that is more than five minutes ahead.
+// retries later.
 Duration AvailableRule::retry_delay_by_clocks(const Group& group, const Outage& outage) const {
   if (!has_retry_period(group) || !outage.has_failure) return {};
-  return std::min(services_.wall_clock_spread(), Duration::seconds(300));
+  return std::min(services_.wall_clock_spread(), clock_tolerance);
 }
 
 std::string AvailableRule::kind_of_failure(const Group& group, const Outage& outage, int node) const {
@@ -205,7 +205,8 @@ int FailbackRule::preferred_node(const Group& group) const {
 bool FailbackRule::could_fail_back(const Group& group, int node) const {
   constexpr uint64_t failbacks_max = 3;
   if (services_.node_of(group) == 0 || group.failbacks >= failbacks_max || services_.is_paused(node) ||
-      services_.was_quarantined(node) || std::ranges::any_of(services_.related(group), is_undecided))
+      group.is_outside_failback_window || services_.was_quarantined(node) ||
+      std::ranges::any_of(services_.related(group), is_undecided))
     return false;
   return std::ranges::all_of(services_.groups(), [&](const auto& entry) {
     const Group& other = entry.second;

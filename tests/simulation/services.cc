@@ -38,6 +38,17 @@ Duration Services::wall_clock_spread() const {
   return Duration::milliseconds(static_cast<int64_t>(latest - earliest_wall_ms()));
 }
 
+// A mixed history sets neither TimeZone nor FailbackDays.
+bool Services::is_outside_failback_window(const core::Tree::Key& group) const {
+  const auto start = number_if_set(group, "FailbackWindowStart"),
+             end = number_if_set(group, "FailbackWindowEnd");
+  if (!start || !end || *start == *end) return false;
+  const auto hours_since_start = [&](uint64_t hour) { return (hour + 24 - *start) % 24; };
+  for (int node = 1; node <= world_.nodes(); ++node)
+    if (hours_since_start(world_.machine(node).wall_ms() / 3'600'000) >= hours_since_start(*end)) return true;
+  return false;
+}
+
 Services::Resource Services::read_resource(const core::Tree& tree, const std::string& name) const {
   const core::Tree::Key& key = tree.key(core::resource_path(name));
   const std::string type = key.text("Type");
@@ -92,6 +103,7 @@ Services::Group Services::read_group(const core::Tree& tree, const std::string& 
   group.avoids = join(key.list("PreferApartFrom"));
   group.failover_threshold = number_if_set(key, "FailoverThreshold");
   group.fails_back = key.number("AutoFailbackType") != 0;
+  group.is_outside_failback_window = is_outside_failback_window(key);
   group.has_health_program = !key.text("HealthProgram").empty();
   group.has_dependencies = !facts.dependencies.empty();
   group.owner = static_cast<int>(facts.owner.value);

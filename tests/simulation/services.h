@@ -16,6 +16,8 @@ namespace holdfast::sim {
 
 // A failback or a separation waits until its destination has been a member for this time.
 constexpr Duration settling_time = Duration::seconds(60);
+// Holdfast ignores a stored wall time that is further ahead than this.
+constexpr Duration clock_tolerance = Duration::seconds(300);
 
 class Services {
  public:
@@ -49,6 +51,7 @@ class Services {
     bool is_wanted = false, fails_back = false, has_health_program = false, has_dependencies = false;
     bool is_blocked =
         false;  // A resource is switched on, but each such resource needs one that is switched off.
+    bool is_outside_failback_window = false;  // on at least one wall clock
     int owner = 0;
     uint64_t failovers = 0, failbacks = 0;
     std::set<int> failed_on;  // A relation does not move the group back to these nodes.
@@ -79,6 +82,10 @@ class Services {
   bool is_paused(int node) const { return paused_.contains(node); }
   // True until 'node resume', even if the quarantine has expired.
   bool was_quarantined(int node) const { return quarantined_.contains(node); }
+  // True if the wall clocks differ so much that only some nodes respect the quarantine.
+  bool has_disputed_quarantine(int node) const {
+    return was_quarantined(node) && wall_clock_spread() > clock_tolerance;
+  }
   bool is_stopping(int node) const { return stopping_.contains(node); }
   bool is_draining(int node) const { return draining_.contains(node); }
   bool has_short_heartbeat() const { return has_short_heartbeat_; }
@@ -104,6 +111,7 @@ class Services {
   Group read_group(const core::Tree& tree, const std::string& name) const;
   Resource read_resource(const core::Tree& tree, const std::string& name) const;
   uint64_t earliest_wall_ms() const;
+  bool is_outside_failback_window(const core::Tree::Key& group) const;
   bool are_related(const Group& a, const Group& b) const;
 
   World& world_;
