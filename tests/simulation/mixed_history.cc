@@ -381,6 +381,8 @@ class MixedHistory final : public Driver {
   std::string kind_of_wrong_preview(const Preview& preview) {
     if (!preview.has_returned_node) return "predicts another node";
     if (failback_.has_rival()) return "predicts a failback that a group with ApartFrom prevents";
+    if (failback_.has_competitor())
+      return "predicts a failback that another failback of the same class prevents";
     const bool separates = std::ranges::any_of(
         services_.groups(), [](const auto& entry) { return !entry.second.avoids.empty(); });
     return separates ? "predicts another node for a separation after a node returns"

@@ -138,10 +138,16 @@ std::string AvailableRule::kind_of(const Group& group, const Outage& outage, con
   if (!remedy.resource.empty())
     return outage.has_failure ? "a working resource is down in a failed group that has no node"
                               : "a working resource is down in a group without a failure";
-  if (std::ranges::any_of(services_.groups(), [&](const auto& entry) {
-        return entry.second.owner == remedy.node && services_.share_enforced_class(group, entry.second);
-      }))
-    return "a group stays down because of an offline group of its class";
+  const auto has_classmate_on = [&](int node) {
+    return std::ranges::any_of(services_.groups(), [&](const auto& entry) {
+      return entry.second.owner == node && services_.share_enforced_class(group, entry.second);
+    });
+  };
+  if (has_classmate_on(remedy.node)) return "a group stays down because of an offline group of its class";
+  if (!group.leader.empty() && has_classmate_on(services_.root(group).owner))
+    return "a follower stays down because its leader runs beside a group of the follower's enforced class";
+  if (remedy.node != group.owner && services_.is_draining(remedy.node) && !services_.is_paused(remedy.node))
+    return "a group stays down because a node is drained but not paused";
   if (const Group* rival = services_.find(services_.root(group).apart_from);
       rival != nullptr && rival->is_blocked && rival->owner == remedy.node)
     return "a group gives way to a group that needs a resource that is switched off";
@@ -230,6 +236,18 @@ bool FailbackRule::has_rival() const {
     const int node = preferred_node(entry.second);
     return node != 0 && node != entry.second.owner && has_rival_on(entry.second, node);
   });
+}
+
+bool FailbackRule::has_competitor() const {
+  for (const auto& [name, group] : services_.groups()) {
+    const int node = preferred_node(group);
+    if (node == 0 || node == group.owner) continue;
+    for (const auto& [other_name, other] : services_.groups())
+      if (other.owner == node && preferred_node(other) == node &&
+          std::ranges::find_first_of(group.classes, other.classes) != group.classes.end())
+        return true;
+  }
+  return false;
 }
 
 void FailbackRule::observe(bool applies) {

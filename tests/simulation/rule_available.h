@@ -73,6 +73,8 @@ class FailbackRule {
   void cancel_all() { deadlines_.clear(); }
   // True if the preferred node of a group has another group that must give way to it.
   bool has_rival() const;
+  // True if a group of the same class has taken the preferred node of a group by its own failback.
+  bool has_competitor() const;
   // True if a failback is due, and has not been reported yet.
   bool is_waiting() const;
 

@@ -131,6 +131,12 @@ std::string UndisturbedRule::kind_of_stop(const Group& group, const Resource& re
   });
   if (needs_agent && !causes.nodes.empty() && services_.has_short_heartbeat())
     return "with a short heartbeat interval, an agent stops when another node fails";
+  const auto has_just_joined = [&](int node) {
+    return services_.is_up(node) && !services_.is_draining(node) &&
+           services_.uptime(node) < Duration::seconds(1);
+  };
+  if (needs_agent && std::ranges::any_of(causes.nodes, has_just_joined))
+    return "an agent stops when a failed node joins again at once";
   for (const Group* other : services_.related(group)) {
     if (other->leader.empty()) continue;
     const int leader_node = services_.root(*other).owner;
@@ -175,7 +181,8 @@ void UndisturbedRule::check_start(const Group& group, int node) {
     if (group.apart_from == name || other.apart_from == group.name)
       report_("Relations: groups with ApartFrom share a node", details);
     else if (services_.share_enforced_class(group, other))
-      report_(fmt::format("Relations: a group {} beside a group of its enforced class",
+      report_(fmt::format("Relations: a {} {} beside a group of its enforced class",
+                          has_moved && !group.leader.empty() ? "follower" : "group",
                           has_moved ? "moves" : "starts"),
               details);
   }
