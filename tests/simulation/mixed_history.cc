@@ -111,6 +111,14 @@ class MixedHistory final : public Driver {
     for (const int node : population_)
       if (!stopped_.contains(node) && world_.machine(node).powered() && !world_.service(node).running())
         act_on(node, "start");
+    clear_readiness_problems();
+  }
+
+  // A storm can invent readiness problems. The next samples of holdfastd would not find them again.
+  void clear_readiness_problems() {
+    for (int node = 1; node <= world_.nodes(); ++node)
+      if (services_.has_readiness_problem(node) && services_.is_up(node))
+        world_.service(node).deliver(core::ReadinessChecked{});
   }
 
   bool is_mounted(const std::string& disk) {
@@ -536,6 +544,7 @@ class MixedHistory final : public Driver {
     for (int node = 1; node <= world_.nodes(); ++node) world_.machine(node).cannot_start.clear();
     const std::string failure = heal_and_settle(world_, [&] {
       services_.refresh();
+      clear_readiness_problems();
       return std::ranges::none_of(services_.groups(),
                                   [&](const auto& entry) { return available_.must_start(entry.second); });
     });

@@ -88,6 +88,7 @@ class Services {
   }
   bool is_stopping(int node) const { return stopping_.contains(node); }
   bool is_draining(int node) const { return draining_.contains(node); }
+  bool has_readiness_problem(int node) const { return unready_.contains(node); }
   bool has_short_heartbeat() const { return has_short_heartbeat_; }
   int configured_nodes() const { return configured_nodes_; }
   // The time since the node joined or its drain ended, or zero while it is down or drained.
@@ -118,7 +119,7 @@ class Services {
   std::pair<uint64_t, uint64_t> version_;  // epoch and sequence number
   Instant read_at_;
   std::map<std::string, Group> groups_;
-  std::set<int> paused_, draining_, stopping_, quarantined_;
+  std::set<int> paused_, draining_, stopping_, quarantined_, unready_;
   std::map<int, Instant> up_since_;
   int configured_nodes_ = 0;
   bool enforces_classes_ = false, has_short_heartbeat_ = false;
