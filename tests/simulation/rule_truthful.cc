@@ -117,6 +117,9 @@ void TruthfulRule::check_drain(const Command& command, const Before& before) con
       check_dependents(command, before, *group);
     else if (group->is_exempt)
       fail(command, "succeeds while a group in maintenance does not run elsewhere", name);
+    else if (group->owner != node && !services_.required_groups_run(*group, group->owner))
+      report_("Truthful: a drain succeeds while a moved group lacks its required group",
+              fmt::format("{} after {} {}", name, Command::Verb_Name(command.verb()), command.object()));
     else if (node == before.receiver)
       fail(command, "succeeds on its own node while a group does not run elsewhere", name);
     else
