@@ -302,6 +302,7 @@ def test_a_backup_is_open_and_a_quorum_sealed(tmp_path):
             return n1.json("db", "get", "resources/app/Checkpoints/1")
 
         before = place()
+        del before["Lineage"]  # A rebuild ends it.
         for wiped in (False, True):
             n1.stop()
             if wiped:
