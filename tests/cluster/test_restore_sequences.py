@@ -24,6 +24,13 @@ def start_shop(node: Node, text: str = "good", *properties: str) -> None:
     await_capture(node, "shop")
 
 
+def start_shop_with_stale_standby(owner: Node, standby: Node, paths: str) -> None:
+    owner.sh(f"mkdir /srv/shop; touch /srv/first; echo good >{FILE}")
+    standby.sh(f"mkdir /srv/shop; echo stale >{FILE}")
+    start_group(owner, "shop", f"CheckpointFiles={paths}")
+    await_capture(owner, "shop")
+
+
 def describe(node: Node, text: str) -> str:
     """Returns the update that has set the description."""
     node.cli("group", "set", "web", f"Description={text}")
@@ -153,10 +160,7 @@ def test_a_group_does_not_start_a_resource_that_waits_for_its_files(pair):
 
 def test_a_version_without_a_path_does_not_cost_its_only_copy(pair):
     n1, n2 = pair.nodes
-    n1.sh(f"mkdir /srv/shop; touch /srv/first; echo good >{FILE}")
-    n2.sh(f"mkdir /srv/shop; echo stale >{FILE}")
-    start_group(n1, "shop", "CheckpointFiles=/srv/first")
-    await_capture(n1, "shop")
+    start_shop_with_stale_standby(n1, n2, "/srv/first")
     n1.cli("checkpoint", "add", "shop", "/srv/shop")
     n1.cli("group", "offline", "shop")
     n1.cli("--yes", "checkpoint", "restore", "shop", "1")
@@ -238,10 +242,7 @@ def test_a_node_that_cannot_write_its_history_refuses_a_rollback(pair):
 
 def test_an_old_version_does_not_revive_the_record_of_a_removed_path(pair):
     n1, n2 = pair.nodes
-    n1.sh(f"mkdir /srv/shop; touch /srv/first; echo good >{FILE}")
-    n2.sh(f"mkdir /srv/shop; echo stale >{FILE}")
-    start_group(n1, "shop", "CheckpointFiles=/srv/first,/srv/shop")
-    await_capture(n1, "shop")
+    start_shop_with_stale_standby(n1, n2, "/srv/first,/srv/shop")
     n1.cli("group", "offline", "shop")
     n1.cli("checkpoint", "remove", "shop", "/srv/shop")
     n1.cli("--yes", "checkpoint", "restore", "shop", "1")
